@@ -70,6 +70,7 @@ def test_what_the_processes_are_told(cluster):
     processes = [peer.split("=")[0] for peer in told.pop("peers").split(",")]
     assert processes[0] == "api-1" and "worker-1" in processes
     assert told == {
+        "socket": str(cluster.settings.data / "nginx" / f"{ports.of('api', 1)}.sock"),
         "balancer-stats": f"http://127.0.0.1:{ports.of('haproxy-stats')}/",
         "store": f"postgres://armazem:{secret('postgres-armazem')}@127.0.0.1:{ports.of('haproxy-sql')}/armazem",
         "cache": f"redis://armazem:{secret('redis-armazem')}@{redis}",

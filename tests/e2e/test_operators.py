@@ -10,7 +10,6 @@ from support.amqp import Amqp
 from support.client import Client
 from support.cluster_view import converged
 from support.metrics import fetch_metrics
-from support.server import Server
 from support.wait import until
 from support.workload import ACKNOWLEDGED, Workload
 
@@ -79,14 +78,9 @@ def test_an_asynchronous_write_can_be_followed(cluster):
 
 def test_missing_queues_are_named_at_the_start(cluster):
     """A server for more queues than `armazem migrate` has made says so, and serves all the same."""
-    config = cluster.cluster.components["api-1"].home / "armazem.toml"
-    server = Server("--config", str(config), "--queue-partitions", "7", "--listen", "127.0.0.1")
-    try:
-        server.start()
+    with cluster.another_api("--queue-partitions", "7") as server:
         assert "store-events." in server.log() and "armazem migrate" in server.log(), server.log()
         assert Client(server.address).put(f"many-queues-{uuid.uuid4().hex}", b"x").status == 201
-    finally:
-        server.close()
 
 
 def test_migrate_may_run_again(cluster):

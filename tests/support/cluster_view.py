@@ -1,4 +1,5 @@
 """What tests ask of a running cluster: where its parts are, how far it has converged, and to be healed."""
+import contextlib
 import json
 import subprocess
 import time
@@ -8,6 +9,7 @@ from cluster.armazem import binary
 from cluster.component import base_environment, program
 from support.client import Client
 from support.metrics import fetch_metrics
+from support.server import Server
 from support.wait import until
 
 LOOPBACK = "127.0.0.1"
@@ -107,6 +109,16 @@ class ClusterView:
                     bound = float(dict(labels)["le"])
                     total[bound] = total.get(bound, 0) + count
         return dict(sorted(total.items()))
+
+    @contextlib.contextmanager
+    def another_api(self, *flags):
+        """One more API process on the cluster's tiers. It has its own port, and NGINX does not know it."""
+        config = self.cluster.components["api-1"].home / "armazem.toml"
+        server = Server("--config", str(config), "--socket", "none", *flags)
+        try:
+            yield server.start()
+        finally:
+            server.close()
 
     def migrate_config(self):
         return str(self.cluster.settings.data / "migrate" / "armazem.toml")
