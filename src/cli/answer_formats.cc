@@ -40,7 +40,7 @@ std::size_t end_of_string(std::string_view text, std::size_t i) {
 Result<std::vector<JsonMember>> split_members(std::string_view text) {
   boost::json::parse_options options;
   options.max_depth = limits::json_depth_max + 1;  // an entry contains a value
-  unsigned char buffer[4 * 1024];  // enough for most entries, without an allocation
+  unsigned char buffer[1024];  // enough for small entries; not more, because hardening clears it for each line
   boost::json::monotonic_resource memory(buffer, sizeof buffer);
   boost::system::error_code ec;
   if (!boost::json::parse(text, ec, &memory, options).is_object()) {

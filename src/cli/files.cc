@@ -11,6 +11,7 @@
 #include <filesystem>
 #include <fstream>
 #include <random>
+#include <utility>
 
 namespace armazem::cli {
 namespace {
@@ -142,26 +143,32 @@ Result<LineReader> LineReader::open(const std::string& path) {
   return reader;
 }
 
-Result<std::optional<std::string>> LineReader::next() {
-  std::string line;
-  char piece[4 * 1024];  // small, because hardening (cmake/hardening.cmake) clears it for each line
-  while (!line.ends_with('\n') && gzgets(file_.get(), piece, sizeof piece) != nullptr) {
-    line.append(piece);
-    if (line.size() > file_line_bytes_max) return cannot("read", path_, "a line is longer than 512 MiB");
+// Not with gzgets, which cannot tell a zero byte in a damaged file from the end of its text.
+Result<std::optional<std::string_view>> LineReader::next() {
+  constexpr unsigned piece_bytes = 64 * 1024;
+  std::size_t end = buffer_.find('\n', taken_);
+  while (end == buffer_.npos) {
+    const std::size_t kept = buffer_.erase(0, std::exchange(taken_, 0)).size();
+    if (kept > file_line_bytes_max) return cannot("read", path_, "a line is longer than 512 MiB");
+    buffer_.resize(kept + piece_bytes);
+    const int count = gzread(file_.get(), &buffer_[kept], piece_bytes);
+    buffer_.resize(kept + static_cast<std::size_t>(std::max(count, 0)));
+    if (count <= 0) {
+      int code = 0;
+      gzerror(file_.get(), &code);
+      if (code != Z_OK) return cannot("read", path_, reason_of(file_));
+      if (kept == 0) return std::optional<std::string_view>();
+      buffer_.push_back('\n');  // the last line has none
+    }
+    end = buffer_.find('\n', kept);
   }
-  if (line.ends_with('\n')) {
-    line.pop_back();
-  } else {
-    int code = 0;
-    gzerror(file_.get(), &code);
-    if (code != Z_OK && code != Z_STREAM_END) return cannot("read", path_, reason_of(file_));
-    if (line.empty()) return std::optional<std::string>();
-  }
+  const std::string_view line = std::string_view(buffer_).substr(taken_, end - taken_);
+  taken_ = end + 1;
   if (!line.empty()) {
-    complete_ = line == end_line(entries_);
+    complete_ = is_end_line(line) && line == end_line(entries_);
     entries_ = is_end_line(line) ? 0 : entries_ + 1;
   }
-  return std::optional(std::move(line));
+  return std::optional(line);
 }
 
 double LineReader::progress() const {

@@ -64,12 +64,13 @@ class LineReader {
   // "-": standard input. Detects compression by the content.
   static Result<LineReader> open(const std::string& path);
 
-  // The next line without its line feed, of 512 MiB at most; nullopt at the end.
-  Result<std::optional<std::string>> next();
+  // The next line without its line feed, of 512 MiB at most; nullopt at the end. Valid until the next call.
+  Result<std::optional<std::string_view>> next();
   // The lines so far are a complete export, or several of them, one after the other.
   [[nodiscard]] bool complete() const noexcept { return complete_; }
   // False for a pipe, which can be read only once.
   [[nodiscard]] bool can_rewind() const noexcept { return size_ != 0; }
+  // Only after the end.
   void rewind() noexcept { gzrewind(file_.get()); }
   // The part of the file that has been read, from 0 to 1; negative if unknown.
   [[nodiscard]] double progress() const;
@@ -77,6 +78,8 @@ class LineReader {
  private:
   LineReader() = default;
   std::string path_;
+  std::string buffer_;
+  std::size_t taken_ = 0;  // bytes of the buffer that were returned as lines
   std::uint64_t size_ = 0;  // as stored; 0: unknown, or not a regular file
   std::uint64_t entries_ = 0;  // since the last end line
   bool complete_ = false;

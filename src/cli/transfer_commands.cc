@@ -113,13 +113,16 @@ Result<std::string> operation_of(std::string_view line, bool as_new, std::uint64
     return fail(ErrorCode::invalid_argument, "an entry needs a key and a version");
   }
   if (as_new && has_expired(*members, now_ms)) return std::string();
-  std::string operation = as_new ? "{\"op\":\"put\"" : "{\"op\":\"restore\"";
+  std::string operation;
+  operation.reserve(line.size());
+  operation = as_new ? "{\"op\":\"put\"" : "{\"op\":\"restore\"";
   for (const JsonMember& member : *members) {
     const bool follows = member.name == "size" || member.name == "written_at";
     if (follows || (as_new && member.name == "version")) continue;
     operation.append(",\"").append(member.name).append("\":").append(member.value);
   }
-  return operation.append("}");
+  operation.push_back('}');
+  return operation;
 }
 
 Failure incomplete(const ClientOptions& options) {
@@ -196,7 +199,7 @@ class Import {
     ImportLines lines;
     std::size_t bytes = 0;
     while (lines.size() < batch_lines_max && bytes < batch_bytes_max) {
-      Result<std::optional<std::string>> line = reader_.next();
+      const Result<std::optional<std::string_view>> line = reader_.next();
       if (!line) {
         failure_ = Failure{client_exit::local_data, line.error().message};
         return {};
@@ -396,7 +399,7 @@ Task<int> import_entries(ClientSession& session) {
   if (!reader) co_return report({client_exit::local_data, reader.error().message}, options.json);
   // A file is checked before anything is imported. A pipe can only be checked at its end.
   if (reader->can_rewind() && !options.allow_incomplete) {
-    Result<std::optional<std::string>> line = reader->next();
+    Result<std::optional<std::string_view>> line = reader->next();
     while (line && *line) line = reader->next();
     if (!line) co_return report({client_exit::local_data, line.error().message}, options.json);
     if (!reader->complete()) co_return report(incomplete(options), options.json);

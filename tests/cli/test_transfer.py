@@ -269,3 +269,17 @@ def test_the_right_to_import(start_server, tmp_path):
     for right, code in (("read,write,delete", 3), ("write,admin", 0)):
         done = finish(start("import", "--url", url_of(server), "--from", str(file), env={"ARMAZEM_API_KEY": made[right]}))
         assert done.code == code, done
+
+
+def test_a_line_with_zero_bytes_is_refused(two, make_client, tmp_path):
+    """A damaged disk leaves zeros in a file. Without them, the rest of a long value would still be valid base64."""
+    old, new = two
+    fill(make_client(old))
+    whole = all_of(old)
+    for length in range(512, 516):
+        at = whole.index(b'{"key":"long"') + 10_000 - length
+        (tmp_path / "x").write_bytes(whole[:at] + bytes(length) + whole[at + length:])
+        done = transfer("import", new, "--from", tmp_path / "x")
+        assert make_client(new).get_raw("long").status == 404, "a part of the value was imported"
+        assert done.code != 0 and "line 7: " in done.err, done
+    assert make_client(new).get_raw("text").body == VALUES["text"][0]
