@@ -5,6 +5,7 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/file.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -216,6 +217,12 @@ Result<FileDescriptor> listen_at(const std::string& path) {
   path.copy(named.sun_path, path.size());
   SocketAddress address{.size = sizeof named};
   std::memcpy(&address.bytes, &named, sizeof named);
+  // Otherwise two servers that start together could remove each other's socket.
+  const std::string lock_path = path + ".lock";
+  const FileDescriptor lock(::open(lock_path.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
+  if (!lock.is_open() || ::flock(lock.get(), LOCK_EX | LOCK_NB) != 0) {
+    return refused(errno == EWOULDBLOCK ? "another process uses it" : lock_path + ": " + std::strerror(errno));
+  }
   FileDescriptor socket = open_listening(address, false);
   if (!socket.is_open() && errno == EADDRINUSE) {
     if (const std::string why = remove_left_behind(path, address); !why.empty()) return refused(why);

@@ -1,4 +1,5 @@
 """--socket: the same server through a Unix socket, for a proxy on the same machine."""
+import fcntl
 import socket
 import stat
 
@@ -44,6 +45,15 @@ def test_a_file_that_a_process_has_left_is_replaced(start_server, path):
         client = Client(str(path))
         assert client.get("k").status == 404
         client.close()
+
+
+def test_the_file_of_a_server_that_is_starting_stays(path):
+    """Until that server listens, its file looks like one that a process has left."""
+    with open(f"{path}.lock", "w") as lock, socket.socket(socket.AF_UNIX) as starting:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        starting.bind(str(path))
+        code, printed = run_to_exit("serve", "--store", "memory", "--port", "0", "--socket", path)
+        assert code != 0 and "another process uses it" in printed, printed
 
 
 def test_a_link_is_not_followed(path, tmp_path):
