@@ -102,13 +102,14 @@ Result<CachedEntry> decode_entry(std::string_view encoded) {
 
 namespace {
 
-// after(a, i, b, j, n): are the n bytes of `a` from i on greater than those of `b` from j on? Byte by byte, because
-// Lua's `<` on strings follows the locale, and its numbers are doubles. same(…): are they equal? Positions in Lua begin
-// with 1: in an entry the version is 2..17 and the epoch 18..25, in a lease the epoch is 2..9.
+// after(a, b, i, n): are the n bytes of `a` from i on greater than those of `b`? Four bytes at a time, because Lua's
+// `<` on strings follows the locale, and its numbers are doubles. same(…): are they equal? Positions in Lua begin with
+// 1: in an entry the version is 2..17 and the epoch 18..25, in a lease the epoch is 2..9. The range is given as text,
+// because Redis formats numbers slowly.
 constexpr std::string_view prelude = R"lua(
-local function after(a, i, b, j, n)
-  for k = 0, n - 1 do
-    local x, y = string.byte(a, i + k), string.byte(b, j + k)
+local function after(a, b, i, n)
+  for at = i, i + n - 1, 4 do
+    local x, y = struct.unpack('>I4', a, at), struct.unpack('>I4', b, at)
     if x ~= y then return x > y end
   end
   return false
@@ -117,7 +118,7 @@ local function same(a, i, b, j, n)
   return string.sub(a, i, i + n - 1) == string.sub(b, j, j + n - 1)
 end
 local key = KEYS[1]
-local now = redis.call('GETRANGE', key, 0, 24)
+local now = redis.call('GETRANGE', key, '0', '24')
 local is_entry = #now == 25 and string.byte(now, 1) == 69
 local is_lease = #now == 17 and string.byte(now, 1) == 76
 )lua";
@@ -139,7 +140,7 @@ return 1
 
 constexpr std::string_view put_body = R"lua(
 local entry, ttl = ARGV[1], ARGV[2]
-if is_entry and not after(entry, 18, now, 18, 8) and not after(entry, 2, now, 2, 16) then return 0 end
+if is_entry and not after(entry, now, 2, 16) and not after(entry, now, 18, 8) then return 0 end
 redis.call('SET', key, entry, 'PX', ttl)
 return 1
 )lua";
@@ -148,7 +149,7 @@ constexpr std::string_view replace_body = R"lua(
 local entry, ttl = ARGV[1], ARGV[2]
 if #now == 0 then return 0 end
 if is_entry and same(now, 18, entry, 18, 8) then
-  if not after(entry, 2, now, 2, 16) then return 0 end
+  if not after(entry, now, 2, 16) then return 0 end
   if ttl then
     redis.call('SET', key, entry, 'PX', ttl)
     return 1
