@@ -66,6 +66,25 @@ class RabbitmqFault : public testing::Test {
   TestExecutor executor_;
 };
 
+// The broker delivers 8 messages of each partition. With a pause of 200 ms after every 8, this would take 12 s.
+TEST_F(RabbitmqFault, ABusyPartitionDoesNotWaitForDelayedAcknowledgements) {
+  constexpr std::size_t messages = 480;
+  queues_ = std::make_unique<RabbitmqQueues>(8);
+  options_ = queues_->direct();
+  const auto to = publisher();
+  const MonotonicTime begun = MonotonicClock::now();
+  for (std::size_t i = 0; i < messages; ++i) ASSERT_TRUE(publish(*to, std::to_string(i)).has_value());
+  const MonotonicTime published = MonotonicClock::now();
+  const auto from = consumer(options_);
+  const Deadline deadline = Deadline::after(MonotonicClock::now() + (published - begun), 6s);  // longer if it is slow
+  for (std::size_t taken = 0; taken < messages;) {
+    const auto some = executor_.run(from->take(1000, 1 << 24, deadline));
+    ASSERT_FALSE(some.empty()) << "after " << taken << " messages";
+    for (const Delivery& delivery : some) from->acknowledge({&delivery.id, 1});
+    taken += some.size();
+  }
+}
+
 struct Sent {
   std::set<std::string> confirmed;
   std::set<std::string> surely_not;

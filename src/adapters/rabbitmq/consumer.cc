@@ -26,7 +26,7 @@ constexpr std::size_t prefetch = limits::worker_message_bytes_max / limits::queu
 static_assert(prefetch >= 1 && prefetch <= 2'000, "RabbitMQ's bound for a quorum queue");
 // An acknowledgement waits this long for others to share its frame, because each frame is a round of the queue's Raft
 // log. A crash meanwhile means a few more redeliveries.
-constexpr std::chrono::milliseconds acknowledge_delay{25};
+constexpr std::chrono::milliseconds acknowledge_delay{200};
 constexpr std::chrono::seconds dead_letter_pause{1};
 constexpr int quiet_looks_max = 3;
 
@@ -258,7 +258,8 @@ class RabbitConsumer final : public QueueConsumer {
       if (wanted) subscribe(connection);
       return true;
     }
-    const bool due = own_.to_acknowledge.size() >= prefetch / 4 || now >= own_.acknowledge_at;
+    // All messages may be of one partition, which delivers no more when its share is used up.
+    const bool due = own_.unacked.size() >= prefetch_share() / 2 || now >= own_.acknowledge_at;
     if (due || released || closed || link_.stopping()) send_acknowledgements(connection);
     // Before anything is given back, or the broker may deliver it to this consumer again.
     if (closed) cancel(connection);
@@ -268,6 +269,11 @@ class RabbitConsumer final : public QueueConsumer {
       connection.send("giving back", [&](auto* state) { return amqp_basic_nack(state, consume_channel, tag, 0, 1); });
     }
     return !released;
+  }
+
+  // The broker's bound holds for each consumer of the channel, and there is one per partition.
+  [[nodiscard]] std::uint16_t prefetch_share() const noexcept {
+    return static_cast<std::uint16_t>(prefetch / std::clamp<std::size_t>(queues_.size(), 1, prefetch));
   }
 
   void send_acknowledgements(BrokerConnection& connection) {
@@ -296,10 +302,8 @@ class RabbitConsumer final : public QueueConsumer {
     find_queues(connection);
     if (queues_.empty()) return connection.lose("there are no queues; run `armazem migrate`");
     connection.open_channel(consume_channel);
-    // The bound holds for each consumer of the channel, and there is one per partition.
-    const auto share = static_cast<std::uint16_t>(std::max<std::size_t>(1, prefetch / queues_.size()));
     connection.require(consume_channel, "basic.qos",
-                       [&](auto* state) { amqp_basic_qos(state, consume_channel, 0, share, 0); });
+                       [&](auto* state) { amqp_basic_qos(state, consume_channel, 0, prefetch_share(), 0); });
     for (const std::string& queue : queues_) {
       connection.require(consume_channel, "consuming queue " + queue, [&](auto* state) {
         // The broker names the consumer. Some versions stop delivering when a name is used again (3.12.4, 3.12.5).
