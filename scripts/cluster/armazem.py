@@ -68,11 +68,11 @@ class Process(Component):
                 yield f"{kind}-{number}=http://{LOOPBACK}:{self.settings.ports.of(kind, number)}"
 
     def threads(self):
-        """A fair share of the cores. All processes run on one machine, and each would otherwise use one loop per
-        core."""
+        """A share of half the cores, because the other tiers run on the same machine. Fewer loops also handle more
+        requests each time they wake up."""
         choices = self.settings.choices
         count = {"serve": choices.apis, "worker": choices.workers}[self.verb]
-        return max(1, len(os.sched_getaffinity(0)) // count)
+        return max(1, len(os.sched_getaffinity(0)) // 2 // count)
 
     def command(self):
         return [binary(), self.verb, "--config", str(self.home / "armazem.toml")]
