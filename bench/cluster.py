@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Measures the native cluster through NGINX, and the limits of its tiers in the same run.
 
-    bench/cluster.py [--data DIR] [--sql patroni|single] [--quick]
+    bench/cluster.py [--data DIR] [--against DIR] [--sql patroni|single] [--quick]
 
-Starts its own cluster (or uses the running one of --data) and writes docs/benchmarks-cluster.md. Takes about three minutes.
+Starts its own cluster (or uses the running one of --data) and writes docs/benchmarks-cluster.md. Takes about four minutes.
+To compare two versions, start a cluster in a checkout of the other one and name its data directory with --against.
 """
 import argparse
 import datetime
@@ -12,21 +13,23 @@ import os
 import platform
 import re
 import shutil
+import statistics
 import subprocess
 import sys
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests")]
 
-from cluster import Cluster, rabbitmq, redis  # noqa: E402 (the path comes first)
+from cluster import Cluster, processes, rabbitmq, redis  # noqa: E402 (the path comes first)
 from support.client import Client  # noqa: E402
 from support.metrics import fetch_metrics  # noqa: E402
 
 BIN = ROOT / "build/release/bin"
-KEYS, VALUE_BYTES, CONNECTIONS, ROUND_SECONDS = 20_000, 100, 300, 15
-SEED = {"PUT": 304, "GET": 304}  # requests per second that the course project published for itself
+KEYS, VALUE_BYTES, CONNECTIONS, ROUNDS, ROUND_SECONDS = 20_000, 100, 300, 5, 8
+SEED_RATE = 304  # PUT/s, and as many GET/s, that the course project published for itself
 
 
 def run(*command, seconds=120):
@@ -38,26 +41,45 @@ def run(*command, seconds=120):
     return done.stdout
 
 
-def wrk(url, pause, seconds, connections=CONNECTIONS):
-    text = run("wrk", "-t1", f"-c{connections}", f"-d{seconds}s", "--timeout", "10s", "--latency", "-s", ROOT / "bench/wrk/mix.lua",
-               url, "--", KEYS, VALUE_BYTES, pause, seconds=seconds + 60)
+def addresses(cluster, tier):
+    return [("127.0.0.1", part.port) for part in cluster.tiers[tier].components]
+
+
+def cpu_seconds(cluster):
+    """{tier: CPU time of all its processes so far}"""
+    def ticks(tier):
+        stats = (processes.stat_of(pid) for part in tier.components for pid in part.daemon.family())
+        return sum(stat.cpu_ticks for stat in stats if stat)
+    return {name: ticks(tier) / os.sysconf("SC_CLK_TCK") for name, tier in cluster.tiers.items()}
+
+
+def one_round(cluster, methods, seconds, pause=0):
+    """The result of wrk, with the CPU time per request of each tier in µs, and the delays of the workers."""
+    def delays():
+        return histogram(addresses(cluster, "worker"), "armazem_worker_delay_seconds")
+
+    def accepted():
+        return sum(count for api in addresses(cluster, "api") for (name, labels), count in fetch_metrics(api).samples.items()
+                   if name == "armazem_http_requests_total" and "202" in dict(labels).values())
+    delays_before, accepted_before, cpu_before = delays(), accepted(), cpu_seconds(cluster)
+    text = run("wrk", "-t1", f"-c{CONNECTIONS}", f"-d{seconds}s", "--timeout", "10s", "-s", ROOT / "bench/wrk/mix.lua",
+               f"http://127.0.0.1:{cluster.settings.ports.of('nginx')}", "--", KEYS, VALUE_BYTES, pause, *methods, seconds=seconds + 60)
     result = json.loads(re.search(r"RESULT (\{.*\})", text)[1])
+    result["cpu"] = {tier: spent / result["requests"] * 1e6 for tier, spent in difference(cpu_seconds(cluster), cpu_before).items()}
+    result["delay"] = difference(delays(), delays_before)
     result["per_second"] = result["requests"] / (result["duration_us"] / 1e6)
-    result["percentiles"] = dict(re.findall(r"^\s+(50|75|90|99)%\s+(\S+)$", text, re.M))
-    wrong = {name: count for name, count in result["errors"].items() if count}
-    wrong |= {name: count for name, count in result["classes"].items() if name != "2xx"}
-    result["wrong"] = wrong
+    result["wrong"] = sum(result["errors"].values()) + int(accepted() - accepted_before)  # 202: not applied in time
     return result
 
 
-def histogram(addresses, family, **labels):
+def histogram(servers, family):
     """{bound: cumulative count}, summed over the processes."""
     total = {}
-    for address in addresses:
-        for (name, have), count in fetch_metrics(address).samples.items():
-            have = dict(have)
-            if name == family + "_bucket" and all(have.get(key) == value for key, value in labels.items()):
-                total[float(have["le"])] = total.get(float(have["le"]), 0) + count
+    for address in servers:
+        for (name, labels), count in fetch_metrics(address).samples.items():
+            if name == family + "_bucket":
+                bound = float(dict(labels)["le"])
+                total[bound] = total.get(bound, 0) + count
     return total
 
 
@@ -84,22 +106,15 @@ def ms(seconds):
     return "-" if seconds is None else f"{seconds * 1000:.1f} ms"
 
 
-def fill(address):
+def fill(cluster):
     """Creates all keys before the measurement, so that no GET is a 404."""
-    client = Client(address)
-    value = b"v" * VALUE_BYTES
-    missing = [n for n in range(1, KEYS + 1)]
-    per_client = 400
-    import concurrent.futures
-
-    def some(numbers):
-        own = Client(address)
-        for n in numbers:
-            own.put(f"mix-{n}", value)
-        own.close()
-    with concurrent.futures.ThreadPoolExecutor(32) as pool:
-        list(pool.map(some, [missing[i:i + per_client] for i in range(0, KEYS, per_client)]))
-    client.close()
+    def some(first):
+        client = Client(addresses(cluster, "nginx")[0])
+        for number in range(first, KEYS + 1, 32):
+            client.put(f"mix-{number}", b"v" * VALUE_BYTES)
+        client.close()
+    with ThreadPoolExecutor(32) as pool:
+        list(pool.map(some, range(1, 33)))
 
 
 def tier_limits(cluster, quick):
@@ -129,40 +144,52 @@ def tier_limits(cluster, quick):
     return rows
 
 
-def measure(cluster, quick):
-    ports = cluster.settings.ports
-    url = f"http://127.0.0.1:{ports.of('nginx')}"
-    apis = [("127.0.0.1", ports.of("api", n)) for n in range(1, cluster.settings.choices.apis + 1)]
-    workers = [("127.0.0.1", ports.of("worker", n)) for n in range(1, cluster.settings.choices.workers + 1)]
-    print("filling", flush=True)
-    fill(("127.0.0.1", ports.of("nginx")))
-    wrk(url, 0, 2 if quick else 5)  # warm
-    rounds = []
-    for number in range(1 if quick else 3):
-        before = {m: histogram(apis, "armazem_http_request_duration_seconds", method=m, route="/store/{key}") for m in SEED}
-        result = wrk(url, 0, 2 if quick else ROUND_SECONDS)
-        after = {m: histogram(apis, "armazem_http_request_duration_seconds", method=m, route="/store/{key}") for m in SEED}
-        result["methods"] = {m: difference(after[m], before[m]) for m in SEED}
-        print(f"round {number + 1}: {result['per_second']:.0f} requests/s, wrong: {result['wrong'] or 'none'}", flush=True)
-        rounds.append(result)
-    rounds.sort(key=lambda r: r["per_second"])
-    full = rounds[len(rounds) // 2]
-    # Half of the load: a pause before each request of each connection.
-    pause = max(0, round(CONNECTIONS / (full["per_second"] / 2) * 1000 - 15))
-    halves = []
-    for number in range(1 if quick else 5):
-        before = histogram(workers, "armazem_worker_delay_seconds")
-        half = wrk(url, pause, 3 if quick else 8)
-        half["delay"] = difference(histogram(workers, "armazem_worker_delay_seconds"), before)
-        print(f"half load, round {number + 1}: {half['per_second']:.0f} requests/s, delay p50 {ms(quantile(half['delay'], 0.5))}, "
-              f"p99 {ms(quantile(half['delay'], 0.99))}, wrong: {half['wrong'] or 'none'}", flush=True)
-        halves.append(half)
-    halves.sort(key=lambda half: quantile(half["delay"], 0.99) or 0)
-    return rounds, full, halves
+def measure(clusters, quick):
+    """For each cluster, {load: its rounds}. The clusters take turns, because the speed of a machine changes."""
+    results = [{} for _ in clusters]
+
+    def rounds(load, methods, pause=0):
+        for cluster in clusters:
+            one_round(cluster, methods, 2, pause)  # to warm up
+        for number in range(1 if quick else ROUNDS):
+            for at in sorted(range(len(clusters)), reverse=number % 2 == 1):
+                result = one_round(clusters[at], methods, 2 if quick else ROUND_SECONDS, pause)
+                results[at].setdefault(load, []).append(result)
+                print(f"{load}, cluster {at + 1}: {result['per_second']:.0f} requests/s, {sum(result['cpu'].values()):.0f} µs each", flush=True)
+
+    for cluster in clusters:
+        fill(cluster)
+    rounds("PUT", ["PUT"])
+    rounds("GET", ["GET"])
+    rounds("both", ["PUT", "GET"])
+    # All clusters get half the rate of the first one. A request takes about 15 ms, and its connection pauses for the rest.
+    rate = statistics.median(one["per_second"] for one in results[0]["both"]) / 2
+    rounds("both, half load", ["PUT", "GET"], max(0, round(CONNECTIONS / rate * 1000 - 15)))
+    return results
 
 
-def report(cluster, rounds, full, half, limits):
-    each = full["per_second"] / 2
+def table(head, rows):
+    return ["| " + " | ".join(row) + " |" for row in (head, ["---"] * len(head), *rows)] + [""]
+
+
+def tables(loads):
+    """Each figure is the median of the rounds."""
+    tiers = list(loads["PUT"][0]["cpu"])
+    speed, cpu = [], []
+    for load, rounds in loads.items():
+        rates = sorted(one["per_second"] for one in rounds)
+        answers = [statistics.median(one[name] for one in rounds) / 1e6 for name in ("p50_us", "p99_us")]
+        delays = [None if load == "GET" else statistics.median(quantile(one["delay"], share) or 0 for one in rounds) for share in (0.5, 0.99)]
+        speed.append([load, f"{statistics.median(rates):,.0f}", f"{rates[0]:,.0f} to {rates[-1]:,.0f}",
+                      str(sum(one["wrong"] for one in rounds)), *map(ms, answers + delays)])
+        cpu.append([load, f"{statistics.median(sum(one['cpu'].values()) for one in rounds):.0f}",
+                    *(f"{statistics.median(one['cpu'][tier] for one in rounds):.0f}" for tier in tiers)])
+    return [*table(["load", "requests/s", "range", "errors", "answer, p50", "answer, p99", "delay, p50", "delay, p99"], speed),
+            *table(["µs of CPU per request", "all", *tiers], cpu)]
+
+
+def report(cluster, loads, limits):
+    each = statistics.median(one["per_second"] for one in loads["both"]) / 2
     versions = {"nginx": run("nginx", "-v").strip().rpartition("/")[2], "redis": run("redis-server", "--version").split("v=")[1].split()[0],
                 "haproxy": run("haproxy", "-v").split()[2]}
     lines = [
@@ -172,41 +199,37 @@ def report(cluster, rounds, full, half, limits):
         f"RabbitMQ (3), PostgreSQL ({1 if cluster.settings.choices.sql == 'single' else 3}), API ({cluster.settings.choices.apis}), workers "
         f"({cluster.settings.choices.workers}), and wrk, "
         "all on the same cores. The rates depend mostly on the machine. Compare them with the limits below, which are from the same run.", "",
-        f"## Half PUT, half GET, {CONNECTIONS} connections, {sum(r['requests'] for r in rounds):,} requests through NGINX", "",
-        f"{KEYS:,} keys, values of {VALUE_BYTES} bytes. Before a PUT is answered, the queue has confirmed it, a worker has applied it, and the cache has it.", "",
-        "| | requests | requests/s | errors | p50 | p75 | p90 | p99 | p99.9 | max |", "| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |"]
-    for number, r in enumerate(rounds, 1):
-        p = r["percentiles"]
-        lines.append(f"| round {number}, slowest first | {r['requests']:,} | {r['per_second']:,.0f} | {r['wrong'] or 0} | {p['50']} | {p['75']} | {p['90']} | {p['99']} | "
-                     f"{r['p999_us'] / 1000:.0f}ms | {r['max_us'] / 1000:.0f}ms |")
-    lines += ["", f"Median: {each:,.0f} PUT/s and {each:,.0f} GET/s, {each / SEED['PUT']:.1f} and {each / SEED['GET']:.1f} times the published "
-              f"rates of the course project that this one follows ({SEED['PUT']}/s each).", "",
-              "By method, measured by the API processes from the complete headers to the answer:", "",
-              "| | p50 | p90 | p99 | p99.9 |", "| --- | --- | --- | --- | --- |"]
-    for method, buckets in full["methods"].items():
-        lines.append(f"| {method} | " + " | ".join(ms(quantile(buckets, share)) for share in (0.5, 0.9, 0.99, 0.999)) + " |")
-    delay = half["delay"]
-    lines += ["", "## Time until a write is applied, at half that load", "",
-              f"{half['per_second']:,.0f} requests/s, errors: {half['wrong'] or 0}; the median of five rounds. From the API's timestamp to the commit and the cache, over "
-              f"{int(max(delay.values(), default=0)):,} writes: p50 {ms(quantile(delay, 0.5))}, p90 {ms(quantile(delay, 0.9))}, "
-              f"p99 {ms(quantile(delay, 0.99))}, p99.9 {ms(quantile(delay, 0.999))} (targets: 20 ms and 100 ms).", "",
-              "## Limits of each tier, same servers, same run", "",
-              "These programs use Armazém's adapters without HTTP. The table has the last line of their output.", "", "| | |", "| --- | --- |"]
-    lines += [f"| {name} | {text} |" for name, text in limits]
-    lines.append("")
+        f"## {CONNECTIONS} connections through NGINX", "",
+        f"{KEYS:,} keys, values of {VALUE_BYTES} bytes; medians of {ROUNDS} rounds of {ROUND_SECONDS} s. Before a PUT is answered, the queue has "
+        "confirmed it, a worker has applied it, and the cache has it. The delay is the time from the API's timestamp until the write is in the "
+        "store and the cache.", "",
+        *tables(loads),
+        f"With both methods, that is {each / SEED_RATE:.1f} times the published rate of the course project that this one follows "
+        f"({SEED_RATE} PUT/s and {SEED_RATE} GET/s).", "",
+        "## Limits of each tier, same servers, same run", "",
+        "These programs use Armazém's adapters without HTTP. The table has the last line of their output.", "",
+        *table(["measurement", "result"], limits)]
     return "\n".join(lines)
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--data", type=Path, help="directory of a cluster that runs already")
+    parser.add_argument("--against", type=Path, help="directory of a second running cluster, measured in turns; writes no report")
     parser.add_argument("--sql", choices=("patroni", "single"), default="patroni",
                         help="store of its own cluster: three PostgreSQL nodes, or one. Only the report of three is saved")
     parser.add_argument("--quick", action="store_true", help="only check that it works here; writes no report")
     options = parser.parse_args()
+
+    def running(data):
+        found = Cluster.load(data)
+        return found if found and found.is_running("nginx") else parser.error(f"no cluster is running in {data}")
+    others = [running(options.against)] if options.against else []
+    if not others and not (BIN / "armazem_queue_bench").exists():
+        parser.error("the benchmarks are not built. Run: cmake --preset release -DARMAZEM_BENCH=ON && cmake --build --preset release")
     own = None
     if options.data:
-        cluster = Cluster.load(options.data)
+        cluster = running(options.data)
     else:
         own = Path(tempfile.mkdtemp(prefix="armazem-bench-"))
         own.chmod(0o711)
@@ -214,18 +237,19 @@ def main():
     try:
         if own:
             cluster.start()
-        rounds, full, halves = measure(cluster, options.quick)
-        half = halves[len(halves) // 2]
-        limits = tier_limits(cluster, options.quick)
-        text = report(cluster, rounds, full, half, limits)
+        results = measure([cluster, *others], options.quick)
+        if others:
+            text = "\n".join(["", *tables(results[0]), f"The cluster in {options.against}:", "", *tables(results[1])])
+        else:
+            text = report(cluster, results[0], tier_limits(cluster, options.quick))
     finally:
         if own:
             cluster.stop(say=lambda line: None)
             shutil.rmtree(own, ignore_errors=True)
     print(text)
-    if not options.quick and cluster.settings.choices.sql == "patroni":
+    if not options.quick and not others and cluster.settings.choices.sql == "patroni":
         (ROOT / "docs/benchmarks-cluster.md").write_text(text)
-    return 1 if any(one["wrong"] for one in rounds + halves) else 0
+    return 1 if any(one["wrong"] for rounds in results[0].values() for one in rounds) else 0
 
 
 if __name__ == "__main__":

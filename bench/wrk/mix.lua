@@ -1,23 +1,31 @@
--- Half PUT, half GET of random keys, on every connection in turn. Arguments:
---   KEYS  how many different keys; all exist before
---   VALUE bytes of a value
---   PAUSE milliseconds before each request of a connection; 0: none
+-- PUTs and GETs of random keys. Arguments:
+--   KEYS     how many different keys; all exist before
+--   VALUE    bytes of a value
+--   PAUSE    milliseconds before each request of a connection; 0: none
+--   METHOD…  PUT, GET or both, which then take turns
 dofile(debug.getinfo(1, "S").source:match("@(.*/)") .. "result.lua")
 
+-- The requests are made in advance, because wrk shares the cores with the servers.
 function init(args)
   keys = tonumber(args[1])
-  value = ("v"):rep(tonumber(args[2]))
-  pause = tonumber(args[3])
+  local value = ("v"):rep(tonumber(args[2]))
+  local pause = tonumber(args[3])
+  if pause > 0 then delay = function() return pause end end
+  by_method = {}
+  for at = 4, #args do
+    local requests = {}
+    for key = 1, keys do
+      local path = "/store/mix-" .. key
+      requests[key] = args[at] == "GET" and wrk.format("GET", path, {})
+        or wrk.format("PUT", path, {["Content-Type"] = "text/plain"}, value)
+    end
+    by_method[#by_method + 1] = requests
+  end
   sent = 0
   math.randomseed(os.time() + thread_index)
-  count_status_classes("classes")
 end
-
-function delay() return pause end
 
 function request()
   sent = sent + 1
-  local path = "/store/mix-" .. math.random(keys)
-  if sent % 2 == 0 then return wrk.format("GET", path) end
-  return wrk.format("PUT", path, {["Content-Type"] = "text/plain"}, value)
+  return by_method[sent % #by_method + 1][math.random(keys)]
 end

@@ -19,6 +19,7 @@ class Stat:
     parent: int
     session: int
     started: int
+    cpu_ticks: int  # including those of children that have ended
 
 
 def stat_of(pid):
@@ -29,7 +30,7 @@ def stat_of(pid):
         return None
     # The command name (field 2) may hold blanks and parentheses: the fields begin behind the last one.
     fields = text[text.rindex(")") + 2:].split()
-    return Stat(int(pid), fields[0], int(fields[1]), int(fields[3]), int(fields[19]))
+    return Stat(int(pid), fields[0], int(fields[1]), int(fields[3]), int(fields[19]), sum(map(int, fields[11:15])))
 
 
 def all_stats():
