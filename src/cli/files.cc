@@ -154,6 +154,8 @@ Result<std::optional<std::string_view>> LineReader::next() {
     const int count = gzread(file_.get(), &buffer_[kept], piece_bytes);
     buffer_.resize(kept + static_cast<std::size_t>(std::max(count, 0)));
     if (count <= 0) {
+      char none[2];
+      gzgets(file_.get(), none, sizeof none);  // gzread misses a cut that is exactly at the end of zlib's buffer
       int code = 0;
       gzerror(file_.get(), &code);
       if (code != Z_OK) return cannot("read", path_, reason_of(file_));

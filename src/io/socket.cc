@@ -224,13 +224,16 @@ Result<FileDescriptor> listen_at(const std::string& path) {
     return refused(errno == EWOULDBLOCK ? "another process uses it" : lock_path + ": " + std::strerror(errno));
   }
   FileDescriptor socket = open_listening(address, false);
+  std::string why;
   if (!socket.is_open() && errno == EADDRINUSE) {
-    if (const std::string why = remove_left_behind(path, address); !why.empty()) return refused(why);
-    socket = open_listening(address, false);
+    why = remove_left_behind(path, address);
+    if (why.empty()) socket = open_listening(address, false);
   }
   // A link could be there by now, if other users may write to the directory.
   const bool open_to_all = socket.is_open() && ::fchmodat(AT_FDCWD, path.c_str(), 0666, AT_SYMLINK_NOFOLLOW) == 0;
-  if (!open_to_all) return refused(std::strerror(errno));
+  if (!open_to_all && why.empty()) why = std::strerror(errno);
+  ::unlink(lock_path.c_str());  // the next server may run as another user
+  if (!open_to_all) return refused(why);
   return socket;
 }
 

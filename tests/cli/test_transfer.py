@@ -283,3 +283,10 @@ def test_a_line_with_zero_bytes_is_refused(two, make_client, tmp_path):
         assert make_client(new).get_raw("long").status == 404, "a part of the value was imported"
         assert done.code != 0 and "line 7: " in done.err, done
     assert make_client(new).get_raw("text").body == VALUES["text"][0]
+
+
+@pytest.mark.parametrize("size", [500_000, 2**19])  # the second one fills zlib's buffer exactly
+def test_a_gzip_file_without_its_checksum_is_refused(tmp_path, size):
+    (tmp_path / "x.gz").write_bytes(gzip.compress(end_line(0).rjust(size, "\n").encode())[:-8])
+    done = finish(start("import", "--dry-run", "--from", str(tmp_path / "x.gz")))
+    assert done.code == 6 and "unexpected end of file" in done.err, done

@@ -39,6 +39,7 @@ def test_a_file_that_a_process_has_left_is_replaced(start_server, path):
     server = start_server("--socket", path)
     code, printed = run_to_exit("serve", "--store", "memory", "--port", "0", "--socket", path)
     assert code != 0 and f"cannot listen on {path}: another process uses it" in printed
+    assert list(path.parent.glob("*.lock")) == [], "a server of another user could not open it"
     for end in (server.kill, server.stop):
         end()
         server.restart()
