@@ -112,9 +112,11 @@ TEST_F(PostgresStoreTest, ManyMayCreateTheSchemaAtOnce) {
   for (int round = 0; round < 5; ++round) {
     schema_.emplace();
     std::vector<std::unique_ptr<PostgresStore>> stores;
-    for (int i = 0; i < 5; ++i) stores.push_back(open());
+    PostgresOptions patient = options();
+    patient.connect_timeout = std::chrono::seconds(30);  // all connections hash their password at the same time
+    for (int i = 0; i < 5; ++i) stores.push_back(open(patient));
     for (const auto& store : stores) {
-      const TierHealth state = health(*store);
+      const TierHealth state = executor_.run(store->health(soon()));
       EXPECT_TRUE(state.ok) << state.detail;
     }
     EXPECT_EQ(schema_->session().run("SELECT number FROM armazem_meta WHERE name = 'schema'"), "2");
