@@ -174,6 +174,22 @@ TEST_F(RabbitmqFault, InABlackHoleEverythingEndsInTimeAndOthersAreAsked) {
   expect_to_work_again(*to);
 }
 
+// While the database is unavailable, writes depend on a new connection within their 5 s.
+TEST_F(RabbitmqFault, AHalfOpenConnectionIsReplacedLongBeforeTheConfirmTimeout) {
+  options_.confirm_timeout = 60s;
+  const auto to = publisher();
+  queues_->proxy().strand();
+  EXPECT_TRUE(eventually([&] { return publish(*to, "again", 1s).has_value(); }, 9s));
+}
+
+TEST_F(RabbitmqFault, ASlowConnectionStaysWhileItsCallerWaits) {
+  options_.confirm_timeout = 60s;
+  const auto to = publisher();
+  queues_->proxy().delay(2s);
+  const auto sent = publish(*to, "late");
+  EXPECT_TRUE(sent.has_value()) << sent.error().message;
+}
+
 // A broker that stops reading: the buffers fill up, and librabbitmq would hang in its send for ever.
 TEST_F(RabbitmqFault, ABrokerThatDoesNotReadMakesPublishesFailInBoundedTime) {
   options_.unconfirmed_bytes_max = std::size_t{256} << 20;

@@ -50,6 +50,15 @@ def two_killed(campaign, random):
     campaign.cluster.start(*names)
 
 
+@kind("AMQP: half-open connections while PostgreSQL refuses connections", quick=False)
+def both_lost(campaign, random):
+    """As when a proxy in front of both loses its state. A server must find the broker again before writes time out."""
+    campaign.proxies.command("amqp", "strand")
+    campaign.proxies.command("sql", "refuse", "on")
+    yield "amqp, sql", random.uniform(8, 12)
+    campaign.proxies.command("sql", "refuse", "off")
+
+
 def wait_until_replaced(campaign, old):
     sql = campaign.cluster.tiers["sql"]
     until(lambda: getattr(sql.primary(), "name", old) != old, REPLACED_SECONDS, f"another primary than {old}")

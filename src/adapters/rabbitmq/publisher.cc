@@ -13,6 +13,9 @@ namespace {
 constexpr amqp_channel_t confirmed_channel = 1;
 constexpr amqp_channel_t plain_channel = 2;
 constexpr int nacks_in_a_row_max = 16;
+// Together well below the 5 s that a write waits for the queue or the store.
+constexpr std::chrono::milliseconds ping_after{400};
+constexpr std::chrono::milliseconds ping_timeout{1'400};
 // A writable socket takes at least that much: a third of its buffer, which is never below 16 KiB on Linux.
 constexpr std::size_t bytes_between_checks = 4 << 10;
 
@@ -307,7 +310,7 @@ Task<Result<void>> RabbitPublisher::send(OutgoingMessage message, Deadline deadl
 
 void RabbitPublisher::serve(BrokerConnection& connection) {
   nacks_in_a_row_ = 0;
-  unblocked_at_ = {};
+  unblocked_at_ = heard_at_ = pinged_at_ = {};
   for (const amqp_channel_t channel : {confirmed_channel, plain_channel}) connection.open_channel(channel);
   connection.require(confirmed_channel, "confirm.select",
                      [](auto* state) { amqp_confirm_select(state, confirmed_channel); });
@@ -328,11 +331,12 @@ void RabbitPublisher::serve(BrokerConnection& connection) {
 void RabbitPublisher::read_frames(BrokerConnection& connection) {
   const bool was_blocked = connection.blocked().has_value();
   while (const auto frame = connection.next_frame()) {
+    heard_at_ = MonotonicClock::now();
     if (frame->frame_type == AMQP_FRAME_METHOD) take_method(connection, frame->payload.method);
   }
   const std::optional<std::string>& blocked = connection.blocked();
   if (connection.lost() || blocked.has_value() == was_blocked) return;
-  if (!blocked) unblocked_at_ = MonotonicClock::now();
+  if (!blocked) unblocked_at_ = heard_at_ = MonotonicClock::now();
   messages_.set_blocked(blocked);
   link_.set_health(!blocked,
                    blocked ? connection.host() + " is blocked: " + *blocked : "connected to " + connection.host());
@@ -409,11 +413,25 @@ void RabbitPublisher::send_one(BrokerConnection& connection, const OutgoingMessa
 }
 
 // A blocked broker reads nothing, so it confirms nothing; another connection would change neither.
-void RabbitPublisher::check_confirms(BrokerConnection& connection) const {
-  const auto oldest = messages_.oldest_sent_at();
+//
+// A late confirm means a slow queue or a dead connection. A ping tells them apart: the broker answers basic.qos without
+// asking a queue or a disk.
+void RabbitPublisher::check_confirms(BrokerConnection& connection) {
+  const auto oldest = messages_.oldest();
   if (!oldest || connection.blocked()) return;
-  if (MonotonicClock::now() - std::max(*oldest, unblocked_at_) < options_.confirm_timeout) return;
-  connection.lose("no confirm within " + std::to_string(options_.confirm_timeout.count()) + " ms");
+  const MonotonicTime now = MonotonicClock::now();
+  if (now - std::max(oldest->sent_at, unblocked_at_) >= options_.confirm_timeout) {
+    connection.lose("no confirm within " + std::to_string(options_.confirm_timeout.count()) + " ms");
+  } else if (pinged_at_ > heard_at_) {
+    if (now - pinged_at_ >= ping_timeout && oldest->deadline.expired(now)) connection.lose("no answer to a ping");
+  } else if (now - std::max(oldest->sent_at, heard_at_) >= ping_after) {
+    pinged_at_ = now;
+    if (!connection.writable()) return;  // the broker reads nothing, which counts as no answer
+    connection.send("sending a ping", [](auto* state) {
+      amqp_basic_qos_t unlimited{};
+      return amqp_send_method(state, plain_channel, AMQP_BASIC_QOS_METHOD, &unlimited);
+    });
+  }
 }
 
 }  // namespace armazem::rabbit

@@ -82,11 +82,17 @@ class UnconfirmedMessages {
     const MutexLock lock(mutex_);
     return !queued_.empty() || !replies_.empty();
   }
-  [[nodiscard]] std::optional<MonotonicTime> oldest_sent_at() const {
+  struct Oldest {
+    MonotonicTime sent_at;
+    Deadline deadline;
+  };
+  // Of the messages that were sent.
+  [[nodiscard]] std::optional<Oldest> oldest() const {
     const MutexLock lock(mutex_);
-    return sent_.empty() ? std::nullopt : std::optional(sent_.begin()->second.sent_at);
+    if (sent_.empty()) return std::nullopt;
+    return Oldest{sent_.begin()->second.sent_at, sent_.begin()->second.deadline};
   }
-  [[nodiscard]] bool idle() const { return !has_work() && !oldest_sent_at(); }
+  [[nodiscard]] bool idle() const { return !has_work() && !oldest(); }
 
   // False: no such message was sent.
   bool settle(std::uint64_t tag, bool multiple, bool confirmed);
@@ -160,7 +166,7 @@ class RabbitPublisher final : public QueuePublisher {
   void settle(BrokerConnection& connection, std::uint64_t tag, bool multiple, bool confirmed);
   void send_waiting(BrokerConnection& connection);
   void send_one(BrokerConnection& connection, const OutgoingMessage& message, std::uint64_t tag);
-  void check_confirms(BrokerConnection& connection) const;
+  void check_confirms(BrokerConnection& connection);
 
   const RabbitmqOptions options_;
   BrokerLink link_;
@@ -169,6 +175,8 @@ class RabbitPublisher final : public QueuePublisher {
   // The link's thread only.
   int nacks_in_a_row_ = 0;
   MonotonicTime unblocked_at_;
+  MonotonicTime heard_at_;  // the broker's last frame
+  MonotonicTime pinged_at_;  // later than `heard_at_` while a ping is unanswered
   Watchdog watchdog_;
 };
 
