@@ -276,12 +276,12 @@ def parse_arguments():
     return parser.parse_args()
 
 
-def enter_namespaces():
+def enter_namespaces(seed):
     """Does not come back where they can be had."""
     if os.geteuid() != 0 or subprocess.run(["unshare", "--net", "--mount", "true"], stderr=subprocess.DEVNULL).returncode:
         return
     os.execvp("unshare", ["unshare", "--net", "--mount", "--", "sh", "-c", 'ip link set lo up && exec "$@"', "sh",
-                          sys.executable, *sys.argv, INSIDE])
+                          sys.executable, *sys.argv, "--seed", str(seed), INSIDE])
 
 
 def keep(directory, arguments):
@@ -299,7 +299,7 @@ def main():
         return 0
     if not arguments.inside:
         print(f"seed {arguments.seed}: repeat with --seed {arguments.seed}", flush=True)
-        enter_namespaces()
+        enter_namespaces(arguments.seed)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that what was started is stopped
     with scratch_directory() as directory:
         campaign = Campaign(arguments, directory)
