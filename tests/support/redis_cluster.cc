@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -43,6 +44,18 @@ bool is_free(std::uint16_t port) {
   return free;
 }
 
+// Tests run side by side, and a port looks free until its server starts. The name of an abstract socket reserves it
+// until this process ends.
+bool reserve(std::uint16_t port) {
+  const int socket = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  sockaddr_un address{};
+  address.sun_family = AF_UNIX;
+  ("armazem-test-port-" + std::to_string(port)).copy(&address.sun_path[1], sizeof address.sun_path - 1);
+  if (::bind(socket, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0) return true;
+  ::close(socket);
+  return false;
+}
+
 std::string as_text(const redisReply& reply) {
   switch (reply.type) {
     case REDIS_REPLY_INTEGER: return std::to_string(reply.integer);
@@ -67,7 +80,7 @@ std::uint16_t free_port() {
   static std::mt19937 random(std::random_device{}());
   while (true) {
     const auto port = static_cast<std::uint16_t>(10'000 + random() % 20'000);
-    if (is_free(port)) return port;
+    if (reserve(port) && is_free(port)) return port;
   }
 }
 
