@@ -41,6 +41,17 @@ class RabbitmqFault : public testing::Test {
     const std::vector<Mutation> one = {put("k", text, 1)};
     return executor_.run(to.publish(0, one, within(span)));
   }
+  // A publisher is healthy before its connection for replies is ready.
+  std::optional<Delivery> delivery_with_reply_address(QueuePublisher& to, QueueConsumer& from) {
+    std::optional<Delivery> delivery;
+    EXPECT_TRUE(eventually([&] {
+      if (!publish(to, "x")) return false;
+      auto some = executor_.run(from.take(100, 1 << 20, soon()));
+      if (!some.empty() && !some.back().reply_to.empty()) delivery = std::move(some.back());
+      return delivery.has_value();
+    }));
+    return delivery;
+  }
   // Everything that is in the queues, straight from the broker.
   std::multiset<std::string> drain() {
     std::multiset<std::string> all;
@@ -177,9 +188,13 @@ TEST_F(RabbitmqFault, InABlackHoleEverythingEndsInTimeAndOthersAreAsked) {
 // While the database is unavailable, writes depend on a new connection within their 5 s.
 TEST_F(RabbitmqFault, AHalfOpenConnectionIsReplacedLongBeforeTheConfirmTimeout) {
   options_.confirm_timeout = 60s;
+  options_.rpc_timeout = 60s;
   const auto to = publisher();
+  ASSERT_TRUE(delivery_with_reply_address(*to, *consumer(queues_->direct())).has_value());
+  const auto lost_before = sink_.lost();
   queues_->proxy().strand();
-  EXPECT_TRUE(eventually([&] { return publish(*to, "again", 1s).has_value(); }, 9s));
+  EXPECT_TRUE(eventually([&] { return publish(*to, "again", 1s).has_value(); }, 5s));
+  EXPECT_TRUE(eventually([&] { return sink_.lost() > lost_before; }, 5s)) << "replies need a new connection, too";
 }
 
 TEST_F(RabbitmqFault, ASlowConnectionStaysWhileItsCallerWaits) {
@@ -301,14 +316,7 @@ TEST_F(RabbitmqFault, AConsumerUnderCutsSeesEverythingAtLeastOnce) {
 TEST_F(RabbitmqFault, AStaleReplyAddressLeadsNowhere) {
   const auto to = publisher();
   const auto from = consumer(queues_->direct());
-  Delivery delivery;
-  ASSERT_TRUE(eventually([&] {
-    if (!publish(*to, "x")) return false;
-    auto some = executor_.run(from->take(100, 1 << 20, soon()));
-    if (some.empty() || some.back().reply_to.empty()) return false;
-    delivery = std::move(some.back());
-    return true;
-  }));
+  const Delivery delivery = delivery_with_reply_address(*to, *from).value();
   queues_->proxy().cut();
   ASSERT_TRUE(eventually([&] { return sink_.lost() > 0; }));
   from->reply(delivery.reply_to, {reply_to(delivery)});

@@ -186,8 +186,14 @@ class ReplyListener {
     return address_;
   }
 
+  void reconnect() {
+    reconnect_ = true;
+    link_.wakeup().signal();
+  }
+
  private:
   void serve(BrokerConnection& connection) {
+    reconnect_ = false;
     connection.open_channel(replies_channel);
     const std::vector<std::string> queues = {open_queue(connection)};
     QueueProbe probe(connection, replies_probe_channel, /*required=*/true);
@@ -209,6 +215,7 @@ class ReplyListener {
         }
       }
       probe.ask(queues);
+      if (reconnect_) connection.lose("the publisher's connection was dead");
       connection.wait(link_.wakeup(), BrokerLink::wait_max, false);
     }
     {  // before the call: what is published after it must not carry the old address
@@ -253,6 +260,7 @@ class ReplyListener {
   Mutex mutex_;
   std::string address_ GUARDED_BY(mutex_);  // the name of the reply queue, while there is one
   bool sent_without_ GUARDED_BY(mutex_) = false;
+  std::atomic<bool> reconnect_{false};
   BrokerLink link_;
 };
 
@@ -320,8 +328,8 @@ void RabbitPublisher::serve(BrokerConnection& connection) {
   while (!connection.lost()) {
     read_frames(connection);
     if (link_.stopping() && messages_.idle()) break;
+    check_confirms(connection);  // first, because a ping needs room in the socket
     if (!connection.blocked()) send_waiting(connection);
-    check_confirms(connection);
     connection.wait(link_.wakeup(), BrokerLink::wait_max, !connection.blocked() && messages_.has_work());
   }
   connection.close();
@@ -423,10 +431,11 @@ void RabbitPublisher::check_confirms(BrokerConnection& connection) {
   if (now - std::max(oldest->sent_at, unblocked_at_) >= options_.confirm_timeout) {
     connection.lose("no confirm within " + std::to_string(options_.confirm_timeout.count()) + " ms");
   } else if (pinged_at_ > heard_at_) {
-    if (now - pinged_at_ >= ping_timeout && oldest->deadline.expired(now)) connection.lose("no answer to a ping");
-  } else if (now - std::max(oldest->sent_at, heard_at_) >= ping_after) {
+    if (now - pinged_at_ < ping_timeout || !oldest->deadline.expired(now)) return;
+    connection.lose("no answer to a ping");
+    if (replies_) replies_->reconnect();  // it takes the same way, so it is probably dead, too
+  } else if (now - std::max(oldest->sent_at, heard_at_) >= ping_after && connection.writable()) {
     pinged_at_ = now;
-    if (!connection.writable()) return;  // the broker reads nothing, which counts as no answer
     connection.send("sending a ping", [](auto* state) {
       amqp_basic_qos_t unlimited{};
       return amqp_send_method(state, plain_channel, AMQP_BASIC_QOS_METHOD, &unlimited);
