@@ -47,7 +47,7 @@ Task<QueuedWrite> Enqueuer::submit(const Mutation& mutation, DecisionWait wait) 
     ++gathering_;
     gathering_bytes_ += mutation.size_bytes();
     gathering_metric_.add();
-    partition.changed.signal(woken);
+    if (may_send(partition)) partition.changed.signal(woken);
   }
   co_return co_await write.result.value();
 }
@@ -62,6 +62,13 @@ bool Enqueuer::refuses(const Write& write, Partition& partition, MonotonicTime n
   return false;
 }
 
+bool Enqueuer::may_send(const Partition& partition) const noexcept {
+  const std::vector<Message>& sent = partition.in_progress;
+  if (sent.size() < options_.messages_in_flight_max) return !partition.gathering.empty();
+  return sent.size() == options_.messages_in_flight_max && sent.back().confirmed_at != MonotonicTime::max() &&
+         partition.gathering.size() >= options_.early_message_mutations;
+}
+
 Task<void> Enqueuer::send_loop(std::size_t index) {
   Partition& partition = partitions_[index];
   while (true) {
@@ -70,7 +77,7 @@ Task<void> Enqueuer::send_loop(std::size_t index) {
     {
       const MutexLock lock(mutex_);
       if (partition.gathering.empty() && closing_) break;
-      if (partition.in_progress.size() < options_.messages_in_flight_max) mutations = begin_message(partition);
+      if (may_send(partition)) mutations = begin_message(partition);
       number = last_message_;
     }
     if (mutations.empty()) {
@@ -90,7 +97,6 @@ Task<void> Enqueuer::send(std::size_t index, std::uint64_t number, std::vector<M
 // The mutations are copied: as soon as the lock is free, a write may be answered and gone.
 std::vector<Mutation> Enqueuer::begin_message(Partition& partition) {
   std::vector<Mutation> mutations;
-  if (partition.gathering.empty()) return mutations;
   Message message{++last_message_, time_.now()};
   std::size_t bytes = 0;
   for (Write* write : partition.gathering) {
@@ -159,13 +165,13 @@ void Enqueuer::confirm(Write& write, MonotonicTime now, Wakeups& woken) {
 
 // Ends messages that need not hold back the next one any longer.
 void Enqueuer::make_room(Partition& partition, MonotonicTime now, Wakeups& woken) {
-  const std::size_t ended = std::erase_if(partition.in_progress, [&](const Message& message) {
+  std::erase_if(partition.in_progress, [&](const Message& message) {
     mutex_.assert_held();
     if (message.confirmed_at == MonotonicTime::max()) return false;
     return message.undecided == 0 || closing_ || workers_silent_ ||
            message.confirmed_at + options_.replies_awaited <= now;
   });
-  if (ended > 0 || closing_) partition.changed.signal(woken);
+  if (may_send(partition) || closing_) partition.changed.signal(woken);
 }
 
 // Until the next reply, even when no write waits any more.

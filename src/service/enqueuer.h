@@ -10,7 +10,8 @@
 //
 // A message is in progress until its replies have come (`replies_awaited` at most), not only until its confirm. So
 // the slower the workers are, the more writes share a message. A message costs the broker far more than the writes in
-// it.
+// it. When `early_message_mutations` have gathered, this cost is small, and one more message may follow a confirmed
+// one. It passes through the broker while the worker is still busy.
 //
 // An unresponsive queue must not hold up every write. A partition is suspect while its oldest message has been
 // unconfirmed for longer than `silence_after`, or while its last message failed. New writes are then refused at once,
@@ -43,6 +44,7 @@ struct EnqueuerOptions {
   std::size_t message_mutations_max = limits::message_mutations_max;
   std::size_t message_bytes_max = limits::message_bytes_max;
   std::size_t messages_in_flight_max = limits::messages_in_flight_max;
+  std::size_t early_message_mutations = limits::message_mutations_max / 2;
   std::size_t pending_mutations_max = limits::pending_mutations_max;  // gathering, over all partitions
   std::size_t pending_bytes_max = limits::pending_bytes_max;
   std::chrono::milliseconds confirm_timeout{2'000};
@@ -124,6 +126,7 @@ class Enqueuer final : public ReplySink {
     Event changed;  // there is something to send, or room for it
   };
 
+  [[nodiscard]] bool may_send(const Partition& partition) const noexcept REQUIRES(mutex_);
   Task<void> send_loop(std::size_t index);
   Task<void> send(std::size_t index, std::uint64_t number, std::vector<Mutation> mutations);
   [[nodiscard]] std::vector<Mutation> begin_message(Partition& partition) REQUIRES(mutex_);

@@ -279,6 +279,29 @@ TEST_F(EnqueuerTest, AMessageIsOnItsWayUntilItsRepliesHaveCome) {
   EXPECT_EQ(messages(), 3U) << "replies are not waited for without end";
 }
 
+TEST_F(EnqueuerTest, OneLargeMessageMayFollowAConfirmedOne) {
+  start({.messages_in_flight_max = 1, .early_message_mutations = 2, .replies_awaited = milliseconds(100)});
+  const Write& first = submit();
+  const Write& second = submit();
+  const Write& third = submit();
+  EXPECT_EQ(messages(), 1U) << "the first is not confirmed";
+  end(0);
+  ASSERT_EQ(messages(), 2U);
+  end(1);
+  reply(first);
+  submit();
+  EXPECT_EQ(messages(), 2U) << "too small";
+  submit();
+  ASSERT_EQ(messages(), 3U);
+  end(2);
+  submit();
+  submit();
+  EXPECT_EQ(messages(), 3U) << "two are in progress";
+  reply(second);
+  reply(third);
+  EXPECT_EQ(messages(), 4U);
+}
+
 // Bounds
 // ----------------------------------------------------------------------------------------------------------------
 
