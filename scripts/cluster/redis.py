@@ -85,6 +85,8 @@ class RedisTier(Tier):
         if len(stopped) == NODES:
             for node in stopped:
                 (node.home / "nodes.conf").unlink(missing_ok=True)
+        for node in stopped:
+            (node.home / "dump.rdb").unlink(missing_ok=True)  # of a replica that was killed while it loaded this file
 
     def form(self):
         """Replaces `redis-cli --cluster create`: fixed roles, and one second instead of several. Continues an

@@ -212,6 +212,24 @@ def test_a_redis_cluster_that_was_half_formed_is_completed(scratch):
         made.stop(say=lambda text: None)
 
 
+def test_redis_starts_without_old_keys(scratch):
+    """A replica receives its primary's keys as a file. A node that loads it at its start cannot join a new cluster."""
+    made = Cluster.make(scratch / "data", free_ports=True, sql="single")
+    nodes = made.tiers["redis"].components
+    try:
+        made.start("redis")
+        left = [node.name for node in nodes if (node.home / "dump.rdb").exists()]
+        nodes[0].call("SET", "b", "old")  # slot 3300
+        nodes[0].call("SAVE")  # as if it was killed before it could delete the file
+        for node in nodes:
+            made.kill(node.name)
+        made.start("redis")
+        assert nodes[0].call("DBSIZE") == 0
+        assert not left
+    finally:
+        made.stop(say=lambda text: None)
+
+
 def roles(nodes):
     return [node.fields("INFO", "replication")["role"] for node in nodes]
 
