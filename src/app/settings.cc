@@ -282,7 +282,7 @@ constexpr Setting table[] = {
     {"queue-in-flight", "1", "number", for_serve,
      PUT { return put_number(s.enqueuer.messages_in_flight_max, v, 1, 64); },
      "Messages per queue that may wait for the workers' replies; later writes share the next message. A higher number "
-     "shortens the wait if there are few writes. A lower one saves CPU time. One more is sent when it is half full."},
+     "shortens the wait if there are few writes. A lower one saves CPU time. Under load, one more message may wait."},
     {"queue-when", "always", "choice", for_serve,
      PUT { return put_choice(s.writer.queue_when_slow, v, {{"always", false}, {"slow", true}}); },
      "`always`: writes go through the queue. `slow`: only while the store is slow or unavailable; saves CPU time."},

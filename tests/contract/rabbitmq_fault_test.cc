@@ -205,6 +205,14 @@ TEST_F(RabbitmqFault, ASlowConnectionStaysWhileItsCallerWaits) {
   EXPECT_TRUE(sent.has_value()) << sent.error().message;
 }
 
+TEST_F(RabbitmqFault, TheConfirmTimeoutEndsAConnectionEvenIfItsCallerWaits) {
+  const auto to = publisher();
+  queues_->proxy().strand();
+  const auto sent = publish(*to, "swallowed");
+  ASSERT_FALSE(sent.has_value());
+  EXPECT_NE(sent.error().message.find("no confirm within"), std::string::npos) << sent.error().message;
+}
+
 // A broker that stops reading: the buffers fill up, and librabbitmq would hang in its send for ever.
 TEST_F(RabbitmqFault, ABrokerThatDoesNotReadMakesPublishesFailInBoundedTime) {
   options_.unconfirmed_bytes_max = std::size_t{256} << 20;

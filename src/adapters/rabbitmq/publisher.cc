@@ -433,7 +433,7 @@ void RabbitPublisher::check_confirms(BrokerConnection& connection) {
   } else if (pinged_at_ > heard_at_) {
     if (now - pinged_at_ < ping_timeout || !oldest->deadline.expired(now)) return;
     connection.lose("no answer to a ping");
-    if (replies_) replies_->reconnect();  // it takes the same way, so it is probably dead, too
+    if (replies_) replies_->reconnect();  // its connection is probably dead, too
   } else if (now - std::max(oldest->sent_at, heard_at_) >= ping_after && connection.writable()) {
     pinged_at_ = now;
     connection.send("sending a ping", [](auto* state) {

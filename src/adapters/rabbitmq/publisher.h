@@ -86,7 +86,7 @@ class UnconfirmedMessages {
     MonotonicTime sent_at;
     Deadline deadline;
   };
-  // Of the messages that were sent.
+  // The oldest message that was sent and is not confirmed yet.
   [[nodiscard]] std::optional<Oldest> oldest() const {
     const MutexLock lock(mutex_);
     if (sent_.empty()) return std::nullopt;
