@@ -71,6 +71,7 @@ Settings make_settings(Random random, unsigned size) {
   s.enqueuer.probe_interval = ms(random.between(20, 100));
   s.enqueuer.workers_silent_after = ms(random.between(30, 300));
   s.enqueuer.overtaken_after = ms(random.between(10, 100));
+  if (s.enqueuer.overtaken_after.count() % 2 == 0) s.enqueuer.early_message_mutations = 1;
   s.enqueuer.replies_awaited = ms(random.chance(50) ? 0 : random.between(5, 50));
 
   s.batcher.batch_mutations_max = one_of<std::size_t>(random, {1, 2, 512});
