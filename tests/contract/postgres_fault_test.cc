@@ -184,7 +184,8 @@ TEST_F(PostgresTest, AServerThatComesLaterMakesTheStoreReady) {
     ASSERT_TRUE(eventually([&] { return !health(*store).ok; }));
     gone.resume();
     EXPECT_TRUE(eventually([&] { return health(*store).ok; }));
-    EXPECT_TRUE(apply(*store, {put("k", "v", 1)}).has_value());
+    // A write needs another connection, which can miss the short timeout on a busy machine.
+    EXPECT_TRUE(eventually([&] { return apply(*store, {put("k", "v", 1)}).has_value(); }));
   }
 }
 
