@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -44,7 +45,7 @@ class Gatherer {
   };
 
  public:
-  // `work_came` is called after each submitted call, without a lock.
+  // `work_came` is called after each submission, without a lock.
   Gatherer(GathererOptions options, std::function<void()> work_came)
       : options_(std::move(options)), work_came_(std::move(work_came)) {}
   Gatherer(const Gatherer&) = delete;
@@ -56,6 +57,20 @@ class Gatherer {
     if (const Error* const refused = add(call)) co_return fail(*refused);
     work_came_();
     co_return co_await call.answer.value();
+  }
+  // One call for each item, all in one coroutine. Each is refused, taken and answered on its own.
+  Task<std::vector<Result<Answer>>> submit_all(std::vector<Item> items, Deadline deadline) {
+    std::vector<std::optional<Call>> calls(items.size());  // a call cannot be moved
+    for (std::size_t i = 0; i < items.size(); ++i) {
+      const std::size_t bytes = items[i].size_bytes();
+      Call& call = calls[i].emplace(std::move(items[i]), bytes, deadline);
+      if (const Error* const refused = add(call)) call.answer.deliver(fail(*refused));
+    }
+    work_came_();
+    std::vector<Result<Answer>> answers;
+    answers.reserve(calls.size());
+    for (std::optional<Call>& call : calls) answers.push_back(co_await call->answer.value());
+    co_return answers;
   }
 
   // The calls of one round trip. Can be used again for the next.

@@ -39,6 +39,9 @@ class GroupCommit {
   // deadline_exceeded (the time ran out before the store got the mutation). outcome_unknown: the store got it and did
   // not answer in time.
   Task<Result<Outcome>> submit(Mutation mutation, Deadline deadline);
+  Task<std::vector<Result<Outcome>>> submit_all(std::vector<Mutation> mutations, Deadline deadline) {
+    return writes_.submit_all(std::move(mutations), deadline);
+  }
 
   // Ends the calls whose deadline has passed. To be called a few times per second.
   void expire(MonotonicTime now) { writes_.expire(now); }

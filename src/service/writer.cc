@@ -10,10 +10,6 @@
 namespace armazem {
 namespace {
 
-Mutation make_mutation(const WriteRequest& request, Version version) {
-  return {request.kind, request.key, request.value, version, request.condition, request.expires_at_ms};
-}
-
 WriteAnswer::Kind answer_kind(Effect effect) noexcept {
   switch (effect) {
     case Effect::created: return WriteAnswer::Kind::created;
@@ -74,7 +70,8 @@ Task<WriteResult> Writer::write(WriteRequest request) {
   if (request.respond_async) wait = {MonotonicTime::min()};
   const Deadline retry_until = Deadline::after(time_.now(), 2 * options_.store_timeout);
   for (bool overtaken = false;; overtaken = true) {
-    const Attempt attempt = co_await send(make_mutation(request, version), request, wait, overtaken);
+    Mutation mutation{request.kind, request.key, request.value, version, request.condition, request.expires_at_ms};
+    const Attempt attempt = co_await send(std::move(mutation), request, wait, overtaken);
     if (attempt.accepted) {
       co_return WriteResult{version, WriteAnswer{WriteAnswer::Kind::accepted, version, false}, true};
     }
@@ -98,12 +95,14 @@ Task<WriteResult> Writer::write(WriteRequest request) {
   }
 }
 
-Task<Result<Outcome>> Writer::restore(Mutation mutation) {
-  Result<Outcome> outcome =
-      co_await store_.submit(std::move(mutation), Deadline::after(time_.now(), options_.store_timeout));
-  if (is_locked(outcome)) co_return fail(key_locked());
-  if (outcome && outcome->verdict == Verdict::damaged) co_return fail(record_damaged());
-  co_return outcome;
+Task<std::vector<Result<Outcome>>> Writer::restore(std::vector<Mutation> mutations) {
+  const Deadline deadline = Deadline::after(time_.now(), options_.store_timeout);
+  std::vector<Result<Outcome>> outcomes = co_await store_.submit_all(std::move(mutations), deadline);
+  for (Result<Outcome>& outcome : outcomes) {
+    if (is_locked(outcome)) outcome = fail(key_locked());
+    if (outcome && outcome->verdict == Verdict::damaged) outcome = fail(record_damaged());
+  }
+  co_return outcomes;
 }
 
 // Another program keeps the key locked, and there is no other way to write it.

@@ -82,9 +82,9 @@ class Writer {
   // queued for certain.
   Task<WriteResult> write(WriteRequest request);
 
-  // Brings a record back under the version that it had, by the direct path. Durable when it returns without an error.
+  // Brings records back under the versions that they had, by the direct path. Each one without an error is durable:
   // `applied` unless the key holds something newer (`superseded` or `indeterminate`), which then stays.
-  Task<Result<Outcome>> restore(Mutation mutation);
+  Task<std::vector<Result<Outcome>>> restore(std::vector<Mutation> mutations);
 
  private:
   struct Attempt {

@@ -109,11 +109,12 @@ def test_every_operation_of_a_batch(ring, make_client, right, where):
 def test_a_restore_needs_admin_and_write_on_its_key(start_server, make_client, tmp_path):
     """The key of the monitoring, or of an administrator of one team, must not overwrite every value."""
     file = tmp_path / "keys.jsonl"
-    key = create(file, "--scope", "admin", "--scope", "write:team/")
+    key = create(file, "--scope", "admin,metrics", "--scope", "write:team/")
     client = make_client(start_server("--keys", file))
     operations = [{"op": "restore", "key": where, "value": "x", "version": "0193a1b2-c3d4-7001-8abc-0123456789ab"} for where in (INSIDE, OUTSIDE)]
     answer = client.request("POST", "/batch", {**JSON, **bearer(key)}, batch(*operations))
     assert [result["status"] for result in answer.json()["results"]] == [201, 403], answer
+    assert b'armazem_access_denied_total{reason="forbidden"} 1\n' in client.request("GET", "/metrics", bearer(key)).body
 
 
 def test_a_refused_write_changes_nothing(ring, make_client):

@@ -50,11 +50,16 @@ class BatchRun {
     has_reads_ = !reads.empty();
     TaskScope running(co_await this_executor());
     std::size_t edits = 0;
+    std::vector<std::size_t> restores;  // that are the only write of their key, as in an import
     for (const auto& [key, places] : writes) {
-      running.spawn(write_in_order(places));
+      const StoreOperation& first = operations_[places[0]];
+      if (places.size() > 1 || first.kind != OperationKind::restore) running.spawn(write_in_order(places));
+      else if (const auto problem = check(first)) refuse(places[0], *problem);
+      else restores.push_back(places[0]);
       const bool edited = std::ranges::any_of(places, [this](std::size_t i) { return is_edit(operations_[i]); });
       if (edited && ++edits % reads_at_once == 0) co_await running.join();
     }
+    if (!restores.empty()) (void)co_await restore(restores);
     bool full = false;
     for (std::size_t i = 0; i < reads.size(); ++i) {
       if (i % reads_at_once == 0) {
@@ -88,11 +93,7 @@ class BatchRun {
       if (problem) {
         refuse(place, *problem);
       } else if (operation.kind == OperationKind::restore) {
-        Mutation mutation{Mutation::Kind::put, *operation.key,      std::move(operation.value),
-                          operation.version,   operation.condition, operation.expires_at_ms};
-        const Result<Outcome> outcome = co_await services_.writer->restore(std::move(mutation));
-        failed = !outcome;
-        answer_restore(place, outcome);
+        failed = !co_await restore(std::span(&place, 1));
       } else if (is_edit(operation)) {
         const bool adds = operation.kind == OperationKind::add;
         // For the op id: no put has such a type.
@@ -113,6 +114,19 @@ class BatchRun {
         answer_write(place, result);
       }
     }
+  }
+
+  // Returns whether each has an outcome.
+  Task<bool> restore(std::span<const std::size_t> places) {
+    std::vector<Mutation> all;
+    all.reserve(places.size());
+    for (const std::size_t place : places) {
+      StoreOperation& op = operations_[place];
+      all.push_back({Mutation::Kind::put, *op.key, std::move(op.value), op.version, op.condition, op.expires_at_ms});
+    }
+    const std::vector<Result<Outcome>> outcomes = co_await services_.writer->restore(std::move(all));
+    for (std::size_t i = 0; i < places.size(); ++i) answer_restore(places[i], outcomes[i]);
+    co_return std::ranges::all_of(outcomes, &Result<Outcome>::has_value);
   }
 
   // An Idempotency-Key has no blanks, so no other request has the same text.

@@ -268,6 +268,24 @@ TEST_F(BatchTest, RestoresKeepTheirVersion) {
   EXPECT_EQ(results(restore("a", "x", old)), json::array({all[0]})) << "again it is the same";
 }
 
+TEST_F(BatchTest, RestoresThatGoTogetherEndEachOnItsOwn) {
+  GroupCommit narrow(applier_, threads_, time_, {.batch_mutations_max = 1, .pending_bytes_max = 1'000});
+  Writer writer(narrow, nullptr, clock_, ops_, time_);
+  services_.writer = &writer;
+  store_.fail_next(1, {ErrorCode::outcome_unknown, "no answer"});
+  const Version old = test::version(1, 1);
+  const std::string no_room = restore("b", std::string(1'000, 'x'), old);
+  EXPECT_EQ(statuses(results(restore("c", "z", old) + "," + restore("a", "x", old) + "," + no_room)), "201 504 503 ");
+  EXPECT_EQ(stored("a") + stored("b") + stored("c"), "(none)(none)z");
+}
+
+TEST_F(BatchTest, AFailedRestoreStopsTheLaterWritesOfItsKey) {
+  store_.fail_next(1, {ErrorCode::outcome_unknown, "no answer"});
+  const json::array all = results(restore("a", "x", test::version(1, 1)) + R"(,{"op":"put","key":"a","value":"y"})");
+  EXPECT_EQ(statuses(all), "504 503 ");
+  EXPECT_EQ(stored("a"), "(none)");
+}
+
 TEST_F(BatchTest, ARestoreDoesNotReplaceWhatIsNewer) {
   const json::array put = results(R"({"op":"put","key":"a","value":"new"})");
   const Version older = Version::make(Tick::from_ms(time_.wall_ms() - 10), OpId(7));
