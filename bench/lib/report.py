@@ -112,7 +112,7 @@ def _keys(results):
         return None
 
     def words():
-        parts = [f"Random keys, uniformly distributed; {keys['warm_up_seconds']} s of warm-up for each server."]
+        parts = [f"Random keys, uniformly distributed. Each server first reads every block, then random keys for {keys['warm_up_seconds']} s."]
         for run in keys["runs"]:
             parts.append(f"### {run['settings'].capitalize() if run['settings'][0] != '-' else '`' + run['settings'] + '`'}\n\n"
                          f"The database of {keys['large']:,} keys has {_mib(run['database_bytes'])} on disk. At the end, its server had "

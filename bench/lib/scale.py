@@ -1,8 +1,9 @@
 """Compares random GETs at 10 million and at 10 thousand keys, with the default and with a large block cache."""
+import json
 import re
 from pathlib import Path
 
-from lib import cpu, rounds
+from lib import cpu, probe, rounds
 from lib.armazem import Armazem, StoreBench, directory_bytes
 from lib.processes import Failed
 from lib.rounds import Contestant
@@ -12,6 +13,8 @@ SMALL = 10_000
 KEYS_PER_SECOND_AT_LEAST = 20_000  # a load slower than this is stuck
 DISK_BYTES_PER_KEY = 400           # with room for compaction
 COMPACTION_SECONDS = 300
+KEYS_PER_BLOCK_AT_LEAST = 20
+BATCH_KEYS = 1_000
 
 
 def keys(bench):
@@ -48,6 +51,7 @@ def _contestant(bench, server, count):
         return [count, seed * 1000 + 1]
 
     def warm_up():
+        _read_every_block(server, count)
         first = bench.wrk.diagnose("get_random.lua", server.base, args(0))
         return first if first["invalid"] else bench.wrk.run("get_random.lua", server.base, args(1), bench.keys_warm_up)
 
@@ -55,6 +59,17 @@ def _contestant(bench, server, count):
         "small" if count == SMALL else "large", f"{count:,} keys", server.groups,
         measure=lambda number: bench.wrk.run("get_random.lua", server.base, args(number + 2), bench.seconds),
         warm_up=warm_up, server=server)
+
+
+def _read_every_block(server, count):
+    """On a slow machine, the random reads of the warm-up reach only some blocks. The rounds would then measure the disk."""
+    numbers = range(0, count, KEYS_PER_BLOCK_AT_LEAST)
+    for first in range(0, len(numbers), BATCH_KEYS):
+        operations = [{"op": "get", "key": f"key-{number:08}"} for number in numbers[first:first + BATCH_KEYS]]
+        body = json.dumps({"operations": operations})
+        answer = probe.request(server.port, "POST", "/batch", body, {"Content-Type": "application/json"}, seconds=60)[2]
+        if answer.count(b'"status":200') != len(operations):
+            raise Failed(f"the warm-up could not read all keys of a batch: {answer[:300]!r}")
 
 
 def _memory(contestants):
