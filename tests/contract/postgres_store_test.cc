@@ -259,6 +259,40 @@ TEST_F(PostgresStoreTest, ABatchThatIsTooLargeForOneMessageIsSentInParts) {
   EXPECT_NE(single.error().message.find("bigger than maximum"), std::string::npos) << single.error().message;
 }
 
+// CockroachDB reads whole rows, so a page of large values can exceed its --max-sql-memory.
+TEST_F(PostgresStoreTest, AListLooksAtFewerRowsWhenTheDatabaseHasNoMemory) {
+  const auto store = open();
+  std::vector<Mutation> batch;
+  for (std::uint64_t i = 10; i < 50; ++i) batch.push_back(put("k" + std::to_string(i), "v", i));
+  ASSERT_TRUE(apply(*store, batch).has_value());
+  auto sql = schema_->session();
+  const auto limit_rows_per_statement = [&](int rows) {
+    sql.run("CREATE OR REPLACE FUNCTION fits() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN "
+            "IF length(set_config('test.read', concat(current_setting('test.read', true), '.'), true)) > " +
+            std::to_string(rows) + " THEN RAISE EXCEPTION 'memory budget exceeded' USING ERRCODE = '53200'; END IF; "
+            "RETURN true; END $$");
+  };
+  limit_rows_per_statement(10);
+  sql.run("ALTER TABLE armazem_records RENAME TO stored");
+  sql.run("CREATE VIEW armazem_records AS SELECT * FROM stored WHERE fits()");
+
+  std::vector<std::string> listed;
+  ScanRequest request;
+  do {
+    const auto page = executor_.run(store->scan(request, soon()));
+    ASSERT_TRUE(page.has_value()) << page.error().message;
+    for (const ScanEntry& entry : page->entries) listed.push_back(entry.key.text());
+    request.after = page->next_after;
+  } while (request.after);
+  ASSERT_EQ(listed.size(), batch.size());
+  for (std::size_t i = 0; i < batch.size(); ++i) EXPECT_EQ(listed[i], batch[i].key.text());
+
+  limit_rows_per_statement(0);
+  const auto none = executor_.run(store->scan(request, soon()));
+  ASSERT_FALSE(none.has_value());
+  EXPECT_EQ(none.error().code, ErrorCode::overloaded);
+}
+
 // CockroachDB announces for days that it will refuse most transactions.
 TEST_F(PostgresStoreTest, TheLogSaysOnceThatTheDatabaseNeedsALicence) {
   PostgresOptions one_connection = options();

@@ -250,7 +250,7 @@ Task<void> PgPool::lend(PgConnection& connection, MonotonicTime replace_at) {
 }
 
 Task<Result<PgResult>> PgPool::read(const PgStatement& statement, std::vector<std::string> parameters,
-                                    Deadline deadline) {
+                                    Deadline deadline, PgErrorKind* failure) {
   const std::vector<std::string_view> views(parameters.begin(), parameters.end());
   for (int attempts = 1;; ++attempts) {
     const Result<PgLease> lease = co_await borrow(deadline);
@@ -260,6 +260,7 @@ Task<Result<PgResult>> PgPool::read(const PgStatement& statement, std::vector<st
     PgReply reply = co_await connection.finish(deadline);
     if (!reply.failure) co_return std::move(reply.results.front());
     const PgErrorKind kind = note_failure(connection, *reply.failure);
+    if (failure != nullptr) *failure = kind;
     if (deadline.expired(MonotonicClock::now())) co_return fail(timed_out());
     if (kind == PgErrorKind::locked) continue;  // the whole table
     if (!may_read_again(kind) || attempts >= read_attempts_max) co_return fail(reply.failure->error("reading"));

@@ -45,7 +45,9 @@ class PgPool {
   Task<Result<std::optional<Record>>> get(std::string key, Deadline deadline);
   Task<Result<PgLease>> borrow(Deadline deadline);
   // One statement that only reads, on a borrowed connection; repeated on another one if that fails.
-  Task<Result<PgResult>> read(const PgStatement& statement, std::vector<std::string> parameters, Deadline deadline);
+  // `failure` gets the kind of the last failure of the statement, if there was one.
+  Task<Result<PgResult>> read(const PgStatement& statement, std::vector<std::string> parameters, Deadline deadline,
+                              PgErrorKind* failure = nullptr);
 
   // Counts it. If the server is shutting down or does not accept writes, other hosts are tried first for a while.
   PgErrorKind note_failure(const PgConnection& connection, const PgFailure& failure);

@@ -88,22 +88,32 @@ Result<PgTarget> parse_postgres_url(std::string_view url) {
 
 namespace {
 
+std::vector<std::string> scan_parameters(const ScanRequest& request, std::size_t rows_max) {
+  KeyRange range = key_range(request);
+  return {std::move(range.first),
+          std::move(range.end),
+          pg_bigint(rows_max),
+          pg_bigint(request.now_ms),
+          pg_bigint(request.limit),
+          pg_bigint(std::max<std::size_t>(request.bytes_max, 1)),
+          std::string(1, request.keys_only ? '\0' : '\1')};
+}
+
 // A page is one statement. It looks at a bounded number of rows, dead ones included, so a page may end early, or be
 // empty, with more to follow. The server cuts a page by its bytes before it sends it.
 Task<Result<ScanPage>> read_page(PgPool& pool, ScanRequest request, Deadline deadline) {
   if (auto checked = check_page(request.limit, limits::scan_entries_max); !checked) co_return fail(checked.error());
   enum Column : int { is_live = RecordColumn::others, rows_seen, value_bytes };
   constexpr std::size_t extra_rows = 100;  // so that a few deletes do not make a page short
-  const std::size_t rows_max = request.limit + extra_rows;
-  KeyRange range = key_range(request);
-  std::vector<std::string> parameters{std::move(range.first),
-                                      std::move(range.end),
-                                      pg_bigint(rows_max),
-                                      pg_bigint(request.now_ms),
-                                      pg_bigint(request.limit),
-                                      pg_bigint(std::max<std::size_t>(request.bytes_max, 1)),
-                                      std::string(1, request.keys_only ? '\0' : '\1')};
-  const Result<PgResult> rows = co_await pool.read(sql::scan_rows, std::move(parameters), deadline);
+  std::size_t rows_max = request.limit + extra_rows;
+  PgErrorKind failure = PgErrorKind::unknown;
+  Result<PgResult> rows = co_await pool.read(sql::scan_rows, scan_parameters(request, rows_max), deadline, &failure);
+  // CockroachDB keeps all rows that it looks at in memory, with their values.
+  while (!rows && failure == PgErrorKind::no_memory && rows_max > 1) {
+    rows_max = std::max<std::size_t>(rows_max / 8, 1);
+    failure = PgErrorKind::unknown;
+    rows = co_await pool.read(sql::scan_rows, scan_parameters(request, rows_max), deadline, &failure);
+  }
   if (!rows) co_return fail(rows.error());
   ScanPage page;
   for (int row = 0; row < rows->rows(); ++row) {
