@@ -28,10 +28,12 @@ def sql(cluster):
 
 
 @pytest.mark.parametrize("holder, renewed", [("postgres-1", True), (None, True), ("postgres-2", False)])
-def test_a_primary_with_a_new_lease_takes_no_key_of_another(sql, holder, renewed):
+def test_a_primary_with_a_new_lease_takes_no_key_of_another(sql, monkeypatch, holder, renewed):
     """It was paused for so long that another one may have acknowledged writes. Patroni gets a new lease before it looks."""
     if patroni_node.Etcd3._update_leader is not patroni_node.renew_leader_key:
         pytest.skip("this version of Patroni compares the key itself")
+    # The watcher is a thread that cannot be stopped, and prints errors once etcd is gone.
+    monkeypatch.setattr("patroni.dcs.etcd3.PatroniEtcd3Client.start_watcher", lambda client: None)
     password = sql.servers[0].settings.secret("etcd")
     node = patroni_node.Etcd3({"hosts": [f"127.0.0.1:{sql.etcd[0].port}"], "username": "root", "password": password, "ttl": 20,
                                "retry_timeout": 5, "loop_wait": 2, "scope": uuid.uuid4().hex, "name": "postgres-1"})
