@@ -39,7 +39,7 @@ def programs():
 
 def erlang_arguments():
     arguments = f"-kernel inet_dist_use_interface {{127,0,0,1}} -start_epmd false +S {schedulers()}:{schedulers()}"
-    # Every minute, RabbitMQ 3.10 boots a second Erlang VM, only to make sure that epmd runs. That takes a core for 0.3 s,
+    # Every minute, RabbitMQ 3.10 boots a second Erlang VM, only to make sure that epmd runs. That keeps a core busy,
     # and writes wait. With +V, this VM starts epmd if necessary, prints its version and ends.
     # RabbitMQ 4 needs the VMs that it starts, so only 3.10 gets this flag.
     if "rabbitmq_server-3.10." in str((programs() / "rabbitmq-server").resolve()):
