@@ -217,7 +217,7 @@ stage_extras() {
   need_packages load || true
   build_release
   ARMAZEM_TEST_TLS=1 pytests "HTTP over TLS" release tests/http/test_{store_basics,batch,list,list_stream,ranges,gzip,conditional_writes,shutdown}.py "${side_by_side[@]}"
-  pytests "examples and the JMeter plan" release tests/examples tests/load
+  pytests "examples, the JMeter plan and the benchmark" release tests/examples tests/load
   pytests "packages of clients, and tools that read the OpenAPI document" release tests/{web,clients,http} -m installs "${side_by_side[@]}"
   build release -DARMAZEM_BENCH=ON
 }

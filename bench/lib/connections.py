@@ -29,7 +29,7 @@ class Connection:
     def ask(self, method, path, body=b""):
         """The status; the body is read and dropped."""
         length = f"Content-Length: {len(body)}\r\n" if method == "PUT" else ""
-        self.socket.sendall(f"{method} {path} HTTP/1.1\r\nHost: bench\r\n{length}\r\n".encode() + body)
+        self.socket.sendall(f"{method} {path} HTTP/1.1\r\nHost: localhost\r\n{length}\r\n".encode() + body)
         while b"\r\n\r\n" not in self.rest:
             self._read()
         head, _, self.rest = self.rest.partition(b"\r\n\r\n")
