@@ -108,7 +108,7 @@ Task<Result<ScanPage>> read_page(PgPool& pool, ScanRequest request, Deadline dea
   std::size_t rows_max = request.limit + extra_rows;
   PgErrorKind failure = PgErrorKind::unknown;
   Result<PgResult> rows = co_await pool.read(sql::scan_rows, scan_parameters(request, rows_max), deadline, &failure);
-  // CockroachDB keeps all rows that it looks at in memory, with their values.
+  // CockroachDB reads whole rows, so large values can exceed its memory for statements.
   while (!rows && failure == PgErrorKind::no_memory && rows_max > 1) {
     rows_max = std::max<std::size_t>(rows_max / 8, 1);
     failure = PgErrorKind::unknown;
