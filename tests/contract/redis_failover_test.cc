@@ -177,8 +177,12 @@ TEST_F(RedisFailover, AnEntryFromBeforeBlocksNoPutAndCreatesNothing) {
   ASSERT_TRUE(lease && lease->lease);
   ASSERT_TRUE(copy_entries_to(heir, 4));
 
-  ASSERT_EQ(cluster_->ask(heir, {"CLUSTER", "FAILOVER"}), "OK");
-  ASSERT_TRUE(wait_for([&] { return primary(put) == heir; }, 20s));
+  // A node that has just restarted may not receive the votes. Redis then gives up after 5 s and does not try again.
+  const auto take_over = [&] {
+    (void)cluster_->ask(heir, {"CLUSTER", "FAILOVER"});  // refused if the last attempt succeeded late
+    return wait_for([&] { return primary(put) == heir; }, 6s);
+  };
+  ASSERT_TRUE(wait_for(take_over, 30s));
   // A lease that was granted before is worth nothing: who knows what was put behind it.
   EXPECT_FALSE(fill(leased, record_of("slow", 1), *lease->lease));
   EXPECT_TRUE(write_in_time(put, record_of("rolled back", 5)));
