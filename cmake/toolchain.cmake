@@ -4,7 +4,7 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+if(ARMAZEM_QUICK_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # The parts of -O2 that make this program faster. The others take a fifth of a build.
   set(CMAKE_CXX_FLAGS_RELEASE "-O1 -finline-small-functions -fipa-sra -foptimize-sibling-calls -DNDEBUG")
 endif()
