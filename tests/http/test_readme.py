@@ -20,6 +20,7 @@ NOT_RUN = {
     "scripts/release.sh --dry-run": "builds for minutes; tests/packages runs it",
     "sudo apt install ./build/release/0.2.0/armazem_*.deb": "needs root and changes the machine; tests/packages does it in a fresh system",
     "./start.sh": "may install packages and build; tests/distributions runs it in a fresh system",
+    "./test.sh": "is what runs this test",
     "./start.sh --docker": "starts a whole cluster; tests/docker runs it",
     "./start.sh --cluster": "starts 20 processes on fixed ports; tests/cluster and tests/e2e start theirs",
     "./start.sh --cluster --status": "needs the cluster of the line before",
