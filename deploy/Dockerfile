@@ -4,9 +4,11 @@ ARG BASE=debian:bookworm-slim
 FROM ${BASE} AS runtime
 SHELL ["/bin/bash", "-o", "pipefail", "-c"]
 COPY scripts/packages.sh /tmp/packages.sh
+# A new volume at /var/lib/armazem takes over the owner of this directory.
 RUN . /tmp/packages.sh && apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $runtime_packages \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/apt/archives/*.deb /var/cache/debconf/*-old /var/log/*.log /tmp/packages.sh \
- && useradd --system --uid 10001 --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin armazem
+ && useradd --system --uid 10001 --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin armazem \
+ && install -d -o 10001 -g 10001 -m 700 /var/lib/armazem
 ARG VERSION=unknown
 ARG COMMIT=unknown
 LABEL org.opencontainers.image.title=armazem org.opencontainers.image.version=$VERSION org.opencontainers.image.revision=$COMMIT
@@ -23,11 +25,14 @@ COPY scripts/packages.sh /source/scripts/packages.sh
 RUN . /source/scripts/packages.sh && need_packages build
 COPY . /source
 WORKDIR /source
+# The libraries come before the commit is known, so that the same sources under another commit are only linked again.
+RUN cmake --preset package && cmake --build build/package --target armazem_app armazem_load
 ARG COMMIT=unknown
-RUN cmake --preset release -DARMAZEM_TESTS=OFF -DARMAZEM_BENCH=OFF -DARMAZEM_COMMIT=$COMMIT \
- && cmake --build --preset release --target armazem && strip build/release/bin/armazem build/release/bin/armazem-bench
+RUN cmake --preset package -DARMAZEM_COMMIT=$COMMIT \
+ && cmake --build build/package --target armazem && strip build/package/bin/armazem build/package/bin/armazem-bench
 
 FROM runtime
-COPY --from=build /source/build/release/bin/armazem /source/build/release/bin/armazem-bench /usr/local/bin/
+COPY --from=build /source/build/package/bin/armazem /source/build/package/bin/armazem-bench /usr/local/bin/
+COPY deploy/single-server.sh /usr/local/bin/armazem-single
 # Fails the build if a library is missing.
 RUN ["armazem", "--version"]
