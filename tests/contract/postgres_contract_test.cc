@@ -34,6 +34,7 @@ TEST(PostgresServer, SaysItsVersion) {
   if (!postgres_url()) GTEST_SKIP() << "ARMAZEM_TEST_POSTGRES is not set";
   const std::string version = SqlSession(*postgres_url()).run("SELECT version()");
   std::cout << "server: " << version << "\n";
+  EXPECT_TRUE(version.starts_with("PostgreSQL ") || version.starts_with("CockroachDB ")) << version;
 }
 
 INSTANTIATE_TEST_SUITE_P(Stores, StoreContract,

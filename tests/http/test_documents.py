@@ -5,11 +5,10 @@ import re
 import pytest
 
 from support.checks import assert_problem
+from support.server import ROOT
 
-PATHS = {"/store", "/batch", "/store/{key}", "/operations/{version}", "/access", "/health/live", "/health/ready", "/metrics", "/openapi.json", "/",
-         "/swagger-ui/{file}"}
 OPERATIONS = {"/store": {"get", "head", "put", "delete"}, "/store/{key}": {"get", "head", "put", "delete"}, "/batch": {"post"}, "/operations/{version}": {"get", "head"},
-              "/access": {"get", "head"},
+              "/access": {"get", "head"}, "/watch": {"get"}, "/cluster": {"get"}, "/cluster/history": {"get"}, "/slow": {"get"},
               "/health/live": {"get"}, "/health/ready": {"get"}, "/metrics": {"get"}}
 METHODS = {"get", "put", "post", "delete", "options", "head", "patch", "trace"}
 TYPES = {"html": "text/html", "css": "text/css", "js": ("text/javascript", "application/javascript"), "png": "image/png", "svg": "image/svg+xml", "json": "application/json"}
@@ -23,10 +22,19 @@ def openapi(client):
     return response.json()
 
 
+def routes_of_the_server():
+    """From the table in which the router looks paths up, so that a new route cannot be forgotten here."""
+    source = (ROOT / "src/http/protocol/message.h").read_text()
+    table = re.search(r"route_count> names\{(.*?)\};", source, re.DOTALL)[1]
+    return {"/swagger-ui/{file}" if name == "/swagger-ui" else name for name in re.findall(r'"(/[^"]*)"', table)}
+
+
 def test_openapi_names_every_route_and_operation(openapi):
     assert re.fullmatch(r"3\.1\.\d+", openapi["openapi"])
     assert openapi["info"]["title"] and openapi["info"]["version"]
-    assert PATHS <= set(openapi["paths"]), f"missing: {PATHS - set(openapi['paths'])}"
+    paths = routes_of_the_server()
+    assert paths >= set(OPERATIONS), "the table of routes was misread"
+    assert paths <= set(openapi["paths"]), f"missing: {paths - set(openapi['paths'])}"
     for path, wanted in OPERATIONS.items():
         assert wanted <= set(openapi["paths"][path]) & METHODS, path
 

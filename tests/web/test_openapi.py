@@ -1,5 +1,6 @@
 """openapi.json against the server that serves it: valid, complete, and every example in it happens as written."""
 import json
+import os
 import re
 from collections import namedtuple
 from urllib.parse import quote
@@ -51,9 +52,24 @@ def served_file(served, tmp_path):
 
 
 @pytest.fixture(scope="module")
-def answers():
-    """Filled by test_example, judged by test_answers_fit_their_schemas."""
-    return []
+def answer_to(server):
+    """Runs an example, once however many tests ask for its answer."""
+    answers = {}
+
+    def run(pair):
+        operation, example = pair
+        if name_of(pair) not in answers:
+            answers[name_of(pair)] = Answer(operation, example["name"], examples.run(example, server.address))
+        return answers[name_of(pair)]
+    return run
+
+
+def can_happen(example, queue):
+    return example.get("needs") in (None, "queue" if queue else "no queue")
+
+
+def test_examples_have_different_names():
+    assert len({name_of(pair) for pair in EXAMPLES}) == len(EXAMPLES)
 
 
 def test_served_is_the_source_with_the_version(served):
@@ -75,19 +91,18 @@ def test_passes_the_linter(run_node, served_file):
 
 @pytest.mark.parametrize("pair", [pytest.param(pair, marks=[pytest.mark.edge] if pair[1]["name"] in ANSWERED_BY_PROXIES else [])
                                   for pair in EXAMPLES], ids=[name_of(pair) for pair in EXAMPLES])
-def test_example(server, answers, queue, pair):
-    operation, example = pair
-    here = "queue" if queue else "no queue"
-    if example.get("needs", here) != here:
-        pytest.skip(f"this answer needs: {example['needs']}; the server has: {here}")
-    answers.append(Answer(operation, example["name"], examples.run(example, server.address)))
+def test_example(answer_to, queue, pair):
+    if not can_happen(pair[1], queue):
+        pytest.skip(f"this answer needs: {pair[1]['needs']}; the server has: {'queue' if queue else 'no queue'}")
+    assert answer_to(pair).response.status == pair[1]["response"]["status"]
 
 
-def test_answers_fit_their_schemas(answers, served, run_node):
-    """The answers of test_example: status, media type and body are as documented, known headers have known forms."""
-    checks = []
-    for answer in answers:
-        checks += schema_checks(served, answer)
+def test_answers_fit_their_schemas(answer_to, queue, served, run_node):
+    """The answers to the examples: status, media type and body are as documented, known headers have known forms."""
+    not_ours = ANSWERED_BY_PROXIES if os.environ.get("ARMAZEM_URL_VIA_PROXY") == "1" else set()
+    checks = [check for pair in EXAMPLES if can_happen(pair[1], queue) and pair[1]["name"] not in not_ours
+              for check in schema_checks(served, answer_to(pair))]
+    assert checks, "no answer has a body to check"
     code, printed = run_node("validate_answers.mjs", stdin=json.dumps({"document": served.document, "answers": checks}))
     assert code == 0, printed
 
