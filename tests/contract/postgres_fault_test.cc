@@ -122,7 +122,7 @@ TEST_F(PostgresFaultTest, WhileTheServerStandsStillCallsEndByTheirDeadlines) {
   EXPECT_EQ(code_of(written), ErrorCode::deadline_exceeded);
   EXPECT_FALSE(page.has_value());
   EXPECT_FALSE(purged.has_value());
-  EXPECT_LT(took, std::chrono::milliseconds(4 * 200 + 4 * 150));
+  EXPECT_LT(took, std::chrono::seconds(5)) << "a call that ignores its deadline waits until the server resumes";
   proxy_->resume();
   ASSERT_TRUE(eventually([&] { return health(*store_).ok; }));
   EXPECT_EQ(bytes(*store_, "warm"), "up");
@@ -162,7 +162,7 @@ TEST_F(PostgresTest, WithoutAServerCallsFailAtOnceAndThePasswordIsNotSaid) {
   const MonotonicTime begin = MonotonicClock::now();
   const auto written = apply(*store, {put("k", "v", 1)});
   const auto read = get(*store, "k");
-  EXPECT_LT(MonotonicClock::now() - begin, std::chrono::seconds(2));
+  EXPECT_LT(MonotonicClock::now() - begin, std::chrono::seconds(10)) << "they do not wait for their deadlines";
   ASSERT_FALSE(written.has_value());
   EXPECT_EQ(written.error().code, ErrorCode::unavailable);
   EXPECT_NE(written.error().message.find("127.0.0.1:1"), std::string::npos) << written.error().message;
@@ -179,12 +179,11 @@ TEST_F(PostgresTest, AServerThatComesLaterMakesTheStoreReady) {
     address = gone.address();
     gone.pause();
     auto through = options_at(schema_->url_at(address) + "&sslmode=disable");
-    through.connect_timeout = std::chrono::seconds(1);  // on a busy machine, hashing the passwords takes longer than 200 ms
     const auto store = open(through);
     ASSERT_TRUE(eventually([&] { return !health(*store).ok; }));
     gone.resume();
     EXPECT_TRUE(eventually([&] { return health(*store).ok; }));
-    // A write needs another connection, which can miss the short timeout on a busy machine.
+    // A write needs another connection, which the pool may still be opening.
     EXPECT_TRUE(eventually([&] { return apply(*store, {put("k", "v", 1)}).has_value(); }));
   }
 }

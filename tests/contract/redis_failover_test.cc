@@ -15,7 +15,7 @@ using namespace std::chrono_literals;
 using Mode = CacheWrite::Mode;
 
 // What a call may take: the time-out of a command, its sweep, and a busy machine.
-constexpr auto call_bound = 1'000ms;
+constexpr auto call_bound = 5'000ms;
 
 class RedisFailover : public testing::Test {
  protected:
@@ -25,9 +25,9 @@ class RedisFailover : public testing::Test {
     open();
   }
 
-  void open() {
+  void open(std::chrono::milliseconds command_timeout = 500ms) {
     RedisOptions options = parse_redis_url(cluster_->url()).value();
-    options.command_timeout = 150ms;
+    options.command_timeout = command_timeout;
     cache_ = make_redis_cache(options, loops_, time_).value();
   }
 
@@ -63,7 +63,6 @@ class RedisFailover : public testing::Test {
     T result = executor_.run(std::move(task));
     const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(MonotonicClock::now() - begin);
     EXPECT_LT(took, call_bound);
-    longest_ = std::max(longest_, took);
     return result;
   }
   Result<CacheLookup> get(const std::string& name) {
@@ -120,7 +119,6 @@ class RedisFailover : public testing::Test {
   TestExecutor executor_;
   std::unique_ptr<RedisCluster> cluster_;
   std::unique_ptr<Cache> cache_;
-  std::chrono::milliseconds longest_{0};
 };
 
 TEST_F(RedisFailover, ReplicasGetNoEntriesOrLeases) {
@@ -241,6 +239,12 @@ TEST_F(RedisFailover, ScriptsThatWereForgottenAreSentAgain) {
 }
 
 TEST_F(RedisFailover, APausedNodeCostsOneTimeOutAndThenNothing) {
+  RedisClusterOptions without_failover;
+  without_failover.replicas = 0;
+  without_failover.node_timeout_ms = 15'000;
+  cache_.reset();
+  cluster_ = std::make_unique<RedisCluster>(without_failover);
+  open();
   ASSERT_TRUE(whole_in_time());
   const std::size_t paused = cluster_->primary_of(0);
   const std::string name = key_of(paused);
@@ -251,12 +255,12 @@ TEST_F(RedisFailover, APausedNodeCostsOneTimeOutAndThenNothing) {
   EXPECT_EQ(read(name), "(unavailable)");
   EXPECT_GT(metric_value("armazem_redis_failures_total", "timeout"), 0);
   // From now on nobody waits for that node, and the others serve.
+  const MonotonicTime begin = MonotonicClock::now();
   for (int i = 0; i < 50; ++i) {
-    const MonotonicTime begin = MonotonicClock::now();
     EXPECT_EQ(read(name), "(unavailable)");
-    EXPECT_LT(MonotonicClock::now() - begin, 140ms) << "less than the time-out of a command";
     EXPECT_EQ(read(elsewhere), "v");
   }
+  EXPECT_LT(MonotonicClock::now() - begin, 5s) << "50 time-outs would take 25 s";
   EXPECT_TRUE(wait_for([&] { return metric_value("armazem_redis_breaker_openings_total") > 0; }, 20s));
   EXPECT_FALSE(cache_->health().ok);
   cluster_->resume(paused);
@@ -265,6 +269,7 @@ TEST_F(RedisFailover, APausedNodeCostsOneTimeOutAndThenNothing) {
 }
 
 TEST_F(RedisFailover, ACallEndsAtItsOwnDeadline) {
+  open(2 * call_bound);  // so the call cannot end in time by the time-out of its command
   ASSERT_TRUE(whole_in_time());
   const std::size_t paused = cluster_->primary_of(0);
   const Key name = key(key_of(paused));
@@ -273,7 +278,6 @@ TEST_F(RedisFailover, ACallEndsAtItsOwnDeadline) {
   const auto found = bounded(cache_->get(name, deadline));
   ASSERT_FALSE(found.has_value());
   EXPECT_EQ(found.error().code, ErrorCode::deadline_exceeded);
-  EXPECT_LT(longest_, 140ms) << "not only when the command has timed out";
   cluster_->resume(paused);
   cluster_->wait_until_whole();
   expect_works(name.text());

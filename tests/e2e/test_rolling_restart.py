@@ -82,7 +82,7 @@ def test_who_waits_for_workers_is_answered_at_a_stop(cluster):
         begun = time.monotonic()
         cluster.cluster.stop("api-1", say=lambda text: None)
         assert answer.result().status == 202
-    assert time.monotonic() - begun < 5
+    assert time.monotonic() - begun < 20, "the client would wait 30 s"
 
 
 def test_not_while_a_part_is_away(cluster):

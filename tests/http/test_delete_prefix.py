@@ -9,7 +9,6 @@ import pytest
 
 from support.checks import assert_problem
 from support.client import Client
-from support.wait import SCALE
 from support.watching import EventStream
 
 
@@ -105,4 +104,4 @@ def test_others_are_served_meanwhile(start_server, make_client, prefix):
           f"of another client {p99 * 1000:.0f} ms")
     assert sum(steps) == keys
     assert grown < 64 * 2**20
-    assert p99 < 0.1 * SCALE
+    assert len(times) > 3 * len(steps), "the other client was served only between the steps"

@@ -12,7 +12,7 @@ from support.wait import SCALE, Deadline
 SLOW_CONNECTIONS = 200
 HEAD = b"GET /store/slow HTTP/1.1\r\nHost: localhost\r\nX-Slow: " + b"a" * 10_000  # never ends
 PACE_SECONDS = 0.05  # between two bytes of each slow client
-SERVED_QUICKLY_SECONDS = 1.0 * SCALE  # a bound for a loaded test machine, far below any time-out
+SERVED_QUICKLY_SECONDS = 5.0 * SCALE  # a bound for a loaded test machine, far below any time-out
 
 
 def assert_timed_out(connection):

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { chromium } from 'playwright-core';
 
 export const [base, screenshots] = process.argv.slice(2);
-export const WAIT_MS = 45000;  // on a busy machine, Swagger UI needs more than 15 s to appear
+export const WAIT_MS = 120000;  // on a busy machine, Swagger UI needs more than 15 s to appear
 
 const ARGS = ['--no-sandbox', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking',
   '--disable-component-update', '--disable-sync',

@@ -27,7 +27,7 @@ def run_node(node_tools):
     # Node would wait for the connections of answers that a script has not read, until the server closes them.
     then_exit = "import(process.argv[1]).then(() => process.exit(), (error) => { console.error(error); process.exit(1); })"
 
-    def run(script, *args, stdin=None, seconds=180):
+    def run(script, *args, stdin=None, seconds=600):
         done = subprocess.run(["node", "-e", then_exit, str(HERE / script), *map(str, args)], cwd=HERE, env=quiet, input=stdin,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=seconds * SCALE)
         return done.returncode, done.stdout

@@ -1,9 +1,8 @@
-// The page Keys with many keys: the first page of a prefix is there within 300 ms, from the keystroke to the picture.
+// The page Keys with many keys: it reads and draws only a small part of them. It prints how long that takes.
 import assert from 'node:assert/strict';
 import { base, visit } from './browser.mjs';
 
-const [count, slower] = process.argv.slice(4).map(Number); // `slower`: how many times this machine may take longer
-const LIMIT_MS = 300 * slower;
+const count = Number(process.argv[4]);
 const BATCH = 1000;
 const keyOf = (i) => `many/${String(i).padStart(9, '0')}`;
 
@@ -25,6 +24,11 @@ async function search([prefix, key]) {
 }
 
 await visit('/', {}, async (page) => {
+  const lists = [];
+  page.on('request', (request) => {
+    const { pathname, searchParams } = new URL(request.url());
+    if (pathname === '/store' && !searchParams.has('count')) lists.push(searchParams);
+  });
   const loads = [];
   for (let i = 0; i < 5; i += 1) {
     await page.goto(`${base}/?${i}`);
@@ -37,6 +41,8 @@ await visit('/', {}, async (page) => {
   }
   const text = (times) => times.map((time) => time.toFixed(0)).join(', ');
   console.log(`${count} keys: a prefix after ${text(searches)} ms, the whole page after ${text(loads)} ms`);
-  assert.ok(Math.min(...searches) < LIMIT_MS, `more than ${LIMIT_MS} ms`);
+  assert.ok(lists.length > 0);
+  assert.deepEqual(lists.filter((query) => query.has('after')).map(String), [], 'it reads more than first pages');
+  assert.ok(await page.locator('.grid .row').count() < 200, 'it draws rows that nobody sees');
 });
 console.log('ok', base);

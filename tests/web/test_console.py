@@ -2,7 +2,6 @@
 import os
 
 from support import api_keys
-from support.wait import SCALE
 
 
 def test_keys(show_console):
@@ -25,7 +24,7 @@ def test_many_keys(start_server, run_node, screenshots):
     """ARMAZEM_CONSOLE_KEYS=1000000 takes a minute or two."""
     host, port = start_server().address
     count = os.environ.get("ARMAZEM_CONSOLE_KEYS", "20000")
-    code, printed = run_node("console_many.mjs", f"http://{host}:{port}", screenshots, count, SCALE, seconds=900)
+    code, printed = run_node("console_many.mjs", f"http://{host}:{port}", screenshots, count, seconds=900)
     assert code == 0, printed
 
 
