@@ -36,15 +36,15 @@ grep -qE "^## \[$version\] - [0-9]{4}-[0-9]{2}-[0-9]{2}$" CHANGELOG.md ||
   problem "CHANGELOG.md needs the date of this release: ## [$version] - $(date +%F)"
 ! git rev-parse -q --verify "refs/tags/$tag" >/dev/null || problem "The tag $tag exists."
 
-[ -f build/release/build.ninja ] || cmake --preset release -DARMAZEM_TESTS=OFF -DARMAZEM_BENCH=OFF >/dev/null
-cmake --build --preset release --target armazem
+cmake --preset package >/dev/null
+cmake --build --preset package
 into=$PWD/build/release/$version
 rm -rf "$into"
-mkdir "$into"
+mkdir -p "$into"
 
-(cd build/release && cpack -B "$into")
+(cd build/package && cpack -B "$into")
 rm -rf "$into/_CPack_Packages"
-scripts/sbom.py "$version" build/release/bin/armazem build/release/bin/armazem-bench >"$into/armazem.cdx.json"
+scripts/sbom.py "$version" build/package/bin/armazem build/package/bin/armazem-bench >"$into/armazem.cdx.json"
 # The section of this version, without its heading.
 awk -v heading="## [$version]" '/^## / { wanted = index($0, heading) == 1; next } wanted' CHANGELOG.md >"$into/notes.md"
 if docker info >/dev/null 2>&1; then

@@ -17,7 +17,7 @@ from support.server import ROOT
 from support.wait import SCALE
 
 MAKE = ("scripts/release.sh --dry-run && "
-        "cpack --config build/release/CPackConfig.cmake -B build/release/newer -D CPACK_DEBIAN_PACKAGE_RELEASE=9")
+        "cpack --config build/package/CPackConfig.cmake -B build/release/newer -D CPACK_DEBIAN_PACKAGE_RELEASE=9")
 MAKE_SECONDS = 2400  # a whole build, on a machine that does other things too
 DATA, SETTINGS = "var/lib/armazem", "etc/armazem/armazem.toml"
 
