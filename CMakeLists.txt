@@ -5,6 +5,7 @@ project(armazem VERSION 0.2.0 LANGUAGES C CXX ASM
 option(ARMAZEM_TESTS "Build the tests" ON)
 option(ARMAZEM_BENCH "Build the benchmark programs" ON)
 option(ARMAZEM_FUZZ "Build the libFuzzer targets (Clang only)" OFF)
+option(ARMAZEM_FUZZ_COVERAGE "With ARMAZEM_FUZZ, add the counters that guide a fuzzer" ON)
 option(ARMAZEM_SWAGGER_UI "Embed Swagger UI, fetched from npm at build time" ON)
 option(ARMAZEM_WERROR "Treat warnings as errors" OFF)
 option(ARMAZEM_PLANTED_BUGS "Build the simulation with bugs that it must find" OFF)

@@ -24,6 +24,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   list(APPEND test_options -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread)
 endif()
 
+add_custom_target(unit_tests)  # the programs with the label unit
+
 # armazem_test(NAME LABEL … SOURCES … USES …): a GoogleTest program; every case is one ctest entry.
 function(armazem_test name)
   if(NOT ARMAZEM_TESTS)
@@ -38,5 +40,8 @@ function(armazem_test name)
   target_compile_definitions(${name} PRIVATE ARMAZEM_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
   target_compile_options(${name} PRIVATE ${test_options})
   armazem_precompiled_test(${name})
+  if(arg_LABEL STREQUAL "unit")
+    add_dependencies(unit_tests ${name})
+  endif()
   gtest_discover_tests(${name} TEST_PREFIX "${name}." PROPERTIES LABELS "${arg_LABEL}" TIMEOUT 300 DISCOVERY_TIMEOUT 60)
 endfunction()

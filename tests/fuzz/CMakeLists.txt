@@ -1,10 +1,12 @@
-# libFuzzer targets; preset `fuzz`, and ./run.sh to run them.
+# libFuzzer targets; preset `fuzz`, and ./run.sh to run them. The preset `asan` builds them too, and runs their corpora.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   message(FATAL_ERROR "ARMAZEM_FUZZ needs Clang; use the preset 'fuzz'")
 endif()
 
 # Coverage in our libraries too, not only in the targets.
-target_compile_options(armazem_flags INTERFACE -fsanitize=fuzzer-no-link)
+if(ARMAZEM_FUZZ_COVERAGE)
+  target_compile_options(armazem_flags INTERFACE -fsanitize=fuzzer-no-link)
+endif()
 
 add_custom_target(fuzz_targets)
 
@@ -15,6 +17,13 @@ function(armazem_fuzz name)
   target_link_libraries(${name} PRIVATE ${arg_USES} armazem_flags)
   target_link_options(${name} PRIVATE -fsanitize=fuzzer)
   add_dependencies(fuzz_targets ${name})
+  # Given files, a target runs each of them once. Given none, it would fuzz without end.
+  file(GLOB corpus CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name}/*")
+  if(NOT corpus)
+    message(FATAL_ERROR "${name} needs examples in tests/fuzz/corpus/${name}/")
+  endif()
+  add_test(NAME ${name}.AcceptsItsCorpus COMMAND ${name} ${corpus})
+  set_tests_properties(${name}.AcceptsItsCorpus PROPERTIES LABELS corpus TIMEOUT 300)
 endfunction()
 
 armazem_fuzz(fuzz_batch_body USES armazem_http_protocol)
