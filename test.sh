@@ -8,18 +8,21 @@ usage() {
   cat <<'EOT'
 Usage: ./test.sh [STAGE] [OPTIONS]
 
-Without STAGE it runs what you want to know before every commit, in about 4 minutes once built: unit, http, web, cli and
-clients, a few rounds of kill -9, and a short look at a whole cluster.
+Without STAGE it runs what you want to know before every commit, in about 5 minutes once built: lint, unit, http, web,
+cli, clients, scripts and compatibility, a few rounds of kill -9, and a short look at a whole cluster.
 
   all           every stage below except fuzz and soak. Run it before a release or after a large change.
-  ci            the run without STAGE, then as many of the other stages as fit into ARMAZEM_CI_MINUTES (default 35),
-                starting with a different one each day
+  ci            the run without STAGE, the unit tests and the corpora of the fuzz targets under AddressSanitizer, and
+                the stages whose paths the last commits changed, as many as fit into ARMAZEM_CI_MINUTES (default 45)
 
+  lint          linters and type checkers on new files
   unit          unit, property and contract tests; the contract tests also use real servers
   http          the HTTP contract against a single server
   web           OpenAPI document and web pages, in a headless browser
   cli           client commands
   clients       client libraries
+  scripts       the start scripts, the files that the image is built from, and the tools of these tests
+  compatibility data of released versions opens whole, and none of their flags, routes and names is missing
   crash         kill -9 and power loss
 
   asan          unit tests and parts of http, built by Clang with AddressSanitizer and UndefinedBehaviorSanitizer
@@ -29,6 +32,8 @@ clients, a few rounds of kill -9, and a short look at a whole cluster.
                 --seeds N (default 100000)
   cluster       the servers of a cluster, and the HTTP contract through NGINX
   failover      a cluster under load loses a tier or a node, or is restarted
+  current       contract tests, HTTP contract and the loss of each tier on RabbitMQ 4, Valkey and PostgreSQL 18
+  released      the HTTP and CLI tests of the last release against today's program
   deploy        Kubernetes manifests, alert rules and dashboards
   docker        the system in containers
   distributions ./start.sh in a newly installed Debian 12 and 13; not part of ci
@@ -44,15 +49,12 @@ ARMAZEM_SKIP_INSTALL=1 installs no packages.
 EOT
 }
 
-# The stages that 'ci' takes turns with, and their minutes on two idle cores.
-declare -A minutes=([asan]=10 [tsan]=10 [hygiene]=8 [simulation]=3 [cluster]=7 [failover]=7 [deploy]=5 [docker]=15 [faults]=9 [extras]=7)
-deep=(asan failover simulation docker hygiene faults tsan cluster extras deploy)
-quick_minutes=10  # of the run without STAGE, from a clean clone
+deep=(asan failover simulation docker hygiene faults tsan cluster current released extras deploy)
 
 stage=${1:-quick}
 [ $# -eq 0 ] || shift
 [ "${1:-}" != --help ] || [ "$stage" = faults ] || { usage; exit 0; }
-stages=(all ci unit http web cli clients crash "${deep[@]}" distributions packages fuzz soak)
+stages=(all ci lint unit http web cli clients scripts compatibility crash "${deep[@]}" distributions packages fuzz soak)
 case $stage in
   -h|--help) usage; exit 0 ;;
   quick) ;;
@@ -95,6 +97,7 @@ stop_cluster() {
   /usr/bin/python3 tests/support/whole_cluster.py stop "$cluster_directory"
   rm -rf "$cluster_directory"
   cluster_directory=""
+  unset ARMAZEM_CLUSTER ARMAZEM_CLUSTER_URL ARMAZEM_TEST_{POSTGRES,REDIS,AMQP,AMQP_APP}
 }
 
 build_release() {
@@ -128,14 +131,25 @@ stage_http() { build_release; pytests "HTTP contract" release tests/http "${side
 stage_web() { build_release; pytests "documents and pages" release tests/web "${side_by_side[@]}"; }
 stage_cli() { build_release; pytests "client commands" release tests/cli "${side_by_side[@]}"; }
 stage_clients() { build_release; pytests "client libraries" release tests/clients "${side_by_side[@]}"; }
+stage_scripts() { build_release; pytests "scripts" release tests/{build,start,ci,hygiene} "${side_by_side[@]}"; }
+stage_compatibility() {
+  build_release; wait_for_cluster
+  pytests "data and names of released versions" release tests/compatibility "${side_by_side[@]}"
+}
+stage_released() { build_release; pytests "tests of the last release" release tests/released; }
+# clang-tidy reads the commands of a build by Clang.
+stage_lint() { configure asan; run "linters and type checkers" step /usr/bin/python3 tests/hygiene/lint.py --build build/asan; }
 stage_crash() { build_release; ctests release -L crash; pytests "kill -9" release tests/crash; }
 
 # The real servers start during the first tests.
 stage_quick() {
   build_release; start_cluster
+  stage_lint
   tests_without_servers
   pytests "web pages, clients, commands, HTTP" release tests/{web,clients,cli,http} "${side_by_side[@]}" -m "not installs"
+  stage_scripts
   contract_tests
+  stage_compatibility
   # Side by side, because both wait more than they compute.
   ARMAZEM_CRASH_ROUNDS=5 pytests "kill -9; the cluster in short: Redis stops" release tests/crash \
     "tests/e2e/test_tiers_away.py::test_one_tier_away[redis-stopped]" -n 2 --dist loadfile
@@ -145,14 +159,13 @@ stage_quick() {
 
 # The code that parses or shares memory between threads. The rest of tests/http gains nothing from a sanitizer.
 sanitized_http=(tests/http/test_{smuggling,chunked,bad_bodies,connection,slow_clients,shutdown,batch,list_stream,watch,ranges,gzip,tls,backup}.py)
+export TSAN_OPTIONS="halt_on_error=1 suppressions=$PWD/tests/tsan.supp" ASAN_OPTIONS="detect_leaks=1" UBSAN_OPTIONS="print_stacktrace=1"
 sanitized() {  # sanitized PRESET CTEST_OPTION…
   build "$1"
-  export ARMAZEM_SLOW=1 ARMAZEM_PROPERTY_SEQUENCES=2000  # a history takes 50 times as long here
-  export TSAN_OPTIONS="halt_on_error=1 suppressions=$PWD/tests/tsan.supp" ASAN_OPTIONS="detect_leaks=1" UBSAN_OPTIONS="print_stacktrace=1"
-  ctests "$@"
-  pytests "HTTP contract ($1)" "$1" "${sanitized_http[@]}" "${side_by_side[@]}"
-  unset ARMAZEM_SLOW ARMAZEM_PROPERTY_SEQUENCES
+  ARMAZEM_SLOW=1 ARMAZEM_PROPERTY_SEQUENCES=2000 ctests "$@"  # a history takes 50 times as long here
+  ARMAZEM_SLOW=1 pytests "HTTP contract ($1)" "$1" "${sanitized_http[@]}" "${side_by_side[@]}"
 }
+sanitized_units() { configure asan; compile asan unit_tests fuzz_targets; ctests asan -L 'unit|corpus'; }
 stage_asan() {
   build_release; wait_for_cluster
   # The excluded test only counts what 20,000 random histories contain, which is the same in every build.
@@ -238,22 +251,30 @@ stage_all() {
   for stage in "${deep[@]}" distributions packages; do "stage_$stage"; done
 }
 
-# A stage starts only if it will probably end within the budget, judged by how long the first part took on this machine. The
-# day's first one may take 10 minutes more, so that every stage gets its turn on slow machines, too.
+# The commit decides what runs, and with which seeds. The machine's speed only keeps a run from reaching `limit`.
 stage_ci() {
-  whole_number ARMAZEM_CI_MINUTES "${ARMAZEM_CI_MINUTES:-35}"
-  local budget=$((10#${ARMAZEM_CI_MINUTES:-35} * 60)) at name seconds slowness ran=() left=()
-  [ "$budget" -le $((70 * 60)) ] || budget=$((70 * 60))
-  limit=$((85 * 60))
+  local always_minutes=15  # of the stages that always run, from a clean clone on two idle cores
+  local total=${ARMAZEM_CI_MINUTES:-45} plan name minutes verdict slowness options ran=() left=() too_slow=()
+  whole_number ARMAZEM_CI_MINUTES "$total"
+  limit=$((80 * 60))
+  need_packages build test cluster || exit 1
+  plan=$(/usr/bin/python3 tests/ci/plan.py --minutes $((10#$total - always_minutes))) || exit 1
+  export ARMAZEM_TEST_SEED=${ARMAZEM_TEST_SEED:-$((16#$(git rev-parse HEAD | cut -c1-7)))}
   stage_quick
-  slowness=$((100 * SECONDS / (quick_minutes * 60)))
-  [ "$slowness" -gt 60 ] || slowness=60
-  for ((at = 0; at < ${#deep[@]}; at++)); do
-    name=${deep[$(((10#$(date +%j) + at) % ${#deep[@]}))]}
-    seconds=$((minutes[$name] * 60 * slowness / 100))
-    if [ $((SECONDS + seconds)) -le $((budget + (at == 0 ? 600 : 0))) ]; then "stage_$name"; ran+=("$name"); else left+=("$name"); fi
-  done
-  summary="ran: quick ${ran[*]}"$'\n'"no time for: ${left[*]:-none}"
+  stop_cluster
+  sanitized_units
+  slowness=$((100 * SECONDS / (always_minutes * 60)))
+  while read -r -u 3 name minutes verdict; do
+    options=()
+    [ "$name" != faults ] || options=(--minutes 3 --rate 300 --seed "$ARMAZEM_TEST_SEED")
+    if [ -z "$name" ]; then continue
+    elif [ "$verdict" != run ]; then left+=("$name")
+    elif [ $((SECONDS + minutes * 60 * slowness / 100)) -gt $((68 * 60)) ]; then too_slow+=("$name")
+    else "stage_$name" "${options[@]}" 3<&-; ran+=("$name"); fi
+  done 3<<<"$plan"
+  summary="seed: ARMAZEM_TEST_SEED=$ARMAZEM_TEST_SEED"$'\n'"stages for the last commits: ${ran[*]:-none}"
+  [ ${#left[@]} -eq 0 ] || summary+=$'\n'"not run, because $total minutes are not enough: ${left[*]}"
+  [ ${#too_slow[@]} -eq 0 ] || summary+=$'\n'"not run, because this machine is too slow: ${too_slow[*]}"
 }
 
 "stage_$stage" "$@"

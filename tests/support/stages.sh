@@ -1,7 +1,8 @@
 # Runs commands for test.sh, counts what they report, and sums up at the end. Sourced by test.sh.
 
-passed=0 failed=0 skipped=0 late=0
+passed=0 failed=0 skipped=0
 failures=()
+untested=()        # commands whose tests all skipped
 times=()           # seconds and name of each command
 reports=$(mktemp)  # the output of failed tests, shown again at the end, where readers of a long log look first
 limit=             # seconds after which nothing may run any more; empty: no limit
@@ -24,10 +25,9 @@ shown() {
        { print; fflush() }'
 }
 
-# count NAME LOG KIND STATUS [LATE]: adds the counts that a test runner printed. A runner that failed without counts is one
-# failure. With LATE, what failed has passed in a second attempt.
+# count NAME LOG KIND STATUS: adds the counts that a test runner printed. A runner that failed without counts is one failure.
 count() {
-  local name=$1 log=$2 kind=$3 status=$4 excused=${5:-} p=0 f=0 s=0
+  local name=$1 log=$2 kind=$3 status=$4 p=0 f=0 s=0
   case $kind in
     ctest)
       p=$(grep -cE '^ *[0-9]+/[0-9]+ Test .* Passed' "$log"); s=$(grep -cE '^ *[0-9]+/[0-9]+ Test .*\*\*\*Skipped' "$log")
@@ -42,9 +42,9 @@ count() {
   p=${p:-0} f=${f:-0} s=${s:-0}
   [ "$status" -ne 0 ] && [ "$f" -eq 0 ] && f=1
   [ "$kind" != step ] && [ $((p + f + s)) -eq 0 ] && f=1
-  [ -n "$excused" ] && late=$((late + f)) p=$((p + f)) f=0
   passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
   [ "$f" -gt 0 ] && failures+=("$name")
+  [ $((p + f)) -eq 0 ] && untested+=("$name")
   return 0
 }
 
@@ -60,48 +60,33 @@ report() {
   esac
 }
 
-# On a busy machine a correct test can time out. So failed tests run once more, alone, and the last lines say how many needed
-# that. Lost data, findings of sanitizers and failures that a seed reproduces get no second attempt.
-may_try_again() {  # may_try_again KIND LOG
-  [ "$1" != step ] && ! grep -qE 'violation|acknowledged|Sanitizer:|runtime error:|broken invariant|(Property|Linearizability|power_loss).*\*\*\*' "$2"
-}
-second_attempt() {  # second_attempt NAME KIND COMMAND…
-  local name=$1 kind=$2 log status; shift 2
-  log=$(mktemp)
-  say "$name: failed tests, second attempt"
-  case $kind in
-    ctest) bounded "$@" --rerun-failed 2>&1 | tee "$log" ;;
-    pytest) bounded "$@" -n 0 --last-failed --last-failed-no-failures none 2>&1 | tee "$log" ;;
-  esac
-  status=${PIPESTATUS[0]}
-  [ "$status" -eq 0 ] || report "$name, second attempt" "$log" "$kind" >>"$reports"
-  rm -f "$log"
-  return "$status"
-}
-
-run() {  # run NAME KIND COMMAND…
-  local name=$1 kind=$2 since=$SECONDS log status excused=""; shift 2
+# run NAME KIND COMMAND…: once. A test that fails only sometimes may have found a race, so it gets no second attempt.
+run() {
+  local name=$1 kind=$2 since=$SECONDS log status; shift 2
   log=$(mktemp)
   say "$name"
   bounded "$@" 2>&1 | tee "$log" | shown "$kind"
   status=${PIPESTATUS[0]}
   [ "$status" -eq 0 ] || report "$name" "$log" "$kind" >>"$reports"
-  if [ "$status" -ne 0 ] && may_try_again "$kind" "$log" && second_attempt "$name" "$kind" "$@"; then excused=1 status=0; fi
-  count "$name" "$log" "$kind" "$status" "$excused"
+  count "$name" "$log" "$kind" "$status"
   took "$since" "$name"
   rm -f "$log"
   return "$status"
 }
 
-build() {  # build PRESET [CMAKE OPTION…]: quiet unless it fails, which ends the run
-  local preset=$1 since=$SECONDS log; shift
+configure() { quietly "configure ($1)" cmake --preset "$@"; }  # configure PRESET [CMAKE OPTION…]
+compile() { quietly "build ($*)" cmake --build --preset "$1" ${2:+--target "${@:2}"}; }  # compile PRESET [TARGET…]
+build() { configure "$@"; compile "$1"; }  # build PRESET [CMAKE OPTION…]
+
+quietly() {  # quietly NAME COMMAND…: shows the output only if the command fails, which ends the run
+  local name=$1 since=$SECONDS log; shift
   need_packages build test cluster || exit 1
   log=$(mktemp)
-  say "build ($preset)"
-  if cmake --preset "$preset" "$@" >"$log" 2>&1 && bounded cmake --build --preset "$preset" >>"$log" 2>&1; then
-    tail -n 1 "$log"; rm -f "$log"; took "$since" "build ($preset)"
+  say "$name"
+  if bounded "$@" >"$log" 2>&1; then
+    tail -n 1 "$log"; rm -f "$log"; took "$since" "$name"
   else
-    grep -v '^\[[0-9]*/[0-9]*\]' "$log" | tail -n 60; rm -f "$log"; failed=$((failed + 1)); failures+=("build ($preset)"); finish
+    grep -v '^\[[0-9]*/[0-9]*\]' "$log" | tail -n 60; rm -f "$log"; failed=$((failed + 1)); failures+=("$name"); finish
   fi
 }
 
@@ -110,8 +95,8 @@ finish() {
   echo
   [ ${#times[@]} -gt 1 ] && printf '%s\n' "${times[@]}" "$(printf '%5d s  total' $SECONDS)" ""
   [ -n "${summary:-}" ] && printf '%s\n' "$summary" ""
+  [ ${#untested[@]} -gt 0 ] && printf 'not tested, because all tests skipped: %s\n' "${untested[@]}"
   [ ${#failures[@]} -gt 0 ] && printf 'failed in: %s\n' "${failures[@]}"
-  [ "$late" -gt 0 ] && echo "$late tests passed only in the second attempt"
   echo "$passed passed, $failed failed, $skipped skipped"
   [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]
   exit

@@ -1,0 +1,98 @@
+"""Chooses the stages that `./test.sh ci` runs after those that it always runs.
+
+    python3 tests/ci/plan.py --minutes N
+
+Prints a line for each stage whose paths the last commits changed: its name, its minutes, and `run` or `left` (no
+minutes were left for it). The stage of the newest change comes first. The choice depends on the commit alone: the
+minutes are those of the table below, not of the machine.
+"""
+
+import argparse
+import fnmatch
+import subprocess
+import sys
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+RECENT_COMMITS = 50
+
+
+@dataclass(frozen=True)
+class Stage:
+    name: str
+    minutes: int  # on two idle cores, after the stages that always run
+    paths: str  # patterns, separated by blanks; * also matches /
+
+    def concerns(self, path: str) -> bool:
+        return any(fnmatch.fnmatchcase(path, pattern) for pattern in self.paths.split())
+
+
+DRIVERS = "src/adapters/postgres/* src/adapters/rabbitmq/* src/adapters/redis/*"
+CLUSTER = "scripts/cluster/* deploy/nginx/* deploy/haproxy/* deploy/postgres/* deploy/rabbitmq/* deploy/redis/*"
+
+# Of the stages that one commit concerns, the earlier ones run first.
+STAGES = (
+    Stage("simulation", 3, "src/core/* src/service/* src/worker/* src/ports/* tests/simulation/* tests/checker/*"),
+    Stage("hygiene", 5, "src/* .clang-tidy tests/hygiene/*"),
+    Stage("released", 3, "src/http/* src/cli/* src/app/* web/openapi.json tests/released/*"),
+    Stage("docker", 15, ".dockerignore deploy/Dockerfile deploy/compose.yaml deploy/images.env scripts/containers/* "
+          "deploy/cockroach/* deploy/health.sh cmake/* CMakePresets.json scripts/packages.sh tests/docker/*"),
+    Stage("cluster", 7, f"{CLUSTER} {DRIVERS} src/http/* start.sh stop.sh tests/cluster/*"),
+    Stage("failover", 7, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/e2e/*"),
+    Stage("asan", 8, "src/http/* src/io/* src/adapters/* src/async/* tests/contract/*"),
+    Stage("tsan", 8, "src/io/* src/async/* src/http/server/* src/adapters/rabbitmq/* tests/tsan.supp"),
+    Stage("current", 8, f"{CLUSTER} {DRIVERS} tests/current/*"),
+    Stage("faults", 7, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/faults/* tests/checker/*"),
+    Stage("deploy", 3, "deploy/kubernetes/* deploy/prometheus/* deploy/grafana/* tests/deploy/*"),
+    Stage("extras", 6, "bench/* load/* examples/* clients/* web/openapi.json src/io/tls* tests/load/* tests/examples/*"),
+)
+
+
+def recent_changes(repository: Path) -> list[list[str]]:
+    """The paths of each recent commit, the newest commit first. A moved file counts with both of its paths."""
+    log = subprocess.run(
+        ["git", "-c", "core.quotePath=false", "log", f"--max-count={RECENT_COMMITS}", "--topo-order", "--no-renames",
+         "--name-only", "--format=%x00"],
+        cwd=repository, stdout=subprocess.PIPE, text=True, check=True, timeout=60,
+    ).stdout
+    return [commit.strip().splitlines() for commit in log.split("\0")[1:]]
+
+
+def concerned(changes: Sequence[Sequence[str]]) -> list[Stage]:
+    """Documents concern no stage, wherever they are: the tests that read them always run."""
+    found = (
+        stage
+        for paths in changes
+        for stage in STAGES
+        if any(stage.concerns(path) for path in paths if not path.endswith(".md"))
+    )
+    return list(dict.fromkeys(found))
+
+
+def within(minutes: int, stages: Sequence[Stage]) -> list[Stage]:
+    chosen = []
+    for stage in stages:
+        if stage.minutes <= minutes:
+            chosen.append(stage)
+            minutes -= stage.minutes
+    return chosen
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--minutes", type=int, required=True, help="for these stages together")
+    parser.add_argument("--repository", type=Path, default=ROOT, metavar="FOLDER")
+    options = parser.parse_args()
+    try:
+        stages = concerned(recent_changes(options.repository))
+    except (OSError, subprocess.SubprocessError) as error:
+        sys.exit(f"The stages cannot be chosen without the history of git: {error}")
+    chosen = within(options.minutes, stages)
+    for stage in stages:
+        print(stage.name, stage.minutes, "run" if stage in chosen else "left")
+
+
+if __name__ == "__main__":
+    main()

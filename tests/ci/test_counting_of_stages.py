@@ -1,0 +1,60 @@
+"""tests/support/stages.sh with the real test runners: what fails once fails the run."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+STAGES = Path(__file__).resolve().parents[1] / "support/stages.sh"
+FAILS_ONCE = """
+import pathlib
+
+def test_race():
+    first = not pathlib.Path("ran").exists()
+    pathlib.Path("ran").touch()
+    assert not first
+"""
+
+
+@pytest.fixture
+def run_stages(tmp_path):
+    """Runs lines of shell as test.sh runs a stage: (exit code, the lines that it printed)."""
+
+    def run(lines):
+        done = subprocess.run(
+            ["bash", "-c", f'set -uo pipefail; . "$0"; {lines}; finish', STAGES],
+            cwd=tmp_path,
+            env={"PATH": os.environ["PATH"], "PYTHON": sys.executable},
+            stdout=subprocess.PIPE,
+            text=True,
+            timeout=300,
+            check=False,
+        )
+        return done.returncode, done.stdout.splitlines()
+
+    return run
+
+
+def test_a_python_test_that_fails_once(run_stages, tmp_path):
+    (tmp_path / "test_race.py").write_text(FAILS_ONCE)
+    code, printed = run_stages('run race pytest "$PYTHON" -m pytest -q')
+    assert (code, printed[-1]) == (1, "0 passed, 1 failed, 0 skipped")
+
+
+def test_a_ctest_that_fails_once(run_stages, tmp_path):
+    (tmp_path / "CTestTestfile.cmake").write_text('add_test(race sh -c "test -e ran || ! touch ran")\n')
+    code, printed = run_stages("run race ctest ctest")
+    assert (code, printed[-1]) == (1, "0 passed, 1 failed, 0 skipped")
+
+
+def test_a_runner_without_tests_fails(run_stages):
+    code, printed = run_stages("run good step true; run nothing ctest ctest")
+    assert (code, printed[-1]) == (1, "1 passed, 1 failed, 0 skipped")
+
+
+def test_a_stage_whose_tests_all_skip_is_named(run_stages, tmp_path):
+    (tmp_path / "test_absent.py").write_text("import pytest\ndef test_absent(): pytest.skip('not here')\n")
+    code, printed = run_stages('run good step true; run absent pytest "$PYTHON" -m pytest -q')
+    assert (code, printed[-2:]) == (0, ["not tested, because all tests skipped: absent", "1 passed, 0 failed, 1 skipped"])
