@@ -26,7 +26,10 @@ RUN . /source/scripts/packages.sh && need_packages build
 COPY . /source
 WORKDIR /source
 # The libraries come before the commit is known, so that the same sources under another commit are only linked again.
-RUN cmake --preset package && cmake --build build/package --target armazem_app armazem_load
+# One compiler for each 1.5 GB of memory: Docker Desktop often has many cores and little memory.
+RUN jobs=$(awk '/^MemTotal/ { print int($2 / 1500000) }' /proc/meminfo) \
+ && export CMAKE_BUILD_PARALLEL_LEVEL=$((jobs < 1 ? 1 : jobs < $(nproc) ? jobs : $(nproc))) \
+ && cmake --preset package && cmake --build build/package --target armazem_app armazem_load
 ARG COMMIT=unknown
 RUN cmake --preset package -DARMAZEM_COMMIT=$COMMIT \
  && cmake --build build/package --target armazem && strip build/package/bin/armazem build/package/bin/armazem-bench
