@@ -9,6 +9,8 @@ build_packages="g++ cmake ninja-build pkg-config git ca-certificates gzip
 fast_build_packages="ccache mold"
 test_packages="redis-server openssl libgtest-dev libgmock-dev libbenchmark-dev python3 python3-pytest python3-pytest-xdist curl strace chromium-headless-shell groff-base zsh fish
   clang-19 libclang-rt-19-dev python3-venv"
+# For tests/hygiene/lint.py. Its other tools are too old in Debian 12, and come from PyPI and npm.
+lint_packages="clang-format-19 shellcheck git python3 python3-venv"
 # For the Debian package, and for its tests.
 package_packages="dpkg-dev file"
 package_test_packages="debootstrap lintian"
@@ -57,6 +59,7 @@ need_packages() {
     case $purpose in
       build) wanted+=" $build_packages $fast_build_packages"; command -v npm >/dev/null || wanted+=" npm" ;;
       test) wanted+=" $test_packages"; command -v npm >/dev/null || wanted+=" npm" ;;
+      lint) wanted+=" $lint_packages"; command -v npm >/dev/null || wanted+=" npm" ;;
       cluster) wanted+=" $cluster_packages" ;;
       # Docker's own packages conflict with Debian's, so keep an existing engine.
       docker)

@@ -21,7 +21,7 @@ def install(folder):
         fcntl.flock(shared, fcntl.LOCK_EX)  # one of the processes of pytest -n installs, the others wait
         if not stamp.exists() or stamp.read_text() != lock:
             done = subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=folder,
-                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=600)
             assert done.returncode == 0, f"npm ci failed:\n{done.stdout}"
             stamp.write_text(lock)
     return folder / "node_modules"

@@ -2,6 +2,7 @@
 
 locks/ has their versions and hashes. To renew one: echo PACKAGE | pip-compile --generate-hashes --no-annotate --output-file PACKAGE.txt -
 """
+import fcntl
 import re
 import subprocess
 import sys
@@ -24,12 +25,19 @@ def program(name, package):
     """The path of `name`, installed when it is not there yet. NotInstalled says why not."""
     folder = BUILD / "pypi" / version(package).replace("==", "-")
     path = folder / "bin" / name
-    if not path.exists():
-        try:
-            for command in ([sys.executable, "-m", "venv", folder],
-                            [folder / "bin/pip", "install", "--quiet", "--only-binary", ":all:", "--require-hashes",
-                             "--requirement", LOCKS / f"{package}.txt"]):
-                subprocess.run(command, check=True, timeout=600, capture_output=True, text=True)
-        except (OSError, subprocess.SubprocessError) as failure:
-            raise NotInstalled(f"{package} could not be installed: {getattr(failure, 'stderr', None) or failure}") from None
+    with open(LOCKS / f"{package}.txt") as shared:
+        fcntl.flock(shared, fcntl.LOCK_EX)  # one of the processes of pytest -n installs, the others wait
+        if not path.exists():
+            install(package, folder)
     return path
+
+
+def install(package, folder):
+    try:
+        for command in ([sys.executable, "-m", "venv", folder],
+                        [folder / "bin/pip", "install", "--quiet", "--only-binary", ":all:", "--require-hashes",
+                         "--requirement", LOCKS / f"{package}.txt"]):
+            subprocess.run(command, check=True, timeout=600, capture_output=True, text=True)
+    except (OSError, subprocess.SubprocessError) as failure:
+        why = getattr(failure, "stderr", None) or getattr(failure, "stdout", None) or failure
+        raise NotInstalled(f"{package} could not be installed: {why}") from None
