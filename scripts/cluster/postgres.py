@@ -7,7 +7,7 @@ import struct
 import subprocess
 from pathlib import Path
 
-from cluster import templates
+from cluster import server_path, templates
 from cluster.component import Component, ComponentFailed, Tier, program
 from cluster.ports import LOOPBACK
 from cluster.settings import write_private
@@ -21,7 +21,7 @@ STARTUP = struct.pack(">i", 196608) + b"user\0haproxy\0database\0armazem\0\0"
 
 def server_program(name):
     places = sorted(Path("/usr/lib/postgresql").glob("*/bin"), key=lambda path: int(path.parent.name), reverse=True)
-    return program(*(str(place / name) for place in places), name, package="postgresql")
+    return program(*server_path.candidates(name), *(str(place / name) for place in places), name, package="postgresql")
 
 
 class Postgres(Component):
@@ -100,7 +100,8 @@ class Postgres(Component):
         """Runs a script with psql and returns its unaligned output. Uses a pipe, because the script may contain
         passwords."""
         done = subprocess.run(
-            [program("psql", package="postgresql-client"), "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1",
+            [program(*server_path.candidates("psql"), "psql", package="postgresql-client"),
+             "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1",
              "-h", LOOPBACK, "-p", str(self.port), "-U", user, "-d", database],
             input=text, text=True, capture_output=True, timeout=60,
             env={**os.environ, "PGPASSWORD": self.settings.secret(secret), "PGCONNECT_TIMEOUT": "10"},

@@ -8,7 +8,7 @@ import socket
 import subprocess
 from pathlib import Path
 
-from cluster import templates
+from cluster import server_path, templates
 from cluster.component import Component, Tier, base_environment, program
 from cluster.ports import LOOPBACK
 from cluster.settings import write_private
@@ -29,7 +29,8 @@ def schedulers():
 def programs():
     """Debian's wrappers in /usr/sbin switch to the system's rabbitmq user and home. The programs that they call do
     not."""
-    places = [Path("/usr/lib/rabbitmq/bin"), *sorted(Path("/usr/lib/rabbitmq/lib").glob("rabbitmq_server-*/sbin")),
+    places = [*map(Path, server_path.folders()),
+              Path("/usr/lib/rabbitmq/bin"), *sorted(Path("/usr/lib/rabbitmq/lib").glob("rabbitmq_server-*/sbin")),
               *sorted(Path("/opt").glob("rabbitmq*/sbin"))]
     found = next((place for place in places if (place / "rabbitmq-server").exists()), None)
     if found is None:
@@ -66,7 +67,7 @@ def erlang_home(settings):
 
 def erlang_environment(settings):
     return {"HOME": str(erlang_home(settings)), "ERL_EPMD_PORT": str(settings.ports.of("epmd")),
-            "ERL_EPMD_ADDRESS": LOOPBACK}
+            "ERL_EPMD_ADDRESS": LOOPBACK, "PATH": server_path.search_path()}
 
 
 class Epmd(Component):
@@ -83,7 +84,7 @@ class Epmd(Component):
         return {self.port: self.name}
 
     def command(self):
-        return [program("epmd", package="erlang-base"), "-port", str(self.port)]
+        return [program(*server_path.candidates("epmd"), "epmd", package="erlang-base"), "-port", str(self.port)]
 
     def environment(self):
         return erlang_environment(self.settings)

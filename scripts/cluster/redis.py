@@ -1,7 +1,7 @@
 """Redis Cluster: three primaries and a replica for each, a cache without persistence."""
 import hashlib
 
-from cluster import resp, templates
+from cluster import resp, server_path, templates
 from cluster.component import Component, Tier, program
 from cluster.ports import LOOPBACK
 from cluster.waiting import until
@@ -39,7 +39,8 @@ class Redis(Component):
         )
 
     def command(self):
-        return [program("redis-server", package="redis-server"), str(self.home / "redis.conf")]
+        others = server_path.candidates("valkey-server", "redis-server")
+        return [program(*others, "redis-server", package="redis-server"), str(self.home / "redis.conf")]
 
     def connect(self, seconds=2):
         return resp.Connection(LOOPBACK, self.port, "operator", self.settings.secret("redis-operator"), seconds)

@@ -4,14 +4,16 @@
     python3 tests/support/whole_cluster.py stop DIR
 
 Prints `export ARMAZEM_CLUSTER=DIR`, `ARMAZEM_CLUSTER_URL=http://…` (NGINX) and the tiers' `ARMAZEM_TEST_…` (see tiers.py).
+With CLUSTER_SERVER_PATH it also prints PATH, where tests look for their own `redis-server`, `psql` and `pg_dump`.
 """
+import os
 import shlex
 import sys
 from pathlib import Path
 
 sys.path[:0] = [str(Path(__file__).resolve().parents[1]), str(Path(__file__).resolve().parents[2] / "scripts")]
 
-from cluster import Cluster, StartFailed  # noqa: E402 (the path comes first)
+from cluster import Cluster, StartFailed, server_path  # noqa: E402 (the path comes first)
 from support import tiers  # noqa: E402
 
 
@@ -22,6 +24,8 @@ def start(directory):
     cluster.start()
     variables = {"ARMAZEM_CLUSTER": str(directory / "data"),
                  "ARMAZEM_CLUSTER_URL": f"http://127.0.0.1:{cluster.settings.ports.of('nginx')}"}
+    if server_path.folders():
+        variables["PATH"] = os.pathsep.join([*server_path.folders(), os.environ["PATH"]])
     for name, value in (variables | tiers.exports(cluster, tiers.TIERS)).items():
         print(f"export {name}={shlex.quote(value)}")
 
