@@ -3,15 +3,13 @@
 
     bench/cluster.py [--data DIR] [--against DIR] [--sql patroni|single] [--quick]
 
-Starts its own cluster and writes docs/benchmarks-cluster.md. Takes about seven minutes. With --data, it uses a running
-cluster, does not restart any part of it, and only prints the results.
+Starts its own cluster and writes the section 'A cluster' of docs/performance.md. Takes about seven minutes.
+With --data, it uses a running cluster, does not restart any part of it, and only prints the results.
 To compare two versions, start a cluster in a checkout of the other one and name its data directory with --against.
 """
 import argparse
-import datetime
 import json
 import os
-import platform
 import re
 import shutil
 import statistics
@@ -26,13 +24,13 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests")]
 
 from cluster import Cluster, processes, rabbitmq, redis  # noqa: E402 (the path comes first)
+from lib import page  # noqa: E402
 from support.client import Client  # noqa: E402
 from support.metrics import fetch_metrics  # noqa: E402
 
 BIN = ROOT / "build/release/bin"
 KEYS, VALUE_BYTES, CONNECTIONS, ROUNDS, ROUND_SECONDS = 20_000, 100, 300, 5, 8
 IDLE_SECONDS = 20
-SEED_RATE = 304  # PUT/s, and as many GET/s, that the course project published for itself
 
 
 def run(*command, seconds=120):
@@ -202,7 +200,7 @@ def compare_queue_when(cluster, quick):
             cluster.settings.save()
             cluster.start("api")
             one_round(cluster, ["PUT"], 1)  # to warm up
-            results.setdefault(f"`{when}`", []).append(one_round(cluster, ["PUT"], 2 if quick else ROUND_SECONDS))
+            results.setdefault(when, []).append(one_round(cluster, ["PUT"], 2 if quick else ROUND_SECONDS))
     return results
 
 
@@ -227,32 +225,35 @@ def tables(loads):
             *table(["µs of CPU per request", "all", *tiers], cpu)]
 
 
+def queue_when_ratios(rounds):
+    """Only ratios, because the rate of PUT with the default setting stands in the table before."""
+    def ratio(figure):
+        slow, always = (statistics.median(map(figure, rounds[when])) for when in ("slow", "always"))
+        return f"{slow / always:.2f}"
+    return ["With `--queue-when slow`, writes skip RabbitMQ and the worker while PostgreSQL is fast. Measured in turns with the",
+            f"default, PUT then has {ratio(lambda one: one['per_second'])} times the rate and needs "
+            f"{ratio(lambda one: sum(one['cpu'].values()))} times the CPU time.", ""]
+
+
 def report(cluster, loads, by_queue_when, idle, limits):
-    each = statistics.median(one["per_second"] for one in loads["both"]) / 2
     versions = {"nginx": run("nginx", "-v").strip().rpartition("/")[2], "redis": run("redis-server", "--version").split("v=")[1].split()[0],
-                "haproxy": run("haproxy", "-v").split()[2]}
+                "haproxy": run("haproxy", "-v").split()[2].partition("-")[0]}
+    choices = cluster.settings.choices
     lines = [
-        "# The native cluster under load", "",
-        f"Measured on {datetime.date.today()} by `bench/cluster.py`: {os.cpu_count()} cores, {platform.system()} {platform.release()}; "
-        f"{run(BIN / 'armazem', '--version').strip()}; NGINX {versions['nginx']}, HAProxy {versions['haproxy']}, Redis {versions['redis']} (3 + 3), "
-        f"RabbitMQ (3), PostgreSQL ({1 if cluster.settings.choices.sql == 'single' else 3}), API ({cluster.settings.choices.apis}), workers "
-        f"({cluster.settings.choices.workers}), and wrk, "
-        "all on the same cores. The rates depend mostly on the machine. Compare them with the limits below, which are from the same run.", "",
-        f"## {CONNECTIONS} connections through NGINX", "",
+        f"NGINX {versions['nginx']}, HAProxy {versions['haproxy']}, Redis {versions['redis']} (3 + 3), RabbitMQ (3), "
+        f"PostgreSQL ({1 if choices.sql == 'single' else 3}), API ({choices.apis}), workers ({choices.workers}) and wrk",
+        "share the cores.", "",
+        f"### {CONNECTIONS} connections through NGINX", "",
         f"{KEYS:,} keys, values of {VALUE_BYTES} bytes; medians of {ROUNDS} rounds of {ROUND_SECONDS} s. Before a PUT is answered, the queue has "
-        "confirmed it, a worker has applied it, and the cache has it. The delay is the time from the API's timestamp until the write is in the "
+        "confirmed it, a",
+        "worker has applied it, and the cache has it. The delay is the time from the API's timestamp until the write is in the",
         "store and the cache. Stolen is the share of the cores' time that the host of a virtual machine gave to others.", "",
         *tables(loads),
-        f"With both methods, that is {each / SEED_RATE:.1f} times the published rate of the course project that this one follows "
-        f"({SEED_RATE} PUT/s and {SEED_RATE} GET/s).", "",
-        *(["## PUT with `--queue-when always` and `slow`", "",
-           "The same cluster and load. Both settings take turns. With `slow`, writes skip RabbitMQ and the worker while "
-           "PostgreSQL is fast.", "", *tables(by_queue_when),
-           "## The idle cluster", "", *idle] if idle else []),
-        "## Limits of each tier, same servers, same run", "",
-        "These programs use Armazém's adapters without HTTP. The table has the last line of their output.", "",
+        *([*queue_when_ratios(by_queue_when), "### The idle cluster", "", *idle] if idle else []),
+        "### Limits of each tier", "",
+        "These programs use Armazém's adapters without HTTP, on the same servers. The table has the last line of their output.", "",
         *table(["measurement", "result"], limits)]
-    return "\n".join(lines)
+    return page.section("A cluster", page.command_line("bench/cluster.py", sys.argv[1:]), "\n".join(lines))
 
 
 def main():
@@ -292,7 +293,7 @@ def main():
             shutil.rmtree(own, ignore_errors=True)
     print(text)
     if own and not options.quick and not others and cluster.settings.choices.sql == "patroni":
-        (ROOT / "docs/benchmarks-cluster.md").write_text(text)
+        page.write(text)
     return 1 if any(one["wrong"] for rounds in results[0].values() for one in rounds) else 0
 
 

@@ -8,7 +8,6 @@ import datetime
 import json
 import os
 import re
-import shlex
 import shutil
 import signal
 import subprocess
@@ -16,7 +15,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from lib import footprint, machine, peers, report, scale, speed, targets
+from lib import footprint, machine, page, peers, report, scale, speed, targets
 from lib.connections import raise_file_limit
 from lib.processes import Failed, Processes
 from lib.say import say
@@ -106,7 +105,7 @@ def parse(arguments):
     parser.add_argument("--idle-seconds", type=at_least_one, default=10, metavar="S", help="idle connections are held (10)")
     parser.add_argument("--quick", action="store_true", help="1 round of 1 s, 100,000 keys: does it work at all?")
     parser.add_argument("--out", type=Path, metavar="FILE",
-                        help="the report (docs/benchmarks.md; with --quick or --only build/bench/benchmarks.md)")
+                        help="the page that gets the section (docs/performance.md; with --quick or --only build/bench/performance.md)")
     parser.add_argument("--armazem", type=Path, default=ROOT / "build/release/bin/armazem", metavar="FILE", help="the server")
     parser.add_argument("--store-bench", type=Path, default=ROOT / "build/release/bin/armazem_store_bench", metavar="FILE",
                         help="the store without HTTP")
@@ -137,16 +136,10 @@ def check_programs(bench):
     return sorted(wanted)
 
 
-def without_folders(argument):
-    """Removes this machine's paths, because the report is committed."""
-    option, equals, value = argument.rpartition("=")
-    return f"{option}{equals}…/{Path(value).name}" if value.startswith("/") else argument
-
-
 def run_facts(bench, options, arguments, used, threads):
     facts = {
         "date": datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%d %H:%M UTC"),
-        "command": shlex.join(["bench/run.sh", *map(without_folders, arguments)]), "quick": options.quick,
+        "command": page.command_line("bench/run.sh", arguments), "quick": options.quick,
         "rounds": bench.rounds, "seconds": bench.seconds, "connections": bench.wrk.connections, "threads": threads,
         "peers": used, "machine": machine.describe(bench.scratch), "in_memory": machine.in_memory_file_system(bench.scratch),
         "versions": machine.versions(PACKAGES), "serve": "armazem serve --port 0 --data DIR --log-format json",
@@ -225,7 +218,7 @@ def stop_on_signals(time_limit):
 def main(arguments):
     options = parse(arguments)
     partial = options.quick or options.only
-    out = options.out or ROOT / ("build/bench/benchmarks.md" if partial else "docs/benchmarks.md")
+    out = options.out or (ROOT / "build/bench/performance.md" if partial else page.PAGE)
     place = options.directory or ROOT / "build/bench"
     place.mkdir(parents=True, exist_ok=True)
     stop_on_signals(options.time_limit)

@@ -1,5 +1,5 @@
-"""Makes all measurements of docs/load-tests.md: the JMeter plan and `armazem bench` on a whole cluster, and wrk for
-comparison."""
+"""Measures for the section 'Load test' of docs/performance.md: the JMeter plan and `armazem bench` on a whole cluster,
+and wrk for comparison."""
 import contextlib
 import os
 import statistics
@@ -20,8 +20,6 @@ from support.scratch import scratch_directory  # noqa: E402
 
 import page  # noqa: E402
 
-SEED_RATE = 607  # requests per second that the course project published, PUT and GET together
-HIGHER_RATE = 2000
 PAIRS, PAIR_SECONDS, PAIR_CONNECTIONS, PAIR_KEYS = 5, 5, 64, 10_000
 
 
@@ -58,7 +56,7 @@ def through_nginx(cluster, quick, out):
     say("armazem bench: the same shape")
     shape = ["--connections", users, "--ramp-up", f"{rampup}s", "--loops", 2 * loops, "--pairs", "--key-prefix", "shape-"]
     results["shape"] = tools.bench(url, *shape, out=out, name="bench-shape", title=f"armazem bench, {users} connections")
-    for rate in (SEED_RATE, HIGHER_RATE):
+    for rate in page.RATES:
         say(f"armazem bench: {rate} requests/s")
         flags = ["--connections", users, "--rate", rate, "--warm-up", "2s", "--duration", f"{seconds}s", "--pairs", "--key-prefix", "rate-"]
         results[rate] = tools.bench(url, *flags, out=out, name=f"bench-{rate}", title=f"armazem bench, {rate} requests/s")
@@ -103,8 +101,8 @@ def main(options):
         print(text)
         if not options.quick:
             page.write(text, out)
-            say("written: docs/load-tests.md, docs/load-tests/")
-    failed = results["jmeter"]["all"]["errors"] + sum(results[one]["all"]["errors"] for one in ("shape", SEED_RATE, HIGHER_RATE))
+            say("written: docs/performance.md, docs/load-tests/")
+    failed = results["jmeter"]["all"]["errors"] + sum(results[one]["all"]["errors"] for one in ("shape", *page.RATES))
     ratio = statistics.median(ours / theirs for ours, theirs in results["pairs"])
     say(f"{failed} errors; armazem bench {ratio:.2f} of wrk")
     return 1 if failed else 0

@@ -9,7 +9,7 @@ import jtl
 ROOT = Path(__file__).resolve().parents[1]
 ARMAZEM = Path(os.environ.get("ARMAZEM_BIN", ROOT / "build/release/bin/armazem"))
 PLAN = ROOT / "load/armazem.jmx"
-# Parameters of the plan. The defaults are the load of the course project.
+# Parameters of the plan, with their defaults.
 PARAMETERS = {"host": "127.0.0.1", "port": 8000, "users": 300, "rampup": 30, "loops": 100, "valuebytes": 100, "keys": 10_000,
               "timeout": 10_000}
 

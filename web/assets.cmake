@@ -51,6 +51,10 @@ if(ARMAZEM_SWAGGER_UI)
     list(APPEND pages "${assets_build}/guide/${name}.html")
     list(APPEND assets "/ui/guide/${name}.html|${assets_build}/guide/${name}.html")
   endforeach()
+  # Bookmarks of these addresses lead to the page that has their subject.
+  foreach(name IN ITEMS benchmarks benchmarks-cluster benchmarks-list benchmarks-tls benchmarks-transfer benchmarks-watch)
+    list(APPEND assets "/ui/guide/${name}.html|${assets_build}/guide/performance.html")
+  endforeach()
   file(MAKE_DIRECTORY "${assets_build}/guide")
   add_custom_command(
     OUTPUT ${pages}

@@ -30,7 +30,7 @@ constexpr const char* bench_examples =
     "\nExamples:\n"
     "  armazem bench                                             16 connections, half PUT, half GET, 10 s\n"
     "  armazem bench --url http://127.0.0.1:8000 --rate 2000 --duration 60s --csv run.csv --svg run.svg\n"
-    "  armazem bench --connections 300 --ramp-up 30s --loops 200 --pairs   the course project's JMeter plan\n"
+    "  armazem bench --connections 300 --ramp-up 30s --loops 200 --pairs   the load of the JMeter plan\n"
     "  armazem bench --prefill --keys 1000000 --key-pattern zipf --mix get=95,put=5 --values 10-4096\n"
     "  armazem bench --from-csv run.csv --svg run.svg            draws the chart of an earlier run\n"
     "\nWithout --rate each connection sends its next request after the answer (closed loop). A slow server then gets fewer\n"

@@ -37,7 +37,7 @@ for (const file of files) {
 </head>
 <body>
   <main class="guide">
-<p><a href="/">Console</a> · <a href="operations.html">Operations</a> · <a href="api.html">API</a></p>
+<p><a href="/">Console</a> · <a href="README.html">All pages</a> · <a href="operations.html">Operations</a> · <a href="api.html">API</a></p>
 ${new Marked({ renderer }).parse(text)}
   </main>
 </body>
