@@ -21,6 +21,10 @@ NOT_RUN = {
     "sudo apt install ./build/release/0.2.0/armazem_*.deb": "needs root and changes the machine; tests/packages does it in a fresh system",
     "./start.sh": "may install packages and build; tests/distributions runs it in a fresh system",
     "./test.sh": "is what runs this test",
+    "docker build -f deploy/Dockerfile -t armazem .": "builds for minutes; tests/docker runs it",
+    "docker run -d --name armazem -p 127.0.0.1:8000:8000 -v armazem-data:/var/lib/armazem --entrypoint armazem-single armazem":
+        "needs that image; tests/docker runs it",
+    "docker exec armazem cat /var/lib/armazem/api-key": "needs that container; tests/docker runs it",
     "./start.sh --docker": "starts a whole cluster; tests/docker runs it",
     "./start.sh --cluster": "starts 20 processes on fixed ports; tests/cluster and tests/e2e start theirs",
     "./start.sh --cluster --status": "needs the cluster of the line before",
