@@ -106,7 +106,10 @@ rocksdb::ColumnFamilyOptions changes_options(const RocksdbOptions& options, rock
   // Small tables, as restarts leave them, are not put together: RocksDB 7.8 then lost the oldest changes after some
   // power losses (tests/crash/power_loss_test.cc found it).
   family.compaction_options_fifo.allow_compaction = false;
+  // Age must drop nothing: an empty log counts as damage. With FIFO compaction, RocksDB 7.8 replaces a `ttl` of 0 by
+  // `periodic_compaction_seconds`, which is 30 days unless it is set.
   family.ttl = 0;
+  family.periodic_compaction_seconds = 0;
   family.num_levels = 1;
   family.compression_per_level.clear();  // nothing is rewritten here
   family.level_compaction_dynamic_level_bytes = false;
