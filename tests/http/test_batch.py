@@ -193,6 +193,16 @@ class TestRestore:
         assert (again["status"], again["outcome"], again["version"]) == (201, "restored", old), "as the first time"
         assert version_of(client.put(key, b"newer")) > old
 
+    def test_an_entry_of_a_list_can_be_passed_on(self, client, key):
+        """As the import of older versions does, with every member but `size`."""
+        client.put(key, b"listed", {"Armazem-TTL": "3600"})
+        entry, = client.request("GET", f"/store?values=base64&prefix={key}").json()["entries"]
+        del entry["size"]
+        result, = batch(client, {**entry, "op": "restore", "key": key + "-r"})
+        assert (result["status"], result["version"]) == (201, entry["version"])
+        assert client.get_raw(key + "-r").body == b"listed"
+        assert_problem(send(client, [put(key, 1, written_at=entry["written_at"])]), 400, "body-invalid")
+
     def test_a_newer_value_stays(self, client, key):
         newest = version_of(client.put(key, b"newest"))
         result, = batch(client, restore(key, version_before(60)))

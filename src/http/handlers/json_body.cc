@@ -107,7 +107,7 @@ struct Member {
 };
 struct Members {
   std::optional<Member> op, key, value, value_base64, content_type, ttl, if_match, if_none_match, form, version,
-      expires_at, amount;
+      written_at, expires_at, amount;
 };
 struct MemberRule {
   std::string_view name;
@@ -115,7 +115,7 @@ struct MemberRule {
   std::string_view operations;  // that may have it
   bool is_string = true;
 };
-constexpr std::array<MemberRule, 12> member_rules{{
+constexpr std::array<MemberRule, 13> member_rules{{
     {"op", &Members::op, "put get delete restore touch add"},
     {"key", &Members::key, "put get delete restore touch add"},
     {"value", &Members::value, "put restore", false},
@@ -126,6 +126,8 @@ constexpr std::array<MemberRule, 12> member_rules{{
     {"if_none_match", &Members::if_none_match, "put"},
     {"form", &Members::form, "restore"},
     {"version", &Members::version, "restore"},
+    // Ignored, because it follows from the version. Older importers pass on every member of an entry but "size".
+    {"written_at", &Members::written_at, "restore"},
     {"expires_at", &Members::expires_at, "put restore touch"},
     {"amount", &Members::amount, "add", false},
 }};
