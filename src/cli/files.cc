@@ -13,6 +13,8 @@
 #include <random>
 #include <utility>
 
+#include "cli/answer_formats.h"
+
 namespace armazem::cli {
 namespace {
 
@@ -169,8 +171,19 @@ Result<std::optional<std::string_view>> LineReader::next() {
   if (!line.empty()) {
     complete_ = is_end_line(line) && line == end_line(entries_);
     entries_ = is_end_line(line) ? 0 : entries_ + 1;
+    note_origin(line);
   }
   return std::optional(line);
+}
+
+void LineReader::note_origin(std::string_view line) {
+  if (origin_ == Origin::with_end_lines) return;
+  const auto members = split_members(line);
+  if (is_end_line(line) || (members && find_member(*members, "written_at"))) {
+    origin_ = Origin::with_end_lines;
+  } else if (members && find_member(*members, "key") && find_member(*members, "version")) {
+    origin_ = Origin::before_end_lines;
+  }
 }
 
 double LineReader::progress() const {

@@ -68,6 +68,9 @@ class LineReader {
   Result<std::optional<std::string_view>> next();
   // The lines so far are a complete export, or several of them, one after the other.
   [[nodiscard]] bool complete() const noexcept { return complete_; }
+  // The lines so far are an export of a version that wrote no end line: there are entries, and none has `written_at`.
+  // Every version that writes an end line also writes this member, so its exports never pass for such an export.
+  [[nodiscard]] bool predates_end_lines() const noexcept { return origin_ == Origin::before_end_lines; }
   // False for a pipe, which can be read only once.
   [[nodiscard]] bool can_rewind() const noexcept { return size_ != 0; }
   // Only after the end.
@@ -76,13 +79,18 @@ class LineReader {
   [[nodiscard]] double progress() const;
 
  private:
+  enum class Origin : std::uint8_t { unknown, before_end_lines, with_end_lines };
+
   LineReader() = default;
+  void note_origin(std::string_view line);
+
   std::string path_;
   std::string buffer_;
   std::size_t taken_ = 0;  // bytes of the buffer that were returned as lines
   std::uint64_t size_ = 0;  // as stored; 0: unknown, or not a regular file
   std::uint64_t entries_ = 0;  // since the last end line
   bool complete_ = false;
+  Origin origin_ = Origin::unknown;
   GzipFile file_;
 };
 

@@ -209,8 +209,7 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
        {"--skip", "number", "Skip this many lines at the beginning [0]", into(options.skip, number_from(0))},
        {"--as-new", "", "Store every entry under a new version. This restores deleted keys and overwrites newer values",
         into(options.as_new)},
-       {"--allow-incomplete", "",
-        "Import an export that was cut off, or that an older version wrote without an end line",
+       {"--allow-incomplete", "", "Import an export that lacks its end line, for example because it was cut off",
         into(options.allow_incomplete)},
        {"--dry-run", "", "Only read and check the file", into(options.dry_run)},
        quiet});

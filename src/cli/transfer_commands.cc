@@ -125,12 +125,23 @@ Result<std::string> operation_of(std::string_view line, bool as_new, std::uint64
   return operation;
 }
 
+std::string source_name(const ClientOptions& options) { return options.path == "-" ? "standard input" : options.path; }
+
+// Only after the last line.
+bool is_cut_off(const LineReader& reader) { return !reader.complete() && !reader.predates_end_lines(); }
+
 Failure incomplete(const ClientOptions& options) {
   return Failure{client_exit::local_data,
-                 (options.path == "-" ? "standard input" : options.path) +
+                 source_name(options) +
                      " is not a complete export: its last line must be {\"end\":true,\"entries\":N} with the number of "
                      "entries. The export was cut off, or an older version wrote it. Use --allow-incomplete to import "
                      "the lines that are there"};
+}
+
+void warn_of_missing_end_line(const ClientOptions& options) {
+  print_line("armazem: warning: " + source_name(options) +
+             " is an export of an older version, which wrote no end line. If it was cut off, keys are missing. "
+             "Compare the number of keys with the source");
 }
 
 std::string batch_body(const ImportLines& lines) {
@@ -176,7 +187,10 @@ class Import {
       for (const auto& [name, count] : counts) line.append(",\"").append(name).append("\":" + std::to_string(count));
       print_out("{" + line.substr(1) + "}\n");
     }
-    if (!reader_.complete() && !options_.allow_incomplete) co_return report(incomplete(options_), options_.json);
+    if (!options_.allow_incomplete) {
+      if (is_cut_off(reader_)) co_return report(incomplete(options_), options_.json);
+      if (reader_.predates_end_lines()) warn_of_missing_end_line(options_);
+    }
     if (errors_ == 0) co_return client_exit::done;
     print_line("armazem: " + std::to_string(errors_) + " lines could not be imported");
     co_return client_exit::refused;
@@ -410,7 +424,7 @@ Task<int> import_entries(ClientSession& session) {
     Result<std::optional<std::string_view>> line = reader->next();
     while (line && *line) line = reader->next();
     if (!line) co_return report({client_exit::local_data, line.error().message}, options.json);
-    if (!reader->complete()) co_return report(incomplete(options), options.json);
+    if (is_cut_off(*reader)) co_return report(incomplete(options), options.json);
     reader->rewind();
   }
   Import import(session, *reader);

@@ -159,6 +159,42 @@ def test_an_export_that_is_cut_in_a_pipe(two, make_client):
     assert piped(b"".join(lines) * 2).code == 0, "one export after the other"
 
 
+def in_the_older_form(export):
+    """Without the end line and without `written_at`. tests/compatibility imports a real one."""
+    entries = [json.loads(line) for line in export.splitlines()[:-1]]
+    return [json.dumps({name: value for name, value in entry.items() if name != "written_at"}).encode() + b"\n" for entry in entries]
+
+
+def test_an_export_of_an_older_version_is_imported_with_a_warning(two, make_client, tmp_path):
+    old, new = two
+    fill(make_client(old), 10)
+    lines = in_the_older_form(all_of(old))
+    (tmp_path / "x").write_bytes(b"".join(lines))
+    done = transfer("import", new, "--from", tmp_path / "x", "--quiet")
+    assert done.code == 0 and "warning" in done.err and "no end line" in done.err, done
+    assert all_of(new) == all_of(old)
+    silent = transfer("import", new, "--from", tmp_path / "x", "--quiet", "--allow-incomplete")
+    assert (silent.code, silent.err) == (0, ""), silent
+    (tmp_path / "x").write_bytes(b"".join(lines)[:-10])
+    cut = transfer("import", new, "--from", tmp_path / "x")
+    assert cut.code == 3 and f"line {len(lines)}: " in cut.err, "a cut inside a line is still noticed"
+
+
+def test_a_cut_export_does_not_pass_for_an_older_one(two, make_client, tmp_path):
+    old, new = two
+    fill(make_client(old))
+    whole = all_of(old)
+    first = whole.splitlines(keepends=True)[0]
+    older = b"".join(in_the_older_form(whole))
+    for name, data in {"before written_at": first[:first.index(b',"written_at"')], "after one entry": first,
+                       "after an older export": older + first, "before an older export": first + older,
+                       "with a wrong end line": older + end_line(99).encode()}.items():
+        (tmp_path / "x").write_bytes(data)
+        done = transfer("import", new, "--from", tmp_path / "x")
+        assert done.code == 6 and "complete export" in done.err, (name, done)
+    assert all_of(new).decode() == end_line(0), "nothing was imported"
+
+
 def test_a_list_of_the_server_is_an_export(two, make_client, tmp_path):
     old, new = two
     client = make_client(old)
