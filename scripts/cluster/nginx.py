@@ -62,7 +62,7 @@ class Nginx(Component):
                    for port in self.upstreams]
         templates.render(
             "nginx/nginx.conf.in", self.home / "nginx.conf", LISTEN=LOOPBACK, PORT=self.port, DIRECTORY=self.home,
-            HOSTS=self.settings.choices.hosts.replace(",", " "),
+            HOSTS=self.settings.choices.hosts.replace(",", " "), WORKERS="auto",
             PRIVILEGES="user www-data www-data;" if os.geteuid() == 0 else "", BODY_MAX=BODY_MAX,
             SHUTDOWN_SECONDS=self.shutdown_seconds, FILES_MAX=min(65536, resource.getrlimit(resource.RLIMIT_NOFILE)[1]),
             ACCESS_LOG=self.settings.data / "logs" / "nginx-access.log", API_SERVERS="\n".join(servers), API_KEEPALIVE=API_KEEPALIVE,

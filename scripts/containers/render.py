@@ -15,6 +15,9 @@ EVERYWHERE = "0.0.0.0"
 # For the console. Docker's resolver knows the addresses of all processes.
 PEERS = "http://api:8000,http://worker:8000"
 AMQP_PORT, SQL_PORT, PATRONI_PORT, STATS_PORT = 5672, 5432, 8008, 8404
+# Of Armazém and NGINX: as many as 'cpus' in compose.yaml. That limit hides no cores, and each thread costs memory and
+# a connection to the store.
+THREADS = 2
 NOBODY_TO_BECOME = "# one unprivileged user from the beginning"
 # Shorter than --drain, so that no connection closes while NGINX sends a write on it.
 DRAIN, API_KEEPALIVE = "6s", "    keepalive_timeout 2s;\n    keepalive_time 10s;"
@@ -68,7 +71,7 @@ def _armazem(deployment):
     hosts = ",".join(f"{address}:6379" for address in _redis_addresses(deployment))
     cache = f"redis://armazem:{deployment.secret('redis-armazem')}@{hosts}"
     common = dict(store=_store_url(deployment), cache=cache, queue=_amqp(deployment, "armazem", f"{_balancer(deployment)}:{AMQP_PORT}"),
-                  listen=EVERYWHERE, port=8000)
+                  listen=EVERYWHERE, port=8000, threads=THREADS)
     # Only NGINX can reach the APIs, in the network between them. Bodies and answers together fit into the container's
     # memory.
     write_config(_config(deployment, "api") / "armazem.toml", **common, drain=DRAIN, without_keys="true", peers=PEERS, answer_bytes="96MiB",
@@ -83,7 +86,7 @@ def _nginx(deployment):
     deployment.directory("nginx")
     home = _config(deployment, "nginx")
     templates.render("nginx/nginx.conf.in", home / "nginx.conf", LISTEN=EVERYWHERE, PORT=8000, DIRECTORY="/var/cache/nginx",
-                     HOSTS=deployment.choices.hosts.replace(",", " "),
+                     HOSTS=deployment.choices.hosts.replace(",", " "), WORKERS=THREADS,
                      PRIVILEGES=NOBODY_TO_BECOME, BODY_MAX=BODY_MAX, SHUTDOWN_SECONDS=SHUTDOWN_SECONDS, FILES_MAX=16384,
                      ACCESS_LOG="/dev/stdout", METRICS_ALLOWED=PRIVATE_NETWORKS,
                      API_SERVERS=f"    server {deployment.address(5)}:8000 max_fails=0;", API_KEEPALIVE=API_KEEPALIVE)
