@@ -72,7 +72,8 @@ start_docker() {
   command -v python3 >/dev/null || need_packages python3
   local arguments=() argument
   for argument in "$@"; do [ "$argument" = --docker ] || arguments+=("$argument"); done
-  PYTHONPATH=scripts PYTHONDONTWRITEBYTECODE=1 exec python3 -m containers start "${arguments[@]}"
+  # For the bash of macOS, an empty array is an unset variable.
+  PYTHONPATH=scripts PYTHONDONTWRITEBYTECODE=1 exec python3 -m containers start ${arguments[@]+"${arguments[@]}"}
 }
 
 for argument in "$@"; do

@@ -6,7 +6,7 @@ for argument in "$@"; do
   if [ "$argument" = --docker ]; then
     arguments=()
     for other in "$@"; do [ "$other" = --docker ] || arguments+=("$other"); done
-    PYTHONPATH=scripts PYTHONDONTWRITEBYTECODE=1 exec python3 -m containers stop "${arguments[@]}"
+    PYTHONPATH=scripts PYTHONDONTWRITEBYTECODE=1 exec python3 -m containers stop ${arguments[@]+"${arguments[@]}"}
   fi
 done
 PYTHONPATH=scripts PYTHONDONTWRITEBYTECODE=1 exec /usr/bin/python3 -m cluster stop "$@"

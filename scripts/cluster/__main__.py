@@ -8,10 +8,13 @@ from pathlib import Path
 from arguments import Parser, host_names
 from cluster import cockroach
 from cluster.cluster import SQL_STORES, Cluster, StartFailed
-from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low
+from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low, require_free
 from cluster.progress import Progress
 from cluster.settings import default_data
 from cluster.status import print_status, print_welcome
+from first_start import report
+from first_start.check import CheckFailed
+from first_start.state import FirstStart
 
 
 def count(text):
@@ -39,6 +42,7 @@ def parse(arguments):
         description="Starts a whole cluster on this machine, in the background, and waits until it is healthy.\n"
                     "It has NGINX, the API processes, Redis Cluster (6), HAProxy, RabbitMQ (3), the workers, and\n"
                     "PostgreSQL (3) with Patroni and etcd.\n"
+                    "The first start then checks it with a write, a read, a conditional write, a list and a watch.\n"
                     "Running components continue. Data, ports and passwords of an earlier start are kept.",
         epilog="examples:\n"
                "  ./start.sh --cluster                          on http://127.0.0.1:8000\n"
@@ -100,18 +104,54 @@ def start(options):
     wanted = {part.name for part in cluster.select(names)}
     if cluster.settings.choices.sql == "cockroach":
         cockroach.binary()  # fails if it is missing, before anything is installed or built
+    before = Cluster.load(options.data)
+    if before is None:  # later, the cluster's own processes may have the ports
+        require_free({port: what for part in cluster.select(names) for port, what in part.listens().items()})
     if options.check_options:
         return 0
     if cluster.settings.ports.base + SPAN > ephemeral_low():
         print(f"warning: ports from {ephemeral_low()} on may be in use by outgoing connections; "
               "choose a lower --port-base", file=sys.stderr)
+    first, whole = FirstStart(cluster.settings.data), wanted == set(cluster.components)
+    if before is None:
+        first.begin()
+    elif before.settings.choices.sql != cluster.settings.choices.sql:
+        print(report.store_changed(before.settings.choices.sql, cluster.settings.data), flush=True)
+        before.stop()
+    if whole:
+        first.attempt()
     try:
         with Progress(progress_rows(cluster, wanted)) as progress:
             cluster.start(*names, notify=progress)
+        if whole:
+            report.check_once(first, cluster.settings.ports.of("nginx"))
     except StartFailed as failed:
-        return explain(failed, options.data)
+        explain(failed, options.data)
+        return offer_patroni(cluster) if whole else 1
+    except CheckFailed as failed:
+        explain_check(failed, cluster)
+        return offer_patroni(cluster)
     print_welcome(cluster)
     return 0
+
+
+def explain_check(failed, cluster):
+    tiers = {"store": "sql", "queue": "rabbitmq", "cache": "redis"}
+    print(f"\nerror: {failed.tiers[0]}: {failed}", file=sys.stderr)
+    for part in cluster.select([tiers.get(tier, tier) for tier in failed.tiers]):
+        print(report.log_end(str(part.daemon.log), part.daemon.log_tail()), file=sys.stderr)
+    print("\nThe cluster keeps running. Remove the cause and run the same command again.", file=sys.stderr)
+
+
+def offer_patroni(cluster):
+    settings, choices = cluster.settings, cluster.settings.choices
+    if choices.sql != "patroni":
+        saved = {"--port": choices.port, "--port-base": choices.port_base, "--apis": choices.apis, "--workers": choices.workers,
+                 "--hosts": choices.hosts or "none", "--queue-when": choices.queue_when or "always"}
+        commands = report.Commands(["./start.sh", "--cluster", "--sql", "patroni"], ["./stop.sh"], settings.data, default_data(),
+                                   unsaved=[], saved=[str(word) for pair in saved.items() for word in pair])
+        print(commands.for_patroni(FirstStart(settings.data).has_failed()), file=sys.stderr)
+    return 1
 
 
 def restart(options):
@@ -148,8 +188,7 @@ def explain(failed, data):
     for failure in failed.failures:
         print(f"\nerror: {failure}", file=sys.stderr)
         if getattr(failure, "log_tail", None):
-            print(f"The last lines of {failure.log}:", file=sys.stderr)
-            print(*(f"  | {line}" for line in failure.log_tail), sep="\n", file=sys.stderr)
+            print(report.log_end(str(failure.log), failure.log_tail), file=sys.stderr)
     print("\nWhat did start keeps running. Mend the cause and run the same command again: it goes on from here.\n"
           f"Logs are in {data}/logs. ./stop.sh ends everything; ./stop.sh --wipe forgets everything, data included.",
           file=sys.stderr)
@@ -185,8 +224,7 @@ def main(arguments):
         sys.stdout.flush()
         os._exit(128 + signal.SIGINT)  # threads may still wait for a server, but need no cleanup
     except PortTaken as taken:
-        return fail(f"{taken}\nNothing was started. Stop those programs, or choose other ports with --port and "
-                    "--port-base.")
+        return fail(f"{taken}; stop what uses it, or choose other ports with --port and --port-base.")
     except (KeyError, ValueError, OSError, RuntimeError) as error:
         return fail(error.args[0] if isinstance(error, KeyError) else error)
 

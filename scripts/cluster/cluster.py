@@ -120,7 +120,8 @@ class Cluster:
             try:
                 tier.start(parts, notify)
             except Exception as error:  # raised below, with those of the other tiers
-                failures.append(error)
+                # A step of the whole tier, such as creating users, runs on its first component.
+                failures.append(error if isinstance(error, ComponentFailed) else ComponentFailed(parts[0], error))
                 name = error.component if isinstance(error, ComponentFailed) else tier.name
                 notify(name, "failed", str(error))
 

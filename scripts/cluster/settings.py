@@ -2,6 +2,7 @@
 
 Everything of a cluster lies under one directory:
     cluster.json        ports and sizes, chosen at the first start
+    unchecked           exists until the check of the first start has passed
     secrets/NAME        one password a file, random, mode 0600
     pids/NAME.pid       pid and start time of what runs
     logs/NAME.log       what the program says
@@ -15,6 +16,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from cluster import ports
+from first_start.state import FirstStart
 
 ROOT = Path(__file__).resolve().parents[2]
 SYSTEM_DATA = Path("/var/lib/armazem-cluster")
@@ -105,7 +107,7 @@ class Settings(DataDirectory):
             known = Choices(ports.DEFAULT_BASE, ports.DEFAULT_NGINX, default_processes(), default_processes(), "patroni")
         given = {"port_base": port_base, "port": port, "apis": apis, "workers": workers, "sql": sql, "hosts": hosts,
                  "queue_when": "" if queue_when == "always" else queue_when}
-        if before and sql not in (None, known.sql):
+        if before and sql not in (None, known.sql) and not FirstStart(before.data).has_failed():
             raise ValueError(f"{data} holds a {known.sql} store; use another --data for {sql}")
         given = {name: value for name, value in given.items() if value is not None}
         return cls(data, Choices(**{**asdict(known), **given}))

@@ -1,21 +1,30 @@
 """The command line behind start.sh --docker and stop.sh --docker."""
 import argparse
+import contextlib
+import os
 import shutil
+import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import time
 from pathlib import Path
 
 from arguments import Parser, host_names
 from cluster.progress import Progress
 from cluster.settings import ROOT, write_private
-from containers import compose, render
-from containers.layout import ONE_SHOTS, RABBITMQ, REDIS, STORES, Deployment, default_data, free_net
+from containers import compose, diagnosis, needs, render
+from containers.layout import ETCD, ONE_SHOTS, RABBITMQ, REDIS, STORES, Deployment, default_data, free_net
+from first_start import report
+from first_start.check import CheckFailed
+from first_start.state import FirstStart
 
 START_SECONDS = 600
-# Compose gives up if a container ends that others wait for, even though Docker restarts it.
-ATTEMPTS = 5
+# Compose gives up with these words if a container that others wait for is slow, or ends and is restarted by Docker. It
+# is then called again, until the start's own deadline.
+IMPATIENT = ("is unhealthy", "dependency failed to start")
+AGAIN_SECONDS = 10
 
 
 def port(text):
@@ -39,7 +48,8 @@ def parse(arguments):
     start = actions.add_parser(
         "start", prog="./start.sh --docker", formatter_class=argparse.RawDescriptionHelpFormatter,
         description="Starts the whole system in containers and waits until all of it is healthy: NGINX, API, workers,\n"
-                    "Redis Cluster (6), RabbitMQ (3), HAProxy, and CockroachDB (3) or PostgreSQL (3 or 1).",
+                    "Redis Cluster (6), RabbitMQ (3), HAProxy, and CockroachDB (3) or PostgreSQL (3 or 1).\n"
+                    "The first start then checks it with a write, a read, a conditional write, a list and a watch.",
         epilog="examples:\n"
                "  ./start.sh --docker                       on http://127.0.0.1:8000\n"
                "  ./start.sh --docker --store patroni       PostgreSQL on three nodes instead of CockroachDB\n"
@@ -66,34 +76,40 @@ def parse(arguments):
 
 
 def published(choices):
-    """{port: option} of the ports published on 127.0.0.1."""
-    ports = {choices.port: "--port", choices.rabbitmq_console: "--rabbitmq-console"}
+    """{option: port} of the ports published on 127.0.0.1."""
+    ports = {"--port": choices.port, "--rabbitmq-console": choices.rabbitmq_console}
     if choices.store == "cockroach":
-        ports[choices.cockroach_console] = "--cockroach-console"
+        ports["--cockroach-console"] = choices.cockroach_console
     return ports
 
 
-def check_ports(deployment, running):
-    if running:
-        return
-    for number, option in published(deployment.choices).items():
+def check_ports(deployment, containers):
+    ours = {number for one in containers if one["state"] in ("running", "restarting", "paused") for number in one["ports"]}
+    options = {}
+    for option, number in published(deployment.choices).items():
+        if options.setdefault(number, option) != option:
+            raise compose.Unusable(f"{options[number]} and {option} are both {number}; give one of them another port.")
+        if number in ours:
+            continue
         with socket.socket() as probe:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             try:
                 probe.bind(("127.0.0.1", number))
             except OSError as error:
-                raise compose.Unusable(f"port {number} cannot be used: {error.strerror}. Choose another one with {option} N.") from None
+                raise compose.Unusable(f"port {number} cannot be used ({error.strerror}); choose another one with {option} N.") from None
 
 
 def get_images(deployment):
-    unwanted = {"BASE_IMAGE", "COCKROACH_IMAGE", "POSTGRES_IMAGE"} - {f"{deployment.choices.store.upper()}_IMAGE"}
+    of_store = f"{deployment.choices.store.upper()}_IMAGE"
+    unwanted = {"BASE_IMAGE", "COCKROACH_IMAGE", "POSTGRES_IMAGE"} - {of_store}
     for variable, name in deployment.images().items():
         if variable in unwanted or compose.has_image(name):
             continue
         print(f"  pulling {name} …", flush=True)
         if why := compose.pull(name):
-            raise compose.Unusable(f"the image {name} is not here and cannot be pulled: {why}\n"
-                                   "Other images can be named in a file like deploy/images.env: --images FILE.")
+            text = (f"the image {name} is not here and cannot be pulled: {why}\n"
+                    "Other images can be named in a file like deploy/images.env: --images FILE.")
+            raise diagnosis.StartFailed(text, []) if variable == of_store else compose.Unusable(text)
 
 
 def build(deployment, what, variable, *arguments):
@@ -112,9 +128,15 @@ def build_images(deployment, ready):
         subprocess.run(["docker", "tag", ready, deployment.variables()["ARMAZEM_IMAGE"]], check=True, timeout=60)
         return
     version = next(line.split()[2] for line in (ROOT / "CMakeLists.txt").read_text().splitlines() if line.startswith("project("))
-    commit = subprocess.run(["git", "-C", ROOT, "rev-parse", "--short", "HEAD"], capture_output=True, text=True).stdout.strip() or "unknown"
     build(deployment, "armazem", "ARMAZEM_IMAGE", "-f", ROOT / "deploy/Dockerfile", "--build-arg", f"VERSION={version}",
-          "--build-arg", f"COMMIT={commit}", ROOT)
+          "--build-arg", f"COMMIT={commit()}", ROOT)
+
+
+def commit():
+    if shutil.which("git") is None:
+        return "unknown"
+    asked = subprocess.run(["git", "-C", ROOT, "rev-parse", "--short", "HEAD"], capture_output=True, text=True, timeout=60)
+    return asked.stdout.strip() or "unknown"
 
 
 def rows(deployment):
@@ -143,52 +165,107 @@ def states(containers):
     return found
 
 
-def begin(deployment, composer):
-    choices = deployment.choices
-    return subprocess.Popen([*composer.program, "up", "-d", "--scale", f"api={choices.apis}", "--scale", f"worker={choices.workers}"],
-                            env=composer.environment(), text=True, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+@contextlib.contextmanager
+def compose_up(composer, arguments):
+    """Yields the process and the file of its errors. Compose may wait for a broken container for ever, so it ends with
+    the block."""
+    with tempfile.TemporaryFile("w+", errors="replace") as errors:
+        process = subprocess.Popen([*composer.program, "up", "-d", *arguments], env=composer.environment(), stdin=subprocess.DEVNULL,
+                                   stdout=subprocess.DEVNULL, stderr=errors, start_new_session=True)
+        try:
+            yield process, errors
+        finally:
+            if process.poll() is None:
+                os.killpg(process.pid, signal.SIGKILL)  # the plugin is a child of the client
+                process.wait(timeout=60)
 
 
-def start_first_broker(deployment, composer):
-    """At the first start, one node creates the cluster. If others join RabbitMQ 3.10 while it boots, it may never enable
-    quorum queues."""
-    first = RABBITMQ[0]
-    if (deployment.data / first / "mnesia").exists():
-        return
-    print(f"  starting {first} first …", flush=True)
-    composer.run("up", "-d", first, quiet=True)
-    end = time.monotonic() + START_SECONDS
-    while states(composer.containers()).get(first) != "ready":
-        if time.monotonic() > end:
-            raise RuntimeError(f"{first} is not healthy within {START_SECONDS} s; docker logs tells more")
-        time.sleep(0.5)
+def failure(deployment, containers, otherwise):
+    order = [service for tier, services in rows(deployment).items() for service in (*services, tier)]
+    found = diagnosis.suspects(containers, order)
+    return diagnosis.StartFailed("; ".join(map(diagnosis.describe, found)) or otherwise, found)
 
 
-def bring_up(deployment, composer):
-    """Shows the progress until every service is ready. Raises an error if this takes too long."""
-    wanted = rows(deployment)
-    starter, attempts = begin(deployment, composer), 1
-    seen, end = {}, time.monotonic() + START_SECONDS
+def bring_up(deployment, composer, parts, arguments, notify=lambda part, state: None):
+    """Runs 'compose up' and waits until these parts are ready. Raises StartFailed."""
+    seen, end, crash_loops = {}, time.monotonic() + START_SECONDS, diagnosis.CrashLoops()
+    while True:
+        with compose_up(composer, arguments) as (starter, errors):
+            while True:
+                code = starter.poll()  # first, so that the states are not older than Compose's end
+                containers = composer.containers()
+                now = states(containers)
+                for part in parts:
+                    if part in now and now[part] != seen.get(part):
+                        seen[part] = now[part]
+                        notify(part, now[part] if now[part] in ("ready", "starting") else "failed")
+                if crashing := crash_loops.among(containers):
+                    raise failure(deployment, crashing, f"{crashing[0]['service']} ends again and again")
+                if code not in (None, 0):
+                    break
+                missing = [part for part in parts if now.get(part) != "ready"]
+                if code == 0 and not missing:
+                    return
+                given_up = code == 0 and any(now.get(part, "starting") != "starting" for part in missing)
+                if given_up or time.monotonic() > end:
+                    raise failure(deployment, containers, f"not healthy within {START_SECONDS} s: {', '.join(missing)}")
+                time.sleep(0.5)
+            errors.seek(0)
+            said = errors.read().strip()
+        if time.monotonic() > end or not any(words in said for words in IMPATIENT):
+            break
+        time.sleep(AGAIN_SECONDS)
+    found = failure(deployment, containers, "")
+    lines = [str(found), report.log_end("Compose's output", said.splitlines()[-5:])]
+    raise diagnosis.StartFailed("\n".join(lines) if found.containers else f"Compose failed. {lines[1]}", found.containers)
+
+
+def start_before_the_others(deployment, composer):
+    """Two services of a first start:
+    - One broker creates the cluster. If others join RabbitMQ 3.10 while it boots, it may never enable quorum queues.
+    - HAProxy does not start without CockroachDB's certificate, and 'depends_on' cannot name a service of a profile."""
+    results = {RABBITMQ[0]: deployment.data / RABBITMQ[0] / "mnesia"}
+    if deployment.choices.store == "cockroach":
+        results["cockroach-certificates"] = deployment.data / "cockroach/ca/ca.crt"
+    services = [service for service, result in results.items() if not result.exists()]
+    if services:
+        print(f"  starting {' and '.join(services)} first …", flush=True)
+        bring_up(deployment, composer, services, services)
+
+
+def start_all(deployment, composer):
+    wanted, choices = rows(deployment), deployment.choices
     with Progress(wanted) as progress:
-        while True:
-            now = states(composer.containers())
-            for part in (part for parts in wanted.values() for part in parts):
-                state = now.get(part)
-                if state and state != seen.get(part):
-                    seen[part] = state
-                    progress(part, state if state in ("ready", "starting") else "failed")
-            if starter.poll() not in (None, 0):
-                said = starter.stderr.read().strip()
-                if attempts == ATTEMPTS or not ("is unhealthy" in said or "dependency failed to start" in said):
-                    raise RuntimeError(f"Compose failed:\n{said[-2000:]}")
-                starter, attempts = begin(deployment, composer), attempts + 1
-            missing = [part for parts in wanted.values() for part in parts if now.get(part) != "ready"]
-            if not missing and starter.poll() == 0:
-                return
-            if time.monotonic() > end:
-                raise RuntimeError(f"not healthy within {START_SECONDS} s: {', '.join(missing)}\n"
-                                   f"docker ps -a --filter label=com.docker.compose.project={deployment.project}, and docker logs, tell more.")
-            time.sleep(0.5)
+        bring_up(deployment, composer, [part for parts in wanted.values() for part in parts],
+                 ["--scale", f"api={choices.apis}", "--scale", f"worker={choices.workers}"], progress)
+
+
+def check(deployment, composer):
+    try:
+        report.check_once(FirstStart(deployment.data), deployment.choices.port)
+    except CheckFailed as failed:
+        servers = [service for service in STORES[deployment.choices.store] if service not in ONE_SHOTS and service not in ETCD]
+        services = {"store": servers, "queue": RABBITMQ, "cache": REDIS}
+        containers = sorted(composer.containers(), key=lambda one: one["name"])
+        found = [one for tier in failed.tiers for one in containers if one["service"] in services.get(tier, [tier])]
+        raise diagnosis.StartFailed(f"{failed.tiers[0]}: {failed}", found) from None
+
+
+def explain(failed, deployment, options):
+    """The part that failed, the end of its log, and what to do."""
+    choices = deployment.choices
+    lines = [f"\nerror: {failed}"]
+    lines += [report.log_end(f"'docker logs {one['name']}'", compose.log_tail(one)) for one in failed.containers]
+    lines.append("\nContainers that have started keep running. Remove the cause and run the same command again.")
+    if choices.store != "patroni":
+        saved = {**published(choices), "--api": choices.apis, "--workers": choices.workers, "--hosts": choices.hosts or "none",
+                 "--images": choices.images}
+        commands = report.Commands(["./start.sh", "--docker", "--store", "patroni"], ["./stop.sh", "--docker"], deployment.data,
+                                   default_data(), unsaved=["--image", options.image] if options.image else [],
+                                   saved=[str(word) for pair in saved.items() for word in pair])
+        lines.append(commands.for_patroni(deployment.may_change_store()))
+    print(*lines, sep="\n", file=sys.stderr)
+    return 1
 
 
 def welcome(deployment):
@@ -205,22 +282,40 @@ def welcome(deployment):
           f"    curl {base}/store/hello\n\n  ./stop.sh --docker ends it; the data stays in {deployment.data}.")
 
 
+def take_down(deployment):
+    compose.Compose(deployment.variables()).run("down", "--remove-orphans", "--timeout", "60")
+
+
 def start(options):
-    compose.engine()
+    cpus, memory_bytes = compose.engine()
+    before = Deployment.load(options.data)
     deployment = Deployment.make(options.data, store=options.store, apis=options.apis, workers=options.workers, port=options.port, hosts=options.hosts,
                                  rabbitmq_console=options.rabbitmq_console, cockroach_console=options.cockroach_console,
                                  images=options.images and str(Path(options.images).absolute()))
+    if shortage := needs.shortage(cpus, memory_bytes, deployment.choices.store):
+        raise compose.Unusable(shortage)
     if not deployment.choices.net:
         deployment.choices.net = free_net()
     composer = compose.Compose(deployment.variables())
-    check_ports(deployment, [one for one in composer.containers() if one["state"] == "running"])
+    check_ports(deployment, composer.containers())
+    if before and not before.is_new() and before.choices.store != deployment.choices.store:
+        print(report.store_changed(before.choices.store, deployment.data), flush=True)
+        take_down(before)
     deployment.save()
-    get_images(deployment)
-    build_images(deployment, options.image)
-    render.render(deployment)
-    write_private(deployment.data / "compose.env", "".join(f"{name}={value}\n" for name, value in sorted(deployment.variables().items())))
-    start_first_broker(deployment, composer)
-    bring_up(deployment, composer)
+    first = FirstStart(deployment.data)
+    if deployment.is_new():
+        first.begin()
+    first.attempt()
+    try:
+        get_images(deployment)
+        build_images(deployment, options.image)
+        render.render(deployment)
+        write_private(deployment.data / "compose.env", "".join(f"{name}={value}\n" for name, value in sorted(deployment.variables().items())))
+        start_before_the_others(deployment, composer)
+        start_all(deployment, composer)
+        check(deployment, composer)
+    except diagnosis.StartFailed as failed:
+        return explain(failed, deployment, options)
     welcome(deployment)
     return 0
 
@@ -231,7 +326,7 @@ def stop(options):
         print(f"nothing was ever started in {options.data}")
         return 0
     compose.engine()
-    compose.Compose(deployment.variables()).run("down", "--remove-orphans", "--timeout", "60")
+    take_down(deployment)
     if options.wipe:
         shutil.rmtree(deployment.data)
         print(f"removed {deployment.data}")

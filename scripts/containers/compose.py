@@ -1,6 +1,7 @@
 """Calls Docker and Compose, version 2 ('docker compose') or 1.29 ('docker-compose')."""
 import json
 import os
+import re
 import shutil
 import subprocess
 
@@ -10,15 +11,21 @@ class Unusable(Exception):
 
 
 def engine():
-    """Raises Unusable if no engine answers."""
+    """(CPUs, bytes of memory) of the engine's machine. Raises Unusable if no engine answers."""
     if shutil.which("docker") is None:
-        raise Unusable("docker is not installed: https://docs.docker.com/engine/install/, or on Debian: apt install docker.io docker-compose")
-    asked = subprocess.run(["docker", "info", "--format", "{{.ServerVersion}}"], capture_output=True, text=True, timeout=30)
-    if asked.returncode or not asked.stdout.strip():
-        why = (asked.stderr.strip() or asked.stdout.strip()).splitlines()
-        raise Unusable(f"Docker's engine does not answer: {why[-1] if why else 'no reason given'}\n"
-                       "Start it (systemctl start docker), and see that this user may use it (group docker).")
-    return asked.stdout.strip()
+        raise Unusable("docker is not installed; see https://docs.docker.com/engine/install/, or on Debian run "
+                       "'apt install docker.io docker-compose'.")
+    try:
+        asked = subprocess.run(["docker", "info", "--format", "{{.NCPU}} {{.MemTotal}}"], capture_output=True, text=True, timeout=60)
+    except subprocess.TimeoutExpired:
+        raise Unusable("Docker's engine does not answer within 60 s; restart it (systemctl restart docker, or Docker Desktop).") from None
+    # Some clients print zeros and end with 0 if there is no engine.
+    if figures := re.fullmatch(r"([1-9]\d*) (\d+)", asked.stdout.strip()):
+        return int(figures[1]), int(figures[2])
+    if "permission denied" in asked.stderr.lower():
+        raise Unusable("this user may not use Docker's engine; add the user to the group docker and log in again.")
+    where = f" at {os.environ['DOCKER_HOST']}" if os.environ.get("DOCKER_HOST") else ""
+    raise Unusable(f"Docker's engine does not answer{where}; start it (systemctl start docker, or Docker Desktop).")
 
 
 def program():
@@ -27,7 +34,7 @@ def program():
         return ["docker", "compose"]
     if shutil.which("docker-compose"):
         return ["docker-compose"]
-    raise Unusable("Docker Compose is not installed: the plugin docker-compose-plugin, or on Debian: apt install docker-compose")
+    raise Unusable("Docker Compose is not installed; install docker-compose-plugin, or on Debian run 'apt install docker-compose'.")
 
 
 class Compose:
@@ -47,7 +54,7 @@ class Compose:
         return done
 
     def containers(self):
-        """[{'service', 'name', 'id', 'state', 'health', 'exit'}, …], including ended containers."""
+        """[{'service', 'name', 'id', 'state', 'health', 'exit', 'restarts', 'ports'}, …], including ended containers."""
         mine = f"label=com.docker.compose.project={self.variables['COMPOSE_PROJECT_NAME']}"
         identifiers = subprocess.run(["docker", "ps", "-aq", "--filter", mine], capture_output=True, text=True, timeout=60, check=True).stdout.split()
         if not identifiers:
@@ -55,7 +62,15 @@ class Compose:
         shown = subprocess.run(["docker", "inspect", *identifiers], capture_output=True, text=True, timeout=60)
         return [{"service": one["Config"]["Labels"]["com.docker.compose.service"], "name": one["Name"].lstrip("/"), "id": one["Id"],
                  "state": one["State"]["Status"], "health": one["State"].get("Health", {}).get("Status"),
-                 "exit": one["State"]["ExitCode"]} for one in json.loads(shown.stdout or "[]")]
+                 "exit": one["State"]["ExitCode"], "restarts": one["RestartCount"],
+                 "ports": [int(binding["HostPort"]) for bindings in (one["HostConfig"]["PortBindings"] or {}).values() for binding in bindings]}
+                for one in json.loads(shown.stdout or "[]")]
+
+
+def log_tail(container, lines=25):
+    done = subprocess.run(["docker", "logs", "--tail", str(lines), container["id"]], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True, errors="replace", timeout=60)
+    return done.stdout.splitlines()
 
 
 def has_image(name):

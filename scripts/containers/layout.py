@@ -1,6 +1,7 @@
 """What a deployment remembers between two starts, all under one directory, ./data-docker:
 
     deployment.json     ports, network, sizes, store, images
+    unchecked           exists until the check of the first start has passed
     secrets/NAME        one password a file, random, mode 0600
     config/SERVICE/     what Compose mounts into the service
     SERVICE/            its data
@@ -9,11 +10,13 @@
 import ipaddress
 import json
 import os
+import shutil
 import subprocess
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from cluster.settings import ROOT, DataDirectory, text_of, write_private
+from first_start.state import FirstStart
 
 REDIS = [f"redis-{number}" for number in range(1, 7)]
 RABBITMQ = [f"rabbitmq-{number}" for number in range(1, 4)]
@@ -68,9 +71,16 @@ class Deployment(DataDirectory):
         """Given options have priority, then saved ones, then the defaults."""
         before = cls.load(data)
         given = {name: value for name, value in given.items() if value is not None}
-        if before and given.get("store", before.choices.store) != before.choices.store:
+        if before and given.get("store", before.choices.store) != before.choices.store and not before.may_change_store():
             raise ValueError(f"{data} holds a {before.choices.store} store; use another --data for {given['store']}")
         return cls(data, Choices(**{**asdict(before.choices if before else Choices()), **given}))
+
+    def is_new(self):
+        """No container was ever started here. The choices may be saved, if the image could not be built."""
+        return not (self.data / "config").exists()
+
+    def may_change_store(self):
+        return self.is_new() or FirstStart(self.data).has_failed()
 
     def save(self):
         self.data.mkdir(mode=0o755, parents=True, exist_ok=True)
@@ -124,5 +134,7 @@ def _taken():
         shown = subprocess.run(["docker", "network", "inspect", *identifiers], capture_output=True, text=True, timeout=30, check=True).stdout
         for network in json.loads(shown):
             yield from (part["Subnet"] for part in (network.get("IPAM") or {}).get("Config") or [])
+    if shutil.which("ip") is None:  # as on macOS
+        return
     routes = subprocess.run(["ip", "-o", "-4", "route"], capture_output=True, text=True, timeout=10)
     yield from (line.split()[0] for line in routes.stdout.splitlines() if "/" in line.split()[0])

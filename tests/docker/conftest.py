@@ -5,10 +5,9 @@ import secrets
 
 import pytest
 
-from docker_engine import NotHere, docker, engine, ensure_images, server_image
+from docker_engine import NotHere, engine, ensure_images
 from docker_stack import Stack
 from support.scratch import scratch_directory
-from support.server import binary
 
 
 @pytest.fixture(scope="session")
@@ -33,25 +32,26 @@ def docker_engine():
 
 
 @pytest.fixture(scope="session")
-def running_stack(docker_engine, say):
-    name = f"test-{secrets.token_hex(3)}"
-    image = f"armazem-{name}"
+def images(docker_engine, say):
+    """{variable: image}: the public images, or their stand-ins."""
+    try:
+        return ensure_images(say)
+    except NotHere as why:
+        pytest.skip(f"not run: {why}")
+
+
+@pytest.fixture(scope="session")
+def running_stack(images, say):
+    """./start.sh builds the image of Armazém from the sources, as for a user."""
     with scratch_directory() as path:
+        stack = Stack(path / f"test-{secrets.token_hex(3)}", images, os.environ.get("ARMAZEM_TEST_DOCKER_STORE", "patroni"))
         try:
-            used = ensure_images(say)
-            server_image(image, binary(), used["BASE_IMAGE"], say)
-        except NotHere as why:
-            pytest.skip(f"not run: {why}")
-        images = path / "images.env"
-        images.write_text("".join(f"{variable}={value}\n" for variable, value in used.items()))
-        stack = Stack(path / name, image, images, os.environ.get("ARMAZEM_TEST_DOCKER_STORE", "patroni"))
-        try:
-            say(stack.start())
+            stack.first_words = stack.start()
+            say(stack.first_words)
             yield stack
         finally:
             if stack.data.exists():
                 stack.stop("--wipe")
-            docker("image", "rm", image, check=False)
         assert stack.left_behind() == {}
         assert not stack.data.exists()
 

@@ -141,17 +141,3 @@ def _standin(variable, used):
         if done.returncode:
             raise NotHere(f"{name} could not be made: {done.stderr.strip()[-600:]}")
     return name
-
-
-def server_image(name, binary, base, say):
-    """armazem's image around the binary that is tested, built here for the same release of Debian; compiling it once more
-    within the image is what deploy/Dockerfile does by itself."""
-    runtime = "armazem-test-runtime"
-    _build(runtime, "--target", "runtime", "-f", ROOT / "deploy/Dockerfile", "--build-arg", f"BASE={base}", directory=ROOT)
-    with tempfile.TemporaryDirectory() as directory:
-        work = Path(directory)
-        for program in ("armazem", "armazem-bench"):
-            subprocess.run(["strip", "-o", work / program, Path(binary).with_name(program)], check=True, timeout=120)
-        (work / "Dockerfile").write_text(f'FROM {runtime}\nCOPY armazem armazem-bench /usr/local/bin/\nRUN ["armazem", "--version"]\n')
-        _build(name, directory=work)
-    say(f"armazem's image: deploy/Dockerfile's runtime around {binary}, not compiled again")

@@ -11,7 +11,7 @@ from support.wait import until
 
 from cluster.settings import ROOT
 
-SCRIPT_SECONDS = 1500  # start.sh gives up sooner, and says why
+SCRIPT_SECONDS = 5400  # start.sh gives up sooner, and says why
 HEAL_SECONDS = 300
 
 
@@ -34,8 +34,11 @@ def run_script(name, *options, env=None):
 
 
 class Stack:
-    def __init__(self, data, image, images, store):
-        self.data, self.image, self.images, self.store = data, image, images, store
+    def __init__(self, data, images, store):
+        """images: {variable: image}."""
+        self.data, self.images, self.store = data, images, store
+        self.images_file = data.with_name(f"{data.name}.env")
+        self.images_file.write_text("".join(f"{variable}={image}\n" for variable, image in images.items()))
         self.port, self.console, self.cockroach = free_ports(3)
 
     def _script(self, name, *options):
@@ -43,9 +46,16 @@ class Stack:
         assert code == 0, f"{text[-3000:]}\n{self.last_words()}"
         return text
 
+    def options(self):
+        return ["--store", self.store, "--port", self.port, "--rabbitmq-console", self.console,
+                "--cockroach-console", self.cockroach, "--images", self.images_file]
+
     def start(self, *options):
-        return self._script("start.sh", "--store", self.store, "--port", self.port, "--rabbitmq-console", self.console,
-                            "--cockroach-console", self.cockroach, "--images", self.images, "--image", self.image, *options)
+        return self._script("start.sh", *self.options(), *options)
+
+    @property
+    def image(self):
+        return self.deployment.variables()["ARMAZEM_IMAGE"]
 
     def stop(self, *options):
         return self._script("stop.sh", *options)

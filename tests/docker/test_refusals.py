@@ -1,9 +1,8 @@
-"""What ./start.sh --docker says where it cannot do it: one sentence with what to do, nothing started, no trace back."""
+"""What ./start.sh --docker says where it cannot do it: one sentence with what to do, nothing started, no trace back.
+tests/start has the cases that need no engine."""
 import os
 import re
-import shutil
 import socket
-import sys
 
 from cluster.settings import ROOT
 from docker_stack import free_ports, run_script
@@ -13,14 +12,6 @@ def refused(*options, env=None):
     code, text = run_script("start.sh", *options, env=env)
     assert code == 1 and "error: " in text and "Traceback" not in text, text
     return text
-
-
-def test_no_docker(tmp_path):
-    programs = tmp_path / "bin"
-    programs.mkdir()
-    for name, program in {"bash": shutil.which("bash"), "dirname": shutil.which("dirname"), "python3": sys.executable}.items():
-        (programs / name).symlink_to(os.path.realpath(program))
-    assert "docker is not installed" in refused("--data", tmp_path / "d", env={**os.environ, "PATH": str(programs)})
 
 
 def test_engine_not_running(docker_engine, tmp_path):
@@ -35,6 +26,13 @@ def test_port_taken(docker_engine, tmp_path):
         port = taken.getsockname()[1]
         text = refused("--data", tmp_path / "d", "--port", port)
     assert f"port {port} cannot be used" in text and "--port N" in text
+
+
+def test_a_running_system_is_not_moved_to_a_taken_port(stack):
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        port = taken.getsockname()[1]
+        assert f"port {port} cannot be used" in refused("--data", stack.data, "--port", port)
+    assert stack.deployment.choices.port == stack.port
 
 
 def test_image_that_cannot_be_pulled(docker_engine, tmp_path):

@@ -116,9 +116,9 @@ def test_no_write_fails_while_the_primary_is_replaced(stack):
 
 
 def test_a_single_postgresql_server_is_enough(stack):
-    single = Stack(stack.data.with_name(stack.data.name + "-single"), stack.image, stack.images, "postgres")
+    single = Stack(stack.data.with_name(stack.data.name + "-single"), stack.images, "postgres")
     try:
-        single.start("--api", 1, "--workers", 1)
+        single.start("--image", stack.image, "--api", 1, "--workers", 1)
         with clients(single, "single") as load:
             wait_for_writes(load, 100, statuses=(200, 201))
         converged(load, single.front(), CONVERGED_SECONDS)

@@ -1,0 +1,111 @@
+"""Where the system cannot run, ./start.sh says the cause and the remedy in one sentence, before it builds anything."""
+
+import os
+import re
+import shutil
+import socket
+import subprocess
+import sys
+
+import pytest
+
+from cluster.ports import pick_base
+from support.server import ROOT
+
+GIB = 2**30
+# Answers the questions before a build, and fails at everything else.
+DOCKER = """#!/bin/sh
+case "$1 $2" in
+  "info --format") {info} ;;
+  "compose version") exit {compose} ;;
+  "network ls" | "ps -aq" | "image inspect") ;;
+  *) echo "reached docker $1"; exit 1 ;;
+esac
+"""
+
+
+@pytest.fixture
+def start(tmp_path):
+    """Runs ./start.sh on a machine with only the programs that it must have: no ip, and no git."""
+    programs = tmp_path / "bin"
+    programs.mkdir()
+    for name, program in ("bash", shutil.which("bash")), ("dirname", shutil.which("dirname")):
+        (programs / name).symlink_to(program)
+    (programs / "python3").symlink_to(os.path.realpath(sys.executable))
+
+    def run(*options, info=None, compose=0):
+        if info:
+            (programs / "docker").write_text(DOCKER.format(info=info, compose=compose))
+            (programs / "docker").chmod(0o755)
+        command = [ROOT / "start.sh", *map(str, options), "--data", tmp_path / "data"]
+        done = subprocess.run(command, env={"PATH": programs}, capture_output=True, text=True, timeout=60, check=False)
+        assert done.returncode == 1, done
+        return done.stdout + done.stderr
+
+    return run
+
+
+def machine(cpus=2, memory=8 * GIB):
+    return f"echo {cpus} {int(memory)}"
+
+
+def assert_one_sentence(text, cause, remedy, tmp_path):
+    assert re.fullmatch(r"error: .*\.\n", text) and ". " not in text, text
+    assert cause in text and remedy in text, text
+    assert not (tmp_path / "data").exists()
+
+
+@pytest.fixture
+def free_ports():
+    base = pick_base()
+    return {"--port": base, "--rabbitmq-console": base + 11, "--cockroach-console": base + 12}
+
+
+def words(options):
+    return [word for pair in options.items() for word in pair]
+
+
+@pytest.mark.parametrize(
+    ("docker", "cause", "remedy"),
+    [
+        ({}, "docker is not installed", "apt install docker.io"),
+        ({"info": "echo Cannot connect >&2; exit 1"}, "engine does not answer", "systemctl start docker"),
+        ({"info": "echo 0 0; echo Cannot connect >&2"}, "engine does not answer", "systemctl start docker"),
+        ({"info": "echo permission denied >&2; exit 1"}, "may not use Docker", "group docker"),
+        ({"info": machine(), "compose": 1}, "Compose is not installed", "apt install docker-compose"),
+        ({"info": machine(cpus=1)}, "has 1 CPU and the system needs 2", "give its machine more"),
+        ({"info": machine(memory=1.9 * GIB)}, "has 1.9 GiB of memory", "run one server"),
+        ({"info": machine(memory=3.8 * GIB)}, "needs 6 GiB with --store cockroach", "use --store patroni"),
+    ],
+)
+def test_docker_cannot_run_the_system(start, tmp_path, docker, cause, remedy):
+    assert_one_sentence(start("--docker", **docker), cause, remedy, tmp_path)
+
+
+@pytest.mark.parametrize("option", ["--port", "--rabbitmq-console", "--cockroach-console"])
+def test_a_port_is_taken(start, tmp_path, free_ports, option):
+    with socket.create_server(("127.0.0.1", free_ports[option])):
+        text = start("--docker", *words(free_ports), info=machine())
+    assert_one_sentence(text, f"port {free_ports[option]} cannot be used", f"{option} N", tmp_path)
+
+
+def test_one_port_is_given_twice(start, tmp_path, free_ports):
+    text = start("--docker", *words({**free_ports, "--rabbitmq-console": free_ports["--port"]}), info=machine())
+    assert_one_sentence(text, "--port and --rabbitmq-console are both", "another port", tmp_path)
+
+
+def test_a_port_of_the_native_cluster_is_taken(start, tmp_path):
+    base = pick_base()
+    with socket.create_server(("127.0.0.1", base)):
+        text = start("--cluster", "--port", base, "--port-base", base)
+    assert_one_sentence(text, f"port {base}, needed for nginx, is taken", "--port-base", tmp_path)
+
+
+def test_a_machine_without_ip_and_git_gets_to_the_build(start, free_ports):
+    text = start("--docker", *words(free_ports), info=machine())
+    assert "reached docker build" in text and "the image of armazem could not be built" in text, text
+
+
+def test_the_store_can_be_changed_after_a_failed_build(start, free_ports):
+    start("--docker", *words(free_ports), info=machine())
+    assert "reached docker build" in start("--docker", "--store", "patroni", info=machine(memory=3.8 * GIB))
