@@ -5,6 +5,7 @@
 #include <map>
 
 #include "core/text.h"
+#include "io/log.h"
 
 namespace armazem::redis {
 namespace {
@@ -14,6 +15,7 @@ using std::chrono::milliseconds;
 constexpr milliseconds keep_unused_link{10'000};
 constexpr milliseconds between_refreshes{50};
 constexpr std::size_t nodes_asked_max = 8;
+constexpr std::size_t logged_reply_bytes_max = 200;
 
 // Errors of a node that cannot serve, and will not when it is asked again at once.
 bool is_refusal(std::string_view word) {
@@ -373,14 +375,29 @@ Task<void> ClusterClient::ask_for_nodes(RedisLink& link, std::vector<std::vector
   const io::HostPort asked = link.node();
   constexpr std::string_view command[] = {"CLUSTER", "NODES"};
   const Result<RedisReply> reply = co_await link.ask(command, Deadline::none(), RequestKind::probe);
-  if (!reply || reply->type() != REDIS_REPLY_STRING) co_return;
+  if (!reply) co_return;
+  if (reply->type() != REDIS_REPLY_STRING) {
+    log_unusable_reply(asked, reply->type() == REDIS_REPLY_ERROR ? reply->text() : "not a string");
+    co_return;
+  }
   auto nodes = parse_cluster_nodes(reply->text(), asked);
-  if (!nodes) co_return;
+  if (!nodes) {
+    log_unusable_reply(asked, reply->text());
+    co_return;
+  }
+  unusable_logged_.erase(asked);
   for (ClusterNode& node : *nodes) {
     // Where nodes have hostnames, certificates name these.
     if (context_.options.tls && !node.hostname.empty()) std::swap(node.address.host, node.hostname);
   }
   answers.push_back(std::move(*nodes));
+}
+
+// Once per node, until it gives a usable reply: every refresh asks it again.
+void ClusterClient::log_unusable_reply(const io::HostPort& node, std::string_view reply) {
+  if (!unusable_logged_.insert(node).second) return;
+  log::warn("a node of the cache does not answer CLUSTER NODES with its nodes; the cache must be a Redis Cluster",
+            {{"node", node.text()}, {"reply", reply.substr(0, logged_reply_bytes_max)}});
 }
 
 // Ignores a topology that is older than ours and comes from less than half of the nodes: they are cut off.

@@ -142,6 +142,7 @@ class ClusterClient {
   void tick(MonotonicTime now);
   Task<void> refresh();
   Task<void> ask_for_nodes(RedisLink& link, std::vector<std::vector<ClusterNode>>& answers);
+  void log_unusable_reply(const io::HostPort& node, std::string_view reply);
   void publish(std::span<const std::vector<ClusterNode>> answers);
   void report_health();
 
@@ -166,6 +167,7 @@ class ClusterClient {
   std::shared_ptr<const ClusterTopology> topology_ = std::make_shared<ClusterTopology>();
   std::uint64_t generation_ = 0;
   std::vector<RedisLink*> primaries_;  // of topology_, in the order of its shards
+  std::set<io::HostPort> unusable_logged_;  // nodes whose last reply to CLUSTER NODES was no list of nodes
 
   std::atomic<bool> closing_{false};
   bool refreshing_ = false;
