@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <cstring>
 
+#include "core/word_scan.h"
+
 namespace armazem {
 namespace {
 
@@ -153,12 +155,10 @@ void append_json_string(std::string& out, std::string_view text) {
   constexpr std::string_view digits = "0123456789abcdef";
   out.push_back('"');
   std::size_t plain_from = 0;
-  for (std::size_t i = 0; i < text.size(); ++i) {
+  const auto next_escape = [&] { return find_control_or<'"', '\\'>(text, plain_from); };
+  for (std::size_t i = next_escape(); i < text.size(); i = next_escape()) {
     const auto byte = static_cast<std::uint8_t>(text[i]);
     const char escape = escapes[byte];
-    if (escape == 0) [[likely]] {
-      continue;
-    }
     out.append(text, plain_from, i - plain_from);
     plain_from = i + 1;
     out.push_back('\\');
@@ -187,6 +187,7 @@ void append_json_member(std::string& out, std::string_view name, std::string_vie
 // Boost.URL's decoder wants text that is already valid in its grammar; raw UTF-8 in a path, which browsers and curl
 // send, is not. So this one is ours.
 std::optional<std::string> percent_decode(std::string_view text) {
+  if (text.find('%') == text.npos) return std::string(text);
   std::string out;
   out.reserve(text.size());
   for (std::size_t i = 0; i < text.size(); ++i) {

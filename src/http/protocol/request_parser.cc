@@ -2,6 +2,7 @@
 
 #include <array>
 
+#include "core/word_scan.h"
 #include "http/protocol/field_values.h"
 
 namespace armazem::http {
@@ -25,14 +26,11 @@ constexpr std::array<HeaderRule, header_count> header_rules{{
     {"X-Forwarded-For", true}, {"X-Request-Id", false},
 }};
 
-// Looks at every byte, because that takes fewer instructions than stopping at the first control byte.
+// A tab counts as a blank.
 bool has_control(std::string_view text) noexcept {
-  bool found = false;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    found |= (byte < 0x20 && byte != '\t') || byte == 0x7F;
-  }
-  return found;
+  std::size_t at = find_control_or<>(text);
+  while (at < text.size() && text[at] == '\t') at = find_control_or<>(text, at + 1);
+  return at < text.size();
 }
 
 Problem invalid(std::string detail) { return {"request-invalid", std::move(detail)}; }
@@ -54,7 +52,7 @@ std::optional<Problem> check_request_line(std::string_view line) {
   }
   const std::string_view target = line.substr(first + 1, last - first - 1);
   if (target.size() > target_bytes_max) return target_too_long();
-  if (target.find_first_of(" \t") != target.npos) {
+  if (target.find(' ') != target.npos || target.find('\t') != target.npos) {
     return invalid("the request target contains a blank; encode it as %20");
   }
   const std::string_view version = line.substr(last + 1);
