@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "core/assert.h"
 
@@ -28,20 +29,29 @@ const HistoryEntry* History::find(OpId op) const noexcept {
 }
 
 void History::push(HistoryEntry entry) {
-  ARMAZEM_ASSERT(entries_.empty() || entries_.back().version < entry.version);
-  const std::size_t size = entries_.size() + 1;
+  const auto old = entries();
+  ARMAZEM_ASSERT(old.empty() || old.back().version < entry.version);
+  const std::size_t size = old.size() + 1;
   std::size_t drop = 0;
   for (; size - drop > limits::history_entries_min; ++drop) {
     // The first entry may go while the second proves as much.
-    if (size - drop <= limits::history_entries_max && !out_of_window(entries_[drop + 1], entry)) break;
+    if (size - drop <= limits::history_entries_max && !out_of_window(old[drop + 1], entry)) break;
   }
-  entries_.erase(entries_.begin(), entries_.begin() + static_cast<std::ptrdiff_t>(drop));
-  entries_.push_back(entry);
   has_dropped_ = has_dropped_ || drop > 0;
+  if (many_.empty() && size - drop <= few_.size()) {
+    std::shift_left(few_.begin(), few_.begin() + few_count_, static_cast<std::ptrdiff_t>(drop));
+    few_count_ = static_cast<std::uint8_t>(size - drop);
+    few_[few_count_ - 1U] = entry;
+    return;
+  }
+  if (many_.empty()) many_.assign(few_.begin(), few_.begin() + std::exchange(few_count_, 0));
+  many_.erase(many_.begin(), many_.begin() + static_cast<std::ptrdiff_t>(drop));
+  many_.push_back(entry);
 }
 
 std::string_view History::bytes() const noexcept {
-  return {reinterpret_cast<const char*>(entries_.data()), entries_.size() * sizeof(HistoryEntry)};
+  const auto all = entries();
+  return {reinterpret_cast<const char*>(all.data()), all.size_bytes()};
 }
 
 std::optional<History> History::from_bytes(std::string_view bytes, bool has_dropped) {
@@ -58,8 +68,14 @@ std::optional<History> History::from_bytes(std::string_view bytes, bool has_drop
     if (effect > static_cast<std::uint8_t>(Effect::nothing_to_delete)) return std::nullopt;
     if (at > 0 && bytes.substr(at - sizeof(HistoryEntry), sizeof(Version)) >= version) return std::nullopt;
   }
-  history->entries_.resize(count, boost::container::default_init);
-  std::memcpy(history->entries_.data(), bytes.data(), bytes.size());
+  if (count <= history->few_.size()) {
+    history->few_count_ = static_cast<std::uint8_t>(count);
+    std::memcpy(history->few_.data(), bytes.data(), bytes.size());
+  } else {
+    history->many_.reserve(count + 1);  // for the write that usually follows
+    history->many_.resize(count);
+    std::memcpy(history->many_.data(), bytes.data(), bytes.size());
+  }
   return history;
 }
 

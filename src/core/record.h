@@ -6,12 +6,13 @@
 //   3. a tombstone has no value and no expiry.
 #pragma once
 
-#include <boost/container/small_vector.hpp>
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <span>
 #include <string_view>
 #include <type_traits>
+#include <vector>
 
 #include "core/limits.h"
 #include "core/mutation.h"
@@ -38,8 +39,10 @@ static_assert(sizeof(HistoryEntry) == sizeof(Version::Bytes) + 1 && std::is_triv
 // One stamped at 2 s may have been.
 class History {
  public:
-  [[nodiscard]] std::span<const HistoryEntry> entries() const noexcept { return {entries_.data(), entries_.size()}; }
-  [[nodiscard]] bool empty() const noexcept { return entries_.empty(); }
+  [[nodiscard]] std::span<const HistoryEntry> entries() const noexcept {
+    return many_.empty() ? std::span(few_.data(), few_count_) : std::span(many_);
+  }
+  [[nodiscard]] bool empty() const noexcept { return few_count_ == 0 && many_.empty(); }
   [[nodiscard]] const HistoryEntry* find(OpId op) const noexcept;
   // Whether entries were dropped. If not, it holds every mutation since the key was created.
   [[nodiscard]] bool has_dropped() const noexcept { return has_dropped_; }
@@ -55,8 +58,11 @@ class History {
   friend bool operator==(const History& a, const History& b) noexcept;
 
  private:
-  // Stored inside the object, except for keys that are written very often.
-  boost::container::small_vector<HistoryEntry, limits::history_entries_min> entries_;
+  // The entries are in one of the two. Only keys that are written very often need the heap. A read moves its record a
+  // dozen times, and a plain array moves much faster than a small_vector.
+  std::vector<HistoryEntry> many_;
+  std::array<HistoryEntry, limits::history_entries_min> few_;
+  std::uint8_t few_count_ = 0;
   bool has_dropped_ = false;
 };
 

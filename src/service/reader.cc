@@ -134,10 +134,13 @@ Task<void> Reader::repair(const Key& key, const std::optional<Record>& record, M
   if (!done) lookups_[error].add();
 }
 
-Result<ReadAnswer> Reader::live_only(Found found) const {
-  if (!found) return fail(std::move(found.error()));
-  ReadAnswer answer;
-  if (*found && is_live(**found)) answer.record = std::move(*found);
+Result<ReadAnswer> Reader::live_only(Found&& found) const {
+  Result<ReadAnswer> answer;
+  if (!found) {
+    answer = fail(std::move(found.error()));
+  } else if (*found && is_live(**found)) {
+    answer->record = std::move(*found);
+  }
   return answer;
 }
 

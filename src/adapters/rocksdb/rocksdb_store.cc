@@ -47,7 +47,7 @@ std::optional<Found> find_record(const Engine& engine, std::string_view key, roc
   if (!status.ok()) return Found(fail(to_error(status, "reading a record")));
   auto record = decode(stored.ToStringView());
   if (!record) return Found(fail(std::move(record.error())));
-  return Found(std::move(*record));
+  return std::optional<Found>(std::in_place, tl::in_place, std::move(*record));
 }
 
 Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request) {
@@ -266,12 +266,15 @@ class EmbeddedStore final : public RocksdbStore {
     if (deadline.expired(time_.now())) return Task<Found>(too_late("the read"));
     if (const auto access = database_.try_read(); access && database_.engine() != nullptr) {
       if (auto found = find_record(*database_.engine(), key.text(), rocksdb::kBlockCacheTier)) {
-        return Task<Found>(counted(std::move(*found)));
+        count_read(*found);
+        return Task<Found>(std::move(*found));
       }
     }
     return on_reader(deadline, [this, &key](const Engine& engine) {
       auto found = find_record(engine, key.text(), rocksdb::kReadAllTier);
-      return found ? counted(std::move(*found)) : Found(fail(ErrorCode::internal, "a full read was incomplete"));
+      if (!found) return Found(fail(ErrorCode::internal, "a full read was incomplete"));
+      count_read(*found);
+      return std::move(*found);
     });
   }
 
@@ -322,10 +325,9 @@ class EmbeddedStore final : public RocksdbStore {
     co_return co_await run_at(read_threads_, read());
   }
 
-  Found counted(Found found) {
+  void count_read(const Found& found) {
     gets_.add();
     if (found && !*found) get_misses_.add();
-    return found;
   }
 
   // For metrics: 0 while the database is being opened again.
