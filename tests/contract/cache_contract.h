@@ -114,6 +114,19 @@ class CacheContract : public testing::TestWithParam<CacheKind> {
     return true;
   }
 
+  // Lets time pass until the entry has ended. Returns when the last read began that still found it, or 0. A slow
+  // machine can make this time earlier, but never later.
+  std::uint64_t last_seen_ms(const std::string& name) {
+    std::uint64_t seen = 0;
+    EXPECT_TRUE(in_time([&] {
+      const std::uint64_t asked = under_test_->time().wall_ms();
+      if (read(name) == "(miss)") return true;
+      seen = asked;
+      return false;
+    })) << name;
+    return seen;
+  }
+
   io::LoopGroup loops_{"cache", 2};
   TestExecutor executor_;
   std::unique_ptr<CacheUnderTest> under_test_;

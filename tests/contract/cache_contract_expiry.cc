@@ -6,8 +6,10 @@ namespace {
 
 using std::chrono::milliseconds;
 
+constexpr std::uint64_t rounding_ms = 20;
+
 TEST_P(CacheContract, AnEntryEndsWithinTheTimeToLive) {
-  make({.ttl = milliseconds(400)});
+  make({.ttl = milliseconds(4'000)});
   ASSERT_TRUE(fill("filled", record_of("v", 1), lease_of("filled")));
   ASSERT_TRUE(fill("negative", std::nullopt, lease_of("negative")));
   write("put", record_of("v", 1));
@@ -16,22 +18,24 @@ TEST_P(CacheContract, AnEntryEndsWithinTheTimeToLive) {
   EXPECT_EQ(read("negative"), "(absent)");
   EXPECT_EQ(read("put"), "v");
   for (const std::string name : {"filled", "negative", "put"}) {
-    ASSERT_TRUE(in_time([&] { return read(name) == "(miss)"; }));
-    EXPECT_LE(under_test_->time().wall_ms() - begin, 400U + 150) << name;
+    EXPECT_LE(last_seen_ms(name), begin + 4'000 + rounding_ms) << name;
   }
 }
 
 TEST_P(CacheContract, APutBeginsANewLife) {
-  make({.ttl = milliseconds(400)});
   write("k", record_of("one", 1));
   ASSERT_TRUE(in_time([&] { return look_up("k").age_ms >= 200; }));
+  const std::uint64_t begin = under_test_->time().wall_ms();
   write("k", record_of("two", 2));
-  EXPECT_LT(look_up("k").age_ms, 200U);
+  const std::uint64_t age_ms = look_up("k").age_ms;
+  EXPECT_LE(age_ms, under_test_->time().wall_ms() - begin + rounding_ms);
 }
 
 TEST_P(CacheContract, AnEntryTellsItsAge) {
+  const std::uint64_t begin = under_test_->time().wall_ms();
   write("k", record_of("v", 1));
-  EXPECT_LT(look_up("k").age_ms, 1'000U);
+  const std::uint64_t age_ms = look_up("k").age_ms;
+  EXPECT_LE(age_ms, under_test_->time().wall_ms() - begin + rounding_ms);
   EXPECT_TRUE(in_time([&] { return look_up("k").age_ms >= 50; }));
 }
 
@@ -46,25 +50,22 @@ TEST_P(CacheContract, TheAgeOfWhatWasFilledCountsFromTheLease) {
 
 // Its writer may have been paused after the transaction.
 TEST_P(CacheContract, TheLifeOfWhatWasWrittenBeginsWhenItWasNew) {
-  make({.ttl = milliseconds(4'000)});
+  make({.ttl = milliseconds(6'000)});
   write("older", record_of("before", 1));
-  const std::uint64_t begin = under_test_->time().wall_ms();
   const MonotonicTime now = under_test_->time().now();
   write("k", record_of("v", 2), Mode::put, now - milliseconds(1'200));
   write("older", record_of("v", 2), Mode::replace_only, now - milliseconds(1'200));
+  const std::uint64_t written = under_test_->time().wall_ms();
   for (const std::string name : {"k", "older"}) {
     EXPECT_EQ(read(name), "v") << name;
     EXPECT_GE(look_up(name).age_ms, 1'200U) << name;
   }
-  for (const std::string name : {"k", "older"}) {
-    ASSERT_TRUE(in_time([&] { return read(name) == "(miss)"; }));
-    EXPECT_LE(under_test_->time().wall_ms() - begin, 2'800U + 250) << name;
-  }
+  for (const std::string name : {"k", "older"}) EXPECT_LE(last_seen_ms(name), written + 4'800 + rounding_ms) << name;
 }
 
 TEST_P(CacheContract, WhatWouldHaveEndedAlreadyOnlyRemovesWhatIsOlder) {
-  make({.ttl = milliseconds(2'000)});
-  const MonotonicTime long_ago = under_test_->time().now() - milliseconds(2'000);
+  make({.ttl = milliseconds(20'000)});
+  const MonotonicTime long_ago = under_test_->time().now() - milliseconds(20'000);
   write("none", record_of("v", 2), Mode::put, long_ago);
   write("older", record_of("before", 1));
   write("older", record_of("v", 2), Mode::put, long_ago);
@@ -77,13 +78,14 @@ TEST_P(CacheContract, WhatWouldHaveEndedAlreadyOnlyRemovesWhatIsOlder) {
 
 TEST_P(CacheContract, AnEntryDoesNotOutliveItsRecord) {
   Record record = record_of("v", 1);
-  record.expires_at_ms = under_test_->time().wall_ms() + 200;
+  const std::uint64_t begin = under_test_->time().wall_ms();
+  record.expires_at_ms = begin + 4'000;
   write("put", record);
   ASSERT_TRUE(fill("filled", record, lease_of("filled")));
+  const std::uint64_t way_ms = under_test_->time().wall_ms() - begin;  // a server counts the rest from its arrival
   EXPECT_EQ(look_up("put").record.value().expires_at_ms, record.expires_at_ms);
   for (const std::string name : {"put", "filled"}) {
-    ASSERT_TRUE(in_time([&] { return read(name) == "(miss)"; }));
-    EXPECT_LE(under_test_->time().wall_ms(), *record.expires_at_ms + 150) << name;
+    EXPECT_LE(last_seen_ms(name), *record.expires_at_ms + way_ms + rounding_ms) << name;
   }
 }
 
