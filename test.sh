@@ -207,6 +207,26 @@ stage_cluster() {
   through_nginx "HTTP contract through NGINX" tests/http
 }
 stage_failover() { build_release; wait_for_cluster; pytests "the cluster loses tiers and nodes" release tests/e2e; }
+stage_current() {
+  local servers status=0
+  build_release; stop_cluster
+  say "current servers from conda-forge"
+  servers=$(bounded /usr/bin/python3 tests/support/current_servers.py) || status=$?
+  case $status in
+    0) ;;
+    77) skipped=$((skipped + 1)); untested+=("current servers"); return ;;
+    *) failed=$((failed + 1)); failures+=("installing the current servers"); return ;;
+  esac
+  local -x CLUSTER_SERVER_PATH PATH=$PATH  # later stages get Debian's servers again
+  eval "$servers"
+  wait_for_cluster
+  if pytests "versions of the current servers" release tests/current; then
+    contract_tests
+    through_nginx "HTTP contract on the current servers" tests/http
+    pytests "the current servers lose each tier" release tests/e2e/test_tiers_away.py
+  fi
+  stop_cluster
+}
 stage_deploy() { need_packages deploy; build_release; wait_for_cluster; pytests "deployment" release tests/deploy "${side_by_side[@]}"; }
 stage_docker() {
   # Without Docker the tests are skipped, with the reason.
@@ -261,7 +281,7 @@ stage_ci() {
   local total=${ARMAZEM_CI_MINUTES:-45} plan name minutes verdict slowness options ran=() left=() too_slow=()
   whole_number ARMAZEM_CI_MINUTES "$total"
   limit=$((80 * 60))
-  need_packages build test cluster || exit 1
+  need_packages build test lint cluster || exit 1
   plan=$(/usr/bin/python3 tests/ci/plan.py --minutes $((10#$total - always_minutes))) || exit 1
   export ARMAZEM_TEST_SEED=${ARMAZEM_TEST_SEED:-$((16#$(git rev-parse HEAD | cut -c1-7)))}
   stage_quick

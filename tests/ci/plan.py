@@ -37,25 +37,44 @@ STAGES = (
     Stage("simulation", 3, "src/core/* src/service/* src/worker/* src/ports/* tests/simulation/* tests/checker/*"),
     Stage("hygiene", 5, "src/* .clang-tidy tests/hygiene/*"),
     Stage("released", 3, "src/http/* src/cli/* src/app/* web/openapi.json tests/released/*"),
-    Stage("docker", 15, ".dockerignore deploy/Dockerfile deploy/compose.yaml deploy/images.env scripts/containers/* "
-          "deploy/cockroach/* deploy/health.sh cmake/* CMakePresets.json scripts/packages.sh tests/docker/*"),
+    Stage(
+        "docker",
+        15,
+        ".dockerignore deploy/Dockerfile deploy/compose.yaml deploy/images.env scripts/containers/* "
+        "deploy/cockroach/* deploy/health.sh cmake/* CMakePresets.json scripts/packages.sh tests/docker/*",
+    ),
     Stage("cluster", 7, f"{CLUSTER} {DRIVERS} src/http/* start.sh stop.sh tests/cluster/*"),
     Stage("failover", 7, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/e2e/*"),
     Stage("asan", 8, "src/http/* src/io/* src/adapters/* src/async/* tests/contract/*"),
     Stage("tsan", 8, "src/io/* src/async/* src/http/server/* src/adapters/rabbitmq/* tests/tsan.supp"),
-    Stage("current", 8, f"{CLUSTER} {DRIVERS} tests/current/*"),
+    Stage("current", 8, f"{CLUSTER} {DRIVERS} tests/current/* tests/support/current_servers.py"),
     Stage("faults", 7, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/faults/* tests/checker/*"),
     Stage("deploy", 3, "deploy/kubernetes/* deploy/prometheus/* deploy/grafana/* tests/deploy/*"),
-    Stage("extras", 6, "bench/* load/* examples/* clients/* web/openapi.json src/io/tls* tests/load/* tests/examples/*"),
+    Stage(
+        "extras", 6, "bench/* load/* examples/* clients/* web/openapi.json src/io/tls* tests/load/* tests/examples/*"
+    ),
 )
 
 
 def recent_changes(repository: Path) -> list[list[str]]:
     """The paths of each recent commit, the newest commit first. A moved file counts with both of its paths."""
     log = subprocess.run(
-        ["git", "-c", "core.quotePath=false", "log", f"--max-count={RECENT_COMMITS}", "--topo-order", "--no-renames",
-         "--name-only", "--format=%x00"],
-        cwd=repository, stdout=subprocess.PIPE, text=True, check=True, timeout=60,
+        [
+            "git",
+            "-c",
+            "core.quotePath=false",
+            "log",
+            f"--max-count={RECENT_COMMITS}",
+            "--topo-order",
+            "--no-renames",
+            "--name-only",
+            "--format=%x00",
+        ],
+        cwd=repository,
+        stdout=subprocess.PIPE,
+        text=True,
+        check=True,
+        timeout=60,
     ).stdout
     return [commit.strip().splitlines() for commit in log.split("\0")[1:]]
 

@@ -57,4 +57,7 @@ def test_a_runner_without_tests_fails(run_stages):
 def test_a_stage_whose_tests_all_skip_is_named(run_stages, tmp_path):
     (tmp_path / "test_absent.py").write_text("import pytest\ndef test_absent(): pytest.skip('not here')\n")
     code, printed = run_stages('run good step true; run absent pytest "$PYTHON" -m pytest -q')
-    assert (code, printed[-2:]) == (0, ["not tested, because all tests skipped: absent", "1 passed, 0 failed, 1 skipped"])
+    assert (code, printed[-2:]) == (
+        0,
+        ["not tested, because all tests skipped: absent", "1 passed, 0 failed, 1 skipped"],
+    )

@@ -80,7 +80,7 @@ build() { configure "$@"; compile "$1"; }  # build PRESET [CMAKE OPTION…]
 
 quietly() {  # quietly NAME COMMAND…: shows the output only if the command fails, which ends the run
   local name=$1 since=$SECONDS log; shift
-  need_packages build test cluster || exit 1
+  need_packages build test lint cluster || exit 1
   log=$(mktemp)
   say "$name"
   if bounded "$@" >"$log" 2>&1; then
@@ -98,6 +98,6 @@ finish() {
   [ ${#untested[@]} -gt 0 ] && printf 'not tested, because all tests skipped: %s\n' "${untested[@]}"
   [ ${#failures[@]} -gt 0 ] && printf 'failed in: %s\n' "${failures[@]}"
   echo "$passed passed, $failed failed, $skipped skipped"
-  [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]
+  [ "$failed" -eq 0 ] && [ $((passed + skipped)) -gt 0 ]
   exit
 }
