@@ -1,0 +1,113 @@
+"""A schema and a virtual host of their own on the real PostgreSQL and RabbitMQ of a test cluster.
+
+The queues have fixed names, so in the cluster's virtual host its workers would take the messages.
+"""
+import contextlib
+import os
+import subprocess
+import uuid
+from urllib.parse import urlsplit
+
+from cluster import Cluster
+from support.amqp import Amqp
+from support.commands import finish, start
+from support.wait import SCALE
+
+HOW = 'run ./test.sh, or: eval "$(python3 tests/support/whole_cluster.py start DIR)"'
+ADMINISTRATOR = "armazem-admin"
+PARTITION = "store-events.0"
+
+
+class Unavailable(Exception):
+    """Something that a check needs is missing here. The text says what."""
+
+
+def variable(name):
+    if not os.environ.get(name):
+        raise Unavailable(f"{name} is not set; {HOW}")
+    return os.environ[name]
+
+
+def armazem(*arguments, **options):
+    """Runs a command that must succeed, and returns its output."""
+    done = finish(start(*arguments, **options))
+    assert done.code == 0, done
+    return done.out
+
+
+def postgres_tool(program, *arguments, script=None):
+    done = subprocess.run([program, "--dbname", variable("ARMAZEM_TEST_POSTGRES"), *arguments], input=script,
+                          capture_output=True, encoding="utf-8", timeout=60 * SCALE, check=False)
+    assert done.returncode == 0, f"{program}: {done.stderr}"
+    return done.stdout
+
+
+def psql(script):
+    return postgres_tool("psql", "--no-psqlrc", "--quiet", "--set", "ON_ERROR_STOP=1", script=script)
+
+
+class Schema:
+    NAME_IN_DUMPS = "armazem_fixture"
+
+    def __init__(self):
+        self.name = f"armazem_test_{uuid.uuid4().hex}"
+        server = variable("ARMAZEM_TEST_POSTGRES")
+        self.url = f"{server}{'&' if '?' in server else '?'}options=-csearch_path%3D{self.name}"
+
+    def __enter__(self):
+        psql(f"CREATE SCHEMA {self.name}")
+        return self
+
+    def __exit__(self, *_):
+        psql(f"DROP SCHEMA IF EXISTS {self.name} CASCADE")
+
+    def dump(self):
+        """Without comments, and without commands of psql that older versions of it lack."""
+        text = postgres_tool("pg_dump", "--schema", self.name, "--no-owner", "--no-privileges")
+        left_out = ("--", "\\restrict", "\\unrestrict")
+        lines = [line for line in text.splitlines() if line and not line.startswith(left_out)]
+        return "\n".join(lines).replace(self.name, self.NAME_IN_DUMPS) + "\n"
+
+    def load(self, dump):
+        psql(f"DROP SCHEMA {self.name};\n" + dump.replace(self.NAME_IN_DUMPS, self.name))
+
+
+class VirtualHost:
+    def __init__(self):
+        self.name = f"armazem-test-{uuid.uuid4().hex}"
+        self.url = f"{variable('ARMAZEM_TEST_AMQP').rpartition('/')[0]}/{self.name}"
+        self.node = Cluster.load(variable("ARMAZEM_CLUSTER")).tiers["rabbitmq"].nodes[0]
+
+    def __enter__(self):
+        self._manage("PUT", f"/vhosts/{self.name}", {})
+        everything = {"configure": ".*", "write": ".*", "read": ".*"}
+        self._manage("PUT", f"/permissions/{self.name}/{ADMINISTRATOR}", everything)
+        return self
+
+    def __exit__(self, *_):
+        self._manage("DELETE", f"/vhosts/{self.name}")
+
+    def _manage(self, method, path, body=None):
+        self.node.api(method, path, body, seconds=60 * SCALE)
+
+    def _connect(self):
+        return Amqp(self.node.port, ADMINISTRATOR, urlsplit(self.url).password, self.name)
+
+    def publish(self, messages):
+        with self._connect() as amqp:
+            for message in messages:
+                amqp.publish(message, PARTITION)
+
+    def take_all(self, queue=PARTITION):
+        with self._connect() as amqp:
+            return list(iter(lambda: amqp.get(queue), None))
+
+
+@contextlib.contextmanager
+def worker(*arguments, **options):
+    process = start("worker", *arguments, **options)
+    try:
+        yield process
+    finally:
+        process.terminate()
+        print(finish(process).err)  # pytest shows it if the test fails
