@@ -10,6 +10,9 @@ data:
   # Only for the API, from the Secret `armazem-keys`. Without it, the API does not start.
   ARMAZEM_KEYS: /etc/armazem/keys.jsonl
   ARMAZEM_LOG_FORMAT: json
+  # The default is one for each core of the node. A pod opens four connections to the store and one for each thread, and
+  # the connections of all pods must fit into max_connections (operators/postgres.yaml).
+  ARMAZEM_THREADS: "2"
   # Without ARMAZEM_TRUSTED_PROXIES, all clients without an API key count as one. overlays/example sets it.
   # terminationGracePeriodSeconds includes both.
   ARMAZEM_GRACE: 15s

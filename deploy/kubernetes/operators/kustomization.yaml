@@ -1,4 +1,4 @@
-# Examples of two tiers for the operators in README.md.
+# Examples of the three tiers. RabbitMQ and PostgreSQL need the operators in README.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: armazem-tiers
@@ -6,3 +6,4 @@ resources:
   - namespace.yaml
   - rabbitmq.yaml
   - postgres.yaml
+  - redis.yaml

@@ -8,7 +8,7 @@ spec:
   bootstrap:
     initdb:
       database: armazem
-      owner: armazem
+      owner: armazem  # the operator creates its password, in the Secret armazem-postgres-app
       walSegmentSize: 2  # writes wait while PostgreSQL creates a log file; larger ones take longer
   storage:
     size: 100Gi
@@ -31,5 +31,13 @@ spec:
       shared_buffers: 1GB
       idle_in_transaction_session_timeout: 60s
       log_min_error_statement: panic
-  monitoring:
-    enablePodMonitor: true
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: armazem-postgres
+spec:
+  selector:
+    matchLabels: {cnpg.io/cluster: armazem-postgres}
+  podMetricsEndpoints:
+    - port: metrics

@@ -19,7 +19,8 @@ spec:
           labelSelector:
             matchLabels: {app.kubernetes.io/name: armazem-rabbitmq}
   rabbitmq:
-    # deploy/rabbitmq/rabbitmq.conf.in has the reasons.
+    # deploy/rabbitmq/rabbitmq.conf.in and advanced.config.in have the reasons. RabbitMQ 4.3 ignores the first
+    # setting, and older versions ignore advancedConfig.
     additionalConfig: |
       cluster_partition_handling = pause_minority
       net_ticktime = 8
@@ -27,3 +28,6 @@ spec:
       queue_leader_locator = balanced
       max_message_size = 134217728
       disk_free_limit.absolute = 2GB
+      raft.wal_max_size_bytes = 4194304
+    advancedConfig: |
+      [{rabbit, [{quorum_wal_max_size_bytes, 4194304}, {consumer_disconnected_timeout, 5000}]}].

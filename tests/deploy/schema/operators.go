@@ -64,9 +64,6 @@ type postgresCluster struct {
 			FailoverQuorum bool   `json:"failoverQuorum,omitempty"`
 		} `json:"synchronous,omitempty"`
 	} `json:"postgresql,omitempty"`
-	Monitoring struct {
-		EnablePodMonitor bool `json:"enablePodMonitor,omitempty"`
-	} `json:"monitoring,omitempty"`
 }
 
 type scaledObject struct {
