@@ -278,8 +278,9 @@ def welcome(deployment):
     print(f"\n  Armazém in containers, {choices.apis} APIs and {choices.workers} workers")
     for name, url, note in lines:
         print(f"    {name:<12} {url}" + (f"\n{'':<17}{note}" if note else ""))
+    option = "" if deployment.data == default_data() else f" --data {deployment.data}"
     print(f"\n  Try it:\n    curl -X PUT {base}/store -H 'Content-Type: application/json' -d '{{\"key\":\"hello\",\"value\":\"world\"}}'\n"
-          f"    curl {base}/store/hello\n\n  ./stop.sh --docker ends it; the data stays in {deployment.data}.")
+          f"    curl {base}/store/hello\n\n  ./stop.sh --docker{option} ends it; the data stays in {deployment.data}.")
 
 
 def take_down(deployment):

@@ -10,6 +10,8 @@ import sys
 import pytest
 
 from cluster.ports import pick_base
+from containers.layout import Deployment
+from first_start.state import FirstStart
 from support.server import ROOT
 
 GIB = 2**30
@@ -18,7 +20,8 @@ DOCKER = """#!/bin/sh
 case "$1 $2" in
   "info --format") {info} ;;
   "compose version") exit {compose} ;;
-  "network ls" | "ps -aq" | "image inspect") ;;
+  "image inspect") case $3 in $MISSING_IMAGE) exit 1 ;; esac ;;
+  "network ls" | "ps -aq" | "compose down") ;;
   *) echo "reached docker $1"; exit 1 ;;
 esac
 """
@@ -109,3 +112,23 @@ def test_a_machine_without_ip_and_git_gets_to_the_build(start, free_ports):
 def test_the_store_can_be_changed_after_a_failed_build(start, free_ports):
     start("--docker", *words(free_ports), info=machine())
     assert "reached docker build" in start("--docker", "--store", "patroni", info=machine(memory=3.8 * GIB))
+
+
+@pytest.mark.parametrize("has_worked", [False, True])
+def test_the_advice_after_a_failed_pull_gets_further(start, tmp_path, free_ports, has_worked):
+    start("--docker", *words(free_ports), info=machine())
+    if has_worked:
+        (tmp_path / "data/config").mkdir()
+        FirstStart(tmp_path / "data").passed()
+
+    def type_in(line):
+        environment = {"PATH": tmp_path / "bin", "MISSING_IMAGE": "cockroachdb/*"}
+        options = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True, "timeout": 60}
+        return subprocess.run(line, shell=True, cwd=ROOT, env=environment, check=False, **options).stdout
+
+    text = type_in(f"./start.sh --docker --data {tmp_path}/data")
+    assert "cannot be pulled" in text, text
+    assert "reached docker build" in type_in(text.splitlines()[-1])
+    chosen = Deployment.load(tmp_path / ("data-patroni" if has_worked else "data")).choices
+    assert (chosen.store, chosen.port) == ("patroni", free_ports["--port"])
+    assert Deployment.load(tmp_path / "data").choices.store == ("cockroach" if has_worked else "patroni")
