@@ -1,0 +1,69 @@
+"""The HTTP and command-line tests of a release pass, unchanged, with today's program, scripts and client libraries.
+
+They come from the git history, and stand for programs that users wrote for that release. So a failure is a broken
+promise: repair the program.
+"""
+import os
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from support.server import ROOT, binary
+from support.wait import SCALE
+
+RELEASE = "8fe25fe"
+# The tests read the release's README, and its test.sh works only with its own tests/support.
+OF_THE_RELEASE = ["tests", "test.sh", "README.md", "README.pt.md"]
+OF_TODAY = ["start.sh", "stop.sh", "scripts", "clients", "deploy", "docs"]
+
+# A test may be left out only if it demands a wrong result, or depends on the speed of the machine.
+EXCEPTIONS = {
+    "http/test_fairness.py::test_others_are_served_in_time": "demands a p99 of 50 ms, which a busy machine misses",
+    "http/test_delete_prefix.py::test_others_are_served_meanwhile": "demands a p99 of 100 ms, likewise",
+    "http/test_slow_clients.py::test_slowloris": "demands every answer within a second, likewise",
+    "http/test_slow_clients.py::test_reader_that_does_not_read_holds_nobody_up": "demands the same",
+}
+
+
+@pytest.fixture(scope="module")
+def tree(tmp_path_factory):
+    if not shutil.which("git"):
+        pytest.skip("git is not installed")
+    archive = subprocess.run(["git", "-C", ROOT, "archive", RELEASE, *OF_THE_RELEASE], capture_output=True, check=False,
+                             timeout=60 * SCALE)
+    if archive.returncode != 0:
+        pytest.skip(f"the commit {RELEASE} cannot be read; use a full clone. git says: {archive.stderr.decode()}")
+    folder = tmp_path_factory.mktemp("release")
+    subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True, timeout=60 * SCALE)
+    for name in OF_TODAY:
+        if (ROOT / name).is_dir():
+            shutil.copytree(ROOT / name, folder / name, ignore=shutil.ignore_patterns("node_modules", "__pycache__"))
+        else:
+            shutil.copy(ROOT / name, folder / name)
+    return folder
+
+
+def run_pytest(tree, *arguments):
+    return subprocess.run([sys.executable, "-m", "pytest", "-q", "-c", "tests/pytest.ini", *arguments], cwd=tree,
+                          env={**os.environ, "ARMAZEM_BIN": binary()}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True, check=False, timeout=1800 * SCALE)
+
+
+@pytest.mark.parametrize("suite", ["http", "cli"])
+def test_the_tests_of_the_release_pass(suite, tree, capsys):
+    left_out = {test: reason for test, reason in EXCEPTIONS.items() if test.startswith(f"{suite}/")}
+    done = run_pytest(tree, f"tests/{suite}", "-n", "6", "--dist", "loadfile", "--show-capture=no",
+                      *(f"--deselect={test}" for test in left_out))
+    if done.returncode != 0:
+        pytest.fail(done.stdout, pytrace=False)
+    lines = done.stdout.splitlines()
+    with capsys.disabled():
+        print(f"\ntests/{suite} of {RELEASE}: {lines[-1]}", *(line for line in lines if line.startswith("SKIPPED")),
+              *(f"left out: {test}: {reason}" for test, reason in left_out.items()), sep="\n  ")
+
+
+def test_every_exception_is_a_test_of_the_release(tree):
+    done = run_pytest(tree, "--collect-only", *(f"tests/{test}" for test in EXCEPTIONS))
+    assert done.returncode == 0, done.stdout
