@@ -1,4 +1,5 @@
 """Time-outs: slow heads, slow bodies, idle connections, and that others are served meanwhile."""
+import contextlib
 import select
 import time
 
@@ -31,28 +32,35 @@ def test_slowloris(start_server, make_client, key):
     opened = time.monotonic()
     slow = [RawConnection(server.address) for _ in range(SLOW_CONNECTIONS)]
     try:
-        sent, longest, late = 0, 0.0, list(slow)
+        sent, late = 0, list(slow)
         deadline = Deadline(10)
         while late and not deadline.passed():
             for connection in late:
                 connection.send(HEAD[sent:sent + 1])
             sent += 1
-            begun = time.monotonic()
             assert client.get_raw(key).body == b"x"
-            longest = max(longest, time.monotonic() - begun)
             # The pause is part of the attack; an answer or a close ends it early.
             ended = select.select([connection.socket for connection in late], [], [], PACE_SECONDS)[0]
             late = [connection for connection in late if connection.socket not in ended]
         took = time.monotonic() - opened
         assert not late, f"{len(late)} of {SLOW_CONNECTIONS} slow connections are still open after {took:.1f} s"
         assert took >= 0.9, "cut off before the time-out"
-        assert longest < SERVED_QUICKLY_SECONDS, f"another client waited {longest:.2f} s"
         for connection in slow:
             assert_timed_out(connection)
     finally:
         for connection in slow:
             connection.close()
     assert_alive(server.address)
+
+
+def test_others_are_served_while_slow_heads_are_open(start_server, make_client, key):
+    server = start_server("--header-timeout", "10m", "--threads", "1")
+    with contextlib.ExitStack() as stack:
+        slow = [stack.enter_context(RawConnection(server.address)) for _ in range(SLOW_CONNECTIONS)]
+        for connection in slow:
+            connection.send(HEAD[:100])
+        assert make_client(server).put(key, b"x").status == 201
+        assert not select.select([connection.socket for connection in slow], [], [], 0)[0], "they have ended already"
 
 
 def test_header_time_counts_for_every_request_of_a_connection(start_server):
