@@ -36,7 +36,12 @@ export async function visit(path, options, scenario) {
   await withPage(ONLY_THE_SERVER, options, async (page) => {
     const seen = watch(page);
     await page.goto(base + path);
-    await scenario(page, seen);
+    try {
+      await scenario(page, seen);
+    } catch (failure) {
+      console.log('errors of the page:', seen.errors);
+      throw failure;
+    }
     const elsewhere = seen.requests.filter((url) => !url.startsWith(`${base}/`) && !/^(data|blob|about):/.test(url));
     assert.deepEqual(elsewhere, [], 'the page asked another host');
     assert.deepEqual(seen.errors, [], 'the page logged errors');
