@@ -126,8 +126,7 @@ def ensure_images(say):
 
 def _build(name, *arguments, directory):
     done = docker("build", "-q", "-t", name, *arguments, directory, seconds=1800, check=False)
-    if done.returncode:
-        raise NotHere(f"{name} cannot be built: {done.stderr.strip()[-600:]}")
+    assert done.returncode == 0, f"{name} cannot be built: {done.stderr.strip()[-600:]}"
 
 
 def _standin(variable, used):
@@ -138,6 +137,5 @@ def _standin(variable, used):
         if shutil.which("debootstrap") is None or os.geteuid() != 0:
             raise NotHere("no image can be pulled, and only root with debootstrap can make one")
         done = subprocess.run([HERE / "standins/base.sh", name], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=1800)
-        if done.returncode:
-            raise NotHere(f"{name} could not be made: {done.stderr.strip()[-600:]}")
+        assert done.returncode == 0, f"{name} could not be made: {done.stderr.strip()[-600:]}"
     return name
