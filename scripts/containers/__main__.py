@@ -294,7 +294,9 @@ def start(options):
                                  rabbitmq_console=options.rabbitmq_console, cockroach_console=options.cockroach_console,
                                  images=options.images and str(Path(options.images).absolute()))
     if shortage := needs.shortage(cpus, memory_bytes, deployment.choices.store):
-        raise compose.Unusable(shortage)
+        if deployment.is_new():
+            raise compose.Unusable(shortage)
+        print(f"warning: {shortage}", file=sys.stderr)  # the need is an estimate, and this system has run before
     if not deployment.choices.net:
         deployment.choices.net = free_net()
     composer = compose.Compose(deployment.variables())

@@ -7,7 +7,7 @@ import http.client
 import json
 import secrets
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
@@ -51,12 +51,13 @@ class Check:
         self.path = f"/store/{self.key}"
         self.end = 0.0  # of the current step, in monotonic time
 
-    def run(self) -> None:
+    def run(self, on_stored: Callable[[], None]) -> None:
         with contextlib.ExitStack() as connections:
             with self.step("watch"):
                 stream = self.open_watch(connections)
             with self.step("write"):
                 first = self.write("first", {})
+            on_stored()
             with self.step("read"):
                 self.read("first", first)
             with self.step("conditional write"):
@@ -181,11 +182,11 @@ class Check:
         return [tier for tier in ("store", "queue", "cache") if tier in failed]
 
 
-def check(port: int) -> None:
-    """Checks the system at this port of 127.0.0.1. Raises CheckFailed."""
+def check(port: int, on_stored: Callable[[], None] = lambda: None) -> None:
+    """Checks the system at this port of 127.0.0.1. Calls `on_stored` after the first write. Raises CheckFailed."""
     running = Check(port)
     try:
-        running.run()
+        running.run(on_stored)
     except CheckFailed as failure:
         running.seconds = AFTERMATH_SECONDS
         running.delete_key()

@@ -16,7 +16,7 @@ def check_once(first: FirstStart, port: int) -> None:
     if not first.needs_check():
         return
     print("  checking through NGINX …", flush=True)
-    check(port)
+    check(port, first.stores_writes)
     first.passed()
     print("  check passed: write, read, conditional write, list, watch", flush=True)
 

@@ -3,6 +3,7 @@
 from pathlib import Path
 
 ATTEMPTED = "attempted\n"
+STORING = "storing\n"
 
 
 class FirstStart:
@@ -21,12 +22,16 @@ class FirstStart:
 
     def attempt(self) -> None:
         """Call it before the whole system is started."""
-        if self.needs_check():
+        if self.needs_check() and self.file.read_text() != STORING:
             self.file.write_text(ATTEMPTED)
 
+    def stores_writes(self) -> None:
+        """The store has taken a write. So it may get the user's data too, even if the rest of the check fails."""
+        self.file.write_text(STORING)
+
     def has_failed(self) -> bool:
-        """The whole system was started but has never passed, so the user may still choose another store. A cluster
-        that was only ever used in parts has not failed, and keeps its store."""
+        """The whole system was started but has never stored a write, so the user may still choose another store. A
+        cluster that was only ever used in parts has not failed, and keeps its store."""
         return self.needs_check() and self.file.read_text() == ATTEMPTED
 
     def passed(self) -> None:

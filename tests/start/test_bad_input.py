@@ -114,6 +114,13 @@ def test_the_store_can_be_changed_after_a_failed_build(start, free_ports):
     assert "reached docker build" in start("--docker", "--store", "patroni", info=machine(memory=3.8 * GIB))
 
 
+def test_a_system_that_has_run_is_only_warned_of_little_memory(start, tmp_path, free_ports):
+    start("--docker", *words(free_ports), info=machine())
+    (tmp_path / "data/config").mkdir()
+    text = start("--docker", info=machine(memory=3.8 * GIB))
+    assert "warning: Docker has 3.8 GiB" in text and "reached docker build" in text, text
+
+
 @pytest.mark.parametrize("has_worked", [False, True])
 def test_the_advice_after_a_failed_pull_gets_further(start, tmp_path, free_ports, has_worked):
     start("--docker", *words(free_ports), info=machine())

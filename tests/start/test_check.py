@@ -173,3 +173,12 @@ def test_the_check_is_repeated_until_it_has_passed(spoiled, tmp_path, capsys):
     assert "check passed" in capsys.readouterr().out
     check_once(FirstStart(tmp_path), spoiled(answers("PUT", "/", 500)))
     assert capsys.readouterr().out == ""
+
+
+def test_a_store_that_takes_writes_is_kept_if_a_later_step_fails(spoiled, tmp_path):
+    first = FirstStart(tmp_path)
+    first.begin()
+    first.attempt()
+    with pytest.raises(CheckFailed, match="conditional write"):
+        check_once(first, spoiled(refuses_conditions))
+    assert first.needs_check() and not first.has_failed()

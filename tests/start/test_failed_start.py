@@ -57,7 +57,9 @@ def in_containers(data, store):
 
 
 @pytest.mark.parametrize("make", [native, in_containers])
-@pytest.mark.parametrize("steps", [[], ["begin"], ["begin", "attempt", "passed"], ["attempt"]])
+@pytest.mark.parametrize(
+    "steps", [[], ["begin"], ["begin", "attempt", "passed"], ["attempt"], ["begin", "stores_writes", "attempt"]]
+)
 def test_a_store_that_may_have_been_used_is_kept(tmp_path, make, steps):
     make(tmp_path, "cockroach").save()
     for step in steps:
