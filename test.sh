@@ -8,14 +8,14 @@ usage() {
   cat <<'EOT'
 Usage: ./test.sh [STAGE] [OPTIONS]
 
-Without STAGE it runs what you want to know before every commit, in about 5 minutes once built: lint, unit, http, web,
-cli, clients, scripts and compatibility, a few rounds of kill -9, and a short look at a whole cluster.
+Without STAGE it runs what you want to know before every commit, in about 5 minutes once built: linters, unit, http,
+web, cli, clients, scripts and compatibility, a few rounds of kill -9, and a short look at a whole cluster.
 
   all           every stage below except fuzz and soak. Run it before a release or after a large change.
   ci            the run without STAGE, the unit tests and the corpora of the fuzz targets under AddressSanitizer, and
                 the stages whose paths the last commits changed, as many as fit into ARMAZEM_CI_MINUTES (default 45)
 
-  lint          linters and type checkers on new files
+  linters       linters and type checkers on new files
   unit          unit, property and contract tests; the contract tests also use real servers
   http          the HTTP contract against a single server
   web           OpenAPI document and web pages, in a headless browser
@@ -54,7 +54,7 @@ deep=(asan failover simulation docker hygiene faults tsan cluster current releas
 stage=${1:-quick}
 [ $# -eq 0 ] || shift
 [ "${1:-}" != --help ] || [ "$stage" = faults ] || { usage; exit 0; }
-stages=(all ci lint unit http web cli clients scripts compatibility crash "${deep[@]}" distributions packages fuzz soak)
+stages=(all ci linters unit http web cli clients scripts compatibility crash "${deep[@]}" distributions packages fuzz soak)
 case $stage in
   -h|--help) usage; exit 0 ;;
   quick) ;;
@@ -142,13 +142,13 @@ stage_released() {
     /usr/bin/python3 tests/released/run.py "${side_by_side[@]}"
 }
 # clang-tidy reads the commands of a build by Clang.
-stage_lint() { configure asan; run "linters and type checkers" step /usr/bin/python3 tests/hygiene/lint.py --build build/asan; }
+stage_linters() { configure asan; run "linters and type checkers" step /usr/bin/python3 tests/hygiene/lint.py --build build/asan; }
 stage_crash() { build_release; ctests release -L crash; pytests "kill -9" release tests/crash; }
 
 # The real servers start during the first tests.
 stage_quick() {
   build_release; start_cluster
-  stage_lint
+  stage_linters
   tests_without_servers
   pytests "web pages, clients, commands, HTTP" release tests/{web,clients,cli,http} "${side_by_side[@]}" -m "not installs"
   stage_scripts
