@@ -1,4 +1,5 @@
 """Fixtures for the tests that need PostgreSQL or RabbitMQ."""
+
 import pytest
 
 from compatibility.servers import Schema, Unavailable, VirtualHost

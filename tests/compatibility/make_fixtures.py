@@ -1,7 +1,8 @@
 """Writes the fixtures of one commit with that commit's program. README.md says when and how.
 
-    python3 tests/compatibility/make_fixtures.py COMMIT PROGRAM
+python3 tests/compatibility/make_fixtures.py COMMIT PROGRAM
 """
+
 import argparse
 import base64
 import contextlib
@@ -35,8 +36,19 @@ def disguise():
     library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
     if library is None:
         raise Unavailable("libfaketime is missing; install the Debian package libfaketime")
-    return ["unshare", "--uts", "--map-root-user", "sh", "-c", f'hostname {HOST_NAME} && exec "$@"', "sh",
-            "env", f"LD_PRELOAD={library}", f"FAKETIME={int(WRITTEN_AT - time.time()):+}", "DONT_FAKE_MONOTONIC=1"]
+    return [
+        "unshare",
+        "--uts",
+        "--map-root-user",
+        "sh",
+        "-c",
+        f'hostname {HOST_NAME} && exec "$@"',
+        "sh",
+        "env",
+        f"LD_PRELOAD={library}",
+        f"FAKETIME={int(WRITTEN_AT - time.time()):+}",
+        "DONT_FAKE_MONOTONIC=1",
+    ]
 
 
 def as_json(content):
@@ -155,8 +167,11 @@ class Maker:
         """Every setting that has a default, with that default; and a limit whose effect a test can see."""
         table = self._run("settings", "--markdown")
         rows = re.findall(r"^\| `--([\w-]+)` \| `\w+` \| ([^|]+) \| `([^`]*)` \|", table, re.M)
-        values = {name: default if kind in ("number", "flag") else json.dumps(default)
-                  for name, kind, default in rows if default != "none"} | {"value-max": '"2KiB"'}
+        values = {
+            name: default if kind in ("number", "flag") else json.dumps(default)
+            for name, kind, default in rows
+            if default != "none"
+        } | {"value-max": '"2KiB"'}
         file = self.scratch / "armazem.toml"
         file.write_text("".join(f"{name} = {value}\n" for name, value in values.items()))
         with self._server("--config", file):
@@ -172,8 +187,15 @@ def has_healthy_queue(client):
 KINDS = {
     "44e551d": [Maker.data_directories],  # data directory 1
     "83bf367": [Maker.sql_dump],  # SQL schema 1
-    "631de3c": [Maker.data_directories, Maker.backup, Maker.sql_dump, Maker.queued_messages, Maker.export,
-                Maker.key_file, Maker.configuration],  # data directory 2, SQL schema 2, exports without an end line
+    "631de3c": [
+        Maker.data_directories,
+        Maker.backup,
+        Maker.sql_dump,
+        Maker.queued_messages,
+        Maker.export,
+        Maker.key_file,
+        Maker.configuration,
+    ],  # data directory 2, SQL schema 2, exports without an end line
     "8fe25fe": [Maker.export],  # exports with an end line
 }
 

@@ -1,4 +1,5 @@
 """The committed fixtures, and the checks that a server holds all that their programs had stored."""
+
 import contextlib
 import json
 import tarfile

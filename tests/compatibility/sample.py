@@ -1,4 +1,5 @@
 """The entries of every fixture: how a released program gets them, and what it answers about them afterwards."""
+
 import base64
 
 from support.wait import until
@@ -62,8 +63,11 @@ def write_second_half(client, more):
 def read_entry(client, key):
     raw, wrapped = client.get_raw(key), client.get(key)
     assert raw.status == wrapped.status == 200, (key, raw)
-    return {"bytes": base64.b64encode(raw.body).decode(), "headers": {name: raw.header(name) for name in HEADERS},
-            "json": wrapped.json()}
+    return {
+        "bytes": base64.b64encode(raw.body).decode(),
+        "headers": {name: raw.header(name) for name in HEADERS},
+        "json": wrapped.json(),
+    }
 
 
 def observe(client, overwritten_version, tombstone_version):
@@ -78,6 +82,8 @@ def observe(client, overwritten_version, tombstone_version):
         "entries": entries,
         "expired": ["expired"],
         "tombstones": {"deleted": {"version": tombstone_version, "replaced": overwritten_version}},
-        "repeated": [{"request": request, "status": answer.status, "version": accepted(answer)}
-                     for request, answer in zip(REPEATED, answers, strict=True)],
+        "repeated": [
+            {"request": request, "status": answer.status, "version": accepted(answer)}
+            for request, answer in zip(REPEATED, answers, strict=True)
+        ],
     }

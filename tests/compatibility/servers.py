@@ -2,6 +2,7 @@
 
 The queues have fixed names, so in the cluster's virtual host its workers would take the messages.
 """
+
 import contextlib
 import os
 import subprocess
@@ -36,8 +37,14 @@ def armazem(*arguments, **options):
 
 
 def postgres_tool(program, *arguments, script=None):
-    done = subprocess.run([program, "--dbname", variable("ARMAZEM_TEST_POSTGRES"), *arguments], input=script,
-                          capture_output=True, encoding="utf-8", timeout=60 * SCALE, check=False)
+    done = subprocess.run(
+        [program, "--dbname", variable("ARMAZEM_TEST_POSTGRES"), *arguments],
+        input=script,
+        capture_output=True,
+        encoding="utf-8",
+        timeout=60 * SCALE,
+        check=False,
+    )
     assert done.returncode == 0, f"{program}: {done.stderr}"
     return done.stdout
 

@@ -4,6 +4,7 @@
 
 It never removes a line. ARMAZEM_BIN names the program. The metrics of a cluster need a test cluster (README.md).
 """
+
 import sys
 from pathlib import Path
 
@@ -36,7 +37,8 @@ def recorded(file):
 def complaints(file, today):
     before = recorded(file)
     return [f"removed, but users' programs rely on it: {item}" for item in sorted(before - today)] + [
-        f"new; record it with `python3 tests/compatibility/surface.py`: {item}" for item in sorted(today - before)]
+        f"new; record it with `python3 tests/compatibility/surface.py`: {item}" for item in sorted(today - before)
+    ]
 
 
 def record(file, today):

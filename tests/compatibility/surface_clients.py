@@ -1,4 +1,5 @@
 """The public names and parameters of the client libraries. Each function yields lines."""
+
 import inspect
 import re
 import subprocess
@@ -108,6 +109,7 @@ def typescript():
     library = ROOT / "clients/typescript"
     compiler = npm.install(library) / ".bin/tsc"
     with tempfile.TemporaryDirectory() as out:
-        subprocess.run([compiler, "--project", library, "--emitDeclarationOnly", "--outDir", out], check=True,
-                       timeout=120 * SCALE)
+        subprocess.run(
+            [compiler, "--project", library, "--emitDeclarationOnly", "--outDir", out], check=True, timeout=120 * SCALE
+        )
         yield from typescript_module(Path(out) / "store.d.ts")

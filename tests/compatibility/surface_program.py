@@ -1,4 +1,5 @@
 """What scripts and HTTP clients rely on, taken from the program and the start scripts. Each function yields lines."""
+
 import contextlib
 import json
 import re
@@ -60,8 +61,15 @@ def settings():
 
 
 def script(*words):
-    return subprocess.run([ROOT / words[0], *words[1:], "--help"], env=child_environment({"ARMAZEM_SKIP_INSTALL": "1"}),
-                          stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60 * SCALE, check=False)
+    return subprocess.run(
+        [ROOT / words[0], *words[1:], "--help"],
+        env=child_environment({"ARMAZEM_SKIP_INSTALL": "1"}),
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        timeout=60 * SCALE,
+        check=False,
+    )
 
 
 def scripts():

@@ -1,4 +1,5 @@
 """SQL tables and queued messages of released programs, on real servers."""
+
 import base64
 
 import pytest

@@ -1,4 +1,5 @@
 """Data directories and backups of released programs open whole."""
+
 import configparser
 
 import pytest

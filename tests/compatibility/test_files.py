@@ -1,4 +1,5 @@
 """Exports, key files and configuration files of released programs."""
+
 import gzip
 import json
 import shutil
@@ -41,7 +42,7 @@ def test_an_export_that_was_cut_off_is_noticed(way, start_server, tmp_path):
     server = start_server(*clock())
     lines = (FIXTURES / WITH_END_LINE).read_bytes().splitlines(keepends=True)
     for count, line in enumerate(lines):
-        for rest in (b"", line[:len(line) // 2]):
+        for rest in (b"", line[: len(line) // 2]):
             done = way(server, b"".join(lines[:count]) + rest, tmp_path)
             assert done.code == 6 and b"not a complete export" in done.err, (count, rest, done)
 
@@ -59,8 +60,12 @@ def test_keys_allow_what_they_allowed(name, start_server, make_client, tmp_path)
     def statuses(key):
         headers = bearer(key)
         restore = {"op": "restore", "key": "restored", "value": 1, "version": "018cc251-f400-7000-8000-000000000001"}
-        batch = client.request("POST", "/batch", headers | {"Content-Type": "application/json"},
-                               json.dumps({"operations": [restore]}).encode())
+        batch = client.request(
+            "POST",
+            "/batch",
+            headers | {"Content-Type": "application/json"},
+            json.dumps({"operations": [restore]}).encode(),
+        )
         return {
             "read public": client.get("public/none", headers).status,
             "read other": client.get("other", headers).status,

@@ -1,4 +1,5 @@
 """Nothing that users' programs rely on disappears: the files in lists/ only grow."""
+
 import pytest
 
 from compatibility.servers import Unavailable

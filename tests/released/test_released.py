@@ -3,6 +3,7 @@
 They come from the git history, and stand for programs that users wrote for that release. So a failure is a broken
 promise: repair the program.
 """
+
 import os
 import shutil
 import subprocess
@@ -31,8 +32,9 @@ EXCEPTIONS = {
 def tree(tmp_path_factory):
     if not shutil.which("git"):
         pytest.skip("git is not installed")
-    archive = subprocess.run(["git", "-C", ROOT, "archive", RELEASE, *OF_THE_RELEASE], capture_output=True, check=False,
-                             timeout=60 * SCALE)
+    archive = subprocess.run(
+        ["git", "-C", ROOT, "archive", RELEASE, *OF_THE_RELEASE], capture_output=True, check=False, timeout=60 * SCALE
+    )
     if archive.returncode != 0:
         pytest.skip(f"the commit {RELEASE} cannot be read; use a full clone. git says: {archive.stderr.decode()}")
     folder = tmp_path_factory.mktemp("release")
@@ -46,22 +48,41 @@ def tree(tmp_path_factory):
 
 
 def run_pytest(tree, *arguments):
-    return subprocess.run([sys.executable, "-m", "pytest", "-q", "-c", "tests/pytest.ini", *arguments], cwd=tree,
-                          env={**os.environ, "ARMAZEM_BIN": binary()}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          text=True, check=False, timeout=1800 * SCALE)
+    return subprocess.run(
+        [sys.executable, "-m", "pytest", "-q", "-c", "tests/pytest.ini", *arguments],
+        cwd=tree,
+        env={**os.environ, "ARMAZEM_BIN": binary()},
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        check=False,
+        timeout=1800 * SCALE,
+    )
 
 
 @pytest.mark.parametrize("suite", ["http", "cli"])
 def test_the_tests_of_the_release_pass(suite, tree, capsys):
     left_out = {test: reason for test, reason in EXCEPTIONS.items() if test.startswith(f"{suite}/")}
-    done = run_pytest(tree, f"tests/{suite}", "-n", "6", "--dist", "loadfile", "--show-capture=no",
-                      *(f"--deselect={test}" for test in left_out))
+    done = run_pytest(
+        tree,
+        f"tests/{suite}",
+        "-n",
+        "6",
+        "--dist",
+        "loadfile",
+        "--show-capture=no",
+        *(f"--deselect={test}" for test in left_out),
+    )
     if done.returncode != 0:
         pytest.fail(done.stdout, pytrace=False)
     lines = done.stdout.splitlines()
     with capsys.disabled():
-        print(f"\ntests/{suite} of {RELEASE}: {lines[-1]}", *(line for line in lines if line.startswith("SKIPPED")),
-              *(f"left out: {test}: {reason}" for test, reason in left_out.items()), sep="\n  ")
+        print(
+            f"\ntests/{suite} of {RELEASE}: {lines[-1]}",
+            *(line for line in lines if line.startswith("SKIPPED")),
+            *(f"left out: {test}: {reason}" for test, reason in left_out.items()),
+            sep="\n  ",
+        )
 
 
 def test_every_exception_is_a_test_of_the_release(tree):
