@@ -8,7 +8,7 @@ usage() {
   cat <<'EOT'
 Usage: ./test.sh [STAGE] [OPTIONS]
 
-Without STAGE it runs what you want to know before every commit, in about 5 minutes once built: linters, unit, http,
+Without STAGE it runs what you want to know before every commit, in about 6 minutes once built: linters, unit, http,
 web, cli, clients, scripts and compatibility, a few rounds of kill -9, and a short look at a whole cluster.
 
   all           every stage below except fuzz and soak. Run it before a release or after a large change.
@@ -183,7 +183,7 @@ stage_tsan() { sanitized tsan -L unit; }
 stage_hygiene() {
   run "names in unity builds" step /usr/bin/python3 tests/hygiene/unique_names.py
   run "strings that keep their memory" step /usr/bin/python3 tests/hygiene/kept_buffers.py
-  build asan
+  configure asan; compile asan armazem
   run "clang-tidy" step /usr/bin/python3 tests/hygiene/tidy.py build/asan
 }
 
@@ -277,7 +277,7 @@ stage_all() {
 
 # The commit decides what runs, and with which seeds. The machine's speed only keeps a run from reaching `limit`.
 stage_ci() {
-  local always_minutes=15  # of the stages that always run, from a clean clone on two idle cores
+  local always_minutes=25  # of the stages that always run, from a clean clone on two idle cores
   local total=${ARMAZEM_CI_MINUTES:-45} plan name minutes verdict slowness options ran=() left=() too_slow=()
   whole_number ARMAZEM_CI_MINUTES "$total"
   limit=$((80 * 60))

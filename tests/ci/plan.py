@@ -31,28 +31,23 @@ class Stage:
 
 DRIVERS = "src/adapters/postgres/* src/adapters/rabbitmq/* src/adapters/redis/*"
 CLUSTER = "scripts/cluster/* deploy/nginx/* deploy/haproxy/* deploy/postgres/* deploy/rabbitmq/* deploy/redis/*"
+IMAGES = ".dockerignore deploy/Dockerfile deploy/postgres/Dockerfile deploy/*.sh deploy/images.env scripts/packages.sh"
+CONTAINERS = "deploy/compose.yaml deploy/cockroach/* scripts/containers/* scripts/first_start/* tests/docker/*"
 
 # Of the stages that one commit concerns, the earlier ones run first.
 STAGES = (
-    Stage("simulation", 3, "src/core/* src/service/* src/worker/* src/ports/* tests/simulation/* tests/checker/*"),
-    Stage("hygiene", 5, "src/* .clang-tidy tests/hygiene/*"),
+    Stage("hygiene", 5, "src/* .clang-tidy tests/hygiene/tidy.py"),
+    Stage("simulation", 4, "src/core/* src/service/* src/worker/* src/ports/* tests/simulation/* tests/checker/*"),
     Stage("released", 3, "src/http/* src/cli/* src/app/* web/openapi.json tests/released/*"),
-    Stage(
-        "docker",
-        15,
-        ".dockerignore deploy/Dockerfile deploy/compose.yaml deploy/images.env scripts/containers/* "
-        "deploy/cockroach/* deploy/health.sh cmake/* CMakePresets.json scripts/packages.sh tests/docker/*",
-    ),
-    Stage("cluster", 7, f"{CLUSTER} {DRIVERS} src/http/* start.sh stop.sh tests/cluster/*"),
-    Stage("failover", 7, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/e2e/*"),
-    Stage("asan", 8, "src/http/* src/io/* src/adapters/* src/async/* tests/contract/*"),
-    Stage("tsan", 8, "src/io/* src/async/* src/http/server/* src/adapters/rabbitmq/* tests/tsan.supp"),
-    Stage("current", 8, f"{CLUSTER} {DRIVERS} tests/current/* tests/support/current_servers.py"),
-    Stage("faults", 7, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/faults/* tests/checker/*"),
-    Stage("deploy", 3, "deploy/kubernetes/* deploy/prometheus/* deploy/grafana/* tests/deploy/*"),
-    Stage(
-        "extras", 6, "bench/* load/* examples/* clients/* web/openapi.json src/io/tls* tests/load/* tests/examples/*"
-    ),
+    Stage("docker", 25, f"{IMAGES} {CONTAINERS} CMakeLists.txt CMakePresets.json cmake/*"),
+    Stage("current", 7, f"{CLUSTER} {DRIVERS} tests/current/* tests/support/current_servers.py"),
+    Stage("cluster", 8, f"{CLUSTER} {DRIVERS} src/http/* scripts/first_start/* start.sh stop.sh tests/cluster/*"),
+    Stage("failover", 8, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/e2e/*"),
+    Stage("asan", 10, "src/http/* src/io/* src/adapters/* src/async/* tests/contract/*"),
+    Stage("tsan", 14, "src/io/* src/async/* src/http/server/* src/adapters/rabbitmq/* tests/tsan.supp"),
+    Stage("faults", 9, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/faults/* tests/checker/*"),
+    Stage("deploy", 4, "deploy/kubernetes/* deploy/prometheus/* deploy/grafana/* tests/deploy/*"),
+    Stage("extras", 7, "bench/* load/* examples/* clients/* src/io/tls* tests/load/* tests/examples/*"),
 )
 
 
@@ -91,9 +86,10 @@ def concerned(changes: Sequence[Sequence[str]]) -> list[Stage]:
 
 
 def within(minutes: int, stages: Sequence[Stage]) -> list[Stage]:
-    chosen = []
+    """The first stage runs even if it takes longer than all minutes. Otherwise a long stage would never run."""
+    chosen: list[Stage] = []
     for stage in stages:
-        if stage.minutes <= minutes:
+        if stage.minutes <= minutes or (not chosen and minutes > 0):
             chosen.append(stage)
             minutes -= stage.minutes
     return chosen

@@ -69,8 +69,15 @@ def test_old_changes_do_not_count(repository):
 def test_a_stage_that_does_not_fit_is_named_and_smaller_ones_run(repository):
     repository.change("deploy/grafana/armazem.json")
     repository.change(".dockerignore")
-    minutes = next(stage.minutes for stage in plan.STAGES if stage.name == "deploy")
-    assert repository.plan(minutes) == [("docker", "left"), ("deploy", "run")]
+    repository.change(".clang-tidy")
+    minutes = sum(stage.minutes for stage in plan.STAGES if stage.name in ("deploy", "hygiene"))
+    assert repository.plan(minutes) == [("hygiene", "run"), ("docker", "left"), ("deploy", "run")]
+
+
+def test_the_stage_of_the_newest_change_runs_however_long_it_is(repository):
+    repository.change("deploy/single-server.sh")
+    assert repository.plan(minutes=1) == [("docker", "run")]
+    assert repository.plan(minutes=0) == [("docker", "left")]
 
 
 @pytest.mark.parametrize("stage", plan.STAGES, ids=lambda stage: stage.name)
