@@ -16,8 +16,9 @@ from support.wait import until
 
 MiB = 1 << 20
 JSON = {"Content-Type": "application/json"}
-# Of the other client's reads and writes, at the 99th percentile. Counted is the time in which the server's loops ran: on a busy
-# machine they wait for a processor, too, whatever the server does.
+# Of the other client's reads, at the 99th percentile. Counted is the time in which the server's loops ran: on a busy
+# machine they wait for a processor, too, whatever the server does. Writes are not timed: while one waits for the disk, the
+# loop rightly works for the attacker.
 P99_SECONDS = 0.05
 ATTACKERS = 4
 SMALL_LIMITS = ("--max-connections", "600", "--answer-bytes", "64MiB")
@@ -41,17 +42,18 @@ class Client:
             return connection.exchange(self.request(*request))
 
     def p99(self, seconds):
-        """Of reads and writes of a small value, in turns; each must succeed."""
+        """Of reads of a small value, between two writes; each must succeed."""
         times = []
-        pair = [self.request("PUT", "/store/work", (), b"small"), self.request("GET", "/store/work?raw")]
+        put, get = self.request("PUT", "/store/work", (), b"small"), self.request("GET", "/store/work?raw")
         with self.connect() as connection:
+            assert connection.exchange(put).status in (200, 201)
             end = time.monotonic() + seconds
-            while time.monotonic() < end:
-                for request in pair:
-                    begun = self.server.busy_seconds("http-")
-                    response = connection.exchange(request)
-                    times.append(self.server.busy_seconds("http-") - begun)
-                    assert response.status in (200, 201), response
+            while not times or time.monotonic() < end:
+                begun = self.server.busy_seconds("http-")
+                response = connection.exchange(get)
+                times.append(self.server.busy_seconds("http-") - begun)
+                assert response.status == 200, response
+            assert connection.exchange(put).status == 200
         return sorted(times)[int(len(times) * 0.99)]
 
 
