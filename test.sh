@@ -8,7 +8,7 @@ usage() {
   cat <<'EOT'
 Usage: ./test.sh [STAGE] [OPTIONS]
 
-Without STAGE it runs what you want to know before every commit, in about 6 minutes once built: linters, unit, http,
+Without STAGE it runs what you want to know before every commit, in about 5 minutes once built: linters, unit, http,
 web, cli, clients, scripts and compatibility, a few rounds of kill -9, and a short look at a whole cluster.
 
   all           every stage below except fuzz and soak. Run it before a release or after a large change.
@@ -136,11 +136,7 @@ stage_compatibility() {
   build_release; wait_for_cluster
   pytests "data and names of released versions" release tests/compatibility "${side_by_side[@]}"
 }
-stage_released() {
-  build_release
-  run "tests of the last release" pytest env ARMAZEM_BIN="$PWD/build/release/bin/armazem" PYTHONDONTWRITEBYTECODE=1 \
-    /usr/bin/python3 tests/released/run.py "${side_by_side[@]}"
-}
+stage_released() { build_release; pytests "tests of the last release" release tests/released; }
 # clang-tidy reads the commands of a build by Clang.
 stage_linters() { configure asan; run "linters and type checkers" step /usr/bin/python3 tests/hygiene/lint.py --build build/asan; }
 stage_crash() { build_release; ctests release -L crash; pytests "kill -9" release tests/crash; }

@@ -36,7 +36,7 @@ CONTAINERS = "deploy/compose.yaml deploy/cockroach/* scripts/containers/* script
 
 # Of the stages that one commit concerns, the earlier ones run first.
 STAGES = (
-    Stage("hygiene", 5, "src/* .clang-tidy tests/hygiene/tidy.py"),
+    Stage("hygiene", 6, "src/* .clang-tidy tests/hygiene/tidy.py"),
     Stage("simulation", 4, "src/core/* src/service/* src/worker/* src/ports/* tests/simulation/* tests/checker/*"),
     Stage("released", 3, "src/http/* src/cli/* src/app/* web/openapi.json tests/released/*"),
     Stage("docker", 25, f"{IMAGES} {CONTAINERS} CMakeLists.txt CMakePresets.json cmake/*"),
