@@ -45,7 +45,10 @@ Result<Version> Version::parse(std::string_view text) {
   Version version;
   std::size_t at = 0;
   for (std::uint8_t& byte : version.bytes_) {
-    if (is_dash_position(at) && text[at++] != '-') return not_a_version();
+    if (is_dash_position(at)) {
+      if (text[at] != '-') return not_a_version();
+      ++at;
+    }
     const int high = hex_value(text[at++]);
     const int low = hex_value(text[at++]);
     if (high < 0 || low < 0) return not_a_version();
