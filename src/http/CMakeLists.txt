@@ -6,9 +6,13 @@ armazem_layer(http_protocol
     access/key_ring.cc
     client/http_client.cc
     handlers/json_body.cc
+    handlers/value_text.cc
+    protocol/charsets.cc
     protocol/field_values.cc
     protocol/problem.cc
+    protocol/query_readings.cc
     protocol/request_parser.cc
+    protocol/spellings.cc
   USES armazem_io
   PRIVATE_USES Boost::json OpenSSL::Crypto)
 
@@ -20,6 +24,7 @@ armazem_layer(http
     handlers/list.cc
     handlers/store.cc
     handlers/watch.cc
+    handlers/watch_readings.cc
     overview/overview.cc
     overview/report.cc
     server/api.cc
@@ -44,6 +49,7 @@ armazem_test(http_protocol_test
     protocol/problem_test.cc
     handlers/put_body_test.cc
     protocol/request_parser_test.cc
+    protocol/spellings_test.cc
   USES armazem_http_protocol Boost::json)
 
 armazem_test(http_server_test

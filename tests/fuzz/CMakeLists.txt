@@ -31,6 +31,7 @@ armazem_fuzz(fuzz_key USES armazem_http_protocol)
 armazem_fuzz(fuzz_list USES armazem_http)
 armazem_fuzz(fuzz_message USES armazem_message_codec)
 armazem_fuzz(fuzz_put_body USES armazem_http_protocol)
+armazem_fuzz(fuzz_spellings USES armazem_http_protocol)
 armazem_fuzz(fuzz_request USES armazem_http_protocol)
 # The codec alone: librocksdb is not instrumented and not needed.
 armazem_fuzz(fuzz_record_codec SOURCES "${CMAKE_SOURCE_DIR}/src/adapters/rocksdb/record_codec.cc" USES armazem_core)

@@ -6,6 +6,7 @@
 #include "core/limits.h"
 #include "core/text.h"
 #include "http/handlers/json_body.h"
+#include "http/protocol/charsets.h"
 #include "support/run_task.h"
 
 using namespace armazem;
@@ -51,7 +52,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto problem = test::run_task(http::parse_put_body(text, size, nullptr, parsed))) {
     check_problem(*problem);
   } else {
-    ARMAZEM_ASSERT(http::is_json(text));
+    const http::EncodedText body = http::json_text(text, {});
+    ARMAZEM_ASSERT(body.charset != http::utf8_charset || http::is_json(body.bytes));
     check_body(parsed);
   }
   return 0;

@@ -19,7 +19,7 @@ NOT_JSON = {
     "no-digits-after-point": b'{"key":"KEY","value":1.}', "no-digits-before-point": b'{"key":"KEY","value":.5}', "lone-minus": b'{"key":"KEY","value":-}',
     "empty-exponent": b'{"key":"KEY","value":1e}', "hex": b'{"key":"KEY","value":0x10}', "bad-escape": rb'{"key":"KEY","value":"\x41"}',
     "cut-escape": rb'{"key":"KEY","value":"\u00"}', "line-end-in-string": b'{"key":"KEY","value":"a\nb"}', "nul-in-string": b'{"key":"KEY","value":"a\0b"}',
-    "nul-after": b'{"key":"KEY","value":1}\0', "utf-16": '{"key":"KEY","value":1}'.encode("utf-16-le"), "vertical-tab": b'{"key":"KEY",\v"value":1}',
+    "nul-after": b'{"key":"KEY","value":1}\0', "vertical-tab": b'{"key":"KEY",\v"value":1}',
     "lone-surrogate": rb'{"key":"KEY","value":"\ud800"}', "reversed-surrogates": rb'{"key":"KEY","value":"\ude00\ud83d"}',
     "lone-surrogate-inside": rb'{"key":"KEY","value":{"a":"\udfff"}}',
 }
@@ -29,7 +29,7 @@ WRONG_SHAPE = {
     "null": (b"null", None), "true": (b"true", None), "number": (b"7", None), "string": (b'"text"', None),
     "array": (b'[{"key":"KEY","value":1}]', None), "empty-array": (b"[]", None),
     "empty-object": (b"{}", ("key", "value")), "no-key": (b'{"value":1}', ("key",)), "no-value": (b'{"key":"KEY"}', ("value",)),
-    "key-case": (b'{"Key":"KEY","value":1}', ("Key", "key")),
+    "doubled-by-case": (b'{"Key":"KEY","key":"KEY","value":1}', ("key",)),
     "unknown": (b'{"key":"KEY","value":1,"tll":5}', ("tll",)), "unknown-first": (b'{"x":1,"key":"KEY","value":1}', ("x",)),
     "empty-name": (b'{"key":"KEY","value":1,"":2}', ("",)), "proto": (b'{"key":"KEY","value":1,"__proto__":{}}', ("__proto__",)),
     "doubled-key": (b'{"key":"KEY","key":"KEY","value":1}', ("key",)), "doubled-key-differs": (b'{"key":"x","value":1,"key":"KEY"}', ("key",)),
@@ -94,8 +94,7 @@ def test_wrong_shape(server, client, key, body, fields):
             assert problem["field"] in fields, problem
 
 
-@pytest.mark.parametrize("content_type", [None, "text/plain", "application/x-www-form-urlencoded", "application/jsonx", "text/json",
-                                          "application/problem+json", "application/json; charset=iso-8859-1", "application/json; charset=utf-16",
+@pytest.mark.parametrize("content_type", ["text/html", "application/jsonx", "application/json; charset=utf-7",
                                           "application", "application/", "/json", "application/json;charset", "multipart/form-data; boundary=x", "*/*"])
 def test_json_form_wants_its_type(server, client, key, content_type):
     headers = {"Content-Type": content_type} if content_type else {}

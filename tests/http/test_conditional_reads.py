@@ -7,8 +7,8 @@ OTHER = '"0193a1b2-c3d4-7001-8abc-0123456789ab"'
 NOT_MODIFIED = ["{tag}", "W/{tag}", "*", f"{OTHER}, {{tag}}", f"{{tag}},{OTHER}", f'"a" , W/{{tag}} ,"b"', 'W/"x",{tag}']
 MODIFIED = [OTHER, f"W/{OTHER}", '""', '"abc"', f'{OTHER}, "abc"', '"a,b"']
 MALFORMED = ["abc", "{version}", '"abc', 'abc"', 'W/abc', 'w/"abc"', '"a" "b"', '"a", b', "**", "'a'"]
-MATCHING = ["{tag}", "*", f"{OTHER}, {{tag}}", f"{{tag}},{OTHER}"]
-NOT_MATCHING = [OTHER, '""', '"abc"', f'{OTHER}, "abc"', "W/{tag}"]
+MATCHING = ["{tag}", "W/{tag}", "*", f"{OTHER}, {{tag}}", f"{{tag}},{OTHER}"]
+NOT_MATCHING = [OTHER, '""', '"abc"', f'{OTHER}, "abc"', f"W/{OTHER}"]
 METHODS = pytest.mark.parametrize("method", ["GET", "HEAD"])
 
 

@@ -24,7 +24,7 @@ CONDITIONS = {
     "no-version": ("If-Match", '"abc"'),
     "empty-tag": ("If-Match", '""'),
 }
-HOLDS_WHEN_PRESENT = {"none", "must-exist", "current"}
+HOLDS_WHEN_PRESENT = {"none", "must-exist", "current", "weak"}
 HOLDS_WHEN_ABSENT = {"none", "create-only"}
 MALFORMED = [("If-Match", "{current}"), ("If-Match", "abc"), ("If-Match", '"abc'), ("If-Match", 'abc"'), ("If-Match", '"a"b"'),
              ("If-Match", 'w/"a"'), ("If-Match", 'W/abc'), ("If-Match", '"a", "b"'), ("If-Match", '"{current}", "b"'),

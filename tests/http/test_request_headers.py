@@ -101,7 +101,7 @@ class TestExpect:
     @pytest.mark.parametrize("size, headers, target, status, slug", [
         (100 * 1024 * 1024, {}, None, 413, "value-too-large"),
         (4, {"Content-Encoding": "gzip"}, None, 415, "unsupported-media-type"),
-        (4, {"Content-Type": "text/plain"}, "/store", 415, "unsupported-media-type"),
+        (4, {"Content-Type": "text/html"}, "/store", 415, "unsupported-media-type"),
         (4, {}, "/store/%00", 400, "key-invalid"),
         (4, {}, "/store/%zz", 400, "percent-encoding-invalid"),
         (4, {"Armazem-TTL": "0"}, None, 400, "ttl-invalid"),

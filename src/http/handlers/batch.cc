@@ -157,8 +157,12 @@ class BatchRun {
     const Result<void> observed =
         services_.clock->observe_token(restores ? operation.version : operation.condition.version);
     // A condition only compares, so its version may be far ahead.
-    if (!observed && restores) return Problem{"version-too-far-ahead", observed.error().message};
-    return std::nullopt;
+    if (observed || !restores) return std::nullopt;
+    // With such a version, the key would supersede every write that was answered with 202 until that time.
+    return Problem{
+        "version-too-far-ahead",
+        observed.error().message +
+            ". If a clock was ahead when the key was written, give it a new version: armazem import --as-new"};
   }
 
   Task<void> read(std::size_t place, bool full) {
@@ -213,6 +217,11 @@ class BatchRun {
   void answer_write(std::size_t place, const WriteResult& result) {
     using Kind = WriteAnswer::Kind;
     const std::string& key = operations_[place].key->text();
+    // The writer knows the time, and refuses no other argument.
+    if (!result.answer && result.answer.error().code == ErrorCode::invalid_argument &&
+        operations_[place].expires_at_ms) {
+      return refuse(place, {"ttl-invalid", "\"expires_at\" lies in the past; nothing was changed"});
+    }
     if (const auto problem = problem_of(result, operations_[place].condition, key)) {
       if (!result.answer || result.answer->kind != Kind::nothing_to_delete) return refuse(place, *problem);
       wrote(key, result.answer->version);
@@ -275,7 +284,9 @@ class BatchRun {
 
 Task<std::optional<Problem>> run_batch(const Services& services, Request& request, Response& response) {
   std::vector<StoreOperation> operations;
-  if (auto problem = co_await parse_batch_body(request.body, services.value_bytes_max, request.turn, operations)) {
+  const std::string_view type = request.head.header(Header::content_type).value_or("");
+  if (auto problem =
+          co_await parse_batch_body(request.body, services.value_bytes_max, request.turn, operations, type)) {
     co_return problem;
   }
   free_buffer(request.body);

@@ -1,8 +1,6 @@
 #include <endian.h>
 #include <zlib.h>
 
-#include <algorithm>
-#include <array>
 #include <cstring>
 
 #include "core/assert.h"
@@ -28,15 +26,6 @@ z_stream stream_between(std::string_view from, std::string& to) noexcept {
   return stream;
 }
 
-bool is_text(const MediaType& media) noexcept {
-  if (equal_ignoring_case(media.type, "text") || is_json_type(media)) return true;
-  const std::string_view subtype = media.subtype;
-  if (equal_ignoring_case(subtype.substr(subtype.rfind('+') + 1), "xml")) return true;  // and image/svg+xml
-  constexpr std::array<std::string_view, 4> known{"javascript", "x-ndjson", "yaml", "sql"};
-  return equal_ignoring_case(media.type, "application") &&
-         std::ranges::any_of(known, [&](std::string_view name) { return equal_ignoring_case(subtype, name); });
-}
-
 }  // namespace
 
 bool accepts_gzip(const RequestHead& head) {
@@ -47,7 +36,7 @@ bool compress(const RequestHead& head, std::string_view content_type, Response& 
   const std::size_t size = response.body.size();
   if (size < bytes_min || size > bytes_max || !accepts_gzip(head)) return false;
   const auto media = parse_media_type(content_type);
-  if (!media || !is_text(*media)) return false;
+  if (!media || !is_text_type(*media)) return false;
   constexpr int memory_level = 8;
   std::string packed(size - 1, '\0');
   z_stream stream = stream_between(response.body, packed);

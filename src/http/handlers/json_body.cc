@@ -4,12 +4,14 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
 
 #include "core/limits.h"
 #include "core/text.h"
+#include "http/handlers/value_text.h"
+#include "http/protocol/charsets.h"
 #include "http/protocol/field_values.h"
+#include "http/protocol/spellings.h"
 
 namespace armazem::http {
 namespace {
@@ -59,28 +61,45 @@ bool only_blanks(std::string_view rest) { return rest.find_first_not_of(" \t\r\n
 // About 0.5 ms of work for an array of small numbers, less for anything else.
 constexpr std::size_t json_piece_bytes = std::size_t{16} << 10;
 
+Problem invalid_json(std::string detail) { return {"json-invalid", std::move(detail)}; }
+
+// The parser has failed after `taken` bytes of a piece, and `used` bytes of the whole text.
+Problem json_error(const json::error_code& ec, std::string_view piece, std::size_t taken, std::size_t used) {
+  const std::string place = "the JSON is wrong near byte " + std::to_string(used) + ": ";
+  const std::size_t half = find_half_pair(piece);
+  if (half > taken) return invalid_json(place + ec.message());
+  return invalid_json(place + std::string(piece.substr(half, 6)) +
+                      " is half of a surrogate pair; was a text cut inside an emoji?");
+}
+
 // Feeds a whole body to the reader. Other clients go first before each piece of a long one.
 template <class Reader>
-Task<OptionalProblem> read_json(std::string_view text, int depth_max, json::basic_parser<Reader>& parser, Turn* turn) {
-  const auto invalid = [](std::string detail) { return Problem{"json-invalid", std::move(detail)}; };
-  if (only_blanks(text)) co_return invalid("the body is empty; a JSON object is expected");
-  std::size_t used = 0;
-  while (used < text.size() && !parser.done()) {
-    if (text.size() > json_piece_bytes) co_await others_first(turn);
-    const std::string_view piece = utf8_prefix(text.substr(used), json_piece_bytes);
-    if (!is_utf8(piece)) co_return invalid("the body is not valid UTF-8");
-    const bool more = used + piece.size() < text.size();
+Task<OptionalProblem> read_json(EncodedText text, int depth_max, json::basic_parser<Reader>& parser, Turn* turn) {
+  if (only_blanks(text.bytes)) co_return invalid_json("the body is empty; a JSON object is expected");
+  const bool is_long = text.bytes.size() > json_piece_bytes;
+  std::string buffer;
+  for (std::size_t used = 0; !text.bytes.empty();) {
+    if (is_long) co_await others_first(turn);
+    const auto piece = take_as_utf8(text, json_piece_bytes, buffer);
+    if (!piece) {
+      co_return invalid_json("the body is not valid " + std::string(text.charset) +
+                             "; if it has another charset, name that in the Content-Type");
+    }
     json::error_code ec;
-    used += parser.write_some(more, piece.data(), piece.size(), ec);
+    const bool more = !text.bytes.empty();
+    const std::size_t taken = parser.done() ? 0 : parser.write_some(more, piece->data(), piece->size(), ec);
+    used += taken;
     if (parser.handler().problem) co_return std::move(parser.handler().problem);
     if (ec == json::error::too_deep) {
-      co_return invalid("the JSON is nested deeper than " + std::to_string(depth_max) + " levels");
+      co_return invalid_json("the JSON is nested deeper than " + std::to_string(depth_max) + " levels");
     }
-    if (ec) co_return invalid("the JSON is wrong near byte " + std::to_string(used) + ": " + ec.message());
+    if (ec) co_return json_error(ec, *piece, taken, used);
     if (auto problem = parser.handler().check_size()) co_return problem;
+    if (!only_blanks(piece->substr(taken))) {
+      co_return invalid_json("more follows the JSON at byte " + std::to_string(used));
+    }
   }
-  if (!parser.done()) co_return invalid("the JSON ends too early");
-  if (!only_blanks(text.substr(used))) co_return invalid("more follows the JSON at byte " + std::to_string(used));
+  if (!parser.done()) co_return invalid_json("the JSON ends too early");
   co_return std::nullopt;
 }
 
@@ -89,13 +108,24 @@ bool claims_json(std::string_view content_type) {
   return media && is_json_type(*media);
 }
 
+ValueForm form_unless_json(std::string_view bytes, std::string_view content_type) {
+  return is_utf8(bytes) && !declares_wide_text(content_type) ? ValueForm::text : ValueForm::bytes;
+}
+
+Task<bool> is_long_json(std::string_view text, Turn* turn) {
+  json::basic_parser<JsonEvents> parser({.max_depth = limits::json_depth_max});
+  const auto problem = co_await read_json(EncodedText{text}, limits::json_depth_max, parser, turn);
+  co_return !problem;
+}
+
 Task<ValueForm> form_of_long(std::string_view bytes, std::string_view content_type, Turn* turn) {
   if (claims_json(content_type)) {
-    json::basic_parser<JsonEvents> parser({.max_depth = limits::json_depth_max});
-    const auto problem = co_await read_json(bytes, limits::json_depth_max, parser, turn);
-    if (!problem) co_return ValueForm::json;
+    bool valid = co_await is_long_json(bytes, turn);
+    const auto whole = valid ? std::nullopt : without_half_pairs(bytes);
+    if (whole) valid = co_await is_long_json(*whole, turn);
+    if (valid) co_return ValueForm::json;
   }
-  co_return is_utf8(bytes) ? ValueForm::text : ValueForm::bytes;
+  co_return form_unless_json(bytes, content_type);
 }
 
 // ---- The members of an operation, and what they mean together
@@ -104,6 +134,8 @@ Task<ValueForm> form_of_long(std::string_view bytes, std::string_view content_ty
 struct Member {
   std::string text;
   bool is_string = true;
+
+  [[nodiscard]] bool is_null() const noexcept { return !is_string && text == "null"; }
 };
 struct Members {
   std::optional<Member> op, key, value, value_base64, content_type, ttl, if_match, if_none_match, form, version,
@@ -136,15 +168,43 @@ Problem wrong(std::string_view member, std::string detail, ProblemType type = "b
   return Problem{type, std::move(detail)}.with_field(member);
 }
 
+Problem unknown_in_put(std::string_view member) {
+  return wrong(member, R"(unknown member; only "key", "value" and "ttl" are understood)");
+}
+
+// Serializers write every field of a record, also those that were not set. A value that is null may be meant.
+void drop_unset(Members& given) {
+  for (const MemberRule& rule : member_rules) {
+    std::optional<Member>& member = given.*rule.member;
+    if (member && member->is_null() && rule.member != &Members::value) member.reset();
+  }
+  if (given.expires_at && is_unset_time(given.expires_at->text)) given.expires_at.reset();
+}
+
+// The body of PUT /store is a put with fewer members.
+OptionalProblem complete_put(Members& given) {
+  for (const MemberRule& rule : member_rules) {
+    if (given.*rule.member && rule.name != "key" && rule.name != "value" && rule.name != "ttl") {
+      return unknown_in_put(rule.name);
+    }
+  }
+  if (given.key && !given.value) return wrong("value", "the member \"value\" is missing");
+  given.op = Member{"put"};
+  return std::nullopt;
+}
+
 OptionalProblem take_kind(Members& given, StoreOperation& made) {
   // As StoreOperation::Kind.
   constexpr std::array<std::string_view, 6> names{"put", "get", "delete", "restore", "touch", "add"};
-  const std::string op = given.op ? given.op->text : "";
-  const auto* const found = std::ranges::find(names, op);
+  const auto* const found = std::ranges::find_if(
+      names, [&given](std::string_view name) { return given.op && is_spelling_of(given.op->text, name); });
   if (found == names.end()) {
     return wrong("op", R"("op" must be "put", "get", "delete", "restore", "touch" or "add")");
   }
   made.kind = static_cast<OperationKind>(found - names.begin());
+  const std::string op(*found);
+  const bool needs_value = !given.value_base64 && (op == "put" || op == "restore");
+  if (given.value && given.value->is_null() && !needs_value) given.value.reset();
   for (const MemberRule& rule : member_rules) {
     const std::optional<Member>& member = given.*rule.member;
     if (!member) continue;
@@ -152,7 +212,7 @@ OptionalProblem take_kind(Members& given, StoreOperation& made) {
       return wrong(rule.name, "\"" + std::string(rule.name) + "\" " + why);
     };
     if (rule.is_string && !member->is_string) return wrong_here("must be a string");
-    if (rule.operations.find(op) == op.npos) return wrong_here("means nothing to \"" + op + "\"");
+    if (rule.operations.find(op) == op.npos) return wrong_here("means nothing to \"" + op + "\"; leave it out");
   }
   return std::nullopt;
 }
@@ -166,12 +226,11 @@ OptionalProblem take_key(Members& given, StoreOperation& made) {
 
 OptionalProblem take_value(Members& given, StoreOperation& made) {
   if (made.kind != OperationKind::put && made.kind != OperationKind::restore) return std::nullopt;
-  if (given.value.has_value() == given.value_base64.has_value()) {
-    return wrong("value", R"(exactly one of "value" and "value_base64" is needed)");
-  }
+  const auto not_one = [] { return wrong("value", R"(exactly one of "value" and "value_base64" is needed)"); };
+  if (!given.value && !given.value_base64) return not_one();
   auto& type = given.content_type;
   if (type && !parse_media_type(type->text)) return wrong("content_type", "expected something like text/plain");
-  if (!given.value) {
+  if (given.value_base64) {
     auto bytes = decode_base64(given.value_base64->text);
     if (!bytes) return wrong("value_base64", "this is not base64 (RFC 4648, section 4, with padding)");
     made.value = {std::move(*bytes), "application/octet-stream"};
@@ -181,8 +240,14 @@ OptionalProblem take_value(Members& given, StoreOperation& made) {
     made.value = {std::move(given.value->text), "application/json", ValueForm::json};
   }
   if (type) made.value.content_type = std::move(type->text);
-  const bool form_is_known = given.form || (given.value && !type);
-  if (!form_is_known) made.value.form = form_of(made.value.bytes, made.value.content_type);
+  Value& value = made.value;
+  if (given.value_base64) {
+    value.form = form_of(value.bytes, value.content_type);
+    // An entry has both members for text in another charset.
+    if (given.value && !is_converted_from(given.value->text, value)) return not_one();
+  } else if (type) {  // it came as UTF-8, whatever charset the type names
+    value.form = claims_json(value.content_type) && is_json(value.bytes) ? ValueForm::json : ValueForm::text;
+  }
   return std::nullopt;
 }
 
@@ -213,24 +278,33 @@ OptionalProblem take_condition(Members& given, StoreOperation& made) {
   std::string_view tag = given.if_match->text;
   condition.kind = tag == "*" ? Condition::Kind::if_present : Condition::Kind::if_version;
   if (tag == "*") return std::nullopt;
-  if (tag.size() > 2 && tag.front() == '"' && tag.back() == '"') tag = tag.substr(1, tag.size() - 2);
-  const Result<Version> version = Version::parse(without_gzip_suffix(tag));
-  if (!version) return wrong("if_match", R"("if_match" is a version, an ETag or "*")", "etag-invalid");
+  const Result<Version> version = Version::parse(version_in_tag(tag));
+  if (!version) {
+    return wrong("if_match", R"("if_match" is a version, an ETag or "*"; for no condition, leave it out)",
+                 "etag-invalid");
+  }
   condition.version = *version;
   return std::nullopt;
 }
 
 OptionalProblem take_expiry(Members& given, StoreOperation& made) {
   if (given.ttl) {
-    const auto seconds = given.ttl->is_string ? std::nullopt : parse_ttl(given.ttl->text);
-    if (!seconds) return wrong("ttl", "\"ttl\" must be " + ttl_rule(), "ttl-invalid");
+    // Not 0: some mean "never" by it, but it is also what is left of a time that has run out.
+    const auto seconds = parse_ttl(given.ttl->text);
+    if (!seconds) {
+      return wrong("ttl",
+                   "\"ttl\" must be " + ttl_rule() + "; for no expiry, send null or leave it out (Go: omitempty)",
+                   "ttl-invalid");
+    }
     made.ttl_seconds = *seconds;
   }
   if (!given.expires_at) return std::nullopt;
   if (given.ttl) return wrong("expires_at", R"(use either "ttl" or "expires_at")");
-  made.expires_at_ms = parse_rfc3339(given.expires_at->text);
-  if (!made.expires_at_ms) return wrong("expires_at", "expected a time like 2026-11-23T21:00:00.123Z");
-  return std::nullopt;
+  made.expires_at_ms = parse_time(given.expires_at->text);
+  if (made.expires_at_ms) return std::nullopt;
+  return wrong("expires_at", parse_time(given.expires_at->text + "Z")
+                                 ? "the time has no zone; add Z for UTC, or an offset like +01:00"
+                                 : "expected a time like 2026-11-23T21:00:00.123Z");
 }
 
 // What only a restore or an add has.
@@ -242,10 +316,10 @@ OptionalProblem take_version_and_amount(Members& given, StoreOperation& made) {
     made.version = *version;
   }
   if (!given.amount) return std::nullopt;
-  const std::string& text = given.amount->text;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), made.amount);
-  if (!given.amount->is_string && error == std::errc() && end == text.data() + text.size()) return std::nullopt;
-  return wrong("amount", "\"amount\" must be a whole number of 64 bits");
+  const auto amount = parse_whole_number(given.amount->text);
+  if (!amount) return wrong("amount", "\"amount\" must be a whole number of 64 bits");
+  made.amount = *amount;
+  return std::nullopt;
 }
 
 // ---- Both bodies
@@ -276,9 +350,10 @@ class OperationReader : public JsonEvents {
       Problem too_large{"batch-too-large", "a batch has at most " + std::to_string(most) + " operations"};
       return refuse(ec, std::move(too_large).with_limit(most));
     }
+    drop_unset(members_);
     if (!is_batch()) {
-      if (members_.key && !members_.value) return refuse(ec, wrong("value", "the member \"value\" is missing"));
-      members_.op = Member{"put"};
+      problem = complete_put(members_);
+      if (problem) return refuse(ec, std::move(*problem));
     }
     StoreOperation made;
     for (const auto take :
@@ -362,15 +437,17 @@ class OperationReader : public JsonEvents {
   }
 
   bool begin_operations(const std::string& name, Code& ec) {
-    if (name == "operations" && !std::exchange(has_operations, true)) return true;
+    if (is_spelling_of(name, "operations") && !std::exchange(has_operations, true)) return true;
     return refuse(ec, wrong(name, "only \"operations\" is understood here, once"));
   }
   bool begin_member(const std::string& name, Code& ec) {
-    if (!is_batch() && name != "key" && name != "value" && name != "ttl") {
-      return refuse(ec, wrong(name, "unknown member; only \"key\", \"value\" and \"ttl\" are understood"));
+    const auto* rule = std::ranges::find(member_rules, name, &MemberRule::name);
+    if (rule == member_rules.end()) {
+      rule = std::ranges::find_if(member_rules, [&name](const auto& one) { return is_spelling_of(name, one.name); });
     }
-    const auto* const rule = std::ranges::find(member_rules, name, &MemberRule::name);
-    if (rule == member_rules.end()) return refuse(ec, here(wrong(name, "unknown member")));
+    if (rule == member_rules.end()) {
+      return refuse(ec, is_batch() ? here(wrong(name, "unknown member")) : unknown_in_put(name));
+    }
     member_ = rule->member;
     return !(members_.*member_) || refuse(ec, here(wrong(name, "the member \"" + name + "\" appears twice")));
   }
@@ -411,19 +488,20 @@ class OperationReader : public JsonEvents {
 }  // namespace
 
 Task<OptionalProblem> parse_put_body(std::string_view text, std::size_t value_bytes_max, Turn* turn,
-                                     StoreOperation& into) {
+                                     StoreOperation& into, std::string_view content_type) {
   json::basic_parser<OperationReader> parser({.max_depth = limits::json_depth_max}, false, value_bytes_max);
-  if (auto problem = co_await read_json(text, limits::json_depth_max, parser, turn)) co_return problem;
+  const EncodedText body = json_text(text, content_type);
+  if (auto problem = co_await read_json(body, limits::json_depth_max, parser, turn)) co_return problem;
   into = std::move(parser.handler().operations.front());
   co_return std::nullopt;
 }
 
 Task<OptionalProblem> parse_batch_body(std::string_view text, std::size_t value_bytes_max, Turn* turn,
-                                       std::vector<StoreOperation>& into) {
+                                       std::vector<StoreOperation>& into, std::string_view content_type) {
   // A value may be as deep as anywhere else, inside the object, the array and the operation.
   constexpr int depth_max = limits::json_depth_max + 3;
   json::basic_parser<OperationReader> parser({.max_depth = depth_max}, true, value_bytes_max);
-  if (auto problem = co_await read_json(text, depth_max, parser, turn)) co_return problem;
+  if (auto problem = co_await read_json(json_text(text, content_type), depth_max, parser, turn)) co_return problem;
   if (!parser.handler().has_operations) co_return wrong("operations", "the member \"operations\" is missing");
   into = std::move(parser.handler().operations);
   co_return std::nullopt;
@@ -434,12 +512,14 @@ bool is_json(std::string_view text, std::size_t depth_max) {
   json::basic_parser<JsonEvents> parser({.max_depth = depth_max});
   json::error_code ec;
   const std::size_t used = parser.write_some(false, text.data(), text.size(), ec);
-  return !ec && parser.done() && only_blanks(text.substr(used));
+  if (!ec) return parser.done() && only_blanks(text.substr(used));
+  const auto whole = without_half_pairs(text);
+  return whole && is_json(*whole, depth_max);
 }
 
 ValueForm form_of(std::string_view bytes, std::string_view content_type) {
   if (claims_json(content_type) && is_json(bytes)) return ValueForm::json;
-  return is_utf8(bytes) ? ValueForm::text : ValueForm::bytes;
+  return form_unless_json(bytes, content_type);
 }
 
 Task<ValueForm> form_of(std::string_view bytes, std::string_view content_type, Turn* turn) {
@@ -469,6 +549,17 @@ void append_value_member(std::string& out, std::string_view bytes, ValueForm for
   }
 }
 
+ValueForm append_value_members(std::string& out, const Value& value) {
+  const std::optional<Value> readable = converted(value);
+  const Value& shown = readable ? *readable : value;
+  append_value_member(out, shown.bytes, shown.form);
+  if (readable && value.form == ValueForm::bytes) {
+    out.push_back(',');
+    append_value_member(out, value.bytes, ValueForm::bytes);
+  }
+  return shown.form;
+}
+
 void append_entry_members(std::string& out, std::string_view key, const Record& record, std::size_t value_bytes,
                           EntryValue form) {
   append_key_and_version(out, key, record.version);
@@ -478,11 +569,10 @@ void append_entry_members(std::string& out, std::string_view key, const Record& 
   if (record.expires_at_ms) append_json_member(out, "expires_at", rfc3339(*record.expires_at_ms));
   if (form == EntryValue::left_out) return;
   out.push_back(',');
-  const ValueForm shown = form == EntryValue::base64 ? ValueForm::bytes : record.value.form;
+  if (form == EntryValue::base64) return append_value_member(out, record.value.bytes, ValueForm::bytes);
   const auto begin = static_cast<std::ptrdiff_t>(out.size());
-  append_value_member(out, record.value.bytes, shown);
   // Line breaks inside JSON strings are escaped, so the raw ones only separate tokens.
-  if (shown == ValueForm::json) {
+  if (append_value_members(out, record.value) == ValueForm::json) {
     std::replace_if(out.begin() + begin, out.end(), [](char c) { return c == '\n' || c == '\r'; }, ' ');
   }
 }

@@ -32,10 +32,14 @@ struct StoreOperation {
 // Both bodies are read in one pass, which ends early when a value is larger than allowed. A string value becomes text;
 // any other value is kept as compact JSON text with every digit of its numbers as it came. Unknown, doubled, missing or
 // mistyped members are problems that name the member.
+//
+// Names, numbers and times may have the spellings of http/protocol/spellings.h. A member that is null is absent, except
+// for the only value of a put or a restore. `content_type` is that of the request, for its charset.
 
 // The body of PUT /store: {"key": string, "value": any JSON, "ttl"?: seconds}.
 [[nodiscard]] Task<std::optional<Problem>> parse_put_body(std::string_view text, std::size_t value_bytes_max,
-                                                          Turn* turn, StoreOperation& into);
+                                                          Turn* turn, StoreOperation& into,
+                                                          std::string_view content_type = {});
 
 // The body of POST /batch:
 //
@@ -49,9 +53,10 @@ struct StoreOperation {
 //
 // A batch is accepted as a whole or not at all: the problem names the operation by its place, from 0.
 [[nodiscard]] Task<std::optional<Problem>> parse_batch_body(std::string_view text, std::size_t value_bytes_max,
-                                                            Turn* turn, std::vector<StoreOperation>& into);
+                                                            Turn* turn, std::vector<StoreOperation>& into,
+                                                            std::string_view content_type = {});
 
-// True when `text` is one complete JSON text within the depth limit.
+// True when `text` is one complete JSON text within the depth limit. Its strings may have halves of surrogate pairs.
 [[nodiscard]] bool is_json(std::string_view text, std::size_t depth_max = limits::json_depth_max);
 
 // How bytes with that Content-Type may be shown inside JSON.
@@ -60,7 +65,7 @@ struct StoreOperation {
 [[nodiscard]] Task<ValueForm> form_of(std::string_view bytes, std::string_view content_type, Turn* turn);
 
 enum class EntryValue {
-  readable,  // text as a string, JSON as it is, other bytes in base64
+  readable,  // as append_value_members shows it
   base64,  // always in base64: the client gets back the very same bytes
   left_out,
 };
@@ -78,5 +83,7 @@ void append_entry_members(std::string& out, std::string_view key, const Record& 
 void append_key_and_version(std::string& out, std::string_view key, const Version& version);
 // `"value":…` or `"value_base64":"…"`. A JSON value keeps its line breaks.
 void append_value_member(std::string& out, std::string_view bytes, ValueForm form);
+// The same, but text in another charset has both members (http/handlers/value_text.h). Returns the form of the first.
+ValueForm append_value_members(std::string& out, const Value& value);
 
 }  // namespace armazem::http

@@ -7,6 +7,7 @@
 #include "core/text.h"
 #include "http/access/access.h"
 #include "http/protocol/field_values.h"
+#include "http/protocol/spellings.h"
 #include "http/server/clients.h"
 
 namespace armazem::http {
@@ -22,14 +23,12 @@ void add_etag(const Version& version, Response& response, bool compressed = fals
 
 // ---- Reads
 
-// Whether the header names this version.
-bool matches(std::string_view entity_tags, const Version& version, bool weak_too) {
+// Whether the header names this version. A weak tag does, too: a proxy that compresses has made it from ours.
+bool matches(std::string_view entity_tags, const Version& version) {
   const auto parsed = parse_entity_tags(entity_tags);
   if (!parsed || parsed->any) return parsed.has_value();
   const std::string text = version.text();
-  return std::ranges::any_of(parsed->tags, [&](const EntityTag& tag) {
-    return without_gzip_suffix(tag.opaque) == text && (weak_too || !tag.weak);
-  });
+  return std::ranges::any_of(parsed->tags, [&](const EntityTag& tag) { return version_in_tag(tag.opaque) == text; });
 }
 
 // `current`: nil if there is no value.
@@ -91,7 +90,7 @@ std::optional<Problem> answer_record(const Request& request, ReadAnswer& answer,
   std::string_view type = "application/json";
   if (wants_json(request)) {
     response.body.push_back('{');
-    append_value_member(response.body, record.value.bytes, record.value.form);
+    append_value_members(response.body, record.value);
     response.body.append("}\n");
   } else {
     type = record.value.content_type;
@@ -115,7 +114,8 @@ Task<std::optional<Problem>> answer_later(Task<Result<ReadAnswer>> pending, Requ
 // ---- Writes
 
 Task<std::optional<Problem>> put_from_json(const Services& services, Request& request, StoreOperation& into) {
-  if (auto problem = co_await parse_put_body(request.body, services.value_bytes_max, request.turn, into)) {
+  const std::string_view type = request.head.header(Header::content_type).value_or("");
+  if (auto problem = co_await parse_put_body(request.body, services.value_bytes_max, request.turn, into, type)) {
     co_return problem;
   }
   if (auto problem = Access::check(request, Right::write, into.key->text())) co_return problem;
@@ -160,11 +160,11 @@ std::optional<Problem> answer_read(const Request& request, Result<ReadAnswer> fo
   }
   // RFC 9110, section 13.2.2: If-Match first, then If-None-Match.
   const Version& version = found->record->version;
-  if (if_match && !matches(*if_match, version, false)) {
+  if (if_match && !matches(*if_match, version)) {
     return condition_failed("the current version is not one of those in If-Match", version);
   }
   const auto if_none_match = request.head.header(Header::if_none_match);
-  if (if_none_match && matches(*if_none_match, version, true)) {
+  if (if_none_match && matches(*if_none_match, version)) {
     response.status = 304;
     // The client's copy is the one that it named.
     const bool compressed = if_none_match->find(version.text() + std::string(gzip_tag_suffix)) != std::string::npos;

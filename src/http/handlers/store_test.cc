@@ -211,7 +211,7 @@ TEST_F(ReadAnswerTest, ATagOfACompressedAnswerMeansItsVersion) {
   EXPECT_EQ(header_of(same, "ETag"), tag);
   EXPECT_EQ(header_of(answer(stored(), "If-None-Match: " + tag_ + "\r\n"), "ETag"), tag_);
   EXPECT_EQ(answer(stored(), "If-Match: " + tag + "\r\n").status, 200);
-  EXPECT_EQ(answer(stored(), "If-None-Match: \"" + version_.text() + "-br\"\r\n").status, 200);
+  EXPECT_EQ(answer(stored(), "If-None-Match: \"" + version_.text() + "-other\"\r\n").status, 200);
 }
 
 TEST_F(ReadAnswerTest, APartOfTheBytes) {

@@ -8,7 +8,9 @@
 #include "core/limits.h"
 #include "core/text.h"
 #include "http/access/access.h"
+#include "http/handlers/watch_readings.h"
 #include "http/protocol/field_values.h"
+#include "http/protocol/spellings.h"
 
 namespace armazem::http {
 namespace {
@@ -93,10 +95,13 @@ std::optional<Problem> parse_watch(std::string_view query, std::optional<std::st
   // An EventSource that reconnects sends a newer id in its header than in its address.
   std::optional<std::string> event_id(last_event_id);
   bool filtered = false;
+  std::optional<bool> keys_only;
   while (!query.empty()) {
     const auto [name, encoded] = take_parameter(query);
-    if (name == "keys_only" && !into.filter.keys_only && encoded.value_or("true") == "true") {
-      into.filter.keys_only = true;
+    if (name == "keys_only" && !keys_only) {
+      keys_only = parse_flag(encoded.value_or(""));
+      if (!keys_only) return bad_query();
+      into.filter.keys_only = *keys_only;
       continue;
     }
     if (!encoded) return bad_query();
@@ -147,8 +152,8 @@ ChangeText change_event(std::string_view log_id, const Change& change) {
 
 Task<std::optional<Problem>> watch_changes(const Services& services, Request& request, Response& response) {
   WatchRequest asked;
-  if (auto problem = parse_watch(request.query, request.head.header(Header::last_event_id), asked)) co_return problem;
-  if (auto problem = Access::check(request, Right::read, asked.filter.text)) co_return problem;
+  std::vector<ChangeFilter> either;
+  if (auto problem = admit_watch(request, asked, either)) co_return problem;
   const Result<ChangeLogState> log = co_await services.changes->state();
   if (!log) co_return problem_of(log.error());
   LogPoint after = log->newest;
@@ -163,8 +168,11 @@ Task<std::optional<Problem>> watch_changes(const Services& services, Request& re
   }
   // X-Accel-Buffering: otherwise NGINX would gather events.
   response.headers.append("Content-Type: text/event-stream\r\nCache-Control: no-store\r\nX-Accel-Buffering: no\r\n");
-  response.stream = std::make_unique<WatchStream>(*services.changes, std::move(asked.filter), request.identity, log->id,
-                                                  after, std::move(opening));
+  const Identity identity = either.empty() ? request.identity : Identity();  // else only_events_of checks the rights
+  response.stream = std::make_unique<WatchStream>(*services.changes, std::move(asked.filter), identity, log->id, after,
+                                                  std::move(opening));
+  if (!either.empty())
+    response.stream = only_events_of(std::move(either), request.identity, std::move(response.stream));
   co_return std::nullopt;
 }
 

@@ -52,7 +52,7 @@ TEST(WatchRequest, KeysOnly) {
     EXPECT_FALSE(parse_watch(query, std::nullopt, into)) << query;
     EXPECT_TRUE(into.filter.keys_only && !into.filter.matches("b")) << query;
   }
-  for (const char* query : {"keys_only=1", "keys_only&keys_only"}) EXPECT_EQ(slug(query), "query-invalid") << query;
+  for (const char* query : {"keys_only=2", "keys_only&keys_only"}) EXPECT_EQ(slug(query), "query-invalid") << query;
 }
 
 TEST(WatchRequest, RefusesWhatItDoesNotUnderstand) {

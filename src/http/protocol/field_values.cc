@@ -1,15 +1,15 @@
 #include "http/protocol/field_values.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
-#include <cstdlib>
-#include <ctime>
 #include <functional>
 #include <initializer_list>
 #include <limits>
 #include <utility>
 
 #include "core/limits.h"
+#include "http/protocol/spellings.h"
 
 namespace armazem::http {
 namespace {
@@ -175,11 +175,6 @@ std::optional<EntityTags> parse_entity_tags(std::string_view value) {
   return result;
 }
 
-std::string_view without_gzip_suffix(std::string_view tag) noexcept {
-  if (tag.ends_with(gzip_tag_suffix)) tag.remove_suffix(gzip_tag_suffix.size());
-  return tag;
-}
-
 std::optional<MediaType> parse_media_type(std::string_view value) {
   const auto is_printable = [](char c) { return c == '\t' || (c >= 0x20 && c < 0x7F); };
   if (value.size() > limits::content_type_bytes_max) return std::nullopt;
@@ -207,6 +202,15 @@ bool is_json_type(const MediaType& media) noexcept {
   const std::string_view subtype = media.subtype;
   const bool suffix = subtype.size() > 5 && equal_ignoring_case(subtype.substr(subtype.size() - 5), "+json");
   return suffix || (equal_ignoring_case(media.type, "application") && equal_ignoring_case(subtype, "json"));
+}
+
+bool is_text_type(const MediaType& media) noexcept {
+  if (equal_ignoring_case(media.type, "text") || is_json_type(media)) return true;
+  const std::string_view subtype = media.subtype;
+  if (equal_ignoring_case(subtype.substr(subtype.rfind('+') + 1), "xml")) return true;  // and image/svg+xml
+  constexpr std::array<std::string_view, 4> known{"javascript", "x-ndjson", "yaml", "sql"};
+  return equal_ignoring_case(media.type, "application") &&
+         std::ranges::any_of(known, [&](std::string_view name) { return equal_ignoring_case(subtype, name); });
 }
 
 bool accepts_json_first(std::string_view accept) {
@@ -283,9 +287,9 @@ ByteRange find_range(std::string_view header, std::size_t size) noexcept {
 }
 
 std::optional<std::int64_t> parse_ttl(std::string_view value) {
-  const auto seconds = parse_digits<std::uint64_t>(value);
+  const auto seconds = parse_whole_number(value);
   if (!seconds || *seconds < 1 || *seconds > limits::ttl_seconds_max) return std::nullopt;
-  return static_cast<std::int64_t>(*seconds);
+  return seconds;
 }
 
 std::string ttl_rule() { return "a whole number of seconds from 1 to " + std::to_string(limits::ttl_seconds_max); }
@@ -314,18 +318,6 @@ std::string rfc3339(std::uint64_t unix_ms) {
   return text;
 }
 
-std::optional<std::uint64_t> parse_rfc3339(std::string_view text) {
-  constexpr std::size_t fraction = 19;  // it begins here
-  std::string whole(text);
-  if (whole.size() == fraction + 1) whole.insert(fraction, ".000");
-  while (whole.size() > fraction + 2 && whole.size() < fraction + 5) whole.insert(whole.size() - 1, "0");
-  std::tm time{};
-  const char* const rest = ::strptime(whole.c_str(), "%Y-%m-%dT%H:%M:%S.", &time);
-  if (rest == nullptr) return std::nullopt;
-  const std::int64_t unix_ms = std::int64_t{::timegm(&time)} * 1000 + std::strtol(rest, nullptr, 10);
-  if (unix_ms < 0) return std::nullopt;
-  // Everything that is not exactly in this form, or no date, comes back as another text.
-  return rfc3339(static_cast<std::uint64_t>(unix_ms)) == whole ? std::optional<std::uint64_t>(unix_ms) : std::nullopt;
-}
+std::optional<std::uint64_t> parse_rfc3339(std::string_view text) { return parse_time(text); }
 
 }  // namespace armazem::http

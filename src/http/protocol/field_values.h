@@ -49,7 +49,6 @@ struct EntityTags {
 // The entity tag of a compressed answer is the version followed by this: another representation, another strong tag
 // (RFC 9110, section 8.8.3.3). When a client sends the tag back, it means the version.
 inline constexpr std::string_view gzip_tag_suffix = "-gzip";
-[[nodiscard]] std::string_view without_gzip_suffix(std::string_view tag) noexcept;
 
 // RFC 9110, section 8.3.1. Views into `value`.
 struct MediaType {
@@ -59,6 +58,7 @@ struct MediaType {
 };
 [[nodiscard]] std::optional<MediaType> parse_media_type(std::string_view value);
 [[nodiscard]] bool is_json_type(const MediaType& media) noexcept;  // application/json or …+json
+[[nodiscard]] bool is_text_type(const MediaType& media) noexcept;  // text/…, JSON, XML and the like
 
 // RFC 9110, section 12.5.1: true when JSON serves the client at least as well as any other type it names.
 [[nodiscard]] bool accepts_json_first(std::string_view accept);
@@ -91,7 +91,7 @@ struct ByteRange {
 };
 [[nodiscard]] ByteRange find_range(std::string_view header, std::size_t size) noexcept;
 
-// Digits only, within [1, ttl_seconds_max].
+// A whole number within [1, ttl_seconds_max].
 [[nodiscard]] std::optional<std::int64_t> parse_ttl(std::string_view value);
 // How messages describe a time to live.
 [[nodiscard]] std::string ttl_rule();
@@ -103,7 +103,7 @@ void append_http_date(std::string& out, std::uint64_t unix_seconds);
 
 // RFC 3339 in UTC with milliseconds: "2026-11-23T21:00:00.123Z".
 [[nodiscard]] std::string rfc3339(std::uint64_t unix_ms);
-// Exactly that form, from 1970 on, with or without the fraction (of one to three digits); nullopt for anything else.
+// Any time of RFC 3339, and the other spellings of `parse_time`.
 [[nodiscard]] std::optional<std::uint64_t> parse_rfc3339(std::string_view text);
 
 }  // namespace armazem::http

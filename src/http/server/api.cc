@@ -7,7 +7,9 @@
 
 #include "core/limits.h"
 #include "core/text.h"
+#include "http/protocol/charsets.h"
 #include "http/protocol/field_values.h"
+#include "http/protocol/spellings.h"
 
 namespace armazem::http {
 namespace {
@@ -74,6 +76,18 @@ std::optional<Problem> check_raw(Request& request) {
                  "only ?raw, ?raw=true and ?raw=false are understood, on GET and HEAD; a '?' in a key is written %3F"};
 }
 
+// Whether the body of PUT /store or POST /batch is read as JSON. Libraries send no type, plain text or a form when
+// they are given a string. But web pages of any origin can POST with these types, so a batch must name JSON.
+bool may_be_json(const std::optional<MediaType>& media, Method method) noexcept {
+  if (!media) return method == Method::put;
+  if (is_json_type(*media)) return true;
+  const auto is = [&media](std::string_view type, std::string_view subtype) {
+    return equal_ignoring_case(media->type, type) && equal_ignoring_case(media->subtype, subtype);
+  };
+  if (is("text", "json")) return true;
+  return method == Method::put && (is("text", "plain") || is("application", "x-www-form-urlencoded"));
+}
+
 std::optional<Problem> check_media_type(const Request& request) {
   const auto encoding = request.head.header(Header::content_encoding);
   if (encoding && !equal_ignoring_case(*encoding, "identity")) {
@@ -85,10 +99,11 @@ std::optional<Problem> check_media_type(const Request& request) {
     return Problem{"unsupported-media-type", "the Content-Type is malformed; expected something like text/plain"};
   }
   const auto media = type ? parse_media_type(*type) : std::nullopt;
-  const bool json =
-      media && equal_ignoring_case(media->type, "application") && equal_ignoring_case(media->subtype, "json");
-  if (!json || (media->charset && !equal_ignoring_case(*media->charset, "utf-8"))) {
-    return Problem{"unsupported-media-type", "this path needs Content-Type: application/json (in UTF-8)"};
+  if ((type && !media) || !may_be_json(media, request.head.method)) {
+    return Problem{"unsupported-media-type", "this path needs Content-Type: application/json"};
+  }
+  if (media && media->charset && !is_known_charset(*media->charset)) {
+    return Problem{"unsupported-media-type", "the charset of the Content-Type is unknown here; send UTF-8"};
   }
   return std::nullopt;
 }
@@ -105,12 +120,9 @@ std::optional<Problem> check_prefix_delete(Request& request) {
 
 // A write that comes with a version its client has seen is stamped above it, unless this server's clock is far behind.
 std::optional<Problem> check_token(const RequestHead& head, HybridClock& clock, Version& into) {
-  auto token = head.header(Header::armazem_min_version);
+  const auto token = head.header(Header::armazem_min_version);
   if (!token) return std::nullopt;
-  // Clients may send an ETag with its quotes.
-  if (token->size() > 1 && token->starts_with('"') && token->ends_with('"'))
-    token = token->substr(1, token->size() - 2);
-  const Result<Version> version = Version::parse(without_gzip_suffix(*token));
+  const Result<Version> version = Version::parse(version_in_tag(*token));
   if (!version) return Problem{"version-invalid", version.error().message};
   if (auto seen = clock.observe_token(*version); !seen) {
     return Problem{"version-too-far-ahead", seen.error().message};
@@ -151,8 +163,8 @@ std::optional<Problem> check_condition(Request& request, HybridClock& clock) {
     return std::nullopt;
   }
   condition.kind = tags->any ? Condition::Kind::if_present : Condition::Kind::if_version;
-  if (tags->any || tags->tags.front().weak) return std::nullopt;  // a weak tag never matches: the nil version stays
-  const Result<Version> version = Version::parse(without_gzip_suffix(tags->tags.front().opaque));
+  if (tags->any) return std::nullopt;
+  const Result<Version> version = Version::parse(version_in_tag(tags->tags.front().opaque));
   if (!version) return std::nullopt;  // no version of ours: cannot match
   // A condition only compares. A version that is far ahead, of a time when a clock was, does not move this clock.
   (void)clock.observe_token(*version);

@@ -1,0 +1,165 @@
+#include "http/protocol/charsets.h"
+
+#include <iconv.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdint>
+#include <map>
+
+#include "core/text.h"
+#include "http/protocol/field_values.h"
+#include "http/protocol/spellings.h"
+
+namespace armazem::http {
+namespace {
+
+using std::string_view_literals::operator""sv;
+
+// The names that iconv knows. Only these reach it, because a name makes it load code. None has shift states, so text
+// can be converted in pieces.
+constexpr auto charset_names = std::to_array<std::string_view>(
+    {"UTF-8",        "UTF-16",       "UTF-16LE",     "UTF-16BE",     "UTF-32",       "UTF-32LE",     "UTF-32BE",
+     "ISO-8859-1",   "ISO-8859-2",   "ISO-8859-3",   "ISO-8859-4",   "ISO-8859-5",   "ISO-8859-6",   "ISO-8859-7",
+     "ISO-8859-8",   "ISO-8859-9",   "ISO-8859-13",  "ISO-8859-15",  "ISO-8859-16",  "WINDOWS-874",  "WINDOWS-1250",
+     "WINDOWS-1251", "WINDOWS-1252", "WINDOWS-1253", "WINDOWS-1254", "WINDOWS-1255", "WINDOWS-1256", "WINDOWS-1257",
+     "WINDOWS-1258", "WINDOWS-31J",  "IBM437",       "IBM850",       "IBM866",       "MACINTOSH",    "KOI8-R",
+     "KOI8-U",       "EUC-JP",       "EUC-KR",       "GBK",          "GB18030",      "BIG5"});
+
+struct CharsetSign {
+  std::string_view sign;
+  std::string_view charset;
+};
+constexpr auto charset_aliases = std::to_array<CharsetSign>({{"us-ascii", "UTF-8"},
+                                                             {"ascii", "UTF-8"},
+                                                             {"utf-8-sig", "UTF-8"},
+                                                             {"latin1", "ISO-8859-1"},
+                                                             {"cp1250", "WINDOWS-1250"},
+                                                             {"cp1251", "WINDOWS-1251"},
+                                                             {"cp1252", "WINDOWS-1252"},
+                                                             {"shift_jis", "WINDOWS-31J"},
+                                                             {"gb2312", "GBK"}});
+// The mark of UTF-32LE begins with that of UTF-16LE.
+constexpr auto byte_order_marks = std::to_array<CharsetSign>({{utf8_mark, "UTF-8"},
+                                                              {"\xFF\xFE\0\0"sv, "UTF-32LE"},
+                                                              {"\0\0\xFE\xFF"sv, "UTF-32BE"},
+                                                              {"\xFF\xFE", "UTF-16LE"},
+                                                              {"\xFE\xFF", "UTF-16BE"}});
+
+std::optional<std::string_view> find_charset(std::string_view label) {
+  for (const std::string_view name : charset_names) {
+    if (is_spelling_of(label, name)) return name;
+  }
+  for (const auto& [alias, name] : charset_aliases) {
+    if (is_spelling_of(label, alias)) return name;
+  }
+  return std::nullopt;
+}
+
+bool is_wide_charset(std::string_view charset) noexcept {
+  return charset.starts_with("UTF-") && charset != utf8_charset;
+}
+
+std::optional<EncodedText> marked_text(std::string_view bytes) noexcept {
+  for (const auto& [mark, charset] : byte_order_marks) {
+    if (bytes.starts_with(mark)) return EncodedText{bytes.substr(mark.size()), charset};
+  }
+  return std::nullopt;
+}
+
+// "utf-16" without a mark is big-endian by RFC 2781, but .NET writes little-endian. The zeros of ASCII tell which.
+std::string_view with_byte_order(std::string_view charset, std::string_view bytes) noexcept {
+  if (charset == "UTF-32") return bytes.starts_with('\0') && !bytes.ends_with('\0') ? "UTF-32BE" : "UTF-32LE";
+  if (charset != "UTF-16") return charset;
+  constexpr std::size_t sample_bytes = 256;
+  std::array<std::size_t, 2> zeros{};
+  for (std::size_t i = 0; i < std::min(bytes.size(), sample_bytes); ++i) zeros[i % 2] += bytes[i] == '\0' ? 1U : 0U;
+  return zeros[0] > zeros[1] ? "UTF-16BE" : "UTF-16LE";
+}
+
+class Utf8Converter {
+ public:
+  explicit Utf8Converter(std::string_view charset) : descriptor_(::iconv_open("UTF-8", std::string(charset).c_str())) {}
+  Utf8Converter(const Utf8Converter&) = delete;
+  Utf8Converter& operator=(const Utf8Converter&) = delete;
+  ~Utf8Converter() {
+    if (is_open()) ::iconv_close(descriptor_);
+  }
+
+  // Returns how many bytes were converted; a character that is cut off at the end is left. 0: they are not valid.
+  std::size_t convert(std::string_view bytes, std::string& out) {
+    if (!is_open()) return 0;
+    constexpr std::size_t growth_max = 4;
+    out.resize(growth_max * bytes.size());
+    char* from = const_cast<char*>(bytes.data());  // iconv does not write to it
+    std::size_t left = bytes.size();
+    char* to = out.data();
+    std::size_t room = out.size();
+    const bool valid = ::iconv(descriptor_, &from, &left, &to, &room) != SIZE_MAX || errno == EINVAL;
+    ::iconv(descriptor_, nullptr, nullptr, &to, &room);  // a letter that waits for its accent
+    out.resize(out.size() - room);
+    return valid ? bytes.size() - left : 0;
+  }
+
+ private:
+  [[nodiscard]] bool is_open() const noexcept { return reinterpret_cast<std::intptr_t>(descriptor_) != -1; }
+
+  iconv_t descriptor_;
+};
+
+// Kept, because opening one may read the disk.
+Utf8Converter& converter_from(std::string_view charset) {
+  thread_local std::map<std::string_view, Utf8Converter> converters;
+  return converters.try_emplace(charset, charset).first->second;
+}
+
+// Saves most requests the parsing of their type.
+bool has_no_other_charset(std::string_view content_type) noexcept {
+  return content_type.find(';') == content_type.npos || content_type.ends_with("charset=utf-8");
+}
+
+}  // namespace
+
+bool is_known_charset(std::string_view label) { return find_charset(label).has_value(); }
+
+bool declares_wide_text(std::string_view content_type) {
+  if (has_no_other_charset(content_type)) return false;
+  const auto text = declared_text({}, content_type);
+  return text && is_wide_charset(text->charset);
+}
+
+std::optional<EncodedText> declared_text(std::string_view bytes, std::string_view content_type) {
+  const auto media = parse_media_type(content_type);
+  if (!media || !is_text_type(*media)) return std::nullopt;
+  if (const auto marked = marked_text(bytes)) return marked;
+  const auto charset = find_charset(media->charset.value_or(utf8_charset));
+  if (!charset) return std::nullopt;
+  return EncodedText{bytes, with_byte_order(*charset, bytes)};
+}
+
+EncodedText json_text(std::string_view bytes, std::string_view content_type) {
+  if (const auto marked = marked_text(bytes)) return *marked;
+  if (bytes.size() >= 4 && (bytes[0] == '\0' || bytes[1] == '\0')) {
+    const bool four_bytes = bytes[1] == '\0' && bytes[2] == '\0';
+    return {bytes, with_byte_order(four_bytes ? "UTF-32" : "UTF-16", bytes)};
+  }
+  if (has_no_other_charset(content_type)) return {bytes};
+  const auto media = parse_media_type(content_type);
+  const auto charset = media && media->charset ? find_charset(*media->charset) : std::nullopt;
+  return {bytes, charset && !is_wide_charset(*charset) ? *charset : utf8_charset};
+}
+
+std::optional<std::string_view> take_as_utf8(EncodedText& text, std::size_t bytes_max, std::string& buffer) {
+  if (text.charset == utf8_charset || text.bytes.empty()) {
+    const std::string_view piece = utf8_prefix(text.bytes, bytes_max);
+    text.bytes.remove_prefix(piece.size());
+    return is_utf8(piece) ? std::optional(piece) : std::nullopt;
+  }
+  const std::size_t used = converter_from(text.charset).convert(text.bytes.substr(0, bytes_max), buffer);
+  text.bytes.remove_prefix(used);
+  if (used == 0 || !is_utf8(buffer)) return std::nullopt;
+  return buffer;
+}
+
+}  // namespace armazem::http
