@@ -36,3 +36,5 @@ target_link_libraries(armazem_hiredis INTERFACE "${ARMAZEM_HIREDIS_LIBRARY}")
 pkg_check_modules(ARMAZEM_RABBITMQ REQUIRED IMPORTED_TARGET librabbitmq)
 add_library(armazem_rabbitmq_driver INTERFACE)
 target_link_libraries(armazem_rabbitmq_driver INTERFACE PkgConfig::ARMAZEM_RABBITMQ)
+
+pkg_check_modules(ARMAZEM_TOML REQUIRED IMPORTED_TARGET tomlplusplus)

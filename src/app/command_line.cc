@@ -10,9 +10,12 @@
 #include <memory>
 #include <optional>
 
+#include "app/environment.h"
 #include "cli/command.h"
+#include "cli/config_file.h"
 #include "cli/help_pages.h"
 #include "io/build_info.h"
+#include "io/saved_text.h"
 
 namespace armazem {
 namespace {
@@ -21,7 +24,8 @@ using cli::CommandSpec;
 using cli::FlagSpec;
 using cli::into;
 using cli::number_from;
-using Texts = cli::ConfigTexts;  // by the setting's name; "config" is the configuration file
+using cli::or_empty;
+using Texts = SettingTexts;  // "config" is the configuration file
 
 constexpr std::string_view examples = R"(
 Examples:
@@ -141,12 +145,13 @@ CommandSpec describe_program(Invocation& invocation, Texts& given, std::string& 
       .commands = {
           keys_command(
               KeysAction::create, "create", "Create a key and print it. It cannot be shown again.",
-              {{"--allow", "permissions", "Permissions, separated by commas: read, write, delete, metrics, admin.",
-                into(request.allow)},
+              {or_empty({"--allow", "permissions",
+                         "Permissions, separated by commas: read, write, delete, metrics, admin.",
+                         into(request.allow)}),
                {"--prefix", "prefix", "Limits --allow to keys that begin with this [all keys].", into(request.prefix)},
                scope,
                {"--expires", "time", "Lifetime, like 90d, 2w or 24h [until it is revoked].", into(request.expires)},
-               {"--note", "text", "What the key is for; 'keys list' shows it.", into(request.note)}}),
+               or_empty({"--note", "text", "What the key is for; 'keys list' shows it.", into(request.note)})}),
           keys_command(KeysAction::list, "list", "Print id, state, expiry, scopes and note of each key.",
                        {{"--json", "", "One JSON object a line.", into(request.json)}}),
           keys_command(KeysAction::revoke, "revoke", "Revoke keys permanently.",
@@ -171,10 +176,12 @@ CommandSpec describe_program(Invocation& invocation, Texts& given, std::string& 
        command(Command::backup, "backup", "Copy the data directory of the embedded store. The server may be running.",
                {backup_to}),
        dead_letters, keys,
-       command(Command::print_settings, "settings", "List all settings with default and meaning.",
-               {{"--markdown", "", "As the table of docs/configuration.md.", into(invocation.markdown)},
-                {"--memory", "", "Print how much memory a server may use with the current environment and --config.",
-                 into(invocation.memory)}})});
+       command(
+           Command::print_settings, "settings",
+           "List all settings with default and meaning. With --config: check the file, and show the values in force.",
+           {{"--markdown", "", "As the table of docs/configuration.md.", into(invocation.markdown)},
+            {"--memory", "", "Print how much memory a server may use with the current environment and --config.",
+             into(invocation.memory)}})});
   const auto choose_shell = [&script](const std::string& shell) -> Result<void> {
     script = cli::completion_script(shell);
     if (!script.empty()) return {};
@@ -186,48 +193,46 @@ CommandSpec describe_program(Invocation& invocation, Texts& given, std::string& 
         .about = "Print the completion for a shell: source <(armazem completion bash)",
         .flags = {{"SHELL", "bash|zsh|fish", "Which shell", choose_shell, {}, true}}},
        {.name = "man", .about = "Print the manual page: armazem man | man -l -", .chosen = set(manual, true)}});
+  cli::refuse_empty_values(program);
   return program;
 }
 
 // ---- The environment and the configuration file
 
-// An unknown variable is an error, because a misspelt one would have no effect. A client may share its environment
-// with a server. But a server refuses the variables of clients: somebody may believe that ARMAZEM_API_KEY protects it.
-Result<Texts> read_environment(char** environment, Command command) {
-  const auto wrong = [](std::string what) { return fail(ErrorCode::invalid_argument, std::move(what)); };
-  const auto settings = all_settings();
-  Texts values;
-  for (char** entry = environment; entry != nullptr && *entry != nullptr; ++entry) {
-    const std::string text(*entry);
-    const std::string name = text.substr(0, text.find('='));
-    if (!name.starts_with("ARMAZEM_")) continue;
-    const auto setting = std::ranges::find(settings, name, [](const Setting& s) { return environment_name(s.name); });
-    if (setting != settings.end() || name == "ARMAZEM_CONFIG") {
-      values[std::string(setting != settings.end() ? setting->name : "config")] =
-          text.substr(std::min(text.size(), name.size() + 1));
-    } else if (std::ranges::find(cli::client_variables, name, &cli::ClientVariable::name) ==
-               std::end(cli::client_variables)) {
-      return wrong("unknown environment variable " + name +
-                   "; 'armazem settings' lists those of servers, and 'armazem get --help' those of clients");
-    } else if (command == Command::serve || command == Command::worker) {
-      return wrong(name +
-                   " is only for client commands (armazem get, put, …). Unset it for a server. 'armazem "
-                   "settings' lists the variables of servers");
-    }
+// A value of the file as it would be written after a flag.
+Result<std::string> flag_text(const Setting& setting, const cli::ConfigValue& value) {
+  const auto is_of = [&setting](std::initializer_list<std::string_view> kinds) {
+    return std::ranges::find(kinds, setting.kind) != kinds.end();
+  };
+  if (value.only_named && is_of({"flag"})) return std::string("true");
+  if (!value.number.empty() && is_of({"number", "size", "rate"})) return value.number;
+  if (value.items.size() == 1) return is_of({"flag", "choice"}) ? io::lower_case(value.items[0]) : value.items[0];
+  if (value.only_named || !is_of({"names", "URLs", "origins", "networks"})) {
+    return fail(ErrorCode::invalid_argument, "'" + std::string(setting.name) + "' needs one value");
   }
-  return values;
+  if (value.items.empty()) return std::string("none");
+  std::string list;
+  for (const std::string& item : value.items) list.append(",").append(item);
+  return list.substr(1);
 }
 
 Result<Texts> read_file(const std::string& path) {
-  Result<Texts> texts = cli::read_config(path);
-  if (!texts) return texts;
+  if (path.empty()) return fail(ErrorCode::invalid_argument, "ARMAZEM_CONFIG: must not be empty");
+  const Result<cli::ConfigValues> values = cli::read_config(path);
+  if (!values) return fail(values.error());
   const auto settings = all_settings();
-  for (const auto& [name, text] : *texts) {
-    if (std::ranges::find(settings, name, &Setting::name) != settings.end()) continue;
-    return fail(ErrorCode::invalid_argument, std::string(path)
-                                                 .append(": unknown setting '")
-                                                 .append(name)
-                                                 .append("'; 'armazem settings' lists the known ones"));
+  Texts texts;
+  for (const auto& [name, value] : *values) {
+    const auto setting = std::ranges::find(settings, name, &Setting::name);
+    if (setting == settings.end()) {
+      return fail(ErrorCode::invalid_argument, std::string(path)
+                                                   .append(": unknown setting '")
+                                                   .append(name)
+                                                   .append("'; 'armazem settings' lists the known ones"));
+    }
+    Result<std::string> text = flag_text(*setting, value);
+    if (!text) return fail(std::move(text.error()).with_context(path));
+    texts.emplace(name, std::move(*text));
   }
   return texts;
 }
@@ -235,12 +240,12 @@ Result<Texts> read_file(const std::string& path) {
 // From flags, environment, configuration file and defaults: the first that has a setting wins.
 Result<void> read_settings(Invocation& invocation, Texts texts, char** environment) {
   const Command command = invocation.command;
-  Result<Texts> variables = read_environment(environment, command);
+  Result<Texts> variables = read_environment(environment, command, invocation.warnings);
   if (!variables) return fail(std::move(variables.error()));
   if (command == Command::client || command == Command::bench) return {};
   texts.merge(*variables);
-  if (const std::string& path = texts["config"]; !path.empty()) {
-    Result<Texts> file = read_file(path);
+  if (const auto path = texts.find("config"); path != texts.end()) {
+    Result<Texts> file = read_file(path->second);
     if (!file) return fail(std::move(file.error()));
     texts.merge(*file);
   }
@@ -252,6 +257,7 @@ Result<void> read_settings(Invocation& invocation, Texts texts, char** environme
     if (auto done = apply_setting(setting, value, settings); !done) return done;
   }
   complete_settings(settings);
+  invocation.given = std::move(texts);
   if (command == Command::serve || command == Command::worker || command == Command::health) {
     if (auto done = check_server_settings(settings); !done) return done;
   }
@@ -303,7 +309,9 @@ std::variant<Invocation, ExitRequest> parse_command_line(int argc, char** argv, 
     if (!script.empty()) return ExitRequest{0, script, ""};
     if (manual) return ExitRequest{0, cli::man_page(program, bench_manual()), ""};
     if (invocation.client.command) invocation.command = Command::client;
-    if (invocation.command == Command::print_settings && !invocation.memory) return invocation;
+    // Errors about the environment point to this list, so it must not depend on the environment.
+    const bool only_lists = invocation.command == Command::print_settings && !invocation.memory;
+    if (only_lists && !flags.contains("config")) return invocation;
   }
   if (const Result<void> read = read_settings(invocation, std::move(flags), environment); !read) {
     return ExitRequest{exit_usage, "", "armazem: " + read.error().message + "\n"};

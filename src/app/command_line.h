@@ -3,6 +3,7 @@
 
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "app/settings.h"
 #include "cli/client.h"
@@ -15,6 +16,8 @@ using cli::ExitRequest;
 struct Invocation {
   Command command = Command::serve;
   Settings settings;
+  SettingTexts given;  // the settings that do not have their default
+  std::vector<std::string> warnings;  // about the environment
   bool markdown = false;  // of print_settings
   bool memory = false;    // of print_settings: print the memory that a server may use
   DeadLettersRequest dead_letters;

@@ -148,7 +148,15 @@ int print_memory(Settings settings) {
   return 0;
 }
 
-int print_settings(bool markdown) {
+std::string_view value_to_show(const Setting& setting, const SettingTexts& given) {
+  const auto found = given.find(setting.name);
+  if (found == given.end()) return setting.default_value;
+  const std::string& value = found->second;
+  const bool may_have_password = value.find("://") != value.npos && value.find_first_of("@?") != value.npos;
+  return may_have_password || setting.kind == "API key" ? std::string_view("(secret)") : value;
+}
+
+int print_settings(bool markdown, const SettingTexts& given) {
   if (markdown) {
     std::cout << settings_as_markdown();
     return 0;
@@ -156,7 +164,7 @@ int print_settings(bool markdown) {
   const auto name_length = [](const Setting& setting) { return static_cast<int>(setting.name.size()); };
   const int width = name_length(std::ranges::max(all_settings(), {}, name_length)) + 2;
   for (const Setting& setting : all_settings()) {
-    std::cout << std::left << std::setw(width) << setting.name << std::setw(12) << setting.default_value << ' '
+    std::cout << std::left << std::setw(width) << setting.name << std::setw(12) << value_to_show(setting, given) << ' '
               << std::setw(width + 8) << environment_name(setting.name) << setting.meaning << '\n';
   }
   return 0;
@@ -171,12 +179,16 @@ int run_command(int argc, char** argv) {
   }
   const auto& invocation = std::get<Invocation>(parsed);
   const Settings& settings = invocation.settings;
+  if (invocation.command == Command::bench || invocation.command == Command::client) {
+    for (const std::string& text : invocation.warnings) std::fprintf(stderr, "armazem: warning: %s\n", text.c_str());
+  }
   if (invocation.command == Command::bench) return start_bench(argv);
   if (invocation.command == Command::client) {
     std::signal(SIGPIPE, SIG_DFL);  // ends it at once, as it does any tool in a pipe
     return cli::run_client(invocation.client, SystemTime());
   }
   prepare(settings);
+  for (const std::string& text : invocation.warnings) log::warn("a variable is ignored", {{"reason", text}});
   switch (invocation.command) {
     case Command::serve: return run(settings, serve);
     case Command::worker: return run(settings, work);
@@ -185,7 +197,7 @@ int run_command(int argc, char** argv) {
     case Command::health: return run_health(settings, std::cout, std::cerr);
     case Command::dead_letters: return dead_letters(settings, invocation.dead_letters);
     case Command::keys: return run_keys(settings.keys_file, invocation.keys, SystemTime(), std::cout, std::cerr);
-    default: return invocation.memory ? print_memory(settings) : print_settings(invocation.markdown);
+    default: return invocation.memory ? print_memory(settings) : print_settings(invocation.markdown, invocation.given);
   }
 }
 

@@ -14,6 +14,7 @@
 #include "core/text.h"
 #include "core/units.h"
 #include "http/access/addresses.h"
+#include "io/saved_text.h"
 #include "io/socket.h"
 
 namespace armazem {
@@ -252,7 +253,7 @@ constexpr Setting table[] = {
      "All processes of the cluster, this one included, whose figures the console shows: "
      "`api-1=http://10.0.0.1:8000,worker-1=http://10.0.0.2:8100`. Names are optional. A host name with several "
      "addresses stands for one process per address."},
-    {"peer-key", "none", "API key", for_serve, PUT { return put_text(s.overview.peer_key, v); },
+    {"peer-key", "none", "API key", for_serve, PUT { return put_text(s.overview.peer_key, io::without_blanks(v)); },
      "Key with the permission `metrics` for `--peers` that need one."},
     {"balancer-stats", "none", "URL", for_serve, PUT { return put_url(s.overview.balancer, v, "http"); },
      "Statistics page of the HAProxy in front of queue and store, for the console: `http://10.0.0.3:8404/`."},

@@ -6,6 +6,8 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -79,6 +81,8 @@ struct Setting {
   Result<void> (*apply)(Settings& settings, std::string_view value);  // neither empty nor the default "none"
   std::string_view meaning;
 };
+
+using SettingTexts = std::map<std::string, std::string, std::less<>>;  // by the setting's name
 
 [[nodiscard]] std::span<const Setting> all_settings();
 [[nodiscard]] std::string environment_name(std::string_view setting);  // "block-cache" -> "ARMAZEM_BLOCK_CACHE"

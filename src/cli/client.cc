@@ -6,8 +6,6 @@
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
-#include <fstream>
-#include <iterator>
 #include <utility>
 
 #include "cli/answer_formats.h"
@@ -15,6 +13,7 @@
 #include "core/text.h"
 #include "core/time.h"
 #include "io/build_info.h"
+#include "io/saved_text.h"
 
 namespace armazem::cli {
 namespace {
@@ -39,6 +38,7 @@ std::string advice(const HttpAnswer& answer, const std::string& current_etag) {
 }
 
 constexpr std::size_t api_key_bytes_max = 4096;
+constexpr std::size_t api_key_file_bytes_max = 64 * 1024;
 
 }  // namespace
 
@@ -57,11 +57,11 @@ void read_client_variables(char** environment, ServerAccess& access) {
 Result<std::string> authorization(const ServerAccess& access) {
   std::string key = access.api_key;
   if (!access.api_key_file.empty()) {
-    std::ifstream file(access.api_key_file, std::ios::binary);
-    if (!file) return fail(ErrorCode::invalid_argument, "cannot read the API key from " + access.api_key_file);
-    key.assign(std::istreambuf_iterator<char>(file), {});
+    Result<std::string> text = io::read_plain_text(access.api_key_file, api_key_file_bytes_max);
+    if (!text) return fail(std::move(text.error()).with_context("cannot read the API key from " + access.api_key_file));
+    key = std::move(*text);
   }
-  while (!key.empty() && (key.back() == '\n' || key.back() == '\r')) key.pop_back();
+  key = std::string(io::without_blanks(key));
   if (key.empty() && !access.api_key_file.empty())
     return fail(ErrorCode::invalid_argument, access.api_key_file + " is empty");
   const bool visible = std::ranges::all_of(key, [](char c) { return c > ' ' && c <= '~'; });
@@ -85,7 +85,8 @@ int run_client(const ClientOptions& options, const TimeSource& time) {
                    (from_file ? "--api-key-file: " : "ARMAZEM_API_KEY: ") + key_line.error().message},
                   options.json);
   }
-  const std::string headers = *key_line + "User-Agent: armazem/" + std::string(build::version) + "\r\n";
+  const std::string headers =
+      *key_line + "Accept-Encoding: identity\r\nUser-Agent: armazem/" + std::string(build::version) + "\r\n";
   int exit_code = client_exit::unavailable;
   // NOLINTNEXTLINE(cppcoreguidelines-avoid-capturing-lambda-coroutines): it outlives its run
   const ServerWork work = [&](io::IoLoop& loop, Sweeper& sweeper) -> Task<Result<void>> {
@@ -156,7 +157,7 @@ Failure failure_of(const Error& error, std::string_view url) {
 int report(const Failure& failure, bool json) {
   const std::string problem =
       failure.problem.empty() ? "{\"detail\":" + json_string(failure.message) + "}" : failure.problem;
-  if (json) std::printf("{\"problem\":%s}\n", problem.c_str());
+  if (json) std::printf("{\"problem\":%s}\n", printable_json(problem).c_str());
   std::fprintf(stderr, "%s %s\n", coloured(stderr, Colour::red, "armazem:").c_str(), failure.message.c_str());
   return failure.exit_code;
 }
@@ -187,6 +188,34 @@ std::string printable(std::string_view text) {
     append_hex(out.append("\\x"), text.substr(i, 1));
   }
   return out;
+}
+
+std::string printable_lines(std::string_view text) {
+  std::string out;
+  while (true) {
+    const std::size_t end = std::min(text.find_first_of("\t\n"), text.size());
+    const bool crlf = end > 0 && text.substr(end - 1).starts_with("\r\n");
+    out.append(printable(text.substr(0, crlf ? end - 1 : end)));
+    if (end == text.size()) return out;
+    out.push_back(text[end]);
+    text.remove_prefix(end + 1);
+  }
+}
+
+std::string printable_json(std::string_view text) {
+  std::string out;
+  out.reserve(text.size());
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const bool c1 = text[i] == '\xC2' && i + 1 < text.size() && static_cast<std::uint8_t>(text[i + 1]) < 0xA0;
+    if (c1) ++i;
+    if (c1 || text[i] == '\x7F') append_hex(out.append("\\u00"), text.substr(i, 1));
+    else out.push_back(text[i] == '\r' ? ' ' : text[i]);  // a raw CR can only stand between tokens
+  }
+  return out;
+}
+
+int print_json(std::string_view text, bool flush) {
+  return is_terminal(stdout) ? print_out(printable_json(text), flush) : print_out(text, flush);
 }
 
 int print_out(std::string_view bytes, bool flush) {

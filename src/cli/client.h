@@ -60,6 +60,8 @@ struct ClientOptions : ServerAccess {
   // get, put, delete, touch, add
   std::string key;  // also of watch
   std::optional<std::string> value;  // "-": standard input
+  bool value_is_literal = false;  // even "-"
+  bool as_json = false;  // the value is JSON
   std::string file;  // to read the value from
   std::string output;  // to write the value to
   std::optional<std::chrono::milliseconds> ttl;
@@ -78,6 +80,7 @@ struct ClientOptions : ServerAccess {
   std::optional<std::uint64_t> count;  // list and watch end after so many
   bool details = false;
   bool values = false;
+  bool null_ends_keys = false;
 
   // export, import
   std::string path = "-";
@@ -142,10 +145,15 @@ Task<int> import_entries(ClientSession& session);
 [[nodiscard]] bool is_terminal(std::FILE* stream);
 // Control bytes, and bytes that are not UTF-8, as \xNN: a terminal would obey some of them.
 [[nodiscard]] std::string printable(std::string_view text);
+// The same, but tabs and line ends stay.
+[[nodiscard]] std::string printable_lines(std::string_view text);
+// The same JSON text, with escapes for the control characters that JSON allows in a string.
+[[nodiscard]] std::string printable_json(std::string_view text);
 // In red or green if the stream is a terminal with colours and NO_COLOR is not set (https://no-color.org).
 enum class Colour : std::uint8_t { red = 31, green = 32 };
 [[nodiscard]] std::string coloured(std::FILE* stream, Colour colour, std::string_view text);
 // Writes to standard output. Returns the exit code, and reports a failure.
 int print_out(std::string_view bytes, bool flush = true);
+int print_json(std::string_view text, bool flush = true);  // a terminal gets printable_json
 
 }  // namespace armazem::cli

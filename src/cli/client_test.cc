@@ -266,6 +266,7 @@ TEST(BaseUrl, OnlyAnAddress) {
   EXPECT_EQ(name("http://example.org"), "example.org:80");
   EXPECT_EQ(name("https://example.org/"), "example.org:443");
   EXPECT_EQ(name("localhost:8000"), "localhost:8000");
+  EXPECT_EQ(endpoint_of("http://example.org/a/kv/", "")->base_path, "/a/kv");
   EXPECT_EQ(endpoint_of("http://example.org", "")->tls, nullptr);
   EXPECT_NE(endpoint_of("https://example.org:8443", "")->tls, nullptr);
   for (const char* url : {"", "http://", "https://", "https://x/store", "http://x/store", "http://u@x", "http://x:0",

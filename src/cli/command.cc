@@ -3,7 +3,6 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <fstream>
 #include <sstream>
 #include <utility>
 
@@ -55,7 +54,50 @@ std::size_t distance(std::string_view a, std::string_view b) {
   return d[a.size()][b.size()];
 }
 
-// The known word that the user probably meant; empty: none is close.
+bool takes_value(const CommandSpec& command, std::string_view name) {
+  const auto is_it = [name](const FlagSpec& flag) { return flag.name == name && !flag.value.empty(); };
+  return std::ranges::any_of(command.flags, is_it) ||
+         std::ranges::any_of(command.commands, [name](const CommandSpec& below) { return takes_value(below, name); });
+}
+
+// In reverse order, as CLI11 wants them. It would take the word after "--flag=" for the value, which is empty.
+std::vector<std::string> words_to_parse(const CommandSpec& program, int argc, char** argv) {
+  std::vector<std::string> words;
+  bool flags_ended = false;
+  for (int i = 1; i < argc; ++i) {
+    std::string_view word = argv[i];
+    flags_ended = flags_ended || word == "--";
+    if (!flags_ended && word.ends_with('=') && takes_value(program, word.substr(0, word.size() - 1))) {
+      words.emplace_back(word.substr(0, word.size() - 1));
+      word = "";
+    }
+    words.emplace_back(word);
+  }
+  std::ranges::reverse(words);
+  return words;
+}
+
+// Names the first word that the chosen command does not know; empty: it knows all.
+std::string unknown_word(const CLI::App& program) {
+  const CLI::App* command = &program;
+  while (!command->get_subcommands().empty()) command = command->get_subcommands().back();
+  if (command->remaining_size() == 0) return {};
+  std::string word = command->remaining().front();
+  if (word.starts_with("--")) word.resize(std::min(word.size(), word.find('=')));
+  std::vector<std::string> known;
+  for (const CLI::App* below : command->get_subcommands({})) known.push_back(below->get_name());
+  for (const CLI::Option* flag : command->get_options()) {
+    if (!flag->get_positional()) known.push_back(flag->get_name());
+  }
+  const bool is_file_name = !word.starts_with('-') && word.find_first_of("./") != word.npos;
+  const std::string meant = is_file_name ? "" : closest(word, known);
+  std::string text = "Unexpected argument '" + word + "'.";
+  if (!meant.empty()) text.append(" Did you mean '").append(meant).append("'?");
+  return text.append("\nRun with --help for more information.\n");
+}
+
+}  // namespace
+
 std::string closest(const std::string& word, const std::vector<std::string>& known) {
   constexpr std::pair<std::string_view, std::string_view> elsewhere[] = {
       {"del", "delete"}, {"ls", "list"}, {"rm", "delete"}, {"set", "put"}};
@@ -75,26 +117,6 @@ std::string closest(const std::string& word, const std::vector<std::string>& kno
   return best;
 }
 
-// Names the first word that the chosen command does not know; empty: it knows all.
-std::string unknown_word(const CLI::App& program) {
-  const CLI::App* command = &program;
-  while (!command->get_subcommands().empty()) command = command->get_subcommands().back();
-  if (command->remaining_size() == 0) return {};
-  std::string word = command->remaining().front();
-  if (word.starts_with("--")) word.resize(std::min(word.size(), word.find('=')));
-  std::vector<std::string> known;
-  for (const CLI::App* below : command->get_subcommands({})) known.push_back(below->get_name());
-  for (const CLI::Option* flag : command->get_options()) {
-    if (!flag->get_positional()) known.push_back(flag->get_name());
-  }
-  const std::string meant = closest(word, known);
-  std::string text = "Unexpected argument '" + word + "'.";
-  if (!meant.empty()) text.append(" Did you mean '").append(meant).append("'?");
-  return text.append("\nRun with --help for more information.\n");
-}
-
-}  // namespace
-
 std::optional<ExitRequest> parse(const CommandSpec& program, const std::string& version, int argc, char** argv) {
   constexpr int usage = 2;
   const std::string_view first = argc > 1 ? argv[1] : "";
@@ -106,7 +128,7 @@ std::optional<ExitRequest> parse(const CommandSpec& program, const std::string& 
   if (!version.empty()) app.set_version_flag("--version", version);
   add_parts(app, program);
   try {
-    app.parse(argc, argv);
+    app.parse(words_to_parse(program, argc, argv));
   } catch (const CLI::ParseError& error) {
     std::ostringstream out;
     std::ostringstream err;
@@ -119,20 +141,21 @@ std::optional<ExitRequest> parse(const CommandSpec& program, const std::string& 
   return std::nullopt;
 }
 
-Result<ConfigTexts> read_config(const std::string& path) {
-  const auto wrong = [](std::string what) { return fail(ErrorCode::invalid_argument, std::move(what)); };
-  std::ifstream file(path);
-  if (!file) return wrong("cannot read the configuration file " + path);
-  ConfigTexts texts;
-  for (const CLI::ConfigItem& item : CLI::ConfigTOML().from_config(file)) {
-    if (item.name == "++" || item.name == "--") continue;  // CLI11's marks for the begin and end of a section
-    const std::string name = item.fullname();
-    const bool one_value = item.inputs.size() == 1;
-    if (one_value && texts.emplace(name, item.inputs.front()).second) continue;
-    return wrong(
-        std::string(path).append(": '").append(name).append(one_value ? "' is set twice" : "' needs one value"));
+void refuse_empty_values(CommandSpec& command) {
+  for (FlagSpec& flag : command.flags) {
+    if (flag.may_be_empty) continue;
+    flag.take = [take = std::move(flag.take)](const std::string& text) -> Result<void> {
+      Result<void> taken = take(text);  // its own error says more
+      if (!taken || !text.empty()) return taken;
+      return fail(ErrorCode::invalid_argument, "must not be empty; is a variable not set?");
+    };
   }
-  return texts;
+  for (CommandSpec& below : command.commands) refuse_empty_values(below);
+}
+
+FlagSpec or_empty(FlagSpec flag) {
+  flag.may_be_empty = true;
+  return flag;
 }
 
 bool has_control_characters(std::string_view text) noexcept {

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,6 +26,7 @@ struct FlagSpec {
   std::vector<std::string> excludes = {};  // flags before this one
   bool required = false;
   bool repeated = false;
+  bool may_be_empty = false;  // see refuse_empty_values
 
   [[nodiscard]] bool positional() const noexcept { return !name.starts_with("--"); }
 };
@@ -53,9 +53,13 @@ struct ExitRequest {
 [[nodiscard]] std::optional<ExitRequest> parse(const CommandSpec& program, const std::string& version, int argc,
                                                char** argv);
 
-// A TOML file of lines like: port = "9000". Names in a section begin with that of the section and a dot.
-using ConfigTexts = std::map<std::string, std::string, std::less<>>;
-[[nodiscard]] Result<ConfigTexts> read_config(const std::string& path);
+// An empty value is usually a shell variable that is not set, and must not pass for "no condition" or "all keys". So
+// all flags of the command and of those below it refuse one, unless they are marked with `or_empty`.
+void refuse_empty_values(CommandSpec& command);
+[[nodiscard]] FlagSpec or_empty(FlagSpec flag);
+
+// The known word that the user probably meant; empty: none is close.
+[[nodiscard]] std::string closest(const std::string& word, const std::vector<std::string>& known);
 
 // True for line breaks, too.
 [[nodiscard]] bool has_control_characters(std::string_view text) noexcept;

@@ -26,9 +26,10 @@ Examples:
   armazem put greetings/pt 'Olá'                            prints the new version
   armazem put pic.png --file pic.png --content-type image/png
   pg_dump shop | gzip | armazem put backup/shop -
-  armazem put session/42 '{"user":7}' --content-type application/json --ttl 30m
+  armazem put session/42 '{"user":7}' --as-json --ttl 30m
   armazem put lock/nightly "$HOSTNAME" --create-only --ttl 1h || exit    only one machine continues
   armazem put -- key -5                                     after --, a value may begin with a dash
+  armazem put key --value "$text"                           any text; a VALUE of '-' reads standard input, even after --
 )";
 
 constexpr std::string_view delete_examples = R"(
@@ -54,6 +55,7 @@ constexpr std::string_view list_examples = R"(
 Examples:
   armazem list orders/ --long --limit 20
   armazem list --json --values | jq -r .value
+  armazem list tmp/ --null | xargs -0 -n 1 armazem delete --
 )";
 
 constexpr std::string_view watch_examples = R"(
@@ -110,21 +112,25 @@ Result<std::int64_t> parse_amount(std::string_view text) {
 }
 
 Result<std::chrono::milliseconds> parse_ttl(std::string_view text) {
-  Result<std::chrono::milliseconds> span = parse_duration(text);
+  const bool only_digits =
+      !text.empty() && text.find_first_not_of("0123456789") == text.npos;  // seconds, as in the API
+  Result<std::chrono::milliseconds> span = parse_duration(std::string(text) + (only_digits ? "s" : ""));
   if (!span || (span->count() >= 1000 && span->count() % 1000 == 0)) return span;
-  return fail(ErrorCode::invalid_argument, "'" + std::string(text) + "' is not a whole number of seconds");
+  return fail(ErrorCode::invalid_argument, "'" + std::string(text) + "' is not a whole number of seconds, from 1 on");
 }
 
 }  // namespace
 
 std::vector<FlagSpec> access_flags(ServerAccess& access) {
-  return {{"--url", "url", "The server: http://HOST:PORT or https://HOST:PORT [http://127.0.0.1:8000; ARMAZEM_URL]",
-           into(access.url)},
-          {"--api-key-file", "file",
-           "File with the API key; ARMAZEM_API_KEY can hold the key itself [none; ARMAZEM_API_KEY_FILE]",
-           into(access.api_key_file)},
-          {"--ca-file", "file", "With https: PEM file of the authorities to trust [the system's; ARMAZEM_CA_FILE]",
-           into(access.ca_file)}};
+  return {
+      {"--url", "url",
+       "The server: http://HOST:PORT or https://HOST:PORT, perhaps with a path [http://127.0.0.1:8000; ARMAZEM_URL]",
+       into(access.url)},
+      or_empty({"--api-key-file", "file",
+                "File with the API key; ARMAZEM_API_KEY can hold the key itself [none; ARMAZEM_API_KEY_FILE]",
+                into(access.api_key_file)}),
+      or_empty({"--ca-file", "file", "With https: PEM file of the authorities to trust [the system's; ARMAZEM_CA_FILE]",
+                into(access.ca_file)})};
 }
 
 std::vector<CommandSpec> client_commands(ClientOptions& options) {
@@ -149,23 +155,30 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
   const FlagSpec if_match{"--if-match", "version", "Only if the key has this version; '*': any version",
                           into(options.if_match, parse_header)};
   const FlagSpec quiet{"--quiet", "", "Print neither progress nor summary", into(options.quiet)};
+  const auto literal_value = [&options](const std::string& text) {
+    options.value_is_literal = true;
+    return into(options.value)(text);
+  };
 
   add(get_key, "get", "Print the value of a key, byte for byte.", get_examples,
       {key,
-       {"--output", "file", "Write the value to this file", into(options.output)},
-       {"--if-none-match", "version", "Only if the key has another version than this one",
-        into(options.if_none_match, parse_header)},
+       or_empty({"--output", "file", "Write the value to this file", into(options.output)}),
+       or_empty({"--if-none-match", "version", "Only if the key has another version than this one",
+                 into(options.if_none_match, parse_header)}),
        {"--strong", "", "Linearizable: the newest value, never from a cache", into(options.strong)},
        {"--min-version", "version", "This version of the key or a newer one",
         into(options.min_version, parse_header)}});
   add(put_key, "put", "Store a value under a key, and print its version.", put_examples,
       {key,
-       {"VALUE", "", "The value; '-' for standard input", into(options.value)},
+       or_empty({"VALUE", "", "The value; '-' for standard input", into(options.value)}),
        {"--file", "file", "Read the value from this file; '-' for standard input", into(options.file), {"VALUE"}},
-       {"--content-type", "type",
-        "Stored with the value [text/plain; charset=utf-8 for VALUE, else application/octet-stream]",
-        into(options.content_type, parse_header)},
-       {"--ttl", "time", "Delete the key after this time, like 30m, 12h or 90d [never]", into(options.ttl, parse_ttl)},
+       or_empty({"--value", "text", "The value, even if it is '-'", literal_value, {"VALUE", "--file"}}),
+       {"--as-json", "", "Check that the value is JSON, and store it as application/json", into(options.as_json)},
+       or_empty({"--content-type", "type",
+                 "Stored with the value [text/plain; charset=utf-8 for VALUE, else application/octet-stream]",
+                 into(options.content_type, parse_header)}),
+       {"--ttl", "time", "Delete the key after this time, like 3600 (seconds), 1h30m or 90d [never]",
+        into(options.ttl, parse_ttl)},
        if_match,
        {"--create-only", "", "Only if the key does not exist", into(options.create_only), {"--if-match"}},
        {"--if-none-match",
@@ -190,17 +203,19 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
   add(add_to_key, "add", "Add to a whole number, and print the sum. Concurrent additions are never lost.", add_examples,
       {key, {"AMOUNT", "", "What to add [1]", into(options.amount, parse_amount)}});
   add(list_keys, "list", "Print the keys that begin with a prefix, in byte order.", list_examples,
-      {{"PREFIX", "", "The prefix [all keys]", into(options.prefix)},
+      {or_empty({"PREFIX", "", "The prefix [all keys]", into(options.prefix)}),
        {"--limit", "number", "Print at most this many keys", into(options.count, number_from(1))},
        {"--long", "", "Also print version, size, expiry and content type", into(options.details)},
+       {"--null", "", "End each key with a zero byte, because keys may contain line breaks",
+        into(options.null_ends_keys)},
        {"--values", "", "With --json: also print the values", into(options.values)}});
   add(watch_keys, "watch", "Print changes as they happen.", watch_examples,
-      {{"PREFIX", "", "Only keys that begin with this [all keys]", into(options.prefix)},
+      {or_empty({"PREFIX", "", "Only keys that begin with this [all keys]", into(options.prefix)}),
        {"--key", "key", "Only this key", into(options.key), {"PREFIX"}},
-       {"--from", "id", "Continue after the event with this id", into(options.from_event)},
+       or_empty({"--from", "id", "Continue after the event with this id", into(options.from_event, parse_header)}),
        {"--count", "number", "Stop after this many events", into(options.count, number_from(1))}});
   add(export_entries, "export", "Write all keys with versions and expiry, one JSON object a line.", export_examples,
-      {{"--prefix", "prefix", "Only keys that begin with this [all keys]", into(options.prefix)},
+      {or_empty({"--prefix", "prefix", "Only keys that begin with this [all keys]", into(options.prefix)}),
        {"--to", "file", "File to write, compressed if it ends in .gz; '-' for standard output [-]", into(options.path)},
        {"--resume", "", "Continue an interrupted export, from FILE.partial", into(options.resume)},
        quiet});

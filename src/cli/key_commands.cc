@@ -11,6 +11,8 @@
 #include "core/limits.h"
 #include "core/text.h"
 #include "http/handlers/json_body.h"
+#include "http/protocol/field_values.h"
+#include "io/saved_text.h"
 
 namespace armazem::cli {
 namespace {
@@ -20,11 +22,13 @@ std::string_view version_in(std::string_view etag) {
   const auto from = etag.find('"');
   if (from == etag.npos) return etag;
   etag.remove_prefix(from + 1);
-  return etag.substr(0, etag.find('"'));
+  return http::without_gzip_suffix(etag.substr(0, etag.find('"')));
 }
 
-// A version may be given as it is printed, or with the quotes of an ETag.
+// A version may be given as it is printed, or with the quotes of an ETag. A proxy that compresses marks the ETag as
+// weak, but it still names exactly one version.
 std::string as_etag(std::string_view version) {
+  if (version.starts_with("W/\"")) version.remove_prefix(2);
   if (version == "*" || version.find('"') != version.npos) return std::string(version);
   return "\"" + std::string(version) + "\"";
 }
@@ -60,14 +64,18 @@ int print_value(const ClientOptions& options, const HttpAnswer& answer) {
     const Result<void> written = write_value(options.output, shown);
     return written ? client_exit::done : report({client_exit::local_data, written.error().message}, options.json);
   }
-  const int exit_code = print_out(shown);
-  // On a terminal the prompt needs a line of its own; a file or a program gets the exact bytes.
-  const bool line_open = is_terminal(stdout) && !shown.ends_with('\n');
-  return exit_code == client_exit::done && line_open ? print_out("\n") : exit_code;
+  // A file or a program gets the exact bytes. A terminal would obey some, and its prompt needs a line of its own.
+  if (!is_terminal(stdout)) return print_out(shown);
+  const std::string text = options.json ? printable_json(shown) : printable_lines(shown);
+  return print_out(text.ends_with('\n') ? text : text + "\n");
+}
+
+bool value_is_typed(const ClientOptions& options) {
+  return options.file.empty() && (options.value_is_literal || *options.value != "-");
 }
 
 Result<std::string> value_to_put(const ClientOptions& options) {
-  if (options.file.empty() && *options.value != "-") return *options.value;
+  if (value_is_typed(options)) return *options.value;
   const bool from_input = options.file.empty() || options.file == "-";
   const std::string name = from_input ? "standard input" : options.file;
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(
@@ -86,10 +94,19 @@ Result<std::string> value_to_put(const ClientOptions& options) {
   return fail(ErrorCode::invalid_argument, "cannot read " + name + ": " + std::strerror(errno));
 }
 
+// Without a byte order mark and the blanks around it, such as the line break of `echo`.
+Result<std::string> json_to_put(std::string_view bytes) {
+  const Result<std::string> text = io::plain_text(bytes);
+  if (text && http::is_json(*text)) return std::string(io::without_blanks(*text));
+  return fail(ErrorCode::invalid_argument, "--as-json: the value is not JSON, or is nested deeper than " +
+                                               std::to_string(limits::json_depth_max) +
+                                               " levels. A text needs quotes of its own: '\"text\"'");
+}
+
 std::string type_to_put(const ClientOptions& options) {
   if (options.content_type) return *options.content_type;
-  const bool typed = options.file.empty() && *options.value != "-";
-  return std::string(typed ? "text/plain; charset=utf-8" : "application/octet-stream");
+  if (options.as_json) return "application/json";
+  return value_is_typed(options) ? "text/plain; charset=utf-8" : "application/octet-stream";
 }
 
 std::string put_headers(const ClientSession& session) {
@@ -111,7 +128,7 @@ int print_write(const ClientOptions& options, const HttpAnswer& answer) {
   append_json_member(line, "version", version);
   line.append(",\"status\":").append(std::to_string(answer.status));
   if (answer.status == 202) append_json_member(line, "operation", answer.header("Location").value_or(""));
-  return print_out(line + "}\n");
+  return print_json(line + "}\n");
 }
 
 // The result of a batch of one operation.
@@ -127,7 +144,7 @@ int print_result(const ClientOptions& options, const HttpAnswer& answer) {
     return report(failure_of(alone), options.json);
   }
   const std::string_view shown = options.command == add_to_key ? "value" : "version";
-  return print_out((options.json ? std::string(result) : text_of(members, shown)) + "\n");
+  return print_json((options.json ? std::string(result) : text_of(members, shown)) + "\n");
 }
 
 // `print` shows a success and returns the exit code.
@@ -220,7 +237,7 @@ Task<int> get_key(ClientSession& session) {
   std::string headers = session.headers;
   if (!options.if_none_match.empty()) add_header(headers, "If-None-Match", as_etag(options.if_none_match));
   if (options.strong) add_header(headers, "Cache-Control", "no-cache");
-  if (!options.min_version.empty()) add_header(headers, "Armazem-Min-Version", options.min_version);
+  if (!options.min_version.empty()) add_header(headers, "Armazem-Min-Version", version_in(options.min_version));
   return ask(session, "GET", target_of(options) + "?raw", std::move(headers), {}, print_value);
 }
 
@@ -228,6 +245,13 @@ Task<int> put_key(ClientSession& session) {
   const ClientOptions& options = session.options;
   Result<std::string> value = value_to_put(options);
   if (!value) return Task<int>(report({client_exit::local_data, value.error().message}, options.json));
+  if (options.as_json) {
+    value = json_to_put(*value);
+    const int code = value_is_typed(options) ? client_exit::usage : client_exit::local_data;
+    if (!value) return Task<int>(report({code, value.error().message}, options.json));
+  } else if (options.json && !options.content_type && is_terminal(stderr) && http::is_json(*value)) {
+    std::fputs("armazem: --json only changes what is printed; --as-json stores the value as JSON\n", stderr);
+  }
   return ask(session, "PUT", target_of(options), put_headers(session), std::move(*value), print_write);
 }
 
@@ -243,7 +267,7 @@ Task<int> touch_key(ClientSession& session) {
   const ClientOptions& options = session.options;
   std::string operation = "{\"op\":\"touch\",\"key\":" + json_string(options.key);
   if (options.ttl) operation.append(",\"ttl\":").append(std::to_string(options.ttl->count() / 1000));
-  if (!options.if_match.empty()) append_json_member(operation, "if_match", options.if_match);
+  if (!options.if_match.empty()) append_json_member(operation, "if_match", as_etag(options.if_match));
   return run_operation(session, operation + "}");
 }
 

@@ -33,6 +33,12 @@ Result<std::vector<Scope>> scopes_of(const KeysRequest& request) {
   for (const std::string& text : request.scopes) {
     Result<Scope> scope = Scope::parse(text);
     if (!scope) return fail(std::move(scope.error()).with_context("--scope"));
+    // A scope with admin or metrics cannot have a prefix, so none can have been lost.
+    const bool of_server = scope->rights.contains(Right::admin) || scope->rights.contains(Right::metrics);
+    if (scope->prefix.empty() && text.ends_with(':') && !of_server) {
+      return fail(ErrorCode::invalid_argument,
+                  "--scope: the prefix in '" + text + "' is empty. To allow all keys, leave out the colon");
+    }
     scopes.push_back(std::move(*scope));
   }
   if (scopes.empty()) {

@@ -125,7 +125,7 @@ TEST_F(KeysCommandTest, RightsAndPrefixes) {
   create(creating("read"));
   create(creating("write,read", "orders/"));
   KeysRequest several = creating("delete", "orders/");
-  several.scopes = {"read:", "read,write:a:b"};
+  several.scopes = {"read", "read,write:a:b"};
   create(several);
   const std::vector<ApiKey> keys = kept();
   ASSERT_EQ(keys.size(), 3U) << "each is added to those that are there";

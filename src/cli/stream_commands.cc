@@ -23,14 +23,15 @@ std::string list_target(const ClientOptions& options, std::optional<std::uint64_
 std::string entry_line(const ClientOptions& options, const std::vector<JsonMember>& members) {
   const std::string key = text_of(members, "key");
   const std::string shown = is_terminal(stdout) ? printable(key) : key;
-  if (!options.details) return shown + "\n";
+  const char end = options.null_ends_keys ? '\0' : '\n';
+  if (!options.details) return shown + end;
   std::string size = text_of(members, "size");
   size.insert(0, size.size() < 10 ? 10 - size.size() : 0, ' ');
   std::string expiry = text_of(members, "expires_at");
   if (expiry.empty()) expiry = "never";
   expiry.resize(std::max(expiry.size(), std::string_view("2026-11-23T21:00:00.123Z").size()), ' ');
-  return text_of(members, "version") + "  " + size + "  " + expiry + "  " + text_of(members, "content_type") + "  " +
-         shown + "\n";
+  return text_of(members, "version") + "  " + size + "  " + expiry + "  " +
+         printable(text_of(members, "content_type")) + "  " + shown + end;
 }
 
 // Longer than the server is ever silent: it sends a comment when nothing changes.
@@ -77,7 +78,8 @@ Task<int> list_keys(ClientSession& session) {
         return fail(ErrorCode::unavailable, "the server could not continue the list");
       }
       if (left) --*left;
-      exit_code = print_out(options.json ? std::string(line) + "\n" : entry_line(options, *members), false);
+      exit_code =
+          options.json ? print_json(std::string(line) + "\n", false) : print_out(entry_line(options, *members), false);
       return exit_code == client_exit::done ? Result<void>() : fail(ErrorCode::internal, "no output");
     });
     const HttpRequest request{.target = target, .headers = headers, .sink = &sink, .silence_max = options.timeout};
@@ -99,7 +101,7 @@ Task<int> watch_keys(ClientSession& session) {
     const Result<std::optional<StreamEvent>> event = parser.take(line);
     if (!event) return fail(event.error());
     if (!*event) return {};
-    const int code = print_out(options.json ? event_json(**event) : event_line(**event));
+    const int code = options.json ? print_json(event_json(**event)) : print_out(event_line(**event));
     if (++printed == options.count || code != client_exit::done) exit_code = code;
     return exit_code ? fail(ErrorCode::internal, "enough") : Result<void>();  // ends the exchange
   };

@@ -1,5 +1,6 @@
 #include "core/units.h"
 
+#include <algorithm>
 #include <charconv>
 #include <optional>
 #include <span>
@@ -35,9 +36,21 @@ Result<std::chrono::milliseconds> parse_duration(std::string_view text) {
   constexpr Unit units[] = {{"ms", 1},        {"s", 1'000},      {"m", 60'000},
                             {"h", 3'600'000}, {"d", 86'400'000}, {"w", 604'800'000}};
   constexpr std::uint64_t longest_ms = std::uint64_t{36'500} * 24 * 3'600'000;
-  const auto ms = parse_with_unit(text, units, longest_ms);
-  if (!ms) return not_a(text, "time; write for example 500ms, 10s, 2m, 24h, 30d or 2w");
-  return std::chrono::milliseconds(*ms);
+  if (text == "0") return std::chrono::milliseconds(0);
+  // In "1h30m", each unit is smaller than the one before.
+  std::span<const Unit> allowed = units;
+  std::uint64_t sum = 0;
+  std::string_view rest = text;
+  do {
+    const std::size_t unit = std::min(rest.find_first_not_of("0123456789"), rest.size());
+    const std::string_view part = rest.substr(0, rest.find_first_of("0123456789", unit));
+    const auto ms = parse_with_unit(part, allowed, longest_ms - sum);
+    if (!ms) return not_a(text, "time; write for example 500ms, 10s, 2m, 1h30m, 30d or 2w");
+    sum += *ms;
+    allowed = {allowed.begin(), std::ranges::find(allowed, part.substr(unit), &Unit::name)};
+    rest.remove_prefix(part.size());
+  } while (!rest.empty());
+  return std::chrono::milliseconds(sum);
 }
 
 Result<std::uint64_t> parse_size(std::string_view text) {

@@ -28,9 +28,13 @@ TEST(SettingValues, Durations) {
   EXPECT_EQ(duration_ms("24h"), 86'400'000);
   EXPECT_EQ(duration_ms("30d"), 2'592'000'000);
   EXPECT_EQ(duration_ms("2w"), 1'209'600'000);
+  EXPECT_EQ(duration_ms("0"), 0);
+  EXPECT_EQ(duration_ms("1h30m"), 5'400'000);
+  EXPECT_EQ(duration_ms("1m0s5ms"), 60'005);
+  for (const char* text : {"1h30", "1h1h", "36500d1ms"}) EXPECT_EQ(duration_ms(text), std::nullopt) << text;
   for (const char* text :
-       {"", "10", "s", "10 s", " 10s", "10s ", "1.5s", "-1s", "+1s", "10S", "10sec", "1h30m", "10y", "36501d", "9999999h",
-        "0x10s", "99999999999999999999s", "9223372036854775807s", "18446744073709551615ms"}) {
+       {"", "10", "s", "10 s", " 10s", "10s ", "1.5s", "-1s", "+1s", "10S", "10sec", "30m1h", "10y", "36501d",
+        "9999999h", "0x10s", "99999999999999999999s", "9223372036854775807s", "18446744073709551615ms"}) {
     EXPECT_EQ(duration_ms(text), std::nullopt) << text;
   }
 }

@@ -14,7 +14,7 @@ armazem_layer(http_protocol
     protocol/request_parser.cc
     protocol/spellings.cc
   USES armazem_io
-  PRIVATE_USES Boost::json OpenSSL::Crypto)
+  PRIVATE_USES armazem_saved_text Boost::json OpenSSL::Crypto)
 
 armazem_layer(http
   SOURCES

@@ -19,6 +19,8 @@ armazem_layer(io
   PRIVATE_USES OpenSSL::Crypto OpenSSL::SSL spdlog::spdlog)
 add_dependencies(armazem_io armazem_commit)
 
+armazem_layer(saved_text SOURCES saved_text.cc USES armazem_core)
+
 armazem_test(io_test
   LABEL unit
   SOURCES io_handle_test.cc io_loop_test.cc net_test.cc reloadable_test.cc thread_pool_test.cc tls_test.cc

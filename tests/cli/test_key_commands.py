@@ -105,7 +105,7 @@ def test_the_version_is_what_conditions_take(ask, key):
 def test_time_to_live(ask, key):
     ask("put", key, "v", "--ttl", "1h")
     assert "expires_at" in json.loads(ask("get", key, "--json").out)
-    for wrong in ["1500ms", "10", "0s"]:
+    for wrong in ["1500ms", "0", "0s"]:
         assert ask("put", key, "v", "--ttl", wrong).code == 2
 
 

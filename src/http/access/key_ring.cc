@@ -28,6 +28,7 @@
 #include "core/time.h"
 #include "http/protocol/field_values.h"
 #include "io/log.h"
+#include "io/saved_text.h"
 
 namespace armazem {
 namespace {
@@ -95,7 +96,7 @@ std::vector<Scope> scopes_from(const json::value& value) {
 }
 
 ApiKey key_from(std::string_view line) {
-  json::error_code ec;
+  boost::system::error_code ec;
   const json::value value = json::parse(line, ec);
   if (ec || !value.is_object()) throw BadLine{"it is not a JSON object"};
   const json::object& object = value.get_object();
@@ -223,12 +224,14 @@ NewKey new_key(std::vector<Scope> scopes, std::uint64_t now_ms) {
 }
 
 Result<std::vector<ApiKey>> parse_keys(std::string_view text) {
+  const Result<std::string> plain = io::plain_text(text);
+  if (!plain) return fail(ErrorCode::data_damaged, plain.error().message);
   std::vector<ApiKey> keys;
   std::unordered_set<std::string> ids;
   std::size_t number = 0;
-  for (const std::string_view line : split(text, '\n')) {
+  for (const std::string_view line : split(*plain, '\n')) {
     ++number;
-    if (line.empty()) continue;
+    if (io::without_blanks(line).empty()) continue;
     try {
       ApiKey key = key_from(line);
       if (!ids.insert(key.id).second) throw BadLine{"the id " + key.id + " appears twice"};

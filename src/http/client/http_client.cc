@@ -52,19 +52,29 @@ std::optional<std::string_view> HttpAnswer::header(std::string_view name) const 
 
 Result<Endpoint> endpoint_of(std::string_view url, const std::string& ca_file) {
   std::string_view place = url;
+  std::string_view path;
   const bool secure = url.starts_with("https://");
   if (secure || url.starts_with("http://")) {
     place.remove_prefix(url.find("//") + 2);
-    if (place.ends_with('/')) place.remove_suffix(1);
+    path = place.substr(std::min(place.find('/'), place.size()));
+    place.remove_suffix(path.size());
+    while (path.ends_with('/')) path.remove_suffix(1);
   }
-  if (place.find_first_of("/?#@ ") != place.npos) {
+  const bool plain_path = std::ranges::all_of(path, [](char c) { return c > ' ' && c <= '~' && c != '?' && c != '#'; });
+  if (place.find_first_of("/?#@ ") != place.npos || !plain_path) {
+    return fail(ErrorCode::invalid_argument, "'" + std::string(url) +
+                                                 "' must be http://HOST:PORT or https://HOST:PORT, perhaps with a "
+                                                 "path, but without query or user");
+  }
+  // The server would take the rest of the target for a part of the key.
+  if (path.ends_with("/store") || path.find("/store/") != path.npos) {
     return fail(
         ErrorCode::invalid_argument,
-        "'" + std::string(url) + "' must be http://HOST:PORT or https://HOST:PORT, without path, query or user");
+        "'" + std::string(url) + "' must end before /store: give it without path, or with only that of a proxy");
   }
   Result<io::HostPort> name = io::parse_host_port(place, secure ? 443 : 80);
   if (!name) return fail(std::move(name.error()));
-  Endpoint endpoint{std::move(*name), nullptr, {}};
+  Endpoint endpoint{std::move(*name), nullptr, {}, std::string(path)};
   if (!secure) return endpoint;
   auto context = io::TlsContext::for_client(ca_file);
   if (!context) return fail(std::move(context.error()));
@@ -191,6 +201,9 @@ Task<Result<void>> HttpClient::read_body(const HttpRequest& request, HttpAnswer&
     const auto [name, value] = take_field(lines);
     const auto problem = http::parse_framing(name, value, framing);
     if (problem) co_return malformed(problem->detail);
+    const bool encoded =
+        http::equal_ignoring_case(name, "Content-Encoding") && !http::equal_ignoring_case(value, "identity");
+    if (encoded && answer.status < 300) co_return malformed("it is compressed, which was not asked for");
   }
   answer.keep_alive = answer.keep_alive && framing.keep_alive;
   if (answer.status == 204 || answer.status == 304) co_return Result<void>();
@@ -248,7 +261,7 @@ bool HttpClient::went_stale() const {
 }
 
 void HttpClient::compose(const HttpRequest& request) {
-  head_.assign(request.method).append(" ").append(request.target).append(" HTTP/1.1\r\n");
+  head_.assign(request.method).append(" ").append(endpoint_.base_path).append(request.target).append(" HTTP/1.1\r\n");
   head_.append("Host: ").append(host_).append("\r\n").append(request.headers);
   if (!request.body.empty() || request.method == "PUT" || request.method == "POST") {
     head_.append("Content-Length: ").append(std::to_string(request.body.size())).append("\r\n");

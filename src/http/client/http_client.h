@@ -55,9 +55,10 @@ struct Endpoint {
   io::HostPort name;
   std::shared_ptr<const io::TlsContext> tls;  // nullptr: plain HTTP
   std::vector<io::SocketAddress> addresses;  // tried in this order
+  std::string base_path = {};  // "/kv", if a proxy serves it below a path; put in front of every target
 };
 
-// "http://host[:port][/]", "https://…", "host:port" or "host"; without addresses yet. `ca_file` is for
+// "http://host[:port][/path]", "https://…", "host:port" or "host"; without addresses yet. `ca_file` is for
 // TlsContext::for_client. invalid_argument: the URL is malformed; precondition: the authorities cannot be read.
 [[nodiscard]] Result<Endpoint> endpoint_of(std::string_view url, const std::string& ca_file);
 
