@@ -175,6 +175,11 @@ std::optional<EntityTags> parse_entity_tags(std::string_view value) {
   return result;
 }
 
+std::string_view without_gzip_suffix(std::string_view tag) noexcept {
+  if (tag.ends_with(gzip_tag_suffix)) tag.remove_suffix(gzip_tag_suffix.size());
+  return tag;
+}
+
 std::optional<MediaType> parse_media_type(std::string_view value) {
   const auto is_printable = [](char c) { return c == '\t' || (c >= 0x20 && c < 0x7F); };
   if (value.size() > limits::content_type_bytes_max) return std::nullopt;

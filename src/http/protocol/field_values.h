@@ -49,6 +49,7 @@ struct EntityTags {
 // The entity tag of a compressed answer is the version followed by this: another representation, another strong tag
 // (RFC 9110, section 8.8.3.3). When a client sends the tag back, it means the version.
 inline constexpr std::string_view gzip_tag_suffix = "-gzip";
+[[nodiscard]] std::string_view without_gzip_suffix(std::string_view tag) noexcept;
 
 // RFC 9110, section 8.3.1. Views into `value`.
 struct MediaType {
