@@ -41,7 +41,8 @@ std::optional<std::string> decode_list_cursor(std::string_view prefix, std::stri
   const auto bytes = decode_base64url(text);
   if (!bytes || bytes->size() <= head_bytes || bytes->front() != format) return std::nullopt;
   std::string key = bytes->substr(head_bytes);
-  if (key.size() > limits::key_bytes_max || key.find('\0') != key.npos) return std::nullopt;
+  const std::size_t size = key.size() - (key.ends_with('\0') ? 1 : 0);
+  if (size == 0 || size > limits::key_bytes_max || key.find('\0') < size) return std::nullopt;
   const auto sum = checksum(prefix, key);
   if (bytes->compare(1, checksum_bytes, sum.data(), checksum_bytes) != 0) return std::nullopt;
   return key;

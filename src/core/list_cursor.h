@@ -3,7 +3,7 @@
 // Base64url, so that it needs no encoding in a query, of
 //   byte 0        format, 0x01
 //   bytes 1..4    checksum over prefix and key, little-endian
-//   the rest      the key after which the list continues
+//   the rest      the key after which the list continues; service/lister.cc says when a NUL follows it
 // The checksum binds the cursor to its prefix, so a cursor of another list, or a truncated one, is an error and not a
 // silent jump. It is not a secret: everyone who may read the list may make one.
 #pragma once

@@ -56,6 +56,11 @@ TEST(ListCursor, NothingElsePasses) {
   }
 }
 
+TEST(ListCursor, ANulMayFollowTheKey) {
+  const std::string position = std::string(limits::key_bytes_max, 'k') + '\0';
+  EXPECT_EQ(decode_list_cursor("", encode_list_cursor("", position)), position);
+}
+
 TEST(ListCursor, WhatIsNoKeyIsRefused) {
   EXPECT_EQ(decode_list_cursor("", encode_list_cursor("", "")), std::nullopt);
   EXPECT_EQ(decode_list_cursor("", encode_list_cursor("", std::string("a\0b", 3))), std::nullopt);

@@ -32,6 +32,10 @@ std::string group_of(const std::string& key, const ListRequest& request) {
   return at == key.npos ? std::string() : key.substr(0, at + request.delimiter.size());
 }
 
+bool names_group(const std::optional<std::string>& position, const ListRequest& request) {
+  return position && !position->empty() && group_of(*position, request) == *position;
+}
+
 }  // namespace
 
 std::size_t bytes_of(const ListPage& page) noexcept {
@@ -44,7 +48,7 @@ Task<Result<ListPage>> Lister::page(ListRequest request, Deadline deadline) {
   const Semaphore::Place place(pages_);
   if (!place) co_return fail(ErrorCode::overloaded, "too many lists are being made");
   if (!request.delimiter.empty()) co_return co_await grouped_page(std::move(request), deadline);
-  const MonotonicTime stop = time_.now() + options_.page_time;
+  const MonotonicTime stop = time_.now() + std::min(request.time_max, options_.page_time);
   ScanRequest scan{std::move(request.prefix), std::move(request.after), request.entries_max,
                    request.bytes_max,         request.keys_only,        time_.wall_ms()};
   ListPage page;
@@ -64,8 +68,11 @@ Task<Result<ListPage>> Lister::page(ListRequest request, Deadline deadline) {
 }
 
 // One scan for each group: the next one begins after all keys of the group.
+//
+// A position that is the name of a group says that the group was listed. Any other is a key. A scan may end on a dead
+// key inside a group; that group is still to be listed. If such a key is the name of its group, a NUL follows it.
 Task<Result<ListPage>> Lister::grouped_page(ListRequest request, Deadline deadline) {
-  const MonotonicTime stop = time_.now() + options_.page_time;
+  const MonotonicTime stop = time_.now() + std::min(request.time_max, options_.page_time);
   const bool keys_only = request.keys_only || request.prefixes_only;
   ScanRequest scan{request.prefix, {}, 1, request.bytes_max, keys_only, time_.wall_ms()};
   ListPage page;
@@ -73,8 +80,11 @@ Task<Result<ListPage>> Lister::grouped_page(ListRequest request, Deadline deadli
   std::size_t room = request.entries_max;
   while (true) {
     scan.after = page.next_after;
-    const std::string last_group = scan.after ? group_of(*scan.after, request) : std::string();
-    if (!last_group.empty()) scan.after = last_group + '\xFF';  // keys are UTF-8, so none of the group is greater
+    if (names_group(scan.after, request)) {
+      scan.after->push_back('\xFF');  // keys are UTF-8, so none of the group is greater
+    } else if (scan.after && scan.after->ends_with('\0')) {
+      scan.after->pop_back();
+    }
     Result<ScanPage> found = co_await store_.scan(scan, deadline);
     if (!found) co_return fail(std::move(found.error()));
     std::string group;
@@ -88,7 +98,10 @@ Task<Result<ListPage>> Lister::grouped_page(ListRequest request, Deadline deadli
       if (!group.empty()) break;
       if (wanted) page.entries.push_back(std::move(entry));
     }
-    if (group.empty()) page.next_after = std::move(found->next_after);
+    if (group.empty()) {
+      page.next_after = std::move(found->next_after);
+      if (names_group(page.next_after, request)) page.next_after->push_back('\0');
+    }
     const std::size_t bytes = bytes_of(page);
     if (!page.next_after || bytes >= request.bytes_max || time_.now() >= stop) co_return page;
     scan.bytes_max = request.bytes_max - bytes;

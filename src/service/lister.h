@@ -28,6 +28,7 @@ struct ListRequest {
   // once, among the page's prefixes, and counts as an entry. Its keys are skipped.
   std::string delimiter;
   bool prefixes_only = false;  // with a delimiter: leaves out the entries
+  std::chrono::milliseconds time_max = std::chrono::milliseconds::max();  // if less than ListerOptions::page_time
 };
 
 struct ListPage : ScanPage {

@@ -167,6 +167,29 @@ TEST_F(ListerTest, PrefixesOnlyLookPastEntriesForTheTimeOfAPage) {
   EXPECT_EQ(list(request)->prefixes, (Names{"last/"}));
 }
 
+TEST_F(ListerTest, AGroupIsListedWhereverAScanEndsAmongItsDeadKeys) {
+  for (const char* name : {"a/", "a/1", "a/2", "b/", "b/1", "c/1", "c/2", "c/3", "d/"}) {
+    Mutation dead = put(name, "v", 1);
+    dead.expires_at_ms = time_.wall_ms() + 1;
+    given({std::move(dead)});
+  }
+  given({put("a/3", "v", 1), put("b/2", "v", 1), put("b/3", "v", 1), put("d/1", "v", 1)});
+  time_.hold_still();
+  time_.pass(std::chrono::seconds(1));
+  for (const int ms : {0, 400, 2000}) {  // one page, or a page for each scan
+    slow_.takes = std::chrono::milliseconds(ms);
+    ListRequest request;
+    request.delimiter = "/";
+    Names prefixes;
+    do {
+      const ListPage page = list(request).value();
+      std::ranges::copy(page.prefixes, std::back_inserter(prefixes));
+      request.after = page.next_after;
+    } while (request.after);
+    EXPECT_EQ(prefixes, (Names{"a/", "b/", "d/"})) << ms;
+  }
+}
+
 TEST_F(ListerTest, ErrorsAreTheStores) {
   store_.fail_next(1, {ErrorCode::unavailable, "away"});
   Lister lister(store_, time_);
