@@ -8,6 +8,7 @@ armazem_layer(http_protocol
     handlers/json_body.cc
     handlers/value_text.cc
     protocol/charsets.cc
+    protocol/digests.cc
     protocol/field_values.cc
     protocol/problem.cc
     protocol/query_readings.cc
@@ -22,6 +23,7 @@ armazem_layer(http
     handlers/batch.cc
     handlers/gzip.cc
     handlers/list.cc
+    handlers/list_query.cc
     handlers/store.cc
     handlers/watch.cc
     handlers/watch_readings.cc
@@ -31,6 +33,7 @@ armazem_layer(http
     server/clients.cc
     server/connection.cc
     server/metrics.cc
+    server/refusals.cc
     server/server.cc
   USES armazem_http_protocol armazem_service
   PRIVATE_USES Boost::headers armazem_assets prometheus-cpp::core ZLIB::ZLIB

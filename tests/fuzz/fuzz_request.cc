@@ -78,7 +78,7 @@ void check_head(const http::RequestHead& head, std::string_view block) {
   ARMAZEM_ASSERT(is_inside(head.target, block) || head.target == "/");  // of "http://host"
   ARMAZEM_ASSERT(head.target.starts_with('/') || (head.target == "*" && head.method == http::Method::options));
   ARMAZEM_ASSERT(!(head.chunked && head.content_length));
-  ARMAZEM_ASSERT(head.header(http::Header::host).has_value());
+  ARMAZEM_ASSERT(head.http_1_0 ? !head.chunked : head.header(http::Header::host).has_value());
   for (const auto& value : head.headers) {
     if (!value) continue;
     const auto holds = [&](const std::string& text) { return is_inside(*value, text); };

@@ -9,9 +9,11 @@
 #include "core/text.h"
 #include "http/handlers/json_body.h"
 #include "http/protocol/charsets.h"
+#include "http/protocol/digests.h"
 #include "http/protocol/field_values.h"
 #include "http/protocol/query_readings.h"
 #include "http/protocol/spellings.h"
+#include "support/run_task.h"
 
 using namespace armazem;
 
@@ -22,6 +24,7 @@ void check_spellings(std::string_view text) {
     ARMAZEM_ASSERT(http::parse_whole_number(std::to_string(*number) + "0e-1") == number);
   }
   if (const auto ms = http::parse_time(text)) ARMAZEM_ASSERT(http::parse_time(http::rfc3339(*ms)) == ms);
+  (void)http::parse_http_date(text);
   ARMAZEM_ASSERT(http::is_spelling_of(text, text));
   ARMAZEM_ASSERT(text.find(http::version_in_tag(text)) != text.npos);
   const http::QueryReadings readings = http::readings_of(text);
@@ -36,6 +39,13 @@ void check_pieces(http::EncodedText text) {
     if (!piece) return;
     ARMAZEM_ASSERT(is_utf8(*piece) && text.bytes.size() < before);
   }
+}
+
+// The first line serves as the header, too.
+void check_digest(std::string_view body, std::string_view header) {
+  http::RequestHead head;
+  head.headers[static_cast<std::size_t>(http::Header::content_digest)] = header;
+  ARMAZEM_ASSERT(test::run_task(http::check_digests(head, body, nullptr)) || header.find('=') != header.npos);
 }
 
 // Whatever is stored, the answer is JSON.
@@ -55,5 +65,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check_spellings(text);
   check_pieces(http::json_text(text, type));
   check_shown(text, type);
+  check_digest(text, type);
   return 0;
 }

@@ -61,7 +61,7 @@ def test_raw_query_wins_over_accept(client, stored):
     assert_raw(client.get(stored, {"Accept": "application/json"}, "?raw"))
 
 
-@pytest.mark.parametrize("query", ["?raw=1", "?raw=yes", "?raw=True", "?RAW", "?x", "?raw&x=1", "?prefix=a", "?=", "?raw%3Dtrue"])
+@pytest.mark.parametrize("query", ["?raw=2", "?raw=yes", "?RAW", "?x", "?raw&x=1", "?prefix=a", "?=", "?raw%3Dtrue"])
 @pytest.mark.parametrize("method", ["GET", "HEAD"])
 def test_other_queries_are_refused(client, stored, query, method):
     response = client.request(method, f"/store/{stored}{query}")

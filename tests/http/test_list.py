@@ -136,7 +136,7 @@ def test_a_cursor_belongs_to_its_prefix(client, prefix):
     assert names(page(client, f"prefix={prefix}&after={cursor}")["entries"]) == [prefix + "1", prefix + "2"]
     client.delete(prefix + "0")
     assert names(page(client, f"prefix={prefix}&after={cursor}")["entries"]) == [prefix + "1", prefix + "2"], "its key is gone"
-    for query in (f"after={cursor}", f"prefix={prefix}1&after={cursor}", f"prefix={prefix}&after=", f"prefix={prefix}&after={cursor}A",
+    for query in (f"after={cursor}", f"prefix={prefix}1&after={cursor}", f"prefix={prefix}&after={cursor}A",
                   f"prefix={prefix}&after={cursor[:-1]}", f"prefix={prefix}&after={prefix}1", f"prefix={prefix}&after={cursor}%00"):
         assert_problem(client.request("GET", f"/store?{query}"), 400, "cursor-invalid")
 

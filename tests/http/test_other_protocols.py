@@ -14,14 +14,14 @@ NOISE_ROUNDS = 200
 MUTATION_ROUNDS = 300
 
 
-@pytest.mark.parametrize("version", ["HTTP/1.0", "HTTP/1.2", "HTTP/2.0", "HTTP/3.0", "HTTP/0.9", "HTTP/9.9"])
+@pytest.mark.parametrize("version", ["HTTP/1.2", "HTTP/2.0", "HTTP/3.0", "HTTP/0.9", "HTTP/9.9"])
 def test_other_http_versions(server, key, version):
     data = f"PUT {path_of(key)} {version}\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nx".encode()
     with nothing_stored(server, key):
         send_refused(server, data, 505, "http-version-unsupported", closes=True)
 
 
-@pytest.mark.parametrize("version", ["HTTP/1.0", "HTTP/2.0"])
+@pytest.mark.parametrize("version", ["HTTP/0.9", "HTTP/2.0"])
 def test_keep_alive_does_not_save_another_version(server, version):
     data = f"GET /health/live {version}\r\nHost: localhost\r\nConnection: keep-alive\r\n\r\n".encode()
     send_refused(server, data, 505, "http-version-unsupported", closes=True)

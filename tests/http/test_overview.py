@@ -2,6 +2,7 @@
 import json
 
 from support import api_keys
+from support.http_raw import request_bytes
 from support.server import run_to_exit
 from support.wait import until
 
@@ -121,3 +122,22 @@ def test_who_has_no_key_leaves_no_trace(start_server, make_client, tmp_path):
 def test_every_origin_only_with_keys(owns_process):
     code, printed = run_to_exit("serve", "--cors-origins", "*")
     assert code == 2 and "--keys" in printed
+
+
+def test_a_request_that_needs_no_key_leaves_no_trace(start_server, make_client, connect, tmp_path):
+    file = tmp_path / "keys.jsonl"
+    admin = api_keys.bearer(api_keys.create(file, "--allow", "write,metrics"))
+    server = start_server("--keys", file, "--slow-log", "1ms")
+    client = make_client(server)
+    for target in "/store/stranger/", "/health/live":
+        connection = connect(server)
+        connection.send(request_bytes("OPTIONS", target, {"X-Request-Id": "stranger", "Content-Length": "1"}))
+        assert not connection.readable(0.02)  # makes it slow
+        connection.exchange(b"x")
+
+    def slow():
+        client.request("PUT", "/store/known/1", admin, b"x" * (1 << 20))
+        return slow_store_requests(client, admin)
+
+    until(slow, SECONDS, "a slow request")
+    assert b"stranger" not in client.request("GET", "/slow", admin).body

@@ -1,4 +1,6 @@
 """Every route with every method: 405 with Allow, OPTIONS, unknown paths, redirects."""
+from urllib.parse import urljoin
+
 import pytest
 
 from support.checks import assert_problem, nothing_stored
@@ -73,7 +75,7 @@ def test_head_is_get_without_body(client, path):
 def test_swagger_ui_redirects_to_its_index(client, path):
     response = client.request("GET", path)
     assert response.status == 308
-    assert response.header("Location") == "/swagger-ui/index.html"
+    assert urljoin(path, response.header("Location")) == "/swagger-ui/index.html"
 
 
 def test_query_does_not_change_the_route(client):

@@ -26,6 +26,8 @@ EXCEPTIONS = {
     "http/test_delete_prefix.py::test_others_are_served_meanwhile": "demands a p99 of 100 ms, likewise",
     "http/test_slow_clients.py::test_slowloris": "demands every answer within a second, likewise",
     "http/test_slow_clients.py::test_reader_that_does_not_read_holds_nobody_up": "demands the same",
+    "http/test_list.py::test_a_cursor_belongs_to_its_prefix": "demands the refusal of an empty 'after'",
+    "http/test_routes.py::test_swagger_ui_redirects_to_its_index": "demands a Location that leaves a proxy's path",
 }
 # These demand that input is refused which has one meaning and is understood now: test, its cases, and the input.
 ACCEPTED_NOW = [
@@ -56,6 +58,14 @@ ACCEPTED_NOW = [
         ["weak-put-present", "weak-put_json-present", "weak-delete-present"],
         "a weak tag",
     ),
+    (
+        "test_accept.py::test_other_queries_are_refused",
+        ["GET-?raw=1", "GET-?raw=True", "HEAD-?raw=1", "HEAD-?raw=True"],
+        "another spelling of a flag",
+    ),
+    ("test_other_protocols.py::test_other_http_versions", ["HTTP/1.0"], "HTTP/1.0"),
+    ("test_other_protocols.py::test_keep_alive_does_not_save_another_version", ["HTTP/1.0"], "HTTP/1.0"),
+    ("test_smuggling.py::test_smuggling", ["te_http10"], "HTTP/1.0 with 505; its chunks now get 400"),
 ]
 EXCEPTIONS |= {
     f"http/{test}[{case}]": f"demands the refusal of {what}" for test, cases, what in ACCEPTED_NOW for case in cases

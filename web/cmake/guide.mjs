@@ -32,12 +32,12 @@ for (const file of files) {
   <meta charset="utf-8">
   <meta name="viewport" content="width=device-width, initial-scale=1">
   <title>${title} · Armazém</title>
-  <link rel="icon" type="image/svg+xml" href="/ui/favicon.svg">
-  <link rel="stylesheet" href="/ui/console.css">
+  <link rel="icon" type="image/svg+xml" href="../favicon.svg">
+  <link rel="stylesheet" href="../console.css">
 </head>
 <body>
   <main class="guide">
-<p><a href="/">Console</a> · <a href="README.html">All pages</a> · <a href="operations.html">Operations</a> · <a href="api.html">API</a></p>
+<p><a href="../../">Console</a> · <a href="README.html">All pages</a> · <a href="operations.html">Operations</a> · <a href="api.html">API</a></p>
 ${new Marked({ renderer }).parse(text)}
   </main>
 </body>

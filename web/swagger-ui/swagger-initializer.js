@@ -1,6 +1,6 @@
 // Everything comes from this server: no validator badge, no other host.
 window.ui = SwaggerUIBundle({
-  url: '/openapi.json',
+  url: new URL('../openapi.json', document.baseURI).href,
   dom_id: '#swagger-ui',
   deepLinking: true,
   tryItOutEnabled: true,

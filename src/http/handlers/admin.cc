@@ -5,6 +5,8 @@
 
 #include "async/scope.h"
 #include "core/text.h"
+#include "http/protocol/field_values.h"
+#include "http/protocol/spellings.h"
 #include "io/build_info.h"
 #include "web/assets.h"
 
@@ -36,6 +38,21 @@ void append_check(std::string& body, std::string_view name, bool ok, std::option
   body.append("{\"name\":\"").append(name).append("\",\"status\":\"").append(ok ? "ok" : "failed").append("\"");
   if (detail) append_json_member(body, "detail", *detail);
   body.append("}");
+}
+
+bool asks_verbose(std::string_view query) noexcept {
+  while (!query.empty()) {
+    const auto [name, value] = take_parameter(query);
+    if (name == "verbose") return parse_flag(value.value_or("")).value_or(false);
+  }
+  return false;
+}
+
+// Relative, so that it also holds below the path of a proxy. Empty: the path is a page.
+std::string_view redirect_of(std::string_view path) noexcept {
+  if (path == "/swagger-ui") return "swagger-ui/index.html";
+  if (path == "/swagger-ui/") return "index.html";
+  return path == "/ui/guide" ? "guide/" : "";
 }
 
 Task<void> ask(const HealthCheck& check, Deadline deadline, TierHealth& state) { state = co_await check.ask(deadline); }
@@ -77,7 +94,7 @@ Task<std::optional<Problem>> AdminHandlers::ready(Request& request, Response& re
   const bool stopping = stopping_.load(std::memory_order_relaxed);
   const bool ready = is_ready(results) && !stopping;
   std::string body = ready ? "{\"status\":\"ready\"" : "{\"status\":\"not-ready\"";
-  if (request.query == "verbose" || request.query == "verbose=true") {
+  if (asks_verbose(request.query)) {
     body.append(",\"checks\":[");
     for (const auto& [check, state] : results) {
       append_check(body, check.name, state.ok,
@@ -98,12 +115,12 @@ Task<std::optional<Problem>> AdminHandlers::ready(Request& request, Response& re
 }
 
 std::optional<Problem> AdminHandlers::asset(const Request& request, Response& response) {
-  if (request.path == "/swagger-ui" || request.path == "/swagger-ui/") {
+  if (const std::string_view location = redirect_of(request.path); !location.empty()) {
     response.status = 308;
-    response.add_header("Location", "/swagger-ui/index.html");
+    response.add_header("Location", location);
     return std::nullopt;
   }
-  const web::Asset* found = web::find_asset(request.path);
+  const web::Asset* found = web::find_asset(request.path == "/ui/guide/" ? "/ui/guide/README.html" : request.path);
   if (found == nullptr) return Problem{"route-not-found", "there is no such file here"};
   const auto if_none_match = request.head.header(Header::if_none_match);
   // Weak, because the gzip and the plain form share it (RFC 9110, section 8.8.3).

@@ -14,6 +14,7 @@
 
 #include "core/hybrid_clock.h"
 #include "core/mutex.h"
+#include "http/access/key_ring.h"
 #include "http/handlers/json_body.h"
 #include "http/protocol/problem.h"
 #include "http/server/metrics.h"
@@ -47,6 +48,10 @@ Task<std::optional<Problem>> read_value(const Services& services, Request& reque
 Task<std::optional<Problem>> write_value(const Services& services, Request& request, Response& response);
 // GET /operations/{version}?key=: what became of a write.
 Task<std::optional<Problem>> show_operation(const Services& services, Request& request, Response& response);
+
+// A key as a path has it, and as the query of an operation has it.
+[[nodiscard]] std::optional<Problem> decode_key(std::string_view encoded, std::optional<Key>& into);
+[[nodiscard]] std::optional<Problem> parse_operation_query(std::string_view query, std::optional<Key>& into);
 
 [[nodiscard]] std::optional<Problem> answer_read(const Request& request, Result<ReadAnswer> found, Response& response);
 
@@ -83,16 +88,27 @@ Task<std::optional<Problem>> run_batch(const Services& services, Request& reques
 
 // GET and HEAD of /store: a page of keys, or all of them as lines of JSON.
 Task<std::optional<Problem>> list_keys(const Services& services, Request& request, Response& response);
-// prefix, after, limit, keys_only, values, delimiter, prefixes_only, count; each at most once. `after` must be a cursor
-// of the same prefix.
-[[nodiscard]] std::optional<Problem> parse_list_query(std::string_view query, ListQuery& into);
-// Nothing but a prefix and where to continue.
-[[nodiscard]] bool has_only_prefix(const ListQuery& query);
 // GET /store?count: how many keys have a prefix, and how many bytes are in their values. DELETE /store?prefix=. Each
 // request is a step of about a second, and its answer says where the next one begins. So memory is one page, other
 // clients have their turn, and a client can stop at any time. After a problem, some of the keys may have been deleted;
 // the same step can be repeated.
 Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Request& request, Response& response);
+// One page, when it is this client's turn.
+Task<Result<ListPage>> read_list_page(const Services& services, const Request& request, ListRequest asked,
+                                      Deadline deadline);
+
+// ---- list_query.cc
+
+// prefix, after, limit, keys_only, values, delimiter, prefixes_only, count; each at most once. `after` must be a cursor
+// of the same prefix.
+[[nodiscard]] std::optional<Problem> parse_list_query(std::string_view query, ListQuery& into);
+// Nothing but a prefix and where to continue.
+[[nodiscard]] bool has_only_prefix(const ListQuery& query);
+// Fills `request.list` and checks the right to its prefix. If a '+' has two readings (http/protocol/query_readings.h)
+// and the client has the right to both, it sets `request.other_query`.
+[[nodiscard]] std::optional<Problem> admit_list(Request& request, Right right);
+// Of these two, leaves the one in `request.list` that has keys. If both have, that is a problem.
+Task<std::optional<Problem>> choose_reading(const Services& services, Request& request);
 
 // ---- watch.cc
 

@@ -1,7 +1,6 @@
 #include "http/handlers/handlers.h"
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
 #include "async/line.h"
@@ -19,6 +18,8 @@ namespace {
 constexpr std::size_t bytes_in_a_row_max = 256 * 1024;
 // Of a stream: large enough to pay for a call of the store, small enough that a thousand readers fit.
 constexpr std::size_t piece_bytes = 256 * 1024;
+// With Prefer: progress, a stream that finds only deleted keys says so after this time.
+constexpr std::chrono::milliseconds progress_interval{10};
 
 ListRequest list_request(const ListQuery& query) {
   return {.prefix = query.prefix,
@@ -56,22 +57,10 @@ void add_list_headers(std::string_view type, Response& response) {
   response.headers.append("Cache-Control: no-cache\r\nVary: Accept, Accept-Encoding\r\nArmazem-Source: store\r\n");
 }
 
-Task<Result<ListPage>> read_list_page(const Services& services, const Request& request, ListRequest asked,
-                                      Deadline deadline) {
-  std::optional<Line::Places> place;
-  if (request.list_pages != nullptr) {
-    place.emplace(*request.list_pages, 1);
-    co_await place->free();
-    if (deadline.expired(MonotonicClock::now())) {
-      co_return fail(ErrorCode::overloaded, "earlier lists of this client took too long");
-    }
-  }
-  co_return co_await services.lister->page(std::move(asked), deadline);
-}
-
 // A whole list as lines of JSON, made page by page while it is sent: memory is one piece, however long the list is.
 //
 //   {"key":…}                               one entry per line
+//   {"progress":true,"next":"…"}            between them, if asked for: so far there were only deleted keys
 //   {"end":true,"entries":N,"next":"…"?}    the end; with `next` more follows: `limit` is reached, or the server stops
 //   {"problem":{…}}                         instead, when the store fails or the API key may no longer read; the
 //                                           connection is then cut
@@ -99,6 +88,7 @@ class ListStream final : public BodyStream {
     ListRequest asked = list_request(query_);
     asked.entries_max = std::min(left, limits::scan_entries_max);
     asked.bytes_max = piece_bytes;
+    if (shows_progress_) asked.time_max = progress_interval;
     const Deadline deadline = Deadline::after(MonotonicClock::now(), services_.store_timeout);
     const Result<ListPage> page = co_await read_list_page(services_, request_, std::move(asked), deadline);
     if (!page) co_return problem_of(page.error());
@@ -110,6 +100,11 @@ class ListStream final : public BodyStream {
     entries_ += page->entries.size();
     more_ = page->next_after.has_value();
     if (more_) query_.after = page->next_after;
+    if (more_ && shows_progress_ && page->entries.empty()) {
+      piece_.append("{\"progress\":true");
+      append_next(piece_, query_.prefix, query_.after);
+      piece_.append("}\n");
+    }
     co_return std::nullopt;
   }
 
@@ -135,6 +130,7 @@ class ListStream final : public BodyStream {
   const Request& request_;
   ListQuery query_;  // `after` moves on
   const std::string request_id_;
+  const bool shows_progress_ = parse_prefer(request_.head.header(Header::prefer).value_or("")).progress;
   std::string piece_;
   std::size_t entries_ = 0;
   bool more_ = true;
@@ -178,17 +174,9 @@ Task<std::optional<Problem>> answer_lines(const Services& services, Request& req
   co_return std::nullopt;
 }
 
-std::optional<Problem> decode_prefix(std::string_view name, std::string_view encoded, std::string& into) {
-  auto decoded = percent_decode(encoded);
-  if (!decoded) {
-    return Problem{"percent-encoding-invalid",
-                   "a '%' in the " + std::string(name) + " is not followed by two hex digits"};
-  }
-  if (decoded->size() > limits::key_bytes_max) {
-    return Problem{"query-invalid", "the " + std::string(name) + " is longer than a key may be"};
-  }
-  into = std::move(*decoded);
-  return std::nullopt;
+Task<std::optional<Problem>> list_chosen_reading(const Services& services, Request& request, Response& response) {
+  if (auto problem = co_await choose_reading(services, request)) co_return problem;
+  co_return co_await list_keys(services, request, response);
 }
 
 // ---- Count and delete keys
@@ -204,72 +192,34 @@ struct Step {
 };
 
 // Only a key that exists, so that a repeated step counts nothing twice. A condition is also never left in the queue.
-Task<void> delete_key(Writer& writer, const Key& key, Step& step) {
+Task<void> delete_key(Writer& writer, const Key& key, std::string_view idempotency_key, Step& step) {
   WriteRequest write{.kind = Mutation::Kind::remove, .key = key, .condition = {Condition::Kind::if_present, {}}};
+  if (!idempotency_key.empty()) write.op = digest_op_id({idempotency_key, write.kind, key.text(), {}, {}, 0});
   const WriteResult result = co_await writer.write(std::move(write));
   if (!result.answer) {
     step.failure = result.answer.error();
-  } else if (result.answer->kind == WriteAnswer::Kind::deleted) {
+  } else if (result.answer->kind == WriteAnswer::Kind::deleted && !result.answer->replayed) {
     ++step.keys;
   }
 }
 
 }  // namespace
 
-bool has_only_prefix(const ListQuery& query) {
-  return query ==
-         ListQuery{.prefix = query.prefix, .after = query.after, .limit = {}, .delimiter = {}, .count = query.count};
-}
-
-std::optional<Problem> parse_list_query(std::string_view query, ListQuery& into) {
-  const auto invalid = [](std::string detail) { return Problem{"query-invalid", std::move(detail)}; };
-  std::map<std::string_view, std::optional<std::string_view>> given{
-      {"prefix", {}},    {"after", {}},     {"limit", {}},         {"values", {}},
-      {"delimiter", {}}, {"keys_only", {}}, {"prefixes_only", {}}, {"count", {}}};
-  while (!query.empty()) {
-    const auto [name, value] = take_parameter(query);
-    const auto parameter = given.find(name);
-    if (parameter == given.end()) {
-      return invalid(
-          "a list understands prefix, after, limit, keys_only, values, delimiter, prefixes_only and count, joined by "
-          "'&'");
-    }
-    if (parameter->second) return invalid("the parameter '" + std::string(name) + "' appears twice");
-    const bool is_flag = name.ends_with("_only") || name == "count";
-    parameter->second = value.value_or(is_flag ? "true" : "");
-    if (is_flag && parameter->second != "true" && parameter->second != "false") {
-      return invalid("'" + std::string(name) + "' is true or false");
+Task<Result<ListPage>> read_list_page(const Services& services, const Request& request, ListRequest asked,
+                                      Deadline deadline) {
+  std::optional<Line::Places> place;
+  if (request.list_pages != nullptr) {
+    place.emplace(*request.list_pages, 1);
+    co_await place->free();
+    if (deadline.expired(MonotonicClock::now())) {
+      co_return fail(ErrorCode::overloaded, "earlier lists of this client took too long");
     }
   }
-  into.keys_only = given["keys_only"] == "true";
-  into.prefixes_only = given["prefixes_only"] == "true";
-  into.count = given["count"] == "true";
-  if (auto problem = decode_prefix("prefix", given["prefix"].value_or(""), into.prefix)) return problem;
-  if (auto problem = decode_prefix("delimiter", given["delimiter"].value_or(""), into.delimiter)) return problem;
-  if (given["delimiter"] && (into.delimiter.empty() || !is_utf8(into.delimiter))) {
-    return invalid("'delimiter' is one character or more of UTF-8");
-  }
-  if (const auto after = given["after"]) {
-    into.after = decode_list_cursor(into.prefix, *after);
-    if (!into.after) {
-      return Problem{"cursor-invalid", "'after' takes the 'next' of a page of the same prefix, as it came"};
-    }
-  }
-  if (const auto limit = given["limit"]) {
-    into.limit = parse_digits<std::size_t>(*limit);
-    if (!into.limit || *into.limit < 1 || *into.limit > limits::scan_entries_max) {
-      return invalid("'limit' is a number from 1 to " + std::to_string(limits::scan_entries_max));
-    }
-  }
-  if (into.prefixes_only && into.delimiter.empty()) return invalid("'prefixes_only' needs a 'delimiter'");
-  const std::string_view values = given["values"].value_or("readable");
-  into.base64 = values == "base64";
-  if (!into.base64 && values != "readable") return invalid("'values' is readable or base64");
-  if (into.count && !has_only_prefix(into)) return invalid("'count' goes with 'prefix' and 'after' only");
-  return std::nullopt;
+  co_return co_await services.lister->page(std::move(asked), deadline);
 }
 
 Task<std::optional<Problem>> list_keys(const Services& services, Request& request, Response& response) {
+  if (!request.other_query.empty()) return list_chosen_reading(services, request, response);
   if (request.list.count) return count_or_delete_keys(services, request, response);
   const bool lines = accepts_json_lines(request.head.header(Header::accept).value_or(""));
   if (lines && !request.list.delimiter.empty()) {
@@ -279,6 +229,9 @@ Task<std::optional<Problem>> list_keys(const Services& services, Request& reques
 }
 
 Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Request& request, Response& response) {
+  if (!request.other_query.empty()) {
+    if (auto problem = co_await choose_reading(services, request)) co_return problem;
+  }
   const bool deletes = request.head.method == Method::remove;
   const MonotonicTime stop = request.begun + step_time;
   const Deadline deadline = Deadline::after(request.begun, services.store_timeout);
@@ -293,9 +246,14 @@ Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Requ
       step.failure = page.error();
       break;
     }
+    // Each key counts as a request, as in a batch. This request has paid for the first.
+    if (auto problem = Access::check_rate(request, deletes ? page->entries.size() + (step.keys > 0 ? 1 : 0) : 0)) {
+      if (step.keys == 0) co_return problem;
+      break;
+    }
     for (const ScanEntry& entry : page->entries) {
       step.value_bytes += entry.value_bytes;
-      if (deletes) deleting.spawn(delete_key(*services.writer, entry.key, step));
+      if (deletes) deleting.spawn(delete_key(*services.writer, entry.key, request.write.idempotency_key, step));
       else ++step.keys;
     }
     co_await deleting.join();

@@ -315,11 +315,11 @@ TEST(ListQueryTest, Bounds) {
 
 TEST(ListQueryTest, AnythingElseIsRefused) {
   for (const char* query : {"x", "Prefix=a", "prefix=a&prefix=b", "limit=1&limit=1", "keys_only&keys_only", "&",
-                            "prefix=a&&limit=1", "keys_only=1", "keys_only=", "values", "values=raw", "raw"}) {
+                            "prefix=a&&limit=1", "keys_only=2", "values", "values=raw", "raw"}) {
     EXPECT_EQ(refused_query(query), "query-invalid") << query;
   }
   for (const char* query : {"delimiter", "delimiter=", "delimiter=%C3", "prefixes_only", "prefixes_only=x&delimiter=/",
-                            "count=1", "count&limit=1", "count&keys_only", "count&delimiter=/"}) {
+                            "count=x", "count&limit=1", "count&keys_only", "count&delimiter=/"}) {
     EXPECT_EQ(refused_query(query), "query-invalid") << query;
   }
   EXPECT_EQ(refused_query("prefix=%"), "percent-encoding-invalid");
@@ -329,8 +329,8 @@ TEST(ListQueryTest, AnythingElseIsRefused) {
 TEST(ListQueryTest, OnlyACursorOfThePrefix) {
   const std::string cursor = encode_list_cursor("a", "ab");
   EXPECT_EQ(understood("after=" + cursor + "&prefix=a").after, "ab");
-  for (const std::string& query : {"after=" + cursor, "prefix=b&after=" + cursor, std::string("after="),
-                                   std::string("after"), std::string("after=ab"), "prefix=a&after=" + cursor + "%20"}) {
+  for (const std::string& query :
+       {"after=" + cursor, "prefix=b&after=" + cursor, std::string("after=ab"), "prefix=a&after=" + cursor + "%20"}) {
     EXPECT_EQ(refused_query(query), "cursor-invalid") << query;
   }
 }

@@ -158,10 +158,14 @@ std::optional<Problem> answer_read(const Request& request, Result<ReadAnswer> fo
     append_source(problem.headers, *found);
     return problem;
   }
-  // RFC 9110, section 13.2.2: If-Match first, then If-None-Match.
+  // RFC 9110, section 13.2.2: If-Match or If-Unmodified-Since first, then If-None-Match.
   const Version& version = found->record->version;
   if (if_match && !matches(*if_match, version)) {
     return condition_failed("the current version is not one of those in If-Match", version);
+  }
+  const auto unmodified_since = if_match ? std::nullopt : request.head.header(Header::if_unmodified_since);
+  if (unmodified_since && parse_http_date(*unmodified_since) < static_cast<std::int64_t>(version.ms() / 1000)) {
+    return condition_failed("the value was written after the time in If-Unmodified-Since", version);
   }
   const auto if_none_match = request.head.header(Header::if_none_match);
   if (if_none_match && matches(*if_none_match, version)) {
@@ -205,10 +209,35 @@ Task<std::optional<Problem>> write_value(const Services& services, Request& requ
   co_return answer_write(request, asked.key->text(), result, response);
 }
 
+std::optional<Problem> decode_key(std::string_view encoded, std::optional<Key>& into) {
+  auto decoded = percent_decode(encoded);
+  if (!decoded) {
+    return Problem{"percent-encoding-invalid", "a '%' in the key is not followed by two hex digits"};
+  }
+  return parse_key(std::move(*decoded), into);
+}
+
+std::optional<Problem> parse_operation_query(std::string_view query, std::optional<Key>& into) {
+  constexpr std::string_view parameter = "key=";
+  if (query.starts_with(parameter) && query.find('&') == query.npos)
+    return decode_key(query.substr(parameter.size()), into);
+  return Problem{"query-invalid", "an operation is asked for with ?key=, the key percent-encoded"};
+}
+
 Task<std::optional<Problem>> show_operation(const Services& services, Request& request, Response& response) {
   const Deadline deadline = Deadline::after(request.begun, services.store_timeout);
-  const Result<OperationState> state = co_await services.operations->look_up(*request.key, request.operation, deadline);
+  Result<OperationState> state = co_await services.operations->look_up(*request.key, request.operation, deadline);
   if (!state) co_return problem_of(state.error());
+  std::optional<Key> other;  // of two readings of '+', the one that knows the write is meant
+  if (state->status != OperationState::Status::applied && !request.other_query.empty() &&
+      !parse_operation_query(request.other_query, other)) {
+    Result<OperationState> second = co_await services.operations->look_up(*other, request.operation, deadline);
+    if (!second) co_return problem_of(second.error());
+    if (second->status == OperationState::Status::applied) {
+      state = std::move(second);
+      request.key = std::move(other);
+    }
+  }
   response.headers.append("Content-Type: application/json\r\nCache-Control: no-store\r\n");
   if (state->status == OperationState::Status::pending) response.headers.append("Retry-After: 1\r\n");
   std::string& body = response.body;

@@ -74,13 +74,16 @@ TEST(ChunkedBody, IsAppendedToWhatIsThere) {
 }
 
 TEST(ChunkedBody, ExtensionsAndTrailersAreDropped) {
-  const Decoded decoded = decode("1;name=value;b=\"c d\"\r\nx\r\n0;last\r\nTrailer: 1\r\nDigest: 7\r\n\r\n");
+  const Decoded decoded = decode("1;name=value;b=\"c d\"\r\nx\r\n0;last\r\nTrailer: 1\r\nElapsed: 7\r\n\r\n");
   EXPECT_EQ(decoded.end, "done");
   EXPECT_EQ(decoded.body, "x");
 }
 
 // RFC 9110, section 6.5.1: nothing that frames a message may come in its trailers.
 TEST(ChunkedBody, ALengthInTheTrailersIsRefused) { EXPECT_EQ(decode("0\r\nContent-Length: 7\r\n\r\n").end, "problem"); }
+
+// Dropping it would let the client believe that it was checked.
+TEST(ChunkedBody, ADigestInTheTrailersIsRefused) { EXPECT_EQ(decode("0\r\nDigest: 7\r\n\r\n").end, "problem"); }
 
 TEST(ChunkedBody, AnyByteMayBeInAChunk) {
   std::string all;

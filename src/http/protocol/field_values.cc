@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <ctime>
 #include <functional>
 #include <initializer_list>
 #include <limits>
@@ -251,6 +252,7 @@ Preferences parse_prefer(std::string_view list) {
     const std::string_view name = trim(preference.substr(0, equals));
     const std::string_view value = unquote(trim(preference.substr(std::min(equals + 1, preference.size()))));
     if (equal_ignoring_case(name, "respond-async")) preferences.respond_async = true;
+    if (equal_ignoring_case(name, "progress")) preferences.progress = true;
     if (equal_ignoring_case(name, "return") && !preferences.minimal) preferences.minimal = value == "minimal";
     if (!equal_ignoring_case(name, "wait") || preferences.wait_seconds) continue;
     const auto seconds = parse_digits<unsigned>(value);
@@ -313,6 +315,15 @@ void append_http_date(std::string& out, std::uint64_t unix_seconds) {
   months.copy(text + 8, 3, (time.month - 1) * 3);
   put_numbers(text, {time.day, time.year, time.hour, time.minute, time.second});
   out.append(text, sizeof text - 1);
+}
+
+std::optional<std::int64_t> parse_http_date(std::string_view text) {
+  const std::string whole(text);
+  for (const char* format : {"%a, %d %b %Y %H:%M:%S GMT", "%A, %d-%b-%y %H:%M:%S GMT", "%a %b %d %H:%M:%S %Y"}) {
+    std::tm time{};
+    if (::strptime(whole.c_str(), format, &time) == whole.c_str() + whole.size()) return ::timegm(&time);
+  }
+  return std::nullopt;
 }
 
 std::string rfc3339(std::uint64_t unix_ms) {

@@ -71,6 +71,7 @@ struct MediaType {
 // RFC 7240. Unknown preferences are ignored, as it asks.
 struct Preferences {
   bool respond_async = false;
+  bool progress = false;  // our own, for lists as lines
   std::optional<bool> minimal;  // return=minimal, not another return
   std::optional<int> wait_seconds;  // 0 .. 30, cut to that
 };
@@ -101,6 +102,8 @@ struct ByteRange {
 
 // IMF-fixdate (RFC 9110, section 5.6.7): "Mon, 23 Nov 2026 21:00:00 GMT". Always 29 characters up to the year 9999.
 void append_http_date(std::string& out, std::uint64_t unix_seconds);
+// That form, or one of the two obsolete ones. Returns seconds since 1970.
+[[nodiscard]] std::optional<std::int64_t> parse_http_date(std::string_view text);
 
 // RFC 3339 in UTC with milliseconds: "2026-11-23T21:00:00.123Z".
 [[nodiscard]] std::string rfc3339(std::uint64_t unix_ms);

@@ -70,7 +70,7 @@ TEST(HeadScan, OneEmptyLineInFrontIsSkippedNotTwo) {
 TEST(HeadScan, OtherProtocolsAreNamed) {
   EXPECT_EQ(slug_of("\x16\x03\x01\x02"), "tls-on-plain-port");
   EXPECT_EQ(slug_of("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), "http-version-unsupported");
-  EXPECT_EQ(slug_of("GET / HTTP/1.0\r\n"), "http-version-unsupported");
+  EXPECT_EQ(slug_of("GET / HTTP/0.9\r\n"), "http-version-unsupported");
   EXPECT_EQ(slug_of("GET / HTTP/1.10\r\n"), "http-version-unsupported");
   EXPECT_EQ(slug_of("GET / HTTP/3\r\n"), "http-version-unsupported");
   EXPECT_EQ(slug_of("\x16\x04"), "request-invalid");

@@ -60,8 +60,18 @@ enum class Header : std::uint8_t {
   traceparent,
   x_forwarded_for,
   x_request_id,
+  // Rare ones come last, because names are looked for in this order.
+  content_digest,
+  content_md5,
+  content_range,
+  digest,
+  if_unmodified_since,
+  repr_digest,
+  x_http_method,
+  x_http_method_override,
+  x_method_override,
 };
-inline constexpr std::size_t header_count = 22;
+inline constexpr std::size_t header_count = 31;
 
 // Views point into the connection's buffer and stay valid until the answer has been written.
 struct RequestHead {
@@ -71,6 +81,8 @@ struct RequestHead {
   std::optional<std::uint64_t> content_length;
   bool chunked = false;
   bool keep_alive = true;
+  bool asks_keep_alive = false;  // as HTTP/1.0 must
+  bool http_1_0 = false;
   // Values of list headers that came in several lines, joined by commas; their views point here.
   std::unique_ptr<std::array<std::string, header_count>> joined;
 
@@ -156,6 +168,7 @@ struct Request {
   std::optional<Key> key;  // of store_key and operation
   Version operation;  // of operation
   std::string_view query;  // without the '?'
+  std::string other_query;  // what else a '+' in it may mean, until the store has told; empty: nothing
   std::string_view path;  // without the query
   bool raw = false;  // ?raw
   bool details = true;  // of /health/ready?verbose: whether the client may see them

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "core/word_scan.h"
+#include "http/protocol/digests.h"
 #include "http/protocol/field_values.h"
 
 namespace armazem::http {
@@ -18,12 +19,37 @@ struct HeaderRule {
 };
 // In the order of `Header`.
 constexpr std::array<HeaderRule, header_count> header_rules{{
-    {"Accept", true},          {"Accept-Encoding", true}, {"Armazem-Min-Version", false}, {"Armazem-TTL", false},
-    {"Authorization", false},  {"Cache-Control", true},   {"Content-Encoding", true},     {"Content-Type", false},
-    {"Expect", false},         {"Host", false},           {"Idempotency-Key", false},     {"If-Match", true},
-    {"If-None-Match", true},   {"If-Range", false},       {"Last-Event-ID", false},       {"Origin", false},
-    {"Prefer", true},          {"Range", true},           {"Sec-Fetch-Dest", false},      {"traceparent", false},
-    {"X-Forwarded-For", true}, {"X-Request-Id", false},
+    {"Accept", true},
+    {"Accept-Encoding", true},
+    {"Armazem-Min-Version", false},
+    {"Armazem-TTL", false},
+    {"Authorization", false},
+    {"Cache-Control", true},
+    {"Content-Encoding", true},
+    {"Content-Type", false},
+    {"Expect", false},
+    {"Host", false},
+    {"Idempotency-Key", false},
+    {"If-Match", true},
+    {"If-None-Match", true},
+    {"If-Range", false},
+    {"Last-Event-ID", false},
+    {"Origin", false},
+    {"Prefer", true},
+    {"Range", true},
+    {"Sec-Fetch-Dest", false},
+    {"traceparent", false},
+    {"X-Forwarded-For", true},
+    {"X-Request-Id", false},
+    {"Content-Digest", true},
+    {"Content-MD5", false},
+    {"Content-Range", false},
+    {"Digest", true},
+    {"If-Unmodified-Since", false},
+    {"Repr-Digest", true},
+    {"X-HTTP-Method", true},
+    {"X-HTTP-Method-Override", true},
+    {"X-Method-Override", true},
 }};
 
 // A tab counts as a blank.
@@ -56,7 +82,7 @@ std::optional<Problem> check_request_line(std::string_view line) {
     return invalid("the request target contains a blank; encode it as %20");
   }
   const std::string_view version = line.substr(last + 1);
-  if (version == "HTTP/1.1") return std::nullopt;
+  if (version == "HTTP/1.1" || version == "HTTP/1.0") return std::nullopt;
   const bool other_version = version.size() >= 6 && version.starts_with("HTTP/") &&
                              version.find_first_not_of("0123456789.", 5) == version.npos;
   if (!other_version) return invalid("the request line does not end with an HTTP version");
@@ -95,6 +121,18 @@ std::optional<Problem> parse_field(std::string_view line, RequestHead& head) {
   std::string& joined = (*head.joined)[index];
   if (joined.empty()) joined = *known;
   known = joined.append(", ").append(value);
+  return std::nullopt;
+}
+
+// HTTP/1.0 has no chunks, so a proxy that speaks it would see the end of such a body elsewhere (RFC 9112, section 6.1).
+std::optional<Problem> finish_http_1_0(RequestHead& head) {
+  head.http_1_0 = true;
+  head.keep_alive = head.keep_alive && head.asks_keep_alive;
+  head.headers[static_cast<std::size_t>(Header::expect)].reset();  // RFC 9110, section 10.1.1
+  if (head.chunked) return invalid("HTTP/1.0 has no Transfer-Encoding");
+  if ((head.method == Method::put || head.method == Method::post) && !head.content_length) {
+    return invalid("a PUT or POST in HTTP/1.0 needs a Content-Length");
+  }
   return std::nullopt;
 }
 
@@ -154,6 +192,7 @@ std::optional<Problem> parse_framing(std::string_view name, std::string_view val
       const std::string_view option = trim(element);
       if (!option.empty() && !is_token(option)) return invalid("the Connection header is malformed");
       if (equal_ignoring_case(option, "close")) head.keep_alive = false;
+      if (equal_ignoring_case(option, "keep-alive")) head.asks_keep_alive = true;
     }
   }
   if (head.chunked && head.content_length) return invalid("both Content-Length and Transfer-Encoding are given");
@@ -173,6 +212,7 @@ std::optional<Problem> parse_head(std::string_view block, RequestHead& head) {
   for (std::string_view line = take_line(block); !line.empty(); line = take_line(block)) {
     if (auto problem = parse_field(line, head)) return problem;
   }
+  if (request_line.ends_with('0')) return finish_http_1_0(head);
   if (!head.header(Header::host)) return invalid("the Host header is missing");
   return std::nullopt;
 }
@@ -242,6 +282,8 @@ void ChunkedBody::take_line(std::string_view line, Progress& progress) {
     dropped.chunked = true;  // so that trailers cannot give a length, which RFC 9110 forbids in section 6.5.1
     progress.problem =
         trailer_bytes_ > trailer_bytes_max ? invalid("the trailers are too long") : parse_field(line, dropped);
+    if (has_digest(dropped))
+      progress.problem = Problem{"header-unsupported", "send a digest as a header, not as a trailer"};
   }
 }
 

@@ -8,8 +8,11 @@
 #include "core/limits.h"
 #include "core/text.h"
 #include "http/protocol/charsets.h"
+#include "http/protocol/digests.h"
 #include "http/protocol/field_values.h"
+#include "http/protocol/query_readings.h"
 #include "http/protocol/spellings.h"
+#include "http/server/refusals.h"
 
 namespace armazem::http {
 namespace {
@@ -35,6 +38,12 @@ Route route_of(std::string_view path) noexcept {
 
 bool is_read(Method method) noexcept { return method == Method::get || method == Method::head; }
 
+// /store/?prefix=a is a list. Without such a query, a variable that should hold the key was probably empty.
+bool is_list_with_slash(const Request& request) noexcept {
+  return request.path == key_prefix && request.head.method != Method::put && !request.query.empty() &&
+         !request.query.starts_with("raw");
+}
+
 bool is_one_of(Route route, std::initializer_list<Route> routes) noexcept {
   return std::ranges::find(routes, route) != routes.end();
 }
@@ -49,29 +58,33 @@ bool answers(const Listener& listener, Route route) noexcept {
          !is_one_of(route, {Route::metrics, Route::swagger_ui, Route::cluster, Route::cluster_history, Route::slow});
 }
 
-std::optional<Problem> find_key(Request& request, std::string_view encoded) {
-  auto decoded = percent_decode(encoded);
-  if (!decoded) {
-    return Problem{"percent-encoding-invalid", "a '%' in the key is not followed by two hex digits"};
-  }
-  return parse_key(std::move(*decoded), request.key);
-}
-
-std::optional<Problem> find_operation(Request& request) {
+std::optional<Problem> admit_operation(Request& request) {
   const Result<Version> operation = Version::parse(request.path.substr(operation_prefix.size()));
   if (!operation) return Problem{"version-invalid", operation.error().message};
   request.operation = *operation;
-  constexpr std::string_view parameter = "key=";
-  if (request.query.starts_with(parameter) && request.query.find('&') == request.query.npos) {
-    return find_key(request, request.query.substr(parameter.size()));
+  QueryReadings readings = readings_of(request.query);
+  if (auto problem = parse_operation_query(readings.likely, request.key)) return problem;
+  const auto allowed = [&request](const Key& key) {
+    return Access::still_allowed(request.identity, Right::read, key.text());
+  };
+  std::optional<Key> other;
+  if (readings.other && !parse_operation_query(*readings.other, other) && allowed(*other)) {
+    if (allowed(*request.key)) {
+      request.other_query = std::move(*readings.other);
+    } else {
+      request.key = std::move(other);
+    }
   }
-  return Problem{"query-invalid", "an operation is asked for with ?key=, the key percent-encoded"};
+  return Access::check(request, Right::read, request.key->text());
 }
 
 std::optional<Problem> check_raw(Request& request) {
   if (request.query.empty()) return std::nullopt;
-  request.raw = request.query == "raw" || request.query == "raw=true";
-  if (is_read(request.head.method) && (request.raw || request.query == "raw=false")) return std::nullopt;
+  std::string_view rest = request.query;
+  const auto [name, value] = take_parameter(rest);
+  const auto raw = name == "raw" && rest.empty() ? parse_flag(value.value_or("")) : std::nullopt;
+  request.raw = raw.value_or(false);
+  if (raw && is_read(request.head.method)) return std::nullopt;
   return Problem{"query-invalid",
                  "only ?raw, ?raw=true and ?raw=false are understood, on GET and HEAD; a '?' in a key is written %3F"};
 }
@@ -108,9 +121,21 @@ std::optional<Problem> check_media_type(const Request& request) {
   return std::nullopt;
 }
 
+std::optional<Problem> check_idempotency_key(Request& request) {
+  const auto given = request.head.header(Header::idempotency_key);
+  if (!given) return std::nullopt;
+  if (!is_idempotency_key(*given)) {
+    return Problem{"idempotency-key-invalid", "the Idempotency-Key must be 1 to " +
+                                                  std::to_string(limits::idempotency_key_bytes_max) +
+                                                  " visible ASCII characters"};
+  }
+  request.write.idempotency_key = *given;
+  return std::nullopt;
+}
+
 std::optional<Problem> check_prefix_delete(Request& request) {
-  if (auto problem = parse_list_query(request.query, request.list)) return problem;
-  if (auto problem = Access::check(request, Right::remove, request.list.prefix)) return problem;
+  if (auto problem = admit_list(request, Right::remove)) return problem;
+  if (auto problem = check_idempotency_key(request)) return problem;
   if (request.list.prefix.empty() || request.list.count || !has_only_prefix(request.list)) {
     return Problem{"query-invalid", "a delete of many keys needs a 'prefix', and understands 'after' besides"};
   }
@@ -142,6 +167,10 @@ std::optional<Problem> check_read(Request& request, HybridClock& clock) {
     if (value && !parse_entity_tags(*value)) {
       return Problem{"etag-invalid", "a conditional header needs entity tags in double quotes, or *"};
     }
+  }
+  const auto unmodified_since = request.head.header(Header::if_unmodified_since);
+  if (unmodified_since && !parse_http_date(*unmodified_since)) {
+    return Problem{"etag-invalid", "If-Unmodified-Since needs a date as Last-Modified has it"};
   }
   request.read.strong = asks_past_caches(request.head.header(Header::cache_control).value_or(""));
   return check_token(request.head, clock, request.read.at_least);
@@ -181,14 +210,7 @@ std::optional<Problem> check_write(Request& request, HybridClock& clock) {
     if (!seconds) return Problem{"ttl-invalid", "Armazem-TTL must be " + ttl_rule()};
     request.write.ttl_seconds = *seconds;
   }
-  if (const auto given = request.head.header(Header::idempotency_key)) {
-    if (!is_idempotency_key(*given)) {
-      return Problem{"idempotency-key-invalid", "the Idempotency-Key must be 1 to " +
-                                                    std::to_string(limits::idempotency_key_bytes_max) +
-                                                    " visible ASCII characters"};
-    }
-    request.write.idempotency_key = *given;
-  }
+  if (auto problem = check_idempotency_key(request)) return problem;
   if (const auto prefer = request.head.header(Header::prefer)) {
     const Preferences preferences = parse_prefer(*prefer);
     request.write.wait_seconds = preferences.wait_seconds;
@@ -219,6 +241,7 @@ std::optional<Problem> check_batch(Request& request, HybridClock& clock) {
 }
 
 std::optional<Problem> check_host(const RequestHead& head, const HostNames& names) {
+  if (!head.header(Header::host)) return std::nullopt;  // HTTP/1.0, and no browser: these always send it
   const std::string_view host = head.header(Header::host).value_or(std::string_view());
   if (names.contain(host)) return std::nullopt;
   const std::string name(host.substr(0, host.find(':')));
@@ -242,6 +265,12 @@ void set_body_limit(Request& request, std::size_t value_bytes_max) noexcept {
   }
 }
 
+Task<std::optional<Problem>> write_if_whole(const Services& services, Request& request, Response& response) {
+  if (auto problem = co_await check_digests(request.head, request.body, request.turn)) co_return problem;
+  const auto write = request.route == Route::batch ? run_batch : write_value;
+  co_return co_await write(services, request, response);
+}
+
 // `{"prefix":"…","permissions":[…]}`. A scope has at least one permission.
 void append_scope(std::string& out, const Scope& scope) {
   out.append("{\"prefix\":").append(json_string(scope.prefix)).append(",\"permissions\":[");
@@ -263,7 +292,7 @@ std::optional<Problem> Router::admit(Request& request) const {
   const auto mark = target.find('?');
   request.path = target.substr(0, mark);
   request.query = mark == target.npos ? std::string_view() : target.substr(mark + 1);
-  request.route = route_of(request.path);
+  request.route = is_list_with_slash(request) ? Route::store : route_of(request.path);
   if (!answers(listener, request.route)) request.route = Route::other;
   set_body_limit(request, value_bytes_max);
   if (hosts != nullptr) {
@@ -288,26 +317,24 @@ std::optional<Problem> Router::admit(Request& request) const {
     return problem;
   }
   if (method == Method::options) return std::nullopt;
+  if (is_one_of(request.route, {Route::store_key, Route::store, Route::batch})) {
+    if (auto problem = refuse_what_is_not_obeyed(request)) return problem;
+  }
   switch (request.route) {
     case Route::store_key: {
-      if (auto problem = find_key(request, request.path.substr(key_prefix.size()))) return problem;
+      if (auto problem = decode_key(request.path.substr(key_prefix.size()), request.key)) return problem;
       const Right right = method == Method::put ? Right::write : method == Method::remove ? Right::remove : Right::read;
       if (auto problem = Access::check(request, right, request.key->text())) return problem;
       if (auto problem = check_raw(request)) return problem;
       return is_read(method) ? check_read(request, clock) : check_write(request, clock);
     }
     case Route::store:
-      if (is_read(method)) {
-        if (auto problem = parse_list_query(request.query, request.list)) return problem;
-        return Access::check(request, Right::read, request.list.prefix);
-      }
+      if (is_read(method)) return admit_list(request, Right::read);
       if (method == Method::remove) return check_prefix_delete(request);
       if (auto problem = Access::check_somewhere(request, Right::write)) return problem;  // the body names the key
       return check_write(request, clock);
     case Route::batch: return check_batch(request, clock);
-    case Route::operation:
-      if (auto problem = find_operation(request)) return problem;
-      return Access::check(request, Right::read, request.key->text());
+    case Route::operation: return admit_operation(request);
     case Route::cluster:
     case Route::cluster_history:
     case Route::slow:
@@ -354,6 +381,7 @@ Task<std::optional<Problem>> Api::handle(Request& request, Response& response) {
     response.add_header("Allow", allowed_methods(request.route));
     return Task<std::optional<Problem>>(std::nullopt);
   }
+  if (!request.drop_body && has_digest(request.head)) return write_if_whole(services, request, response);
   const bool reads = is_read(method);
   switch (request.route) {
     case Route::store_key:

@@ -33,6 +33,13 @@ constexpr std::size_t body_first_bytes = 64 * 1024;  // then twice what has come
 // Of a client that sends as fast as it is read; then others go first.
 constexpr std::size_t body_turn_bytes = 256 * 1024;
 
+// As a slow request. A watch lasts as long as its client likes. And a client that was not let in, or has no API key
+// where others need one, must not choose what others read.
+bool may_be_noted(const Request& request, const Response& response, const Access* access) noexcept {
+  if (request.route == Route::watch || response.status == 421) return false;
+  return request.identity.key != nullptr || access == nullptr || !access->needs_keys();
+}
+
 }  // namespace
 
 Connection::Connection(io::FileDescriptor socket, const PeerAddress& peer, LoopContext& context)
@@ -330,12 +337,16 @@ std::string_view Connection::append_answer() {
   keep_alive_ = keep_alive_ && !context_.closing;
   out_.append("HTTP/1.1 ").append(status_lines[status_slot(response_.status)].text);
   out_.append(context_.common_headers).append(response_.headers);
-  if (response_.stream != nullptr) {
+  const bool http_1_0 = request_.head.http_1_0;
+  if (response_.stream != nullptr && http_1_0) {
+    keep_alive_ = false;  // without chunks, only the end of the connection can end it
+  } else if (response_.stream != nullptr) {
     out_.append("Transfer-Encoding: chunked\r\n");
   } else if (response_.status != 204 && response_.status != 304) {
     out_.append("Content-Length: ").append(std::to_string(content.size())).append("\r\n");
   }
   if (!keep_alive_) out_.append("Connection: close\r\n");
+  if (keep_alive_ && http_1_0) out_.append("Connection: keep-alive\r\n");
   out_.append("\r\n");
   if (!sends_content()) return {};
   if (content.size() > copy_bytes_max) return content;
@@ -344,9 +355,11 @@ std::string_view Connection::append_answer() {
 }
 
 // One piece at a time: the next is asked for when the last has left, so a slow reader holds one piece of memory. A
-// stream that fails ends the connection without the last chunk, and the client knows that something is missing.
+// stream that fails ends the connection without the last chunk, and the client knows that something is missing. With
+// HTTP/1.0 only the content tells: a list has a last line.
 Task<void> Connection::send_stream() {
   if (context_.stopping) stop_stream();
+  const bool chunked = !request_.head.http_1_0;
   std::string piece;
   for (bool more = true; more && !lost_;) {
     enter(Phase::writing, context_.options.write_timeout);
@@ -366,14 +379,14 @@ Task<void> Connection::send_stream() {
     }
     piece = std::move(*next);
     more = !piece.empty();
-    if (more) {
+    if (more && chunked) {
       char size[2 * sizeof(std::size_t)];
       const auto digits = std::to_chars(size, std::end(size), piece.size(), 16);
       out_.append(size, digits.ptr).append("\r\n");
+      piece.append("\r\n");
     }
-    piece.append("\r\n");
   }
-  if (!lost_) out_.append("0\r\n\r\n");
+  if (!lost_ && chunked) out_.append("0\r\n\r\n");
 }
 
 void Connection::finish_request() {
@@ -384,9 +397,7 @@ void Connection::finish_request() {
   context_.metrics.count(request_.route, method, response_.status, static_cast<std::uint64_t>(spent.count()));
   if (response_.status >= 500 || log::enabled(log::Level::debug)) log_request(spent);
   SlowRequests* const slow = context_.options.slow_requests;
-  // A watch lasts as long as its client likes. And clients without a valid API key must not choose what others read.
-  const bool noted = request_.route != Route::watch && response_.status != 401;
-  if (slow != nullptr && spent >= slow->limit() && noted) {
+  if (slow != nullptr && spent >= slow->limit() && may_be_noted(request_, response_, context_.api.router.access)) {
     slow->add(request_, response_, request_id(), times_, !std::exchange(context_.slow_logged, true));
   }
   times_ = {};
@@ -439,11 +450,12 @@ void Connection::allow_origin() {
     response_.headers.append(
         "Access-Control-Allow-Methods: GET, HEAD, PUT, POST, DELETE\r\n"
         "Access-Control-Allow-Headers: Authorization, Content-Type, Cache-Control, If-Match, If-None-Match, Range, "
+        "If-Range, If-Unmodified-Since, Content-Digest, Repr-Digest, Digest, Content-MD5, "
         "Prefer, Idempotency-Key, Last-Event-ID, X-Request-Id, traceparent, Armazem-TTL, Armazem-Min-Version\r\n"
         "Access-Control-Max-Age: 7200\r\n");
   } else {
     response_.headers.append(
-        "Access-Control-Expose-Headers: ETag, Location, Retry-After, Content-Range, Date, X-Request-Id, "
+        "Access-Control-Expose-Headers: ETag, Location, Retry-After, Content-Range, Date, Age, X-Request-Id, "
         "Preference-Applied, Armazem-Version, Armazem-Source, Armazem-Expires\r\n");
   }
 }

@@ -117,7 +117,7 @@ TEST_F(RouterTest, Queries) {
   EXPECT_FALSE(admit("GET", "/store/k?raw=false")->request.raw);
   EXPECT_EQ(slug("GET", "/store/k?raw=false"), "admitted");
   EXPECT_EQ(slug("GET", "/store/k?"), "admitted");
-  for (const char* query : {"raw=", "raw=1", "Raw", "raw&raw", "x", "=", "?raw", "raw=true&x=1", "%72aw"}) {
+  for (const char* query : {"raw=2", "Raw", "raw&raw", "x", "=", "?raw", "raw=true&x=1", "%72aw"}) {
     EXPECT_EQ(slug("GET", "/store/k?" + std::string(query)), "query-invalid") << query;
   }
   for (const char* method : {"PUT", "DELETE"}) EXPECT_EQ(slug(method, "/store/k?raw"), "query-invalid") << method;

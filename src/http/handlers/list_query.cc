@@ -1,0 +1,141 @@
+// The query of a list, a count or a delete of many keys.
+#include <map>
+#include <utility>
+
+#include "core/list_cursor.h"
+#include "core/text.h"
+#include "http/access/access.h"
+#include "http/handlers/handlers.h"
+#include "http/protocol/field_values.h"
+#include "http/protocol/query_readings.h"
+#include "http/protocol/spellings.h"
+
+namespace armazem::http {
+namespace {
+
+std::optional<Problem> decode_prefix(std::string_view name, std::string_view encoded, std::string& into) {
+  auto decoded = percent_decode(encoded);
+  if (!decoded) {
+    return Problem{"percent-encoding-invalid",
+                   "a '%' in the " + std::string(name) + " is not followed by two hex digits"};
+  }
+  if (decoded->size() > limits::key_bytes_max) {
+    return Problem{"query-invalid", "the " + std::string(name) + " is longer than a key may be"};
+  }
+  into = std::move(*decoded);
+  return std::nullopt;
+}
+
+// `by_delimiter`: only keys count that the delimiter groups.
+Task<Result<bool>> finds_keys(const Services& services, const Request& request, const ListQuery& query,
+                              bool by_delimiter) {
+  const Deadline deadline = Deadline::after(request.begun, services.store_timeout);
+  ListRequest asked;
+  asked.prefix = query.prefix;
+  asked.entries_max = 1;
+  asked.keys_only = true;
+  asked.prefixes_only = by_delimiter;
+  if (by_delimiter) asked.delimiter = query.delimiter;
+  while (!deadline.expired(MonotonicClock::now())) {
+    const Result<ListPage> page = co_await read_list_page(services, request, asked, deadline);
+    if (!page) co_return fail(page.error());
+    const bool found = !page->entries.empty() || !page->prefixes.empty();
+    if (found || !page->next_after) co_return found;
+    asked.after = page->next_after;
+  }
+  co_return fail(ErrorCode::overloaded, "finding out what '+' means took too long; write %20 or %2B for it");
+}
+
+}  // namespace
+
+bool has_only_prefix(const ListQuery& query) {
+  return query ==
+         ListQuery{.prefix = query.prefix, .after = query.after, .limit = {}, .delimiter = {}, .count = query.count};
+}
+
+std::optional<Problem> parse_list_query(std::string_view query, ListQuery& into) {
+  const auto invalid = [](std::string detail) { return Problem{"query-invalid", std::move(detail)}; };
+  std::map<std::string_view, std::optional<std::string_view>> given{
+      {"prefix", {}},    {"after", {}},     {"limit", {}},         {"values", {}},
+      {"delimiter", {}}, {"keys_only", {}}, {"prefixes_only", {}}, {"count", {}}};
+  while (!query.empty()) {
+    const auto [name, value] = take_parameter(query);
+    const auto parameter = given.find(name);
+    if (parameter == given.end()) {
+      return invalid(
+          "a list understands prefix, after, limit, keys_only, values, delimiter, prefixes_only and count, joined by "
+          "'&'");
+    }
+    if (parameter->second) return invalid("the parameter '" + std::string(name) + "' appears twice");
+    parameter->second = value.value_or("");
+    const bool is_flag = name.ends_with("_only") || name == "count";
+    if (is_flag && !parse_flag(value.value_or(""))) return invalid("'" + std::string(name) + "' is true or false");
+  }
+  const auto is_set = [&given](std::string_view flag) { return parse_flag(given[flag].value_or("false")) == true; };
+  into.keys_only = is_set("keys_only");
+  into.prefixes_only = is_set("prefixes_only");
+  into.count = is_set("count");
+  if (auto problem = decode_prefix("prefix", given["prefix"].value_or(""), into.prefix)) return problem;
+  if (auto problem = decode_prefix("delimiter", given["delimiter"].value_or(""), into.delimiter)) return problem;
+  if (given["delimiter"] && (into.delimiter.empty() || !is_utf8(into.delimiter))) {
+    return invalid("'delimiter' is one character or more of UTF-8");
+  }
+  if (const std::string_view after = given["after"].value_or(""); !after.empty()) {
+    into.after = decode_list_cursor(into.prefix, after);
+    if (!into.after) {
+      return Problem{"cursor-invalid", "'after' takes the 'next' of a page of the same prefix, as it came"};
+    }
+  }
+  if (const auto limit = given["limit"]) {
+    const std::int64_t entries = parse_whole_number(*limit).value_or(0);
+    into.limit = static_cast<std::size_t>(entries);
+    if (entries < 1 || std::cmp_greater(entries, limits::scan_entries_max)) {
+      return invalid("'limit' is a number from 1 to " + std::to_string(limits::scan_entries_max));
+    }
+  }
+  if (into.prefixes_only && into.delimiter.empty()) return invalid("'prefixes_only' needs a 'delimiter'");
+  const std::string_view values = given["values"].value_or("readable");
+  into.base64 = values == "base64";
+  if (!into.base64 && values != "readable") return invalid("'values' is readable or base64");
+  if (into.count && !has_only_prefix(into)) return invalid("'count' goes with 'prefix' and 'after' only");
+  return std::nullopt;
+}
+
+std::optional<Problem> admit_list(Request& request, Right right) {
+  QueryReadings readings = readings_of(request.query);
+  std::optional<Problem> problem = parse_list_query(readings.likely, request.list);
+  const auto allowed = [&](const ListQuery& query) {
+    return Access::still_allowed(request.identity, right, query.prefix);
+  };
+  ListQuery other;
+  if (readings.other && !parse_list_query(*readings.other, other) && allowed(other)) {
+    if (!problem && allowed(request.list)) {
+      request.other_query = std::move(*readings.other);
+    } else if (problem || readings.even || right == Right::read) {  // the cursor or the API key tells
+      request.list = std::move(other);
+      problem.reset();
+    }
+  }
+  return problem ? problem : Access::check(request, right, request.list.prefix);
+}
+
+Task<std::optional<Problem>> choose_reading(const Services& services, Request& request) {
+  ListQuery other;
+  if (auto problem = parse_list_query(std::exchange(request.other_query, {}), other)) co_return problem;
+  const bool by_delimiter = other.prefix == request.list.prefix;
+  const Result<bool> other_has_keys = co_await finds_keys(services, request, other, by_delimiter);
+  if (!other_has_keys) co_return problem_of(other_has_keys.error());
+  if (!*other_has_keys) co_return std::nullopt;
+  const Result<bool> has_keys = co_await finds_keys(services, request, request.list, by_delimiter);
+  if (!has_keys) co_return problem_of(has_keys.error());
+  // Keys that the client has probably not named are shown, but never deleted.
+  if (*has_keys || (request.head.method == Method::remove && !readings_of(request.query).even)) {
+    co_return Problem{"query-invalid",
+                      "a '+' in the query may be a space or a plus sign, and that decides which keys are meant; write "
+                      "%20 for a space or %2B for a plus sign"};
+  }
+  request.list = std::move(other);
+  co_return std::nullopt;
+}
+
+}  // namespace armazem::http
