@@ -1,4 +1,5 @@
 """The TypeScript library: its own tests (clients/typescript/test), its package, and the examples of its documents."""
+import contextlib
 import os
 import re
 import shutil
@@ -9,6 +10,7 @@ import pytest
 
 from support import api_keys, npm
 from support.commands import url_of
+from support.front_proxy import NGINX, nginx_before
 from support.server import ROOT, Server
 from support.wait import SCALE
 
@@ -56,7 +58,8 @@ def guarded(server, tmp_path):
 
 
 def test_of_the_library(tsc, server, guarded):
-    run("npm", "test", ARMAZEM_URL=url_of(server), **guarded)
+    with nginx_before(server.address) if NGINX else contextlib.nullcontext("") as proxy:
+        run("npm", "test", ARMAZEM_URL=url_of(server), ARMAZEM_NGINX_URL=proxy, **guarded)
 
 
 def test_a_watch_continues_after_a_restart(project, start_server, make_client):

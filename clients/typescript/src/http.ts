@@ -1,3 +1,4 @@
+import { addressOf, authorizationFields } from './arguments.js';
 import {
   ArmazemError, Conflict, Forbidden, KeyRequired, type Problem, Refused, TooOld, Unreachable,
 } from './errors.js';
@@ -30,10 +31,9 @@ export class Http {
   readonly #url: string;
   readonly #headers: Record<string, string>;
 
-  constructor(url: string, apiKey: string | undefined, readonly timeout: number) {
-    this.#url = new URL(url).href.replace(/\/$/, '');
-    if (this.#url.endsWith('/store')) throw new TypeError(`${url}: leave out /store, which every request adds.`);
-    this.#headers = apiKey ? { Authorization: `Bearer ${apiKey}` } : {};
+  constructor(url: string | URL, apiKey: string | undefined, readonly timeout: number) {
+    this.#url = addressOf(url);
+    this.#headers = authorizationFields(apiKey);
   }
 
   /** Returns successes, and 404 if the key does not exist. */

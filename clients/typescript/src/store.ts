@@ -1,13 +1,16 @@
+import {
+  checkOptions, checkStoreOptions, conditionFields, expiryFields, type Fields, textOf, timeoutOf, versionIn,
+} from './arguments.js';
 import { ArmazemError, Conflict, TooOld } from './errors.js';
 import { events } from './events.js';
 import { type Answer, Http, sleep, urn } from './http.js';
-import { decode, type Embedded, embedded, encode } from './values.js';
+import { decode, type Embedded, embedded, encode, type Encoded, encodeLike } from './values.js';
 
 export * from './errors.js';
 
 export interface StoreOptions {
   /** Of a server, or of the proxy in front of a cluster. */
-  url?: string;
+  url?: string | URL;
   apiKey?: string;
   /** How many milliseconds an operation may take, including its repetitions. */
   timeout?: number;
@@ -36,8 +39,6 @@ export type Change<T = unknown> =
   /** The watch has begun, or has lost changes. Read the keys; all later changes follow. */
   | { type: 'reset' };
 
-type Fields = Record<string, string>;
-
 // Enough for the keys that a program works with at the same time; a few MiB.
 const versions_max = 10_000;
 
@@ -49,35 +50,36 @@ export class Store {
   readonly #http: Http;
   readonly #versions = new Map<string, string>();  // the newest known version of each key, last used last
 
-  constructor({ url = 'http://127.0.0.1:8000', apiKey, timeout = 10_000 }: StoreOptions = {}) {
-    this.#http = new Http(url, apiKey, timeout);
+  constructor(options: StoreOptions = {}) {
+    checkStoreOptions(options);
+    const { url = 'http://127.0.0.1:8000', apiKey, timeout = 10_000 } = options;
+    this.#http = new Http(url, apiKey, timeoutOf(timeout));
   }
 
   /** Returns null if the key does not exist. */
-  get<T = unknown>(key: string): Promise<Entry<T> | null> {
-    return this.#read(key, {});
+  async get<T = unknown>(key: string): Promise<Entry<T> | null> {
+    return (await this.#read<T>(textOf('key', key), {}))?.entry ?? null;
   }
 
   /**
    * Stores a Uint8Array as it is, a string as text, and anything else as JSON. Returns the new version. Throws Conflict
    * if `ifVersion` or `ifAbsent` does not hold.
    */
-  async put(key: string, value: unknown, { ttl, ...conditions }: PutOptions = {}): Promise<string> {
-    const { type, body } = encode(value);
-    const headers: Fields = { ...fieldsOf(conditions), 'Content-Type': type };
-    if (ttl !== undefined) headers['Armazem-TTL'] = String(ttl);
-    return headerOf(await this.#write('PUT', key, headers, body), 'Armazem-Version');
+  async put(key: string, value: unknown, options: PutOptions = {}): Promise<string> {
+    checkOptions('put()', options, ['ttl', 'ifVersion', 'ifAbsent']);
+    return this.#put(textOf('key', key), encode(value), { ...expiryFields(options.ttl), ...conditionFields(options) });
   }
 
   /** Returns whether the key existed; also true if a cluster could only queue the delete. */
-  async delete(key: string, { ifVersion }: { ifVersion?: string } = {}): Promise<boolean> {
-    const { status } = await this.#write('DELETE', key, fieldsOf({ ifVersion }));
+  async delete(key: string, options: { ifVersion?: string } = {}): Promise<boolean> {
+    checkOptions('delete()', options, ['ifVersion']);
+    const { status } = await this.#write('DELETE', textOf('key', key), conditionFields(options));
     return status !== 404;
   }
 
   /** All keys that begin with `prefix`, in byte order. */
   async* keys(prefix = ''): AsyncGenerator<string> {
-    const path = `/store?keys_only&limit=1000&prefix=${encodeURIComponent(prefix)}`;
+    const path = `/store?keys_only&limit=1000&prefix=${encodeURIComponent(textOf('prefix', prefix))}`;
     let after = '';
     do {
       const { response, body } = await this.#http.request({ path: path + after });
@@ -91,15 +93,21 @@ export class Store {
   /**
    * Replaces a value by what `change` returns for it (null if the key does not exist), and returns the new value. If
    * another client writes the key meanwhile, calls `change` again with the newer value, so no change is lost. Throws
-   * Conflict if others are still faster after the store's timeout.
+   * Conflict if others are still faster after the store's timeout. The Content-Type stays if text remains text, JSON
+   * remains JSON, or bytes remain bytes.
    */
-  async update<T>(key: string, change: (old: T | null) => T | Promise<T>, { ttl }: { ttl?: number } = {}): Promise<T> {
+  async update<T>(key: string, change: (old: T | null) => T | Promise<T>, options: { ttl?: number } = {}): Promise<T> {
+    checkOptions('update()', options, ['ttl']);
+    key = textOf('key', key);
+    const expiry = expiryFields(options.ttl);
     const deadline = Date.now() + this.#http.timeout;
     for (let pause = 10; ; pause = Math.min(2 * pause, 1_000)) {
       const old = await this.#read<T>(key, { 'Cache-Control': 'no-cache' });
-      const value = await change(old && old.value);
+      const value = await change(old && old.entry.value);
+      const encoded = old ? encodeLike(value, { type: old.entry.contentType, body: old.body }) : encode(value);
+      const condition = conditionFields(old ? { ifVersion: old.entry.version } : { ifAbsent: true });
       try {
-        await this.put(key, value, old ? { ttl, ifVersion: old.version } : { ttl, ifAbsent: true });
+        await this.#put(key, encoded, { ...expiry, ...condition });
         return value;
       } catch (error) {
         const wait = Math.random() * pause;
@@ -113,8 +121,10 @@ export class Store {
    * The changes of all keys that begin with `prefix`, until `signal` aborts. Begins with a `reset`. Continues after a
    * broken connection without losing a change, however long the server is unavailable.
    */
-  async* watch<T = unknown>(prefix = '', { signal }: { signal?: AbortSignal } = {}): AsyncGenerator<Change<T>> {
-    const path = `/watch?prefix=${encodeURIComponent(prefix)}`;
+  async* watch<T = unknown>(prefix = '', options: { signal?: AbortSignal } = {}): AsyncGenerator<Change<T>> {
+    checkOptions('watch()', options, ['signal']);
+    const { signal } = options;
+    const path = `/watch?prefix=${encodeURIComponent(textOf('prefix', prefix))}`;
     let lastId: string | undefined;
     while (!signal?.aborted) {
       const [headers, deadline]: [Fields, number?] = lastId ? [{ 'Last-Event-ID': lastId }, Infinity] : [{}];
@@ -146,15 +156,19 @@ export class Store {
     return { type: 'put', key, version, value: embedded(entry) as T | undefined };
   }
 
-  async #read<T>(key: string, fields: Fields): Promise<Entry<T> | null> {
+  async #read<T>(key: string, fields: Fields): Promise<{ entry: Entry<T>; body: Uint8Array } | null> {
     const { response, body } = await this.#request('GET', key, fields);
     if (response.status === 404) return null;
-    const version = headerOf(response, 'ETag').slice(1, 37);  // without quotes and '-gzip'
+    const version = versionIn(headerOf(response, 'ETag'));
     const contentType = headerOf(response, 'Content-Type');
     const expires = response.headers.get('Armazem-Expires');
     const expiresAt = expires ? new Date(expires) : null;
     this.#remember(key, version);
-    return { value: decode(contentType, body) as T, version, contentType, expiresAt };
+    return { entry: { value: decode(contentType, body) as T, version, contentType, expiresAt }, body };
+  }
+
+  async #put(key: string, { type, body }: Encoded, fields: Fields): Promise<string> {
+    return headerOf(await this.#write('PUT', key, { ...fields, 'Content-Type': type }, body), 'Armazem-Version');
   }
 
   /** Returns when the write is applied, or at least durable in a queue (202). */
@@ -186,13 +200,6 @@ export class Store {
     this.#versions.set(key, version > known ? version : known);  // versions of one key are ordered as text
     if (this.#versions.size > versions_max) this.#versions.delete(this.#versions.keys().next().value!);
   }
-}
-
-function fieldsOf({ ifVersion, ifAbsent }: PutOptions): Fields {
-  return {
-    ...(ifVersion !== undefined && { 'If-Match': `"${ifVersion}"` }),
-    ...(ifAbsent && { 'If-None-Match': '*' }),
-  };
 }
 
 function pathOf(key: string): string {

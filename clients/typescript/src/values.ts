@@ -1,19 +1,69 @@
 // How values are stored: text as text/plain, bytes as application/octet-stream, everything else as JSON. Reads decide
 // by the Content-Type, so a value comes back as it was stored.
 
-const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+import { hasLoneSurrogate, kindOf } from './arguments.js';
+import { inUtf8, textIn } from './charsets.js';
 
-export function encode(value: unknown): { type: string; body: Uint8Array } {
+export interface Encoded {
+  type: string;
+  body: Uint8Array;
+}
+
+export function encode(value: unknown): Encoded {
   const bytes = bytesOf(value);
   if (bytes) return { type: 'application/octet-stream', body: bytes };
-  if (typeof value === 'string') return { type: 'text/plain; charset=utf-8', body: new TextEncoder().encode(value) };
-  // JSON has no form of these, and JSON.stringify() would lose what is in them.
-  const lost = value instanceof Blob || value instanceof Map || value instanceof Set || Number.isNaN(value);
-  if (lost || value === Infinity || value === -Infinity) throw new TypeError(`${value} cannot be stored as JSON.`);
+  if (typeof value !== 'string') return { type: 'application/json', body: jsonOf(value) };
+  if (hasLoneSurrogate(value)) throw new TypeError('The text has half of a character (a lone surrogate).');
+  return { type: 'text/plain; charset=utf-8', body: new TextEncoder().encode(value) };
+}
+
+/** As encode(), but a value of the same kind as the old one keeps its Content-Type, such as text/html. */
+export function encodeLike(value: unknown, old: Encoded): Encoded {
+  const encoded = encode(value);
+  const oldValue = decode(old.type, old.body);
+  const [isBytes, wasBytes] = [bytesOf(value), bytesOf(oldValue)];
+  if (isBytes || wasBytes) return isBytes && wasBytes ? { ...encoded, type: old.type } : encoded;
+  if ((typeof value === 'string') !== (typeof oldValue === 'string')) return encoded;
+  if (!isJson(old.type)) return { ...encoded, type: inUtf8(old.type) };
+  const body = typeof value === 'string' ? jsonOf(value) : encoded.body;
+  refuseRounded(textIn(old.type, old.body), new TextDecoder().decode(body));
+  return { type: inUtf8(old.type), body };
+}
+
+/** JSON.parse() rounds large whole numbers, such as ids of 64 bits. Written back, they would be other ids. */
+function refuseRounded(oldJson: string, newJson: string) {
+  const largeIn = (json: string) => (json.match(/"[^"\\]*(?:\\.[^"\\]*)*"|[-+.\deE]+/g) ?? [])
+    .filter((token) => /^-?(\d{16,}|[\d.]+e\+\d+)$/.test(token));
+  const written = new Set(largeIn(newJson));
+  for (const number of largeIn(oldJson)) {
+    const rounded = JSON.stringify(Number(number));
+    if (!number.includes('e') && rounded !== number && written.has(rounded)) {
+      throw new TypeError('The stored JSON has a whole number above 2^53, which update() would write back rounded.');
+    }
+  }
+}
+
+function jsonOf(value: unknown): Uint8Array {
   // null and undefined are usually the result of a function without `return`. Functions have no JSON.
-  const json = value === null ? undefined : JSON.stringify(value);
-  if (json === undefined) throw new TypeError(`${value} is not a value. To remove a key, use delete().`);
-  return { type: 'application/json', body: new TextEncoder().encode(json) };
+  const json = value === null ? undefined : JSON.stringify(value, refuseLost);
+  if (json === undefined) throw new TypeError(`${kindOf(value)} is not a value. To remove a key, use delete().`);
+  return new TextEncoder().encode(json);
+}
+
+/** A replacer for JSON.stringify(), which would write null or {} for what JSON has no form of. */
+function refuseLost(this: Record<string, unknown>, name: string, value: unknown): unknown {
+  const lost = value === null && this[name] instanceof Date ? 'Invalid Date' : lostIn(value);
+  if (!lost) return value;
+  const advice = lost === 'Promise' ? ' Is an await missing?' : '';
+  throw new TypeError(`${lost}${name && ` in "${name}"`} cannot be stored as JSON.${advice}`);
+}
+
+function lostIn(value: unknown): string | undefined {
+  if (typeof value === 'number') return Number.isFinite(value) ? undefined : String(value);
+  if (typeof value !== 'object' || value === null) return undefined;
+  const kind = kindOf(value);
+  if (['Object', 'Array', 'String', 'Number', 'Boolean'].includes(kind)) return undefined;
+  return ArrayBuffer.isView(value) || value instanceof Blob || Object.keys(value).length === 0 ? kind : undefined;
 }
 
 function bytesOf(value: unknown): Uint8Array | undefined {
@@ -24,9 +74,9 @@ function bytesOf(value: unknown): Uint8Array | undefined {
 /** Bytes that are not what their type says stay bytes. */
 export function decode(type: string, body: Uint8Array): unknown {
   try {
-    if (isJson(type)) return JSON.parse(utf8.decode(body));
-    if (isText(type)) return utf8.decode(body);
-  } catch { /* not JSON, or not UTF-8 */ }
+    if (isJson(type)) return JSON.parse(textIn(type, body).replace(/^\ufeff/, ''));
+    if (isText(type)) return textIn(type, body);
+  } catch { /* not JSON, or not in its character set */ }
   return body;
 }
 
@@ -38,8 +88,8 @@ export interface Embedded {
 
 /** The value in an event, where the server has already decoded JSON and text. Undefined if it is left out. */
 export function embedded({ content_type: type, value, value_base64: base64 }: Embedded): unknown {
-  if (base64 !== undefined) return Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0));
-  return value === undefined || isJson(type) || isText(type) ? value : new TextEncoder().encode(value as string);
+  if (base64 !== undefined) return decode(type, Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0)));
+  return value === undefined || isJson(type) ? value : decode(type, new TextEncoder().encode(value as string));
 }
 
 const isJson = (type: string) => /^application\/([^;]+\+)?json\b/i.test(type);

@@ -10,14 +10,15 @@ import time
 import uuid
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 from http.client import HTTPException
 from typing import Any, Callable, Optional
 from urllib.parse import quote
 
+from .arguments import NOT_GIVEN, NotGiven, condition_headers, expiry_headers, text_of, version_in
 from .errors import Conflict, Refused
 from .transport import URN, Answer, Transport
-from .values import decode, embedded, encode
+from .values import decode, embedded, encode, encode_like
 
 # Enough for the keys that a program works with at the same time; a few MiB.
 VERSIONS_MAX = 10_000
@@ -50,7 +51,8 @@ class Store:
     `timeout` is how many seconds an operation may take, including its repetitions.
     """
 
-    def __init__(self, url: str = "http://127.0.0.1:8000", api_key: Optional[str] = None, timeout: float = 10.0):
+    def __init__(self, url: str = "http://127.0.0.1:8000", api_key: Optional[str] = None,
+                 timeout: float | timedelta = 10.0):
         self._transport = Transport(url, api_key, timeout)
         self._versions: dict[str, str] = {}  # the newest known version of each key, last used last
         self._mutex = threading.Lock()
@@ -67,24 +69,25 @@ class Store:
 
     def get(self, key: str) -> Optional[Entry]:
         """Returns None if the key does not exist."""
-        return self._read(key, {})
+        return self._read(text_of("key", key), {})
 
-    def put(self, key: str, value: Any, *, ttl: Optional[int] = None, if_version: Optional[str] = None,
-            if_absent: bool = False) -> str:
+    def put(self, key: str, value: Any, *, ttl: float | timedelta | None = None,
+            if_version: str | NotGiven | None = NOT_GIVEN, if_absent: bool = False) -> str:
         """Stores `bytes` as they are, a `str` as text, and anything else as JSON. Returns the new version.
 
         The key expires after `ttl` seconds; without it, the key stays for ever. Raises Conflict if `if_version` or
         `if_absent` does not hold."""
-        return self._put(key, value, ttl, if_version, if_absent, self._transport.deadline())
+        headers = {**expiry_headers(ttl), **condition_headers(if_version, if_absent)}
+        return self._put(text_of("key", key), *encode(value), headers, self._transport.deadline())
 
-    def delete(self, key: str, *, if_version: Optional[str] = None) -> bool:
+    def delete(self, key: str, *, if_version: str | NotGiven | None = NOT_GIVEN) -> bool:
         """Returns whether the key existed; also True if a cluster could only queue the delete."""
-        headers = {} if if_version is None else {"If-Match": f'"{if_version}"'}
-        return self._write("DELETE", key, headers, None, self._transport.deadline()).status != 404
+        headers = condition_headers(if_version)
+        return self._write("DELETE", text_of("key", key), headers, None, self._transport.deadline()).status != 404
 
     def keys(self, prefix: str = "") -> Iterator[str]:
         """All keys that begin with `prefix`, in byte order."""
-        path = f"/store?keys_only&limit=1000&prefix={quote(prefix, safe='')}"
+        path = f"/store?keys_only&limit=1000&prefix={quote(text_of('prefix', prefix), safe='')}"
         after = ""
         while True:
             answer = self._transport.request("GET", path + after, {})
@@ -95,17 +98,21 @@ class Store:
                 return
             after = "&after=" + page["next"]
 
-    def update(self, key: str, change: Callable[[Any], Any], *, ttl: Optional[int] = None) -> Any:
+    def update(self, key: str, change: Callable[[Any], Any], *, ttl: float | timedelta | None = None) -> Any:
         """Replaces a value by what `change` returns for it (None if the key does not exist), and returns the new value.
 
-        If another client writes the key meanwhile, calls `change` again with the newer value, so no change is lost."""
+        If another client writes the key meanwhile, calls `change` again with the newer value, so no change is lost.
+        The Content-Type stays if text remains text, JSON remains JSON, or bytes remain bytes."""
+        key, expiry = text_of("key", key), expiry_headers(ttl)
         deadline = self._transport.deadline()
         pause = 0.01
         while True:
             old = self._read(key, {"Cache-Control": "no-cache"}, deadline)
             value = change(old.value if old else None)
+            content_type, body = encode_like(value, old.content_type, old.value) if old else encode(value)
+            condition = condition_headers(old.version if old else None, old is None)
             try:
-                self._put(key, value, ttl, old.version if old else None, old is None, deadline)
+                self._put(key, content_type, body, {**expiry, **condition}, deadline)
                 return value
             except Conflict:
                 wait = random.uniform(0, pause)
@@ -117,12 +124,12 @@ class Store:
     def watch(self, prefix: str = "") -> Iterator[Change]:
         """The changes of all keys that begin with `prefix`, without end. Begins with a `reset`. Continues after a broken
         connection without losing a change, however long the server is unavailable."""
-        path = f"/watch?prefix={quote(prefix, safe='')}"
+        path = f"/watch?prefix={quote(text_of('prefix', prefix), safe='')}"
         last_id = ""
         while True:
             headers, deadline = ({"Last-Event-ID": last_id}, math.inf) if last_id else ({}, None)
             answer = self._transport.request("GET", path, headers, deadline=deadline, is_stream=True)
-            with contextlib.closing(answer.connection), contextlib.suppress(OSError, HTTPException):
+            with contextlib.closing(answer), contextlib.suppress(OSError, HTTPException):
                 answer.header("Content-Type", "text/event-stream")
                 for event in _events(answer.response):
                     # Not earlier: without an id, a broken connection would lose what happens while the caller reads the keys.
@@ -144,22 +151,14 @@ class Store:
         answer = self._request("GET", key, headers, None, deadline)
         if answer.status == 404:
             return None
-        version = answer.header("ETag").strip('"')
+        version = version_in(answer.header("ETag"))
         self._remember(key, version)
         content_type, expires = answer.header("Content-Type"), answer.headers["Armazem-Expires"]
         expires_at = datetime.fromisoformat(expires.replace("Z", "+00:00")) if expires else None
         return Entry(decode(content_type, answer.body), version, content_type, expires_at)
 
-    def _put(self, key: str, value: Any, ttl: Optional[int], if_version: Optional[str], if_absent: bool,
-             deadline: float) -> str:
-        content_type, body = encode(value)
-        headers = {"Content-Type": content_type}
-        if ttl is not None:
-            headers["Armazem-TTL"] = str(ttl)
-        if if_version is not None:
-            headers["If-Match"] = f'"{if_version}"'
-        if if_absent:
-            headers["If-None-Match"] = "*"
+    def _put(self, key: str, content_type: str, body: bytes, headers: dict[str, str], deadline: float) -> str:
+        headers = {**headers, "Content-Type": content_type}
         return self._write("PUT", key, headers, body, deadline).header("Armazem-Version")
 
     def _write(self, method: str, key: str, headers: dict[str, str], body: Optional[bytes], deadline: float) -> Answer:

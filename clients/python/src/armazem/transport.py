@@ -7,11 +7,13 @@ import os
 import random
 import time
 from collections import deque
+from datetime import timedelta
 from email.message import Message
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 from typing import Any, NamedTuple, Optional
 from urllib.parse import urlsplit
 
+from .arguments import authorization_headers, text_of, timeout_of
 from .errors import ArmazemError, Conflict, Forbidden, KeyRequired, Refused, TooOld, Unreachable
 
 PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX = 0.05, 2.0
@@ -28,7 +30,7 @@ class Answer(NamedTuple):
     status: int
     headers: Message
     body: bytes
-    # Of a stream, which the caller reads from `response`, and ends by closing `connection`.
+    # Of a stream, which the caller reads from `response`, and ends with `close()`.
     response: HTTPResponse
     connection: HTTPConnection
 
@@ -39,21 +41,25 @@ class Answer(NamedTuple):
             raise TooOld(f"The server does not answer like Armazém: {name} is {value}.")
         return value
 
+    def close(self) -> None:
+        self.response.close()  # after `Connection: close`, it owns the socket
+        self.connection.close()
+
 
 class Transport:
     """Several threads may use it."""
 
-    def __init__(self, url: str, api_key: Optional[str], timeout: float):
-        parts = urlsplit(url)
+    def __init__(self, url: str, api_key: Optional[str], timeout: float | timedelta):
+        parts = urlsplit(text_of("url", url).strip())
         if parts.scheme not in ("http", "https") or not parts.hostname:
-            raise ValueError(f"{url!r} is not an address like http://127.0.0.1:8000.")
-        self.timeout = timeout
-        self._url = url
+            raise ValueError("url is not an address like http://127.0.0.1:8000.")  # not shown: it may be the API key
+        self.timeout = timeout_of(timeout)
+        self._url = f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}{parts.path}"  # for messages: no password
         self._connection_type = HTTPSConnection if parts.scheme == "https" else HTTPConnection
         self._host, self._port, self._path = parts.hostname, parts.port, parts.path.rstrip("/")
         if self._path.endswith("/store"):
-            raise ValueError(f"{url!r}: leave out /store, which every request adds.")
-        self._headers = {"Authorization": f"Bearer {api_key}"} if api_key else {}
+            raise ValueError(f"{self._url!r}: leave out /store, which every request adds.")
+        self._headers = authorization_headers(api_key)
         self._idle: deque[tuple[HTTPConnection, int, float]] = deque()  # with their process, and since when
 
     def deadline(self) -> float:
@@ -92,9 +98,10 @@ class Transport:
                 connection.sock.settimeout(timeout)
             with contextlib.suppress(BrokenPipeError):  # the server refuses a large value before it has read all of it
                 connection.request(method, self._path + path, body, {**self._headers, **headers})
+            sock = connection.sock  # the connection forgets it if the answer has `Connection: close`
             response = connection.getresponse()
             if is_stream and response.status == 200:
-                connection.sock.settimeout(SILENCE_SECONDS_MAX)
+                sock.settimeout(SILENCE_SECONDS_MAX)
                 return Answer(200, response.headers, b"", response, connection)
             answer = Answer(response.status, response.headers, response.read(), response, connection)
         except BaseException as failure:

@@ -3,8 +3,15 @@ the Content-Type, so a value comes back as it was stored."""
 from __future__ import annotations
 
 import base64
+import codecs
+import contextlib
 import json
+import re
 from typing import Any
+
+_CHARSET = re.compile(r'(;\s*charset\s*=\s*)"?([^\s";]*)"?', re.IGNORECASE)
+_DEFAULT_CHARSETS = {"ascii", "iso8859-1", "cp1252"}  # some tools declare these whatever they send
+_NOT_CHARSETS = {"idna", "punycode", "raw-unicode-escape", "unicode-escape"}  # but Python has such codecs
 
 
 def encode(value: Any) -> tuple[str, bytes]:
@@ -14,17 +21,32 @@ def encode(value: Any) -> tuple[str, bytes]:
         return "text/plain; charset=utf-8", value.encode()
     if value is None:  # usually the result of a function without `return`
         raise TypeError("None is not a value. To remove a key, use delete().")
-    return "application/json", json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+    return "application/json", _json_of(value)
+
+
+def encode_like(value: Any, old_type: str, old_value: Any) -> tuple[str, bytes]:
+    """As encode(), but a value of the same kind as the old one keeps its Content-Type, such as text/html."""
+    content_type, body = encode(value)
+    is_bytes, was_bytes = content_type == "application/octet-stream", isinstance(old_value, bytes)
+    if is_bytes or was_bytes:
+        return (old_type if is_bytes and was_bytes else content_type), body
+    if isinstance(value, str) != isinstance(old_value, str):
+        return content_type, body
+    if isinstance(value, str) and _is_json(old_type):
+        body = _json_of(value)
+    return (old_type if _charset_of(old_type) == "utf-8" else _CHARSET.sub(r"\1utf-8", old_type)), body
 
 
 def decode(content_type: str, body: bytes) -> Any:
     """Bytes that are not what their type says stay bytes."""
     try:
         if _is_json(content_type):
-            return json.loads(body)
+            # Given bytes, json.loads() recognises byte order marks and UTF-16 by itself.
+            is_utf8 = _charset_of(content_type) == "utf-8"
+            return json.loads(body if is_utf8 else _text_in(content_type, body))
         if _is_text(content_type):
-            return body.decode()
-    except ValueError:
+            return _text_in(content_type, body)
+    except (ValueError, LookupError):
         pass
     return body
 
@@ -32,11 +54,32 @@ def decode(content_type: str, body: bytes) -> Any:
 def embedded(entry: dict[str, Any]) -> Any:
     """The value in an event, where the server has already decoded JSON and text. None if it is left out."""
     if "value_base64" in entry:
-        return base64.b64decode(entry["value_base64"])
+        return decode(entry["content_type"], base64.b64decode(entry["value_base64"]))
     value = entry.get("value")
-    if _is_json(entry["content_type"]) or _is_text(entry["content_type"]) or value is None:
+    if _is_json(entry["content_type"]) or value is None:
         return value
-    return value.encode()
+    return decode(entry["content_type"], value.encode())
+
+
+def _json_of(value: Any) -> bytes:
+    return json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+
+
+def _charset_of(content_type: str) -> str:
+    """Python's name of the declared character set. UTF-8 if there is none, or an unknown one."""
+    declared = _CHARSET.search(content_type)
+    with contextlib.suppress(LookupError):
+        if declared and (name := codecs.lookup(declared[2]).name) not in _NOT_CHARSETS:
+            return name
+    return "utf-8"
+
+
+def _text_in(content_type: str, body: bytes) -> str:
+    charset = _charset_of(content_type)
+    if charset in _DEFAULT_CHARSETS:
+        with contextlib.suppress(ValueError):
+            return body.decode("utf-8-sig")
+    return body.decode() if charset == "utf-8" else body.decode(charset).removeprefix("\ufeff")
 
 
 def _is_json(content_type: str) -> bool:
