@@ -1,4 +1,5 @@
 // The panel in the corner: whose API key this is, what it may do, and the language.
+import { located } from './api.js';
 import { byId, button, choice, code, el, icon } from './elements.js';
 import { day } from './format.js';
 import { can, session } from './session.js';
@@ -41,8 +42,9 @@ export function accountPanel({ changeLanguage, signOut }) {
     box.replaceChildren(
       ...(key ? rights() : noKey()),
       el('div.row', el('span', t('Language')), choice(t('Language'), LANGUAGES, language(), speak)),
-      el('div.row.links', el('a', { href: '/swagger-ui/index.html' }, t('API description')),
-        key ? button('.plain', t('Sign out'), signOut) : el('a', { href: '/metrics' }, t('Metrics'))));
+      el('div.row.links', el('a', { href: located('/ui/guide/README.html') }, t('Guide')),
+        el('a', { href: located('/swagger-ui/index.html') }, t('API description')),
+        key ? button('.plain', t('Sign out'), signOut) : el('a', { href: located('/metrics') }, t('Metrics'))));
     box.hidden = false;
     who.setAttribute('aria-expanded', 'true');
   }

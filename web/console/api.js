@@ -1,11 +1,20 @@
 // All requests of the console. docs/api.md describes them.
 import { events } from './events.js';
+import { claim, mayHold, release } from './turns.js';
 
 const SHOWN_MAX = 64 * 1024; // bytes of a value that are shown; the rest is there to download
 const PAGE = 1000; // keys of a request
 const CLOCK_TOLERANCE_MS = 3000; // the header Date has whole seconds
 const IMAGE_MAX = 4 * 1024 * 1024;
-const STORAGE = 'armazem-api-key'; // of this tab, forgotten when it closes
+const JSON_MAX = 256 * 1024; // a part of JSON cannot be formatted
+const STATUS_MS = 4000; // for an answer that needs no work; after this, it counts as missed
+const ANSWER_MS = 30_000; // for any other
+const BYTES_PER_MS_MIN = 10; // a large value gets more time
+const ROOT = new URL('..', import.meta.url).pathname; // '/', or where a proxy has put the server
+const STORAGE = `armazem-api-key${ROOT.slice(0, -1)}`; // of this tab, forgotten when it closes
+
+/** A path of the server as the browser must ask for it. */
+export const located = (path) => ROOT + path.replace(/^\//, '');
 
 /** What the server refused: an application/problem+json, or what a proxy said instead. */
 export class Refused extends Error {
@@ -34,9 +43,14 @@ function setClock(date) {
   skew = Math.abs(ahead) > CLOCK_TOLERANCE_MS ? ahead : 0;
 }
 
+/** Options that end a request which takes too long. */
+const promptly = () => ({ signal: AbortSignal.timeout(STATUS_MS) });
+const inTimeFor = (bytes = 0) => ({ signal: AbortSignal.timeout(ANSWER_MS + Math.ceil(bytes / BYTES_PER_MS_MIN)) });
+
 async function ask(method, path, { headers = {}, ...options } = {}) {
   const all = { 'Cache-Control': 'no-cache', ...authorization(), ...headers };
-  const response = await fetch(path, { method, headers: all, cache: 'no-store', ...options });
+  const request = { method, headers: all, cache: 'no-store', ...inTimeFor(options.body?.length), ...options };
+  const response = await fetch(located(path), request);
   setClock(response.headers.get('Date'));
   if (response.ok) return response;
   if (response.status === 401) document.dispatchEvent(new Event('unauthenticated'));
@@ -49,7 +63,7 @@ const json = async (...request) => (await ask(...request)).json();
 
 /** {keysRequired, key: {id, note, expires} or null, scopes: [{prefix, permissions}], serves, otherPort, valueMax}. */
 export async function access() {
-  const answer = await json('GET', '/access');
+  const answer = await json('GET', '/access', promptly());
   const { key } = answer;
   return {
     keysRequired: answer.keys_required,
@@ -132,16 +146,23 @@ export async function removeAll(prefix, after = null) {
 
 const pathOf = (key) => `/store/${encodeURIComponent(key).replaceAll('%2F', '/')}`;
 
-/** Browsers remove '.' and '..' from a path, so such keys are read from a list and written in a batch. */
-const fitsPath = (key) => !key.split('/').some((part) => part === '.' || part === '..');
+/**
+ * Browsers remove '.' and '..' from a path, and proxies make '/' of '//'. So such keys are read from a list and written
+ * in a batch.
+ */
+const fitsPath = (key) => !/\/\/|\/\.\.?(\/|$)/.test(`/${key}`);
+
+export const isJson = (type) => /^application\/(.*\+)?json\b/.test(type);
+
+const wholeMax = (type) => (type.startsWith('image/') ? IMAGE_MAX : isJson(type) ? JSON_MAX : SHOWN_MAX);
 
 /** The value of an entry, or its beginning: {…entry, bytes, whole}. Null if the key is gone. */
 export async function read(entry, all = false) {
-  const part = !all && entry.size > SHOWN_MAX && !(entry.type.startsWith('image/') && entry.size <= IMAGE_MAX);
-  if (!fitsPath(entry.key)) return readFromList(entry.key);
+  const part = !all && entry.size > wholeMax(entry.type);
+  if (!fitsPath(entry.key)) return readFromList(entry, part);
   const headers = part ? { Range: `bytes=0-${SHOWN_MAX - 1}` } : {};
   try {
-    const response = await ask('GET', `${pathOf(entry.key)}?raw`, { headers });
+    const response = await ask('GET', `${pathOf(entry.key)}?raw`, { headers, ...inTimeFor(entry.size) });
     const bytes = new Uint8Array(await response.arrayBuffer());
     const size = Number(response.headers.get('Content-Range')?.split('/')[1] ?? bytes.length);
     const version = versionOf(response.headers.get('ETag'));
@@ -158,13 +179,15 @@ export async function read(entry, all = false) {
   }
 }
 
-/** The version in an ETag, which a compressed answer extends. */
+/** The version in an ETag, which whoever compresses the answer extends, or makes weak. */
 const versionOf = (etag) => etag?.match(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/)?.[0] ?? null;
 
-async function readFromList(key) {
-  const { entries: [first] } = await json('GET', `/store?${query({ prefix: key, limit: 1, values: 'base64' })}`);
+async function readFromList({ key, size }, part) {
+  const wanted = query({ prefix: key, limit: 1, values: 'base64' });
+  const { entries: [first] } = await json('GET', `/store?${wanted}`, inTimeFor(size));
   if (first?.key !== key) return null;
-  return { ...entryOf(first), bytes: fromBase64(first.value_base64), whole: true };
+  const bytes = fromBase64(first.value_base64).subarray(0, part ? SHOWN_MAX : undefined);
+  return { ...entryOf(first), bytes, whole: bytes.length === first.size };
 }
 
 /**
@@ -183,9 +206,17 @@ export async function write(key, bytes, { type, expires = null, version, id = ne
   return (await json('PUT', pathOf(key), { headers, body: bytes })).version;
 }
 
-export async function remove(key) {
-  if (!fitsPath(key)) return batch([{ op: 'delete', key }]);
-  return ask('DELETE', pathOf(key), { headers: { 'Idempotency-Key': newId() } });
+/** Deletes a key whatever its version is. */
+export const remove = (key) => batch([{ op: 'delete', key }]);
+
+/** Deletes the keys that still have the versions of these entries. Returns how many were {deleted, changed}. */
+export async function removeEach(entries) {
+  const operations = entries.map(({ key, version }) => ({ op: 'delete', key, if_match: version }));
+  const results = operations.length ? await batch(operations, newId(), 412) : [];
+  return {
+    deleted: results.filter(({ problem }) => !problem).length,
+    changed: results.filter(({ problem }) => problem?.current_etag).length,
+  };
 }
 
 /** Changes when a key expires, without its value. */
@@ -194,11 +225,11 @@ export async function touch(entry, expires) {
   return batch([{ op: 'touch', key: entry.key, if_match: entry.version, ...when }]);
 }
 
-/** The results of some operations; throws the first problem. */
-async function batch(operations, id = newId()) {
+/** The results of some operations; throws the first problem that has another status than the expected one. */
+async function batch(operations, id = newId(), expected = 404) {
   const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': id };
   const { results } = await json('POST', '/batch', { headers, body: JSON.stringify({ operations }) });
-  const failed = results.find((one) => one.problem && one.status !== 404);
+  const failed = results.find((one) => one.problem && one.status !== expected);
   if (failed) throw new Refused(failed.status, failed.problem);
   return results;
 }
@@ -217,6 +248,8 @@ export function toBase64(bytes) {
 // ---- Changes
 
 const RETRY_MS = 2000;
+const TURN_MS = 500; // how long a window listens if it may not hold a connection
+const SILENCE_MS = 60_000; // the server sends something every 15 s (--watch-heartbeat)
 const pause = () => new Promise((done) => { setTimeout(done, RETRY_MS); });
 const untilVisible = () => document.hidden
   && new Promise((done) => { document.addEventListener('visibilitychange', done, { once: true }); });
@@ -230,18 +263,41 @@ export function watch(prefix, { onchange, onreset, onstate }) {
   let connection = new AbortController();
   let last = null; // the id of the last event: the server continues after it
   let stopped = false;
-  const hide = () => { if (document.hidden) connection.abort(); };
+  let resting = false; // the connection was given up for other windows: nothing is wrong
+  let timer = 0;
+
+  function rest() {
+    resting = true;
+    connection.abort();
+  }
+
+  function after(time, action) {
+    clearTimeout(timer);
+    timer = setTimeout(action, time);
+  }
+
+  const abort = () => connection.abort();
+  const hide = () => {
+    if (!document.hidden) { claim(rest); return; }
+    release();
+    abort();
+  };
   document.addEventListener('visibilitychange', hide);
+  if (!document.hidden) claim(rest);
 
   async function follow(again, settle) {
     const headers = last ? { 'Last-Event-ID': last } : {};
     const path = `/watch?${query({ prefix, keys_only: true })}`;
+    after(STATUS_MS, abort);
     const response = await ask('GET', path, { headers, signal: connection.signal });
+    const holds = mayHold();
+    if (holds) after(SILENCE_MS, abort); else after(TURN_MS, rest);
     onstate(true);
     if (again && !last) onreset();
     settle();
     for await (const { id, name, data } of events(response.body)) {
       if (stopped) return;
+      if (holds) after(SILENCE_MS, abort);
       last = id ?? last;
       if (name === 'reset') onreset();
       else if (data) onchange({ deleted: name === 'delete', ...entryOf(JSON.parse(data)) });
@@ -251,20 +307,22 @@ export function watch(prefix, { onchange, onreset, onstate }) {
   async function followAlways(settle) {
     for (let again = false; !stopped; again = true) {
       await follow(again, settle).catch(() => {});
+      clearTimeout(timer);
       settle(); // without live updates there is still a list
       if (stopped) return;
       if (!document.hidden) {
-        onstate(false);
+        if (!resting) onstate(false);
         await pause();
       }
       await untilVisible();
-      connection = new AbortController();
+      [connection, resting] = [new AbortController(), false];
     }
   }
 
   const stop = () => {
+    if (!stopped) release();
     stopped = true;
-    connection.abort();
+    abort();
     document.removeEventListener('visibilitychange', hide);
   };
   return { opened: new Promise((settle) => { followAlways(settle); }), stop };
@@ -274,15 +332,17 @@ export function watch(prefix, { onchange, onreset, onstate }) {
 
 /** {checks: [{name, status, detail}], version, uptime_seconds}; a server that is not ready answers too, with 503. */
 export async function health() {
-  const response = await fetch('/health/ready?verbose', { cache: 'no-store', headers: authorization() });
-  return response.json();
+  const request = { cache: 'no-store', headers: authorization(), ...promptly() };
+  const answer = await (await fetch(located('/health/ready?verbose'), request)).json();
+  if (!answer.checks) throw new Refused(answer.status, answer); // from a proxy
+  return answer;
 }
 
 /** {cluster, history}: what /cluster answers and, unless `since` is null, the points of the history after this time. */
 export async function overview(since) {
   const from = since ? `?since=${new Date(since).toISOString()}` : '';
   const [cluster, history] = await Promise.all([
-    json('GET', '/cluster'), since !== null && json('GET', `/cluster/history${from}`),
+    json('GET', '/cluster', promptly()), since !== null && json('GET', `/cluster/history${from}`, promptly()),
   ]);
   return { cluster, history };
 }

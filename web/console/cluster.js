@@ -1,10 +1,11 @@
 // The page Cluster, or Server: what is wrong, a picture of the tiers, the last hour, and every process.
-import { now } from './api.js';
+import { located, now } from './api.js';
 import { chartRow } from './chart.js';
 import { code, el, mark, measure, patch } from './elements.js';
 import { SECOND, flat, number, sizeOf, spanOf, tookOf } from './format.js';
 import { isOneServer, overview } from './overview.js';
 import { problemTexts } from './problems.js';
+import { session } from './session.js';
 import { t } from './words.js';
 
 const TIERS = {
@@ -46,10 +47,11 @@ function drawTop({ problems, totals, tiers, version }, one) {
     text: one ? t('Version {version}, up for {time}.', { version, time: flat(upFor(all[0].uptime_seconds ?? 0)) })
       : t('{n} processes respond.', { n: all.length }),
   };
-  const [worst, ...others] = problems.length ? problems.map(problemTexts) : [well];
+  const lost = { title: t('The server does not respond'), text: t('These are the last known figures.') };
+  const [worst, ...others] = !session.connected ? [lost] : problems.length ? problems.map(problemTexts) : [well];
   const total = (name, value, unit) => el('div', el('dt', t(name)), el('dd', figure(value, unit)));
-  const state = problems.length ? 'warn' : 'good';
-  const guide = ({ link }) => link && [' ', el('a', { href: link }, t('What to do'))];
+  const state = !session.connected ? 'bad' : problems.length ? 'warn' : 'good';
+  const guide = ({ link }) => link && [' ', el('a', { href: located(link) }, t('What to do'))];
   return el('header.state', { 'data-state': state }, mark(state),
     el('div', el('h1', worst.title), el('p', worst.text, guide(worst)), worst.detail && el('p', code(worst.detail)),
       others.length > 0 && el('ul.others', others.map((each) =>
@@ -124,7 +126,7 @@ const factsOf = ({ connections, memory_bytes, hit_ratio, messages, records, used
   memory_bytes != null && [flat(sizeOf(memory_bytes)), t('memory')],
   hit_ratio != null && [flat(percent(hit_ratio)), t('hits')],
   messages != null && [number(messages), t('messages')],
-  records != null && [number(records), t('records')],
+  records != null && [`≈\u00a0${number(records)}`, t('records, deleted ones included')],
   used_bytes != null && [flat(sizeOf(used_bytes)), t('used')],
   free_bytes != null && [flat(sizeOf(free_bytes)), t('free')],
 ].filter(Boolean);

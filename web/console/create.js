@@ -1,13 +1,16 @@
 // New keys: typed, or from files.
 import * as api from './api.js';
 import { editor, lifeChoice } from './edit.js';
-import { button, choice, code, el, icon, keyText, mark, measure, say } from './elements.js';
+import { button, choice, code, el, icon, keyText, keyTitle, mark, measure, say } from './elements.js';
 import { flat, sizeOf } from './format.js';
-import { reasonOf, session } from './session.js';
+import { can, reasonOf, session } from './session.js';
 import { rich, t } from './words.js';
 
 const TYPES = [['application/json', 'JSON'], ['text/plain; charset=utf-8', 'Text']];
 const START = '{\n  \n}';
+
+/** An API key that may only write learns from the write whether the key exists. */
+const found = (key) => (can('read', key) ? api.find(key) : null);
 
 export function createView(pane) {
   const { prefix } = pane.page.place;
@@ -32,11 +35,11 @@ export function createView(pane) {
     problem.textContent = '';
     try {
       if (!key) refuse(t('Enter a key'));
-      else if (await api.find(key)) exists(key);
+      else if (await found(key)) exists(key);
       else {
         const bytes = new TextEncoder().encode(edit.field.value);
         await api.write(key, bytes, { type: edit.type, expires: life.expires(), version: null, id });
-        pane.page.created(key);
+        if (can('read', key)) pane.page.created(key); else pane.put(storedView(key));
       }
     } catch (failure) {
       if (failure.status === 412) exists(key); else refuse(reasonOf(failure).detail);
@@ -48,8 +51,14 @@ export function createView(pane) {
     name.focus();
   }
 
-  const exists = (key) =>
-    refuse(t('This key already exists'), ' ', button('.link', t('Open it'), () => pane.page.created(key)));
+  const exists = (key) => refuse(t('This key already exists'), ' ',
+    can('read', key) ? button('.link', t('Open it'), () => pane.page.created(key)) : '');
+
+  const storedView = (key) => ({
+    busy: true,
+    nodes: [pane.head(keyTitle(key)),
+      el('div.empty', { role: 'status' }, el('h2', t('Saved')), el('p', t('This API key may not read it.')))],
+  });
 
   pane.put({
     busy: true,
@@ -97,28 +106,31 @@ export function uploadView(pane) {
     return state;
   }
 
-  async function store(file, state, replace = false) {
+  /** `old`: the entry to replace, as it was when one was asked. Its expiry stays. */
+  async function store(file, state, old = null) {
     const key = prefix + file.name;
     const finish = (how, text) => {
       state.dataset.state = how;
       state.replaceChildren(mark(how), text);
     };
-    const exists = () =>
-      state.replaceChildren(t('exists already'), ' ', button('.link', t('Replace'), () => store(file, state, true)));
+    const exists = (entry) => state.replaceChildren(t(old ? 'has changed meanwhile' : 'exists already'), ' ',
+      button('.link', t('Replace'), () => store(file, state, entry)));
     if (valueMax && file.size > valueMax) {
       finish('bad', t('too large: the limit is {size}', most));
       return;
     }
     state.replaceChildren(el('progress', { 'aria-label': key }));
     try {
-      if (!replace && await api.find(key)) { exists(); return; }
+      const entry = await found(key);
+      if (entry && entry.version !== old?.version) { exists(entry); return; }
       const bytes = new Uint8Array(await file.arrayBuffer());
       const type = file.type || 'application/octet-stream';
-      await api.write(key, bytes, { type, version: replace ? undefined : null });
+      const version = entry?.version ?? (old && !can('read', key) ? undefined : null);
+      await api.write(key, bytes, { type, expires: entry?.expires, version });
       finish('good', t('stored'));
       say(`${key}: ${t('stored')}`);
     } catch (failure) {
-      if (failure.status === 412) exists(); else finish('bad', reasonOf(failure).title);
+      if (failure.status === 412) exists({}); else finish('bad', reasonOf(failure).title);
     }
   }
 

@@ -1,23 +1,45 @@
 // Changes a text value, and compares it with what others stored meanwhile.
 import * as api from './api.js';
-import { button, el, keyText, mark, note, say } from './elements.js';
+import { button, el, keyTitle, mark, note, present, say } from './elements.js';
 import { DAY, HOUR, clock, flat, spanOf } from './format.js';
 import { jsonFault } from './json.js';
-import { isJson, legible, paint, shortType, storable, textOf } from './look.js';
+import { inUtf8, isJson, legible, paint, shortType, storable, textOf } from './look.js';
 import { session } from './session.js';
 import { t } from './words.js';
 
 export const LIVES = [['1 hour', HOUR], ['1 day', DAY], ['7 days', 7 * DAY], ['30 days', 30 * DAY]];
 const encoder = new TextEncoder();
+const COMPARED_MAX = 16_000_000; // pairs of lines; each takes two bytes
 
-/** A choice of when a key expires: {node, expires()}. */
-export function lifeChoice(expires = null) {
-  const node = el('select', { 'aria-label': t('Expires') },
-    expires && el('option', { value: 'keep' }, t('Keep ({time})', { time: flat(spanOf(expires - api.now())) })),
-    el('option', { value: '' }, t('never')),
-    LIVES.map(([name, span]) => el('option', { value: span }, t('in {time}', { time: t(name) }))));
-  const chosen = () => (node.value === 'keep' ? expires : node.value ? api.now() + Number(node.value) : null);
-  return { node, expires: chosen };
+export const expiryText = (expires) =>
+  (expires ? t('in {time}', { time: flat(spanOf(expires - api.now())) }) : t('never'));
+
+/** When a key that is created again expires: as it would have. If that time has passed, it lives as long as before. */
+export const expiryAgain = ({ written, expires }) =>
+  (expires && expires <= api.now() ? api.now() + Math.max(0, expires - written) : expires);
+
+/**
+ * A choice of when a key expires: {node, expires(), chosen(), keep(kept)}. Until one has chosen something else, the key
+ * keeps its expiry. `kept()` says which that is now.
+ */
+export function lifeChoice(first = null) {
+  const node = el('select', { 'aria-label': t('Expires') });
+  let kept;
+  const chosen = () => node.selectedIndex > 0;
+
+  function keep(next) {
+    const wanted = chosen() ? node.value : null;
+    kept = next;
+    node.replaceChildren(...present([
+      kept() && el('option', { value: 'keep' }, t('Keep ({time})', { time: flat(spanOf(kept() - api.now())) })),
+      el('option', { value: '' }, t('never')),
+      LIVES.map(([name, span]) => el('option', { value: span }, t('in {time}', { time: t(name) })))]));
+    if (wanted !== null) node.value = wanted;
+  }
+
+  keep(() => first);
+  const expires = () => (node.value === 'keep' ? kept() : node.value ? api.now() + Number(node.value) : null);
+  return { node, expires, chosen, keep };
 }
 
 /** A text field with line numbers, and below it whether the text is JSON. */
@@ -60,6 +82,8 @@ export function editor(text, type, oncheck) {
 export function editView(pane, value, original) {
   const start = legible(original, value.type, pane.node, true);
   const life = lifeChoice(value.expires);
+  let known = value; // the newest that was seen of the key
+  let unanswered = false; // a write may have been applied
   const id = api.newId(); // a repetition after a lost answer is the same write
   let base = value.version; // what the text is based on; null: the key does not exist
   let valid = true;
@@ -72,12 +96,12 @@ export function editView(pane, value, original) {
   const facts = el('div.facts.edit',
     el('div', el('span.term', t('Type')), el('span.row', shortType(value.type))),
     el('label', el('span.term', t('Expires')), life.node));
-  const dirty = () => edit.field.value !== start || Boolean(life.node.selectedIndex);
+  const dirty = () => edit.field.value !== start || life.chosen();
   const view = { changed, connection, dirty, onkey };
 
   function draw(note = null) {
     const cancel = button('', t('Cancel'), () => pane.open(value.key));
-    const title = el('h2.code', { tabindex: -1, title: value.key }, keyText(value.key));
+    const title = keyTitle(value.key);
     view.nodes = [pane.head(title, cancel, save), note, facts, edit.node];
     pane.put(view);
     edit.check();
@@ -88,6 +112,7 @@ export function editView(pane, value, original) {
   function changed(change) {
     if (saving || change.version <= (base ?? '') || !pane.shows(view)) return;
     outdated = true;
+    if (!change.deleted) known = change;
     const next = change.deleted ? 'Saving creates it again.' : 'You can keep typing. Saving will show both versions.';
     pane.remark(note('warn', 'status', whatHappened(change.deleted ? null : change), t(next)));
   }
@@ -109,9 +134,10 @@ export function editView(pane, value, original) {
   async function write(text) {
     const { key, type } = value;
     try {
-      await api.write(key, encoder.encode(text), { type, expires: life.expires(), version: base, id });
+      await api.write(key, encoder.encode(text), { type: inUtf8(type), expires: life.expires(), version: base, id });
     } catch (failure) {
       if (failure.status === 412) return false;
+      unanswered = true;
       throw failure;
     }
     say(t('Saved'));
@@ -122,10 +148,12 @@ export function editView(pane, value, original) {
   async function compareWithStored(text) {
     const entry = await api.find(value.key);
     const theirs = entry && await api.read(entry);
-    if (theirs && textOf(theirs) === text) { // our own write, whose answer was lost
+    if (theirs && textOf(theirs) === text && (unanswered || !life.chosen())) { // our own write, or the same
       await pane.open(value.key);
       return;
     }
+    known = theirs ?? known;
+    life.keep(theirs ? () => theirs.expires : () => expiryAgain(known));
     const keepEditing = () => {
       base = theirs?.version ?? null;
       outdated = false;
@@ -135,7 +163,8 @@ export function editView(pane, value, original) {
       keepEditing();
       store();
     };
-    conflictView(pane, { key: value.key, theirs, mine: text, type: value.type, keepEditing, overwrite });
+    const { key, type } = value;
+    conflictView(pane, { key, type, theirs, mine: text, expires: life.expires(), keepEditing, overwrite });
   }
 
   function onkey(event) {
@@ -153,7 +182,7 @@ const whatHappened = (theirs) => (theirs ? t('Someone else changed this key at {
   : t('Someone else deleted this key'));
 
 /** Someone else was faster: shows both texts, and one chooses. */
-function conflictView(pane, { key, type, theirs, mine, keepEditing, overwrite }) {
+function conflictView(pane, { key, type, theirs, mine, expires, keepEditing, overwrite }) {
   const linesOf = (text) => (text ? legible(text, type, pane.node, true).split('\n') : []);
   const lines = compare(linesOf(theirs && textOf(theirs)), linesOf(mine));
   const whose = { theirs: t('Stored now'), mine: t('Yours') };
@@ -162,8 +191,11 @@ function conflictView(pane, { key, type, theirs, mine, keepEditing, overwrite })
   pane.put({
     dirty: () => true,
     nodes: [
-      pane.head(el('h2.code', { tabindex: -1, title: key }, keyText(key))),
+      pane.head(keyTitle(key)),
       note('warn', 'alert', whatHappened(theirs), t('Your text is not saved. Compare, then choose.')),
+      (theirs?.expires || expires) && el('div.facts', el('dl',
+        theirs && el('div', el('dt', t('The stored value expires')), el('dd', expiryText(theirs.expires))),
+        el('div', el('dt', t('Yours will expire')), el('dd', expiryText(expires))))),
       el('div.body', el('div.compare', { tabindex: 0, role: 'group', 'aria-label': t('Value') }, lines.map(row))),
       el('p.buttons.decide', button('', t('Discard mine'), () => pane.open(key)),
         button('', t('Keep editing'), keepEditing), button('.main', t('Save mine'), overwrite)),
@@ -185,6 +217,9 @@ export function compare(theirs, mine) {
 
 /** By the longest common subsequence. */
 function compareAll(a, b) {
+  if (a.length * b.length > COMPARED_MAX) {
+    return [...a.map((line) => ['theirs', line]), ...b.map((line) => ['mine', line])];
+  }
   const best = Array.from({ length: a.length + 1 }, () => new Uint16Array(b.length + 1));
   for (let i = a.length - 1; i >= 0; i -= 1) {
     for (let j = b.length - 1; j >= 0; j -= 1) {

@@ -58,16 +58,27 @@ export function mark(state) {
 /** Number and unit are two elements, so that a column can align both. */
 export const measure = ([value, unit]) => [el('b', value), el('i', unit)];
 
+// Blanks at the end of a name or beside another one, and characters without a shape. Joiners and tags belong to emoji.
+const UNSEEN = /((?<=^|[ /]) | (?=[ /]|$)|[^\S ]|\p{Cc}|(?![\u200c\u200d\u{e0020}-\u{e007f}])\p{Cf})/u;
+const signOf = (one) => (one === ' ' ? '␣' : `U+${one.codePointAt(0).toString(16).toUpperCase().padStart(4, '0')}`);
+
+/** A name with a sign for each character that one would not see, so that different names look different. */
+export const withSigns = (name) => name.split(UNSEEN)
+  .map((part, i) => (i % 2 ? el('span.sign', { 'data-sign': signOf(part) }, part) : part));
+
 /** A key without its first `from` characters: folders quiet, the last part strong, the first `typed` ones marked. */
 export function keyText(key, from = 0, typed = 0) {
   const cut = Math.max(key.lastIndexOf('/', key.length - 2) + 1, from);
   const part = (text) => {
     const hit = Math.min(typed, text.length);
-    return hit > 0 ? [el('mark', text.slice(0, hit)), text.slice(hit)] : text;
+    return hit > 0 ? [el('mark', withSigns(text.slice(0, hit))), withSigns(text.slice(hit))] : withSigns(text);
   };
   if (cut === from) return el('span.leaf', part(key.slice(from) || key));
-  return [el('span.path', part(key.slice(from, cut))), el('span.leaf', key.slice(cut))];
+  return [el('span.path', part(key.slice(from, cut))), el('span.leaf', withSigns(key.slice(cut)))];
 }
+
+/** A key as the heading of a view. A long one scrolls, so the keyboard must reach it. */
+export const keyTitle = (key) => el('h2.code', { tabindex: key.length > 60 ? 0 : -1, title: key }, keyText(key));
 
 /** Something happened to what one looks at; `state` as for mark(). */
 export const note = (state, role, title, text, ...more) =>

@@ -2,15 +2,16 @@
 import { ask, button, el } from './elements.js';
 import { keyList } from './list.js';
 import { valuePane } from './pane.js';
-import { address, readable } from './session.js';
+import { address, allowed, readable } from './session.js';
 import { folderTree } from './tree.js';
 import { t } from './words.js';
 
-export function keysPage(main, where) {
+/** `interrupted`: the `page` that one had to leave to sign in again. Its place and its unsaved text come back. */
+export function keysPage(main, where, interrupted = null) {
   const roots = readable();
-  const start = roots[0] ?? '';
-  const place = { prefix: where.prefix ?? start, key: where.key };
-  const page = { place, go, focusValue };
+  const start = roots[0] ?? allowed('write')[0] ?? '';
+  const page = interrupted ?? { place: { prefix: where.prefix ?? start, key: where.key } };
+  const { place } = page;
 
   /** Moves to a prefix, a key, or both. `step`: the browser's Back leads here again. */
   async function go(next, { step = false } = {}) {
@@ -58,15 +59,18 @@ export function keysPage(main, where) {
     go({ prefix: parent.startsWith(start) ? parent : start, key: null });
   }
 
-  Object.assign(page, { arrange, created, deleted });
+  Object.assign(page, { go, focusValue, arrange, created, deleted });
   page.tree = folderTree(page, roots);
   page.list = keyList(page);
-  page.value = valuePane(page);
+  page.value ??= valuePane(page);
   const root = el('div.keys', page.tree.node, page.list.node, page.value.node);
   main.append(el('h1.unseen', t('Keys')), root);
   page.tree.show();
   page.list.open();
-  page.value.show(place.key);
+  if (interrupted) {
+    window.history.replaceState(null, '', address('keys', place.prefix, place.key));
+    page.value.resume();
+  } else page.value.show(place.key);
   arrange();
 
   root.onpointerdown = (event) => {
@@ -86,11 +90,12 @@ export function keysPage(main, where) {
   document.addEventListener('keydown', shortcuts);
 
   return {
+    page,
     update: (to) => go({ prefix: to.prefix ?? start, key: to.key }),
     mayLeave: async () => !page.value.dirty() || mayDiscard(),
     dirty: () => page.value.dirty(),
     connection() { page.list.connection(); page.value.connection(); },
-    tick() { page.list.tick(); page.value.tick(); },
+    tick() { page.list.tick(); page.value.tick(); page.tree.tick(); },
     leave() {
       page.list.leave();
       document.removeEventListener('keydown', shortcuts);

@@ -1,6 +1,6 @@
 // The keys that begin with a prefix. Only the rows in view are elements.
 import * as api from './api.js';
-import { deletePrefix } from './delete.js';
+import { deletePrefix } from './delete_all.js';
 import { button, code, el, icon, keyText, mark, measure } from './elements.js';
 import { number, sizeOf, spanOf } from './format.js';
 import { Listing } from './listing.js';
@@ -117,6 +117,7 @@ export function keyList(page) {
     const first = Math.floor(grid.scrollTop / rowHeight());
     for (const change of changes.splice(0)) {
       page.value.changed(change);
+      if (change.deleted) page.tree.doubt();
       const done = change.key.startsWith(listing.prefix) && listing.apply(change);
       if (!done) continue;
       if (!change.deleted) fresh.set(change.key, Date.now());
@@ -150,7 +151,7 @@ export function keyList(page) {
         { disabled, 'aria-label': t('New key'), 'aria-keyshortcuts': 'n' }),
       button('.bare', icon('upload'), () => page.value.upload(),
         { disabled, 'aria-label': t('Upload'), title: t('Upload') }),
-    ] : [el('span.quiet', t('Read only'))]));
+    ] : [el('span.quiet', can('read', page.place.prefix) && t('Read only'))]));
   }
 
   function drawHead() {
@@ -238,9 +239,11 @@ export function keyList(page) {
     const { prefix } = listing;
     foot.hidden = !can('read', prefix);
     const deleteAll = prefix && listing.entries.length > 0 && can('delete', prefix)
-      && button('.plain.quiet.last', t('Delete all…'), () => deletePrefix(page), { disabled: !session.connected });
+      && button('.plain.quiet.last', t('Delete all…'), () => deletePrefix(page, prefix),
+        { disabled: !session.connected });
+    const isLive = live && session.connected;
     foot.replaceChildren(
-      el('span.live', mark(live ? 'good' : 'bad'), t(live ? 'Live' : 'Live updates interrupted; retrying')),
+      el('span.live', mark(isLive ? 'good' : 'bad'), t(isLive ? 'Live' : 'Live updates interrupted; retrying')),
       el('span.count', t(text, { n: number(n) })),
       known || counted ? '' : button('.plain', t('Count all'), countAll),
       deleteAll || '');
@@ -272,6 +275,9 @@ export function keyList(page) {
     const { prefix } = listing;
     const show = (classes, text, to) => button(classes, text, () => page.go({ prefix: to, key: null }, { step: true }));
     const create = (classes, text) => button(classes, text, () => page.value.create());
+    if (!can('read', prefix) && can('write', prefix)) {
+      return [el('h2', t('Write only')), el('p', t('This API key may store keys here, but not read them.'))];
+    }
     if (!can('read', prefix)) {
       return [el('h2', rich('No access to {prefix}', { prefix: prefix ? code(prefix) : t('all keys') })),
         el('p', t('This API key may read {scopes}.', { scopes: readableText() })),
@@ -359,6 +365,7 @@ export function keyList(page) {
     const now = api.now();
     for (const [key, time] of fresh) if (Date.now() - time > FRESH_MS) fresh.delete(key);
     if (listing.dropExpired(now)) {
+      page.tree.doubt();
       listing.arrange();
       drawEmpty();
       drawRows();
@@ -380,7 +387,11 @@ export function keyList(page) {
     mark: drawMark,
     find: (key) => listing.find(key),
     search() { input.focus(); input.select(); },
-    connection() { drawTools(); drawFoot(); },
+    connection() {
+      drawTools();
+      drawFoot();
+      if (problem && session.connected) open();
+    },
     leave() { watching?.stop(); watching = null; },
   };
 }

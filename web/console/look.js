@@ -1,24 +1,44 @@
 // How a value looks: lines of text, JSON with colours, an image, bytes in hex.
-import { toBase64 } from './api.js';
+import { isJson, toBase64 } from './api.js';
 import { el } from './elements.js';
 import { compactJson, formatJson, jsonFault, tokens } from './json.js';
 import { t } from './words.js';
 
 const BLOCK = 100; // lines
 const LINE_PX = 20;
+const UNWRAPPED_MAX = 500; // characters of a line
 export const HEX_MAX = 4096; // bytes shown in hex
 
-/** The text that the bytes are, or null. `whole`: false if a character may be cut at the end. */
-export function textOf({ bytes, whole }) {
+const CHARSET = /(;\s*charset\s*=\s*)"?([^\s";]*)"?/i;
+
+/** The character sets to try. Some tools declare ISO-8859-1, which is windows-1252 here, whatever they send. */
+function charsetsOf(type, bytes) {
   try {
-    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes, { stream: !whole });
-    return text.includes('\0') ? null : text;
+    const { encoding } = new TextDecoder(CHARSET.exec(type)?.[2]);
+    if (encoding === 'utf-16le' && bytes[0] === 0xfe && bytes[1] === 0xff) return ['utf-16be'];
+    return encoding === 'windows-1252' ? ['utf-8', encoding] : [encoding];
   } catch {
-    return null;
+    return ['utf-8'];
   }
 }
 
-export const isJson = (type) => /^application\/(.*\+)?json\b/.test(type);
+/** The text that the bytes are, or null. `whole`: false if a character may be cut at the end. */
+export function textOf({ bytes, whole, type }) {
+  for (const charset of charsetsOf(type, bytes)) {
+    try {
+      const decoder = new TextDecoder(charset, { fatal: true, ignoreBOM: charset === 'utf-8' });
+      const text = decoder.decode(bytes, { stream: !whole });
+      return text.includes('\0') ? null : text;
+    } catch { /* not in this character set */ }
+  }
+  return null;
+}
+
+/** The same type for text in UTF-8, which is all that a browser writes. */
+export const inUtf8 = (type) =>
+  type.replace(CHARSET, (all, name, label) => (/^utf-?8$/i.test(label) ? all : `${name}utf-8`));
+
+export { isJson };
 export const shortType = (type) => type.split(';')[0];
 
 const isOneLine = (text) => !text.trimEnd().includes('\n');
@@ -43,9 +63,11 @@ export function codeLines(text, { colour = false, before = null } = {}) {
   const old = before === null ? null : new Set(before.split('\n'));
   const lines = text.replace(/\n$/, '').split('\n')
     .map((line) => el(old && !old.has(line) ? 'div.fresh' : 'div', colour ? paint(line) : line || '\u200b'));
+  const wraps = text.split('\n').some((line) => line.length > UNWRAPPED_MAX);
   const blocks = [];
   for (let first = 0; first < lines.length; first += BLOCK) blocks.push(blockOf(lines, first));
-  return el('div.lines', { tabindex: 0, role: 'group', 'aria-label': t('Value') }, blocks);
+  return el(wraps ? 'div.lines.wrapped' : 'div.lines',
+    { tabindex: 0, role: 'group', 'aria-label': t('Value') }, blocks);
 }
 
 /** Blocks out of sight are not laid out: a value can have 60,000 lines. */

@@ -17,8 +17,10 @@ let current = {}; // the page shown: {update, dirty, mayLeave, connection, tick,
 let page = '';
 let health = { checks: [] };
 let misses = 0;
+let asking = false; // the server has not answered the last beat yet
+let interrupted = null; // the page Keys with a text that was not saved when the API key stopped working
 
-const account = accountPanel({ changeLanguage, signOut });
+const account = accountPanel({ changeLanguage, signOut: leave });
 const signedOut = () => session.access.keysRequired && !session.access.key;
 const seesOverview = () => serves('metrics') && can('metrics');
 
@@ -45,7 +47,7 @@ function drawFrame() {
 /** Draws the page of the address from the beginning. */
 function open() {
   const where = whereabouts();
-  page = where.page in PAGES ? where.page : serves('store') ? 'keys' : 'cluster';
+  page = Object.hasOwn(PAGES, where.page) ? where.page : serves('store') ? 'keys' : 'cluster';
   current.leave?.();
   current = {};
   account.close();
@@ -54,10 +56,11 @@ function open() {
   main.className = signedOut() ? 'page-sign-in' : `page-${page}`;
   main.replaceChildren();
   const refusal = refusalOf(page);
-  if (signedOut()) current = signInPage(main, { enter, changeLanguage });
+  if (signedOut()) current = signInPage(main, { enter, changeLanguage, unsaved: interrupted !== null });
   else if (refusal) main.append(el('div.empty', refusal));
   else if (page !== 'keys' && !overview.cluster) renewOverview().then(open, showFailure);
-  else current = PAGES[page](main, where);
+  else current = PAGES[page](main, where, interrupted);
+  if (current.page) interrupted = null;
 }
 
 /** Why this page has nothing to show: another listener answers, or the API key lacks a permission. */
@@ -100,15 +103,30 @@ async function changeLanguage(id) {
 
 function enter(access) {
   session.access = access;
-  window.history.replaceState(null, '', '#/keys');
+  if (interrupted) window.history.replaceState(null, '', '#/keys');
   open();
   beat();
+}
+
+/** The next person begins at the beginning. */
+async function leave() {
+  if (!await mayLeave()) return;
+  window.history.replaceState(null, '', '#/keys');
+  signOut();
+}
+
+/** The API key was revoked, or has expired. */
+function interrupt() {
+  if (signedOut()) return;
+  if (current.dirty?.()) interrupted = current.page;
+  byId('ask').close();
+  signOut();
 }
 
 function signOut() {
   api.forgetKey();
   overview.cluster = null;
-  session.access = { ...session.access, key: null, scopes: [] };
+  session.access = { ...session.access, keysRequired: true, key: null, scopes: [] };
   open();
 }
 
@@ -144,10 +162,12 @@ async function askServer() {
 
 /** Every two seconds. Two missed answers mean 'not connected'. */
 async function beat() {
-  if (document.hidden || signedOut()) return;
-  const shape = isOneServer();
+  if (document.hidden || signedOut() || asking) return;
+  const [shape, asked] = [isOneServer(), Date.now()];
+  asking = true;
   misses = await askServer().then(() => 0, () => misses + 1);
-  if (misses === 1) session.lostAt = Date.now();
+  asking = false;
+  if (misses === 1) session.lostAt = asked;
   const connected = misses < 2;
   const turned = connected !== session.connected;
   session.connected = connected;
@@ -177,7 +197,7 @@ async function start() {
   beat();
   window.onhashchange = follow;
   window.onbeforeunload = (event) => { if (current.dirty?.()) event.preventDefault(); };
-  document.addEventListener('unauthenticated', () => { if (!signedOut()) signOut(); });
+  document.addEventListener('unauthenticated', interrupt);
   setInterval(beat, BEAT);
   setInterval(renewAccess, MINUTE);
 }

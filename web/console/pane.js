@@ -95,6 +95,10 @@ export function valuePane(page) {
     node, page, head, put, open, show, remark, trouble,
     shows: (one) => view === one,
     forget() { view = {}; }, // what was typed is stored, or not wanted
+    resume() { // after signing in again
+      node.querySelector('.note[data-state=bad]')?.remove();
+      view.connection?.();
+    },
     busy: () => Boolean(view.busy),
     dirty: () => Boolean(view.dirty?.()),
     edit: () => view.edit?.(),

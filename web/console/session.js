@@ -16,11 +16,13 @@ export function lose(permission) {
   for (const scope of session.access.scopes) scope.permissions = scope.permissions.filter((one) => one !== permission);
 }
 
-/** The prefixes below which this tab may read. */
-export function readable() {
-  const all = session.access.scopes.filter((scope) => scope.permissions.includes('read')).map((scope) => scope.prefix);
+/** The prefixes below which this tab has a permission. */
+export function allowed(permission) {
+  const all = session.access.scopes.filter((one) => one.permissions.includes(permission)).map((one) => one.prefix);
   return all.filter((prefix, i) => !all.some((other, j) => prefix.startsWith(other) && (prefix !== other || j < i)));
 }
+
+export const readable = () => allowed('read');
 
 export const readableText = () => readable().map((prefix) => prefix || t('all keys')).join(', ') || t('nothing');
 
@@ -31,10 +33,25 @@ export function address(page, prefix, key) {
   return `#/${page}${query ? `?${query}` : ''}`;
 }
 
+/** People type addresses, too: a '%' that begins no escape stands for itself. */
+const decoded = (text) => text.replace(/(%[0-9a-f]{2})+/gi, (escapes) => {
+  try {
+    return decodeURIComponent(escapes);
+  } catch {
+    return escapes;
+  }
+});
+
+/** The text before and after the first separator. */
+function halves(text, separator) {
+  const [first, ...rest] = text.split(separator);
+  return [first, rest.join(separator)];
+}
+
 export function whereabouts() {
-  const [path, query = ''] = location.hash.slice(1).split('?');
-  const values = Object.fromEntries(query.split('&').map((pair) => pair.split('=').map(decodeURIComponent)));
-  return { page: path.split('/')[1], prefix: values.in ?? null, key: values.key ?? null };
+  const [path, query] = halves(location.hash.slice(1), '?');
+  const values = Object.fromEntries(query.split('&').map((pair) => halves(pair, '=').map(decoded)));
+  return { page: path.split('/')[1], prefix: values.in ?? null, key: values.key || null };
 }
 
 /** Why a request failed: {title, detail}, in the server's words if it answered. */

@@ -8,8 +8,8 @@ const EXAMPLE = `armazem keys create --keys keys.jsonl \\
   --allow read,write --prefix orders/ \\
   --note 'order service'`;
 
-/** Calls `enter(access)` when the server accepts a key. */
-export function signInPage(main, { enter, changeLanguage }) {
+/** Calls `enter(access)` when the server accepts a key. `unsaved`: a text waits for that. */
+export function signInPage(main, { enter, changeLanguage, unsaved }) {
   const { host } = location;
   const field = el('input.code', {
     type: 'password', id: 'api-key', autocomplete: 'current-password', spellcheck: 'false', autocapitalize: 'off',
@@ -47,6 +47,7 @@ export function signInPage(main, { enter, changeLanguage }) {
       document.querySelector('.brand').cloneNode(true),
       el('h1', t('Sign in')),
       el('p.quiet', rich('{host} requires an API key.', { host: el('strong', host) })),
+      unsaved && el('p', { role: 'status' }, t('Your text is not lost. Sign in again to save it.')),
       el('label', { for: 'api-key' }, t('API key')),
       el('input', { type: 'text', autocomplete: 'username', value: host, hidden: true }), // for password managers
       el('div.secret', field, eye), problem, submit,
@@ -56,5 +57,5 @@ export function signInPage(main, { enter, changeLanguage }) {
     el('p.languages', LANGUAGES.map(([id, name]) =>
       button('.plain', name, () => changeLanguage(id), { lang: id, 'aria-pressed': String(id === language()) }))));
   field.focus();
-  return {};
+  return { dirty: () => unsaved };
 }

@@ -1,10 +1,12 @@
 // The folders of the store, for prefixes that end with '/'.
 import * as api from './api.js';
-import { el, icon } from './elements.js';
+import { el, icon, withSigns } from './elements.js';
 import { compareKeys } from './listing.js';
 import { t } from './words.js';
 
 const PEEKED = 50; // folders of which it is found out whether they have folders
+const RENEW_MS = 30_000; // the watch sees only the prefix of the list
+const DOUBTED_MS = 3000; // after keys went, whose folder may be empty now
 
 export function folderTree(page, roots) {
   const known = new Map(); // prefix → {folders, next} once it was opened
@@ -13,6 +15,9 @@ export function folderTree(page, roots) {
   const list = el('ul', { role: 'tree', 'aria-label': t('Folders') });
   const node = el('nav.tree', { 'aria-label': t('Folders') }, list);
   let rows = [];
+  let renewed = performance.now();
+  let renewing = false;
+  let doubted = false;
 
   /** Asks for the folders of a prefix, or for more of them. */
   async function load(prefix) {
@@ -21,12 +26,29 @@ export function folderTree(page, roots) {
     try {
       const { folders, next } = await api.folders(prefix, found.next);
       found.folders = [...new Set([...found.folders, ...folders])];
+      found.whole = !found.next && !next; // the first page has all
       found.next = next;
     } catch {
       known.delete(prefix); // the list beside it tells why
     }
     draw();
     peek(found.folders.filter((folder) => !known.has(folder) && !plain.has(folder)).slice(0, PEEKED));
+  }
+
+  /** Asks again for the folders that are shown. Not where there are more than a page: that may be costly. */
+  async function renew() {
+    if (renewing) { doubted = true; return; }
+    [renewing, doubted] = [true, false];
+    for (const { prefix } of visible().filter((row) => row.open)) {
+      const found = known.get(prefix);
+      if (!found?.whole) continue;
+      const { folders, next } = await api.folders(prefix).catch(() => found);
+      if (next || JSON.stringify(folders) === JSON.stringify(found.folders)) continue;
+      found.folders = folders;
+      draw();
+      peek(folders.filter((folder) => !known.has(folder) && !plain.has(folder)).slice(0, PEEKED));
+    }
+    [renewing, renewed] = [false, performance.now()];
   }
 
   async function peek(folders) {
@@ -64,7 +86,7 @@ export function folderTree(page, roots) {
     const made = el('li', {
       role: 'treeitem', tabindex: -1, 'aria-level': row.level, 'aria-selected': String(selected),
       ...(!row.leaf && { 'aria-expanded': String(row.open) }),
-    }, el('span.twist', !row.leaf && icon('chevron')), el('span.name', row.name));
+    }, el('span.twist', !row.leaf && icon('chevron')), el('span.name', withSigns(row.name)));
     made.style.setProperty('--level', row.level);
     made.onclick = (event) => { if (event.target.closest('.twist')) toggle(row); else choose(row); };
     return made;
@@ -78,12 +100,14 @@ export function folderTree(page, roots) {
   function toggle(row) {
     if (row.leaf) return;
     if (row.open) open.delete(row.prefix); else unfold(row.prefix);
+    if (!row.open) renew();
     draw();
   }
 
   function choose(row) {
     if (row.more) { load(row.prefix); return; }
     unfold(row.prefix);
+    renew();
     node.classList.remove('shown');
     page.go({ prefix: row.prefix, key: null }, { step: true });
     draw();
@@ -134,7 +158,10 @@ export function folderTree(page, roots) {
         grown = true;
       }
       if (grown) draw();
+      if (grown && renewing) doubted = true; // the answer may be older than this key
     },
+    doubt() { doubted = true; },
+    tick() { if (!renewing && performance.now() - renewed > (doubted ? DOUBTED_MS : RENEW_MS)) renew(); },
     /** Asks again for the folders of a prefix, after its keys were deleted. */
     forget(prefix) {
       known.delete(prefix);

@@ -1,8 +1,8 @@
 // One value: its facts and its content, kept up to date while others write.
 import * as api from './api.js';
 import { changeExpiry, deleteKey } from './delete.js';
-import { editView } from './edit.js';
-import { button, choice, code, copyButton, el, keyText, note, present } from './elements.js';
+import { editView, expiryAgain, expiryText } from './edit.js';
+import { button, choice, code, copyButton, el, keyTitle, note, present } from './elements.js';
 import { SECOND, clock, day, flat, sizeOf, spanOf } from './format.js';
 import { HEX_MAX, codeLines, hexLines, isJson, legible, picture, shortType, textOf } from './look.js';
 import { can, session } from './session.js';
@@ -28,8 +28,8 @@ export function valueView(pane, first) {
   const restorable = () => value.whole && can('write', value.key);
 
   /** A text field would change other line ends. */
-  const editable = () => !gone && can('write', value.key) && value.whole && text !== null
-    && !/\r(?!\n)/.test(text) && (!text.includes('\r\n') || !/[^\r]\n/.test(text));
+  const hasPlainLines = () => !/\r(?!\n)/.test(text) && (!text.includes('\r\n') || !/[^\r]\n/.test(text));
+  const editable = () => !gone && can('write', value.key) && value.whole && text !== null && hasPlainLines();
 
   // ---- Drawing
 
@@ -43,7 +43,7 @@ export function valueView(pane, first) {
   function drawHead() {
     const { key } = value;
     const disabled = !session.connected;
-    return pane.head([el('h2.code', { tabindex: -1, title: key }, keyText(key)), copyButton(key, t('Copy the key'))],
+    return pane.head([keyTitle(key), copyButton(key, t('Copy the key'))],
       editable() && button('', t('Edit'), edit, { disabled, 'aria-keyshortcuts': 'e' }),
       button('.plain', t('Download'), download),
       !gone && can('delete', key)
@@ -54,7 +54,8 @@ export function valueView(pane, first) {
     const title = gone.expired ? 'This key expired at {time}' : 'This key was deleted at {time}';
     const below = restorable() ? 'The last value is shown below. Restoring creates the key again.'
       : 'The last value is shown below.';
-    return note('warn', 'status', t(title, { time: clock(gone.at) }), t(below),
+    const life = restorable() && value.expires && t('It will expire {when}.', { when: expiryText(expiryAgain(value)) });
+    return note('warn', 'status', t(title, { time: clock(gone.at) }), present([t(below), life]).join(' '),
       restorable() && button('', t('Restore'), restore));
   }
 
@@ -79,7 +80,12 @@ export function valueView(pane, first) {
 
   function drawLack() {
     const { key } = value;
-    if (gone || can('write', key)) return null;
+    if (gone || editable()) return null;
+    if (can('write', key)) {
+      const why = value.whole ? 'Editing here would change its line ends. Download it, and upload it again.'
+        : 'Too large to edit here. Download it, and upload it again.';
+      return text !== null && el('p.lacks', t(why));
+    }
     const lacking = { permission: code('write'), prefix: code(key.slice(0, key.lastIndexOf('/') + 1) || key) };
     return el('p.lacks', rich('Read only: this API key lacks the permission {permission} on {prefix}', lacking));
   }
@@ -110,7 +116,7 @@ export function valueView(pane, first) {
     const [ago, left] = ['.ago', '.left'].map((name) => pane.node.querySelector(name));
     ago.textContent = t('{time} ago', { time: flat(spanOf(now - value.written)) });
     ago.classList.toggle('new', now - changedAt < NEW_MS);
-    left.textContent = value.expires ? t('in {time}', { time: flat(spanOf(value.expires - now)) }) : t('never');
+    left.textContent = expiryText(value.expires);
   }
 
   // ---- Changes by others
@@ -131,7 +137,7 @@ export function valueView(pane, first) {
 
   async function restore() {
     try {
-      await api.write(value.key, value.bytes, { type: value.type, version: null });
+      await api.write(value.key, value.bytes, { type: value.type, expires: expiryAgain(value), version: null });
       await pane.open(value.key);
     } catch (failure) {
       pane.trouble(failure);

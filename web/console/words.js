@@ -28,6 +28,7 @@ export const PORTUGUESE = {
   'The server is healthy': 'O servidor está operacional',
   'Version {version}, up for {time}.': 'Versão {version}, ativo há {time}.',
   '{n} processes respond.': '{n} processos respondem.',
+  'These are the last known figures.': 'Estes são os últimos números conhecidos.',
   'What to do': 'O que fazer',
   'The cache does not respond': 'A cache não responde',
   'Reads go to the store and take longer.': 'As leituras vão à base de dados e demoram mais.',
@@ -89,7 +90,7 @@ export const PORTUGUESE = {
   'memory': 'memória',
   'hits': 'acertos',
   'messages': 'mensagens',
-  'records': 'registos',
+  'records, deleted ones included': 'registos, incluindo os eliminados',
   'used': 'ocupados',
   'free': 'livres',
   'All requests': 'Todos os pedidos',
@@ -168,6 +169,7 @@ export const PORTUGUESE = {
   'Cluster and slow requests': 'Cluster e pedidos lentos',
   'Expires on {date}': 'Expira em {date}',
   'Language': 'Idioma',
+  'Guide': 'Guia',
   'API description': 'Descrição da API',
   'Metrics': 'Métricas',
   'Sign out': 'Terminar sessão',
@@ -181,6 +183,7 @@ export const PORTUGUESE = {
   'API key': 'Chave de API',
   '{host} requires an API key.': '{host} exige uma chave de API.',
   'The key is stored only in this tab, until you close it.': 'A chave fica guardada só neste separador, até o fechar.',
+  'Your text is not lost. Sign in again to save it.': 'O seu texto não se perdeu. Inicie sessão para o guardar.',
   'Show': 'Mostrar',
   'Hide': 'Ocultar',
   'How to get a key': 'Como obter uma chave',
@@ -221,6 +224,8 @@ export const PORTUGUESE = {
   'Create the first key here, or from a terminal:': 'Crie aqui a primeira chave, ou num terminal:',
   'No access to {prefix}': 'Sem acesso a {prefix}',
   'This API key may read {scopes}.': 'Esta chave de API pode ler {scopes}.',
+  'Write only': 'Só escrita',
+  'This API key may store keys here, but not read them.': 'Esta chave de API pode gravar chaves aqui, mas não lê-las.',
   'nothing': 'nada',
   'Show {prefix}': 'Mostrar {prefix}',
 
@@ -263,6 +268,11 @@ export const PORTUGUESE = {
   'The last value is shown below. Restoring creates the key again.':
     'O último valor está abaixo. Repor volta a criar a chave.',
   'The last value is shown below.': 'O último valor está abaixo.',
+  'It will expire {when}.': 'Vai expirar {when}.',
+  'Too large to edit here. Download it, and upload it again.':
+    'Grande demais para editar aqui. Transfira o valor e volte a carregá-lo.',
+  'Editing here would change its line ends. Download it, and upload it again.':
+    'Editar aqui alteraria os fins de linha. Transfira o valor e volte a carregá-lo.',
   'Restore': 'Repor',
 
   // Editing
@@ -292,6 +302,8 @@ export const PORTUGUESE = {
     'Pode continuar a escrever. Ao guardar verá as duas versões.',
   'Stored now': 'Valor atual',
   'Yours': 'O seu',
+  'The stored value expires': 'O valor atual expira',
+  'Yours will expire': 'O seu vai expirar',
   'Discard mine': 'Descartar o meu',
   'Keep editing': 'Continuar a editar',
   'Save mine': 'Guardar o meu',
@@ -303,6 +315,7 @@ export const PORTUGUESE = {
   'Create': 'Criar',
   'This key already exists': 'Esta chave já existe',
   'Open it': 'Abrir',
+  'This API key may not read it.': 'Esta chave de API não a pode ler.',
   'Enter a key': 'Escreva uma chave',
   'Upload to {prefix}': 'Carregar para {prefix}',
   'Drop files here, or': 'Largue ficheiros aqui, ou',
@@ -313,12 +326,21 @@ export const PORTUGUESE = {
   'stored': 'guardado',
   'too large: the limit is {size}': 'grande demais: o limite é {size}',
   'exists already': 'já existe',
+  'has changed meanwhile': 'foi alterado entretanto',
   'Replace': 'Substituir',
   'Close': 'Fechar',
 
   // Deleting, expiry
   'Delete this key?': 'Eliminar esta chave?',
   'This cannot be undone.': 'Não é possível anular.',
+  'This key has changed': 'Esta chave foi alterada',
+  'Someone else wrote it after you were asked. It was not deleted.':
+    'Outra pessoa gravou-a depois da pergunta. Não foi eliminada.',
+  'Show the new value': 'Mostrar o novo valor',
+  'Delete anyway': 'Eliminar mesmo assim',
+  'Deleted: {done}. Kept, because they were written after the count: {n}.':
+    'Eliminadas: {done}. Mantidas, por terem sido gravadas depois da contagem: {n}.',
+  'Delete these, too': 'Eliminar também estas',
   'Delete key': 'Eliminar chave',
   'Delete every key that begins with {prefix}?': 'Eliminar todas as chaves que começam por {prefix}?',
   'Counting… {n} keys so far': 'A contar… {n} chaves até agora',

@@ -1,0 +1,342 @@
+// One scenario in which the console meets other writers, a hung server, odd keys or a proxy. Its name is the first
+// argument after the address and the folder for pictures. Each has an empty server of its own.
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { assertAccessible, base, picture, until, visit } from './browser.mjs';
+
+const [name, ...given] = process.argv.slice(4);
+const [SECOND, HOUR] = [1000, 3_600_000];
+
+/** What a second client does. In a batch, so that no proxy changes the key. */
+async function operate(operation, apiKey) {
+  const headers = { 'Content-Type': 'application/json', ...(apiKey && { Authorization: `Bearer ${apiKey}` }) };
+  const body = JSON.stringify({ operations: [operation] });
+  const answer = await fetch(`${base}/batch`, { method: 'POST', headers, body });
+  const { results: [result] } = await answer.json();
+  assert.ok(result.status < 300 || result.status === 404, JSON.stringify(result));
+  return result;
+}
+
+const put = (key, value, more = {}) => operate({ op: 'put', key, value, ...more });
+const get = (key, apiKey) => operate({ op: 'get', key }, apiKey);
+const stored = (key, value, apiKey) => until(async () => assert.deepEqual((await get(key, apiKey)).value, value));
+const expiry = async (key) => Date.parse((await get(key)).expires_at);
+
+function assertNear(time, wanted) {
+  assert.ok(Math.abs(time - wanted) < 60 * SECOND, `expires ${time - wanted} ms later than it should`);
+}
+
+const button = (page, text) => page.getByRole('button', { name: text, exact: true });
+const field = (page) => page.getByRole('textbox', { name: 'Value' });
+const row = (page, text) => page.locator('.grid .row', { hasText: text });
+const folder = (page, text) => page.getByRole('treeitem', { name: text, exact: true });
+const at = (key) => `/#/keys?key=${encodeURIComponent(key)}`;
+
+/** For scenarios in which requests fail, which the browser logs. Errors of scripts still count. */
+const withRefusals = (path, scenario) => visit(path, {}, async (page, seen) => {
+  await scenario(page);
+  seen.errors = seen.errors.filter((error) => !error.startsWith('Failed to load resource'));
+});
+
+async function edit(page, text) {
+  await button(page, 'Edit').click();
+  await field(page).fill(text);
+}
+
+async function signIn(page, apiKey) {
+  await page.getByLabel('API key').fill(apiKey);
+  await button(page, 'Sign in').click();
+}
+
+async function confirmDeleteAll(page, prefix, meanwhile) {
+  await button(page, 'Delete all…').click();
+  await page.getByRole('textbox', { name: `Type ${prefix} to confirm` }).fill(prefix);
+  await meanwhile();
+  await page.getByRole('button', { name: /^Delete \d+ keys?$/ }).click();
+}
+
+/** Edits a key while another client gives it another expiry, and saves over that. */
+async function saveOver(before, after, choose = async () => {}) {
+  await put('k', 'first', before);
+  let theirs;
+  await withRefusals(at('k'), async (page) => {
+    await edit(page, 'mine');
+    await choose(page);
+    await put('k', 'theirs', after);
+    theirs = await expiry('k');
+    await button(page, 'Save').click();
+    await button(page, 'Save mine').waitFor();
+    await picture(page, 'console-conflict-expiry');
+    await button(page, 'Save mine').click();
+    await stored('k', 'mine');
+  });
+  return [await expiry('k'), theirs];
+}
+
+const scenarios = {
+  async save_keeps_the_expiry_stored_now() {
+    assertNear(...await saveOver({ ttl: 600 }, { ttl: 3600 }));
+    assertNear(...await saveOver({}, { ttl: 3600 }));
+    assert.deepEqual(await saveOver({ ttl: 600 }, {}), [NaN, NaN]);
+    const choose = (page) => page.getByRole('combobox', { name: 'Expires' }).selectOption({ label: 'in 1 day' });
+    const [chosen] = await saveOver({}, { ttl: 3600 }, choose);
+    assertNear(chosen, Date.now() + 24 * HOUR);
+  },
+
+  async save_after_the_key_expired() {
+    const writtenAgo = (age, left) => {
+      const time = (Date.now() - age).toString(16).padStart(12, '0');
+      const version = `${time.slice(0, 8)}-${time.slice(8)}-7000-8000-000000000001`;
+      const expires = new Date(Date.now() + left).toISOString();
+      return operate({ op: 'restore', key: 'old', value: 'first', version, expires_at: expires });
+    };
+    await writtenAgo(2 * HOUR, 5 * HOUR);
+    await withRefusals('/', async (page) => {
+      await row(page, 'old').click();
+      await edit(page, 'mine');
+      await writtenAgo(HOUR, 3 * SECOND);
+      await page.getByText('You can keep typing.').waitFor();
+      await stored('old', undefined);
+      await button(page, 'Save').click();
+      await button(page, 'Save mine').click();
+      await stored('old', 'mine');
+      assertNear(await expiry('old'), Date.now() + HOUR);
+    });
+  },
+
+  async restore_keeps_the_expiry() {
+    await put('k', 'session', { ttl: 600 });
+    const before = await expiry('k');
+    await visit(at('k'), {}, async (page) => {
+      await button(page, 'Edit').waitFor();
+      await row(page, 'k').waitFor();
+      await operate({ op: 'delete', key: 'k' });
+      await button(page, 'Restore').click();
+      await stored('k', 'session');
+      assertNear(await expiry('k'), before);
+    });
+  },
+
+  async upload_replaces_what_it_asked_about() {
+    await put('a.txt', 'first');
+    await visit('/', {}, async (page) => {
+      await button(page, 'Upload').click();
+      const file = { name: 'a.txt', mimeType: 'text/plain', buffer: Buffer.from('mine') };
+      await page.locator('input[type=file]').setInputFiles(file);
+      await button(page, 'Replace').waitFor();
+      await put('a.txt', 'theirs', { ttl: 3600 });
+      await button(page, 'Replace').click();
+      await page.getByText(/^(has changed meanwhile|stored)/).waitFor();
+      assert.equal((await get('a.txt')).value, 'theirs');
+      await button(page, 'Replace').click();
+      await stored('a.txt', 'mine');
+      assertNear(await expiry('a.txt'), Date.now() + HOUR);
+    });
+  },
+
+  async delete_spares_a_newer_value() {
+    await put('k', 'seen');
+    await visit(at('k'), {}, async (page) => {
+      await button(page, 'Delete').click();
+      await put('k', 'never seen');
+      await button(page, 'Delete key').click();
+      await page.getByRole('heading', { name: /This key has changed|Select a key/ }).waitFor();
+      assert.equal((await get('k')).value, 'never seen');
+      await assertAccessible(page, 'a key that changed before its delete');
+      await button(page, 'Delete anyway').click();
+      await stored('k', undefined);
+    });
+  },
+
+  async delete_all_spares_newer_values() {
+    for (const key of ['p/a', 'p/b', 'p/c']) await put(key, 'seen');
+    await visit('/#/keys?in=p/', {}, async (page) => {
+      await confirmDeleteAll(page, 'p/', () => Promise.all([put('p/b', 'new'), put('p/d', 'new')]));
+      await stored('p/c', undefined);
+      assert.deepEqual([(await get('p/b')).value, (await get('p/d')).value], ['new', 'new']);
+      await page.getByText('Deleted: 2. Kept, because they were written after the count: 2.').waitFor();
+      await picture(page, 'console-delete-all-kept');
+      await button(page, 'Delete these, too').click();
+      await stored('p/b', undefined);
+      await stored('p/d', undefined);
+    });
+  },
+
+  async delete_all_needs_a_count() {
+    await put('p/a', 'seen');
+    await withRefusals('/#/keys?in=p/', async (page) => {
+      await row(page, 'a').waitFor();
+      await page.route((url) => url.pathname === '/store', (route) => route.abort());
+      await button(page, 'Delete all…').click();
+      await page.locator('#ask').getByText('Try again later.').waitFor();
+      assert.ok(await page.locator('#ask .danger').isDisabled());
+    });
+  },
+
+  async a_hung_server(pid) {
+    await withRefusals('/#/cluster', async (page) => {
+      await page.getByRole('heading', { name: 'The server is healthy' }).waitFor();
+      process.kill(Number(pid), 'SIGSTOP');
+      try {
+        await page.locator('#health', { hasText: 'Not connected' }).waitFor();
+        await page.getByText('The server has not responded since').waitFor();
+        assert.equal(await page.getByRole('heading', { level: 1 }).innerText(), 'The server does not respond');
+        await picture(page, 'console-hung');
+      } finally {
+        process.kill(Number(pid), 'SIGCONT');
+      }
+      await page.getByRole('heading', { name: 'The server is healthy' }).waitFor();
+      assert.match(await page.locator('.at-store .facts').innerText(), /≈\s\d+ records, deleted ones included/);
+    });
+  },
+
+  async many_windows() {
+    await put('first', 1);
+    await visit('/', {}, async (page) => {
+      const pages = [page];
+      while (pages.length < 8) {
+        await row(pages.at(-1), 'first').waitFor();
+        pages.push(await page.context().newPage());
+        await pages.at(-1).goto(base);
+      }
+      await put('second', 2);
+      for (const each of pages) await row(each, 'second').waitFor();
+    });
+  },
+
+  async folders_come_and_go() {
+    for (const key of ['here/a', 'here/sub/a', 'gone/a']) await put(key, 1);
+    await visit('/#/keys?in=here/', {}, async (page) => {
+      await folder(page, 'sub/').waitFor();
+      await row(page, 'sub/').waitFor();
+      await operate({ op: 'delete', key: 'here/sub/a' });
+      await folder(page, 'sub/').waitFor({ state: 'detached' });
+      await put('new/a', 1);
+      await operate({ op: 'delete', key: 'gone/a' });
+      await folder(page, 'All keys').click();
+      await folder(page, 'new/').waitFor();
+      await folder(page, 'gone/').waitFor({ state: 'detached' });
+    });
+  },
+
+  async typed_addresses() {
+    await put('promo/50%', 'half');
+    await put('promo/é%?a=b', 'odd');
+    await visit('/#/keys?in=promo/50%', {}, async (page) => {
+      await row(page, '50%').waitFor();
+      await page.goto(`${base}/#/keys?in=promo/&key=promo/é%?a=b`);
+      await page.locator('.value').getByText('odd').waitFor();
+      await page.goto(`${base}/#/constructor`);
+      await page.getByText('Select a key').waitFor();
+    });
+  },
+
+  async large_values() {
+    const list = (length) => Array.from({ length }, (_, id) => ({ id, name: 'a name of some length' }));
+    await put('medium', list(2300));
+    await put('large', list(20_000));
+    await visit(at('medium'), {}, async (page) => {
+      await page.locator('.lines').waitFor();
+      assert.ok(await page.locator('.lines .block > div').count() > 2300);
+      await edit(page, '[]');
+      await button(page, 'Save').click();
+      await stored('medium', []);
+      await page.locator('.lines').waitFor();
+      await row(page, 'large').click();
+      await page.getByText('Too large to edit here.').waitFor();
+      assert.ok(await page.locator('.body').evaluate((body) => body.scrollWidth <= body.clientWidth));
+    });
+  },
+
+  async odd_keys() {
+    const long = `long/${'k'.repeat(950)}`;
+    for (const key of ['space', 'space ', 'space\u200b', 'a b', 'a  b', long]) await put(key, 'value');
+    await visit(at(long), {}, async (page) => {
+      await button(page, 'Edit').waitFor();
+      await row(page, 'long/').waitFor();
+      await picture(page, 'console-odd-keys');
+      const widths = await page.locator('.grid .leaf').evaluateAll((all) => all.map((leaf) => leaf.offsetWidth));
+      assert.equal(new Set(widths).size, 6, `some keys look the same: ${widths}`);
+      assert.ok((await page.locator('.value .top').boundingBox()).height < 100);
+      await assertAccessible(page, 'odd keys');
+    });
+  },
+
+  async a_declared_charset() {
+    const latin = { value_base64: Buffer.from('Olá', 'latin1').toString('base64') };
+    await put('k', undefined, { ...latin, content_type: 'text/plain; charset=ISO-8859-1' });
+    await visit(at('k'), {}, async (page) => {
+      await page.locator('.lines').getByText('Olá').waitFor();
+      await edit(page, 'Olá, 5 €');
+      await button(page, 'Save').click();
+      await stored('k', 'Olá, 5 €');
+      assert.equal((await get('k')).content_type, 'text/plain; charset=utf-8');
+    });
+  },
+
+  async signing_in_keeps_place_and_text(first, second, file, withoutFirst) {
+    await operate({ op: 'put', key: 'flags/a', value: 'stored' }, second);
+    await withRefusals('/#/keys?in=flags/&key=flags/a', async (page) => {
+      await signIn(page, first);
+      await row(page, 'a').waitFor();
+      assert.match(page.url(), /in=flags\/&key=flags\/a$/);
+      await edit(page, 'typed');
+      await writeFile(file, withoutFirst);
+      await page.getByText('Your text is not lost.').waitFor();
+      await signIn(page, second);
+      assert.equal(await field(page).inputValue(), 'typed');
+      await button(page, 'Save').click();
+      await stored('flags/a', 'typed', second);
+      await page.locator('.lines').getByText('typed').waitFor();
+    });
+  },
+
+  async a_key_that_may_only_write(writer, reader) {
+    await visit('/', {}, async (page) => {
+      await signIn(page, writer);
+      await page.locator('.list .empty h2').waitFor();
+      assert.equal(await page.locator('.list .empty h2').innerText(), 'Write only');
+      assert.equal(await page.getByText('Read only').count(), 0);
+      await button(page, 'New key').click();
+      await page.getByRole('textbox', { name: 'Key', exact: true }).fill('inbox/a');
+      await field(page).fill('1');
+      await button(page, 'Create').click();
+      await page.getByText('This API key may not read it.').waitFor();
+      await stored('inbox/a', 1, reader);
+    });
+  },
+
+  async behind_a_proxy() {
+    for (const key of ['p/a/b', 'p/a//b', 'p/c d+é%']) await put(key, `value of ${key}`);
+    const { headers } = await fetch(`${base}/store/p/a/b?raw`);
+    assert.match(headers.get('ETag'), /^W\//);
+    await visit('/', {}, async (page) => {
+      await folder(page, 'p/').waitFor();
+      for (const key of ['p/a//b', 'p/c d+é%']) {
+        await page.goto(base + at(key));
+        await page.locator('.lines').getByText(`value of ${key}`).waitFor();
+        await edit(page, 'edited');
+        await button(page, 'Save').click();
+        await stored(key, 'edited');
+        await button(page, 'Delete').click();
+        await button(page, 'Delete key').click();
+        await page.getByText('Select a key').waitFor();
+        await stored(key, undefined);
+      }
+      assert.equal((await get('p/a/b')).value, 'value of p/a/b');
+      await put('p/live', 1);
+      await row(page, 'live').waitFor();
+      await page.locator('#pages').getByRole('link', { name: 'Server' }).click();
+      await page.getByRole('heading', { name: 'The server is healthy' }).waitFor();
+      await page.locator('#who').click();
+      await picture(page, 'console-account');
+      for (const text of ['Guide', 'API description', 'Metrics']) {
+        const address = await page.getByRole('link', { name: text }).evaluate((link) => link.href);
+        assert.equal((await fetch(address)).status, 200, address);
+      }
+    });
+  },
+};
+
+await scenarios[name](...given);
+console.log('ok', name);
