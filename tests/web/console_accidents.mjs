@@ -86,7 +86,7 @@ const scenarios = {
   async save_after_the_key_expired() {
     const writtenAgo = (age, left) => {
       const time = (Date.now() - age).toString(16).padStart(12, '0');
-      const version = `${time.slice(0, 8)}-${time.slice(8)}-7000-8000-000000000001`;
+      const version = `${time.slice(0, 8)}-${time.slice(8)}-7000-8000-${time}`; // the end names the operation
       const expires = new Date(Date.now() + left).toISOString();
       return operate({ op: 'restore', key: 'old', value: 'first', version, expires_at: expires });
     };
