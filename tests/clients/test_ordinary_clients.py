@@ -39,7 +39,9 @@ def url(server: Server) -> str:
 def run(program: str, *arguments: str | Path) -> str:
     if not shutil.which(program):
         pytest.skip(f"{program} is not installed")
-    done = subprocess.run([program, *arguments], capture_output=True, encoding="utf-8", check=False, timeout=180 * SCALE)
+    done = subprocess.run(
+        [program, *arguments], capture_output=True, encoding="utf-8", check=False, timeout=180 * SCALE
+    )
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 

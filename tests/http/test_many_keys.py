@@ -15,7 +15,9 @@ LINES = {"Accept": "application/x-ndjson"}
 SCAN = 10_000  # records that the store looks at in one go
 
 
-def batch(client: Client, operation: dict[str, str], keys: Iterable[str], headers: dict[str, str] | None = None) -> None:
+def batch(
+    client: Client, operation: dict[str, str], keys: Iterable[str], headers: dict[str, str] | None = None
+) -> None:
     operations = [{**operation, "key": key} for key in keys]
     fields = {"Content-Type": "application/json", "Prefer": "return=minimal, wait=30", **(headers or {})}
     for begin in range(0, len(operations), 1000):

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-
 from support.checks import assert_problem, nothing_stored, send_refused
 from support.client import Client
 from support.http_raw import RawConnection, Response, request_bytes
@@ -67,7 +66,9 @@ def test_what_is_not_obeyed_is_refused(client: Client, untouched: str, write: st
 
 @pytest.mark.edge
 @pytest.mark.parametrize("write", WRITES)
-@pytest.mark.parametrize("name", ["If-Match", "If-None-Match", "If-Unmodified-Since", "Idempotency-Key", "Content-Range"])
+@pytest.mark.parametrize(
+    "name", ["If-Match", "If-None-Match", "If-Unmodified-Since", "Idempotency-Key", "Content-Range"]
+)
 def test_an_empty_header_is_refused(client: Client, untouched: str, write: str, name: str) -> None:
     assert send(client, write, untouched, {name: ""}).status == 400
 

@@ -41,7 +41,9 @@ class Proxy:
     root: str  # the path below which it serves the API, without a slash at its end
     log: Path
 
-    def ask(self, method: str, target: str, headers: dict[str, str] | None = None, body: bytes | None = None) -> Response:
+    def ask(
+        self, method: str, target: str, headers: dict[str, str] | None = None, body: bytes | None = None
+    ) -> Response:
         answer: Response = self.client.request(method, self.root + target, headers or {}, body)
         return answer
 
@@ -52,7 +54,9 @@ def accepts(address: tuple[str, int]) -> bool:
 
 
 @pytest.fixture(scope="module", params=RECIPES)
-def proxy(request: pytest.FixtureRequest, own_server: Server, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Proxy]:
+def proxy(
+    request: pytest.FixtureRequest, own_server: Server, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[Proxy]:
     name, recipe = RECIPES[request.param]
     program = shutil.which(name, path=os.environ["PATH"] + ":/usr/sbin")
     if not program:

@@ -54,7 +54,9 @@ def test_both_readings_have_keys(client: Client, key: str, spelling: str, method
         ("a+b", "a+b/1", True),
     ],
 )
-def test_a_delete_never_takes_the_unlikely_reading(client: Client, key: str, spelling: str, stored: str, deleted: bool) -> None:
+def test_a_delete_never_takes_the_unlikely_reading(
+    client: Client, key: str, spelling: str, stored: str, deleted: bool
+) -> None:
     client.put(key + stored, b"x")
     assert client.request("DELETE", f"/store?prefix={key}{spelling}").status == (200 if deleted else 400)
     assert client.get(key + stored).status == (404 if deleted else 200)
@@ -113,7 +115,8 @@ def test_keys_that_the_client_may_not_read_play_no_part(
     file = tmp_path / "keys.jsonl"
     writer = api_keys.bearer(api_keys.create(file, "--allow", "write"))
     readers = {
-        prefix: api_keys.bearer(api_keys.create(file, "--allow", "read", "--prefix", prefix)) for prefix in ("a b", "a+b")
+        prefix: api_keys.bearer(api_keys.create(file, "--allow", "read", "--prefix", prefix))
+        for prefix in ("a b", "a+b")
     }
     server = start_server("--keys", file)
     client = make_client(server)

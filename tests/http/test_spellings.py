@@ -196,7 +196,9 @@ def test_text_in_its_declared_charset(client: Client, key: str, charset: str, te
     assert client.get_raw(key + "-copy").body == data
 
 
-@pytest.mark.parametrize("content_type", ["text/plain; charset=utf-16", "text/plain; charset=x", "image/png; charset=latin1"])
+@pytest.mark.parametrize(
+    "content_type", ["text/plain; charset=utf-16", "text/plain; charset=x", "image/png; charset=latin1"]
+)
 def test_bytes_that_are_no_such_text(client: Client, key: str, content_type: str) -> None:
     client.put(key, b"Ol\xe1", {"Content-Type": content_type})
     assert client.get(key).json() == {"value_base64": "T2zh"}
