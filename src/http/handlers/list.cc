@@ -219,7 +219,7 @@ Task<Result<ListPage>> read_list_page(const Services& services, const Request& r
 }
 
 Task<std::optional<Problem>> list_keys(const Services& services, Request& request, Response& response) {
-  if (!request.other_query.empty()) return list_chosen_reading(services, request, response);
+  if (request.other_query) return list_chosen_reading(services, request, response);
   if (request.list.count) return count_or_delete_keys(services, request, response);
   const bool lines = accepts_json_lines(request.head.header(Header::accept).value_or(""));
   if (lines && !request.list.delimiter.empty()) {
@@ -229,7 +229,7 @@ Task<std::optional<Problem>> list_keys(const Services& services, Request& reques
 }
 
 Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Request& request, Response& response) {
-  if (!request.other_query.empty()) {
+  if (request.other_query) {
     if (auto problem = co_await choose_reading(services, request)) co_return problem;
   }
   const bool deletes = request.head.method == Method::remove;

@@ -121,7 +121,8 @@ std::optional<Problem> admit_list(Request& request, Right right) {
 
 Task<std::optional<Problem>> choose_reading(const Services& services, Request& request) {
   ListQuery other;
-  if (auto problem = parse_list_query(std::exchange(request.other_query, {}), other)) co_return problem;
+  const std::string other_query = std::exchange(request.other_query, std::nullopt).value_or("");
+  if (auto problem = parse_list_query(other_query, other)) co_return problem;
   const bool by_delimiter = other.prefix == request.list.prefix;
   const Result<bool> other_has_keys = co_await finds_keys(services, request, other, by_delimiter);
   if (!other_has_keys) co_return problem_of(other_has_keys.error());

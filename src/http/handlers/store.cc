@@ -229,8 +229,8 @@ Task<std::optional<Problem>> show_operation(const Services& services, Request& r
   Result<OperationState> state = co_await services.operations->look_up(*request.key, request.operation, deadline);
   if (!state) co_return problem_of(state.error());
   std::optional<Key> other;  // of two readings of '+', the one that knows the write is meant
-  if (state->status != OperationState::Status::applied && !request.other_query.empty() &&
-      !parse_operation_query(request.other_query, other)) {
+  if (state->status != OperationState::Status::applied && request.other_query &&
+      !parse_operation_query(*request.other_query, other)) {
     Result<OperationState> second = co_await services.operations->look_up(*other, request.operation, deadline);
     if (!second) co_return problem_of(second.error());
     if (second->status == OperationState::Status::applied) {

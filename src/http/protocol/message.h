@@ -83,6 +83,7 @@ struct RequestHead {
   bool keep_alive = true;
   bool asks_keep_alive = false;  // as HTTP/1.0 must
   bool http_1_0 = false;
+  bool has_rare_header = false;  // content_digest or a later one; most requests need not look for each
   // Values of list headers that came in several lines, joined by commas; their views point here.
   std::unique_ptr<std::array<std::string, header_count>> joined;
 
@@ -168,7 +169,7 @@ struct Request {
   std::optional<Key> key;  // of store_key and operation
   Version operation;  // of operation
   std::string_view query;  // without the '?'
-  std::string other_query;  // what else a '+' in it may mean, until the store has told; empty: nothing
+  std::optional<std::string> other_query;  // what else a '+' in it may mean, until the store has told
   std::string_view path;  // without the query
   bool raw = false;  // ?raw
   bool details = true;  // of /health/ready?verbose: whether the client may see them

@@ -114,6 +114,7 @@ std::optional<Problem> parse_field(std::string_view line, RequestHead& head) {
   std::optional<std::string_view>& known = head.headers[index];
   if (!known) {
     known = value;
+    if (index >= static_cast<std::size_t>(Header::content_digest)) head.has_rare_header = true;
     return std::nullopt;
   }
   if (!rule->list) return invalid("a header that may come only once is repeated");

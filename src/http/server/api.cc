@@ -40,7 +40,7 @@ bool is_read(Method method) noexcept { return method == Method::get || method ==
 
 // /store/?prefix=a is a list. Without such a query, a variable that should hold the key was probably empty.
 bool is_list_with_slash(const Request& request) noexcept {
-  return request.path == key_prefix && request.head.method != Method::put && !request.query.empty() &&
+  return !request.query.empty() && request.path == key_prefix && request.head.method != Method::put &&
          !request.query.starts_with("raw");
 }
 
@@ -317,7 +317,8 @@ std::optional<Problem> Router::admit(Request& request) const {
     return problem;
   }
   if (method == Method::options) return std::nullopt;
-  if (is_one_of(request.route, {Route::store_key, Route::store, Route::batch})) {
+  const bool plain_read = is_read(method) && !request.head.has_rare_header;
+  if (!plain_read && is_one_of(request.route, {Route::store_key, Route::store, Route::batch})) {
     if (auto problem = refuse_what_is_not_obeyed(request)) return problem;
   }
   switch (request.route) {
@@ -381,7 +382,9 @@ Task<std::optional<Problem>> Api::handle(Request& request, Response& response) {
     response.add_header("Allow", allowed_methods(request.route));
     return Task<std::optional<Problem>>(std::nullopt);
   }
-  if (!request.drop_body && has_digest(request.head)) return write_if_whole(services, request, response);
+  if (request.head.has_rare_header && !request.drop_body && has_digest(request.head)) {
+    return write_if_whole(services, request, response);
+  }
   const bool reads = is_read(method);
   switch (request.route) {
     case Route::store_key:
