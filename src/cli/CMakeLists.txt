@@ -5,16 +5,39 @@ target_compile_options(armazem_command PRIVATE -O1)
 armazem_layer(config_file SOURCES config_file.cc USES armazem_saved_text PRIVATE_USES PkgConfig::ARMAZEM_TOML)
 target_compile_options(armazem_config_file PRIVATE -O1)
 
-armazem_layer(cli
+# What reads and writes the formats of answers and files, and talks to no server.
+armazem_layer(cli_formats
   SOURCES
     answer_formats.cc
+    export_formats.cc
+    import/armazem_export.cc
+    import/consul.cc
+    import/entry_fields.cc
+    import/env_file.cc
+    import/etcd.cc
+    import/formats.cc
+    import/json_items.cc
+    import/json_object.cc
+    import/json_source.cc
+    import/records.cc
+    import/table.cc
+    import/table_layout.cc
+    import/table_row.cc
+    import/text_input.cc
+  USES armazem_http_protocol armazem_saved_text
+  PRIVATE_USES Boost::json ZLIB::ZLIB)
+
+armazem_layer(cli
+  SOURCES
     client.cc
     files.cc
     flags.cc
+    import/dry_run.cc
+    import/import_command.cc
     key_commands.cc
     stream_commands.cc
     transfer_commands.cc
-  USES armazem_command armazem_config_file armazem_http_protocol
+  USES armazem_cli_formats armazem_command armazem_config_file armazem_http_protocol
   PRIVATE_USES Boost::json ZLIB::ZLIB)
 
 armazem_test(cli_test

@@ -39,6 +39,7 @@ std::size_t end_of_string(std::string_view text, std::size_t i) {
 
 Result<std::vector<JsonMember>> split_members(std::string_view text) {
   constexpr std::size_t depth_max = limits::json_depth_max + 1;  // an entry contains a value
+  constexpr std::size_t members_max = 10'000;
   if (!http::is_json(text, depth_max) || text[text.find_first_not_of(" \t\r\n")] != '{') {
     return fail(ErrorCode::invalid_argument, "it is not a JSON object, or cut off");
   }
@@ -59,6 +60,7 @@ Result<std::vector<JsonMember>> split_members(std::string_view text) {
     } else if (c == ',' || c == '}' || c == ']') {
       if (depth == 1 && !name.empty()) {
         members.push_back({name.substr(1, name.size() - 2), http::trim(text.substr(begin, i - begin))});
+        if (members.size() > members_max) return fail(ErrorCode::invalid_argument, "it has too many members");
         name = {};
         begin = i + 1;
       }
@@ -74,6 +76,7 @@ std::optional<std::string_view> find_member(const std::vector<JsonMember>& membe
 }
 
 std::optional<std::string> string_of(std::string_view value) {
+  if (!value.starts_with('"')) return std::nullopt;
   boost::system::error_code ec;
   const boost::json::value parsed = boost::json::parse(value, ec);
   const boost::json::string* const text = ec ? nullptr : parsed.if_string();

@@ -74,7 +74,7 @@ struct ClientOptions : ServerAccess {
   std::int64_t amount = 1;  // to add
   bool yes = false;  // delete --prefix does not ask
 
-  // list, watch, export, delete
+  // list, watch, export, import, delete
   std::string prefix;
   std::string from_event;  // watch continues after it
   std::optional<std::uint64_t> count;  // list and watch end after so many
@@ -84,6 +84,8 @@ struct ClientOptions : ServerAccess {
 
   // export, import
   std::string path = "-";
+  std::string format;  // empty: export writes our own, and import recognises it
+  std::string encoding;
   bool resume = false;
   std::uint64_t skip = 0;  // lines
   bool allow_incomplete = false;

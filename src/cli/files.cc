@@ -1,10 +1,11 @@
 #include "cli/files.h"
 
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -13,14 +14,11 @@
 #include <random>
 #include <utility>
 
-#include "cli/answer_formats.h"
-
 namespace armazem::cli {
 namespace {
 
 constexpr unsigned gzip_buffer_bytes = 256 * 1024;
-constexpr unsigned read_piece_bytes = 64 * 1024;
-constexpr std::size_t file_line_bytes_max = std::size_t{512} << 20;
+constexpr const char* origin_attribute = "user.armazem.export";
 constexpr mode_t usual_mode = 0666;  // minus the umask
 constexpr mode_t private_mode = 0600;
 constexpr mode_t mode_bits = 0777;
@@ -35,8 +33,6 @@ std::string_view reason_of(const GzipFile& file) {
   const char* const text = gzerror(file.get(), &code);
   return code == Z_ERRNO ? std::strerror(errno) : text;
 }
-
-std::string end_line(std::uint64_t entries) { return "{\"end\":true,\"entries\":" + std::to_string(entries) + "}"; }
 
 // /dev/stdout, for example, may be a file that the shell has opened and others have written to.
 bool is_standard_output(const struct stat& file) noexcept {
@@ -53,7 +49,7 @@ std::string link_target(const std::string& path) {
 
 }  // namespace
 
-Result<std::unique_ptr<OutputFile>> OutputFile::open(const std::string& path, Kind kind) {
+Result<std::unique_ptr<OutputFile>> OutputFile::open(const std::string& path, Kind kind, const std::string& origin) {
   const bool compressed = kind != Kind::value && path.ends_with(".gz");
   if (compressed && kind == Kind::resumed_export) {
     return fail(ErrorCode::invalid_argument,
@@ -74,7 +70,7 @@ Result<std::unique_ptr<OutputFile>> OutputFile::open(const std::string& path, Ki
     output->path_ = exists ? link_target(path) : path;
     const std::string unique = kind == Kind::value ? "-" + std::to_string(std::random_device()()) : "";
     output->name_ = output->path_ + ".partial" + unique;
-    const int how = kind == Kind::value ? O_EXCL : kind == Kind::new_export ? O_TRUNC : O_APPEND;
+    const int how = kind == Kind::value ? O_EXCL : O_APPEND;
     const mode_t mode = exists ? there.st_mode & mode_bits : kind == Kind::value ? usual_mode : private_mode;
     descriptor = ::open(output->name_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | how, mode);
     // Restores what the umask removed. If that fails, fewer users may read the file, never more.
@@ -83,10 +79,35 @@ Result<std::unique_ptr<OutputFile>> OutputFile::open(const std::string& path, Ki
   if (descriptor < 0) return cannot("write", output->name_);
   output->file_.reset(gzdopen(descriptor, compressed ? "w6" : "wT"));
   gzbuffer(output->file_.get(), gzip_buffer_bytes);
-  if (kind == Kind::resumed_export && !output->path_.empty()) {
-    if (auto found = output->cut_incomplete_end(); !found) return fail(std::move(found.error()));
+  if (kind != Kind::value && !output->path_.empty()) {
+    if (auto claimed = output->claim_partial(origin); !claimed) return fail(std::move(claimed.error()));
   }
   return output;
+}
+
+// Changes the file only when no other export has it.
+Result<void> OutputFile::claim_partial(const std::string& origin) {
+  lock_ = io::FileDescriptor(::fcntl(descriptor_, F_DUPFD_CLOEXEC, 0));
+  const bool taken = ::flock(lock_.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+  // The other export may have ended just now, and what we opened is its complete file.
+  struct stat opened{};
+  struct stat named{};
+  const bool renamed =
+      ::fstat(descriptor_, &opened) != 0 || ::stat(name_.c_str(), &named) != 0 || opened.st_ino != named.st_ino;
+  if (taken || renamed) return cannot("write", name_, "another export is writing it");
+  if (kind_ == Kind::resumed_export && opened.st_size > 0) {
+    std::string earlier(8192, '\0');
+    const ssize_t size = ::fgetxattr(descriptor_, origin_attribute, earlier.data(), earlier.size());
+    origin_is_known_ = size > 0;
+    earlier.resize(origin_is_known_ ? static_cast<std::size_t>(size) : 0);
+    if (!origin_is_known_ || earlier == origin) return cut_incomplete_end();
+    return cannot("resume", name_, "it was begun with " + earlier + "; use the same, or leave out --resume");
+  }
+  if (::ftruncate(descriptor_, 0) != 0) return cannot("write", name_);
+  if (::fsetxattr(descriptor_, origin_attribute, origin.data(), origin.size(), 0) != 0) {
+    (void)::fremovexattr(descriptor_, origin_attribute);
+  }
+  return {};
 }
 
 // Removes an incomplete last line, and an end line, because more entries follow.
@@ -95,8 +116,8 @@ Result<void> OutputFile::cut_incomplete_end() {
   off_t complete = 0;
   for (std::string line; std::getline(file, line) && !file.eof() && !is_end_line(line);) {
     complete += static_cast<off_t>(line.size()) + 1;
+    if (entries_++ == 0) first_entry_ = line;
     last_entry_ = std::move(line);
-    ++entries_;
   }
   if (::truncate(name_.c_str(), complete) == 0) return {};
   return cannot("cut", name_);
@@ -112,83 +133,18 @@ Result<void> OutputFile::write(std::string_view bytes) {
   return cannot("write", name_, reason_of(file_));
 }
 
-Result<void> OutputFile::write_entry(std::string_view line) {
-  ++entries_;
-  if (auto written = write(line); !written) return written;
-  return write("\n");
-}
-
 Result<void> OutputFile::complete() {
   const bool replaces = !path_.empty();
-  if (kind_ != Kind::value) {
-    if (auto written = write(end_line(entries_) + "\n"); !written) return written;
-  }
   if (gzflush(file_.get(), Z_FINISH) != Z_OK) return cannot("write", name_, reason_of(file_));
   if (replaces && kind_ != Kind::value && ::fsync(descriptor_) != 0) return cannot("write", name_);
   // Some file systems report a full disk only here.
   if (gzclose(file_.release()) != Z_OK) return cannot("write", name_);
   if (replaces && std::rename(name_.c_str(), path_.c_str()) != 0) return cannot("complete", path_);
+  if (lock_.is_open()) (void)::fremovexattr(lock_.get(), origin_attribute);
   complete_ = true;
   return {};
 }
 
 bool is_end_line(std::string_view line) noexcept { return line.starts_with("{\"end\":"); }
-
-Result<LineReader> LineReader::open(const std::string& path) {
-  LineReader reader;
-  reader.path_ = path == "-" ? "standard input" : path;
-  reader.file_.reset(path == "-" ? gzdopen(::dup(STDIN_FILENO), "r") : gzopen(path.c_str(), "r"));
-  if (!reader.file_) return cannot("read", reader.path_);
-  gzbuffer(reader.file_.get(), read_piece_bytes / 2);  // then zlib puts a piece straight into our buffer
-  struct stat about{};
-  const int found = path == "-" ? ::fstat(STDIN_FILENO, &about) : ::stat(path.c_str(), &about);
-  if (found == 0 && S_ISREG(about.st_mode)) reader.size_ = static_cast<std::uint64_t>(about.st_size);
-  return reader;
-}
-
-// Not with gzgets, which cannot tell a zero byte in a damaged file from the end of its text.
-Result<std::optional<std::string_view>> LineReader::next() {
-  std::size_t end = buffer_.find('\n', taken_);
-  while (end == buffer_.npos) {
-    const std::size_t kept = buffer_.erase(0, std::exchange(taken_, 0)).size();
-    if (kept > file_line_bytes_max) return cannot("read", path_, "a line is longer than 512 MiB");
-    buffer_.resize(kept + read_piece_bytes);
-    const int count = gzread(file_.get(), &buffer_[kept], read_piece_bytes);
-    buffer_.resize(kept + static_cast<std::size_t>(std::max(count, 0)));
-    if (count <= 0) {
-      char none[2];
-      gzgets(file_.get(), none, sizeof none);  // gzread misses a cut that is exactly at the end of zlib's buffer
-      int code = 0;
-      gzerror(file_.get(), &code);
-      if (code != Z_OK) return cannot("read", path_, reason_of(file_));
-      if (kept == 0) return std::optional<std::string_view>();
-      buffer_.push_back('\n');  // the last line has none
-    }
-    end = buffer_.find('\n', kept);
-  }
-  const std::string_view line = std::string_view(buffer_).substr(taken_, end - taken_);
-  taken_ = end + 1;
-  if (!line.empty()) {
-    complete_ = is_end_line(line) && line == end_line(entries_);
-    entries_ = is_end_line(line) ? 0 : entries_ + 1;
-    note_origin(line);
-  }
-  return std::optional(line);
-}
-
-void LineReader::note_origin(std::string_view line) {
-  if (origin_ == Origin::with_end_lines) return;
-  const auto members = split_members(line);
-  if (is_end_line(line) || (members && find_member(*members, "written_at"))) {
-    origin_ = Origin::with_end_lines;
-  } else if (members && find_member(*members, "key") && find_member(*members, "version")) {
-    origin_ = Origin::before_end_lines;
-  }
-}
-
-double LineReader::progress() const {
-  if (size_ == 0) return -1;
-  return std::min(1.0, static_cast<double>(gzoffset(file_.get())) / static_cast<double>(size_));
-}
 
 }  // namespace armazem::cli

@@ -1,10 +1,14 @@
 // The client commands with their flags.
 #include <algorithm>
+#include <cctype>
 #include <charconv>
 #include <iterator>
 
 #include "cli/client.h"
+#include "cli/import/formats.h"
 #include "core/key.h"
+#include "core/text.h"
+#include "io/saved_text.h"
 
 namespace armazem::cli {
 namespace {
@@ -70,16 +74,20 @@ constexpr std::string_view export_examples = R"(
 Examples:
   armazem export --to shop.ndjson.gz
   armazem export --prefix orders/ --to orders.ndjson --resume      continues an export that was interrupted
+  armazem export --prefix flags/ --format csv --to flags.csv       for a spreadsheet; it can be imported again
   armazem export --url http://old:8000 | armazem import --url http://new:8000
 )";
 
 constexpr std::string_view import_examples = R"(
 Examples:
-  armazem import --from shop.ndjson.gz
-  armazem import --from shop.ndjson.gz --as-new                    restores deleted keys
-Versions and expiry are kept. Keys that were changed or deleted after the export stay as they are, unless you
-use --as-new. Importing twice changes nothing the second time.
-If the server uses API keys, import needs one with the permissions 'admin' and 'write'.
+  armazem import shop.ndjson.gz
+  armazem import shop.ndjson.gz --as-new                           restores deleted keys
+  armazem import settings.csv --prefix shop/ --dry-run             only checks, and names every wrong line
+  consul kv export | armazem import
+  etcdctl get '' --prefix --write-out json | armazem import
+Of an export, versions and expiry are kept. Keys that were changed or deleted after the export stay as they are,
+unless you use --as-new. With API keys, this needs the permissions 'admin' and 'write'.
+Other formats overwrite what is stored, and need only 'write'.
 )";
 
 Result<std::string> parse_key(const std::string& text) {
@@ -97,6 +105,26 @@ Result<std::string> parse_header(const std::string& text) {
 Result<std::string> parse_prefix_to_delete(const std::string& text) {
   if (!text.empty()) return text;
   return fail(ErrorCode::invalid_argument, "the prefix is empty, which would mean all keys");
+}
+
+// "shop" is the folder "shop/". A prefix that ends with a separator of its own stays: "user:", "APP_".
+Result<std::string> parse_folder(const std::string& text) {
+  if (const Result<Key> key = Key::parse(text); !text.empty() && !key) return fail(key.error());
+  return text.empty() || std::ispunct(static_cast<unsigned char>(text.back())) != 0 ? text : text + "/";
+}
+
+Result<std::string> parse_encoding(const std::string& text) {
+  if (const Result<io::TextDecoder> decoder = io::TextDecoder::open(text); !decoder) return fail(decoder.error());
+  return text;
+}
+
+// `names`: "one|other"
+auto one_of(std::string_view names) {
+  return [names](const std::string& text) -> Result<std::string> {
+    const std::string name = io::lower_case(text);
+    if (std::ranges::count(split(names, '|'), name) > 0) return name;
+    return fail(ErrorCode::invalid_argument, "'" + text + "' is not one of " + std::string(names));
+  };
 }
 
 Result<std::string> parse_star(const std::string& text) {
@@ -145,6 +173,9 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
       options.command = command;
       if (command == delete_key && options.key.empty() && options.prefix.empty()) {
         return fail(ErrorCode::invalid_argument, "KEY is missing: give it, or --prefix");
+      }
+      if (options.resume && !options.format.empty() && options.format != "armazem") {
+        return fail(ErrorCode::invalid_argument, "--resume works only with --format armazem");
       }
       if (command != put_key || options.value || !options.file.empty()) return {};
       return fail(ErrorCode::invalid_argument, "VALUE is missing: give it, or --file, or '-' for standard input");
@@ -217,16 +248,24 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
   add(export_entries, "export", "Write all keys with versions and expiry, one JSON object a line.", export_examples,
       {or_empty({"--prefix", "prefix", "Only keys that begin with this [all keys]", into(options.prefix)}),
        {"--to", "file", "File to write, compressed if it ends in .gz; '-' for standard output [-]", into(options.path)},
+       {"--format", "armazem|csv|json", "csv and json are for people, and have no versions [armazem]",
+        into(options.format, one_of("armazem|csv|json"))},
        {"--resume", "", "Continue an interrupted export, from FILE.partial", into(options.resume)},
        quiet});
-  add(import_entries, "import", "Store the keys of an export.", import_examples,
-      {{"--from", "file", "File to read, compressed or not; '-' for standard input [-]", into(options.path)},
+  add(import_entries, "import", "Store the keys of an export, of another store, or of a CSV, JSON or .env file.",
+      import_examples,
+      {{"FILE", "file", "File to read, compressed or not; '-' for standard input [-]", into(options.path)},
+       {"--from", "file", "The same as FILE", into(options.path), {"FILE"}},
+       {"--format", std::string(import_format_names), "The format of the file [recognised by its content]",
+        into(options.format, one_of(import_format_names))},
+       {"--prefix", "prefix", "Put the keys into this folder, like shop/ or user:", into(options.prefix, parse_folder)},
+       {"--encoding", "name", "Of a file without a byte order mark, like windows-1251 [UTF-8]",
+        into(options.encoding, parse_encoding)},
        {"--skip", "number", "Skip this many lines at the beginning [0]", into(options.skip, number_from(0))},
        {"--as-new", "", "Store every entry under a new version. This restores deleted keys and overwrites newer values",
         into(options.as_new)},
-       {"--allow-incomplete", "", "Import an export that lacks its end line, for example because it was cut off",
-        into(options.allow_incomplete)},
-       {"--dry-run", "", "Only read and check the file", into(options.dry_run)},
+       {"--allow-incomplete", "", "Import what is there of a file that was cut off", into(options.allow_incomplete)},
+       {"--dry-run", "", "Store nothing, and report every line that would be refused", into(options.dry_run)},
        quiet});
   return commands;
 }

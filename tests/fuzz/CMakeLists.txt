@@ -28,6 +28,7 @@ endfunction()
 
 armazem_fuzz(fuzz_batch_body USES armazem_http_protocol)
 armazem_fuzz(fuzz_config USES armazem_config_file)
+armazem_fuzz(fuzz_import USES armazem_cli_formats)
 armazem_fuzz(fuzz_key USES armazem_http_protocol)
 armazem_fuzz(fuzz_list USES armazem_http)
 armazem_fuzz(fuzz_message USES armazem_message_codec)

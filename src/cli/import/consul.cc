@@ -1,0 +1,29 @@
+// `consul kv export`, and the answer to Consul's GET /v1/kv/?recurse: values are in base64, and an empty one may be null.
+#include "cli/import/entry_fields.h"
+#include "cli/import/formats.h"
+#include "cli/import/json_source.h"
+
+namespace armazem::cli {
+namespace {
+
+class ConsulSource final : public JsonSource {
+ public:
+  using JsonSource::JsonSource;
+
+ private:
+  bool read(const JsonItem& item, ImportEntry& entry) override {
+    JsonRecord record(item, entry);
+    record.take_key();
+    set_base64_value(entry, record.take_text("value").value_or(""));
+    if (record.take("flags").value_or("0") != "0") note(entry.line, "Consul's flags are not imported");
+    record.drop({"create_index", "modify_index", "lock_index"});
+    note_rest(record, entry.line);
+    return true;
+  }
+};
+
+}  // namespace
+
+OpenedSource open_consul_export(TextInput& input) { return std::make_unique<ConsulSource>(json_records(input)); }
+
+}  // namespace armazem::cli

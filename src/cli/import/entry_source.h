@@ -1,0 +1,78 @@
+// Where an import gets its keys from. A source holds one entry at a time, however many it has.
+//
+// Thread rule: one thread at a time. Calls may block.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/result.h"
+
+namespace armazem::cli {
+
+struct ImportEntry {
+  enum class Form : std::uint8_t { text, json, base64 };
+
+  std::uint64_t line = 0;  // where it begins, from 1
+  std::string error;       // why it cannot be imported; the source has further entries all the same
+  std::string key;
+  std::string value;
+  Form form = Form::text;    // how `value` is written
+  std::string content_type;  // empty: the usual one of the form
+  std::string version;       // only of our own exports; empty: it gets a new one
+  std::optional<std::uint64_t> expires_at_ms;
+  std::optional<std::int64_t> ttl_seconds;
+  std::string more_members;  // for the server to judge, each like ,"form":"text"
+};
+using NextEntry = Result<std::optional<ImportEntry>>;
+
+// What a source has left out or assumed. The user is told at the end, once for each kind.
+class ImportNotes {
+ public:
+  struct Seen {
+    std::uint64_t first_line = 0;
+    std::uint64_t count = 0;
+  };
+  using Kinds = std::map<std::string, Seen, std::less<>>;
+
+  void add(std::uint64_t line, std::string_view text) {
+    constexpr std::size_t kinds_max = 32;
+    if (kinds_.size() >= kinds_max && !kinds_.contains(text)) text = "there are more warnings";
+    auto found = kinds_.find(text);
+    if (found == kinds_.end()) found = kinds_.emplace(text, Seen{line, 0}).first;
+    ++found->second.count;
+  }
+  [[nodiscard]] const Kinds& kinds() const noexcept { return kinds_; }
+
+ private:
+  Kinds kinds_;
+};
+
+class EntrySource {
+ public:
+  virtual ~EntrySource() = default;
+
+  // nullopt at the end. After an error nothing more can be read.
+  virtual NextEntry next() = 0;
+
+  // After the end: what shows that entries are missing; empty: nothing does.
+  [[nodiscard]] const std::string& cut_off() const noexcept { return cut_off_; }
+  // After the end: it is an export of a version that did not mark its end.
+  [[nodiscard]] virtual bool may_be_cut_off() const { return false; }
+  [[nodiscard]] const ImportNotes& notes() const noexcept { return notes_; }
+
+ protected:
+  void set_cut_off(std::string why) { cut_off_ = std::move(why); }
+  void note(std::uint64_t line, std::string_view text) { notes_.add(line, text); }
+
+ private:
+  std::string cut_off_;
+  ImportNotes notes_;
+};
+
+}  // namespace armazem::cli

@@ -1,0 +1,377 @@
+// armazem import: sends the entries of a source in batches.
+#include <algorithm>
+#include <boost/json/monotonic_resource.hpp>
+#include <boost/json/parse.hpp>
+#include <boost/json/value.hpp>
+#include <functional>
+#include <random>
+#include <utility>
+
+#include "async/scope.h"
+#include "cli/client.h"
+#include "cli/import/dry_run.h"
+#include "cli/import/entry_fields.h"
+#include "cli/import/formats.h"
+#include "cli/transfer_progress.h"
+#include "core/text.h"
+
+namespace armazem::cli {
+namespace {
+
+namespace json = boost::json;
+
+constexpr std::size_t batch_lines_max = 1'000;
+constexpr std::size_t batch_bytes_max = std::size_t{4} << 20;
+constexpr int import_connections = 4;
+constexpr int import_attempts_max = 12;
+constexpr std::uint64_t errors_shown_max = 20;
+
+struct ImportLine {
+  std::uint64_t number = 0;   // of the line, from 1
+  std::uint64_t ordinal = 0;  // of the entry: a line may have many
+  std::string key;
+  std::optional<std::uint64_t> expires_at_ms;  // of a put
+  std::string operation;                       // JSON
+};
+using ImportLines = std::vector<ImportLine>;
+
+// A source, and what the import needs to know about it.
+struct ImportPlan {
+  EntrySource& source;
+  std::string_view format;
+  bool keeps_versions = false;
+  std::function<double()> progress;  // from 0 to 1; negative if unknown
+};
+
+std::string source_name(const ClientOptions& options) { return options.path == "-" ? "standard input" : options.path; }
+
+Failure unreadable(const ClientOptions& options, const Error& error) {
+  return {client_exit::local_data, printable("cannot read " + source_name(options) + ": " + error.message)};
+}
+
+Failure incomplete(const ClientOptions& options, const EntrySource& source) {
+  return {client_exit::local_data, source_name(options) + " " + source.cut_off() +
+                                       ". Use --allow-incomplete to import the entries that are there"};
+}
+
+void warn_of_missing_end_line(const ClientOptions& options) {
+  print_line("armazem: warning: " + source_name(options) +
+             " is an export of an older version, which wrote no end line. If it was cut off, keys are missing. "
+             "Compare the number of keys with the source");
+}
+
+std::string batch_body(const ImportLines& lines) {
+  std::string body = "{\"operations\":[";
+  std::size_t size = body.size() + 1;
+  for (const ImportLine& line : lines) size += line.operation.size() + 1;
+  body.reserve(size);
+  for (const ImportLine& line : lines) body.append(line.operation).push_back(&line == &lines.back() ? ']' : ',');
+  body.push_back('}');
+  return body;
+}
+
+// Why the server refused one operation.
+std::string detail_of(const json::value& result) {
+  boost::system::error_code ec;
+  const json::value* const detail = result.find_pointer("/problem/detail", ec);
+  return detail != nullptr && detail->is_string() ? printable(detail->get_string()) : "refused";
+}
+
+class Import {
+ public:
+  Import(ClientSession& session, ImportPlan plan)
+      : session_(session), plan_(std::move(plan)), progress_(session.options.quiet) {}
+
+  Task<int> run() {
+    if (options_.dry_run) {
+      co_await check_all();
+    } else {
+      TaskScope scope(session_.loop);
+      // New versions follow the order of the writes, and a file may contain a key twice: so one connection only.
+      for (int i = 0; i < (plan_.keeps_versions ? import_connections : 1); ++i) scope.spawn(send_all());
+      co_await scope.join();
+    }
+    progress_.clear();
+    co_return failure_ ? report_failure(*failure_) : report_end();
+  }
+
+ private:
+  [[nodiscard]] int report_failure(const Failure& failure) const {
+    const int code = report(failure, options_.json);
+    if (options_.dry_run) return code;
+    print_line("armazem: imported keys stay. Continue with --skip " + std::to_string(lines_done()) +
+               ", or start again" + (plan_.keeps_versions ? ": nothing is stored twice" : ""));
+    return code;
+  }
+
+  [[nodiscard]] int report_end() const {
+    const bool cut_off = !options_.allow_incomplete && !plan_.source.cut_off().empty();
+    if (cut_off && options_.dry_run) return report(incomplete(options_, plan_.source), options_.json);
+    progress_.end(options_.dry_run ? "would import" : "imported", done_, bytes_);
+    if (!options_.quiet) print_exceptions();
+    print_notes();
+    if (options_.json) print_counts();
+    if (cut_off) return report(incomplete(options_, plan_.source), options_.json);
+    if (!options_.allow_incomplete && plan_.source.may_be_cut_off()) warn_of_missing_end_line(options_);
+    if (errors_ == 0) return client_exit::done;
+    const bool all_shown = options_.dry_run || errors_ <= errors_shown_max;
+    print_line("armazem: " + std::to_string(errors_) + " lines could not be imported" +
+               (all_shown ? "" : "; --dry-run lists them all"));
+    return client_exit::refused;
+  }
+
+  void print_exceptions() const {
+    if (newer_ > 0) {
+      print_line(std::to_string(newer_) +
+                 " of them were changed or deleted after the export and stayed as they are; --as-new overwrites them");
+    }
+    if (replaced_ > 0) {
+      print_line(std::to_string(replaced_) + " replaced a value that was stored, or that came earlier in the file");
+    }
+    if (expired_ > 0) print_line(std::to_string(expired_) + " more expired after the export and were left out");
+  }
+
+  void print_notes() const {
+    for (const auto& [text, seen] : plan_.source.notes().kinds()) {
+      const std::string more = seen.count > 1 ? " and " + std::to_string(seen.count - 1) + " more" : "";
+      print_line("armazem: warning: line " + std::to_string(seen.first_line) + more + ": " + printable(text));
+    }
+  }
+
+  void print_counts() const {
+    const std::pair<const char*, std::uint64_t> counts[] = {
+        {"imported", done_ - newer_}, {"superseded", newer_}, {"expired", expired_}, {"failed", errors_}};
+    std::string line;
+    for (const auto& [name, count] : counts) line.append(",\"").append(name).append("\":" + std::to_string(count));
+    // Scripts compare the result for an export as a whole.
+    if (plan_.format != "armazem") append_json_member(line, "format", plan_.format);
+    print_out("{" + line.substr(1) + "}\n");
+  }
+
+  // One at a time, so that the errors are in the order of their lines.
+  Task<void> check_all() {
+    DryRun dry_run(session_);
+    bool asked = false;
+    while (const std::optional<ImportLine> line = next_line()) {
+      if (!std::exchange(asked, true)) {
+        const std::string why = co_await dry_run.ask_server();
+        if (!why.empty()) print_line("armazem: warning: limits and permissions are not checked: " + why);
+      }
+      const std::string why = co_await dry_run.check(line->operation);
+      if (why.empty()) ++done_;
+      else print_error(line->number, line->key, why);
+      progress_.show(done_, bytes_, plan_.progress);
+    }
+  }
+
+  Task<void> send_all() {
+    HttpClient client(session_.loop, session_.sweeper, session_.endpoint);
+    while (!failure_) {
+      ImportLines lines = take();
+      if (lines.empty()) break;
+      const std::uint64_t first = lines.front().number;
+      in_progress_.push_back(first);
+      co_await send(client, std::move(lines));
+      if (!failure_) in_progress_.erase(std::ranges::find(in_progress_, first));
+    }
+  }
+
+  // The next entry that can be sent; nullopt at the end, and after a failure.
+  std::optional<ImportLine> next_line() {
+    while (!ended_) {
+      NextEntry next = plan_.source.next();
+      if (!next) failure_ = unreadable(options_, next.error());
+      ended_ = !next || !*next;
+      if (ended_ || (*next)->line <= options_.skip) continue;
+      ImportEntry& entry = **next;
+      if (!entry.key.empty()) entry.key.insert(0, options_.prefix);
+      if (!plan_.keeps_versions) entry.version.clear();
+      const auto expiry = plan_.keeps_versions ? std::nullopt : entry.expires_at_ms;
+      Result<std::string> operation = operation_of(entry);
+      if (!operation) {
+        print_error(entry.line, entry.key, operation.error().message);
+      } else if (expiry && *expiry <= begun_ms_) {
+        ++expired_;  // a put would remove a newer value
+      } else {
+        bytes_ += operation->size();
+        return ImportLine{entry.line, ++ordinal_, std::move(entry.key), expiry, std::move(*operation)};
+      }
+    }
+    return std::nullopt;
+  }
+
+  // The next batch; empty at the end of the source.
+  ImportLines take() {
+    ImportLines lines;
+    std::size_t bytes = 0;
+    while (lines.size() < batch_lines_max && bytes < batch_bytes_max) {
+      std::optional<ImportLine> line = next_line();
+      if (!line) break;
+      bytes += line->operation.size();
+      lines.push_back(std::move(*line));
+    }
+    progress_.show(done_, bytes_, plan_.progress);
+    return failure_ ? ImportLines() : std::move(lines);
+  }
+
+  // Returns when each line is stored or refused. A restore may be repeated, because it keeps its version. A put may be
+  // repeated with the same Idempotency-Key, which the first entry and the number of entries identify.
+  Task<void> send(HttpClient& client, ImportLines lines) {
+    for (int attempt = 0; !lines.empty() && !failure_; ++attempt) {
+      if (attempt > 0) co_await session_.pause(attempt);
+      const std::string body = batch_body(lines);
+      std::string headers = session_.headers + "Content-Type: application/json\r\nPrefer: wait=30, return=minimal\r\n";
+      if (!plan_.keeps_versions) {
+        headers += "Idempotency-Key: import-" + run_id_ + "-" + std::to_string(lines.front().ordinal) + "-" +
+                   std::to_string(lines.size()) + "\r\n";
+      }
+      const HttpRequest request{.method = "POST", .target = "/batch", .headers = headers, .body = body};
+      HttpAnswer answer;
+      const Deadline deadline = Deadline::after(session_.time.now(), options_.timeout);
+      const Result<void> exchanged = co_await client.exchange(request, deadline, answer);
+      if (exchanged && answer.status == 200) {
+        lines = retry_later(std::move(lines), answer.body);
+        if (!lines.empty() && attempt >= import_attempts_max) {
+          const Error gave_up(ErrorCode::overloaded,
+                              "some keys could not be stored, however often they were sent: " + retry_reason_);
+          failure_ = failure_of(gave_up, options_.url);
+        }
+        continue;
+      }
+      Failure failure = session_.failure(exchanged, answer);
+      if (exchanged && (answer.status == 400 || answer.status == 413)) {
+        // One line is wrong. Halving the batch finds it, and stores the others.
+        if (lines.size() == 1) {
+          print_error(lines.front().number, lines.front().key, failure.message);
+          co_return;
+        }
+        const auto middle = lines.begin() + static_cast<std::ptrdiff_t>(lines.size() / 2);
+        ImportLines rest(std::make_move_iterator(middle), std::make_move_iterator(lines.end()));
+        lines.erase(middle, lines.end());
+        co_await send(client, std::move(lines));
+        co_await send(client, std::move(rest));
+        co_return;
+      }
+      if (failure.exit_code != client_exit::unavailable || attempt == import_attempts_max) {
+        failure_ = std::move(failure);
+      }
+    }
+  }
+
+  // Counts the results of a batch, and returns the lines to send again.
+  ImportLines retry_later(ImportLines lines, const std::string& body) {
+    boost::system::error_code ec;
+    json::monotonic_resource memory;
+    const json::value answer = json::parse(body, ec, &memory);
+    const json::value* const member = ec ? nullptr : answer.find_pointer("/results", ec);
+    const json::array* const results = member != nullptr ? member->if_array() : nullptr;
+    if (results == nullptr || results->size() != lines.size()) {
+      failure_ =
+          Failure{client_exit::local_data, "the server's answer does not have one result for each line of the batch"};
+      return {};
+    }
+    ImportLines again;
+    for (std::size_t i = 0; i < lines.size(); ++i) {
+      const json::value& result = (*results)[i];
+      const auto status = result.at("status").to_number<int>();
+      if (status < 300) {
+        ++done_;
+        const json::value* const outcome = result.find_pointer("/outcome", ec);
+        if (outcome != nullptr && *outcome == "superseded") ++newer_;
+        if (status == 200 && !plan_.keeps_versions) ++replaced_;
+      } else if (status >= 500 || status == 429) {
+        retry_reason_ = detail_of(result);
+        again.push_back(std::move(lines[i]));
+      } else if (lines[i].expires_at_ms.value_or(UINT64_MAX) <= session_.time.wall_ms()) {
+        ++expired_;
+      } else {
+        print_error(lines[i].number, lines[i].key, detail_of(result));
+      }
+    }
+    progress_.show(done_, bytes_, plan_.progress);
+    return again;
+  }
+
+  void print_error(std::uint64_t number, const std::string& key, const std::string& why) {
+    if (++errors_ > errors_shown_max && !options_.dry_run) return;
+    progress_.clear();
+    const std::string which = key.empty() ? "" : " (key " + quoted_start(key) + ")";
+    print_line("armazem: line " + std::to_string(number) + ": " + printable(why + which));
+  }
+
+  // The lines before the first batch that is not finished.
+  [[nodiscard]] std::uint64_t lines_done() const {
+    return in_progress_.empty() ? options_.skip : std::ranges::min(in_progress_) - 1;
+  }
+
+  ClientSession& session_;
+  const ClientOptions& options_ = session_.options;
+  const ImportPlan plan_;
+  TransferProgress progress_;
+  std::vector<std::uint64_t> in_progress_;  // the first lines of batches
+  std::optional<Failure> failure_;  // ends the import
+  std::string retry_reason_;  // of the last operation that had to be sent again
+  const std::uint64_t begun_ms_ = session_.time.wall_ms();
+  const std::string run_id_ = std::to_string(begun_ms_) + "-" + std::to_string(std::random_device()());
+  bool ended_ = false;  // the source
+  std::uint64_t ordinal_ = 0;  // of the last entry
+  std::uint64_t done_ = 0;
+  std::uint64_t newer_ = 0;
+  std::uint64_t replaced_ = 0;
+  std::uint64_t expired_ = 0;
+  std::uint64_t errors_ = 0;
+  std::uint64_t bytes_ = 0;
+};
+
+// A file is read once before anything is imported. A pipe can only be checked at its end.
+std::optional<Failure> check_whole(const ClientOptions& options, const ImportFormat& format, TextInput& input) {
+  const OpenedSource source = format.open(input);
+  if (!source) return unreadable(options, source.error());
+  TransferProgress progress(options.quiet, false, "checking: ");
+  const std::function<double()> part = [&input] { return input.progress(); };
+  NextEntry entry = (*source)->next();
+  for (std::uint64_t count = 1; entry && *entry; entry = (*source)->next()) {
+    progress.show(count++, 0, part);
+  }
+  progress.clear();
+  if (!entry) return unreadable(options, entry.error());
+  if (!(*source)->cut_off().empty()) return incomplete(options, **source);
+  if (const Result<void> rewound = input.rewind(); !rewound) return unreadable(options, rewound.error());
+  return std::nullopt;
+}
+
+Result<const ImportFormat*> format_of(const ClientOptions& options, const TextInput& input) {
+  if (options.format.empty()) return recognise_format(input.head(), options.path);
+  return find_import_format(options.format);
+}
+
+}  // namespace
+
+Task<int> import_entries(ClientSession& session) {
+  const ClientOptions& options = session.options;
+  const Result<std::unique_ptr<TextInput>> opened = TextInput::open(options.path, options.encoding);
+  if (!opened) co_return report(unreadable(options, opened.error()), options.json);
+  TextInput& input = **opened;
+  const Result<const ImportFormat*> found = format_of(options, input);
+  if (!found) co_return report(unreadable(options, found.error()), options.json);
+  const ImportFormat& format = **found;
+  if (!options.quiet) {
+    print_line("reading " + source_name(options) + " as " + std::string(format.description) + " (--format " +
+               std::string(format.name) + ")" + (options.prefix.empty() ? "" : ", into " + printable(options.prefix)));
+  }
+  if (input.can_rewind() && !options.allow_incomplete && !options.dry_run) {
+    if (const auto failure = check_whole(options, format, input)) co_return report(*failure, options.json);
+  }
+  const OpenedSource source = format.open(input);
+  if (!source) co_return report(unreadable(options, source.error()), options.json);
+  const bool keeps_versions = format.name == "armazem" && !options.as_new;
+  Import import(session, {**source, format.name, keeps_versions, [&input] { return input.progress(); }});
+  const int exit_code = co_await import.run();
+  if (input.assumed_windows_1252()) {
+    print_line("armazem: warning: " + source_name(options) +
+               " is not UTF-8 and was read as Windows-1252. If accents are wrong, use --encoding");
+  }
+  co_return exit_code;
+}
+
+}  // namespace armazem::cli

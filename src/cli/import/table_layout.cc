@@ -1,0 +1,141 @@
+#include "cli/import/table_layout.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <span>
+#include <utility>
+
+#include "cli/import/table_row.h"
+#include "cli/import/text_input.h"
+#include "io/saved_text.h"
+
+namespace armazem::cli {
+namespace {
+
+using HeadLines = std::span<const std::string_view>;
+
+// Without letter case, and without what may stand between and around its words.
+std::string column_name(std::string_view cell) {
+  std::string name = io::lower_case(cell);
+  for (std::size_t at = 0; (at = name.find("\xC2\xA0")) != std::string::npos;) name.erase(at, 2);  // no-break space
+  std::erase_if(name, [](char c) { return std::string_view(" \t_-#:*").find(c) != std::string_view::npos; });
+  return name;
+}
+
+// Takes the first column with the first of these names that is there.
+TableLayout::Column take_column(std::vector<std::string>& names, std::initializer_list<std::string_view> wanted) {
+  for (const std::string_view name : wanted) {
+    const auto found = std::ranges::find(names, name);
+    if (found == names.end()) continue;
+    found->clear();
+    return static_cast<std::size_t>(found - names.begin());
+  }
+  return std::nullopt;
+}
+
+// `below_data`: rows above it look like data, so this one may be data, too, unless it has the very word for key.
+std::optional<TableLayout> layout_of_header(std::string_view line, char separator, bool below_data) {
+  TableRow row(separator, false);
+  if (!row.add_line(line, "")) return std::nullopt;
+  std::vector<std::string> names;
+  for (const std::string& cell : row.cells()) names.push_back(column_name(cell));
+  TableLayout layout;
+  layout.key = take_column(names, {"key", "keys", "chave", "clave", "clé", "schlüssel"});
+  if (!layout.key && !below_data) layout.key = take_column(names, {"name", "nome", "setting", "variable", "id"});
+  layout.value = take_column(names, {"value", "values", "val", "valor", "valeur", "wert"});
+  layout.value_base64 = take_column(names, {"valuebase64"});
+  if (!layout.key || (!layout.value && !layout.value_base64)) return std::nullopt;
+  layout.content_type = take_column(names, {"contenttype"});
+  layout.expires_at = take_column(names, {"expiresat"});
+  layout.ttl = take_column(names, {"ttl", "expirationttl"});
+  layout.separator = separator;
+  layout.columns = row.cells_used();
+  for (std::size_t i = 0; i < layout.columns; ++i) {
+    const std::string& cell = row.cells()[i];
+    layout.padded = layout.padded || cell.starts_with(' ') || (i + 1 < layout.columns && cell.ends_with(' '));
+    layout.header.emplace_back(io::without_blanks(cell));
+    if (!names[i].empty()) layout.other_columns.push_back(layout.header.back());
+  }
+  return layout;
+}
+
+std::size_t cells_used_in(std::string_view line, char separator) {
+  TableRow row(separator, false);
+  row.add_line(line, "");
+  return row.cells_used();
+}
+
+std::optional<TableLayout> layout_with_header(HeadLines lines, std::size_t first, std::string_view separators) {
+  constexpr std::size_t title_lines_max = 30;
+  std::string seen_in_data;  // separators
+  for (std::size_t i = first; i < std::min(lines.size(), title_lines_max); ++i) {
+    for (const char separator : separators) {
+      const bool below_data = seen_in_data.find(separator) != std::string::npos;
+      std::optional<TableLayout> layout = layout_of_header(lines[i], separator, below_data);
+      if (cells_used_in(lines[i], separator) > 1) seen_in_data.push_back(separator);
+      if (!layout) continue;
+      layout->lines_before = i + 1;
+      for (std::size_t above = i; above > first; --above) {
+        if (cells_used_in(lines[above - 1], separator) > 0) layout->title_line = above;
+      }
+      return layout;
+    }
+  }
+  return std::nullopt;
+}
+
+// Whether most rows have two cells. `padded`: all of those have a blank after the separator.
+bool has_two_columns(HeadLines lines, char separator, bool& padded) {
+  std::size_t rows = 0;
+  std::size_t pairs = 0;
+  padded = true;
+  std::optional<TableRow> row;
+  for (const std::string_view line : lines) {
+    if (!row) row.emplace(separator, false);
+    if (!row->add_line(line, "\n")) continue;
+    const std::size_t used = row->cells_used();
+    if (used > 0 && !line.starts_with('#')) ++rows;
+    if (used > 0 && used <= 2 && row->cells().size() >= 2 && row->error().empty()) {
+      ++pairs;
+      padded = padded && line.find(std::string{separator, ' '}) == line.find(separator);
+    }
+    row.reset();
+  }
+  return 2 * pairs > rows;
+}
+
+Result<TableLayout> layout_without_header(HeadLines lines, std::size_t first, std::string_view separators) {
+  std::optional<TableLayout> found;
+  for (const char separator : separators) {
+    TableLayout layout;
+    if (!has_two_columns(lines.subspan(first), separator, layout.padded)) continue;
+    if (found) {
+      return fail(ErrorCode::invalid_argument, std::string("both '") + found->separator + "' and '" + separator +
+                                                   "' may separate its columns; add a header with 'key' and 'value'");
+    }
+    layout.separator = separator;
+    layout.lines_before = first;
+    layout.key = 0;
+    layout.value = 1;
+    found = std::move(layout);
+    if (separator == '\t') break;  // nobody types one into a cell
+  }
+  if (found) return *std::move(found);
+  return fail(ErrorCode::invalid_argument,
+              "the table needs a header with the columns 'key' and 'value', or exactly two columns");
+}
+
+}  // namespace
+
+Result<TableLayout> find_table_layout(std::string_view head) {
+  const std::vector<std::string_view> lines = first_lines(head);
+  std::string_view separators = "\t,;|";
+  // Excel takes the separator from a first line like sep=;
+  const bool is_told = !lines.empty() && lines[0].size() == 5 && io::lower_case(lines[0]).starts_with("sep=");
+  if (is_told) separators = lines[0].substr(4);
+  const std::size_t first = is_told ? 1 : 0;
+  if (std::optional<TableLayout> layout = layout_with_header(lines, first, separators)) return *std::move(layout);
+  return layout_without_header(lines, first, separators);
+}
+
+}  // namespace armazem::cli

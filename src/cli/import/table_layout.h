@@ -1,0 +1,34 @@
+// How a table is laid out: its separator, its header, and which column holds what.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/result.h"
+
+namespace armazem::cli {
+
+struct TableLayout {
+  using Column = std::optional<std::size_t>;
+
+  char separator = ',';
+  bool padded = false;              // the header has blanks around its names, so the other cells have them, too
+  std::uint64_t lines_before = 0;   // before the first row of data, with the header
+  std::vector<std::string> header;  // empty: there is none, and the columns are key and value
+  std::size_t columns = 2;
+  Column key, value, value_base64, content_type, expires_at, ttl;
+  std::vector<std::string> other_columns;  // their names
+  std::uint64_t title_line = 0;            // the first line above the header that has text; 0: none
+
+  // `armazem export` wrote it, and put an apostrophe before cells that a spreadsheet would change.
+  [[nodiscard]] bool is_ours() const noexcept { return value && value_base64 && content_type; }
+};
+
+// invalid_argument: the head does not show it beyond doubt.
+[[nodiscard]] Result<TableLayout> find_table_layout(std::string_view head);
+
+}  // namespace armazem::cli
