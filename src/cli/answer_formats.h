@@ -18,6 +18,11 @@ using UseText = std::function<Result<void>(std::string_view)>;
 // longer than `line_bytes_max`.
 [[nodiscard]] UseText by_line(UseText use, std::size_t line_bytes_max = std::size_t{512} << 20);
 
+// With Prefer: progress, a list has such lines while the server finds only deleted keys, so that it is never silent.
+[[nodiscard]] inline bool is_progress_line(std::string_view line) noexcept {
+  return line.starts_with("{\"progress\":");
+}
+
 // A member of a JSON object as text, so that it can be copied exactly, with every digit of a number.
 struct JsonMember {
   std::string_view name;  // without its quotes; escapes are not decoded

@@ -103,6 +103,8 @@ Result<std::string> loose_quoted(std::string_view text) {
 }
 
 Result<std::string> loose_word(std::string_view text) {
+  constexpr std::string_view no_break_space = "\xC2\xA0";  // from a web page
+  while (text.starts_with(no_break_space)) text = without_blanks(text.substr(no_break_space.size()));
   if (!text.empty() && is_quote(text.front())) return loose_quoted(text);
   for (const std::string_view quote : {"“", "”", "„", "‘", "’", "«"}) {
     if (text.starts_with(quote)) return wrong_config("write straight quotes (\") around the value");
@@ -114,6 +116,8 @@ Result<std::string> loose_word(std::string_view text) {
     return wrong_config("'#' may begin a comment or belong to the value; put the value in quotes");
   }
   if (word.ends_with(',')) word.remove_suffix(1);
+  if (word.ends_with('"')) return wrong_config("the opening quote is missing");
+  if (word.find(no_break_space) != nowhere) return wrong_config("the value has a no-break space");
   if (word.find_first_of(" \t") != nowhere) return wrong_config("put the value in quotes");
   return std::string(word);
 }

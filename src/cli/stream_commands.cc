@@ -59,7 +59,7 @@ std::string event_line(const StreamEvent& event) {
 // next.
 Task<int> list_keys(ClientSession& session) {
   const ClientOptions& options = session.options;
-  const std::string headers = session.headers + "Accept: application/x-ndjson\r\n";
+  const std::string headers = session.headers + "Accept: application/x-ndjson\r\nPrefer: progress\r\n";
   std::optional<std::uint64_t> left = options.count;
   std::string next;
   int exit_code = client_exit::done;  // of writing the output
@@ -69,6 +69,7 @@ Task<int> list_keys(ClientSession& session) {
     const BodySink sink = by_line([&](std::string_view line) -> Result<void> {
       const auto members = split_members(line);
       if (!members) return fail(ErrorCode::internal, "the answer is not a list");
+      if (is_progress_line(line)) return {};
       ended = find_member(*members, "end").has_value();
       if (ended) {
         next = text_of(*members, "next");

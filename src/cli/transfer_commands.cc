@@ -125,6 +125,7 @@ Task<int> export_entries(ClientSession& session) {
   std::uint64_t bytes = 0;
   // Entries begin with their key, so the first comparisons do not read values.
   const UseText take = [&](std::string_view line) -> Result<void> {
+    if (is_progress_line(line)) return {};
     if (is_end_line(line)) {
       ended = line.find("\"next\":") == line.npos;
       return {};
@@ -144,7 +145,7 @@ Task<int> export_entries(ClientSession& session) {
     progress.show(++entries, bytes);
     return {};
   };
-  const std::string headers = session.headers + "Accept: application/x-ndjson\r\n";
+  const std::string headers = session.headers + "Accept: application/x-ndjson\r\nPrefer: progress\r\n";
   while (!ended) {
     std::string target = "/store?values=base64&prefix=" + percent_encode_path(options.prefix);
     if (last) target += "&after=" + encode_list_cursor(options.prefix, *last);

@@ -41,6 +41,7 @@ def test_however_it_is_saved(tmp_path: Path, way: str, grace: str) -> None:
         (b'data = """\nshop"""', "data", "shop"),
         (b"max-connections = 2_000", "max-connections", "2000"),
         (b"port = 0x1F90", "port", "8080"),
+        (b'data =\xc2\xa0"shop"', "data", "shop"),
         (b"hosts = []", "hosts", "none"),
         (b'Block_Cache = "1GiB"', "block-cache", "1GiB"),
         (b"without-keys = True", "without-keys", "true"),
@@ -75,6 +76,7 @@ def test_forms(tmp_path: Path, text: bytes, name: str, value: str) -> None:
     [
         ("\ndata = shop#1", "line 2: data: '#' may begin a comment"),
         ('data = "shop', "closing quote"),
+        ('data = shop"', "opening quote"),
         ("data = “shop”", "straight quotes"),
         ("data = my shop", "in quotes"),
         ("data", "'data' needs one value"),

@@ -109,3 +109,10 @@ def test_two_exports_to_one_file(filled: Folder, fake_server: Any, begin: Any, t
     go_on.set()
     assert second.code == 6 and "another export is writing it" in second.err, second
     assert finish(first).code == 0 and (tmp_path / "x").read_bytes() == LINE + END
+
+
+def test_lines_that_only_show_progress(run: Any, fake_server: Any) -> None:
+    fake = fake_server(answer_with(b'{"progress":true,"next":"x"}\n' + LINE + END))
+    assert run("export", "--url", url_of(fake)).out.encode() == LINE + END
+    assert run("list", "--url", url_of(fake)).out == "orders/1\n"
+    assert all(b"\r\nPrefer: progress\r\n" in request for request in fake.requests)

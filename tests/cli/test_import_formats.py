@@ -96,8 +96,9 @@ def test_many_pieces_through_a_pipe(folder: Folder, kind: str, way: str) -> None
         "".join(dumps(line, 2) for line in export_lines(VALUES)),
         dumps(export_lines(VALUES), 2),
         ("\ufeff" + FORMATS["armazem"](VALUES)) * 2,
+        FORMATS["armazem"](VALUES).replace('"entries": 4}', '"entries": "4", }'),
     ],
-    ids=["sorted", "indented", "as an array", "joined"],
+    ids=["sorted", "indented", "as an array", "joined", "edited"],
 )
 def test_an_export_that_a_script_has_saved(folder: Folder, text: str) -> None:
     assert folder.take(text).code == 0
@@ -196,6 +197,9 @@ def test_flags_override_what_it_would_assume(folder: Folder) -> None:
         (WAYS["utf-16le"](FORMATS["armazem"](VALUES).rpartition('{"end')[0]), "not a complete export"),
         ('{"header":{"revision":1},"kvs":[{"key":"YQ=="}],"more":true}', "--limit"),
         ('{\n"a": 1,\n"b" 2\n}', "line 3: it is not JSON"),
+        ('{"a": NaN}', "no NaN"),
+        ('```json\n{"a": 1}\n```', "Markdown"),
+        ("", "is empty"),
         ("{'a': 1}", "straight double quotes"),
         ("a;1,5\nb;2,5\n", "both ',' and ';'"),
         ("a,b,c\n1,2,3\n", "header with the columns 'key' and 'value'"),

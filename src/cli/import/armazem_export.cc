@@ -19,7 +19,7 @@ class ExportSource final : public JsonSource {
   bool read(const JsonItem& item, ImportEntry& entry) override {
     JsonRecord record(item, entry);
     if (const std::optional<std::string_view> end = record.take("end")) {
-      const auto counted = http::parse_whole_number(record.take("entries").value_or(""));
+      const auto counted = http::parse_whole_number(unquoted(record.take("entries").value_or("")));
       complete_ = end == "true" && counted == entries_ && !record.take("next");
       has_end_lines_ = true;
       entries_ = 0;
@@ -42,6 +42,7 @@ class ExportSource final : public JsonSource {
 
   void at_end(bool ended_early) override {
     if (may_be_cut_off() || (complete_ && !ended_early)) return;
+    if (entries_ == 0 && !has_end_lines_) return set_cut_off("is empty, so it is not a complete export");
     set_cut_off(
         "is not a complete export: its last line must be {\"end\":true,\"entries\":N} with the number of entries. It "
         "was cut off, or lines were added or removed");

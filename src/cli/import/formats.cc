@@ -92,6 +92,9 @@ Result<const ImportFormat*> recognise_format(std::string_view head, std::string_
   const std::string_view text = io::without_blanks(head);
   // This is what an export leaves that failed at once.
   if (text.empty()) return find_import_format("armazem");
+  if (text.starts_with("```")) {
+    return fail(ErrorCode::invalid_argument, "it begins with ``` as in Markdown; remove those lines");
+  }
   const bool like_json = begins_like_json(text);
   const JsonBeginning first = json_beginning(text);
   if (like_json && !first.is_wrong) return find_import_format(json_format(first, text));

@@ -189,6 +189,7 @@ class ItemParser {
       return "the JSON is nested deeper than " + std::to_string(limits::json_depth_max) + " levels";
     }
     if (rest.starts_with("“") || rest.starts_with('\'')) return "JSON needs straight double quotes (\")";
+    if (rest.starts_with("NaN") || rest.starts_with("Infinity")) return "JSON has no NaN and no Infinity";
     if (!is_utf8(utf8_prefix(rest, 16))) return "it is not UTF-8; name its encoding with --encoding";
     return "it is not JSON: " + ec.message();
   }
@@ -246,8 +247,11 @@ class LineItems final : public JsonItems {
       if (!*line) return std::optional<JsonItem>();
       const std::string_view text = record_in(**line);
       if (text.empty()) continue;
-      ended_early_ = input_.line_end().empty() && !http::is_json(text, file_depth_max);
-      return std::optional(JsonItem{input_.line(), {}, std::string(text)});
+      JsonItem item{input_.line(), {}, std::string(text)};
+      const std::string_view inside = io::without_blanks(text.substr(0, text.size() - 1));
+      if (text.ends_with('}') && inside.ends_with(',')) item.text.erase(inside.size() - 1, 1);
+      ended_early_ = input_.line_end().empty() && !http::is_json(item.text, file_depth_max);
+      return std::optional(std::move(item));
     }
   }
   [[nodiscard]] bool ended_early() const override { return ended_early_; }

@@ -70,8 +70,7 @@ void JsonRecord::take_value_and_expiry() {
   }
   entry_.content_type = take_text("content_type").value_or("");
   if (const std::optional<std::string> time = take_text("expires_at")) set_expiry_time(entry_, *time);
-  if (const std::optional<std::string_view> ttl = take("ttl"))
-    set_ttl(entry_, string_of(*ttl).value_or(std::string(*ttl)));
+  if (const std::optional<std::string_view> ttl = take("ttl")) set_ttl(entry_, unquoted(*ttl));
 }
 
 NextEntry JsonSource::next() {
@@ -96,6 +95,8 @@ void JsonSource::note_rest(const JsonRecord& record, std::uint64_t line) {
     if (member.value != "null") note(line, "the member " + quoted_start(member.name) + " is not imported");
   }
 }
+
+std::string unquoted(std::string_view json) { return string_of(json).value_or(std::string(json)); }
 
 void set_json_value(ImportEntry& entry, std::string_view json) {
   if (!json.starts_with('"')) {

@@ -54,6 +54,8 @@ class JsonSource : public EntrySource {
   std::unique_ptr<JsonItems> items_;
 };
 
+// The content of a string, or any other JSON as it is: some programs write numbers in quotes.
+[[nodiscard]] std::string unquoted(std::string_view json);
 // A string becomes text, and anything else stays JSON.
 void set_json_value(ImportEntry& entry, std::string_view json);
 

@@ -10,8 +10,6 @@
 namespace armazem::cli {
 namespace {
 
-std::string unquoted(std::string_view json) { return string_of(json).value_or(std::string(json)); }
-
 void take_wrangler_members(JsonRecord& record, ImportEntry& entry) {
   const std::optional<bool> encoded = http::parse_flag(unquoted(record.take("base64").value_or("false")));
   if (!encoded) record.refuse("\"base64\" must be true or false");
