@@ -14,7 +14,24 @@ from support.commands import finish, start, url_of
 from support.imports import Folder
 from support.wait import until
 
-TEXTS = ["=1+1", "+1", "-2", "@x", "\t=1", "'=1", "'", "007", "1/2", "1e5", "true", "42", "", " x ", 'a,"b";\r\nc', "Olá"]
+TEXTS = [
+    "=1+1",
+    "+1",
+    "-2",
+    "@x",
+    "\t=1",
+    "'=1",
+    "'",
+    "007",
+    "1/2",
+    "1e5",
+    "true",
+    "42",
+    "",
+    " x ",
+    'a,"b";\r\nc',
+    "Olá",
+]
 TYPED = [
     (bytes(range(256)), "image/png"),
     (b"\xfb\xef", "application/octet-stream"),

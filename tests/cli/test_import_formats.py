@@ -17,6 +17,7 @@ from support.api_keys import create
 from support.commands import finish, read_terminal, start, url_of
 from support.imports import Folder
 from support.saved_text import WAYS_TO_SAVE
+from support.server import binary
 
 VALUES = {"colour": "blue", "ação": 'Olá, "mundo"; #1', "empty": "", "zip": "007"}
 VERSION = "0193a1b2-c3d4-7001-8abc-0123456789ab"
@@ -134,10 +135,12 @@ PAIRS = {"a": "1,5", "b": "x y"}
         ("A=\"x\\ny\\\"\\d\"\nB='x\\n'\nC=\"1\r\n2\" # c\n", {"A": 'x\ny"\\d', "B": "x\\n", "C": "1\n2"}, ""),
         ("A=${HOME}/x\n", {"A": "${HOME}/x"}, "not expanded"),
         ('// c\r{"a": "1", /* d **/ "b": "\\"//2",} // e', {"a": "1", "b": '"//2'}, ""),
-        ('{"n": 8.90, "big": [12345678901234567890123], "z": null}', {"n": "8.90", "big": "[12345678901234567890123]", "z": "null"}, ""),
+        ('{"n": 8.90, "z": null}', {"n": "8.90", "z": "null"}, ""),
+        ('{"big": [12345678901234567890123]}', {"big": "[12345678901234567890123]"}, ""),
         ('{"key": "abc", "version": "1.0", "value": "x"}', {"key": "abc", "version": "1.0", "value": "x"}, ""),
         ('{"key": "a", "value": "x"}', {"a": "x"}, ""),
-        ('{"Key": 7, "Value": {"a": 1}, "ttl": null, "by": "me"}\n{"key": "b", "value": "x"}', {"7": '{"a":1}', "b": "x"}, "'by' is not"),
+        ('{"Key": 7, "Value": {"a": 1}, "ttl": null, "by": "me"}\n{"key": "b", "value": "x"}',
+         {"7": '{"a":1}', "b": "x"}, "'by' is not"),
         ('[{"LockIndex": 0, "Key": "a/", "Flags": 0, "Value": null, "ModifyIndex": 3}]', {"a/": ""}, ""),
         ('[{"key": "a", "flags": 42, "value": "eA=="}]', {"a": "x"}, "flags are not imported"),
         ('{"key": "a", "flags": 0, "value": "eA=="}\n{"key": "b", "flags": 0, "value": ""}', {"a": "x", "b": ""}, ""),
@@ -159,7 +162,10 @@ def test_forms(folder: Folder, text: str, values: dict[str, str], warning: str) 
 def test_types_and_expiry(folder: Folder) -> None:
     assert folder.take('{"flag": false, "text": "false"}').code == 0
     assert folder.take('[{"key":"png","flags":0,"value":"/w=="},{"key":"word","flags":0,"value":"eA=="}]').code == 0
-    assert folder.take('[{"key":"ttl","value":"","expiration_ttl":3600},{"key":"at","value":"","expiration":4e9}]').code == 0
+    assert (
+        folder.take('[{"key":"ttl","value":"","expiration_ttl":3600},{"key":"at","value":"","expiration":4e9}]').code
+        == 0
+    )
     assert folder.take("key,value,Expires At\nrow,x,2096-10-02 08:06:40+01:00\n").code == 0
     entries = folder.entries()
     assert {key: entries[key]["content_type"].split(";")[0] for key in ("flag", "text", "png", "word")} == {
@@ -242,7 +248,10 @@ def wrong_lines(printed: str) -> list[int]:
             list(range(4, 13)),
         ),
         ('[\n{"key":"good","value":"x"},\n{"key":"a"},\n5,\n{"key":"b","value":"!","base64":true}\n]', [3, 4, 5]),
-        ('{"key":"good","value":1}\n{broken\n{"key":"a","key":"b","value":1}\n{"key":"c","value":"\\ud83d"}\n', [2, 3, 4]),
+        (
+            '{"key":"good","value":1}\n{broken\n{"key":"a","key":"b","value":1}\n{"key":"c","value":"\\ud83d"}\n',
+            [2, 3, 4],
+        ),
         ("good=1\n[section]\nA='x' y\n", [2, 3]),
     ],
     ids=["armazem", "csv", "wrangler", "jsonl", "env"],
@@ -291,10 +300,14 @@ def test_a_terminal_shows_a_bar(folder: Folder) -> None:
     ids=["arrays", "objects", "string", "line", "row", "cell", "variable"],
 )
 def test_a_bomb_is_refused(folder: Folder, beginning: bytes, repeated: bytes, complaint: str) -> None:
-    """It unpacks to 4 GiB. A cap on the address space would stop a build with sanitizers, so we look at the peak."""
+    """It unpacks to 4 GiB."""
     file = folder.scratch / "bomb"
     file.write_bytes(gzip.compress(beginning) + gzip.compress(repeated * (2**20 // len(repeated))) * 4096)
     process = start("import", file, "--url", url_of(folder.server))
     _, status, usage = os.wait4(process.pid, 0)
     assert os.waitstatus_to_exitcode(status) == 6 and complaint in finish(process).err
     assert usage.ru_maxrss < 2**20, "KiB"
+    if re.search(b"__[at]san_init", Path(binary()).read_bytes()):
+        return  # sanitizers need more address space than any cap allows
+    capped = finish(start("import", file, "--url", url_of(folder.server), prefix=["prlimit", f"--data={200 << 20}"]))
+    assert capped.code == 6 and complaint in capped.err, capped

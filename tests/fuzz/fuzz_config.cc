@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "io/saved_text.h"
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer calls it
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const auto text = armazem::io::plain_text({reinterpret_cast<const char*>(data), size});
   if (!text) return 0;

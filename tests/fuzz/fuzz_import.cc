@@ -69,6 +69,7 @@ void try_file(std::string_view bytes) {
 }  // namespace
 }  // namespace armazem::cli
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer calls it
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   armazem::cli::try_file({reinterpret_cast<const char*>(data), size});
   return 0;

@@ -4,6 +4,7 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/value.hpp>
 #include <functional>
+#include <new>
 #include <random>
 #include <utility>
 
@@ -47,6 +48,15 @@ std::string source_name(const ClientOptions& options) { return options.path == "
 
 Failure unreadable(const ClientOptions& options, const Error& error) {
   return {client_exit::local_data, printable("cannot read " + source_name(options) + ": " + error.message)};
+}
+
+// The process may have less memory than the largest entry needs.
+NextEntry next_of(EntrySource& source) {
+  try {
+    return source.next();
+  } catch (const std::bad_alloc&) {
+    return fail(ErrorCode::invalid_argument, "an entry is larger than the memory that is left");
+  }
 }
 
 Failure incomplete(const ClientOptions& options, const EntrySource& source) {
@@ -179,7 +189,7 @@ class Import {
   // The next entry that can be sent; nullopt at the end, and after a failure.
   std::optional<ImportLine> next_line() {
     while (!ended_) {
-      NextEntry next = plan_.source.next();
+      NextEntry next = next_of(plan_.source);
       if (!next) failure_ = unreadable(options_, next.error());
       ended_ = !next || !*next;
       if (ended_ || (*next)->line <= options_.skip) continue;
@@ -329,8 +339,8 @@ std::optional<Failure> check_whole(const ClientOptions& options, const ImportFor
   if (!source) return unreadable(options, source.error());
   TransferProgress progress(options.quiet, false, "checking: ");
   const std::function<double()> part = [&input] { return input.progress(); };
-  NextEntry entry = (*source)->next();
-  for (std::uint64_t count = 1; entry && *entry; entry = (*source)->next()) {
+  NextEntry entry = next_of(**source);
+  for (std::uint64_t count = 1; entry && *entry; entry = next_of(**source)) {
     progress.show(count++, 0, part);
   }
   progress.clear();

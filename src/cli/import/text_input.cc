@@ -123,7 +123,8 @@ Result<void> TextInput::decode_bytes() {
     buffer_.append(ready);
   } else {
     // A few bytes at the end may be the beginning of a character of UTF-8.
-    const auto last = static_cast<std::size_t>(std::find_if(ready.rbegin(), ready.rend(), is_ascii) - ready.rbegin());
+    const auto last =
+        static_cast<std::size_t>(std::ranges::find_if(ready.rbegin(), ready.rend(), is_ascii) - ready.rbegin());
     if (!ended_ && last <= western_run_bytes_max) ready.remove_suffix(last);
     may_be_western_ = looks_western(ready);
     if (may_be_western_ && !std::ranges::all_of(ready, is_ascii)) {
