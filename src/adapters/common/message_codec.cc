@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "adapters/common/byte_codec.h"
+#include "core/byte_codec.h"
 #include "core/assert.h"
 
 namespace armazem {

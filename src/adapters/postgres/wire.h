@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "adapters/common/byte_codec.h"
+#include "core/byte_codec.h"
 #include "core/record.h"
 #include "core/text.h"
 

@@ -4,7 +4,7 @@
 
 #include <array>
 
-#include "adapters/common/byte_codec.h"
+#include "core/byte_codec.h"
 #include "core/assert.h"
 #include "core/text.h"
 

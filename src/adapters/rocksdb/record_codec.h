@@ -26,7 +26,7 @@
 #include <string>
 #include <string_view>
 
-#include "adapters/common/byte_codec.h"
+#include "core/byte_codec.h"
 #include "core/record.h"
 #include "core/result.h"
 
