@@ -1,5 +1,5 @@
 armazem_layer(app
-  SOURCES ../cli/server_commands.cc command_line.cc environment.cc node.cc program.cc settings.cc tiers.cc
+  SOURCES ../cli/server_commands.cc command_line.cc environment.cc housekeeping.cc node.cc program.cc settings.cc tiers.cc
   USES armazem_http armazem_worker armazem_cli armazem_rocksdb armazem_postgres armazem_redis armazem_rabbitmq armazem_memory armazem_io)
 
 add_executable(armazem main.cc)

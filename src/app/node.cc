@@ -11,6 +11,7 @@
 #include <thread>
 #include <utility>
 
+#include "app/housekeeping.h"
 #include "app/tiers.h"
 #include "async/scope.h"
 #include "http/access/access.h"
@@ -85,9 +86,11 @@ struct ServerNode {
   Reader reader{*tiers.store, tiers.cache.get(), runtime.time, settings.reader};
   Lister lister{*tiers.store, runtime.time};
   Writer writer{group_commit, enqueuer.get(), runtime.clock, ops, runtime.time, settings.writer};
-  Editor editor{*tiers.store, writer, runtime.time, settings.writer.store_timeout};
+  Transactor transactor{*tiers.store, group_commit, runtime.clock, runtime.time};
+  const std::unique_ptr<QueueBarrier> barrier =
+      enqueuer ? std::make_unique<QueueBarrier>(*enqueuer, runtime.clock, ops) : nullptr;
   Operations operations{*tiers.store, runtime.time, settings.operations};
-  Purger purger{*tiers.store, runtime.time, settings.purger};
+  Housekeeping housekeeping{*tiers.store, runtime.time, settings};
   ChangeHub changes{*tiers.changes, runtime.loops[0], runtime.time, http::change_event, settings.changes};
 
   http::Budgets budgets = request_budgets(settings);
@@ -108,7 +111,9 @@ struct ServerNode {
                              {.metrics = !separate_admin, .other_port = separate_admin ? &admin_port : nullptr}),
                 {.reader = &reader,
                  .writer = &writer,
-                 .editor = &editor,
+                 .transactor = &transactor,
+                 .ops = &ops,
+                 .barrier = barrier.get(),
                  .lister = &lister,
                  .operations = &operations,
                  .changes = &changes,
@@ -140,7 +145,7 @@ struct ServerNode {
     group_commit.expire(now);
     if (enqueuer) enqueuer->expire(now);
     changes.expire(now);
-    if (!enqueuer && purger.due(now)) scope.spawn(purger.run());  // with a queue the workers purge
+    if (!enqueuer) housekeeping.tick(scope, now);  // with a queue, the workers do it
   }
 
   // The admin listener first: when values are served, its address is known to work.
@@ -224,18 +229,18 @@ void log_start(const Settings& settings, std::uint16_t port) {
 
 // ---- armazem worker
 
-Task<void> purge_when_due(TaskScope& scope, Purger& purger, const TimeSource& time, const bool& stopping) {
+Task<void> keep_house(TaskScope& scope, Housekeeping& housekeeping, const TimeSource& time, const bool& stopping) {
   constexpr std::chrono::milliseconds interval{200};
   while (!stopping) {
-    if (purger.due(time.now())) scope.spawn(purger.run());
+    housekeeping.tick(scope, time.now());
     co_await sleep_until(time.now() + interval);
   }
 }
 
-Task<void> run_worker(io::IoLoop& loop, Worker& worker, Purger& purger, const TimeSource& time) {
+Task<void> run_worker(io::IoLoop& loop, Worker& worker, Housekeeping& housekeeping, const TimeSource& time) {
   TaskScope scope(loop);
   bool stopping = false;
-  scope.spawn(purge_when_due(scope, purger, time, stopping));
+  scope.spawn(keep_house(scope, housekeeping, time, stopping));
   co_await worker.run();
   stopping = true;
   co_await scope.join();
@@ -272,7 +277,7 @@ Result<void> work(const Settings& settings, const WaitForEnd& wait_for_end) {
   if (!tiers) return fail(tiers.error());
   Applier applier(*tiers->store, tiers->cache.get(), runtime.time);
   Worker worker(*tiers->consumer, applier, *tiers->store, runtime.time, settings.worker);
-  Purger purger(*tiers->store, runtime.time, settings.purger);
+  Housekeeping housekeeping(*tiers->store, runtime.time, settings);
 
   const http::HostNames hosts(settings.hosts);
   http::Budgets budgets = request_budgets(settings);
@@ -289,7 +294,7 @@ Result<void> work(const Settings& settings, const WaitForEnd& wait_for_end) {
   if (!server) return fail(server.error());
 
   BackgroundTasks running;
-  running.start(runtime.loops[0], run_worker(runtime.loops[0], worker, purger, runtime.time));
+  running.start(runtime.loops[0], run_worker(runtime.loops[0], worker, housekeeping, runtime.time));
   log::info("working", {{"address", settings.server.address},
                         {"port", (*server)->port()},
                         {"lanes_max", settings.worker.lanes_max},
@@ -316,6 +321,8 @@ std::string memory_as_text(const Settings& settings) {
        "blocks and write buffers of the store (--block-cache)"},
       {settings.group_commit.pending_bytes_max,
        "writes that wait for the store (grows with --value-max and --inflight-bytes)"},
+      {4 * settings.group_commit.transaction_bytes_max,
+       "values that a batch of transactions reads and writes (grows with --value-max)"},
       {2 * budgets.bodies.max(), "request bodies, twice while they are read (--inflight-bytes)"},
       {budgets.answers.max(), "answers that clients have not received yet (--answer-bytes)"},
       {ListerOptions().pages_max * page, "pages of lists (grows with --value-max)"},

@@ -345,10 +345,13 @@ constexpr Setting table[] = {
      "How long a request may wait for the store. After that the client gets 503 or 504."},
     {"retention", "24h", "duration", commands(Command::serve, Command::worker, Command::dead_letters),
      PUT { return put_duration(s.purger.retention, v, Milliseconds(1000)); },
-     "How long deleted and expired keys are remembered, so that a delayed copy of an older write cannot restore them. "
+     "How long deleted and expired keys are remembered after their last write, so that a delayed copy of an older write cannot restore them. "
      "Also how long a write may wait in the queue."},
     {"purge-interval", "60s", "duration", for_both, PUT { return put_timeout(s.purger.interval, v); },
-     "How often deleted and expired keys older than `--retention` are removed from the store."},
+     "How often what is left of deleted and expired keys is removed from the store, after `--retention`."},
+    {"clock-trusted-after", "15m", "duration", for_both, PUT { return put_duration(s.expirer.clock_trusted_after, v); },
+     "After the store's clock has jumped ahead, or after a long stop: how long it must keep its new time before expired "
+     "values are destroyed by it. 0: at once."},
     {"drain", "0ms", "duration", for_serve, PUT { return put_duration(s.drain, v); },
      "At SIGTERM, before `--grace`: how long new requests are still served, while /health/ready returns 503 and each "
      "answer closes its connection. Load balancers need this time to notice."},
@@ -421,6 +424,9 @@ void complete_settings(Settings& settings) {
   // One client may have half of all bodies: they must not fill the queue for the others.
   commit.pending_bytes_max =
       std::max({commit.pending_bytes_max, 4 * commit.batch_bytes_max, settings.server.inflight_body_bytes_max});
+  commit.transaction_bytes_max = std::max(commit.transaction_bytes_max, 2 * settings.value_bytes_max);
+  // Other servers of a SQL store may have a queue.
+  settings.expirer.has_queue = settings.store == StoreKind::sql;
   settings.worker.retention_margin =
       std::min<Milliseconds>(settings.worker.retention_margin, settings.worker.retention / 10);
   if (settings.store == StoreKind::sql) {

@@ -22,6 +22,7 @@
 #include "http/server/server.h"
 #include "io/log.h"
 #include "service/change_hub.h"
+#include "service/expirer.h"
 #include "service/operations.h"
 #include "service/purger.h"
 #include "service/reader.h"
@@ -40,6 +41,7 @@ struct Settings {
   WriterOptions writer;
   EnqueuerOptions enqueuer;
   OperationsOptions operations;
+  ExpirerOptions expirer;
   PurgeOptions purger;
   ChangeHubOptions changes;
   WorkerOptions worker;

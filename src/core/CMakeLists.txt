@@ -1,5 +1,6 @@
 armazem_layer(core
-  SOURCES apply.cc hybrid_clock.cc key.cc list_cursor.cc metrics.cc record.cc result.cc text.cc units.cc version.cc
+  SOURCES apply.cc clock_guard.cc hybrid_clock.cc key.cc list_cursor.cc metrics.cc record.cc result.cc sweep.cc text.cc
+          transaction.cc units.cc version.cc write_step.cc
   USES armazem_expected Boost::container)
 
 armazem_test(core_test

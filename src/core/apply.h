@@ -75,12 +75,19 @@ struct Applied {
 
 // Decides one mutation and, when it is applied, moves its value into `record`. In this order:
 //   1. op id in the history -> applied, replayed: nothing changes, answered as the first time
-//   2. not newer than the record -> superseded if the history proves that it was never applied, else indeterminate.
+//   2. not newer than the record, but only edits came since -> it goes on, and gets a version above the record's
+//   3. otherwise not newer -> superseded if the history proves that it was never applied, else indeterminate.
 //      With this proof and `may_restamp`, it gets a version above the record's instead and goes on
-//   3. no record, and older than the purge horizon -> too_old
-//   4. condition not met -> condition_failed
-//   5. otherwise -> applied
+//   4. no record of an earlier replacement, and older than the purge horizon -> too_old
+//   5. condition not met -> condition_failed
+//   6. otherwise -> applied
 Applied apply(std::optional<Record>& record, Mutation mutation, ApplyGuard guard);
+// The same, but the bytes of the value stay in the mutation, and those of the record are empty.
+Applied apply_without_bytes(std::optional<Record>& record, const Mutation& mutation, ApplyGuard guard);
+
+// `live`: the version of the key's value; nullopt: there is none.
+[[nodiscard]] bool holds(const Condition& condition, const std::optional<Version>& live) noexcept;
+[[nodiscard]] Effect effect_of(Mutation::Kind kind, bool was_live) noexcept;
 
 // Indexes of `mutations` in (key, version) order: the order in which every store applies a batch.
 [[nodiscard]] std::vector<std::uint32_t> batch_order(std::span<const Mutation> mutations);

@@ -16,6 +16,11 @@ class Key {
   // Fails with invalid_argument and a message that says which rule was broken.
   static Result<Key> parse(std::string text);
 
+  // A key of the server's own records. It begins with a byte that UTF-8 does not have, so no client can name it, and
+  // lists, watches and the cache never see it.
+  static Key internal(std::string_view name) { return Key(internal_mark + std::string(name)); }
+  [[nodiscard]] static bool is_internal(std::string_view text) noexcept { return text.starts_with(internal_mark); }
+
   [[nodiscard]] const std::string& text() const noexcept { return text_; }
   // Bytewise, which for UTF-8 is code point order.
   friend std::strong_ordering operator<=>(const Key& a, const Key& b) noexcept {
@@ -24,6 +29,7 @@ class Key {
   friend bool operator==(const Key& a, const Key& b) noexcept = default;
 
  private:
+  static constexpr char internal_mark = '\xFF';
   explicit Key(std::string text) : text_(std::move(text)) {}
   std::string text_;
 };

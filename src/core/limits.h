@@ -33,6 +33,16 @@ inline constexpr std::size_t history_entries_max = 512;
 inline constexpr std::size_t batch_mutations_max = 1'024;
 inline constexpr std::size_t batch_bytes_max = std::size_t{4} << 20;
 
+// The values that one transaction may read, and those that it may write; twice the largest value if that is more. All
+// transactions of a batch share this much, and those that find no room wait for the next one.
+inline constexpr std::size_t transaction_bytes_max = std::size_t{16} << 20;
+// What a declared key counts against the bytes of a batch, besides its text: its record without the value.
+inline constexpr std::size_t declared_key_bytes = 512;
+// A transaction with an Idempotency-Key leaves its answer in the store for this time. Clients give up much earlier.
+inline constexpr std::chrono::minutes receipt_life{10};
+// The values of its reads are part of that answer up to this size.
+inline constexpr std::size_t receipt_value_bytes_max = std::size_t{64} << 10;
+
 // One message of the queue: small enough that a quorum copies it in one go, large enough to pay for a confirm.
 inline constexpr std::size_t message_mutations_max = 256;
 inline constexpr std::size_t message_bytes_max = std::size_t{512} << 10;  // one larger mutation travels alone
@@ -81,8 +91,12 @@ inline constexpr std::size_t change_page_bytes_max = std::size_t{1} << 20;
 
 inline constexpr int json_depth_max = 32;
 
-// Tombstones and expired records stay this long, so that a late copy of an older write cannot resurrect a key.
+// Tombstones stay this long, so that a late copy of an older write cannot resurrect a key.
 inline constexpr std::chrono::hours retention_default{24};
+// Or only this long, if the key has no write that could be repeated or could be waiting in a queue.
+inline constexpr std::chrono::minutes short_retention{1};
+// A clock that has jumped ahead must keep its new time for this long before values are destroyed by it.
+inline constexpr std::chrono::minutes clock_trusted_after{15};
 
 static_assert(message_mutations_max <= batch_mutations_max);
 static_assert(message_bytes_max <= batch_bytes_max);

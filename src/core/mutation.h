@@ -56,6 +56,8 @@ struct Mutation {
   bool may_restamp = false;
   // Becomes true when its client stops waiting for the store. From then on, `may_restamp` does not count.
   std::shared_ptr<const std::atomic<bool>> abandoned = {};
+  // It brings a record back under its old version. So it yields to every newer version, also to that of an edit.
+  bool restores = false;
 
   // Bytes that count against batch and queue limits.
   [[nodiscard]] std::size_t size_bytes() const noexcept {

@@ -37,6 +37,9 @@ static_assert(sizeof(HistoryEntry) == sizeof(Version::Bytes) + 1 && std::is_triv
 // The older entry proves that nothing after it is missing. Example with a window of 10 s: older entries were
 // dropped, and those of 3, 7, 11 and 18 s are left. A message stamped at 9 s that is not among them was never applied.
 // One stamped at 2 s may have been.
+//
+// Entries that the store stamped (core/stamps.h) have no copy in a queue, so they prove nothing. They only push out
+// each other: however busy a counter is, the history keeps its other entries.
 class History {
  public:
   [[nodiscard]] std::span<const HistoryEntry> entries() const noexcept {
@@ -44,11 +47,21 @@ class History {
   }
   [[nodiscard]] bool empty() const noexcept { return few_count_ == 0 && many_.empty(); }
   [[nodiscard]] const HistoryEntry* find(OpId op) const noexcept;
+  // The entry of the write that was sent with this version, with the version that it got in the end.
+  [[nodiscard]] const HistoryEntry* find_write(const Version& sent) const noexcept;
+  // The newest entry that a transaction of this request made.
+  [[nodiscard]] const HistoryEntry* find_transaction(OpId request) const noexcept;
+  // The last write that replaced the whole value, or deleted it. Null: edits made the record.
+  [[nodiscard]] const HistoryEntry* last_replacement() const noexcept;
+  // Whether no write of the key can be asked for or repeated by its op id.
+  [[nodiscard]] bool is_anonymous() const noexcept;
   // Whether entries were dropped. If not, it holds every mutation since the key was created.
   [[nodiscard]] bool has_dropped() const noexcept { return has_dropped_; }
 
   // The new entry must be newer than all others. Drops entries that are no longer needed.
   void push(HistoryEntry entry);
+  // For a write that replaces the value after newer edits: `entry` takes its place before them.
+  void insert_before_edits(HistoryEntry entry);
 
   // The stored form: 17 bytes per entry, 16 of version and 1 of effect.
   [[nodiscard]] std::string_view bytes() const noexcept;
@@ -58,6 +71,10 @@ class History {
   friend bool operator==(const History& a, const History& b) noexcept;
 
  private:
+  void push_stamped(HistoryEntry entry);
+  void append(HistoryEntry entry);
+  void erase(std::size_t index);
+
   // The entries are in one of the two. Only keys that are written very often need the heap. A read moves its record a
   // dozen times, and a plain array moves much faster than a small_vector.
   std::vector<HistoryEntry> many_;
@@ -77,6 +94,9 @@ struct Record {
   [[nodiscard]] bool live_at(std::uint64_t now_ms) const noexcept {
     return !tombstone && (!expires_at_ms || *expires_at_ms > now_ms);
   }
+  // Whether the write that was answered with `token` has had its effect on this record, or can have none any more. A
+  // newer edit does not show that: a write that waits in the queue is applied after it.
+  [[nodiscard]] bool includes(const Version& token) const noexcept;
   [[nodiscard]] bool check() const noexcept;
   friend bool operator==(const Record&, const Record&) = default;
 };

@@ -20,7 +20,9 @@ armazem_layer(http_protocol
 armazem_layer(http
   SOURCES
     handlers/admin.cc
+    handlers/atomic_batch.cc
     handlers/batch.cc
+    handlers/batch_results.cc
     handlers/gzip.cc
     handlers/list.cc
     handlers/list_query.cc

@@ -1,9 +1,10 @@
 // ChangeLog: the changes that a store applied, in the order in which watches receive them. Each of our stores keeps
 // one.
 //
-// Each mutation whose effect is created, replaced or deleted adds one change, in the step that applies it, so a crash
+// Each write whose effect is created, replaced or deleted adds one change, in the step that applies it, so a crash
 // cannot separate the two. Replays, failed conditions, superseded and refused mutations, and deletes of absent keys
-// add none. Purging expired records is not a change. Order: by `position`, the same for all readers. Positions
+// add none. The expiry of a value adds one, with that value's version, unless a put replaces the value before the
+// sweep finds it. Order: by `position`, the same for all readers. Positions
 // strictly increase and may have gaps. The changes of one key are in the order of their versions. Once a page has
 // returned everything up to a position, no change is inserted before it. Bounded: the store drops the oldest changes.
 // A reader that needs dropped changes, or whose position comes from a history that the log no longer holds, learns it
@@ -68,7 +69,8 @@ struct Change {
   std::uint64_t position = 0;  // at least 1
   Key key;
   Version version;
-  std::optional<ChangedValue> value;  // nullopt: the key was deleted
+  std::optional<ChangedValue> value;  // nullopt: the key was deleted, or has expired
+  std::optional<std::uint64_t> expired_at_ms = {};  // it has expired, at this time
 
   [[nodiscard]] bool removed() const noexcept { return !value; }
   [[nodiscard]] LogPoint point() const noexcept { return {position, LogPoint::check_of(version)}; }

@@ -2,7 +2,7 @@
 //
 // Thread rule: every method may be called from any executor; the returned task resumes its awaiter on the awaiter's own
 // executor. Arguments that are references or spans must stay alive until the task has ended.
-// Durability: when `apply` succeeds, every change it reports as applied survives the loss of the process and of power.
+// Durability: when `write` succeeds, every change it reports as applied survives the loss of the process and of power.
 // Deadlines: a call that cannot start before its deadline ends with deadline_exceeded and has had no effect. One that
 // has started is allowed to end; an adapter that gives up on a started write says outcome_unknown. Errors:
 // overloaded, unavailable and storage_full promise that nothing was done; data_damaged means that stored bytes failed
@@ -23,6 +23,7 @@
 #include "core/record.h"
 #include "core/result.h"
 #include "core/time.h"
+#include "core/write_step.h"
 #include "ports/health.h"
 
 namespace armazem {
@@ -50,7 +51,7 @@ struct ScanPage {
 };
 
 struct PurgeRequest {
-  std::uint64_t before_ms = 0;  // removes records that were deleted, or had expired, before this wall-clock time
+  std::uint64_t before_ms = 0;  // removes tombstones whose version is older than this wall-clock time
   std::size_t limit = 1000;  // candidates checked in this step
   std::uint64_t retention_ms = 0;  // not 0: removes nothing that is younger than this by the store's own clock
 
@@ -66,29 +67,66 @@ struct PurgeReport {
   bool more = false;  // call again
 };
 
+struct ExpireRequest {
+  std::optional<std::uint64_t> trusted_limit_ms = {};  // of ClockGuard::limit
+  std::size_t limit = 1000;  // records looked at in this step
+  bool has_queue = true;  // see SweepTime
+};
+
+struct ExpireReport {
+  std::uint64_t clock_ms = 0;  // the store's
+  std::uint64_t trusted_ms = 0;  // `trusted_time` of it
+  std::size_t announced = 0;
+  std::size_t removed = 0;
+  bool more = false;  // call again
+};
+
+// Ready if `writing` is.
+inline Task<Result<std::vector<Outcome>>> outcomes_of(Task<Result<BatchResult>> writing) {
+  using Outcomes = Result<std::vector<Outcome>>;
+  static constexpr auto take = [](Result<BatchResult>&& written) {
+    return written ? Outcomes(std::move(written->outcomes)) : Outcomes(fail(std::move(written.error())));
+  };
+  if (writing.ready()) return Task<Outcomes>(take(writing.take_ready()));
+  return [](Task<Result<BatchResult>> pending) -> Task<Outcomes> {
+    co_return take(co_await std::move(pending));
+  }(std::move(writing));
+}
+
 class Store {
  public:
   virtual ~Store() = default;
 
   // The record as it stands, tombstone and expired ones included; nullopt when the key was never written or is purged.
-  // Linearizable: sees every apply that had ended before the call.
+  // Linearizable: sees every write that had ended before the call.
   virtual Task<Result<std::optional<Record>>> get(const Key& key, Deadline deadline) = 0;
 
-  // Decides every mutation by core `apply`, per key in version order (see `batch_order`), and makes all changes
-  // durable in one atomic step before the task ends. outcomes[i] belongs to mutations[i]. Mutations of one key may
-  // repeat in a batch. A mutation that cannot be applied does not fail its batch. Its verdict says why: `refused` (too
-  // large, against a rule of the database), `damaged` or `locked`. In these cases, or when a batch is too large for the
-  // store's memory, the batch may become several atomic steps. Those of one key stay in version order. After an error,
-  // the code says whether anything may have been applied. Takes ownership, because values move into the records. At
-  // most limits::batch_mutations_max mutations.
-  virtual Task<Result<std::vector<Outcome>>> apply(std::vector<Mutation> mutations, ApplyGuard guard,
-                                                   Deadline deadline) = 0;
+  // The same for several keys, from one moment. Beyond `bytes_max` of values, the snapshot is `too_large`. `keys` is
+  // not empty.
+  virtual Task<Result<Snapshot>> get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max,
+                                          Deadline deadline) = 0;
+
+  // Decides the batch by core/write_step.h, and makes all changes durable in one atomic step before the task ends.
+  // Mutations of one key may repeat in a batch. An item that cannot be applied does not fail its batch. Its verdict or
+  // ending says why: `refused` (too large, against a rule of the database), `damaged` or `locked`. In these cases, or
+  // when a batch is too large for the store's memory, the batch may become several atomic steps. Mutations of one key
+  // stay in version order, and no transaction is split or takes effect twice. After an error, the code says whether
+  // anything may have been applied. At most limits::batch_mutations_max mutations.
+  virtual Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline) = 0;
+  // `write` for mutations alone. outcomes[i] belongs to mutations[i].
+  Task<Result<std::vector<Outcome>>> apply(std::vector<Mutation> mutations, ApplyGuard guard, Deadline deadline) {
+    return outcomes_of(write({std::move(mutations)}, guard, deadline));
+  }
 
   // One page of live records. Not a snapshot across pages: a key written meanwhile appears if it lies after the cursor.
   virtual Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) = 0;
 
-  // Removes old tombstones and expired records in one small step. Safe beside any other call. The store's clock must
-  // agree that they are old: one process whose clock is ahead must not delete live values.
+  // One small step of core/sweep.h: announces expiries in the change log, and releases values. Notes the trusted time
+  // durably now and then. Safe beside any other call, also of other processes; each expiry is announced by one.
+  virtual Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) = 0;
+
+  // Removes old tombstones in one small step. Safe beside any other call. The store's clock must agree that they are
+  // old: one process whose clock is ahead must not delete what proves that a write was applied.
   virtual Task<Result<PurgeReport>> purge(PurgeRequest request, Deadline deadline) = 0;
 
   // Whether writes would be accepted now. Cheap; for readiness.

@@ -2,14 +2,18 @@ armazem_layer(service
   SOURCES
     applier.cc
     change_hub.cc
-    editor.cc
     enqueuer.cc
+    expirer.cc
     group_commit.cc
     lister.cc
     op_ids.cc
+    operation_list.cc
     operations.cc
     purger.cc
+    queue_barrier.cc
     reader.cc
+    receipt.cc
+    transactor.cc
     writer.cc
   USES armazem_ports
   PRIVATE_USES OpenSSL::Crypto)
@@ -20,7 +24,6 @@ armazem_test(service_test
     applier_test.cc
     change_hub_test.cc
     change_hub_turns_test.cc
-    editor_test.cc
     enqueuer_silence_test.cc
     enqueuer_stress_test.cc
     enqueuer_test.cc

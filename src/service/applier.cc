@@ -41,25 +41,28 @@ std::vector<CacheWrite> cache_writes(std::vector<CacheWrite> states, const std::
 
 }  // namespace
 
-Task<Result<std::vector<Outcome>>> Applier::apply(std::vector<Mutation> mutations, ApplyGuard guard,
-                                                  Deadline deadline) {
-  if (cache_ == nullptr) return store_.apply(std::move(mutations), guard, deadline);
-  return apply_and_cache(std::move(mutations), guard, deadline);
+Task<Result<BatchResult>> Applier::write(Batch batch, ApplyGuard guard, Deadline deadline) {
+  if (cache_ == nullptr) return store_.write(std::move(batch), guard, deadline);
+  return write_and_cache(std::move(batch), guard, deadline);
 }
 
-Task<Result<std::vector<Outcome>>> Applier::apply_and_cache(std::vector<Mutation> mutations, ApplyGuard guard,
-                                                            Deadline deadline) {
+Task<Result<BatchResult>> Applier::write_and_cache(Batch batch, ApplyGuard guard, Deadline deadline) {
   std::vector<CacheWrite> states;
-  states.reserve(mutations.size());
+  states.reserve(batch.mutations.size());
   const MonotonicTime since = time_.now();
-  for (const Mutation& mutation : mutations) {
+  for (const Mutation& mutation : batch.mutations) {
     states.push_back({mutation.key, record_of(mutation, mutation.version), CacheWrite::Mode::put, since});
   }
-  Result<std::vector<Outcome>> outcomes = co_await store_.apply(std::move(mutations), guard, deadline);
-  if (!outcomes) co_return outcomes;
-  std::vector<CacheWrite> writes = cache_writes(std::move(states), *outcomes);
+  batch.returns_records = true;
+  Result<BatchResult> result = co_await store_.write(std::move(batch), guard, deadline);
+  if (!result) co_return result;
+  std::vector<CacheWrite> writes = cache_writes(std::move(states), result->outcomes);
+  for (auto& [key, record] : result->changed) {
+    writes.push_back({std::move(key), std::move(record), CacheWrite::Mode::put, since});
+  }
+  result->changed.clear();
   if (!writes.empty()) co_await update_cache(std::move(writes));
-  co_return outcomes;
+  co_return result;
 }
 
 Task<void> Applier::update_cache(std::vector<CacheWrite> writes) {

@@ -32,12 +32,14 @@ class Applier {
   Applier(Store& store, Cache* cache, const TimeSource& time, ApplierOptions options = {}) noexcept
       : store_(store), cache_(cache), time_(time), options_(options) {}
 
-  // As Store::apply. The vector is taken over; its values move into the records.
-  Task<Result<std::vector<Outcome>>> apply(std::vector<Mutation> mutations, ApplyGuard guard, Deadline deadline);
+  // As Store::write and Store::apply.
+  Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline);
+  Task<Result<std::vector<Outcome>>> apply(std::vector<Mutation> mutations, ApplyGuard guard, Deadline deadline) {
+    return outcomes_of(write({std::move(mutations)}, guard, deadline));
+  }
 
  private:
-  Task<Result<std::vector<Outcome>>> apply_and_cache(std::vector<Mutation> mutations, ApplyGuard guard,
-                                                     Deadline deadline);
+  Task<Result<BatchResult>> write_and_cache(Batch batch, ApplyGuard guard, Deadline deadline);
   Task<void> update_cache(std::vector<CacheWrite> writes);
 
   Store& store_;

@@ -113,7 +113,7 @@ ChangeHub::PagePointer ChangeHub::render_page(std::string_view log_id, const Log
   for (const Change& change : page.changes) {
     ChangeText text = render_(log_id, change);
     rendered->bytes += sizeof(RenderedChange) + change.key.text().size() + text.text.size();
-    rendered->changes.push_back({change.point(), change.key.text(), std::move(text)});
+    rendered->changes.push_back({change.point(), change.key.text(), std::move(text), change.expired_at_ms.has_value()});
   }
   return rendered;
 }
@@ -149,7 +149,7 @@ void ChangeHub::keep(const PagePointer& page) {
 bool ChangeHub::is_news(const Page& page, Watch& watch) const {
   if (watch.after_.position < page.next.position && !page.holds(watch.after_)) return true;
   const auto matches = [&](const RenderedChange& change) {
-    return change.point.position > watch.after_.position && watch.filter_.matches(change.key);
+    return change.point.position > watch.after_.position && change.is_for(watch.filter_);
   };
   if (std::ranges::any_of(page.changes, matches)) return true;
   if (watch.after_.position < page.next.position) watch.after_ = page.next;
@@ -343,7 +343,7 @@ Task<Watch::News> Watch::next() {
 void Watch::take(const ChangeHub::Page& page, std::string& text) {
   std::uint64_t events = 0;
   for (const ChangeHub::RenderedChange& change : page.changes) {
-    if (change.point.position <= after_.position || !filter_.matches(change.key)) continue;
+    if (change.point.position <= after_.position || !change.is_for(filter_)) continue;
     const auto& [whole, value_begin, value_end] = change.text;
     if (filter_.keys_only) {
       text.append(whole, 0, value_begin).append(whole, value_end);

@@ -44,6 +44,7 @@ struct ChangeFilter {
   By by = By::prefix;
   std::string text;
   bool keys_only = false;  // changes come without their values
+  bool expiries = false;  // also the expiries of values
 
   [[nodiscard]] bool matches(std::string_view key) const noexcept {
     return by == By::key ? key == text : key.starts_with(text);
@@ -100,6 +101,11 @@ class ChangeHub {
     LogPoint point;
     std::string key;
     ChangeText text;
+    bool is_expiry = false;
+
+    [[nodiscard]] bool is_for(const ChangeFilter& filter) const noexcept {
+      return (!is_expiry || filter.expiries) && filter.matches(key);
+    }
   };
   // The result of one read of the log: everything after `after`, up to `next`.
   struct Page {

@@ -39,7 +39,21 @@ class StoreWrapper final : public Store {
   using Outcomes = Result<std::vector<Outcome>>;
   explicit StoreWrapper(Store& inner) : inner_(inner) {}
 
-  Task<Outcomes> apply(Batch mutations, ApplyGuard guard, Deadline deadline) override {
+  Task<Result<BatchResult>> write(armazem::Batch batch, ApplyGuard guard, Deadline deadline) override {
+    if (!batch.transactions.empty()) co_return co_await inner_.write(std::move(batch), guard, deadline);
+    BatchResult result(batch);
+    Outcomes outcomes = co_await decide(std::move(batch.mutations), guard, deadline);
+    if (!outcomes) co_return fail(std::move(outcomes.error()));
+    result.outcomes = std::move(*outcomes);
+    co_return result;
+  }
+  Task<Result<Snapshot>> get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max, Deadline until) override {
+    return inner_.get_many(keys, bytes_max, until);
+  }
+  Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) override {
+    return inner_.expire(request, deadline);
+  }
+  Task<Outcomes> decide(Batch mutations, ApplyGuard guard, Deadline deadline) {
     ++applies;
     guards.push_back(guard);
     batch_sizes.push_back(mutations.size());

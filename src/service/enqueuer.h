@@ -89,6 +89,8 @@ class Enqueuer final : public ReplySink {
   // `mutation` must stay alive and unchanged until the task has ended.
   Task<QueuedWrite> submit(const Mutation& mutation, DecisionWait wait);
 
+  [[nodiscard]] std::size_t partitions() const noexcept { return partitions_.size(); }
+
   // Ends writes that have waited long enough or whose partition is silent. To be called a few times per second.
   void expire(MonotonicTime now);
 

@@ -1,7 +1,8 @@
 // Group commit: writes of many requests share one store transaction.
 //
 // No artificial delay: while one batch is with the store, the next one gathers, and a single write is sent at once when
-// nothing is in progress. A batch is only an envelope: every mutation is decided and answered on its own.
+// nothing is in progress. A batch is only an envelope: every mutation and transaction is decided and answered on its
+// own. The two wait in separate lines, so that heavy transactions never keep a mutation out of the next batch.
 //
 // Thread rule: `submit` and `expire` from any thread. The loop that feeds the store runs on the executor given at
 // construction (for a blocking store the store's own write thread, which saves a hand-over per batch).
@@ -23,6 +24,7 @@ struct GroupCommitOptions {
   std::size_t batch_bytes_max = limits::batch_bytes_max;
   std::size_t pending_mutations_max = limits::pending_mutations_max;
   std::size_t pending_bytes_max = limits::pending_bytes_max;
+  std::size_t transaction_bytes_max = limits::transaction_bytes_max;
   // How long one store call may take. A request's own deadline may be shorter, and ends only that request.
   std::chrono::milliseconds store_timeout{10'000};
 };
@@ -42,15 +44,22 @@ class GroupCommit {
   Task<std::vector<Result<Outcome>>> submit_all(std::vector<Mutation> mutations, Deadline deadline) {
     return writes_.submit_all(std::move(mutations), deadline);
   }
+  // The same for a transaction. It has at least one key.
+  Task<Result<Ending>> submit(std::shared_ptr<Transaction> transaction, Deadline deadline);
+  [[nodiscard]] std::size_t transaction_bytes_max() const noexcept { return options_.transaction_bytes_max; }
 
   // Ends the calls whose deadline has passed. To be called a few times per second.
-  void expire(MonotonicTime now) { writes_.expire(now); }
+  void expire(MonotonicTime now) {
+    writes_.expire(now);
+    transactions_.expire(now);
+  }
 
   // Refuses new mutations, lets the store finish those that wait, and returns when none is left. Not on the executor.
   void close();
 
  private:
   Task<void> run();
+  [[nodiscard]] GathererOptions waiting_calls();
 
   Applier& applier_;
   const TimeSource& time_;
@@ -60,9 +69,10 @@ class GroupCommit {
   Counter mutations_{"armazem_batcher_mutations_total", "Mutations handed to the store."};
   Counter refused_{"armazem_batcher_refused_total", "Writes refused because too many were waiting."};
   Event work_;  // or `closing_`
-  Gatherer<Mutation, Outcome> writes_;
+  Gatherer<Mutation, Outcome> writes_{waiting_calls(), [this] { work_.signal(); }};
+  Gatherer<std::shared_ptr<Transaction>, Ending> transactions_{waiting_calls(), [this] { work_.signal(); }};
   Reading pending_{"armazem_batcher_pending", "Writes waiting for a batch.",
-                   [this] { return static_cast<double>(writes_.waiting()); }};
+                   [this] { return static_cast<double>(writes_.waiting() + transactions_.waiting()); }};
   std::atomic<bool> closing_{false};
   BackgroundTasks loop_;
 };

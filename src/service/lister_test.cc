@@ -19,9 +19,14 @@ class SlowStore final : public Store {
   Task<Result<std::optional<Record>>> get(const Key& key, Deadline deadline) override {
     return inner_.get(key, deadline);
   }
-  Task<Result<std::vector<Outcome>>> apply(std::vector<Mutation> mutations, ApplyGuard guard,
-                                           Deadline deadline) override {
-    return inner_.apply(std::move(mutations), guard, deadline);
+  Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline) override {
+    return inner_.write(std::move(batch), guard, deadline);
+  }
+  Task<Result<Snapshot>> get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max, Deadline until) override {
+    return inner_.get_many(keys, bytes_max, until);
+  }
+  Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) override {
+    return inner_.expire(request, deadline);
   }
   Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) override {
     ++scans;

@@ -1,10 +1,13 @@
 // Op ids: the half of a version that names a request.
 #pragma once
 
+#include <array>
 #include <string_view>
 
 #include "core/mutation.h"
 #include "core/version.h"
+
+struct evp_md_ctx_st;
 
 namespace armazem {
 
@@ -19,6 +22,24 @@ class OpIdSource {
 class RandomOpIds final : public OpIdSource {
  public:
   [[nodiscard]] OpId next() override;
+};
+
+// SHA-256 of the parts of a request.
+class RequestDigest {
+ public:
+  RequestDigest();
+  RequestDigest(const RequestDigest&) = delete;
+  RequestDigest& operator=(const RequestDigest&) = delete;
+  ~RequestDigest();
+
+  // Every part goes in with its length, so that no two different requests feed the same bytes.
+  void add(std::string_view part);
+  void add_number(std::uint64_t number);
+  // Once.
+  [[nodiscard]] std::array<char, 32> finish();
+
+ private:
+  evp_md_ctx_st* const context_;
 };
 
 // The op id of a request with an Idempotency-Key: a SHA-256 digest of it and of everything that makes the write what it

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "core/stamps.h"
+
 namespace armazem {
 
 std::string_view to_string(OperationState::Status status) noexcept {
@@ -22,14 +24,16 @@ Task<Result<OperationState>> Operations::look_up(const Key& key, Version operati
 
 OperationState Operations::judge(const std::optional<Record>& record, const Version& operation) const {
   using Status = OperationState::Status;
+  const bool of_transaction = stamps::by_store(operation.op());
   if (record) {
-    if (const HistoryEntry* entry = record->history.find(operation.op())) {
-      return {Status::applied, entry->version, entry->effect};
-    }
+    const HistoryEntry* entry = record->history.find_write(operation);
+    if (entry == nullptr && of_transaction) entry = record->history.find_transaction(operation.op());
+    if (entry != nullptr) return {Status::applied, entry->version, entry->effect};
+    if (of_transaction && record->version >= operation) return {};  // the history keeps only the last few
   }
   const std::uint64_t now_ms = time_.wall_ms();
   const auto pending_ms = static_cast<std::uint64_t>(options_.pending_max.count());
-  if (!record || record->version < operation) {
+  if (!record || !record->includes(operation)) {
     const auto ahead_ms = static_cast<std::uint64_t>(options_.ahead_max.count());
     const bool young = operation.ms() + pending_ms >= now_ms && operation.ms() <= now_ms + ahead_ms;
     return {young ? Status::pending : Status::unknown, {}, {}};

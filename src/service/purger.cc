@@ -4,7 +4,8 @@ namespace armazem {
 
 Task<void> Purger::run() {
   running_ = true;
-  const std::uint64_t now_ms = time_.wall_ms();
+  std::uint64_t now_ms = time_.wall_ms();
+  if (guard_ != nullptr) now_ms = std::min(now_ms, guard_->limit(time_.now()).value_or(0));
   const auto retention_ms = static_cast<std::uint64_t>(options_.retention.count());
   PurgeRequest request;
   request.before_ms = now_ms > retention_ms ? now_ms - retention_ms : 0;

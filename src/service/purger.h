@@ -1,8 +1,9 @@
-// Removes old tombstones and expired records in small steps.
+// Removes old tombstones in small steps.
 #pragma once
 
 #include <chrono>
 
+#include "core/clock_guard.h"
 #include "core/limits.h"
 #include "core/metrics.h"
 #include "core/time.h"
@@ -20,10 +21,13 @@ struct PurgeOptions {
 // Thread rule: one executor. `due` and `run` are called by the loop that owns the timer.
 class Purger {
  public:
-  Purger(Store& store, const TimeSource& time, PurgeOptions options) noexcept
-      : store_(store), time_(time), options_(options), next_(time.now() + options.interval) {}
+  // With a `guard`, which belongs to the same executor, age is counted by the trusted time.
+  Purger(Store& store, const TimeSource& time, PurgeOptions options, const ClockGuard* guard = nullptr) noexcept
+      : store_(store), time_(time), options_(options), guard_(guard), next_(time.now() + options.interval) {}
 
-  [[nodiscard]] bool due(MonotonicTime now) const noexcept { return !running_ && now >= next_; }
+  [[nodiscard]] bool due(MonotonicTime now) const noexcept {
+    return !running_ && now >= next_ && (guard_ == nullptr || guard_->limit(now));
+  }
   // Steps until nothing is left or the turn is over. The next turn is due at once while there is more, else after the
   // interval. An error ends the turn, and the next one comes after the interval.
   Task<void> run();
@@ -32,6 +36,7 @@ class Purger {
   Store& store_;
   const TimeSource& time_;
   const PurgeOptions options_;
+  const ClockGuard* const guard_;
   MonotonicTime next_;
   bool running_ = false;
   Counter removed_{"armazem_purged_total", "Old tombstones and expired records removed."};

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/stamps.h"
+
 namespace armazem {
 
 bool SharedReads::joins(const Key& key, OneShot<Found>& shared) {
@@ -103,6 +105,29 @@ Task<Reader::Found> Reader::read_at_least(const Key& key, Version at_least, Dead
   co_return fail(ErrorCode::not_yet_visible, "the write with that version has not been applied yet");
 }
 
+Task<Result<void>> Reader::wait_for(std::span<const DeclaredKey> keys, Version token, Deadline deadline) {
+  if (!options_.writes_may_be_pending || token.is_nil() || stamps::by_store(token.op())) co_return Result<void>();
+  const auto has_write = [&](const std::optional<Record>& record) {
+    return record && record->history.find_write(token) != nullptr;
+  };
+  const auto has_passed = [&](const std::optional<Record>& record) { return new_enough(record, token); };
+  const MonotonicTime give_up = std::min(deadline.time(), time_.now() + options_.session_wait);
+  while (true) {
+    const Result<Snapshot> found = co_await store_.get_many(keys, 0, deadline);
+    if (!found) co_return fail(found.error());
+    if (std::ranges::any_of(found->records, has_write) || std::ranges::all_of(found->records, has_passed)) break;
+    if (time_.now() + options_.session_poll < give_up) {
+      co_await sleep_until(time_.now() + options_.session_poll);
+      continue;
+    }
+    // It may have been superseded, and then nothing tells which key it was for.
+    if (std::ranges::any_of(found->records, has_passed)) break;
+    not_yet_visible_.add();
+    co_return fail(ErrorCode::not_yet_visible, "the write with that version has not been applied yet");
+  }
+  co_return Result<void>();
+}
+
 Task<Reader::Found> Reader::load(const Key& key, std::optional<Lease> lease, Deadline deadline) {
   Found found = co_await read_store(key, deadline);
   if (!found || !lease) co_return found;
@@ -146,7 +171,8 @@ Result<ReadAnswer> Reader::live_only(Found&& found) const {
 
 bool Reader::new_enough(const std::optional<Record>& record, const Version& at_least) const noexcept {
   if (at_least.is_nil()) return true;
-  if (record) return record->version >= at_least;
+  if (record && (record->version < at_least || record->includes(at_least))) return record->version >= at_least;
+  if (!record && stamps::by_store(at_least.op())) return true;  // it was applied when it got this version
   return at_least.ms() + static_cast<std::uint64_t>(options_.retention.count()) < time_.wall_ms();
 }
 

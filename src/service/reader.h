@@ -103,6 +103,10 @@ class Reader {
   // not arrived in time.
   Task<Result<ReadAnswer>> read(const Key& key, ReadRequest request, Deadline deadline);
 
+  // For a write that depends on what is stored: waits until the write that was answered with `token` has left the
+  // queue. It was a write of one of `keys`, which are without values and stay alive until the task has ended.
+  Task<Result<void>> wait_for(std::span<const DeclaredKey> keys, Version token, Deadline deadline);
+
  private:
   using Found = Result<std::optional<Record>>;
 

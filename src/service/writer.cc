@@ -96,6 +96,7 @@ Task<WriteResult> Writer::write(WriteRequest request) {
 }
 
 Task<std::vector<Result<Outcome>>> Writer::restore(std::vector<Mutation> mutations) {
+  for (Mutation& mutation : mutations) mutation.restores = true;
   const Deadline deadline = Deadline::after(time_.now(), options_.store_timeout);
   std::vector<Result<Outcome>> outcomes = co_await store_.submit_all(std::move(mutations), deadline);
   for (Result<Outcome>& outcome : outcomes) {

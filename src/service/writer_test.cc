@@ -16,13 +16,19 @@ class ScriptedStore final : public Store {
   using Script = std::function<Outcome(const Mutation&)>;
   explicit ScriptedStore(Script script) : script_(std::move(script)) {}
 
-  Task<Result<std::vector<Outcome>>> apply(std::vector<Mutation> mutations, ApplyGuard, Deadline) override {
-    std::vector<Outcome> outcomes;
-    for (Mutation& mutation : mutations) {
-      outcomes.push_back(script_(mutation));
-      asked.push_back(std::move(mutation));
+  Task<Result<BatchResult>> write(Batch batch, ApplyGuard, Deadline) override {
+    BatchResult result(batch);
+    for (std::size_t i = 0; i < batch.mutations.size(); ++i) {
+      result.outcomes[i] = script_(batch.mutations[i]);
+      asked.push_back(std::move(batch.mutations[i]));
     }
-    return Task<Result<std::vector<Outcome>>>(std::move(outcomes));
+    return Task<Result<BatchResult>>(std::move(result));
+  }
+  Task<Result<Snapshot>> get_many(std::span<const DeclaredKey>, std::size_t, Deadline) override {
+    return Task<Result<Snapshot>>(fail(ErrorCode::internal, "not scripted"));
+  }
+  Task<Result<ExpireReport>> expire(ExpireRequest, Deadline) override {
+    return Task<Result<ExpireReport>>(ExpireReport{});
   }
   Task<Result<std::optional<Record>>> get(const Key&, Deadline) override {
     return Task<Result<std::optional<Record>>>(std::nullopt);

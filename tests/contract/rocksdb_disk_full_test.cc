@@ -72,7 +72,7 @@ TEST_F(DiskFull, BelowTheReserveWritesAreRefusedAndReadsGoOn) {
   EXPECT_TRUE(health(*store).ok);
 }
 
-TEST_F(DiskFull, PurgeMakesRoomWithoutARestart) {
+TEST_F(DiskFull, ExpiryMakesRoomWithoutARestart) {
   RocksdbOptions options = options_at(disk_.sub("data"));
   options.reserve_bytes = std::uint64_t{32} << 20;
   options.write_buffer_bytes = std::size_t{4} << 20;
@@ -85,16 +85,15 @@ TEST_F(DiskFull, PurgeMakesRoomWithoutARestart) {
   }
   ASSERT_EQ(*refused, ErrorCode::storage_full);
 
-  std::size_t removed = 0;
-  for (bool more = true; more;) {
-    const auto report = executor_.run(store->purge({epoch_ms + 20'000, 500}, soon()));
-    ASSERT_TRUE(report.has_value()) << report.error().message;
-    removed += report->removed;
-    more = report->more;
-  }
-  EXPECT_EQ(removed, written_ - 1);
-  ASSERT_TRUE(eventually([&] { return health(*store).ok; }))
-      << health(*store).detail << ": nobody writes while it is not ready";
+  time_.set_wall_ms(epoch_ms + 20'000);
+  std::size_t announced = 0;
+  const auto sweep_makes_room = [&] {
+    const ExpireReport report = executor_.run(store->expire({}, soon())).value();
+    announced += report.announced;
+    return !report.more && health(*store).ok;
+  };
+  ASSERT_TRUE(eventually(sweep_makes_room)) << health(*store).detail << ": nobody writes while it is not ready";
+  EXPECT_EQ(announced, written_ - 1);
   EXPECT_TRUE(apply(*store, {put("after", "v", ++written_)}).has_value());
 }
 

@@ -163,6 +163,8 @@ TEST_F(RocksdbOpen, CreatesTheDirectoryAndFindsEverythingAgain) {
     EXPECT_TRUE(apply(*store, {put("kept", "v", 1)}).value()[0].replayed);
   }
   // The purge index too.
+  time_.set_wall_ms(epoch_ms + 100);
+  EXPECT_EQ(executor_.run(store->expire({}, soon())).value().announced, 1U);
   EXPECT_EQ(executor_.run(store->purge({epoch_ms + 100, 100}, soon())).value().removed, 2U);
 }
 
@@ -191,8 +193,8 @@ TEST_F(RocksdbOpen, FinishesACreationThatWasCutShort) {
 
 TEST_F(RocksdbOpen, RefusesANewerFormat) {
   make_database();
-  set_format("3");
-  expect_refused(ErrorCode::precondition, "has format 3");
+  set_format("4");
+  expect_refused(ErrorCode::precondition, "has format 4");
 }
 
 TEST_F(RocksdbOpen, ADatabaseOfFormat1GetsAChangeLog) {

@@ -58,7 +58,11 @@ class StoreContract : public testing::TestWithParam<StoreKind> {
   }
 
   ScanPage scan(ScanRequest request) { return value_of(executor_.run(store().scan(std::move(request), soon()))); }
+  ExpireReport expire(ExpireRequest request) { return value_of(executor_.run(store().expire(request, soon()))); }
+  // Values that had expired by then are released first.
   PurgeReport purge(std::uint64_t before, std::size_t limit = 1000) {
+    time_.set_wall_ms(std::max(time_.wall_ms(), epoch_ms + before));
+    expire({epoch_ms + before - 1});
     return value_of(executor_.run(store().purge({epoch_ms + before, limit}, soon())));
   }
 

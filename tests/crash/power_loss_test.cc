@@ -78,7 +78,8 @@ class Client {
     for (const Batch& batch : batches_) {
       for (const Mutation& mutation : batch) {
         const Applied applied = armazem::apply(state[mutation.key.text()], mutation, {});
-        if (leaves_change(applied.outcome)) expected.emplace_back(mutation.version.text(), mutation.key.text());
+        const bool logged = applied.changed && applied.outcome.effect != Effect::nothing_to_delete;
+        if (logged) expected.emplace_back(mutation.version.text(), mutation.key.text());
       }
     }
     std::vector<Entry> found;

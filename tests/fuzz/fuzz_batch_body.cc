@@ -26,16 +26,18 @@ void check_value(const Value& value) {
   ARMAZEM_ASSERT(value.form != ValueForm::text || is_utf8(value.bytes));
 }
 
-void check_operation(const http::StoreOperation& operation) {
-  using Kind = http::StoreOperation::Kind;
+void check_operation(const StoreOperation& operation) {
+  using Kind = StoreOperation::Kind;
   const bool has_value = operation.kind == Kind::put || operation.kind == Kind::restore;
   ARMAZEM_ASSERT(operation.key && Key::parse(operation.key->text()));
   if (has_value) check_value(operation.value);
   ARMAZEM_ASSERT(has_value || operation.value == Value{});
   ARMAZEM_ASSERT(operation.ttl_seconds >= 0 && operation.ttl_seconds <= limits::ttl_seconds_max);
-  ARMAZEM_ASSERT(operation.ttl_seconds == 0 || operation.kind == Kind::put || operation.kind == Kind::touch);
-  ARMAZEM_ASSERT(operation.condition == Condition{} || operation.kind == Kind::put || operation.kind == Kind::remove ||
-                 operation.kind == Kind::touch);
+  ARMAZEM_ASSERT(operation.ttl_seconds == 0 || operation.kind == Kind::put || operation.is_edit());
+  ARMAZEM_ASSERT(operation.condition == Condition{} ||
+                 (operation.kind != Kind::get && operation.kind != Kind::restore));
+  ARMAZEM_ASSERT(operation.condition != Condition{} || operation.kind != Kind::check);
+  ARMAZEM_ASSERT(operation.min <= operation.max);
   ARMAZEM_ASSERT((operation.kind == Kind::restore) == !operation.version.is_nil());
 }
 
@@ -43,12 +45,12 @@ void check_operation(const http::StoreOperation& operation) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);
-  std::vector<http::StoreOperation> operations;
-  if (const auto problem = test::run_task(http::parse_batch_body(text, value_bytes_max, nullptr, operations))) {
+  http::BatchBody body;
+  if (const auto problem = test::run_task(http::parse_batch_body(text, value_bytes_max, nullptr, body))) {
     check_problem(*problem);
     return 0;
   }
-  ARMAZEM_ASSERT(operations.size() <= limits::batch_operations_max);
-  for (const auto& operation : operations) check_operation(operation);
+  ARMAZEM_ASSERT(body.operations.size() <= limits::batch_operations_max);
+  for (const auto& operation : body.operations) check_operation(operation);
   return 0;
 }

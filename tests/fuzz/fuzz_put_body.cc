@@ -20,7 +20,7 @@ void check_problem(const http::Problem& problem) {
 }
 
 // The body that a client would send to store the same again.
-std::string written_again(const http::StoreOperation& body) {
+std::string written_again(const StoreOperation& body) {
   std::string text = "{\"key\":";
   append_json_string(text, body.key->text());
   text.append(",\"value\":");
@@ -33,13 +33,13 @@ std::string written_again(const http::StoreOperation& body) {
   return text + "}";
 }
 
-void check_body(const http::StoreOperation& body) {
+void check_body(const StoreOperation& body) {
   ARMAZEM_ASSERT(body.key && is_utf8(body.value.bytes));
   ARMAZEM_ASSERT(body.value.form == ValueForm::text || body.value.form == ValueForm::json);
   ARMAZEM_ASSERT(body.value.form == ValueForm::text || http::is_json(body.value.bytes));
   ARMAZEM_ASSERT(body.ttl_seconds >= 0 && body.ttl_seconds <= limits::ttl_seconds_max);
   const std::string text = written_again(body);
-  http::StoreOperation again;
+  StoreOperation again;
   ARMAZEM_ASSERT(!test::run_task(http::parse_put_body(text, text.size(), nullptr, again)));
   ARMAZEM_ASSERT(again.key == body.key && again.value == body.value && again.ttl_seconds == body.ttl_seconds);
 }
@@ -48,7 +48,7 @@ void check_body(const http::StoreOperation& body) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);
-  http::StoreOperation parsed;
+  StoreOperation parsed;
   if (const auto problem = test::run_task(http::parse_put_body(text, size, nullptr, parsed))) {
     check_problem(*problem);
   } else {

@@ -13,6 +13,11 @@ namespace {
 // How long the planted server keeps what it has answered before it writes it down.
 constexpr Microseconds sync_delay = 20'000;
 
+struct NoChangeLog final : ChangeSink {
+  void add_change(std::string_view, const Record&, std::string_view) override {}
+  void add_expiry(std::string_view, const Version&, std::uint64_t) override {}
+};
+
 // What an adapter may make of an error that it does not know. The write was rolled back.
 Error unlisted_error(Random& random) {
   constexpr std::array codes{ErrorCode::unavailable, ErrorCode::precondition, ErrorCode::internal};
@@ -40,8 +45,34 @@ bool StoreServer::refuses(std::uint64_t value) const noexcept {
   return refuses_every_ != 0 && value != 0 && value < recovery_values && value % refuses_every_ == 0;
 }
 
-std::vector<Outcome> StoreServer::commit(std::vector<Mutation> mutations, ApplyGuard guard) {
+BatchResult StoreServer::commit(Batch batch, ApplyGuard guard) {
   guard = guard.at(wall_ms());
+  std::vector<Outcome> outcomes = commit_mutations(std::exchange(batch.mutations, {}), guard);
+  BatchResult result(batch);
+  const std::vector<std::uint32_t> order = step_order(batch);
+  WriteStep step(batch, order);
+  for (Slot& slot : step.slots()) {
+    slot.state = Slot::State::loaded;
+    slot.has_value = true;
+    slot.record = row(*slot.key).record;
+  }
+  NoChangeLog no_log;
+  step.decide(guard, no_log, result);
+  for (const Slot& slot : step.slots()) {
+    if (slot.changed) row(*slot.key).record = slot.record;
+  }
+  step.return_records(result);
+  result.outcomes = std::move(outcomes);
+  return result;
+}
+
+Snapshot StoreServer::snapshot(std::span<const DeclaredKey> keys) {
+  Snapshot found{wall_ms(), {}};
+  for (const DeclaredKey& declared : keys) found.records.push_back(row(declared.key).record);
+  return found;
+}
+
+std::vector<Outcome> StoreServer::commit_mutations(std::vector<Mutation> mutations, ApplyGuard guard) {
   std::vector<Outcome> outcomes(mutations.size());
   for (const std::uint32_t i : batch_order(mutations)) {
     Row& row = this->row(mutations[i].key);
@@ -161,13 +192,21 @@ Task<Result<std::optional<Record>>> SimStore::get(const Key& key, Deadline deadl
   return call<std::optional<Record>>([server, key] { return server->row(key).record; }, deadline, false);
 }
 
-Task<Result<std::vector<Outcome>>> SimStore::apply(std::vector<Mutation> mutations, ApplyGuard guard, Deadline deadline) {
-  if (mutations.size() > 1) world_.count(Seen::batched);
+Task<Result<Snapshot>> SimStore::get_many(std::span<const DeclaredKey> keys, std::size_t, Deadline deadline) {
   StoreServer* const server = &server_;
-  const auto execute = [server, guard, mutations = std::move(mutations)]() mutable {
-    return server->commit(std::move(mutations), guard);
-  };
-  return call<std::vector<Outcome>>(execute, deadline, true);
+  const auto execute = [server, own = std::vector(keys.begin(), keys.end())] { return server->snapshot(own); };
+  return call<Snapshot>(execute, deadline, false);
+}
+
+Task<Result<BatchResult>> SimStore::write(Batch batch, ApplyGuard guard, Deadline deadline) {
+  if (batch.mutations.size() > 1) world_.count(Seen::batched);
+  StoreServer* const server = &server_;
+  const auto execute = [server, guard, own = std::move(batch)]() mutable { return server->commit(std::move(own), guard); };
+  return call<BatchResult>(execute, deadline, true);
+}
+
+Task<Result<ExpireReport>> SimStore::expire(ExpireRequest, Deadline) {
+  return Task<Result<ExpireReport>>(Result<ExpireReport>(fail(ErrorCode::internal, "not simulated")));
 }
 
 Task<Result<ScanPage>> SimStore::scan(ScanRequest, Deadline) {

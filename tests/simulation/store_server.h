@@ -31,7 +31,8 @@ class StoreServer {
   [[nodiscard]] Row& row(const Key& key);
   [[nodiscard]] std::vector<Row>& rows() noexcept { return rows_; }
 
-  [[nodiscard]] std::vector<Outcome> commit(std::vector<Mutation> mutations, ApplyGuard guard);
+  [[nodiscard]] BatchResult commit(Batch batch, ApplyGuard guard);
+  [[nodiscard]] Snapshot snapshot(std::span<const DeclaredKey> keys);
   [[nodiscard]] PurgeReport purge(PurgeRequest request);
   [[nodiscard]] std::uint64_t wall_ms() const noexcept;
   [[nodiscard]] bool refuses(std::uint64_t value) const noexcept;
@@ -45,6 +46,8 @@ class StoreServer {
   Microseconds fails_until = 0;    // every write is rolled back, with an error that is on no list
 
  private:
+  [[nodiscard]] std::vector<Outcome> commit_mutations(std::vector<Mutation> mutations, ApplyGuard guard);
+
   struct Undo {
     Microseconds at;
     Key key;
@@ -63,7 +66,9 @@ class SimStore final : public Store {
   SimStore(StoreServer& server, World& world, Process& process) : link{world}, server_(server), world_(world), process_(process) {}
 
   Task<Result<std::optional<Record>>> get(const Key& key, Deadline deadline) override;
-  Task<Result<std::vector<Outcome>>> apply(std::vector<Mutation> mutations, ApplyGuard guard, Deadline deadline) override;
+  Task<Result<Snapshot>> get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max, Deadline deadline) override;
+  Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline) override;
+  Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) override;
   Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) override;
   Task<Result<PurgeReport>> purge(PurgeRequest request, Deadline deadline) override;
   Task<TierHealth> health(Deadline deadline) override;

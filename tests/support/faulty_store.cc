@@ -66,10 +66,20 @@ Task<Result<std::optional<Record>>> FaultyStore::get(const Key& key, Deadline de
   co_return co_await inner_.get(key, deadline);
 }
 
-Task<Result<std::vector<Outcome>>> FaultyStore::apply(std::vector<Mutation> mutations, ApplyGuard guard,
-                                                      Deadline deadline) {
+Task<Result<Snapshot>> FaultyStore::get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max,
+                                             Deadline deadline) {
   if (auto error = co_await pass()) co_return fail(std::move(*error));
-  auto outcomes = co_await inner_.apply(std::move(mutations), guard, deadline);
+  co_return co_await inner_.get_many(keys, bytes_max, deadline);
+}
+
+Task<Result<ExpireReport>> FaultyStore::expire(ExpireRequest request, Deadline deadline) {
+  if (auto error = co_await pass()) co_return fail(std::move(*error));
+  co_return co_await inner_.expire(request, deadline);
+}
+
+Task<Result<BatchResult>> FaultyStore::write(Batch batch, ApplyGuard guard, Deadline deadline) {
+  if (auto error = co_await pass()) co_return fail(std::move(*error));
+  auto outcomes = co_await inner_.write(std::move(batch), guard, deadline);
   // Only after the store was asked, so that the change is there although nobody was told.
   if (loses_answer()) co_return fail(ErrorCode::outcome_unknown, "the answer was lost");
   co_return outcomes;

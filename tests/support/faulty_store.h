@@ -33,8 +33,9 @@ class FaultyStore final : public Store {
   [[nodiscard]] std::size_t calls() const;
 
   Task<Result<std::optional<Record>>> get(const Key& key, Deadline deadline) override;
-  Task<Result<std::vector<Outcome>>> apply(std::vector<Mutation> mutations, ApplyGuard guard,
-                                           Deadline deadline) override;
+  Task<Result<Snapshot>> get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max, Deadline deadline) override;
+  Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline) override;
+  Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) override;
   Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) override;
   Task<Result<PurgeReport>> purge(PurgeRequest request, Deadline deadline) override;
   Task<TierHealth> health(Deadline deadline) override;

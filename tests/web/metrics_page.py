@@ -22,7 +22,7 @@ PAGE = ROOT / "docs/metrics.md"
 SUBJECTS = {
     "Requests": ("armazem_http_",),
     "API keys and TLS": ("armazem_access_", "armazem_keys", "armazem_tls_"),
-    "Store": ("armazem_store_", "armazem_batcher_", "armazem_purged_"),
+    "Store": ("armazem_store_", "armazem_batcher_", "armazem_purged_", "armazem_expired_"),
     "Watches": ("armazem_watch",),
     "SQL store": ("armazem_sql_",),
     "Cache": ("armazem_cache_", "armazem_reader_", "armazem_redis_"),

@@ -13,6 +13,7 @@
 #include "core/limits.h"
 #include "core/metrics.h"
 #include "core/record.h"
+#include "core/sweep.h"
 #include "ports/changes.h"
 #include "ports/store.h"
 
@@ -36,7 +37,7 @@ namespace armazem {
   return fail(ErrorCode::deadline_exceeded, std::string(what) + " did not begin before its deadline");
 }
 
-// The keys of a page are in [first, end). Keys are UTF-8, so the byte 0xFF is greater than any of them.
+// The keys of a page are in [first, end). Clients' keys are UTF-8, so they are less than the byte 0xFF.
 struct KeyRange {
   std::string first;
   std::string end;
@@ -58,19 +59,6 @@ struct KeyRange {
 
 // ---- records and changes
 
-// The wall-clock millisecond from which retention counts: the delete of a tombstone, the expiry of a record that has
-// one; nullopt for records that stay. Never before the record's own version: purge must not remove a record whose
-// newest version lies at or above the purge horizon, or a redelivery of it would find nothing and be applied twice.
-[[nodiscard]] inline std::optional<std::uint64_t> retention_start_ms(const Record& record) noexcept {
-  if (record.tombstone) return record.version.ms();
-  if (!record.expires_at_ms) return std::nullopt;
-  return std::max(*record.expires_at_ms, record.version.ms());
-}
-
-[[nodiscard]] constexpr bool leaves_change(const Outcome& outcome) noexcept {
-  return outcome.verdict == Verdict::applied && !outcome.replayed && outcome.effect != Effect::nothing_to_delete;
-}
-
 // Whether the log takes the value's bytes too.
 [[nodiscard]] constexpr bool logged_whole(std::string_view bytes) noexcept {
   return bytes.size() <= limits::change_value_bytes_max;
@@ -88,13 +76,22 @@ struct KeyRange {
 
 class OutcomeMetrics {
  public:
+  void add(const BatchResult& result) noexcept {
+    for (const Outcome& outcome : result.outcomes) add(outcome);
+    for (const Ending ending : result.endings) endings_[ending].add();
+  }
+
+ private:
   void add(const Outcome& outcome) noexcept {
     mutations_.add();
     verdicts_[outcome.verdict].add();
     if (outcome.verdict == Verdict::applied) (outcome.replayed ? replayed_ : effects_[outcome.effect]).add();
   }
 
- private:
+  Counters<6> endings_{"armazem_store_transactions_total",
+                       "Transactions by their ending.",
+                       "ending",
+                       {"done", "postponed", "reads_too_much", "refused", "damaged", "locked"}};
   Counter mutations_{"armazem_store_mutations_total", "Mutations decided."};
   Counters<verdict_count> verdicts_{
       "armazem_store_verdicts_total",

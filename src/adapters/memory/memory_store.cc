@@ -1,6 +1,7 @@
 #include "adapters/memory/memory_store.h"
 
 #include "adapters/common/store_rules.h"
+#include "core/clock_guard.h"
 
 namespace armazem {
 
@@ -10,27 +11,78 @@ MemoryStore::MemoryStore(const TimeSource& time, std::size_t changes_kept)
 Task<Result<std::optional<Record>>> MemoryStore::get(const Key& key, Deadline deadline) {
   if (deadline.expired(time_.now())) return Task<Result<std::optional<Record>>>(too_late("the read"));
   const MutexLock lock(mutex_);
-  const auto found = records_.find(key);
-  return Task<Result<std::optional<Record>>>(found == records_.end() ? std::nullopt : std::optional(found->second));
+  const auto found = records_.find(key.text());
+  return Task<Result<std::optional<Record>>>(found == records_.end() ? std::nullopt
+                                                                     : std::optional(found->second.record));
 }
 
-Task<Result<std::vector<Outcome>>> MemoryStore::apply(std::vector<Mutation> mutations, ApplyGuard guard,
-                                                      Deadline deadline) {
-  if (auto checked = check_batch(mutations); !checked) return Task<Result<std::vector<Outcome>>>(fail(checked.error()));
-  if (deadline.expired(time_.now())) return Task<Result<std::vector<Outcome>>>(too_late("the write"));
+Task<Result<Snapshot>> MemoryStore::get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max,
+                                             Deadline deadline) {
+  if (deadline.expired(time_.now())) return Task<Result<Snapshot>>(too_late("the read"));
   const MutexLock lock(mutex_);
-  std::vector<Outcome> outcomes(mutations.size());
-  for (const std::uint32_t i : batch_order(mutations)) {
-    const Key key = mutations[i].key;
-    const auto found = records_.find(key);
-    std::optional<Record> record;
-    if (found != records_.end()) record = found->second;
-    const Applied applied = armazem::apply(record, std::move(mutations[i]), guard.at(time_.wall_ms()));
-    if (leaves_change(applied.outcome)) log(key, *record);
-    if (applied.changed) records_.insert_or_assign(key, std::move(*record));
-    outcomes[i] = applied.outcome;
+  Snapshot snapshot{time_.wall_ms(), {}};
+  std::size_t bytes = 0;
+  for (const auto& [key, with_value] : keys) {
+    const auto found = records_.find(key.text());
+    std::optional<Record>& record = snapshot.records.emplace_back();
+    if (found == records_.end()) continue;
+    record = found->second.record;
+    if (!with_value) record->value.bytes = std::string();
+    bytes += record->value.bytes.size();
+    snapshot.too_large = bytes > bytes_max;
+    if (snapshot.too_large) break;
   }
-  return Task<Result<std::vector<Outcome>>>(std::move(outcomes));
+  return Task<Result<Snapshot>>(std::move(snapshot));
+}
+
+// Like the other stores, it hands out no value that was not asked for.
+void MemoryStore::load(WriteStep& step, std::size_t bytes_max) {
+  for (Slot& slot : step.slots()) {
+    slot.state = Slot::State::loaded;
+    const auto found = records_.find(slot.key->text());
+    if (found == records_.end()) continue;
+    const Record& stored = found->second.record;
+    slot.record = {{{}, stored.value.content_type, stored.value.form},
+                   stored.tombstone,
+                   stored.version,
+                   stored.expires_at_ms,
+                   stored.history};
+  }
+  std::size_t bytes = 0;
+  for (const auto& [slot, with_value] : step.loads()) {
+    if (!with_value || !slot->record) continue;
+    const std::string& value = records_.at(slot->key->text()).record.value.bytes;
+    bytes += value.size();
+    if (bytes > bytes_max) return;
+    slot->record->value.bytes = value;
+    slot->has_value = true;
+  }
+}
+
+Task<Result<BatchResult>> MemoryStore::write(Batch batch, ApplyGuard guard, Deadline deadline) {
+  if (auto checked = check_batch(batch.mutations); !checked) return Task<Result<BatchResult>>(fail(checked.error()));
+  if (deadline.expired(time_.now())) return Task<Result<BatchResult>>(too_late("the write"));
+  const MutexLock lock(mutex_);
+  const std::vector<std::uint32_t> order = step_order(batch);
+  WriteStep step(batch, order);
+  load(step, batch.bytes_max);
+  BatchResult result(batch);
+  step.decide(guard.at(time_.wall_ms()), *this, result);
+  for (const Slot& slot : step.slots()) {
+    if (!slot.changed) continue;
+    Records::value_type& stored = *records_.try_emplace(slot.key->text()).first;
+    stored.second.record = *slot.record;
+    if (slot.borrowed != nullptr) stored.second.record.value.bytes = slot.bytes();
+    set_place(stored, place_of(stored.first, *slot.record));
+  }
+  step.return_records(result);
+  return Task<Result<BatchResult>>(std::move(result));
+}
+
+void MemoryStore::set_place(Records::value_type& stored, std::optional<std::uint64_t> place) {
+  if (stored.second.place) places_.erase({*stored.second.place, stored.first});
+  stored.second.place = place;
+  if (place) places_.emplace(*place, stored.first);
 }
 
 Task<Result<ScanPage>> MemoryStore::scan(ScanRequest request, Deadline deadline) {
@@ -41,15 +93,16 @@ Task<Result<ScanPage>> MemoryStore::scan(ScanRequest request, Deadline deadline)
   const MutexLock lock(mutex_);
   ScanPage page;
   std::size_t bytes = 0;
-  for (const auto& [key, record] : records_) {
-    const std::string& text = key.text();
-    if (!text.starts_with(request.prefix) || (request.after && text <= *request.after)) continue;
+  const KeyRange range = key_range(request);
+  for (auto at = records_.lower_bound(range.first); at != records_.end() && at->first < range.end; ++at) {
+    const std::string& text = at->first;
+    const Record& record = at->second.record;
     if (page.entries.size() == request.limit || bytes >= request.bytes_max) {
       return Task<Result<ScanPage>>(std::move(page));
     }
     page.next_after = text;
     if (!record.live_at(request.now_ms)) continue;
-    page.entries.push_back({key, record, record.value.bytes.size()});
+    page.entries.push_back({*Key::parse(text), record, record.value.bytes.size()});
     if (request.keys_only) page.entries.back().record.value.bytes.clear();
     bytes += text.size() + page.entries.back().record.value.bytes.size();
   }
@@ -57,34 +110,69 @@ Task<Result<ScanPage>> MemoryStore::scan(ScanRequest request, Deadline deadline)
   return Task<Result<ScanPage>>(std::move(page));
 }
 
+Task<Result<ExpireReport>> MemoryStore::expire(ExpireRequest request, Deadline deadline) {
+  if (deadline.expired(time_.now())) return Task<Result<ExpireReport>>(too_late("the write"));
+  const MutexLock lock(mutex_);
+  ExpireReport report{time_.wall_ms()};
+  noted_ms_ = report.trusted_ms = trusted_time(report.clock_ms, noted_ms_, request.trusted_limit_ms);
+  const SweepTime time{report.clock_ms, report.trusted_ms, request.has_queue};
+  std::size_t looked_at = 0;
+  for (const Lane lane : {Lane::expiry, Lane::release}) {
+    const PlaceRange due = due_in(lane, time);
+    for (auto at = places_.lower_bound({due.first, ""}); at != places_.end() && at->first <= due.last;
+         at = places_.lower_bound({due.first, ""})) {
+      report.more = looked_at == request.limit;
+      if (report.more) break;
+      ++looked_at;
+      const auto stored = records_.find(at->second);
+      const Swept swept = sweep(stored->first, stored->second.record, at->first, time);
+      if (swept.announced_at_ms) {
+        add_expiry(stored->first, stored->second.record.version, *swept.announced_at_ms);
+        ++report.announced;
+      }
+      set_place(*stored, swept.place);
+      if (swept.action != Swept::Action::remove) continue;
+      records_.erase(stored);
+      ++report.removed;
+    }
+  }
+  return Task<Result<ExpireReport>>(report);
+}
+
 Task<Result<PurgeReport>> MemoryStore::purge(PurgeRequest request, Deadline deadline) {
   if (deadline.expired(time_.now())) return Task<Result<PurgeReport>>(too_late("the write"));
   const std::uint64_t before_ms = request.before_at(time_.wall_ms());
   const MutexLock lock(mutex_);
   PurgeReport report;
-  for (auto at = records_.begin(); at != records_.end();) {
-    const auto start_ms = retention_start_ms(at->second);
-    const bool old = start_ms && *start_ms < before_ms;
-    if (old && report.removed == request.limit) {
-      report.more = true;
-      break;
-    }
-    report.removed += old ? 1 : 0;
-    at = old ? records_.erase(at) : std::next(at);
+  while (!places_.empty() && places_.begin()->first < place_in(Lane::retention, before_ms)) {
+    report.more = report.removed == request.limit;
+    if (report.more) break;
+    records_.erase(places_.begin()->second);
+    places_.erase(places_.begin());
+    ++report.removed;
   }
   return Task<Result<PurgeReport>>(report);
 }
 
 Task<TierHealth> MemoryStore::health(Deadline) { return Task<TierHealth>(TierHealth{true, "memory"}); }
 
-void MemoryStore::log(const Key& key, const Record& record) {
-  Change& change = changes_.emplace_back(Change{++last_position_, key, record.version, std::nullopt});
+void MemoryStore::add_change(std::string_view key, const Record& record, std::string_view bytes) {
+  Change change{0, *Key::parse(std::string(key)), record.version, std::nullopt};
   if (!record.tombstone) {
-    const Value& value = record.value;
-    change.value = {value.content_type, value.form, value.bytes.size(), std::nullopt, record.expires_at_ms};
-    if (logged_whole(value.bytes)) change.value->bytes = value.bytes;
+    change.value = {record.value.content_type, record.value.form, bytes.size(), std::nullopt, record.expires_at_ms};
+    if (logged_whole(bytes)) change.value->bytes = bytes;
   }
-  changes_bytes_ += change.size_bytes();
+  log(std::move(change));
+}
+
+void MemoryStore::add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) {
+  log({0, *Key::parse(std::string(key)), version, std::nullopt, expired_at_ms});
+}
+
+void MemoryStore::log(Change change) {
+  mutex_.assert_held();
+  change.position = ++last_position_;
+  changes_bytes_ += changes_.emplace_back(std::move(change)).size_bytes();
   while (changes_.size() > changes_kept_ || changes_bytes_ > limits::change_log_bytes_max) {
     changes_bytes_ -= changes_.front().size_bytes();
     changes_.pop_front();

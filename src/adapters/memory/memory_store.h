@@ -5,6 +5,7 @@
 
 #include <deque>
 #include <map>
+#include <set>
 #include <string>
 
 #include "core/mutex.h"
@@ -14,15 +15,16 @@
 
 namespace armazem {
 
-class MemoryStore final : public Store, public ChangeLog {
+class MemoryStore final : public Store, public ChangeLog, private ChangeSink {
  public:
-  // `time` serves deadlines only and must outlive the store.
+  // `time` must outlive the store.
   explicit MemoryStore(const TimeSource& time, std::size_t changes_kept = limits::changes_kept);
 
   Task<Result<std::optional<Record>>> get(const Key& key, Deadline deadline) override;
-  Task<Result<std::vector<Outcome>>> apply(std::vector<Mutation> mutations, ApplyGuard guard,
-                                           Deadline deadline) override;
+  Task<Result<Snapshot>> get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max, Deadline deadline) override;
+  Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline) override;
   Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) override;
+  Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) override;
   Task<Result<PurgeReport>> purge(PurgeRequest request, Deadline deadline) override;
   Task<TierHealth> health(Deadline deadline) override;
 
@@ -30,14 +32,26 @@ class MemoryStore final : public Store, public ChangeLog {
   Task<Result<ChangeLogState>> change_log_state(Deadline deadline) override;
 
  private:
-  void log(const Key& key, const Record& record) REQUIRES(mutex_);
+  struct Stored {
+    Record record;
+    std::optional<std::uint64_t> place;
+  };
+  using Records = std::map<std::string, Stored, std::less<>>;
+
+  void load(WriteStep& step, std::size_t bytes_max) REQUIRES(mutex_);
+  void set_place(Records::value_type& stored, std::optional<std::uint64_t> place) REQUIRES(mutex_);
+  void add_change(std::string_view key, const Record& record, std::string_view bytes) override;
+  void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) override;
+  void log(Change change);
   [[nodiscard]] LogPoint point_at(std::uint64_t position) const REQUIRES(mutex_);  // not after the last one
 
   const TimeSource& time_;
   const std::size_t changes_kept_;
   const std::string log_id_;
   Mutex mutex_;
-  std::map<Key, Record> records_ GUARDED_BY(mutex_);
+  Records records_ GUARDED_BY(mutex_);
+  std::set<std::pair<std::uint64_t, std::string>> places_ GUARDED_BY(mutex_);
+  std::uint64_t noted_ms_ GUARDED_BY(mutex_) = 0;
   std::deque<Change> changes_ GUARDED_BY(mutex_);  // positions follow each other without a gap
   std::size_t changes_bytes_ GUARDED_BY(mutex_) = 0;
   std::uint64_t last_position_ GUARDED_BY(mutex_) = 0;

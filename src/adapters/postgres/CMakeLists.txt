@@ -4,6 +4,9 @@ armazem_layer(postgres
     connection.cc
     pool.cc
     postgres_store.cc
+    row_writes.cc
+    snapshots.cc
+    sweep_step.cc
     wire.cc
     write_batch.cc
   USES armazem_ports armazem_io

@@ -35,7 +35,10 @@ Result<Change> decode_change(const PgResult& rows, int row) {
   const auto version = Version::from_bytes(rows.bytes(row, Column::version));
   if (!version) return damaged_change("wrong version");
   Change change{rows.integer(row, Column::position), std::move(*key), *version, std::nullopt};
-  if (rows.boolean(row, Column::removed)) return change;
+  if (rows.boolean(row, Column::removed)) {
+    if (!rows.is_null(row, Column::expires_at_ms)) change.expired_at_ms = rows.integer(row, Column::expires_at_ms);
+    return change;
+  }
   const std::uint64_t form = rows.integer(row, Column::form);
   ChangedValue& value = change.value.emplace();
   value.form = static_cast<ValueForm>(form);

@@ -263,13 +263,16 @@ Task<Result<void>> PgConnection::start_session(Deadline deadline) {
   if (tuned.failure && (tuned.failure->lost || !cockroach())) {
     co_return fail(tuned.failure->error("starting a session"));
   }
-  Result<void> schema = co_await ensure_schema(deadline);
+  Result<void> schema = co_await check_whole(false, deadline);
+  if (schema) schema = co_await ensure_schema(deadline);
+  if (schema) schema = co_await check_whole(true, deadline);
   if (!schema) co_return schema;
   std::vector<PgStatement> statements(std::begin(sql::prepared), std::end(sql::prepared));
   if (cockroach()) {
     statements.push_back(sql::log_counted_changes);
   } else {
-    statements.insert(statements.end(), {sql::log_changes, sql::find_change_writers, sql::describe_replication});
+    statements.insert(statements.end(), {sql::log_changes, sql::find_change_writers, sql::describe_replication,
+                                         sql::find_write_obstacle});
   }
   for (const PgStatement& one : statements) {
     if (PQsendPrepare(connection_.get(), one.name, one.text, 0, nullptr) != 1) broken_ = true;
@@ -277,6 +280,21 @@ Task<Result<void>> PgConnection::start_session(Deadline deadline) {
   const PgReply prepared = co_await finish(deadline);
   if (prepared.failure) co_return fail(prepared.failure->error("preparing statements"));
   co_return Result<void>();
+}
+
+// `created`: the schema is complete by its own account. CockroachDB has no table without a primary key.
+Task<Result<void>> PgConnection::check_whole(bool created, Deadline deadline) {
+  if (cockroach()) co_return Result<void>();
+  send(sql::find_missing_parts);
+  const PgReply found = co_await finish(deadline);
+  if (found.failure) co_return fail(found.failure->error("checking the schema"));
+  const std::string tables(found.results.front().bytes(0, 0));
+  const bool lacks_index = created && found.results.front().boolean(0, 1);
+  if (tables.empty() && !lacks_index) co_return Result<void>();
+  const std::string what = tables.empty() ? "the index armazem_records_purge" : "the primary key of " + tables;
+  co_return fail(
+      ErrorCode::precondition,
+      "the schema is not whole: " + what + " is missing, as after a restore that broke off. Restore a complete dump");
 }
 
 Task<Result<void>> PgConnection::ensure_schema(Deadline deadline) {

@@ -80,6 +80,7 @@ class PgConnection {
 
   Task<Result<void>> connect(std::string address, MonotonicTime due);
   Task<Result<void>> start_session(Deadline deadline);
+  Task<Result<void>> check_whole(bool created, Deadline deadline);
   Task<Result<void>> ensure_schema(Deadline deadline);
   Task<std::optional<PgFailure>> create_schema(Deadline deadline);
 

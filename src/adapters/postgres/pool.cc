@@ -50,7 +50,7 @@ Task<void> PgPool::start() {
 
 GathererOptions PgPool::waiting_calls() {
   return {.calls_max = options_.waiters_max,
-          .bytes_max = 0,  // they are counted, not weighed
+          .bytes_max = limits::pending_bytes_max,  // of the keys of snapshots
           .full = {ErrorCode::overloaded, "too many calls wait for the database"},
           .too_late = {ErrorCode::deadline_exceeded, "no connection to the database became free in time"},
           .no_answer = {ErrorCode::deadline_exceeded, "the database did not answer in time"},
@@ -65,6 +65,8 @@ Task<void> PgPool::close() {
   waits_end_at_ = MonotonicClock::now() + close_timeout;
   get_requests_.close(closing_error());
   get_requests_.fail_waiting(closing_error());
+  snapshot_requests_.close(closing_error());
+  snapshot_requests_.fail_waiting(closing_error());
   lease_requests_.close(closing_error());
   lease_requests_.fail_waiting(closing_error());
   for (PgConnection& one : readers_) one.interrupt();
@@ -80,7 +82,10 @@ Task<void> PgPool::keep_open(PgConnection& connection, Use use) {
     const Result<void> opened = co_await open(connection);
     if (!opened) {
       last_failure_ = opened.error();
-      if (refusal(readers_) != nullptr) get_requests_.fail_waiting(opened.error());
+      if (refusal(readers_) != nullptr) {
+        get_requests_.fail_waiting(opened.error());
+        snapshot_requests_.fail_waiting(opened.error());
+      }
       if (refusal(writers_) != nullptr) lease_requests_.fail_waiting(opened.error());
       // In short steps, so that `close` need not wait for its end.
       const MonotonicTime end = MonotonicClock::now() + backoff(pause_min, pause_max, failures++, random);
@@ -129,6 +134,7 @@ Task<void> PgPool::end_late_waits() {
     co_await sleep_until(MonotonicClock::now() + late_waits_interval);
     const MonotonicTime now = MonotonicClock::now();
     get_requests_.expire(now);
+    snapshot_requests_.expire(now);
     lease_requests_.expire(now);
     for (Connections* const connections : {&readers_, &writers_}) {
       for (PgConnection& one : *connections) {
@@ -163,11 +169,16 @@ Task<Result<std::optional<Record>>> PgPool::get(std::string key, Deadline deadli
 
 Task<void> PgPool::answer_gets(PgConnection& connection, MonotonicTime replace_at) {
   GetRequests::Batch gets(get_requests_);
+  SnapshotRequests::Batch snapshots(snapshot_requests_);
   std::size_t row_bytes = 1024;  // lately
   while (connection.ready() && !closing && MonotonicClock::now() < replace_at) {
+    const bool has_snapshots = snapshots.take(gets_per_round_trip_max, round_trip_bytes, MonotonicClock::now());
+    if (has_snapshots) co_await answer(snapshots, connection);
+    if (!connection.ready() || closing) break;
     const std::size_t calls_max = std::clamp<std::size_t>(round_trip_bytes / row_bytes, 1, gets_per_round_trip_max);
     const MonotonicTime begin = MonotonicClock::now();
     if (!gets.take(calls_max, 0, begin)) {
+      if (has_snapshots) continue;
       const bool woken = co_await connection.idle(replace_at);
       if (!woken) break;
       continue;
@@ -177,11 +188,17 @@ Task<void> PgPool::answer_gets(PgConnection& connection, MonotonicTime replace_a
     connection.send(sql::get_rows, {keys.whole()});
     // It uses a read connection, because write connections block while there is no standby.
     const bool describes = !connection.cockroach() && std::ranges::count(gets.items, health_key, &Get::key) > 0;
-    if (describes) connection.send(sql::describe_replication);
+    if (describes) {
+      connection.send(sql::find_write_obstacle);
+      connection.send(sql::describe_replication);
+    }
     get_rounds_.add();
     const PgReply reply = co_await connection.finish(Deadline::none());
     get_round_seconds_.add(MonotonicClock::now() - begin);
-    if (describes) replication = reply.failure ? "" : reply.results.back().bytes(0, 0);
+    if (describes) {
+      write_obstacle = reply.results.size() > 1 ? reply.results[1].bytes(0, 0) : "";
+      replication = reply.failure ? "" : reply.results.back().bytes(0, 0);
+    }
     if (reply.failure && (!describes || reply.failure->lost || reply.results.empty())) {  // the description may fail
       fail_or_repeat(gets, connection, *reply.failure);
       continue;
@@ -211,14 +228,17 @@ std::size_t PgPool::answer(GetRequests::Batch& gets, const PgResult& rows) {
   return bytes / std::max<std::size_t>(row_of.size(), 1);
 }
 
-void PgPool::fail_or_repeat(GetRequests::Batch& gets, const PgConnection& connection, const PgFailure& failure) {
+bool PgPool::may_repeat(const PgConnection& connection, const PgFailure& failure, int attempts, Error& error) {
   const PgErrorKind kind = note_failure(connection, failure);
-  const auto may_try_again = [](Get& get) { return ++get.attempts < read_attempts_max; };
-  if (!closing && !failure.timed_out && may_read_again(kind) && std::ranges::all_of(gets.items, may_try_again)) {
-    gets.put_back();
-    return;
-  }
-  const Error error = closing ? closing_error() : failure.error("reading");
+  error = closing ? closing_error() : failure.error("reading");
+  return !closing && !failure.timed_out && may_read_again(kind) && attempts < read_attempts_max;
+}
+
+void PgPool::fail_or_repeat(GetRequests::Batch& gets, const PgConnection& connection, const PgFailure& failure) {
+  int attempts = 0;
+  for (Get& get : gets.items) attempts = std::max(attempts, ++get.attempts);
+  Error error;
+  if (may_repeat(connection, failure, attempts, error)) return gets.put_back();
   gets.answer([&](std::size_t) { return Result<std::optional<Record>>(fail(error)); });
 }
 

@@ -30,7 +30,7 @@ using PgLease = std::unique_ptr<PgConnection, PgGiveBack>;
 
 class PgPool {
  public:
-  // No record has this key. A get of it also renews `replication`.
+  // No record has this key. A get of it also renews `replication` and `write_obstacle`.
   static constexpr std::string_view health_key{"\0", 1};
 
   // The references must outlive the pool.
@@ -43,6 +43,13 @@ class PgPool {
 
   // Must also be called on the loop, not only awaited there.
   Task<Result<std::optional<Record>>> get(std::string key, Deadline deadline);
+  struct SnapshotRequest {
+    std::vector<DeclaredKey> keys;
+    std::size_t bytes_max = 0;
+    int attempts = 0;
+  };
+  // Like gets, these share round trips.
+  Task<Result<Snapshot>> get_many(SnapshotRequest request, Deadline deadline);
   Task<Result<PgLease>> borrow(Deadline deadline);
   // One statement that only reads, on a borrowed connection; repeated on another one if that fails.
   // `failure` gets the kind of the last failure of the statement, if there was one.
@@ -61,6 +68,13 @@ class PgPool {
   Gate borrowers;  // calls that use borrowed connections run inside; `close` waits for them
   std::string server;  // of the last connection that was opened
   std::string replication;  // the primary and its standbys; empty if the server does not say
+  std::string write_obstacle;  // why writes cannot work; empty if none is known
+  // A row of armazem_meta by which one batch at a time learns whether it has committed (write_batch.cc).
+  struct Claim {
+    std::string row;
+    std::uint64_t number = 0;  // of the last batch
+  };
+  std::vector<Claim> free_claims;
   std::mt19937_64 random{std::random_device{}()};
   bool closing = false;
 
@@ -70,6 +84,7 @@ class PgPool {
     int attempts = 0;
   };
   using GetRequests = Gatherer<Get, std::optional<Record>>;
+  using SnapshotRequests = Gatherer<SnapshotRequest, Snapshot>;
   using LeaseRequests = Gatherer<std::monostate, PgLease>;
   using Connections = std::deque<PgConnection>;
 
@@ -84,6 +99,9 @@ class PgPool {
   Task<Result<void>> open(PgConnection& connection);
   // Returns the average size of the values.
   std::size_t answer(GetRequests::Batch& gets, const PgResult& rows);
+  Task<void> answer(SnapshotRequests::Batch& requests, PgConnection& connection);  // in snapshots.cc
+  // Whether the calls of a failed round trip may be repeated; otherwise `error` is their answer.
+  [[nodiscard]] bool may_repeat(const PgConnection& connection, const PgFailure& failure, int attempts, Error& error);
   void fail_or_repeat(GetRequests::Batch& gets, const PgConnection& connection, const PgFailure& failure);
   Task<void> end_late_waits();
   // Why calls that need one of these connections are refused at once; null if they are not.
@@ -108,6 +126,7 @@ class PgPool {
   Connections readers_;
   Connections writers_;
   GetRequests get_requests_{waiting_calls(), [this] { wake_one(readers_); }};
+  SnapshotRequests snapshot_requests_{waiting_calls(), [this] { wake_one(readers_); }};
   LeaseRequests lease_requests_{waiting_calls(), [this] { wake_one(writers_); }};
   Reading gets_waiting_{"armazem_sql_reads_waiting", "Reads waiting for a round trip.",
                         [this] { return static_cast<double>(get_requests_.waiting()); }};

@@ -210,11 +210,24 @@ Task<Result<std::optional<Record>>> PostgresStore::get(const Key& key, Deadline 
   return run_at(pool.loop, get(pool, key.text(), deadline));
 }
 
-Task<Result<std::vector<Outcome>>> PostgresStore::apply(std::vector<Mutation> mutations, ApplyGuard guard,
-                                                        Deadline deadline) {
-  return run_on_pool("the write", deadline, [=, this, batch = std::move(mutations)](PgPool& pool) mutable {
-    return write_batch(pool, std::move(batch), guard, deadline);
+Task<Result<Snapshot>> PostgresStore::get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max,
+                                               Deadline deadline) {
+  if (deadline.expired(MonotonicClock::now())) return Task<Result<Snapshot>>(too_late("the read"));
+  const auto get = [](PgPool& there, PgPool::SnapshotRequest request, Deadline until) -> Task<Result<Snapshot>> {
+    co_return co_await there.get_many(std::move(request), until);
+  };
+  PgPool& pool = pool_here();
+  return run_at(pool.loop, get(pool, {{keys.begin(), keys.end()}, bytes_max}, deadline));
+}
+
+Task<Result<BatchResult>> PostgresStore::write(Batch batch, ApplyGuard guard, Deadline deadline) {
+  return run_on_pool("the write", deadline, [=, this, own = std::move(batch)](PgPool& pool) mutable {
+    return write_batch(pool, std::move(own), guard, deadline);
   });
+}
+
+Task<Result<ExpireReport>> PostgresStore::expire(ExpireRequest request, Deadline deadline) {
+  return run_on_pool("the write", deadline, [=, this](PgPool& pool) { return sweep_step(pool, request, deadline); });
 }
 
 Task<Result<ScanPage>> PostgresStore::scan(ScanRequest request, Deadline deadline) {
@@ -238,7 +251,9 @@ Task<TierHealth> PostgresStore::health(Deadline deadline) {
     const auto answer = co_await here.get(std::string(PgPool::health_key), until);
     if (!answer) co_return TierHealth{false, answer.error().message};
     const std::string server = here.server + " at " + target.host_names();
-    co_return TierHealth{true, here.replication.empty() ? server : server + "; " + here.replication};
+    const std::string detail = here.replication.empty() ? server : server + "; " + here.replication;
+    if (!here.write_obstacle.empty()) co_return TierHealth{false, here.write_obstacle + "; " + detail};
+    co_return TierHealth{true, detail};
   };
   PgPool& pool = pool_here();
   auto asking = ask(pool, target_, deadline);
@@ -258,7 +273,7 @@ Task<Result<PurgeReport>> PostgresStore::purge_step(PgPool& pool, PurgeRequest r
   const Result<PgLease> lease = co_await pool.borrow(deadline);
   if (!lease) co_return fail(lease.error());
   PgConnection& connection = **lease;
-  const std::string before = pg_bigint(request.before_ms);
+  const std::string before = pg_bigint(place_in(Lane::retention, request.before_ms));
   const std::string retention = pg_bigint(request.retention_ms);
   connection.begin();
   connection.send(sql::take_purge_lease, {purger_name_});
@@ -280,7 +295,10 @@ Task<Result<PurgeReport>> PostgresStore::purge_step(PgPool& pool, PurgeRequest r
   const bool more_changes = send_drop_changes(connection, *log, options_.changes_kept);
   PurgeReport report;
   report.more = more_changes || (old.rows() > 0 && static_cast<std::size_t>(old.rows()) == request.limit);
-  if (!report.more) connection.send(sql::free_purge_lease, {purger_name_});
+  if (!report.more) {
+    connection.send(sql::forget_writers);
+    connection.send(sql::free_purge_lease, {purger_name_});
+  }
   connection.send(sql::commit);
   const PgReply done = co_await connection.finish(deadline);
   if (done.failure) co_return failed(*done.failure);

@@ -3,13 +3,12 @@
 // Threads: only one, which resolves names. Connections belong to the I/O loops of the given group. A get is answered on
 // the caller's loop, any other call on the loop with the least load. Callers on other threads use the first loop.
 //
-// Durability: `apply` answers after the database has committed. On PostgreSQL, a session whose server defaults to
+// Durability: `write` answers after the database has committed. On PostgreSQL, a session whose server defaults to
 // synchronous_commit=off raises it to on. fsync=off, or a CockroachDB below its replication factor, breaks the promise.
 //
 // Retries: serialization failures, lost connections and servers that shut down are retried until the deadline, which is
-// noticed up to 50 ms late. An unanswered COMMIT is repeated too, which is safe because `apply` knows every mutation by
-// its op id; if the deadline comes first, the answer is outcome_unknown. Before any COMMIT was sent it is
-// deadline_exceeded.
+// noticed up to 50 ms late. After an unanswered COMMIT the store finds out what became of it (write_batch.cc); if the
+// deadline comes first, the answer is outcome_unknown. Before any COMMIT was sent it is deadline_exceeded.
 //
 // No server: the store opens all the same and keeps trying. Until a server answers, calls fail at once as unavailable,
 // with the reason. The first connection creates the tables.
@@ -67,8 +66,8 @@ class PgPool;
 class LockedKeys {
  public:
   void note(const Key& key, bool locked);
-  // Moves the mutations of these keys to the front of `order`, and returns how many there are.
-  std::size_t bring_forward(std::vector<std::uint32_t>& order, const std::vector<Mutation>& mutations);
+  // Moves the items with these keys to the front of `order`, and returns how many there are.
+  std::size_t bring_forward(std::vector<std::uint32_t>& order, const Batch& batch);
 
  private:
   std::atomic<bool> any_{false};  // so that a batch hardly ever takes the mutex
@@ -85,13 +84,15 @@ class PostgresStore final : public Store, public ChangeLog {
   ~PostgresStore() override;
 
   Task<Result<std::optional<Record>>> get(const Key& key, Deadline deadline) override;
-  Task<Result<std::vector<Outcome>>> apply(std::vector<Mutation> mutations, ApplyGuard guard,
-                                           Deadline deadline) override;
+  Task<Result<Snapshot>> get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max, Deadline deadline) override;
+  Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline) override;
+  Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) override;
   Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) override;
   Task<Result<PurgeReport>> purge(PurgeRequest request, Deadline deadline) override;
   Task<Result<ChangePage>> read_changes(ChangesRequest request, Deadline deadline) override;
   Task<Result<ChangeLogState>> change_log_state(Deadline deadline) override;
-  // Asks for a key that cannot exist. Also not ok for some seconds after a write found the disk full.
+  // Asks for a key that cannot exist. Also not ok while writes would fail or hang, and for some seconds after a write
+  // found the disk full.
   Task<TierHealth> health(Deadline deadline) override;
 
  private:
@@ -108,8 +109,9 @@ class PostgresStore final : public Store, public ChangeLog {
   Task<Result<PurgeReport>> purge_step(PgPool& pool, PurgeRequest request, Deadline deadline);
   // In write_batch.cc.
   class BatchWriter;
-  Task<Result<std::vector<Outcome>>> write_batch(PgPool& pool, std::vector<Mutation> mutations, ApplyGuard guard,
-                                                 Deadline deadline);
+  Task<Result<BatchResult>> write_batch(PgPool& pool, Batch batch, ApplyGuard guard, Deadline deadline);
+  // In sweep_step.cc.
+  Task<Result<ExpireReport>> sweep_step(PgPool& pool, ExpireRequest request, Deadline deadline);
   // In change_log.cc.
   static Task<Result<ChangePage>> read_change_page(PgPool& pool, ChangesRequest request, Deadline deadline);
   static Task<Result<ChangeLogState>> read_change_log_state(PgPool& pool, Deadline deadline);

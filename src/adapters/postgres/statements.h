@@ -43,6 +43,13 @@ SQL(read_schema,
     "SELECT s.number, COALESCE(c.number, s.number) FROM armazem_meta AS s LEFT JOIN armazem_meta AS c "
     "ON c.name = 'schema_compatible' WHERE s.name = 'schema'");
 
+// A restore that broke off leaves tables without their keys. Then two writers can both create the same record.
+SQL(find_missing_parts,
+    "SELECT COALESCE(string_agg(c.relname, ', ' ORDER BY c.relname), ''), to_regclass('armazem_records_purge') IS NULL "
+    "FROM pg_class AS c "
+    "WHERE c.oid IN (to_regclass('armazem_meta'), to_regclass('armazem_records'), to_regclass('armazem_changes')) "
+    "AND NOT EXISTS (SELECT FROM pg_index AS i WHERE i.indrelid = c.oid AND i.indisprimary AND i.indisvalid)");
+
 SQL(create_meta,
     "CREATE TABLE IF NOT EXISTS armazem_meta ("
     "name text PRIMARY KEY, "
@@ -93,6 +100,12 @@ SQL(rollback, "ROLLBACK");
 
 // --- Apply ---
 
+// $1: the row of a writer; $2: the number of its batch. Changes no row if that batch was committed before.
+SQL(claim_batch,
+    "INSERT INTO armazem_meta (name, number, holder, held_until) VALUES ($1::text, $2::bigint, '', now()) "
+    "ON CONFLICT (name) DO UPDATE SET number = excluded.number, held_until = excluded.held_until "
+    "WHERE armazem_meta.number < excluded.number");
+
 // Without the value, which `apply` does not need to decide.
 SQL(lock_rows,
     "SELECT key, version, tombstone, form, content_type, NULL::bytea, expires_at_ms, history FROM armazem_records "
@@ -123,6 +136,8 @@ SQL(insert_rows,
     "SELECT * FROM unnest($1::bytea[], $2::bytea[], $3::boolean[], $4::bigint[], $5::bytea[], $6::bytea[], "
     "$7::bigint[], $8::bytea[], $9::bigint[])");
 
+SQL(delete_rows, "DELETE FROM armazem_records WHERE key = ANY ($1::bytea[])");
+
 SQL(log_changes,
     "INSERT INTO armazem_changes "
     "(position, key, version, removed, form, content_type, size, value, expires_at_ms) "
@@ -144,6 +159,14 @@ SQL(log_counted_changes,
 SQL(get_rows,
     "SELECT key, version, tombstone, form, content_type, value, expires_at_ms, history FROM armazem_records "
     "WHERE key = ANY ($1::bytea[])");
+
+// $1: keys; $2: whether each is wanted with its value; $3: bytes of values. Those beyond are NULL. `n` counts from 1.
+SQL(get_rows_within,
+    "SELECT r.key, r.version, r.tombstone, r.form, r.content_type, CASE WHEN w.wanted AND "
+    "sum(CASE WHEN w.wanted THEN octet_length(r.value) ELSE 0 END) OVER (ORDER BY w.n) <= $3::bigint "
+    "THEN r.value END, r.expires_at_ms, r.history, w.n "
+    "FROM unnest($1::bytea[], $2::boolean[]) WITH ORDINALITY AS w (key, wanted, n) "
+    "JOIN armazem_records AS r ON r.key = w.key");
 
 // $1 <= key < $2; $3: rows to look at; $4: now; $5: entries wanted; $6: bytes wanted; $7: whether with values. The
 // server cuts the page, because rows may be large. Dead rows come without a value, so that the cursor can move past
@@ -171,6 +194,15 @@ SQL(describe_replication,
     "FROM pg_stat_replication AS r FULL JOIN (SELECT * FROM pg_replication_slots WHERE slot_type = 'physical') AS s "
     "ON s.active_pid = r.pid");
 
+// For the health check: why a write would fail or hang, although reads work. NULL: nothing is in its way.
+SQL(find_write_obstacle,
+    "SELECT CASE WHEN current_setting('transaction_read_only') = 'on' THEN 'the database is read-only' "
+    "WHEN NOT (SELECT bool_and(has_table_privilege(t, p)) "
+    "FROM unnest(ARRAY['armazem_records', 'armazem_changes']) AS t, unnest(ARRAY['INSERT', 'DELETE']) AS p) "
+    "OR NOT has_table_privilege('armazem_records', 'UPDATE') THEN 'the user may not write to the tables' "
+    "WHEN current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') <> 'local' "
+    "AND NOT EXISTS (SELECT FROM pg_stat_replication) THEN 'commits wait for a standby, and none is connected' END");
+
 // --- Reads of the change log ---
 
 // $1 < position; $2: rows. One row without a position if there is no change. `known`: the version of the change at $1.
@@ -193,6 +225,31 @@ SQL(find_change_writers,
     "AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) "
     "AND mode = 'RowExclusiveLock' AND granted");
 
+// --- The sweep ---
+
+// $1, $2, $3: where the lanes `expiry` and `release` begin, and where the latter ends. The database's clock, the trusted
+// time that was noted, the first place in each lane, and whether an earlier program left a value outside of them.
+SQL(look_for_due_rows,
+    "SELECT c.ms, (SELECT number FROM armazem_meta WHERE name = 'clock'), "
+    "(SELECT min(purge_at_ms) FROM armazem_records WHERE purge_at_ms >= $1::bigint AND purge_at_ms < $2::bigint), "
+    "(SELECT min(purge_at_ms) FROM armazem_records WHERE purge_at_ms >= $2::bigint AND purge_at_ms <= $3::bigint), "
+    "(SELECT min(purge_at_ms) FROM armazem_records WHERE purge_at_ms > c.ms AND purge_at_ms < $1::bigint "
+    "AND NOT tombstone) FROM (SELECT (extract(epoch FROM now()) * 1000)::bigint AS ms) AS c");
+
+// $1 <= place <= $2; $3: rows; $4: whether tombstones, too.
+SQL(lock_due_rows,
+    "SELECT key, version, tombstone, form, content_type, NULL::bytea, expires_at_ms, history, purge_at_ms "
+    "FROM armazem_records WHERE purge_at_ms >= $1::bigint AND purge_at_ms <= $2::bigint "
+    "AND ($4::boolean OR NOT tombstone) ORDER BY purge_at_ms LIMIT $3::bigint FOR UPDATE SKIP LOCKED");
+
+SQL(move_rows,
+    "UPDATE armazem_records AS r SET purge_at_ms = d.place FROM unnest($1::bytea[], $2::bigint[]) AS d (key, place) "
+    "WHERE r.key = d.key");
+
+SQL(note_clock,
+    "INSERT INTO armazem_meta (name, number, holder, held_until) VALUES ('clock', $1::bigint, '', now()) "
+    "ON CONFLICT (name) DO UPDATE SET number = excluded.number");
+
 // --- Purge ---
 
 // One process purges at a time: $1 is its name. Uses the database's clock, which all processes share.
@@ -212,14 +269,16 @@ SQL(delete_old_rows,
     "DELETE FROM armazem_records WHERE key = ANY ($2::bytea[]) AND purge_at_ms < "
     "least($1::bigint, (extract(epoch FROM now()) * 1000)::bigint - $3::bigint)");
 
+SQL(forget_writers, "DELETE FROM armazem_meta WHERE name LIKE 'writer %' AND held_until < now() - INTERVAL '7 days'");
+
 SQL(drop_changes, "DELETE FROM armazem_changes WHERE position > $1::bigint AND position <= $2::bigint");
 SQL(move_change_log_begin,
     "UPDATE armazem_meta SET number = $1::bigint WHERE name = 'changes' AND number < $1::bigint");
 
 #undef SQL
 
-// Prepared by every connection, once the tables exist; besides these, `log_changes`, `find_change_writers` and
-// `describe_replication`, or for CockroachDB `log_counted_changes`.
+// Prepared by every connection, once the tables exist; besides these, `log_changes`, `find_change_writers`,
+// `describe_replication` and `find_write_obstacle`, or for CockroachDB `log_counted_changes`.
 inline constexpr PgStatement prepared[] = {begin_read_committed,
                                            begin_serializable,
                                            commit,
@@ -241,7 +300,15 @@ inline constexpr PgStatement prepared[] = {begin_read_committed,
                                            lock_free_rows,
                                            find_keys,
                                            limit_lock_waits,
-                                           wait_briefly_for_locks};
+                                           wait_briefly_for_locks,
+                                           claim_batch,
+                                           delete_rows,
+                                           get_rows_within,
+                                           look_for_due_rows,
+                                           lock_due_rows,
+                                           move_rows,
+                                           note_clock,
+                                           forget_writers};
 
 }  // namespace sql
 }  // namespace armazem

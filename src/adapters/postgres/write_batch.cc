@@ -8,9 +8,14 @@
 //
 // After an unanswered COMMIT every failure of the call is outcome_unknown, and so is the verdict `indeterminate`: the
 // history may have dropped our own lost attempt.
+//
+// Mutations are simply decided again then, because the history knows them. A transaction must not run twice. So a batch
+// with transactions first writes its number into a row of its own. That row stays locked until the batch has ended, and
+// tells the next attempt whether the answers of the last one hold.
 #include <algorithm>
 
 #include "adapters/postgres/pool.h"
+#include "adapters/postgres/row_writes.h"
 
 namespace armazem {
 namespace {
@@ -23,118 +28,76 @@ constexpr std::chrono::seconds unhealthy_after_disk_full{5};
 constexpr std::chrono::seconds locked_for{5};  // after which a batch waits for the lock again
 constexpr std::size_t locked_keys_max = 10'000;
 
-// Rows for a statement that reads them by unnest(): one array parameter for each column.
-struct RowsToSend {
-  std::vector<PgArray> columns;
-  std::size_t count = 0;
-
-  template <class... Cells>
-  void add(const Cells&... cells) {
-    columns.resize(sizeof...(cells));
-    std::size_t column = 0;
-    (columns[column++].add(cells), ...);
-    ++count;
-  }
-};
-
-struct DecidedBatch {
-  std::vector<Outcome> outcomes;  // in the order of the part
-  RowsToSend updates;  // of keys that have a row: the record after the batch
-  RowsToSend inserts;  // of keys that have none
-  RowsToSend changes;  // for the change log
-
-  // An outcome that rests on earlier writes is as durable as they are, and their commits may have given up waiting for
-  // a standby. The next commit waits for everything before it, even without a write: locking the rows left its mark in
-  // the server's log.
-  [[nodiscard]] bool needs_commit() const noexcept {
-    return updates.count + inserts.count > 0 || std::ranges::any_of(outcomes, [](const Outcome& outcome) {
-             return outcome.replayed || outcome.verdict == Verdict::superseded ||
-                    outcome.verdict == Verdict::indeterminate;
-           });
-  }
-};
-
-// Without the value's bytes: `apply` only passes them on, and they are sent from where they are.
-Mutation without_bytes(const Mutation& mutation) {
-  return {mutation.kind,        mutation.key,       {std::string(), mutation.value.content_type, mutation.value.form},
-          mutation.version,     mutation.condition, mutation.expires_at_ms,
-          mutation.may_restamp, mutation.abandoned};
-}
-
-// Part of a batch: indexes into its mutations, as `batch_order` sorts them.
+// Part of a batch: some of its `step_order`.
 using BatchPart = std::span<const std::uint32_t>;
 
-// `rows` as sql::lock_rows returns them. `keys` are those that exist, if locked rows were skipped. The mutations stay
-// as they are: the transaction may have to be repeated.
-Result<DecidedBatch> decide(const std::vector<Mutation>& mutations, BatchPart part, const PgResult& rows,
-                            const PgResult* keys, ApplyGuard guard) {
-  DecidedBatch batch;
-  batch.outcomes.reserve(part.size());
+// `rows` as sql::lock_rows returns them. `keys` are those that exist, if locked rows were skipped. Returns which slots
+// have a row.
+Result<std::vector<bool>> load_rows(std::span<Slot> slots, const PgResult& rows, const PgResult* keys) {
+  std::vector<bool> has_row;
   int row = 0;
   int key_row = 0;
-  for (auto next = part.begin(); next != part.end();) {
-    const Key& key = mutations[*next].key;
-    const bool exists = row < rows.rows() && rows.bytes(row, RecordColumn::key) == key.text();
-    const bool found = keys != nullptr && key_row < keys->rows() && keys->bytes(key_row, 0) == key.text();
+  for (Slot& slot : slots) {
+    const bool exists = row < rows.rows() && rows.bytes(row, RecordColumn::key) == slot.key->text();
+    const bool found = keys != nullptr && key_row < keys->rows() && keys->bytes(key_row, 0) == slot.key->text();
     if (found) ++key_row;
-    std::optional<Record> record;
-    std::optional<Verdict> obstacle;
-    if (found && !exists) obstacle = Verdict::locked;
-    if (exists) {
-      Result<Record> stored = decode_record(rows, row++);
-      if (stored) record = std::move(*stored);
-      else obstacle = Verdict::damaged;
-    }
-    if (obstacle) {
-      const auto end = std::find_if(next, part.end(), [&](std::uint32_t i) { return mutations[i].key != key; });
-      batch.outcomes.resize(batch.outcomes.size() + static_cast<std::size_t>(end - next),
-                            {*obstacle, {}, {}, {}, false});
-      next = end;
-      continue;
-    }
-    bool changed = false;
-    std::string_view bytes;  // of the record's value, which `record` does not hold
-    for (; next != part.end() && mutations[*next].key == key; ++next) {
-      const Applied applied = apply(record, without_bytes(mutations[*next]), guard);
-      batch.outcomes.push_back(applied.outcome);
-      if (!applied.changed) continue;
-      changed = true;
-      bytes = record->tombstone ? std::string_view() : mutations[*next].value.bytes;
-      if (!leaves_change(applied.outcome)) continue;
-      const bool logged = !record->tombstone && logged_whole(bytes);
-      batch.changes.add(key.text(), bytes_of(record->version), record->tombstone, record->value.form,
-                        record->value.content_type, bytes.size(), logged ? std::optional(bytes) : std::nullopt,
-                        record->expires_at_ms);
-    }
-    if (!changed) continue;
-    (exists ? batch.updates : batch.inserts)
-        .add(key.text(), bytes_of(record->version), record->tombstone, record->value.form, record->value.content_type,
-             bytes, record->expires_at_ms, encode_history(record->history), retention_start_ms(*record));
+    has_row.push_back(exists || found);
+    slot.state = found && !exists ? Slot::State::locked : Slot::State::loaded;
+    if (!exists) continue;
+    Result<Record> stored = decode_record(rows, row++);
+    if (stored) slot.record = std::move(*stored);
+    else slot.state = Slot::State::damaged;
   }
   // Rows come in the order of the keys, so each was met; otherwise the server does not sort bytewise.
   if (row != rows.rows()) return fail(ErrorCode::internal, "the database's rows do not match the keys asked for");
-  return batch;
+  return has_row;
+}
+
+// `rows` as sql::get_rows_within returns them for `wanted`. A row that was not there to be locked does not count.
+void load_values(std::span<Slot* const> wanted, const PgResult& rows) {
+  for (int row = 0; row < rows.rows(); ++row) {
+    const std::uint64_t number = rows.integer(row, RecordColumn::others);
+    if (number == 0 || number > wanted.size() || rows.is_null(row, RecordColumn::value)) continue;
+    Slot& slot = *wanted[number - 1];
+    if (!slot.record) continue;
+    slot.record->value.bytes = rows.bytes(row, RecordColumn::value);
+    slot.has_value = true;
+  }
+}
+
+void gather_rows(WriteStep& step, const std::vector<bool>& has_row, RowWrites& writes) {
+  for (std::size_t i = 0; i < has_row.size(); ++i) {
+    const Slot& slot = step.slots()[i];
+    const std::string& key = slot.key->text();
+    if (slot.changed && has_row[i]) {
+      writes.update(key, *slot.record, slot.bytes(), place_of(key, *slot.record));
+    } else if (slot.changed) {
+      writes.insert(key, *slot.record, slot.bytes(), place_of(key, *slot.record));
+    } else if (!has_row[i] && slot.of_transaction && step.spans_keys()) {
+      writes.hold_absent(key);
+    }
+  }
 }
 
 }  // namespace
 
-// One call. Halves the batch to find a mutation that the database refuses, or to need less of its memory.
+// One call. Halves the batch to find an item that the database refuses, or to need less of its memory.
 class PostgresStore::BatchWriter {
  public:
-  BatchWriter(PostgresStore& store, PgPool& pool, std::vector<Mutation> mutations, ApplyGuard guard, Deadline deadline)
-      : store_(store), pool_(pool), mutations_(std::move(mutations)), guard_(guard), deadline_(deadline) {}
+  BatchWriter(PostgresStore& store, PgPool& pool, Batch batch, ApplyGuard guard, Deadline deadline)
+      : store_(store), pool_(pool), batch_(std::move(batch)), guard_(guard), deadline_(deadline) {}
 
-  Task<Result<std::vector<Outcome>>> run() {
+  Task<Result<BatchResult>> run() {
     struct Part {
-      BatchPart mutations;
+      BatchPart items;
       bool skips_locked;
     };
     std::vector<Part> parts;  // still to be written, the next one last
-    const std::size_t locked = store_.locked_keys_.bring_forward(order_, mutations_);
+    const std::size_t locked = store_.locked_keys_.bring_forward(order_, batch_);
     if (locked > 0) parts.push_back({BatchPart(order_).first(locked), true});
     if (locked < order_.size()) parts.push_back({BatchPart(order_).subspan(locked), false});
     while (!parts.empty()) {
-      const BatchPart part = parts.back().mutations;
+      const BatchPart part = parts.back().items;
       skips_locked_ = parts.back().skips_locked;
       parts.pop_back();
       const NextStep next = co_await write(part);
@@ -145,8 +108,9 @@ class PostgresStore::BatchWriter {
       parts.push_back({part.subspan(half), skips_locked_});
       parts.push_back({part.first(half), skips_locked_});
     }
-    for (const Outcome& outcome : outcomes_) store_.outcomes_.add(outcome);
-    co_return std::move(outcomes_);
+    if (claim_) pool_.free_claims.push_back(std::move(*claim_));
+    store_.outcomes_.add(result_);
+    co_return std::move(result_);
   }
 
  private:
@@ -188,41 +152,98 @@ class PostgresStore::BatchWriter {
   }
 
   Task<NextStep> transact(PgConnection& connection, BatchPart part) {
-    connection.begin();
-    PgArray keys;
-    for (const std::uint32_t i : part) keys.add(mutations_[i].key.text());
-    const std::string_view wanted = keys.whole();
-    connection.send(skips_locked_ ? sql::lock_free_rows : sql::lock_rows, {wanted});
-    if (skips_locked_) {
-      connection.send(sql::find_keys, {wanted});
-      connection.send(sql::wait_briefly_for_locks);
+    if (in_doubt_) {
+      const std::optional<NextStep> next = co_await find_out(connection, part);
+      if (next) co_return *next;
+    } else {
+      connection.begin();
+      if (part.back() >= batch_.mutations.size()) claim(connection);
     }
-    if (guard_.retention_ms != 0) connection.send(sql::read_clock);
+    WriteStep& step = step_.emplace(batch_, part);
+    const std::vector<Slot*> wanted = ask_for_rows(connection, step);
     const PgReply read = co_await connection.finish(deadline_);
     if (read.failure) co_return after_failure(connection, *read.failure, part);
-    ApplyGuard guard = guard_;
-    if (guard.retention_ms != 0) guard = guard.at(read.results.back().integer(0, 0));
-    const PgResult* const all_keys = skips_locked_ ? &read.results[2] : nullptr;
-    Result<DecidedBatch> batch = decide(mutations_, part, read.results[1], all_keys, guard);
-    if (batch && batch->needs_commit()) co_return co_await write_and_commit(connection, *batch, part);
-    if (!batch) co_return give_up(std::move(batch.error()));
+
+    // From the back, because what comes before the rows differs.
+    auto result = read.results.rbegin();
+    const ApplyGuard guard = guard_.retention_ms != 0 ? guard_.at((result++)->integer(0, 0)) : guard_;
+    const PgResult* const values = wanted.empty() ? nullptr : &*result++;
+    const PgResult* const all_keys = skips_locked_ ? &result[1] : nullptr;
+    const Result<std::vector<bool>> has_row = load_rows(step.slots(), result[skips_locked_ ? 2 : 0], all_keys);
+    if (!has_row) co_return give_up(has_row.error());
+    if (values != nullptr) load_values(wanted, *values);
+
+    RowWrites writes;
+    step.decide(guard, writes, result_);
+    gather_rows(step, *has_row, writes);
+    if (!writes.empty() || rests_on_earlier_writes(part)) co_return co_await write_and_commit(connection, writes, part);
     store_.transactions_[TransactionEnd::unchanged].add();
-    co_return take_outcomes(batch->outcomes, part);
+    co_return take_outcomes(part);
   }
 
-  Task<NextStep> write_and_commit(PgConnection& connection, DecidedBatch& batch, BatchPart part) {
-    std::vector<std::size_t> rows_sent;  // by each statement before the COMMIT
-    const auto send = [&](RowsToSend& rows, const PgStatement& statement) {
-      if (rows.count == 0) return;
-      std::vector<std::string_view> parameters;
-      parameters.reserve(rows.columns.size());
-      for (PgArray& column : rows.columns) parameters.push_back(column.whole());
-      connection.send(statement, parameters);
-      rows_sent.push_back(rows.count);
-    };
-    send(batch.updates, sql::update_rows);
-    send(batch.inserts, sql::insert_rows);
-    send(batch.changes, connection.cockroach() ? sql::log_counted_changes : sql::log_changes);
+  void claim(PgConnection& connection) {
+    if (!claim_ && !pool_.free_claims.empty()) {
+      claim_ = std::move(pool_.free_claims.back());
+      pool_.free_claims.pop_back();
+    }
+    if (!claim_) claim_ = {"writer " + random_name()};
+    connection.send(sql::claim_batch, {claim_->row, pg_bigint(++claim_->number)});
+  }
+
+  // Whether the attempt whose answer was lost has committed. nullopt: it has not and never will, and a new transaction
+  // with the same claim has begun.
+  Task<std::optional<NextStep>> find_out(PgConnection& connection, BatchPart part) {
+    connection.begin();
+    connection.send(sql::claim_batch, {claim_->row, pg_bigint(claim_->number)});
+    const PgReply claimed = co_await connection.finish(deadline_);
+    if (claimed.failure) co_return after_failure(connection, *claimed.failure, part);
+    if (claimed.results.back().changed() == 1) {
+      in_doubt_ = false;
+      maybe_committed_ = maybe_committed_before_;
+      co_return std::nullopt;
+    }
+    RowWrites nothing;  // this commit waits for the standby that the lost one may have given up on
+    co_return co_await write_and_commit(connection, nothing, part);
+  }
+
+  // Returns the slots whose values it has asked for.
+  std::vector<Slot*> ask_for_rows(PgConnection& connection, WriteStep& step) const {
+    PgArray keys;
+    for (const Slot& slot : step.slots()) keys.add(slot.key->text());
+    connection.send(skips_locked_ ? sql::lock_free_rows : sql::lock_rows, {keys.whole()});
+    if (skips_locked_) {
+      connection.send(sql::find_keys, {keys.whole()});
+      connection.send(sql::wait_briefly_for_locks);
+    }
+    std::vector<Slot*> wanted;
+    PgArray wanted_keys;
+    PgArray with_values;
+    for (const auto& [slot, with_value] : step.loads()) {
+      if (!with_value) continue;
+      wanted.push_back(slot);
+      wanted_keys.add(slot->key->text());
+      with_values.add(true);
+    }
+    if (!wanted.empty()) {
+      connection.send(sql::get_rows_within, {wanted_keys.whole(), with_values.whole(), pg_bigint(batch_.bytes_max)});
+    }
+    if (guard_.retention_ms != 0) connection.send(sql::read_clock);
+    return wanted;
+  }
+
+  // Such an outcome is as durable as those writes are, and their commits may have given up waiting for a standby. The
+  // next commit waits for everything before it, even without a write: locking the rows left its mark in the server's
+  // log.
+  [[nodiscard]] bool rests_on_earlier_writes(BatchPart part) const {
+    return std::ranges::any_of(part, [this](std::uint32_t item) {
+      if (item >= batch_.mutations.size()) return true;
+      const Outcome& outcome = result_.outcomes[item];
+      return outcome.replayed || outcome.verdict == Verdict::superseded || outcome.verdict == Verdict::indeterminate;
+    });
+  }
+
+  Task<NextStep> write_and_commit(PgConnection& connection, RowWrites& writes, BatchPart part) {
+    const std::vector<std::size_t> rows_sent = writes.send(connection);  // by each statement before the COMMIT
     connection.send(sql::commit);
     PgReply reply = co_await connection.finish(deadline_);
 
@@ -240,32 +261,50 @@ class PostgresStore::BatchWriter {
       failure.emplace().message = "the database wrote fewer rows than were sent";
       maybe_committed = true;
     }
+    if (maybe_committed && step_->has_transactions() && !std::exchange(in_doubt_, true)) {
+      maybe_committed_before_ = maybe_committed_;
+    }
     maybe_committed_ = maybe_committed_ || maybe_committed;
     if (maybe_committed) store_.commits_ambiguous_.add();
     // Somebody has inserted one of these keys and not committed.
-    const bool at_insert = batch.inserts.count > 0 && failure && failure->at == (batch.updates.count > 0 ? 1U : 0U);
+    const bool at_insert = failure && writes.inserts_at(failure->at);
     if (at_insert && skips_locked_ && !maybe_committed_ && failure->kind() == PgErrorKind::locked) {
       (void)pool_.note_failure(connection, *failure);
       if (part.size() > 1) co_return NextStep::halve;
-      co_return take_outcomes({{Verdict::locked, {}, {}, {}, false}}, part);
+      for (const Slot& slot : step_->slots()) store_.locked_keys_.note(*slot.key, true);
+      co_return end_alone(part.front(), Verdict::locked, Ending::locked);
     }
     if (failure) co_return after_failure(connection, *failure, part);
     store_.transactions_[TransactionEnd::committed].add();
-    store_.rows_[RowChange::updated].add(batch.updates.count);
-    store_.rows_[RowChange::inserted].add(batch.inserts.count);
-    co_return take_outcomes(batch.outcomes, part);
+    store_.rows_[RowChange::updated].add(writes.updated());
+    store_.rows_[RowChange::inserted].add(writes.inserted());
+    co_return take_outcomes(part);
   }
 
-  NextStep take_outcomes(const std::vector<Outcome>& outcomes, BatchPart part) {
-    for (std::size_t i = 0; i < part.size(); ++i) {
-      const Verdict verdict = outcomes[i].verdict;
-      if (maybe_committed_ && (verdict == Verdict::indeterminate || verdict == Verdict::locked)) {
+  NextStep take_outcomes(BatchPart part) {
+    const bool first_hand = std::exchange(in_doubt_, false);  // they are those of the attempt that committed
+    for (const std::uint32_t item : part) {
+      if (item >= batch_.mutations.size() || first_hand || !maybe_committed_) break;
+      const Verdict verdict = result_.outcomes[item].verdict;
+      if (verdict == Verdict::indeterminate || verdict == Verdict::locked) {
         return give_up({ErrorCode::outcome_unknown, "an answer was lost; whether this write was applied is unknown"});
       }
-      outcomes_[part[i]] = outcomes[i];
-      if (skips_locked_) store_.locked_keys_.note(mutations_[part[i]].key, verdict == Verdict::locked);
     }
+    if (skips_locked_) {
+      for (const Slot& slot : step_->slots()) store_.locked_keys_.note(*slot.key, slot.state == Slot::State::locked);
+    }
+    step_->return_records(result_);
     some_committed_ = true;
+    return NextStep::done;
+  }
+
+  // For an item that the database does not take.
+  NextStep end_alone(std::uint32_t item, Verdict verdict, Ending ending) {
+    if (item < batch_.mutations.size()) {
+      result_.outcomes[item] = {verdict, {}, {}, {}, false};
+    } else {
+      result_.endings[item - batch_.mutations.size()] = ending;
+    }
     return NextStep::done;
   }
 
@@ -273,6 +312,8 @@ class PostgresStore::BatchWriter {
     const PgErrorKind kind = pool_.note_failure(connection, failure);
     error_ = failure.error("writing");
     if (deadline_.expired(MonotonicClock::now())) return give_up(pool_.timed_out());
+    if (in_doubt_) return NextStep::repeat;
+    if (failure.lost) claim_.reset();  // the server may keep its row locked for some seconds
     const bool smaller_may_pass =
         kind == PgErrorKind::no_memory || kind == PgErrorKind::too_large || kind == PgErrorKind::bad_data;
     if (smaller_may_pass && part.size() > 1) return NextStep::halve;
@@ -286,7 +327,7 @@ class PostgresStore::BatchWriter {
       case PgErrorKind::other_host:
       case PgErrorKind::timeout:
       case PgErrorKind::no_memory: return NextStep::repeat;
-      case PgErrorKind::bad_data: outcomes_[part.front()].verdict = Verdict::refused; return NextStep::done;
+      case PgErrorKind::bad_data: return end_alone(part.front(), Verdict::refused, Ending::refused);
       case PgErrorKind::disk_full:
         store_.disk_full_until_ = MonotonicClock::now() + unhealthy_after_disk_full;
         [[fallthrough]];
@@ -302,11 +343,15 @@ class PostgresStore::BatchWriter {
 
   PostgresStore& store_;
   PgPool& pool_;
-  const std::vector<Mutation> mutations_;
+  const Batch batch_;
   const ApplyGuard guard_;
   const Deadline deadline_;
-  std::vector<std::uint32_t> order_ = batch_order(mutations_);
-  std::vector<Outcome> outcomes_ = std::vector<Outcome>(mutations_.size());
+  std::vector<std::uint32_t> order_ = step_order(batch_);
+  BatchResult result_{batch_};
+  std::optional<WriteStep> step_;  // of the last attempt that read rows
+  std::optional<PgPool::Claim> claim_;
+  bool in_doubt_ = false;  // transactions of this part may have committed; `step_` and `result_` have their answers
+  bool maybe_committed_before_ = false;  // that doubt
   bool skips_locked_ = false;  // rows, in the part that is being written
   bool maybe_committed_ = false;  // a COMMIT was not answered
   bool some_committed_ = false;  // a part of the batch is durable
@@ -324,21 +369,24 @@ void LockedKeys::note(const Key& key, bool locked) {
   any_ = !until_.empty();
 }
 
-std::size_t LockedKeys::bring_forward(std::vector<std::uint32_t>& order, const std::vector<Mutation>& mutations) {
+std::size_t LockedKeys::bring_forward(std::vector<std::uint32_t>& order, const Batch& batch) {
   if (!any_) return 0;
   const MutexLock lock(mutex_);
   std::erase_if(until_, [now = MonotonicClock::now()](const auto& entry) { return entry.second <= now; });
-  const auto is_locked = [&](std::uint32_t i) {
+  const auto is_noted = [this](const Key& key) {
     mutex_.assert_held();
-    return until_.contains(mutations[i].key.text());
+    return until_.contains(key.text());
+  };
+  const auto is_locked = [&](std::uint32_t item) {
+    if (item < batch.mutations.size()) return is_noted(batch.mutations[item].key);
+    return std::ranges::any_of(batch.transactions[item - batch.mutations.size()]->keys, is_noted, &DeclaredKey::key);
   };
   return order.size() - std::ranges::stable_partition(order, is_locked).size();
 }
 
-Task<Result<std::vector<Outcome>>> PostgresStore::write_batch(PgPool& pool, std::vector<Mutation> mutations,
-                                                              ApplyGuard guard, Deadline deadline) {
-  if (auto checked = check_batch(mutations); !checked) co_return fail(std::move(checked.error()));
-  BatchWriter writer(*this, pool, std::move(mutations), guard, deadline);
+Task<Result<BatchResult>> PostgresStore::write_batch(PgPool& pool, Batch batch, ApplyGuard guard, Deadline deadline) {
+  if (auto checked = check_batch(batch.mutations); !checked) co_return fail(std::move(checked.error()));
+  BatchWriter writer(*this, pool, std::move(batch), guard, deadline);
   co_return co_await writer.run();
 }
 

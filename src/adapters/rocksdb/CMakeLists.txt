@@ -6,6 +6,8 @@ armazem_layer(rocksdb
     database.cc
     engine.cc
     record_codec.cc
+    record_writer.cc
     rocksdb_store.cc
+    synced_mark.cc
   USES armazem_ports armazem_io
   PRIVATE_USES armazem_rocksdb_driver)

@@ -13,8 +13,8 @@
 //   0      flags: bit 0 removed | bit 1 has expiry | bits 2..3 value form | bit 4 value left out
 //   -      key: varint length and text
 //   -      version, 16 bytes
+//   -      expiry in Unix milliseconds, varint; only with bit 1. With bit 0 as well, the key has expired
 //   and unless it was removed:
-//   -      expiry in Unix milliseconds, varint; only with bit 1
 //   -      content type, as in a record
 //   -      size of the value, varint
 //   -      value; not with bit 4
@@ -43,13 +43,14 @@ Result<std::optional<Change>> read_change(ByteReader& in, std::uint64_t position
   const std::string_view version_bytes = in.take(sizeof(Version::Bytes));
   const bool removed = (flags & removed_flag) != 0;
   const std::optional<ValueForm> form = form_in(flags);
-  if (!in.ok() || flags > all_flags || !form || (removed && flags != removed_flag)) {
+  if (!in.ok() || flags > all_flags || !form || (removed && (flags & ~expiry_flag) != removed_flag)) {
     return damaged_change("wrong flags");
   }
   ChangedValue value;
+  if ((flags & expiry_flag) != 0) value.expires_at_ms = in.varint();
+  if (!in.ok()) return damaged_change("wrong expiry");
   if (!removed) {
     value.form = *form;
-    if ((flags & expiry_flag) != 0) value.expires_at_ms = in.varint();
     if (!read_content_type(in, value.content_type)) return damaged_change("wrong content type");
     value.size = in.varint();
     if ((flags & left_out_flag) == 0) {
@@ -63,7 +64,8 @@ Result<std::optional<Change>> read_change(ByteReader& in, std::uint64_t position
   const auto version = Version::from_bytes(version_bytes);
   if (!key || !version) return damaged_change("wrong key or version");
   Change change{position, std::move(*key), *version, std::nullopt};
-  if (!removed) change.value = std::move(value);
+  if (removed) change.expired_at_ms = value.expires_at_ms;
+  else change.value = std::move(value);
   return change;
 }
 
@@ -138,8 +140,8 @@ Result<ChangePage> lost(rocksdb::Iterator& at) {
 
 }  // namespace
 
-void ChangeChunk::add(std::string_view key, const Record& record) {
-  const bool whole = logged_whole(record.value.bytes);
+void ChangeChunk::add(std::string_view key, const Record& record, std::string_view bytes) {
+  const bool whole = logged_whole(bytes);
   const unsigned flags =
       record.tombstone ? removed_flag
                        : flags_of(record.value.form, record.expires_at_ms.has_value()) | (whole ? 0 : left_out_flag);
@@ -150,8 +152,16 @@ void ChangeChunk::add(std::string_view key, const Record& record) {
   if (record.tombstone) return;
   if (record.expires_at_ms) put_varint(body_, *record.expires_at_ms);
   put_content_type(body_, record.value.content_type);
-  put_varint(body_, record.value.bytes.size());
-  if (whole) body_.append(record.value.bytes);
+  put_varint(body_, bytes.size());
+  if (whole) body_.append(bytes);
+}
+
+void ChangeChunk::add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) {
+  ++count_;
+  body_.push_back(static_cast<char>(removed_flag | expiry_flag));
+  put_text(body_, key);
+  body_.append(bytes_of(version));
+  put_varint(body_, expired_at_ms);
 }
 
 std::uint64_t ChangeChunk::stage(const Engine& engine, rocksdb::WriteBatch& batch, std::uint64_t newest) {

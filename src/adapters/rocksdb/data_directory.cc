@@ -21,7 +21,8 @@ constexpr const char* format_key = "format";
 // Raised with every change that older programs could not read; see record_codec.h and change_log.cc.
 //   1   records, purge index
 //   2   the change log; a database of format 1 gets one when it is opened
-constexpr std::uint64_t database_format = 2;
+//   3   expiries in the change log, lanes in the purge index, internal keys; what format 2 has is read as it is
+constexpr std::uint64_t database_format = 3;
 
 tl::unexpected<Error> unfit(const fs::path& path, const std::string& why) {
   return fail(ErrorCode::precondition, "data directory '" + path.string() + "' " + why);
@@ -34,8 +35,9 @@ tl::unexpected<Error> damaged_directory(const fs::path& path, const std::string&
 
 // Files that RocksDB writes before CURRENT makes them a database, and what a fresh volume brings along.
 bool harmless_before_creation(std::string_view name) {
-  return name == "LOCK" || name == "IDENTITY" || name == "lost+found" || name.starts_with("LOG") ||
-         name.starts_with("MANIFEST-") || name.starts_with("OPTIONS-") || name.ends_with(".dbtmp");
+  return name == "LOCK" || name == "IDENTITY" || name.starts_with("SYNCED") || name == "lost+found" ||
+         name.starts_with("LOG") || name.starts_with("MANIFEST-") || name.starts_with("OPTIONS-") ||
+         name.ends_with(".dbtmp");
 }
 
 struct SilentLogger final : rocksdb::Logger {
@@ -174,8 +176,11 @@ Result<bool> prepare_directory(const RocksdbOptions& options) {
   if (auto ours = check_format(path, found); !ours) return fail(std::move(ours.error()));
   // Every finished database has a log, even if it is empty. RocksDB would take a missing one for nothing written.
   const auto is_log = [](const fs::directory_entry& entry) { return entry.path().extension() == ".log"; };
-  if (std::ranges::any_of(fs::directory_iterator(path), is_log)) return false;
-  return damaged_directory(path, ": the database is damaged, its log file is missing");
+  if (std::ranges::none_of(fs::directory_iterator(path), is_log)) {
+    return damaged_directory(path, ": the database is damaged, its log file is missing");
+  }
+  if (auto whole = check_synced_mark(path, found); !whole) return fail(std::move(whole.error()));
+  return false;
 }
 
 }  // namespace armazem::rocks

@@ -18,6 +18,10 @@ constexpr std::uint64_t slack_bytes = std::uint64_t{8} << 20;    // a new log, m
 constexpr std::chrono::milliseconds look_interval{100};
 constexpr std::uint64_t plenty_bytes = std::uint64_t{1} << 30;  // more than the fastest disk takes in that time
 
+// A compaction of ours rewrites all records, so it must free a good part of them.
+constexpr std::uint64_t garbage_bytes_min = std::uint64_t{8} << 20;
+constexpr std::chrono::seconds compaction_pause{20};
+
 // Softer errors stop compaction for a while, not writes, and RocksDB recovers from them.
 bool stops_writes(const rocksdb::Status& error) { return error.severity() >= rocksdb::Status::kHardError; }
 
@@ -31,6 +35,8 @@ class Database::FaultListener final : public rocksdb::EventListener {
   void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* error) override {
     if (stops_writes(*error)) database_.set_fault(to_error(*error, "the database stopped writing"));
   }
+  // RocksDB begins a new log with each new write buffer.
+  void OnMemTableSealed(const rocksdb::MemTableInfo&) override { database_.has_new_log_ = true; }
   // `reopen` recovers from errors that stop writes.
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status error, bool* auto_recovery) override {
     if (stops_writes(error)) *auto_recovery = false;
@@ -54,6 +60,8 @@ Result<void> Database::open() {
 }
 
 Database::~Database() {
+  shut_ = true;
+  if (compaction_.joinable()) compaction_.join();
   // Not after a failure: RocksDB would meet the failed log again. The next start replays what is in it.
   if (engine_ && !fault()) engine_->flush();
   engine_.reset();  // first, because its background threads may report a fault until then
@@ -116,11 +124,36 @@ Result<void> Database::admit_purge() {
   return admit_if_healthy();
 }
 
-// What was removed makes room only after a flush, and while the disk is low there are no writes that would cause one.
-void Database::purged() {
-  if (!disk_is_low()) return;
-  engine_->flush();
-  unflushed_bytes_ = engine_->memtable_bytes();
+void Database::collect_garbage() {
+  if (garbage_bytes_ == 0 || compacts_) return;
+  const bool low = disk_is_low();
+  // What was removed makes room only after a flush, and while the disk is low there are no writes that would cause one.
+  if (low && time_.now() >= next_flush_) {
+    engine_->flush();
+    unflushed_bytes_ = engine_->memtable_bytes();
+    next_flush_ = time_.now() + std::chrono::seconds(1);
+  }
+  if (time_.now() < next_compaction_ || (garbage_bytes_ < garbage_bytes_min && !low)) return;
+  std::uint64_t table_bytes = 0;
+  engine_->db->GetIntProperty(engine_->records(), rocksdb::DB::Properties::kLiveSstFilesSize, &table_bytes);
+  const std::uint64_t live_bytes = table_bytes - std::min(table_bytes, garbage_bytes_);
+  if (garbage_bytes_ < live_bytes / 2 || free_bytes() < live_bytes + engine_->memtable_bytes() + slack_bytes) return;
+  garbage_bytes_ = 0;
+  next_compaction_ = time_.now() + (low ? std::chrono::seconds(1) : compaction_pause);
+  if (compaction_.joinable()) compaction_.join();
+  compacts_ = true;
+  compaction_ = std::thread([this] { compact(); });
+}
+
+void Database::compact() {
+  if (const ReadAccess access = try_read(); access && engine_ && !fault()) {
+    engine_->flush();  // of all families, or the logs would stay
+    rocksdb::CompactRangeOptions options;
+    options.exclusive_manual_compaction = false;
+    options.canceled = &shut_;
+    engine_->db->CompactRange(options, engine_->records(), nullptr, nullptr).PermitUncheckedError();
+  }
+  compacts_ = false;
 }
 
 Result<void> Database::admit_if_healthy() {
@@ -132,11 +165,24 @@ Result<void> Database::admit_if_healthy() {
   return fail(std::move(*why));
 }
 
-Error Database::write_failed(const rocksdb::Status& status) {
-  write_failures_.add();
-  Error error = to_error(status, "writing a batch");
+Result<void> Database::write(rocksdb::WriteBatch& batch, bool synced) {
+  // Cleared before the write, and asked again after it: a log that begins after it stays new.
+  const bool had_new_log = synced && has_new_log_.exchange(false);
+  rocksdb::WriteOptions options;
+  options.sync = synced;
+  const rocksdb::Status status = engine_->db->Write(options, &batch);
+  if (!status.ok()) {
+    write_failures_.add();
+    Error error = cannot_write(to_error(status, "writing a batch"));
+    error.code = ErrorCode::outcome_unknown;
+    return fail(std::move(error));
+  }
+  if (synced && (had_new_log || has_new_log_) && !mark_synced(options_.path, *engine_)) has_new_log_ = true;
+  return {};
+}
+
+Error Database::cannot_write(Error error) {
   set_fault(error);
-  error.code = ErrorCode::outcome_unknown;
   return error;
 }
 
@@ -168,6 +214,7 @@ void Database::reopen() {
     while (readers.inside != 0) std::this_thread::yield();
   }
   engine_.reset();
+  has_new_log_ = true;
   set_fault(std::nullopt);
   auto engine = Engine::open(options_, OpenMode::again, std::make_shared<FaultListener>(*this));
   if (engine) {

@@ -14,6 +14,7 @@
 #include <atomic>
 #include <memory>
 #include <optional>
+#include <thread>
 
 #include "adapters/rocksdb/engine.h"
 #include "core/metrics.h"
@@ -61,10 +62,14 @@ class Database {
   [[nodiscard]] Result<void> admit_write();
   // The same before a purge, which makes room, so it may use the reserve.
   [[nodiscard]] Result<void> admit_purge();
-  // After a purge.
-  void purged();
-  // After a write that RocksDB could not finish. Returns the error to answer.
-  [[nodiscard]] Error write_failed(const rocksdb::Status& status);
+  // After `admit_…`. If RocksDB cannot finish it, the error is outcome_unknown.
+  [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch, bool synced);
+  // Something that every write needs has failed: the store is not ready until it was opened again. Returns `error`.
+  [[nodiscard]] Error cannot_write(Error error);
+  // Bytes that were deleted, and still take space.
+  void note_garbage(std::uint64_t bytes) noexcept { garbage_bytes_ += bytes; }
+  // Frees that space in the background, if it is worth it. RocksDB only does so while writes keep coming.
+  void collect_garbage();
 
  private:
   class FaultListener;
@@ -75,6 +80,7 @@ class Database {
   [[nodiscard]] bool has_room_to_flush() const;
   [[nodiscard]] Result<void> admit_if_healthy();
   void reopen();
+  void compact();
 
   const RocksdbOptions options_;
   const TimeSource& time_;
@@ -97,6 +103,14 @@ class Database {
   mutable std::atomic<MonotonicTime> next_look_{MonotonicTime::min()};
   // Memtables that are still to be flushed, as of the last write near the reserve: a flush must always find room.
   std::atomic<std::uint64_t> unflushed_bytes_{0};
+
+  std::atomic<bool> has_new_log_{true};  // that may have no write in the file SYNCED yet
+
+  std::uint64_t garbage_bytes_ = 0;  // since the last compaction of ours
+  MonotonicTime next_flush_ = MonotonicTime::min();
+  MonotonicTime next_compaction_ = MonotonicTime::min();
+  std::atomic<bool> compacts_{false};
+  std::thread compaction_;  // a reader, which `shut_` cancels
 
   Counter write_failures_{"armazem_store_write_failures_total", "Batches that failed with an unknown outcome."};
   Counter recoveries_{"armazem_store_recoveries_total", "Times the database was opened again after a failure."};

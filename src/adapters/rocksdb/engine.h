@@ -3,6 +3,7 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
+#include <rocksdb/perf_level.h>
 #include <rocksdb/write_batch.h>
 #include <rocksdb/write_buffer_manager.h>
 
@@ -66,6 +67,16 @@ struct Engine {
 // RocksDB passes no option of ours to all of its reads.
 inline constinit thread_local bool no_waiting = false;
 
+// By default, RocksDB counts each comparison of two keys in a variable of the thread. Nothing reads these counters.
+inline void stop_counting() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); }
+
+// ---- the file that shows whether the newest log is lost (synced_mark.cc)
+
+// After a synced write: from now on, the database must have all writes up to this one. False: it must be tried again.
+[[nodiscard]] bool mark_synced(const std::string& path, const Engine& engine);
+// Of a database that has replayed its logs: fails when writes are missing that were marked.
+[[nodiscard]] Result<void> check_synced_mark(const std::string& path, const Engine& engine);
+
 // ---- the data directory (data_directory.cc)
 
 // Whether there is a database of RocksDB; its content says whose. False: the directory is missing or empty, or holds a
@@ -90,7 +101,9 @@ inline constinit thread_local bool no_waiting = false;
 // Collects changes until they fill an entry.
 class ChangeChunk {
  public:
-  void add(std::string_view key, const Record& record);
+  // As in ChangeSink.
+  void add(std::string_view key, const Record& record, std::string_view bytes);
+  void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms);
   [[nodiscard]] bool full() const noexcept { return body_.size() >= bytes_max; }
   // Stages the entry, if there are any changes, and clears the chunk. Takes the log's newest position, returns the new.
   [[nodiscard]] std::uint64_t stage(const Engine& engine, rocksdb::WriteBatch& batch, std::uint64_t newest);

@@ -18,8 +18,8 @@
 // There is no checksum of our own: RocksDB checks one over every block and log record that it reads from disk. What is
 // checked here is the form, every byte of it, so that wrong bytes become data_damaged and never a wrong record.
 //
-// `purge`: one empty entry per record that will have to go, written with it, so that a purge step costs what is due and
-// not what is stored. Its key is retention_start_ms, 8 bytes big-endian, then the record's key.
+// `purge`: one empty entry per record that will have to go, written with it, so that a step costs what is due and not
+// what is stored. Its key is the record's place (core/sweep.h), 8 bytes big-endian, then the record's key.
 #pragma once
 
 #include <cstdint>

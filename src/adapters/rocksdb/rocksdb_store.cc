@@ -1,6 +1,6 @@
 #include "adapters/rocksdb/rocksdb_store.h"
 
-#include <rocksdb/perf_level.h>
+#include <rocksdb/snapshot.h>
 
 #include <algorithm>
 #include <optional>
@@ -8,6 +8,7 @@
 #include "adapters/common/store_rules.h"
 #include "adapters/rocksdb/database.h"
 #include "adapters/rocksdb/record_codec.h"
+#include "adapters/rocksdb/record_writer.h"
 #include "async/scope.h"
 #include "io/thread_pool.h"
 
@@ -16,20 +17,19 @@ namespace {
 
 using namespace rocks;
 
-// By default, RocksDB counts each comparison of two keys in a variable of the thread. Nothing reads these counters.
-void stop_counting() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); }
-
-// ---- reads
-
 using Found = Result<std::optional<Record>>;
 
 // Records, tombstones included, that one page looks at: some milliseconds, also when all of them are tombstones.
 constexpr std::size_t scanned_max = 10'000;
+// Keys of one read that an event loop looks up itself: less than a millisecond.
+constexpr std::size_t inline_max = 256;
 
 // nullopt: not all of it is in memory, and the tier does not allow the disk.
-std::optional<Found> find_record(const Engine& engine, std::string_view key, rocksdb::ReadTier tier) {
+std::optional<Found> find_record(const Engine& engine, std::string_view key, rocksdb::ReadTier tier,
+                                 const rocksdb::Snapshot* snapshot = nullptr, bool with_value = true) {
   stop_counting();
   rocksdb::ReadOptions read;
+  read.snapshot = snapshot;
   read.read_tier = tier;
   rocksdb::PinnableSlice stored;
   rocksdb::Status status = engine.db->Get(read, engine.records(), key, &stored);
@@ -45,9 +45,28 @@ std::optional<Found> find_record(const Engine& engine, std::string_view key, roc
   if (status.ok() && stored.empty() && tier == rocksdb::kBlockCacheTier) return std::nullopt;
   if (status.IsNotFound()) return Found(std::nullopt);
   if (!status.ok()) return Found(fail(to_error(status, "reading a record")));
-  auto record = decode(stored.ToStringView());
-  if (!record) return Found(fail(std::move(record.error())));
-  return std::optional<Found>(std::in_place, tl::in_place, std::move(*record));
+  auto head = decode_head(stored.ToStringView());
+  if (!head) return Found(fail(std::move(head.error())));
+  if (with_value) head->record.value.bytes = head->value;
+  return std::optional<Found>(std::in_place, tl::in_place, std::move(head->record));
+}
+
+// nullopt: as above.
+std::optional<Result<Snapshot>> find_records(const Engine& engine, std::span<const DeclaredKey> keys,
+                                             std::size_t bytes_max, rocksdb::ReadTier tier, std::uint64_t now_ms) {
+  std::optional<rocksdb::ManagedSnapshot> moment;
+  if (keys.size() > 1) moment.emplace(engine.db);
+  Snapshot snapshot{now_ms, {}};
+  snapshot.records.reserve(keys.size());
+  std::size_t bytes = 0;
+  for (const auto& [key, with_value] : keys) {
+    auto found = find_record(engine, key.text(), tier, moment ? moment->snapshot() : nullptr, with_value);
+    if (!found) return std::nullopt;
+    if (!*found) return Result<Snapshot>(fail(std::move(found->error())));
+    if (const auto& record = snapshot.records.emplace_back(std::move(**found))) bytes += record->value.bytes.size();
+    if (bytes > bytes_max) return Snapshot{now_ms, {}, true};
+  }
+  return snapshot;
 }
 
 Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request) {
@@ -80,181 +99,6 @@ Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request) {
   return page;
 }
 
-// ---- writes
-
-constexpr std::size_t batch_bytes_kept = std::size_t{8} << 20;
-
-struct CurrentRecord {
-  std::string key;  // a copy, because the mutations are consumed
-  std::optional<Record> record;  // without its value, which no decision looks at
-  bool damaged = false;
-};
-
-// Of each key of the batch, in its order.
-Result<std::vector<CurrentRecord>> read_current(const Engine& engine, const std::vector<Mutation>& mutations,
-                                                const std::vector<std::uint32_t>& order) {
-  std::vector<CurrentRecord> all;
-  all.reserve(order.size());
-  for (const std::uint32_t i : order) {
-    const std::string& key = mutations[i].key.text();
-    if (all.empty() || all.back().key != key) all.push_back({key, std::nullopt});
-  }
-  std::vector<rocksdb::Slice> keys;
-  keys.reserve(all.size());
-  for (const CurrentRecord& one : all) keys.emplace_back(one.key);
-  std::vector<rocksdb::PinnableSlice> stored(all.size());
-  std::vector<rocksdb::Status> statuses(all.size());
-  constexpr bool sorted = true;
-  engine.db->MultiGet(rocksdb::ReadOptions(), engine.records(), keys.size(), keys.data(), stored.data(),
-                      statuses.data(), sorted);
-  for (std::size_t i = 0; i < all.size(); ++i) {
-    if (statuses[i].IsNotFound()) continue;
-    if (!statuses[i].ok()) {
-      Error error = to_error(statuses[i], "reading a record before writing it");
-      if (error.code != ErrorCode::data_damaged) return fail(std::move(error));
-    }
-    auto head = decode_head(stored[i].ToStringView());
-    all[i].damaged = !statuses[i].ok() || !head;
-    if (!all[i].damaged) all[i].record = std::move(head->record);
-  }
-  return all;
-}
-
-// Applies batches of mutations and purges: the only code that changes records, and that adds to the change log. It runs
-// on the write thread only. That is why read, decide, write needs no lock.
-class RecordWriter {
- public:
-  // Both must outlive the writer.
-  RecordWriter(Database& database, const TimeSource& time) : database_(database), time_(time) {}
-
-  Task<Result<std::vector<Outcome>>> apply(std::vector<Mutation> mutations, ApplyGuard guard, Deadline deadline) {
-    if (deadline.expired(time_.now())) co_return too_late("the write");
-    if (auto checked = check_batch(mutations); !checked) co_return fail(std::move(checked.error()));
-    if (auto admitted = database_.admit_write(); !admitted) co_return fail(std::move(admitted.error()));
-    stop_counting();
-    guard = guard.at(time_.wall_ms());
-    const Engine& engine = *database_.engine();
-    const std::vector<std::uint32_t> order = batch_order(mutations);
-    auto current = read_current(engine, mutations, order);
-    if (!current) co_return fail(std::move(current.error()));
-    if (!newest_change_) {
-      const auto newest = newest_position(engine);
-      if (!newest) co_return fail(newest.error());
-      newest_change_ = *newest;
-    }
-    std::uint64_t newest = *newest_change_;
-
-    std::vector<Outcome> outcomes(mutations.size());
-    batch_.Clear();
-    chunk_.clear();
-    auto next = order.begin();
-    for (auto& [key, record, damaged] : *current) {
-      const auto old_start_ms = record ? retention_start_ms(*record) : std::nullopt;
-      bool changed = false;
-      for (; next != order.end() && mutations[*next].key.text() == key; ++next) {
-        if (damaged) {
-          outcomes[*next].verdict = Verdict::damaged;
-          continue;
-        }
-        const Applied applied = armazem::apply(record, std::move(mutations[*next]), guard);
-        outcomes[*next] = applied.outcome;
-        changed = changed || applied.changed;
-        if (leaves_change(applied.outcome)) chunk_.add(key, *record);
-        if (chunk_.full()) newest = chunk_.stage(engine, batch_, newest);
-      }
-      if (changed) stage(key, old_start_ms, *record);
-    }
-    newest = chunk_.stage(engine, batch_, newest);
-    rocksdb::WriteOptions synced;
-    synced.sync = true;
-    if (auto committed = commit(synced); !committed) co_return fail(std::move(committed.error()));
-    newest_change_ = newest;
-    for (const Outcome& outcome : outcomes) outcomes_.add(outcome);
-    co_return outcomes;
-  }
-
-  Task<Result<PurgeReport>> purge(PurgeRequest request, Deadline deadline) {
-    if (deadline.expired(time_.now())) co_return too_late("the write");
-    if (auto admitted = database_.admit_purge(); !admitted) co_return fail(std::move(admitted.error()));
-    const Engine& engine = *database_.engine();
-    const std::string end = numbered_key(request.before_at(time_.wall_ms()));
-    const rocksdb::Slice end_slice(end);
-    rocksdb::ReadOptions read;
-    read.iterate_upper_bound = &end_slice;
-
-    PurgeReport report;
-    std::size_t scanned = 0;
-    batch_.Clear();
-    const std::unique_ptr<rocksdb::Iterator> at(engine.db->NewIterator(read, engine.purge_entries()));
-    for (at->Seek(purge_from_); at->Valid() && scanned < request.limit; at->Next(), ++scanned) {
-      const std::string_view entry = at->key().ToStringView();
-      batch_.Delete(engine.purge_entries(), entry);
-      if (entry.size() <= sizeof(std::uint64_t)) co_return fail(ErrorCode::data_damaged, "a purge entry is too short");
-      const std::string_view key = entry.substr(sizeof(std::uint64_t));
-      rocksdb::PinnableSlice stored;
-      const rocksdb::Status status = engine.db->Get(rocksdb::ReadOptions(), engine.records(), key, &stored);
-      if (status.IsNotFound()) continue;
-      if (!status.ok()) co_return fail(to_error(status, "reading a record before purging it"));
-      const auto head = decode_head(stored.ToStringView());
-      if (!head) co_return fail(head.error());
-      if (retention_start_ms(head->record) != get_u64(entry)) continue;  // it was written again
-      batch_.Delete(engine.records(), key);
-      ++report.removed;
-    }
-    if (!at->status().ok()) co_return fail(to_error(at->status(), "looking for records to purge"));
-    report.more = at->Valid();
-    std::string next = report.more ? at->key().ToString() : std::string();
-
-    // Not synced: a step that a power loss undoes is simply done again, and the log keeps the order of writes.
-    if (auto committed = commit(rocksdb::WriteOptions()); !committed) co_return fail(std::move(committed.error()));
-    purge_from_ = std::move(next);
-    if (report.removed > 0 && !report.more) database_.purged();
-    co_return report;
-  }
-
- private:
-  void stage(const std::string& key, std::optional<std::uint64_t> old_start_ms, const Record& record) {
-    const Engine& engine = *database_.engine();
-    const std::string head = encode_head(record);
-    const rocksdb::Slice key_part(key);
-    const rocksdb::Slice value_parts[] = {head, record.value.bytes};
-    batch_.Put(engine.records(), rocksdb::SliceParts(&key_part, 1), rocksdb::SliceParts(value_parts, 2));
-    const auto start_ms = retention_start_ms(record);
-    if (start_ms == old_start_ms) return;
-    if (old_start_ms) batch_.Delete(engine.purge_entries(), numbered_key(*old_start_ms, key));
-    if (start_ms) batch_.Put(engine.purge_entries(), numbered_key(*start_ms, key), rocksdb::Slice());
-  }
-
-  Result<void> commit(const rocksdb::WriteOptions& options) {
-    if (batch_.Count() == 0) return {};
-    const MonotonicTime begin = time_.now();
-    const rocksdb::Status status = database_.engine()->db->Write(options, &batch_);
-    if (options.sync) {
-      batches_.add();
-      sync_time_.observe(time_.now() - begin);
-    }
-    if (batch_.GetDataSize() > batch_bytes_kept) batch_ = rocksdb::WriteBatch();
-    if (status.ok()) return {};
-    newest_change_.reset();
-    return fail(database_.write_failed(status));
-  }
-
-  Database& database_;
-  const TimeSource& time_;
-  rocksdb::WriteBatch batch_;  // kept between batches for its memory
-  std::string purge_from_;  // where the next purge step continues; empty: at the front
-  ChangeChunk chunk_;  // of the batch that is being staged
-  // Position of the newest change in the database. nullopt: must be looked up, because a write has failed and may still
-  // be there once the database is open again.
-  std::optional<std::uint64_t> newest_change_;
-
-  OutcomeMetrics outcomes_;
-  Counter batches_{"armazem_store_batches_total", "Batches written, one sync each."};
-  static constexpr std::array<double, 12> sync_bounds_seconds = {0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005,
-                                                                 0.01,   0.025,   0.05,   0.1,   0.25,   1.0};
-  DurationHistogram sync_time_{"armazem_store_sync_seconds", "Time to write and sync one batch.", sync_bounds_seconds};
-};
-
 class EmbeddedStore final : public RocksdbStore {
  public:
   EmbeddedStore(const RocksdbOptions& options, const TimeSource& time) : time_(time), options_(options) {}
@@ -278,6 +122,21 @@ class EmbeddedStore final : public RocksdbStore {
     });
   }
 
+  Task<Result<Snapshot>> get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max,
+                                  Deadline deadline) override {
+    if (deadline.expired(time_.now())) return Task<Result<Snapshot>>(too_late("the read"));
+    gets_.add(keys.size());
+    if (const auto access = database_.try_read();
+        access && database_.engine() != nullptr && keys.size() <= inline_max) {
+      auto found = find_records(*database_.engine(), keys, bytes_max, rocksdb::kBlockCacheTier, time_.wall_ms());
+      if (found) return Task<Result<Snapshot>>(std::move(*found));
+    }
+    return on_reader(deadline, [=, this](const Engine& engine) {
+      auto found = find_records(engine, keys, bytes_max, rocksdb::kReadAllTier, time_.wall_ms());
+      return found ? std::move(*found) : Result<Snapshot>(fail(ErrorCode::internal, "a full read was incomplete"));
+    });
+  }
+
   Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) override {
     return on_reader(deadline, [asked = std::move(request)](const Engine& engine) { return scan_page(engine, asked); });
   }
@@ -286,9 +145,11 @@ class EmbeddedStore final : public RocksdbStore {
   }
   Task<Result<ChangeLogState>> change_log_state(Deadline deadline) override { return on_reader(deadline, &log_state); }
 
-  Task<Result<std::vector<Outcome>>> apply(std::vector<Mutation> mutations, ApplyGuard guard,
-                                           Deadline deadline) override {
-    return run_at(write_thread_, writer_.apply(std::move(mutations), guard, deadline));
+  Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline) override {
+    return run_at(write_thread_, writer_.write(std::move(batch), guard, deadline));
+  }
+  Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) override {
+    return run_at(write_thread_, writer_.expire(request, deadline));
   }
   Task<Result<PurgeReport>> purge(PurgeRequest request, Deadline deadline) override {
     return run_at(write_thread_, writer_.purge(request, deadline));

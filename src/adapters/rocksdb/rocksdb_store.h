@@ -2,11 +2,11 @@
 //
 // Threads: a get that finds everything in memory is answered on the caller's thread, without a lock and without a
 // coroutine frame. Reads that may touch the disk run on a few reader threads behind a bounded queue, all writes on one
-// write thread. Durability: `apply` answers after the write-ahead log was synced (fdatasync). A write that fails midway
+// write thread. Durability: `write` answers after the write-ahead log was synced (fdatasync). A write that fails midway
 // is answered outcome_unknown; after that, writes are refused without effect until the database could be opened again,
 // which later writes and health checks try. Reads continue meanwhile, and wait only while it is being opened. Disk:
 // below `reserve_bytes` of free space writes are refused as storage_full, deletes too. The way out is a larger disk, or
-// purge, which may use the reserve.
+// the sweep and the purge, which may use the reserve.
 #pragma once
 
 #include <cstdint>

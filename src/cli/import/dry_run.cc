@@ -61,19 +61,19 @@ Task<std::string> DryRun::check(std::string_view operation) {
   if (body.size() > std::max(limits::batch_body_bytes_min, 2 * value_bytes_max_)) {
     co_return "the value is too large; the server takes " + std::to_string(value_bytes_max_) + " bytes";
   }
-  std::vector<http::StoreOperation> parsed;
+  http::BatchBody parsed;
   const auto problem = co_await http::parse_batch_body(body, value_bytes_max_, nullptr, parsed);
-  if (!problem) co_return check_with_server(parsed.front());
+  if (!problem) co_return check_with_server(parsed.operations.front());
   constexpr std::string_view place = "operations[0]: ";
   co_return problem->detail.substr(problem->detail.starts_with(place) ? place.size() : 0);
 }
 
-std::string DryRun::check_with_server(const http::StoreOperation& operation) const {
+std::string DryRun::check_with_server(const StoreOperation& operation) const {
   const auto covers = [&operation](const std::string& prefix) {
     return operation.key && operation.key->text().starts_with(prefix);
   };
   if (std::ranges::none_of(writable_prefixes_, covers)) return "the API key has no permission to write this key";
-  if (operation.kind != http::StoreOperation::Kind::restore) return {};
+  if (operation.kind != StoreOperation::Kind::restore) return {};
   if (!is_admin_) return "the API key needs the permission 'admin' to keep versions; --as-new does not";
   if (!clock_lead_ms_) return {};
   const std::int64_t server_ms = static_cast<std::int64_t>(session_.time.wall_ms()) + *clock_lead_ms_;

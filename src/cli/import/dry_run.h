@@ -27,7 +27,7 @@ class DryRun {
   Task<std::string> check(std::string_view operation);
 
  private:
-  [[nodiscard]] std::string check_with_server(const http::StoreOperation& operation) const;
+  [[nodiscard]] std::string check_with_server(const StoreOperation& operation) const;
 
   ClientSession& session_;
   std::size_t value_bytes_max_ = limits::value_bytes_max;

@@ -8,8 +8,10 @@
 #include "core/limits.h"
 #include "core/text.h"
 #include "http/access/access.h"
+#include "http/handlers/batch_results.h"
 #include "http/protocol/field_values.h"
 #include "http/server/clients.h"
+#include "service/operation_list.h"
 
 namespace armazem::http {
 namespace {
@@ -20,20 +22,14 @@ using Places = boost::container::small_vector<std::size_t, 1>;  // of operations
 // Reads under way at a time: they bound how much more than `batch_answer_bytes_max` an answer can become.
 constexpr std::size_t reads_at_once = 16;
 
-// Its new value depends on what is stored.
-bool is_edit(const StoreOperation& operation) noexcept {
-  return operation.kind == OperationKind::touch || operation.kind == OperationKind::add;
-}
-
 // One batch while it is handled. Its coroutines point into it.
 class BatchRun {
  public:
   BatchRun(const Services& services, const Request& request, std::vector<StoreOperation> operations)
       : services_(services),
         request_(request),
-        request_id_(request_id_or_new(request.head)),
         operations_(std::move(operations)),
-        results_(operations_.size()),
+        results_(request, operations_.size()),
         deadline_(Deadline::after(MonotonicClock::now(), services.store_timeout)) {}
 
   // Returns the body of the answer.
@@ -48,16 +44,14 @@ class BatchRun {
       }
     }
     has_reads_ = !reads.empty();
+    if (!request_.write.after.is_nil()) co_await wait_for_earlier_write();
     TaskScope running(co_await this_executor());
-    std::size_t edits = 0;
     std::vector<std::size_t> restores;  // that are the only write of their key, as in an import
     for (const auto& [key, places] : writes) {
       const StoreOperation& first = operations_[places[0]];
       if (places.size() > 1 || first.kind != OperationKind::restore) running.spawn(write_in_order(places));
       else if (const auto problem = check(first)) refuse(places[0], *problem);
       else restores.push_back(places[0]);
-      const bool edited = std::ranges::any_of(places, [this](std::size_t i) { return is_edit(operations_[i]); });
-      if (edited && ++edits % reads_at_once == 0) co_await running.join();
     }
     if (!restores.empty()) (void)co_await restore(restores);
     bool full = false;
@@ -70,41 +64,55 @@ class BatchRun {
       running.spawn(read(reads[i], full));
     }
     co_await running.join();
-    std::string out = "{\"results\":[";
-    for (std::string& result : results_) out.append(std::exchange(result, {})).append("},");
-    if (!results_.empty()) out.pop_back();
-    out.append("]}\n");
-    co_return out;
+    co_return results_.finish();
   }
 
  private:
-  // Each waits for the one before it, so that no new stamp can change their order.
+  [[nodiscard]] static bool depends_on_store(const StoreOperation& operation) noexcept {
+    return operation.is_edit() || operation.condition.kind != Condition::Kind::none;
+  }
+
+  Task<void> wait_for_earlier_write() {
+    std::vector<DeclaredKey> keys;
+    for (const StoreOperation& operation : operations_) {
+      if (!check_right(request_, operation)) keys.push_back({*operation.key, false});
+    }
+    if (keys.empty() || std::ranges::none_of(operations_, depends_on_store)) co_return;
+    const Result<void> arrived = co_await services_.reader->wait_for(keys, request_.write.after, deadline_);
+    if (!arrived) not_arrived_ = problem_of(arrived.error());
+  }
+
+  // Each waits for the one before it, so that no new stamp can change their order. Where there is an edit, all up to
+  // the next restore are one transaction: it must not overtake a write that is still in the queue.
   Task<void> write_in_order(const Places& places) {
+    Places allowed;
+    for (const std::size_t place : places) {
+      if (const auto problem = check(operations_[place])) refuse(place, *problem);
+      else allowed.push_back(place);
+    }
+    const auto restores = [this](std::size_t i) { return operations_[i].kind == OperationKind::restore; };
+    const auto edits = [this](std::size_t i) { return operations_[i].is_edit(); };
     bool failed = false;
     bool pending = false;
-    for (const std::size_t place : places) {
-      StoreOperation& operation = operations_[place];
-      std::optional<Problem> problem = check(operation);
-      // An edit must not overtake a write that is still in the queue.
-      if (!problem && (failed || (pending && is_edit(operation)))) {
-        problem = Problem{"overloaded",
-                          "an earlier operation of this batch on the same key has no outcome; this one was not tried"};
+    auto run_end = allowed.begin();  // of the operations between two restores
+    bool run_edits = false;
+    for (auto next = allowed.begin(); next != allowed.end();) {
+      if (next >= run_end) {
+        run_end = std::find_if(next, allowed.end(), restores);
+        run_edits = std::any_of(next, run_end, edits);
       }
-      if (problem) {
-        refuse(place, *problem);
-      } else if (operation.kind == OperationKind::restore) {
+      const std::size_t place = *next++;
+      if (failed || (pending && run_edits)) {
+        refuse(place, {"overloaded",
+                       "an earlier operation of this batch on the same key has no outcome; this one was not tried"});
+      } else if (restores(place)) {
         failed = !co_await restore(std::span(&place, 1));
-      } else if (is_edit(operation)) {
-        const bool adds = operation.kind == OperationKind::add;
-        // For the op id: no put has such a type.
-        operation.value.content_type = adds ? "add " + std::to_string(operation.amount) : "touch";
-        WriteRequest edit = make_write(request_, operation, idempotency_key(place));
-        Task<EditResult> editing =
-            adds ? services_.editor->add(std::move(edit), operation.amount) : services_.editor->touch(std::move(edit));
-        const EditResult result = co_await std::move(editing);
-        failed = !result.write.answer;
-        answer_edit(place, result);
+      } else if (run_edits) {
+        const std::span<const std::size_t> run(&*(next - 1), static_cast<std::size_t>(run_end - next) + 1);
+        next = run_end;
+        failed = !co_await edit(run);
       } else {
+        StoreOperation& operation = operations_[place];
         WriteRequest write = make_write(request_, operation, idempotency_key(place));
         // After one that is still in the queue, the next need not be waited for: the queue keeps their order.
         if (pending && operation.condition.kind == Condition::Kind::none) write.respond_async = true;
@@ -114,6 +122,48 @@ class BatchRun {
         answer_write(place, result);
       }
     }
+  }
+
+  // Returns whether they have an outcome.
+  Task<bool> edit(std::span<const std::size_t> places) {
+    const OpId op = op_of_edits(places.back());
+    std::vector<StoreOperation> run;
+    run.reserve(places.size());
+    for (const std::size_t place : places) {
+      Value value = std::move(operations_[place].value);
+      run.emplace_back(operations_[place]).value = std::move(value);
+    }
+    const std::string receipt = receipt_name(idempotency_key(places.front()), run);
+    const auto list = std::make_shared<OperationList>(std::move(run), OperationList::Mode::one_by_one, op, receipt);
+    const Version sent = services_.clock->stamp(OpId());
+    const Deadline deadline = Deadline::after(MonotonicClock::now(), services_.store_timeout);
+    Result<Transactor::Done> done = co_await services_.transactor->write(list, deadline);
+    if (done == Transactor::Done::reads_too_much) {
+      done = fail(ErrorCode::internal, "the value is much larger than --value-max allows; nothing was changed");
+    }
+    for (std::size_t i = 0; i < places.size(); ++i) {
+      const StoreOperation& operation = operations_[places[i]];
+      if (!done) {
+        refuse(places[i], transaction_problem(done.error(), op, sent, *operation.key));
+        continue;
+      }
+      OperationResult& result = list->answer.results[i];
+      if (result.wrote()) wrote(operation.key->text(), result.version);
+      results_.add(places[i], operation, result);
+    }
+    co_return done.has_value();
+  }
+
+  // The one that earlier releases gave to this operation, so that a request is also recognised across an upgrade.
+  [[nodiscard]] OpId op_of_edits(std::size_t last) const {
+    if (request_.write.idempotency_key.empty()) return services_.ops->next();
+    const StoreOperation& operation = operations_[last];
+    std::string type = operation.value.content_type;  // no put has the type of an add or a touch
+    if (operation.kind == OperationKind::add) type = "add " + std::to_string(operation.amount);
+    if (operation.kind == OperationKind::touch) type = "touch";
+    const auto kind = operation.kind == OperationKind::remove ? Mutation::Kind::remove : Mutation::Kind::put;
+    return digest_op_id(
+        {idempotency_key(last), kind, operation.key->text(), type, operation.value.bytes, operation.ttl_seconds});
   }
 
   // Returns whether each has an outcome.
@@ -137,22 +187,10 @@ class BatchRun {
     return expires_at_ms ? own + " " + std::to_string(*expires_at_ms) : own;
   }
 
-  [[nodiscard]] std::optional<Problem> check_right(const StoreOperation& operation) const {
-    const std::string& key = operation.key->text();
-    const OperationKind kind = operation.kind;
-    if (kind == OperationKind::get) return Access::check(request_, Right::read, key);
-    if (kind == OperationKind::remove) return Access::check(request_, Right::remove, key);
-    std::optional<Problem> problem;
-    // The answer has the sum.
-    if (kind == OperationKind::add) problem = Access::check(request_, Right::read, key);
-    if (kind == OperationKind::restore) problem = Access::check(request_, Right::admin, {});
-    return problem ? problem : Access::check(request_, Right::write, key);
-  }
-
   [[nodiscard]] std::optional<Problem> check(const StoreOperation& operation) const {
-    if (auto problem = check_right(operation)) return problem;
-    const bool conditional = operation.condition.kind != Condition::Kind::none || is_edit(operation);
-    if (conditional && request_.write.respond_async) return respond_async_conditional();
+    if (auto problem = check_right(request_, operation)) return problem;
+    if (depends_on_store(operation) && request_.write.respond_async) return respond_async_conditional();
+    if (depends_on_store(operation) && not_arrived_) return not_arrived_;
     const bool restores = operation.kind == OperationKind::restore;
     const Result<void> observed =
         services_.clock->observe_token(restores ? operation.version : operation.condition.version);
@@ -167,22 +205,24 @@ class BatchRun {
 
   Task<void> read(std::size_t place, bool full) {
     const Key& key = *operations_[place].key;
-    std::optional<Problem> problem = check_right(operations_[place]);
+    std::optional<Problem> problem = check_right(request_, operations_[place]);
     if (!problem && full) {
       problem =
           Problem{"batch-too-large", "the results before this one are as large as an answer may be; ask for it again"};
       problem->limit = limits::batch_answer_bytes_max;
     }
     if (!problem) problem = no_room_;
-    if (problem) co_return refuse(place, *problem);
+    if (problem) {
+      refuse(place, *problem);
+      co_return;
+    }
     const ReadRequest how{request_.read.strong, written_[key.text()]};
     Result<ReadAnswer> found = co_await services_.reader->read(key, how, deadline_);
     const std::size_t size = found && found->record ? found->record->value.bytes.size() : 0;
     held_bytes_ += size;
     problem = co_await prepare_answer(request_, size > uncounted_bytes_max ? held_bytes_ : 0);
     if (!problem) {
-      answer_get(place, found);
-      held_bytes_ += results_[place].size() - size;  // JSON may be longer
+      held_bytes_ += answer_get(place, found).size() - size;  // JSON may be longer
       problem = count_answer(request_, held_bytes_);
     }
     if (!problem) co_return;
@@ -190,25 +230,13 @@ class BatchRun {
     no_room_ = std::move(problem);
   }
 
-  // Results have no closing brace until `run` ends, so that members can follow.
-  void refuse(std::size_t place, const Problem& problem, const Version& version = {}) {
-    std::string& out = results_[place];
-    out = "{\"status\":" + std::to_string(info(problem.type).status);
-    append_json_member(out, "key", operations_[place].key->text());
-    if (!version.is_nil()) append_json_member(out, "version", version.text());
-    out.append(",\"problem\":");
-    append_problem(out, problem, request_id_);
+  std::string& refuse(std::size_t place, const Problem& problem, const Version& version = {}) {
+    return results_.refuse(place, *operations_[place].key, problem, version);
   }
   std::string& succeed(std::size_t place, int status, const Version& version) {
-    const std::string& key = operations_[place].key->text();
-    if (status != 202) wrote(key, version);
-    std::string& out = results_[place];
-    out.reserve(request_.write.minimal ? 0 : key.size() + 100);
-    out.append("{\"status\":").append(std::to_string(status));
-    if (request_.write.minimal) return out;
-    out.push_back(',');
-    append_key_and_version(out, key, version);
-    return out;
+    const Key& key = *operations_[place].key;
+    if (status != 202) wrote(key.text(), version);
+    return results_.succeed(place, key, status, version);
   }
   void wrote(std::string_view key, const Version& version) {
     if (has_reads_) written_[key] = version;
@@ -220,37 +248,26 @@ class BatchRun {
     // The writer knows the time, and refuses no other argument.
     if (!result.answer && result.answer.error().code == ErrorCode::invalid_argument &&
         operations_[place].expires_at_ms) {
-      return refuse(place, {"ttl-invalid", "\"expires_at\" lies in the past; nothing was changed"});
+      refuse(place, expiry_in_the_past());
+      return;
     }
     if (const auto problem = problem_of(result, operations_[place].condition, key)) {
-      if (!result.answer || result.answer->kind != Kind::nothing_to_delete) return refuse(place, *problem);
-      wrote(key, result.answer->version);
-      return refuse(place, *problem, result.answer->version);
+      const bool left_tombstone = result.answer && result.answer->kind == Kind::nothing_to_delete;
+      if (left_tombstone) wrote(key, result.answer->version);
+      refuse(place, *problem, left_tombstone ? result.answer->version : Version());
+      return;
     }
     const auto& [kind, version, replayed] = *result.answer;
     std::string& out = succeed(place, status_of(kind), version);
     if (kind == Kind::accepted) append_json_member(out, "operation", operation_path(version, key));
   }
 
-  void answer_edit(std::size_t place, const EditResult& result) {
-    if (result.not_a_number) {
-      return refuse(place, {"not-a-number", "the value or the sum is no whole number of 64 bits"});
-    }
-    const Result<WriteAnswer>& answer = result.write.answer;
-    const bool absent = answer && answer->kind == WriteAnswer::Kind::condition_failed && answer->version.is_nil();
-    if (absent) return refuse(place, nothing_stored());
-    answer_write(place, result.write);
-    if (!result.record) return;
-    std::string& out = results_[place];
-    if (operations_[place].kind == OperationKind::add) out.append(",\"value\":").append(result.record->value.bytes);
-    if (result.record->expires_at_ms) append_json_member(out, "expires_at", rfc3339(*result.record->expires_at_ms));
-  }
-
   void answer_restore(std::size_t place, const Result<Outcome>& outcome) {
     const StoreOperation& operation = operations_[place];
     if (!outcome) return answer_write(place, {operation.version, fail(outcome.error())});
     if (outcome->verdict == Verdict::refused) {
-      return refuse(place, {"internal", "the store can never take this value; nothing was changed"});
+      refuse(place, {"internal", "the store can never take this value; nothing was changed"});
+      return;
     }
     // `applied` may be the answer to the first time. The key can have been written or deleted since then.
     const bool restored = outcome->verdict == Verdict::applied && outcome->version == outcome->current;
@@ -259,20 +276,17 @@ class BatchRun {
     if (!restored || !request_.write.minimal) append_json_member(out, "outcome", restored ? "restored" : "superseded");
   }
 
-  void answer_get(std::size_t place, const Result<ReadAnswer>& found) {
+  const std::string& answer_get(std::size_t place, const Result<ReadAnswer>& found) {
     if (!found) return refuse(place, problem_of(found.error()));
     if (!found->record) return refuse(place, nothing_stored());
-    const Record& record = *found->record;
-    std::string& out = results_[place];
-    out = "{\"status\":200,";
-    append_entry_members(out, operations_[place].key->text(), record, record.value.bytes.size(), EntryValue::readable);
+    return results_.found(place, *operations_[place].key, *found->record);
   }
 
   const Services& services_;
   const Request& request_;
-  const std::string request_id_;  // in every problem of the batch
   std::vector<StoreOperation> operations_;
-  std::vector<std::string> results_;
+  BatchResults results_;
+  std::optional<Problem> not_arrived_;  // the write of Armazem-Min-Version
   bool has_reads_ = false;
   std::map<std::string_view, Version> written_;  // by key: what the batch's own reads must show
   const Deadline deadline_;
@@ -283,12 +297,12 @@ class BatchRun {
 }  // namespace
 
 Task<std::optional<Problem>> run_batch(const Services& services, Request& request, Response& response) {
-  std::vector<StoreOperation> operations;
+  BatchBody body;
   const std::string_view type = request.head.header(Header::content_type).value_or("");
-  if (auto problem =
-          co_await parse_batch_body(request.body, services.value_bytes_max, request.turn, operations, type)) {
+  if (auto problem = co_await parse_batch_body(request.body, services.value_bytes_max, request.turn, body, type)) {
     co_return problem;
   }
+  std::vector<StoreOperation>& operations = body.operations;
   free_buffer(request.body);
   if (auto problem = Access::check_rate(request, operations.size())) co_return problem;
   const auto count = [&](OperationKind kind) {
@@ -307,9 +321,10 @@ Task<std::optional<Problem>> run_batch(const Services& services, Request& reques
       co_return Problem{"overloaded", "earlier batches of this client took too long; nothing was changed"};
     }
   }
-  BatchRun run(services, request, std::move(operations));
   response.headers.append("Content-Type: application/json\r\nCache-Control: no-store\r\n");
   if (request.write.minimal) response.headers.append("Preference-Applied: return=minimal\r\n");
+  if (body.atomic) co_return co_await run_atomically(services, request, std::move(operations), response.body);
+  BatchRun run(services, request, std::move(operations));
   response.body = co_await run.run();
   co_return std::nullopt;
 }

@@ -17,10 +17,10 @@ std::string body(std::string_view operations) { return "{\"operations\":[" + std
 
 std::vector<StoreOperation> accepted(std::string_view operations) {
   const std::string text = body(operations);
-  std::vector<StoreOperation> parsed;
+  BatchBody parsed;
   const auto problem = test::run_task(parse_batch_body(text, value_max, nullptr, parsed));
   EXPECT_FALSE(problem.has_value()) << problem->detail << " in " << operations;
-  return parsed;
+  return parsed.operations;
 }
 StoreOperation only(std::string_view operation) {
   auto operations = accepted(operation);
@@ -28,7 +28,7 @@ StoreOperation only(std::string_view operation) {
 }
 
 Problem refused_text(std::string_view text) {
-  std::vector<StoreOperation> parsed;
+  BatchBody parsed;
   const auto problem = test::run_task(parse_batch_body(text, value_max, nullptr, parsed));
   EXPECT_TRUE(problem.has_value()) << "accepted: " << text;
   return problem.value_or(Problem{"internal", ""});

@@ -70,9 +70,14 @@ class BatchTest : public RequestTest {
   RandomOpIds ops_;
   Reader reader_{store_, nullptr, time_};
   Writer writer_{batcher_, nullptr, clock_, ops_, time_};
-  Editor editor_{store_, writer_, time_};
+  Transactor transactor_{store_, batcher_, clock_, time_};
   Lister lister_{store_, time_};
-  Services services_{.reader = &reader_, .writer = &writer_, .editor = &editor_, .lister = &lister_, .clock = &clock_};
+  Services services_{.reader = &reader_,
+                     .writer = &writer_,
+                     .transactor = &transactor_,
+                     .ops = &ops_,
+                     .lister = &lister_,
+                     .clock = &clock_};
   test::TestExecutor executor_;
 };
 
@@ -383,8 +388,8 @@ class QueuedBatchTest : public BatchTest {
   FullQueue queue_;
   Enqueuer enqueuer_{queue_, threads_, time_};
   Writer queued_writer_{batcher_, &enqueuer_, clock_, ops_, time_};
-  Editor queued_editor_{store_, queued_writer_, time_};
-  Services queued_{.reader = &reader_, .writer = &queued_writer_, .editor = &queued_editor_, .clock = &clock_};
+  Services queued_{
+      .reader = &reader_, .writer = &queued_writer_, .transactor = &transactor_, .ops = &ops_, .clock = &clock_};
 };
 
 TEST_F(QueuedBatchTest, RespondAsyncIsAcceptedOneByOne) {
@@ -400,14 +405,15 @@ TEST_F(QueuedBatchTest, RespondAsyncIsAcceptedOneByOne) {
   EXPECT_EQ(queue_.published.size(), 3U);
 }
 
-TEST_F(QueuedBatchTest, EditsGoPastTheQueueButNotPastAWriteOfTheirBatch) {
+TEST_F(QueuedBatchTest, EditsGoPastTheQueueAndTakeTheWritesOfTheirKeyAlong) {
   const Response response = send(queued_, R"({"op":"add","key":"a"},{"op":"put","key":"b","value":1},
       {"op":"add","key":"b"},{"op":"touch","key":"a","ttl":60})",
                                  "Prefer: wait=0\r\n");
   const json::array all = json::parse(response.body).as_object().at("results").as_array();
-  EXPECT_EQ(statuses(all), "201 202 503 200 ");
+  EXPECT_EQ(statuses(all), "201 201 200 200 ");
   EXPECT_EQ(stored("a"), "1");
-  EXPECT_EQ(queue_.published, (std::vector<std::string>{"b"}));
+  EXPECT_EQ(stored("b"), "2");
+  EXPECT_TRUE(queue_.published.empty());
 }
 
 }  // namespace

@@ -19,10 +19,11 @@
 #include "http/protocol/problem.h"
 #include "http/server/metrics.h"
 #include "service/change_hub.h"
-#include "service/editor.h"
 #include "service/lister.h"
 #include "service/operations.h"
+#include "service/queue_barrier.h"
 #include "service/reader.h"
+#include "service/transactor.h"
 #include "service/writer.h"
 
 namespace armazem::http {
@@ -31,7 +32,9 @@ namespace armazem::http {
 struct Services {
   Reader* reader = nullptr;
   Writer* writer = nullptr;
-  Editor* editor = nullptr;
+  Transactor* transactor = nullptr;
+  OpIdSource* ops = nullptr;
+  QueueBarrier* barrier = nullptr;  // null: there is no queue
   Lister* lister = nullptr;
   Operations* operations = nullptr;
   ChangeHub* changes = nullptr;
@@ -63,6 +66,7 @@ Task<std::optional<Problem>> show_operation(const Services& services, Request& r
 // nullopt: the write succeeded or is in the queue, and is answered with this status.
 [[nodiscard]] std::optional<Problem> problem_of(const WriteResult& result, const Condition& condition,
                                                 const std::string& key);
+[[nodiscard]] Problem condition_problem(const Condition& condition, const Version& current);
 [[nodiscard]] int status_of(WriteAnswer::Kind kind) noexcept;
 [[nodiscard]] Problem nothing_stored();
 [[nodiscard]] Problem respond_async_conditional();
@@ -77,9 +81,9 @@ bool compress(const RequestHead& head, std::string_view content_type, Response& 
 
 // ---- batch.cc
 
-// POST /batch: many operations in one request, each with a result of its own; not atomic.
+// POST /batch: many operations in one request, each with a result of its own; with "atomic", all or none.
 //
-// Order: writes of different keys are sent together, so that they share transactions and messages. Those of one key
+// Order without it: writes of different keys are sent together, so that they share transactions and messages. Those of one key
 // follow each other as they stand in the batch; after one that failed without a clear answer the later ones of its key
 // are not tried. Reads come after all writes.
 Task<std::optional<Problem>> run_batch(const Services& services, Request& request, Response& response);
@@ -114,7 +118,7 @@ Task<std::optional<Problem>> choose_reading(const Services& services, Request& r
 
 // GET /watch: what changes under a key or a prefix, as server-sent events (WHATWG HTML, section 9.2).
 //
-// Events `put` and `delete`, each with an id after which a watcher can resume, at any server of the same store. A
+// Events `put`, `delete` and, if asked for, `expire`. Each has an id to resume after, at any server of the same store. A
 // comment with an id every few seconds when nothing happens; `reset` when changes were lost, so that the watcher reads
 // the state again.
 //

@@ -139,7 +139,7 @@ struct Member {
 };
 struct Members {
   std::optional<Member> op, key, value, value_base64, content_type, ttl, if_match, if_none_match, form, version,
-      written_at, expires_at, amount;
+      written_at, expires_at, amount, min, max, keep_ttl;
 };
 struct MemberRule {
   std::string_view name;
@@ -147,21 +147,24 @@ struct MemberRule {
   std::string_view operations;  // that may have it
   bool is_string = true;
 };
-constexpr std::array<MemberRule, 13> member_rules{{
-    {"op", &Members::op, "put get delete restore touch add"},
-    {"key", &Members::key, "put get delete restore touch add"},
+constexpr std::array<MemberRule, 16> member_rules{{
+    {"op", &Members::op, "put get delete restore touch add check"},
+    {"key", &Members::key, "put get delete restore touch add check"},
     {"value", &Members::value, "put restore", false},
     {"value_base64", &Members::value_base64, "put restore"},
     {"content_type", &Members::content_type, "put restore"},
-    {"ttl", &Members::ttl, "put touch", false},
-    {"if_match", &Members::if_match, "put delete touch"},
-    {"if_none_match", &Members::if_none_match, "put"},
+    {"ttl", &Members::ttl, "put touch add", false},
+    {"if_match", &Members::if_match, "put delete touch add check"},
+    {"if_none_match", &Members::if_none_match, "put check"},
     {"form", &Members::form, "restore"},
     {"version", &Members::version, "restore"},
     // Ignored, because it follows from the version. Older importers pass on every member of an entry but "size".
     {"written_at", &Members::written_at, "restore"},
-    {"expires_at", &Members::expires_at, "put restore touch"},
+    {"expires_at", &Members::expires_at, "put restore touch add"},
     {"amount", &Members::amount, "add", false},
+    {"min", &Members::min, "add", false},
+    {"max", &Members::max, "add", false},
+    {"keep_ttl", &Members::keep_ttl, "put", false},
 }};
 
 Problem wrong(std::string_view member, std::string detail, ProblemType type = "body-invalid") {
@@ -195,11 +198,11 @@ OptionalProblem complete_put(Members& given) {
 
 OptionalProblem take_kind(Members& given, StoreOperation& made) {
   // As StoreOperation::Kind.
-  constexpr std::array<std::string_view, 6> names{"put", "get", "delete", "restore", "touch", "add"};
+  constexpr std::array<std::string_view, 7> names{"put", "get", "delete", "restore", "touch", "add", "check"};
   const auto* const found = std::ranges::find_if(
       names, [&given](std::string_view name) { return given.op && is_spelling_of(given.op->text, name); });
   if (found == names.end()) {
-    return wrong("op", R"("op" must be "put", "get", "delete", "restore", "touch" or "add")");
+    return wrong("op", R"("op" must be "put", "get", "delete", "restore", "touch", "add" or "check")");
   }
   made.kind = static_cast<OperationKind>(found - names.begin());
   const std::string op(*found);
@@ -274,7 +277,10 @@ OptionalProblem take_condition(Members& given, StoreOperation& made) {
     if (!given.if_match && given.if_none_match->text == "*") return std::nullopt;
     return wrong("if_none_match", R"("if_none_match" is "*", and stands alone)", "etag-invalid");
   }
-  if (!given.if_match) return std::nullopt;
+  if (!given.if_match) {
+    if (made.kind != OperationKind::check) return std::nullopt;
+    return wrong("if_match", R"(a check needs "if_match" or "if_none_match")");
+  }
   std::string_view tag = given.if_match->text;
   condition.kind = tag == "*" ? Condition::Kind::if_present : Condition::Kind::if_version;
   if (tag == "*") return std::nullopt;
@@ -288,6 +294,11 @@ OptionalProblem take_condition(Members& given, StoreOperation& made) {
 }
 
 OptionalProblem take_expiry(Members& given, StoreOperation& made) {
+  if (given.keep_ttl) {
+    const auto keeps = given.keep_ttl->text.empty() ? std::nullopt : parse_flag(given.keep_ttl->text);
+    if (!keeps) return wrong("keep_ttl", "\"keep_ttl\" is true or false");
+    made.keeps_expiry = *keeps;
+  }
   if (given.ttl) {
     // Not 0: some mean "never" by it, but it is also what is left of a time that has run out.
     const auto seconds = parse_ttl(given.ttl->text);
@@ -315,10 +326,29 @@ OptionalProblem take_version_and_amount(Members& given, StoreOperation& made) {
     if (!version) return wrong("version", version.error().message, "version-invalid");
     made.version = *version;
   }
-  if (!given.amount) return std::nullopt;
-  const auto amount = parse_whole_number(given.amount->text);
-  if (!amount) return wrong("amount", "\"amount\" must be a whole number of 64 bits");
-  made.amount = *amount;
+  const auto take_number = [](std::string_view name, const std::optional<Member>& member, std::int64_t& into) {
+    const auto number = member ? parse_whole_number(member->text) : into;
+    if (!number) return OptionalProblem(wrong(name, "\"" + std::string(name) + "\" must be a whole number of 64 bits"));
+    into = *number;
+    return OptionalProblem();
+  };
+  if (made.kind != OperationKind::add) return std::nullopt;
+  if (auto problem = take_number("amount", given.amount, made.amount)) return problem;
+  if (auto problem = take_number("min", given.min, made.min)) return problem;
+  if (auto problem = take_number("max", given.max, made.max)) return problem;
+  if (made.min > made.max) return wrong("min", R"("min" is greater than "max")");
+  return std::nullopt;
+}
+
+// What an operation means depends on the batch.
+OptionalProblem check_atomicity(const BatchBody& body) {
+  for (std::size_t i = 0; i < body.operations.size(); ++i) {
+    const OperationKind kind = body.operations[i].kind;
+    if (kind != (body.atomic ? OperationKind::restore : OperationKind::check)) continue;
+    const std::string place = "operations[" + std::to_string(i) + "]";
+    return wrong(place + ".op", place + (body.atomic ? ": a restore cannot be part of an atomic batch"
+                                                     : R"(: a check protects nothing without "atomic": true)"));
+  }
   return std::nullopt;
 }
 
@@ -334,6 +364,7 @@ class OperationReader : public JsonEvents {
 
   std::vector<StoreOperation> operations;
   bool has_operations = false;  // a batch
+  std::optional<bool> atomic;
 
   // Nothing is gathered that could not be stored, in base64 or not.
   [[nodiscard]] OptionalProblem check_size() const {
@@ -431,6 +462,7 @@ class OperationReader : public JsonEvents {
   // Not an operation, or not what must be around it.
   bool refuse_place(Code& ec) {
     if (depth_ == 2) return refuse(ec, here({"body-invalid", "an operation must be an object"}));
+    if (at_atomic_) return refuse(ec, wrong("atomic", "\"atomic\" is true or false"));
     if (depth_ == 1) return refuse(ec, wrong("operations", "\"operations\" must be an array"));
     return refuse(ec, {"body-invalid", is_batch() ? "the body must be an object with \"operations\""
                                                   : "the body must be a JSON object with \"key\" and \"value\""});
@@ -438,7 +470,8 @@ class OperationReader : public JsonEvents {
 
   bool begin_operations(const std::string& name, Code& ec) {
     if (is_spelling_of(name, "operations") && !std::exchange(has_operations, true)) return true;
-    return refuse(ec, wrong(name, "only \"operations\" is understood here, once"));
+    at_atomic_ = is_spelling_of(name, "atomic") && !atomic;
+    return at_atomic_ || refuse(ec, wrong(name, R"(only "operations" and "atomic" are understood here, once)"));
   }
   bool begin_member(const std::string& name, Code& ec) {
     const auto* rule = std::ranges::find(member_rules, name, &MemberRule::name);
@@ -454,7 +487,7 @@ class OperationReader : public JsonEvents {
 
   // Each element is followed by a comma, which the end of its structure replaces.
   bool begin(char bracket, Code& ec) {
-    if (depth_ < frame_.size() && frame_[depth_] != bracket) return refuse_place(ec);
+    if (at_atomic_ || (depth_ < frame_.size() && frame_[depth_] != bracket)) return refuse_place(ec);
     if (depth_ >= frame_.size()) json_.push_back(bracket);
     ++depth_;
     return true;
@@ -466,6 +499,11 @@ class OperationReader : public JsonEvents {
     end_element();
   }
   bool literal(std::string_view text, Code& ec) {
+    if (at_atomic_ && (text == "true" || text == "false" || text == "null")) {
+      atomic = text == "true";
+      at_atomic_ = false;
+      return true;
+    }
     if (depth_ < frame_.size()) return refuse_place(ec);
     json_.append(text);
     end_element();
@@ -480,6 +518,7 @@ class OperationReader : public JsonEvents {
   const std::size_t value_bytes_max_;
   Members members_;  // of the operation that is being read
   std::size_t depth_ = 0;  // beyond the frame: inside a value
+  bool at_atomic_ = false;  // the value of that member comes next
   std::optional<Member> Members::* member_ = nullptr;
   std::string text_;  // of the name, string or number that is being read
   std::string json_;  // of the value
@@ -496,15 +535,16 @@ Task<OptionalProblem> parse_put_body(std::string_view text, std::size_t value_by
   co_return std::nullopt;
 }
 
-Task<OptionalProblem> parse_batch_body(std::string_view text, std::size_t value_bytes_max, Turn* turn,
-                                       std::vector<StoreOperation>& into, std::string_view content_type) {
+Task<OptionalProblem> parse_batch_body(std::string_view text, std::size_t value_bytes_max, Turn* turn, BatchBody& into,
+                                       std::string_view content_type) {
   // A value may be as deep as anywhere else, inside the object, the array and the operation.
   constexpr int depth_max = limits::json_depth_max + 3;
   json::basic_parser<OperationReader> parser({.max_depth = depth_max}, true, value_bytes_max);
   if (auto problem = co_await read_json(json_text(text, content_type), depth_max, parser, turn)) co_return problem;
   if (!parser.handler().has_operations) co_return wrong("operations", "the member \"operations\" is missing");
-  into = std::move(parser.handler().operations);
-  co_return std::nullopt;
+  into.operations = std::move(parser.handler().operations);
+  into.atomic = parser.handler().atomic.value_or(false);
+  co_return check_atomicity(into);
 }
 
 bool is_json(std::string_view text, std::size_t depth_max) {

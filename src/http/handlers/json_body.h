@@ -14,20 +14,9 @@
 #include "core/mutation.h"
 #include "core/record.h"
 #include "http/protocol/problem.h"
+#include "service/store_operation.h"
 
 namespace armazem::http {
-
-struct StoreOperation {
-  enum class Kind : std::uint8_t { put, get, remove, restore, touch, add };
-  Kind kind = Kind::get;
-  std::optional<Key> key;                      // always set after parsing
-  Value value;                                 // of put and restore
-  std::int64_t ttl_seconds = 0;                // of put and touch; 0: none given
-  Condition condition;                         // of put, remove and touch
-  Version version;                             // of restore
-  std::int64_t amount = 1;                     // of add
-  std::optional<std::uint64_t> expires_at_ms;  // of put, restore and touch
-};
 
 // Both bodies are read in one pass, which ends early when a value is larger than allowed. A string value becomes text;
 // any other value is kept as compact JSON text with every digit of its numbers as it came. Unknown, doubled, missing or
@@ -43,17 +32,23 @@ struct StoreOperation {
 
 // The body of POST /batch:
 //
-//   {"operations":[{"op":"put","key","value" or "value_base64","content_type"?,"ttl" or "expires_at"?,
+//   {"atomic"?:true,
+//    "operations":[{"op":"put","key","value" or "value_base64","content_type"?,"ttl" or "expires_at"?,"keep_ttl"?,
 //                   "if_match"?,"if_none_match"?},
 //                  {"op":"get","key"},
 //                  {"op":"delete","key","if_match"?},
 //                  {"op":"restore","key","value" or "value_base64","content_type"?,"form"?,"version","expires_at"?},
 //                  {"op":"touch","key","ttl" or "expires_at"?,"if_match"?},
-//                  {"op":"add","key","amount"?}]}
+//                  {"op":"add","key","amount"?,"min"?,"max"?,"ttl" or "expires_at"?,"if_match"?},
+//                  {"op":"check","key","if_match" or "if_none_match"}]}
 //
 // A batch is accepted as a whole or not at all: the problem names the operation by its place, from 0.
+struct BatchBody {
+  std::vector<StoreOperation> operations;
+  bool atomic = false;
+};
 [[nodiscard]] Task<std::optional<Problem>> parse_batch_body(std::string_view text, std::size_t value_bytes_max,
-                                                            Turn* turn, std::vector<StoreOperation>& into,
+                                                            Turn* turn, BatchBody& into,
                                                             std::string_view content_type = {});
 
 // True when `text` is one complete JSON text within the depth limit. Its strings may have halves of surrogate pairs.

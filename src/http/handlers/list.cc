@@ -233,8 +233,13 @@ Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Requ
     if (auto problem = co_await choose_reading(services, request)) co_return problem;
   }
   const bool deletes = request.head.method == Method::remove;
-  const MonotonicTime stop = request.begun + step_time;
   const Deadline deadline = Deadline::after(request.begun, services.store_timeout);
+  // The store lists only what has left the queue. Later steps continue the first, so they need not wait.
+  if (deletes && services.barrier != nullptr && !request.list.after) {
+    const Result<void> passed = co_await services.barrier->pass(deadline);
+    if (!passed) co_return problem_of(passed.error());
+  }
+  const MonotonicTime stop = MonotonicClock::now() + step_time;
   ListRequest rest = list_request(request.list);
   rest.entries_max = deletes ? deletes_at_once : limits::scan_entries_max;
   rest.keys_only = true;

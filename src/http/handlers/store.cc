@@ -203,6 +203,12 @@ Task<std::optional<Problem>> write_value(const Services& services, Request& requ
     asked.value.form = co_await form_of(asked.value.bytes, asked.value.content_type, request.turn);
   }
   asked.condition = request.write.condition;
+  if (asked.condition.kind != Condition::Kind::none && !request.write.after.is_nil()) {
+    const DeclaredKey key{*asked.key, false};
+    const Deadline deadline = Deadline::after(MonotonicClock::now(), services.store_timeout);
+    const Result<void> arrived = co_await services.reader->wait_for({&key, 1}, request.write.after, deadline);
+    if (!arrived) co_return problem_of(arrived.error());
+  }
   WriteRequest write = make_write(request, asked, request.write.idempotency_key);
   const WriteResult result = co_await services.writer->write(std::move(write));
   if (result.by_queue) response.waited_for = "queue";
@@ -287,11 +293,15 @@ std::optional<Problem> problem_of(const WriteResult& result, const Condition& co
     return problem;
   }
   if (result.answer->kind != WriteAnswer::Kind::condition_failed) return std::nullopt;
+  return condition_problem(condition, version);
+}
+
+Problem condition_problem(const Condition& condition, const Version& current) {
   const bool create_only = condition.kind == Condition::Kind::if_absent;
   return condition_failed(create_only        ? "the key exists already"
-                          : version.is_nil() ? "the key does not exist"
+                          : current.is_nil() ? "the key does not exist"
                                              : "the key holds another version",
-                          version);
+                          current);
 }
 
 int status_of(WriteAnswer::Kind kind) noexcept {

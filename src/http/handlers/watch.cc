@@ -69,8 +69,8 @@ class WatchStream final : public BodyStream {
 
 Problem bad_query() {
   return {"query-invalid",
-          "a watch understands ?prefix= or ?key=, ?keys_only, and ?last_event_id= where no header can be sent; "
-          "percent-encoded"};
+          "a watch understands ?prefix= or ?key=, ?keys_only, ?expiries, and ?last_event_id= where no header can be "
+          "sent; percent-encoded"};
 }
 
 std::optional<Problem> parse_event_id(std::string_view id, WatchRequest& into) {
@@ -96,12 +96,15 @@ std::optional<Problem> parse_watch(std::string_view query, std::optional<std::st
   std::optional<std::string> event_id(last_event_id);
   bool filtered = false;
   std::optional<bool> keys_only;
+  std::optional<bool> expiries;
   while (!query.empty()) {
     const auto [name, encoded] = take_parameter(query);
-    if (name == "keys_only" && !keys_only) {
-      keys_only = parse_flag(encoded.value_or(""));
-      if (!keys_only) return bad_query();
-      into.filter.keys_only = *keys_only;
+    if (name == "keys_only" || name == "expiries") {
+      std::optional<bool>& flag = name == "keys_only" ? keys_only : expiries;
+      if (flag) return bad_query();
+      flag = parse_flag(encoded.value_or(""));
+      if (!flag) return bad_query();
+      (name == "keys_only" ? into.filter.keys_only : into.filter.expiries) = *flag;
       continue;
     }
     if (!encoded) return bad_query();
@@ -127,13 +130,14 @@ std::optional<Problem> parse_watch(std::string_view query, std::optional<std::st
 }
 
 ChangeText change_event(std::string_view log_id, const Change& change) {
-  ChangeText event{change.removed() ? "event: delete\n" : "event: put\n"};
+  ChangeText event{change.expired_at_ms ? "event: expire\n" : change.removed() ? "event: delete\n" : "event: put\n"};
   std::string& text = event.text;
   append_id(text, log_id, change.point());
   text.append("data: {");
   if (change.removed()) {
     append_key_and_version(text, change.key.text(), change.version);
     append_json_member(text, "written_at", rfc3339(change.version.ms()));
+    if (change.expired_at_ms) append_json_member(text, "expires_at", rfc3339(*change.expired_at_ms));
   } else {
     const ChangedValue& value = *change.value;
     Record record;

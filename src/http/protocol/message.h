@@ -148,6 +148,7 @@ struct WriteHeaders {
   std::optional<int> wait_seconds;   // Prefer: wait=N
   bool respond_async = false;        // Prefer: respond-async
   bool minimal = false;              // Prefer: return=minimal
+  Version after;                     // Armazem-Min-Version; nil: none given
 };
 
 // Who sent the request (http/access/access.h).

@@ -44,6 +44,7 @@ inline constexpr auto problems = std::to_array<ProblemInfo>({
     {"not-a-number", 409, "The value is not a whole number", false},
     {"not-found", 404, "The key does not exist", false},
     {"not-yet-visible", 503, "The requested version is not visible yet", true},
+    {"out-of-range", 409, "The sum is outside of its bounds", false},
     {"outcome-unknown", 504, "The write may or may not have happened", false},
     {"overloaded", 503, "Too many requests are waiting", true},
     {"percent-encoding-invalid", 400, "The path is not correctly percent-encoded", false},

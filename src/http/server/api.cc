@@ -203,8 +203,7 @@ std::optional<Problem> check_condition(Request& request, HybridClock& clock) {
 
 std::optional<Problem> check_write(Request& request, HybridClock& clock) {
   if (auto problem = check_condition(request, clock)) return problem;
-  Version seen;
-  if (auto problem = check_token(request.head, clock, seen)) return problem;
+  if (auto problem = check_token(request.head, clock, request.write.after)) return problem;
   if (const auto ttl = request.head.header(Header::armazem_ttl)) {
     const auto seconds = parse_ttl(*ttl);
     if (!seconds) return Problem{"ttl-invalid", "Armazem-TTL must be " + ttl_rule()};

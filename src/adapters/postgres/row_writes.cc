@@ -1,0 +1,63 @@
+#include "adapters/postgres/row_writes.h"
+
+namespace armazem {
+
+void RowWrites::Rows::add_record(std::string_view key, const Record& record, std::string_view bytes,
+                                 std::optional<std::uint64_t> place) {
+  add(key, bytes_of(record.version), record.tombstone, record.value.form, record.value.content_type, bytes,
+      record.expires_at_ms, encode_history(record.history), place);
+}
+
+void RowWrites::update(std::string_view key, const Record& record, std::string_view bytes,
+                       std::optional<std::uint64_t> place) {
+  updates_.add_record(key, record, bytes, place);
+}
+
+void RowWrites::insert(std::string_view key, const Record& record, std::string_view bytes,
+                       std::optional<std::uint64_t> place) {
+  inserts_.add_record(key, record, bytes, place);
+}
+
+void RowWrites::hold_absent(std::string_view key) {
+  Record nothing;
+  nothing.tombstone = true;
+  insert(key, nothing, {}, std::nullopt);
+  remove(key);
+  ++held_;
+}
+
+void RowWrites::move(std::string_view key, std::optional<std::uint64_t> place) { moves_.add(key, place); }
+
+void RowWrites::remove(std::string_view key) { removals_.add(key); }
+
+void RowWrites::add_change(std::string_view key, const Record& record, std::string_view bytes) {
+  const bool logged = !record.tombstone && logged_whole(bytes);
+  changes_.add(key, bytes_of(record.version), record.tombstone, record.value.form, record.value.content_type,
+               bytes.size(), logged ? std::optional(bytes) : std::nullopt, record.expires_at_ms);
+}
+
+// A removal with a time. Earlier programs take it for a delete.
+void RowWrites::add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) {
+  changes_.add(key, bytes_of(version), true, ValueForm::bytes, std::string_view(""), std::size_t{0},
+               std::optional<std::string_view>(), std::optional(expired_at_ms));
+}
+
+std::vector<std::size_t> RowWrites::send(PgConnection& connection) {
+  std::vector<std::size_t> counts;
+  const auto send_rows = [&](Rows& rows, const PgStatement& statement) {
+    if (rows.count == 0) return;
+    std::vector<std::string_view> parameters;
+    parameters.reserve(rows.columns.size());
+    for (PgArray& column : rows.columns) parameters.push_back(column.whole());
+    connection.send(statement, parameters);
+    counts.push_back(rows.count);
+  };
+  send_rows(updates_, sql::update_rows);
+  send_rows(inserts_, sql::insert_rows);
+  send_rows(moves_, sql::move_rows);
+  send_rows(removals_, sql::delete_rows);
+  send_rows(changes_, connection.cockroach() ? sql::log_counted_changes : sql::log_changes);
+  return counts;
+}
+
+}  // namespace armazem

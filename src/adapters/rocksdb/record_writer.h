@@ -1,0 +1,77 @@
+// Writes batches, sweeps and purges: the only code that changes records, and that adds to the change log.
+//
+// Thread rule: the write thread only. That is why read, decide, write needs no lock.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "adapters/common/store_rules.h"
+#include "adapters/rocksdb/database.h"
+
+namespace armazem::rocks {
+
+class RecordWriter final : private ChangeSink {
+ public:
+  // Both must outlive the writer.
+  RecordWriter(Database& database, const TimeSource& time);
+
+  // As in ports/store.h.
+  Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline);
+  Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline);
+  Task<Result<PurgeReport>> purge(PurgeRequest request, Deadline deadline);
+
+ private:
+  // A slot as it was stored.
+  struct Before {
+    std::optional<std::uint64_t> place;
+    std::size_t value_bytes = 0;
+  };
+  struct Sweeping {
+    SweepTime time;
+    std::size_t records_left = 0;
+    std::size_t bytes_read = 0;
+    ExpireReport report;
+  };
+
+  [[nodiscard]] const Engine& engine() const noexcept { return *database_.engine(); }
+  [[nodiscard]] Result<void> begin();
+  [[nodiscard]] Result<void> load(WriteStep& step, std::size_t bytes_max);
+  [[nodiscard]] Result<void> load(WriteStep& step, std::span<const WriteStep::Load> loads, std::size_t& room,
+                                  bool sorted);
+  [[nodiscard]] Result<void> sweep_lane(Lane lane, Sweeping& sweeping);
+  [[nodiscard]] Result<void> sweep_entry(std::string_view entry, Sweeping& sweeping);
+  [[nodiscard]] Result<std::uint64_t> noted_time();
+
+  void add_change(std::string_view key, const Record& record, std::string_view bytes) override;
+  void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) override;
+  void stage_record(std::string_view key, const Record& record, std::string_view bytes);
+  void stage_place(std::string_view key, std::uint64_t place);
+  [[nodiscard]] Result<void> commit(bool synced);
+
+  Database& database_;
+  const TimeSource& time_;
+  rocksdb::WriteBatch batch_;  // kept between batches for its memory
+  std::vector<Before> before_;  // of the slots of a step
+  std::string purge_from_;  // where the next purge step continues; empty: at the front
+  // By lane: no entry of the index lies before this one. Otherwise each sweep would step over all that earlier ones
+  // deleted.
+  std::array<std::string, 3> sweep_from_;
+  std::optional<std::uint64_t> noted_ms_;
+  ChangeChunk chunk_;  // of the batch that is being staged
+  // Position of the newest change in the database. nullopt: must be looked up, because a write has failed and may still
+  // be there once the database is open again.
+  std::optional<std::uint64_t> newest_change_;
+  std::uint64_t newest_staged_ = 0;
+
+  OutcomeMetrics outcomes_;
+  Counter batches_{"armazem_store_batches_total", "Batches written, one sync each."};
+  static constexpr std::array<double, 12> sync_bounds_seconds = {0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005,
+                                                                 0.01,   0.025,   0.05,   0.1,   0.25,   1.0};
+  DurationHistogram sync_time_{"armazem_store_sync_seconds", "Time to write and sync one batch.", sync_bounds_seconds};
+};
+
+}  // namespace armazem::rocks

@@ -1,0 +1,38 @@
+// RocksDB does not record which of its logs is the newest. If that file is deleted or emptied, the database opens without
+// the writes in it. So after the first synced write to each log, the file SYNCED gets that write's sequence number. It
+// is never ahead of what is durable. Declared in engine.h.
+#include <rocksdb/env.h>
+
+#include <string>
+
+#include "adapters/rocksdb/engine.h"
+#include "core/text.h"
+
+namespace armazem::rocks {
+namespace {
+
+std::string mark_path(const std::string& directory) { return directory + "/SYNCED"; }
+
+}  // namespace
+
+bool mark_synced(const std::string& path, const Engine& engine) {
+  const std::string unfinished = mark_path(path) + ".new";
+  const std::string sequence = std::to_string(engine.db->GetLatestSequenceNumber());
+  constexpr bool synced = true;
+  return rocksdb::WriteStringToFile(engine.env.get(), sequence, unfinished, synced).ok() &&
+         engine.env->RenameFile(unfinished, mark_path(path)).ok();
+}
+
+Result<void> check_synced_mark(const std::string& path, const Engine& engine) {
+  std::string text;
+  if (!rocksdb::ReadFileToString(engine.env.get(), mark_path(path), &text).ok()) return {};
+  if (parse_digits<std::uint64_t>(text).value_or(0) <= engine.db->GetLatestSequenceNumber()) return {};
+  return fail(ErrorCode::data_damaged,
+              "data directory '" + path +
+                  "': the database is damaged, its newest log file (*.log) is missing or was emptied, and acknowledged "
+                  "writes with it. Nothing was changed. Put the file back, or restore the whole directory from a copy. "
+                  "To start without these writes, delete " +
+                  mark_path(path));
+}
+
+}  // namespace armazem::rocks

@@ -1,0 +1,135 @@
+#include "core/write_step.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/assert.h"
+
+namespace armazem {
+namespace {
+
+struct KeyUse {
+  const Key* key;
+  std::size_t index;  // in WriteStep::uses_
+};
+
+// Why the transaction cannot run, or `done`.
+Ending obstacle_of(const Transaction& transaction, std::span<Slot* const> slots) noexcept {
+  Ending ending = Ending::done;
+  for (std::size_t i = 0; i < slots.size(); ++i) {
+    const Slot& slot = *slots[i];
+    if (slot.state == Slot::State::damaged) return Ending::damaged;
+    if (slot.state == Slot::State::locked) return Ending::locked;
+    const bool lacks_value =
+        transaction.keys[i].with_value && slot.record && !slot.record->tombstone && !slot.has_value;
+    if (slot.state == Slot::State::not_loaded || lacks_value) ending = Ending::postponed;
+  }
+  return ending;
+}
+
+}  // namespace
+
+std::vector<std::uint32_t> step_order(const Batch& batch) {
+  std::vector<std::uint32_t> order = batch_order(batch.mutations);
+  for (std::size_t i = 0; i < batch.transactions.size(); ++i) order.push_back(static_cast<std::uint32_t>(order.size()));
+  return order;
+}
+
+WriteStep::WriteStep(const Batch& batch, std::span<const std::uint32_t> items) : batch_(batch), items_(items) {
+  std::vector<KeyUse> by_key;
+  by_key.reserve(items.size());
+  for (const std::uint32_t item : items) {
+    if (item < batch.mutations.size()) {
+      by_key.push_back({&batch.mutations[item].key, mutations_++});
+      continue;
+    }
+    spans_keys_ = spans_keys_ || transaction_of(item).keys.size() > 1;
+    for (const DeclaredKey& declared : transaction_of(item).keys) by_key.push_back({&declared.key, by_key.size()});
+  }
+  // Mutations alone are in key order already.
+  if (has_transactions()) std::ranges::sort(by_key, [](const KeyUse& a, const KeyUse& b) { return *a.key < *b.key; });
+
+  slots_.reserve(by_key.size());  // so that pointers stay valid
+  uses_.resize(by_key.size());
+  for (const KeyUse& use : by_key) {
+    if (slots_.empty() || *slots_.back().key != *use.key) slots_.emplace_back().key = use.key;
+    uses_[use.index] = &slots_.back();
+    if (use.index < mutations_) slots_.back().of_mutation = true;
+  }
+  std::size_t use = mutations_;
+  for (const std::uint32_t item : items.subspan(mutations_)) {
+    for (const DeclaredKey& declared : transaction_of(item).keys) {
+      Slot* const slot = uses_[use++];
+      const bool first_use = !std::exchange(slot->of_transaction, true);
+      const bool first_want = declared.with_value && !std::exchange(slot->wants_value, true);
+      if (first_use || first_want) loads_.push_back({slot, first_want});
+    }
+  }
+}
+
+void WriteStep::decide(ApplyGuard guard, ChangeSink& changes, BatchResult& result) {
+  decide_mutations(guard, changes, result);
+  if (has_transactions()) decide_transactions(guard, changes, result);
+}
+
+void WriteStep::decide_mutations(ApplyGuard guard, ChangeSink& changes, BatchResult& result) {
+  for (std::size_t i = 0; i < mutations_; ++i) {
+    const Mutation& mutation = batch_.mutations[items_[i]];
+    Outcome& outcome = result.outcomes[items_[i]];
+    Slot& slot = *uses_[i];
+    ARMAZEM_ASSERT(slot.state != Slot::State::not_loaded);
+    if (slot.state != Slot::State::loaded) {
+      outcome = {slot.state == Slot::State::damaged ? Verdict::damaged : Verdict::locked, {}, {}, {}, false};
+      continue;
+    }
+    const std::optional<Expiry> before = expiry_of(slot.record);
+    const Applied applied = apply_without_bytes(slot.record, mutation, guard);
+    outcome = applied.outcome;
+    if (!applied.changed) continue;
+    slot.changed = slot.has_value = true;
+    slot.borrowed = slot.record->tombstone ? nullptr : &mutation.value.bytes;
+    log_write(changes, slot, outcome.effect, before);
+  }
+}
+
+// The first transaction has all the memory of the batch, so every batch decides at least one.
+void WriteStep::decide_transactions(ApplyGuard guard, ChangeSink& changes, BatchResult& result) {
+  const std::uint32_t first = items_[mutations_];
+  const std::uint64_t now_ms = guard.now_ms != 0 ? guard.now_ms : transaction_of(first).not_before.ms();
+  TransactionView view(now_ms, &changes, batch_.bytes_max);
+  std::size_t written = 0;
+  std::span<Slot* const> uses = std::span(uses_).subspan(mutations_);
+  for (const std::uint32_t item : items_.subspan(mutations_)) {
+    Transaction& transaction = transaction_of(item);
+    const std::span<Slot* const> own = uses.first(transaction.keys.size());
+    uses = uses.subspan(own.size());
+    Ending ending = written >= batch_.bytes_max ? Ending::postponed : obstacle_of(transaction, own);
+    if (ending == Ending::postponed && item == first) ending = Ending::reads_too_much;
+    if (ending == Ending::done) written += view.run(transaction, own);
+    result.endings[item - batch_.mutations.size()] = ending;
+  }
+}
+
+void WriteStep::return_records(BatchResult& result) {
+  if (!batch_.returns_records) return;
+  for (Slot& slot : slots_) {
+    if (!slot.changed_by_transaction || Key::is_internal(slot.key->text())) continue;
+    if (slot.borrowed != nullptr) slot.record->value.bytes = *slot.borrowed;
+    result.changed.emplace_back(*slot.key, std::move(*slot.record));
+  }
+}
+
+void run_on_snapshot(Transaction& transaction, Snapshot snapshot) {
+  ARMAZEM_ASSERT(snapshot.records.size() == transaction.keys.size());
+  std::vector<Slot> slots(snapshot.records.size());
+  std::vector<Slot*> uses;
+  uses.reserve(slots.size());
+  for (std::size_t i = 0; i < slots.size(); ++i) {
+    slots[i].key = &transaction.keys[i].key;
+    slots[i].record = std::move(snapshot.records[i]);
+    uses.push_back(&slots[i]);
+  }
+  TransactionView(snapshot.now_ms, nullptr, 0).run(transaction, uses);
+}
+
+}  // namespace armazem

@@ -1,0 +1,89 @@
+// The loop over a batch, the same for every store: a store loads the slots, calls `decide`, and writes the slots that
+// changed. First come the mutations, per key in version order, then the transactions in their order of arrival.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "core/apply.h"
+#include "core/transaction.h"
+
+namespace armazem {
+
+struct Batch {
+  std::vector<Mutation> mutations;
+  // Shared, because a caller may give up while the store still has its transaction.
+  std::vector<std::shared_ptr<Transaction>> transactions = {};
+  std::size_t bytes_max = limits::transaction_bytes_max;  // of the values that they read, and of those that they write
+  bool returns_records = false;  // see BatchResult::changed
+};
+
+struct BatchResult {
+  BatchResult() = default;
+  explicit BatchResult(const Batch& batch) : outcomes(batch.mutations.size()), endings(batch.transactions.size()) {}
+
+  std::vector<Outcome> outcomes;  // of the mutations
+  std::vector<Ending> endings;  // of the transactions
+  std::vector<std::pair<Key, Record>> changed;  // by transactions, as the batch left them; only if it asks for them
+};
+
+// The items of a batch in the order of their decision. An item is the index of a mutation, or the number of mutations
+// plus the index of a transaction.
+[[nodiscard]] std::vector<std::uint32_t> step_order(const Batch& batch);
+
+class WriteStep {
+ public:
+  // `items`: all of `step_order`, or some in that order. Both must outlive the step. Mutations stay as they are, so a
+  // store can decide them again after a rollback, in a new step.
+  WriteStep(const Batch& batch, std::span<const std::uint32_t> items);
+
+  // One for each key, in key order.
+  [[nodiscard]] std::span<Slot> slots() noexcept { return slots_; }
+  // What the transactions need, in the order in which they need it; a slot may come again for its value. A store
+  // loads in this order, until the next value would make more than Batch::bytes_max. Of the remaining slots, it need
+  // only load those of mutations.
+  struct Load {
+    Slot* slot;
+    bool with_value;
+  };
+  [[nodiscard]] std::span<const Load> loads() const noexcept { return loads_; }
+  [[nodiscard]] bool has_transactions() const noexcept { return mutations_ < items_.size(); }
+  // Whether a transaction depends on more than one key.
+  [[nodiscard]] bool spans_keys() const noexcept { return spans_keys_; }
+
+  // Once. `guard` has the store's time. Fills in what `result` says of these items.
+  void decide(ApplyGuard guard, ChangeSink& changes, BatchResult& result);
+  // Last, when the step is durable.
+  void return_records(BatchResult& result);
+
+ private:
+  void decide_mutations(ApplyGuard guard, ChangeSink& changes, BatchResult& result);
+  void decide_transactions(ApplyGuard guard, ChangeSink& changes, BatchResult& result);
+  [[nodiscard]] Transaction& transaction_of(std::uint32_t item) const noexcept {
+    return *batch_.transactions[item - batch_.mutations.size()];
+  }
+
+  const Batch& batch_;
+  const std::span<const std::uint32_t> items_;
+  std::size_t mutations_ = 0;  // the first items
+  bool spans_keys_ = false;
+  std::vector<Slot> slots_;
+  std::vector<Slot*> uses_;  // the slot of each mutation, then of each declared key
+  std::vector<Load> loads_;
+};
+
+// Records of one moment, in the order of the keys that were asked for.
+struct Snapshot {
+  std::uint64_t now_ms = 0;  // the store's time
+  std::vector<std::optional<Record>> records;
+  bool too_large = false;  // their values have more bytes than was allowed; `records` says nothing
+};
+
+// Runs a transaction that only reads. `snapshot` is of its keys.
+void run_on_snapshot(Transaction& transaction, Snapshot snapshot);
+
+}  // namespace armazem

@@ -1,0 +1,41 @@
+// Runs transactions (core/transaction.h): in the store's write step, or on a snapshot if they only read.
+//
+// They never enter the queue and never read the cache. So they fail without effect while the store is down.
+//
+// Thread rule: any thread; stateless.
+#pragma once
+
+#include <memory>
+
+#include "core/hybrid_clock.h"
+#include "service/group_commit.h"
+
+namespace armazem {
+
+class Transactor {
+ public:
+  // All must outlive the transactor.
+  Transactor(Store& store, GroupCommit& group_commit, HybridClock& clock, const TimeSource& time) noexcept
+      : store_(store), group_commit_(group_commit), clock_(clock), time_(time) {}
+
+  enum class Done : std::uint8_t {
+    yes,  // the transaction has its answer, and what it committed is durable
+    reads_too_much,  // its values have more than `bytes_max`; it has not run
+  };
+  // Errors as in GroupCommit::submit. After outcome_unknown the store may still use the transaction: do not look at it.
+  Task<Result<Done>> write(std::shared_ptr<Transaction> transaction, Deadline deadline);
+  // For one that commits nothing; it must stay alive until the task has ended. Linearizable. Ready without a coroutine
+  // when the store has the records in memory. `bytes_max`: of the values.
+  Task<Result<Done>> read(Transaction& transaction, std::size_t bytes_max, Deadline deadline);
+
+  // Of the values that one transaction may read, and of those that it may write.
+  [[nodiscard]] std::size_t bytes_max() const noexcept { return group_commit_.transaction_bytes_max(); }
+
+ private:
+  Store& store_;
+  GroupCommit& group_commit_;
+  HybridClock& clock_;
+  const TimeSource& time_;
+};
+
+}  // namespace armazem
