@@ -47,7 +47,7 @@ start_cluster() {
     case $argument in
       --cluster) continue ;;
       --rebuild) rebuild=1; continue ;;
-      --status|-h|--help) quick=1 ;;
+      --status|--backup|--backup=*|-h|--help) quick=1 ;;
       --only=*) only=${argument#*=} ;;
     esac
     [ "$previous" = --only ] && only=$argument
@@ -86,7 +86,7 @@ serve_options() { awk -F ' *[|] *' -v flags="$1" '/^[|] `--/ && ($4 == "flag") =
 with_value=" --config $(serve_options 0)"
 without_value=" --rebuild --cluster --docker --help $(serve_options 1)"
 
-port=8000 listen=127.0.0.1 rebuild=""
+port=${ARMAZEM_PORT:-} listen=${ARMAZEM_LISTEN:-} config=${ARMAZEM_CONFIG:-} rebuild=""
 arguments=()
 while [ $# -gt 0 ]; do
   option=${1%%=*}
@@ -101,10 +101,18 @@ while [ $# -gt 0 ]; do
     else value=${1#*=}; fi
     [ "$option" = --port ] && port=$value
     [ "$option" = --listen ] && listen=$value
+    [ "$option" = --config ] && config=$value
   elif [[ $without_value != *" $option "* ]]; then unknown_option ./start.sh "$option" $with_value $without_value; fi
   arguments+=("$1"); shift
 done
+. scripts/address.sh
+port=${port:-$(setting_in "$config" port 8000)}
+listen=${listen:-$(setting_in "$config" listen 127.0.0.1)}
 [[ $port =~ ^[0-9]+$ && ${#port} -le 5 && 10#$port -le 65535 ]] || { echo "start.sh: port '$port' is out of range. Use 1 to 65535." >&2; exit 2; }
+if port_is_taken "$listen" "$((10#$port))"; then
+  echo "error: port $port is taken by another program; stop that program, or choose another port with --port N." >&2
+  exit 1
+fi
 
 if [ -n "$rebuild" ] || ! is_fresh; then build; fi
 
