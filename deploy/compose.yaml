@@ -40,8 +40,8 @@ x-redis: &redis
 x-rabbitmq: &rabbitmq
   <<: *service
   image: "${RABBITMQ_IMAGE}"
-  command: [rabbitmq-server]
-  healthcheck: {test: [CMD, health.sh, "5672"], interval: 5s, timeout: 20s, retries: 12, start_period: 60s}
+  command: [sh, /etc/armazem/start-node.sh]
+  healthcheck: {test: [CMD-SHELL, "! ls /var/lib/rabbitmq/mnesia/returning.* 2>/dev/null && health.sh 5672"], interval: 5s, timeout: 20s, retries: 12, start_period: 60s}
   cpus: 2
   mem_limit: 1G
   stop_grace_period: 60s

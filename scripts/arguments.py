@@ -2,6 +2,7 @@
 import argparse
 import difflib
 import re
+from pathlib import Path
 
 
 def host_names(text):
@@ -9,6 +10,17 @@ def host_names(text):
     if text != "none" and not re.fullmatch(r"[\w.-]+(,[\w.-]+)*", text, re.ASCII):
         raise argparse.ArgumentTypeError(f"'{text}' has more than host names separated by commas; leave out scheme and port")
     return "" if text == "none" else text
+
+
+def not_empty(text):
+    """An unset shell variable must not mean 'all', or the current directory."""
+    if not text:
+        raise argparse.ArgumentTypeError("the value is empty")
+    return text
+
+
+def path(text):
+    return Path(not_empty(text))
 
 
 class Parser(argparse.ArgumentParser):

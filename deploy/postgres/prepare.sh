@@ -20,7 +20,13 @@ case $1 in
     export ETCDCTL_USER
     wait_for etcd etcdctl user list
     etcdctl user get root >/dev/null 2>&1 || { cat /run/secrets/etcd; echo; } | etcdctl user add root --interactive=false
-    etcdctl auth enable ;;
+    etcdctl auth enable
+    # A cluster of an earlier version lacks this setting of patroni.yml.in.
+    settings=$(etcdctl get --print-value-only /service/armazem/config)
+    case $settings in
+      *_start_timeout*) ;;
+      '{"'*) etcdctl put /service/armazem/config "{\"primary_start_timeout\":0,${settings#?}" ;;
+    esac ;;
   roles)
     PGPASSWORD=$(cat /run/secrets/postgres-operator)
     export PGPASSWORD PGUSER=operator PGDATABASE=postgres PGTARGETSESSIONATTRS=read-write PGCONNECT_TIMEOUT=5

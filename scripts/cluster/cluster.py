@@ -48,6 +48,7 @@ class Cluster:
             "nginx": NginxTier(settings),
         }
         self.migrate = Migrate(settings, sql)
+        self._lock_holder = None
         self.components = {part.name: part for tier in self.tiers.values() for part in tier.components}
 
     @classmethod
@@ -81,10 +82,14 @@ class Cluster:
         healthy."""
         wanted = self.select(names)
         nginx = self.components["nginx"]
-        with self._locked():
+        with self.locked():
             self._refuse_changed_ports()
             api_returns = nginx.running() and any(not part.running() for part in self.tiers["api"].components if part in wanted)
-            self._require_ports([part for part in wanted if not part.running()])
+            stopped = [part for part in wanted if not part.running()]
+            for tier in self.tiers.values():
+                if of_tier := [part for part in stopped if part in tier.components]:
+                    tier.check(of_tier)
+            self._require_ports(stopped)
             self.settings.save()
             for wave in SERVERS:
                 self._start_wave(wave, wanted, notify)
@@ -145,7 +150,7 @@ class Cluster:
         wanted = self.select(names)
         if not self.settings.data.exists():
             return
-        with self._locked():
+        with self.locked():
             for wave in stop_order(wanted):
                 with ThreadPoolExecutor(max_workers=len(wave)) as pool:
                     list(pool.map(lambda part: self._stop_one(part, notify, say), wave))  # raises what one raised
@@ -155,7 +160,7 @@ class Cluster:
         request. An API gets no requests from before its stop until it is ready again. If one does not become ready,
         the restart stops there: that API gets no requests until `start` has repaired it, and the others keep the old
         program."""
-        with self._locked():
+        with self.locked():
             unwell = [f"{name}: {part.health()[1]}" for name, part in self.components.items() if part.health()[1]]
             if unwell:
                 raise RuntimeError(f"all components must be healthy before a rolling restart; {'; '.join(unwell)}")
@@ -218,15 +223,22 @@ class Cluster:
         shutil.rmtree(self.settings.data)
 
     @contextlib.contextmanager
-    def _locked(self):
-        """Allows only one start or stop per directory at a time."""
+    def locked(self):
+        """Allows only one start or stop per directory at a time. The thread that has the lock may take it again."""
+        if self._lock_holder == threading.get_ident():
+            yield
+            return
         self.settings.make_directories()
         with open(self.settings.data / "lock", "w") as lock:
             try:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
                 raise RuntimeError(f"another start or stop of {self.settings.data} is under way") from None
-            yield
+            self._lock_holder = threading.get_ident()
+            try:
+                yield
+            finally:
+                self._lock_holder = None
 
 
 # Other names of tiers.

@@ -148,6 +148,9 @@ class Tier:
         self.settings = settings
         self.components = components
 
+    def check(self, stopped):
+        """Raises an error with the steps if these components cannot start on their data. Changes nothing."""
+
     def before(self, stopped):
         """Called before the first launch, with the components that will be launched."""
 

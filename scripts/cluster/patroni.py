@@ -2,15 +2,19 @@
 
 A commit is acknowledged when two nodes have it. Only a node that has all acknowledged commits can become the primary.
 """
+import base64
 import http.client
 import json
 import signal
+import sys
 from pathlib import Path
 
-from cluster import templates
-from cluster.component import Component, Tier, program
+from cluster import etcd_members, templates
+from cluster.component import Component, ComponentFailed, Tier, base_environment, program
+from cluster.daemon import Daemon
 from cluster.ports import LOOPBACK
-from cluster.postgres import Postgres, PostgresTier, server_program
+from cluster.postgres import Postgres, PostgresTier
+from cluster.waiting import TimedOut
 
 NODES = 3
 ROLES = {"leader": "primary", "sync_standby": "synchronous standby"}  # as Patroni calls them
@@ -26,11 +30,12 @@ def passwords(deployment):
             "OPERATOR_PASSWORD": secret("postgres-operator"), "REPLICATION_PASSWORD": secret("postgres-replication")}
 
 
-def call(port, method, path, body=None):
+def call(port, method, path, body=None, password=None):
     """(status, parsed answer). Raises OSError if there is none."""
     connection = http.client.HTTPConnection(LOOPBACK, port, timeout=5)
+    login = {"Authorization": "Basic " + base64.b64encode(f"operator:{password}".encode()).decode()} if password else {}
     try:
-        connection.request(method, path, json.dumps(body) if body else None)
+        connection.request(method, path, json.dumps(body) if body else None, login)
         response = connection.getresponse()
         return response.status, json.loads(response.read())
     except (http.client.HTTPException, ValueError) as error:
@@ -48,6 +53,11 @@ class Etcd(Component):
         super().__init__(settings, f"etcd-{number}")
         self.port = settings.ports.of("etcd", number)
         self.peer_port = settings.ports.of("etcd-peer", number)
+        self.peer_url = f"http://{LOOPBACK}:{self.peer_port}"
+        self.joins = False  # a cluster that exists
+
+    def has_data(self):
+        return any((self.home / "data/member/wal").glob("*.wal"))
 
     def listens(self):
         return {self.port: self.name, self.peer_port: f"{self.name} (between the nodes)"}
@@ -55,10 +65,11 @@ class Etcd(Component):
     def command(self):
         nodes = ",".join(f"etcd-{number}=http://{LOOPBACK}:{self.settings.ports.of('etcd-peer', number)}"
                          for number in range(1, NODES + 1))
-        client, peer = f"http://{LOOPBACK}:{self.port}", f"http://{LOOPBACK}:{self.peer_port}"
+        client, peer = f"http://{LOOPBACK}:{self.port}", self.peer_url
         return [program("etcd", package="etcd-server"), f"--name={self.name}", f"--data-dir={self.home / 'data'}",
                 f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
                 f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}", f"--initial-cluster={nodes}",
+                f"--initial-cluster-state={'existing' if self.joins else 'new'}",
                 # The nodes share a machine that may be busy. With the shorter defaults, they would often elect a leader.
                 "--heartbeat-interval=250", "--election-timeout=2500",
                 "--bcrypt-cost=4",  # the password is random, so a slow hash adds nothing
@@ -95,6 +106,7 @@ class PatroniNode(Postgres):
         self.tier = tier
         self.patroni_port = settings.ports.of("patroni", number)
         self.daemon.strays = self.backends  # PostgreSQL leaves Patroni's session
+        self.guard = Daemon(f"the guard of {self.name}", settings.data / "pids" / f"{self.name}-guard.pid", self.daemon.log)
 
     def listens(self):
         return {self.port: self.name, self.patroni_port: f"{self.name} (Patroni)"}
@@ -103,7 +115,7 @@ class PatroniNode(Postgres):
         templates.render("postgres/postgresql.conf.in", self.home / "postgresql.conf", LISTEN=LOOPBACK, PORT=self.port)
         templates.render(
             "postgres/patroni.yml.in", self.home / "patroni.yml", NAME=self.name, LISTEN=LOOPBACK, PORT=self.port,
-            PATRONI_PORT=self.patroni_port, DIRECTORY=self.home, PROGRAMS=Path(server_program("postgres")).parent,
+            PATRONI_PORT=self.patroni_port, DIRECTORY=self.home, PROGRAMS=Path(self.program("postgres")).parent,
             ETCD=",".join(f"{LOOPBACK}:{node.port}" for node in self.tier.etcd), NETWORK=f"{LOOPBACK}/32",
             ADDRESS=LOOPBACK, **passwords(self.settings),
         )
@@ -114,6 +126,25 @@ class PatroniNode(Postgres):
         # As text, because PostgreSQL's user may not read this directory.
         code = NODE_PROGRAM.read_text("utf-8")
         return ["/usr/bin/python3", "-P", "-c", code, str(self.home / "patroni.yml")]
+
+    def launch(self):
+        super().launch()
+        self.launch_guard()
+
+    def launch_guard(self):
+        """See node_guard.py."""
+        if self.running() and not self.guard.running():
+            environment = {**base_environment(), "PYTHONPATH": str(Path(__file__).parents[1]), "PYTHONDONTWRITEBYTECODE": "1"}
+            self.guard.start([sys.executable, "-m", "cluster.node_guard", str(self.settings.data), self.name], environment, "/")
+
+    def clear(self):
+        if not self.running():
+            self.guard.stop(signal.SIGKILL)  # it must never see the lease of the next Patroni
+        super().clear()
+
+    def stop(self, say=print):
+        self.guard.stop(signal.SIGKILL)  # Patroni gives up its lease itself
+        return super().stop(say)
 
     def answers(self):
         return self.problem()  # only a working primary can create users
@@ -141,9 +172,12 @@ class PatroniNode(Postgres):
         return f"ok, {role}" + (f", {member['lag']} bytes behind" if "lag" in member else "")
 
     def is_primary(self):
-        """This node knows that no other can be the primary now."""
+        """This node knows that no other can be the primary now. Patroni says so a moment before PostgreSQL takes writes."""
+        if not self.running() or self.daemon.paused():
+            return False
         try:
-            return self.running() and not self.daemon.paused() and call(self.patroni_port, "GET", "/primary")[0] == 200
+            status, answer = call(self.patroni_port, "GET", "/primary")
+            return status == 200 and answer.get("role") in ("master", "primary")
         except OSError:
             return False
 
@@ -155,12 +189,34 @@ class PatroniTier(PostgresTier):
         Tier.__init__(self, settings, [*self.etcd, *self.servers])
 
     def batches(self, stopped):
-        yield [part for part in stopped if part in self.etcd]
+        empty = [node for node in self.etcd if not node.has_data()]
+        lost = [node for node in empty if node in stopped] if len(empty) == 1 else []
+        for node in self.etcd:
+            node.joins = node in lost
+        yield [part for part in stopped if part in self.etcd and part not in lost]
+        for node in lost:
+            other = next(each for each in self.etcd if each is not node)
+            try:
+                etcd_members.replace(other.port, self.settings.secret("etcd"), node.peer_url)
+            except TimedOut as late:
+                raise ComponentFailed(node, str(late)) from None
+            yield [node]
         # The nodes of etcd answer now.
         running = next((node for node in self.etcd if node.problem() is None), None)
         if running:
             running.protect(self.settings.secret("etcd"))
         yield [part for part in stopped if part in self.servers]
+
+    def form(self):
+        """Also updates a cluster that an earlier version has created or started."""
+        super().form()
+        for node in self.servers:
+            node.launch_guard()
+        primary = self.primary()
+        if primary and not {"primary_start_timeout", "master_start_timeout"} & set(call(primary.patroni_port, "GET", "/config")[1]):
+            status, answer = call(primary.patroni_port, "PATCH", "/config", {"primary_start_timeout": 0}, self.settings.secret("patroni"))
+            if status != 200:
+                raise RuntimeError(f"{primary.name}: {answer}")
 
     def primary(self):
         return next((node for node in self.servers if node.is_primary()), None)

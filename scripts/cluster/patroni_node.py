@@ -1,15 +1,25 @@
 """Runs Patroni, with a fix that Debian 12 does not have. Before version 3.0.3, a primary that was paused for longer than its
 lease overwrote the leader's key of the new primary. Writes that the new one had acknowledged were then lost."""
+import time
+
 from patroni.__main__ import main
 from patroni.dcs import catch_return_false_exception
-from patroni.dcs.etcd3 import Etcd3, base64_encode
+from patroni.dcs.etcd3 import Etcd3, Etcd3Error, base64_encode
 from patroni.version import __version__
 
 
 @catch_return_false_exception
 def renew_leader_key(self):
-    """With a new lease, the key is only written if it still names this node, or if there is none."""
-    ask = self._run_and_handle_exceptions
+    """With a new lease, the key is only written if it still names this node, or if there is none. All calls share one
+    'retry_timeout', so that a primary without etcd knows it well before its lease ends."""
+    end = time.monotonic() + self._retry.deadline
+
+    def ask(method, *arguments):
+        retry = self._retry.copy()
+        retry.deadline = end - time.monotonic()
+        if retry.deadline < 1:
+            raise Etcd3Error("no time is left to renew the leader's key")
+        return self._run_and_handle_exceptions(method, *arguments, retry=lambda call, *given: retry(call, *given, retry=retry))
     ask(self._do_refresh_lease, True)
     leader = self.cluster and self.cluster.leader
     if not self._lease or (leader and leader.session == self._lease):

@@ -7,8 +7,8 @@ import struct
 import subprocess
 from pathlib import Path
 
-from cluster import server_path, templates
-from cluster.component import Component, ComponentFailed, Tier, program
+from cluster import data_versions, server_path, templates
+from cluster.component import Component, ComponentFailed, Tier, base_environment, program
 from cluster.ports import LOOPBACK
 from cluster.settings import write_private
 from cluster.waiting import until
@@ -19,9 +19,14 @@ DATABASE = "armazem"
 STARTUP = struct.pack(">i", 196608) + b"user\0haproxy\0database\0armazem\0\0"
 
 
-def server_program(name):
+def candidates(name):
     places = sorted(Path("/usr/lib/postgresql").glob("*/bin"), key=lambda path: int(path.parent.name), reverse=True)
-    return program(*server_path.candidates(name), *(str(place / name) for place in places), name, package="postgresql")
+    return [*server_path.candidates(name), *(str(place / name) for place in places), name]
+
+
+def server_program(name):
+    """For new data: that of CLUSTER_SERVER_PATH, or the newest."""
+    return program(*candidates(name), package="postgresql")
 
 
 class Postgres(Component):
@@ -37,6 +42,19 @@ class Postgres(Component):
 
     def listens(self):
         return {self.port: self.name}
+
+    def program(self, name):
+        """Of the version that wrote the data. A node without data needs the version of the others."""
+        others = sorted(self.settings.data.glob("postgres-?/data")) if self.number else []
+        for database in (self.database, *others):
+            try:
+                major = (database / "PG_VERSION").read_text().strip()
+            except FileNotFoundError:
+                continue
+            if major:
+                found = (shutil.which(each, path=base_environment()["PATH"]) for each in candidates("postgres"))
+                return str(data_versions.postgres_folder(list(dict.fromkeys(filter(None, found))), major, database) / name)
+        return server_program(name)
 
     def prepare(self):
         if not (self.database / "PG_VERSION").exists():
@@ -82,7 +100,7 @@ class Postgres(Component):
         return [int(entry.name) for entry in Path("/proc").iterdir() if entry.name.isdigit() and is_ours(entry)]
 
     def command(self):
-        return [server_program("postgres"), "-D", str(self.database)]
+        return [self.program("postgres"), "-D", str(self.database)]
 
     def answers(self):
         try:
@@ -124,6 +142,11 @@ class PostgresTier(Tier):
 
     def __init__(self, settings):
         super().__init__(settings, [Postgres(settings)])
+
+    def check(self, stopped):
+        for part in stopped:
+            if isinstance(part, Postgres):
+                part.program("postgres")
 
     def primary(self):
         """The server that takes writes, or None."""

@@ -8,7 +8,8 @@ import socket
 import subprocess
 from pathlib import Path
 
-from cluster import server_path, templates
+from cluster import data_versions, server_path, templates
+from cluster.broker_disks import BrokerDisks, Disk
 from cluster.component import Component, Tier, base_environment, program
 from cluster.ports import LOOPBACK
 from cluster.settings import write_private
@@ -26,24 +27,24 @@ def schedulers():
     return max(1, len(os.sched_getaffinity(0)) // NODES)
 
 
-def programs():
+def program_folders():
     """Debian's wrappers in /usr/sbin switch to the system's rabbitmq user and home. The programs that they call do
     not."""
     places = [*map(Path, server_path.folders()),
               Path("/usr/lib/rabbitmq/bin"), *sorted(Path("/usr/lib/rabbitmq/lib").glob("rabbitmq_server-*/sbin")),
               *sorted(Path("/opt").glob("rabbitmq*/sbin"))]
-    found = next((place for place in places if (place / "rabbitmq-server").exists()), None)
-    if found is None:
+    found = [place for place in places if (place / "rabbitmq-server").exists()]
+    if not found:
         raise FileNotFoundError("rabbitmq-server is not installed (Debian package rabbitmq-server)")
     return found
 
 
-def erlang_arguments():
+def erlang_arguments(programs):
     arguments = f"-kernel inet_dist_use_interface {{127,0,0,1}} -start_epmd false +S {schedulers()}:{schedulers()}"
     # Every minute, RabbitMQ 3.10 boots a second Erlang VM, only to make sure that epmd runs. That keeps a core busy,
     # and writes wait. With +V, this VM starts epmd if necessary, prints its version and ends.
     # RabbitMQ 4 needs the VMs that it starts, so only 3.10 gets this flag.
-    if "rabbitmq_server-3.10." in str((programs() / "rabbitmq-server").resolve()):
+    if "rabbitmq_server-3.10." in str((programs / "rabbitmq-server").resolve()):
         arguments += " -env ERL_FLAGS +V"
     return arguments
 
@@ -117,6 +118,7 @@ class RabbitMQ(Component):
         self.distribution = settings.ports.of("rabbitmq-distribution", number)
         self.node = f"armazem{number}@localhost"
         self.database = self.home / "db"
+        self.disk = Disk(self.name, self.node, self.database)
 
     def listens(self):
         return {self.port: f"{self.name} (AMQP)", self.management: f"{self.name} (management)",
@@ -126,12 +128,11 @@ class RabbitMQ(Component):
         self.give(erlang_home(self.settings))
         for name in ("db", "log", "generated"):
             (self.home / name).mkdir(mode=0o700, exist_ok=True)
-        peers = [1, self.number] if self.number > 1 else []
+        self.tier.disks.write_start_script(self.disk, self.home)
         templates.render(
             "rabbitmq/rabbitmq.conf.in", self.home / "rabbitmq.conf", LISTEN=LOOPBACK, PORT=self.port,
             MANAGEMENT_PORT=self.management, DEFINITIONS=self.home / "definitions.json", MEMORY_LIMIT="1GB",
-            PEERS="\n".join(f"cluster_formation.classic_config.nodes.{at} = armazem{peer}@localhost"
-                            for at, peer in enumerate(peers, 1)),
+            PEERS=self.tier.disks.peer_settings(self.disk),
         )
         templates.render("rabbitmq/advanced.config.in", self.home / "advanced.config")
         templates.render("rabbitmq/enabled_plugins.in", self.home / "enabled_plugins")
@@ -142,13 +143,20 @@ class RabbitMQ(Component):
         )
 
     def command(self):
-        return [str(programs() / "rabbitmq-server")]
+        if self.disk in self.tier.disks.lost() or self.disk.is_returning():
+            path = f"PATH={self.tier.programs()}:{self.environment()['PATH']}"
+            return ["env", path, "sh", str(self.home / "start-node.sh")]
+        return [str(self.tier.programs() / "rabbitmq-server")]
 
     def environment(self):
         """Configures everything by environment variables, nothing from /etc/rabbitmq. rabbitmqctl and similar tools
         use the same."""
+        programs = self.tier.programs()
+        # If the data needs Debian's RabbitMQ, that needs Debian's Erlang.
+        has_other = server_path.candidates("rabbitmq-server") and str(programs) not in server_path.folders()
         return {
             **erlang_environment(self.settings),
+            **({"PATH": base_environment()["PATH"]} if has_other else {}),
             "RUNNING_UNDER_SYSTEMD": "1",  # the start script execs the Erlang VM, so that its pid is the daemon's
             "RABBITMQ_CONF_ENV_FILE": "/dev/null",
             "RABBITMQ_NODENAME": self.node,
@@ -161,12 +169,12 @@ class RabbitMQ(Component):
             "RABBITMQ_PID_FILE": str(self.home / "server.pid"),
             "RABBITMQ_DIST_PORT": str(self.distribution),
             "ERL_CRASH_DUMP": str(self.home / "erl_crash.dump"),
-            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": erlang_arguments(),
+            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": erlang_arguments(programs),
         }
 
     def control(self, *words):
         """Runs rabbitmqctl for this node and returns its output."""
-        done = subprocess.run(self.as_user([str(programs() / "rabbitmqctl"), "-n", self.node, *words]), cwd=self.home,
+        done = subprocess.run(self.as_user([str(self.tier.programs() / "rabbitmqctl"), "-n", self.node, *words]), cwd=self.home,
                               env={**base_environment(), **self.environment()}, timeout=60, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         if done.returncode:
@@ -202,12 +210,37 @@ class RabbitMQ(Component):
         complaint = self.answers()
         if complaint:
             return complaint
+        if self.disk.is_returning():
+            return "it has lost its data, and does not have a copy of every queue yet"
         try:
             seen = self.sees()
         except (OSError, ValueError, http.client.HTTPException) as error:
             return f"management API on port {self.management}: {error}"
         missing = [peer.name for peer in self.tier.nodes if peer.node not in seen and peer.takes_part()]
-        return f"does not see {', '.join(missing)} running" if missing else None
+        if missing:
+            return f"does not see {', '.join(missing)} running"
+        return "its log of the queues is not running, as after a full disk" if self.has_lost_its_log() else None
+
+    def has_lost_its_log(self):
+        """The management API is cheap to ask, but its figures may be old. So rabbitmqctl confirms what they suggest."""
+        try:
+            queues = self.api("GET", f"/queues/{VHOST}?columns=name,members,online")
+            suspect = any(self.node in queue.get("members", []) and self.node not in queue.get("online", []) for queue in queues)
+            if queues and not suspect and (data_versions.series_of_programs(self.tier.programs()) or (4,)) < (4,):
+                # A queue's figures stand still if this node was its leader. RabbitMQ 4 counts no open files.
+                nodes = self.api("GET", "/nodes?columns=name,ra_open_file_metrics")
+                suspect = any(node["name"] == self.node and (node.get("ra_open_file_metrics") or {}).get("ra_log_wal") == 0
+                              for node in nodes)
+            return suspect and self.control("eval", "whereis(ra_log_wal).").strip() == "undefined"
+        except (OSError, ValueError, RuntimeError, http.client.HTTPException, subprocess.TimeoutExpired):
+            return False  # another node hangs
+
+    def count_seen(self):
+        """0 if this node cannot tell."""
+        try:
+            return 0 if self.answers() else len(self.sees())
+        except (OSError, ValueError, http.client.HTTPException):
+            return 0
 
     def sees(self):
         """Names of the running nodes that this node sees, including itself."""
@@ -223,25 +256,52 @@ class RabbitMQTier(Tier):
     def __init__(self, settings):
         self.nodes = [RabbitMQ(settings, number, self) for number in range(1, NODES + 1)]
         self.epmd = Epmd(settings)
+        self.disks = BrokerDisks([node.disk for node in self.nodes], settings.data / "rabbitmq-founded")
         super().__init__(settings, [self.epmd, *self.nodes])
+
+    def programs(self):
+        """The folder of a RabbitMQ that can open the data."""
+        return data_versions.rabbitmq_folder(program_folders(), self.disks.disks, self.settings.stop_command())
+
+    def check(self, stopped):
+        self.programs()
+        self.disks.require_majority(self.settings.stop_command())
+        away = [node.name for node in self.nodes if node not in stopped and not node.takes_part()]
+        for node in self.nodes:
+            if away and node in stopped and node.disk in self.disks.lost():
+                raise RuntimeError(f"{node.name} has no data and can only join both other nodes; start {' and '.join(away)}, too.")
+
+    def before(self, stopped):
+        self.disks.remember()
+        if not any(node.running() for node in self.nodes):
+            self.disks.do_not_wait_for_the_lost()
 
     def batches(self, stopped):
         """At the first start, one node, then those that join it. Later all together, because a node that did not
-        stop last waits for those that did."""
+        stop last waits for those that did. A node that has lost its data comes after those that it joins."""
         nodes = [component for component in stopped if component is not self.epmd]
-        first_start = self.nodes[0] in nodes and not any(node.database.exists() for node in self.nodes)
-        batches = [nodes[:1], nodes[1:]] if first_start else [nodes]
+        first_start = self.nodes[0] in nodes and not self.disks.with_data()
+        late = nodes[1:] if first_start else [node for node in nodes if node.disk in self.disks.lost()]
+        batches = [[node for node in nodes if node not in late], late]
         return [batch for batch in [[self.epmd] if self.epmd in stopped else [], *batches] if batch]
 
     def form(self):
-        """Nodes find each other automatically, with one exception. A node that was silent for long (paused, or on a
-        sleeping machine) considers the others lost and does not return for minutes. A restart repairs it. The others
-        have the majority, and with it every confirmed message."""
+        """Nodes find each other automatically, with two exceptions. A node that was silent for long (paused, or on a
+        sleeping machine) considers the others lost and does not return for minutes. A node whose disk was full runs on
+        without its queues, or without its users. A restart repairs both. The others have the majority, and with
+        it every confirmed message."""
+        self.disks.remember()
         nodes = [node for node in self.nodes if node.takes_part()]
+        for node in nodes:
+            if node.disk.is_returning():
+                node.wait(node.problem)
         try:
             until(lambda: not any(node.problem() for node in nodes), HEAL_SECONDS, "RabbitMQ's nodes to see each other")
         except TimedOut:
-            outsiders = [node for node in nodes if node.answers() is None and len(node.sees()) <= NODES // 2]
+            seen = {node: node.count_seen() for node in nodes}
+            has_majority = sum(count > NODES // 2 for count in seen.values()) > NODES // 2
+            outsiders = [node for node in nodes
+                         if (seen[node] <= NODES // 2 and (seen[node] or has_majority)) or node.has_lost_its_log()]
             for node in outsiders:
                 node.stop(say=lambda text: None)
             for node in outsiders:

@@ -1,4 +1,5 @@
 """Redis Cluster: three primaries and a replica for each, a cache without persistence."""
+import contextlib
 import hashlib
 
 from cluster import resp, server_path, templates
@@ -97,7 +98,42 @@ class RedisTier(Tier):
             return  # only some of the nodes were started, so the cluster exists
         if not any(node.fields("CLUSTER", "INFO")["cluster_slots_assigned"] == str(SLOTS) for node in nodes):
             self._join(nodes)
+        self._take_back(nodes)
         self._give_replicas(nodes)
+
+    def _take_back(self, nodes):
+        """A node that has lost its disk returns alone and with a new identity. The others must forget the old one."""
+        present = {node.call("CLUSTER", "MYID") for node in nodes}
+        views = {node: [line.split() for line in node.call("CLUSTER", "NODES").splitlines()] for node in nodes}
+        members = [node for node in nodes if len(views[node]) > 1]
+        gone = {fields[0] for view in views.values() for fields in view if "handshake" not in fields[2]} - present
+        if not gone and members == nodes:
+            return
+        for node in members:
+            if any("myself" in fields[2] and fields[3] in gone for fields in views[node]):
+                with contextlib.suppress(resp.Refused):  # it has just won the election
+                    node.call("CLUSTER", "FAILOVER", "TAKEOVER")
+        own = [line.split() for node in members for line in node.call("CLUSTER", "NODES").splitlines() if "myself" in line]
+        if sum(len(fields) > 8 for fields in own) < PRIMARIES:
+            return self._start_anew(nodes)  # both nodes of a shard are gone
+        for node in members:
+            for identity in gone:
+                with contextlib.suppress(resp.Refused):  # this node does not know it
+                    node.call("CLUSTER", "FORGET", identity)
+        for node in nodes:
+            if node not in members:
+                members[0].call("CLUSTER", "MEET", LOOPBACK, node.port, node.bus_port)
+        until(lambda: all(self._knows_all(node) for node in nodes), 30, "Redis nodes to know each other")
+
+    def _start_anew(self, nodes):
+        for node in nodes:
+            node.stop(say=lambda text: None)
+        self.before(nodes)
+        for node in nodes:
+            node.launch()
+        for node in nodes:
+            node.wait(node.answers)
+        self._join(nodes)
 
     def _join(self, nodes):
         for epoch, node in enumerate(nodes, 1):

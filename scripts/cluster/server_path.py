@@ -5,6 +5,8 @@ and PostgreSQL are taken from there first. The name has no ARMAZEM_ prefix, beca
 unless they are its settings.
 """
 
+from __future__ import annotations
+
 import os
 import shutil
 from pathlib import Path

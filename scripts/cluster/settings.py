@@ -11,6 +11,7 @@ Everything of a cluster lies under one directory:
 import json
 import os
 import secrets
+import shlex
 import threading
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -90,6 +91,8 @@ class Settings(DataDirectory):
             choices = Choices(**json.loads(cls.file_of(data).read_text()))
         except FileNotFoundError:
             return None
+        except (ValueError, TypeError) as error:
+            raise ValueError(f"{cls.file_of(data)} is damaged ({error}); correct it, or bring back a copy.") from None
         if choices.sql == "postgres":  # the name of 'single' before there was 'patroni'
             choices.sql = "single"
         return cls(data, choices)
@@ -118,6 +121,9 @@ class Settings(DataDirectory):
 
     def is_default(self):
         return self.data == default_data().absolute()
+
+    def stop_command(self):
+        return "./stop.sh" if self.is_default() else f"./stop.sh --data {shlex.quote(str(self.data))}"
 
     def make_directories(self):
         # If root starts it, PostgreSQL's user must reach its own directory. It may pass through this one, but not read

@@ -2,6 +2,7 @@
 import argparse
 import contextlib
 import os
+import shlex
 import shutil
 import signal
 import socket
@@ -11,7 +12,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from arguments import Parser, host_names
+from arguments import Parser, host_names, path
 from cluster.progress import Progress
 from cluster.settings import ROOT, write_private
 from containers import compose, diagnosis, needs, render
@@ -44,7 +45,7 @@ def count(text):
 def parse(arguments):
     parser = Parser(prog="containers")
     actions = parser.add_subparsers(dest="action", required=True)
-    data = {"type": Path, "default": default_data(), "metavar": "DIR", "help": "directory for all files (default %(default)s)"}
+    data = {"type": path, "default": default_data(), "metavar": "DIR", "help": "directory for all files (default %(default)s)"}
     start = actions.add_parser(
         "start", prog="./start.sh --docker", formatter_class=argparse.RawDescriptionHelpFormatter,
         description="Starts the whole system in containers and waits until all of it is healthy: NGINX, API, workers,\n"
@@ -224,13 +225,19 @@ def start_before_the_others(deployment, composer):
     """Two services of a first start:
     - One broker creates the cluster. If others join RabbitMQ 3.10 while it boots, it may never enable quorum queues.
     - HAProxy does not start without CockroachDB's certificate, and 'depends_on' cannot name a service of a profile."""
-    results = {RABBITMQ[0]: deployment.data / RABBITMQ[0] / "mnesia"}
-    if deployment.choices.store == "cockroach":
-        results["cockroach-certificates"] = deployment.data / "cockroach/ca/ca.crt"
-    services = [service for service, result in results.items() if not result.exists()]
+    services = [] if deployment.broker_disks().with_data() else [RABBITMQ[0]]
+    if deployment.choices.store == "cockroach" and not (deployment.data / "cockroach/ca/ca.crt").exists():
+        services.append("cockroach-certificates")
     if services:
         print(f"  starting {' and '.join(services)} first …", flush=True)
         bring_up(deployment, composer, services, services)
+
+
+def check_brokers(deployment, containers):
+    disks = deployment.broker_disks()
+    disks.require_majority(f"./stop.sh --docker --data {shlex.quote(str(deployment.data))}")
+    if not any(one["service"] in RABBITMQ and one["state"] in ("running", "paused") for one in containers):
+        disks.do_not_wait_for_the_lost()
 
 
 def start_all(deployment, composer):
@@ -300,7 +307,9 @@ def start(options):
     if not deployment.choices.net:
         deployment.choices.net = free_net()
     composer = compose.Compose(deployment.variables())
-    check_ports(deployment, composer.containers())
+    containers = composer.containers()
+    check_ports(deployment, containers)
+    check_brokers(deployment, containers)
     if before and not before.is_new() and before.choices.store != deployment.choices.store:
         print(report.store_changed(before.choices.store, deployment.data), flush=True)
         take_down(before)
@@ -316,6 +325,7 @@ def start(options):
         write_private(deployment.data / "compose.env", "".join(f"{name}={value}\n" for name, value in sorted(deployment.variables().items())))
         start_before_the_others(deployment, composer)
         start_all(deployment, composer)
+        render.render_brokers(deployment)
         check(deployment, composer)
     except diagnosis.StartFailed as failed:
         return explain(failed, deployment, options)

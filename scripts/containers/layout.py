@@ -15,6 +15,7 @@ import subprocess
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
+from cluster.broker_disks import BrokerDisks, Disk
 from cluster.settings import ROOT, DataDirectory, text_of, write_private
 from first_start.state import FirstStart
 
@@ -100,6 +101,9 @@ class Deployment(DataDirectory):
 
     def services(self):
         return ["nginx", "haproxy", "api", "worker", "migrate", "redis-cluster", *REDIS, *RABBITMQ, *STORES[self.choices.store]]
+
+    def broker_disks(self):
+        return BrokerDisks([Disk(name, f"rabbit@{name}", self.data / name / "mnesia") for name in RABBITMQ], self.data / "rabbitmq-founded")
 
     def images(self):
         """{'REDIS_IMAGE': 'redis:…', …} from the chosen file."""

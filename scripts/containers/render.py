@@ -31,12 +31,17 @@ def render(deployment):
     _haproxy(deployment)
     for name in REDIS:
         _redis(deployment, name)
-    for name in RABBITMQ:
-        _rabbitmq(deployment, name)
+    _brokers(deployment)
     {"postgres": _postgres, "patroni": _patroni, "cockroach": _cockroach}[deployment.choices.store](deployment)
     for name in "postgres-operator", "etcd":
         deployment.secret(name)  # Compose requires the files of all secrets
-    _own(deployment)
+    _own(deployment, ["config", "secrets", "cockroach", *deployment.services()])
+
+
+def render_brokers(deployment):
+    """After a start. From now on, a broker that Docker restarts with an empty disk joins the others."""
+    _brokers(deployment)
+    _own(deployment, ["config"])
 
 
 def _config(deployment, service):
@@ -128,18 +133,26 @@ def _redis(deployment, name):
         REPLICATION_SHA256=sha256(secret("redis-replication")), REPLICATION_PASSWORD=secret("redis-replication"))
 
 
-def _rabbitmq(deployment, name):
+def _brokers(deployment):
+    disks = deployment.broker_disks()
+    disks.remember()
+    for disk in disks.disks:
+        _rabbitmq(deployment, disks, disk)
+
+
+def _rabbitmq(deployment, disks, disk):
+    name = disk.name
     home, config = deployment.directory(name), _config(deployment, name)
     cookie = home / ".erlang.cookie"
     if not cookie.exists():
         write_private(cookie, deployment.secret("erlang-cookie"))
         cookie.chmod(0o400)
-    peers = [RABBITMQ[0]] if name != RABBITMQ[0] else []
-    peers += [name] if peers else []
+    write_private(config / "erlang.cookie", deployment.secret("erlang-cookie"))  # the other copy is lost with the disk
+    disks.write_start_script(disk, config)
     templates.render(
         "rabbitmq/rabbitmq.conf.in", config / "rabbitmq.conf", LISTEN=EVERYWHERE, PORT=AMQP_PORT, MANAGEMENT_PORT=15672,
         DEFINITIONS="/etc/armazem/definitions.json", MEMORY_LIMIT="600MB",
-        PEERS="\n".join(f"cluster_formation.classic_config.nodes.{at} = rabbit@{peer}" for at, peer in enumerate(peers, 1)))
+        PEERS=disks.peer_settings(disk))
     templates.render("rabbitmq/advanced.config.in", config / "advanced.config")
     templates.render("rabbitmq/enabled_plugins.in", config / "enabled_plugins")
     templates.render(
@@ -176,12 +189,12 @@ def _cockroach(deployment):
     write_private(_config(deployment, "cockroach") / "roles.sql", roles(deployment))
 
 
-def _own(deployment):
+def _own(deployment, names):
     """If root starts the system, its containers run as another user, who must be able to read these files."""
     if os.geteuid() != 0:
         return
     user, group = deployment.user()
-    for name in ("config", "secrets", "cockroach", *deployment.services()):
+    for name in names:
         top = deployment.data / name
         if not top.exists():
             continue

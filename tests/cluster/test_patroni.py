@@ -1,8 +1,10 @@
 """PostgreSQL on three nodes: who may do what, and which node takes writes. tests/e2e/test_sql_failover.py adds clients."""
 import base64
 import uuid
+from types import SimpleNamespace
 
 import pytest
+from patroni.utils import Retry
 
 from cluster import Cluster, patroni_node
 from cluster.patroni import call
@@ -84,3 +86,21 @@ def test_the_loss_of_both_standbys_is_reported(cluster, sql):
         if node is not primary:
             cluster.kill(node.name)
     until(lambda: "no synchronous standby" in (primary.problem() or ""), 60, "the missing standby to be noticed")
+
+
+def test_the_calls_that_renew_the_key_share_one_deadline(monkeypatch):
+    """Three calls of 5 s each would use nearly all of the lease of 20 s."""
+    now, allowed = [0.0], []
+    monkeypatch.setattr(patroni_node, "time", SimpleNamespace(monotonic=lambda: now[0]))
+
+    def slow_call(*arguments, retry):
+        allowed.append(retry.deadline)
+        now[0] += 2.25
+    node = object.__new__(patroni_node.Etcd3)
+    node.__dict__.update(_retry=Retry(deadline=5), _do_refresh_lease=slow_call, _lease="1", _name="postgres-1",
+                         _client=SimpleNamespace(txn=slow_call, put=slow_call))
+    monkeypatch.setattr(patroni_node.Etcd3, "cluster", None)
+    monkeypatch.setattr(patroni_node.Etcd3, "leader_path", "/leader")
+    with pytest.raises(patroni_node.Etcd3Error, match="no time is left"):
+        patroni_node.renew_leader_key(node)
+    assert allowed == [5, 2.75]

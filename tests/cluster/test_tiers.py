@@ -7,6 +7,7 @@ import pytest
 
 from cluster import Cluster, StartFailed, processes, resp
 from cluster.ports import LOOPBACK
+from support import disks
 from support.amqp import Amqp, Refused
 from support.wait import until
 
@@ -238,6 +239,23 @@ def test_redis_starts_without_old_keys(scratch):
         made.start("redis")
         assert nodes[0].call("DBSIZE") == 0
         assert not left
+    finally:
+        made.stop(say=lambda text: None)
+
+
+@pytest.mark.parametrize("lost, stays", [([1], True), ([4], True), ([1, 2], True), ([1, 4], False)])
+def test_redis_nodes_return_with_empty_disks(scratch, lost, stays):
+    made = Cluster.make(scratch / "data", free_ports=True, sql="single")
+    nodes = made.tiers["redis"].components
+    try:
+        made.start("redis")
+        nodes[2].call("SET", "a", "cached")  # slot 15495
+        for number in lost:
+            disks.lose(nodes[number - 1])
+        made.start("redis")
+        assert sorted(roles(nodes)) == ["master"] * 3 + ["slave"] * 3
+        assert {len(node.call("CLUSTER", "NODES").splitlines()) for node in nodes} == {6}
+        assert nodes[2].call("GET", "a") == ("cached" if stays else None)
     finally:
         made.stop(say=lambda text: None)
 
