@@ -3,10 +3,9 @@ import argparse
 import os
 import signal
 import sys
-from pathlib import Path
 
-from arguments import Parser, host_names
-from cluster import cockroach
+from arguments import Parser, host_names, not_empty, path
+from cluster import backup, cockroach, dumps
 from cluster.cluster import SQL_STORES, Cluster, StartFailed
 from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low, require_free
 from cluster.progress import Progress
@@ -32,7 +31,7 @@ def base(text):
 
 
 def parse(arguments):
-    data = {"type": Path, "default": default_data(), "metavar": "DIR",
+    data = {"type": path, "default": default_data(), "metavar": "DIR",
             "help": "directory for all files (default %(default)s)"}
     parser = Parser(prog="cluster")
     actions = parser.add_subparsers(dest="action", required=True)
@@ -49,6 +48,7 @@ def parse(arguments):
                "  ./start.sh --cluster --status                 processes, memory and health\n"
                "  ./start.sh --cluster --port 9000 --apis 5\n"
                "  ./start.sh --cluster --only redis,rabbitmq    some tiers, or components by name (redis-3)\n"
+               "  ./start.sh --cluster --backup monday.dump     while it runs; --restore monday.dump goes back to it\n"
                "  ./stop.sh                                     stops it; see ./stop.sh --help\n"
                "docs/cluster.md has the details.")
     start.add_argument("--data", **data)
@@ -65,12 +65,16 @@ def parse(arguments):
     start.add_argument("--queue-when", choices=("always", "slow"),
                        help="when writes go through RabbitMQ: always (the default), or only while the SQL store is slow\n"
                             "or unavailable, which needs less CPU time")
-    start.add_argument("--only", metavar="LIST", help="only these tiers or components, separated by commas")
+    start.add_argument("--only", type=not_empty, metavar="LIST", help="only these tiers or components, separated by commas")
     start.add_argument("--check-options", action="store_true", help=argparse.SUPPRESS)  # for start.sh, before it builds
-    start.add_argument("--rolling-restart", action="store_true",
+    other = start.add_mutually_exclusive_group()
+    other.add_argument("--backup", type=path, metavar="FILE", help="write the data of a running cluster to a new file, and check it")
+    other.add_argument("--restore", type=path, metavar="FILE",
+                       help="check this backup, replace the data with it, and start the cluster. The earlier data is kept")
+    other.add_argument("--rolling-restart", action="store_true",
                        help="restart the workers and API processes of a running cluster one by one, with the new program\n"
                             "and without a failed request")
-    start.add_argument("--status", action="store_true",
+    other.add_argument("--status", action="store_true",
                        help="show the state and start nothing; exit code 1 if a component is not healthy")
 
     stop = actions.add_parser(
@@ -99,6 +103,10 @@ def start(options):
         return 0 if print_status(cluster.select(names)) else 1
     if options.rolling_restart:
         return restart(options)
+    if options.only and (options.backup or options.restore):
+        return fail("--backup and --restore concern the whole cluster; leave out --only.")
+    if options.backup:
+        return back_up(options)
     cluster = Cluster.make(options.data, port=options.port, port_base=options.port_base, apis=options.apis,
                            workers=options.workers, hosts=options.hosts, sql=options.sql, queue_when=options.queue_when)
     wanted = {part.name for part in cluster.select(names)}
@@ -107,6 +115,10 @@ def start(options):
     before = Cluster.load(options.data)
     if before is None:  # later, the cluster's own processes may have the ports
         require_free({port: what for part in cluster.select(names) for port, what in part.listens().items()})
+    if options.restore:
+        server = backup.any_server(cluster)
+        if not options.check_options:  # PostgreSQL's programs may not be installed yet
+            dumps.check(server, options.restore.absolute())
     if options.check_options:
         return 0
     if cluster.settings.ports.base + SPAN > ephemeral_low():
@@ -121,6 +133,10 @@ def start(options):
     if whole:
         first.attempt()
     try:
+        if options.restore:
+            backup.restore(cluster, options.restore.absolute(), tell)
+            if first.needs_check():
+                first.stores_writes()
         with Progress(progress_rows(cluster, wanted)) as progress:
             cluster.start(*names, notify=progress)
         if whole:
@@ -132,6 +148,18 @@ def start(options):
         explain_check(failed, cluster)
         return offer_patroni(cluster)
     print_welcome(cluster)
+    return 0
+
+
+def tell(text):
+    print(text, flush=True)
+
+
+def back_up(options):
+    cluster = Cluster.load(options.data)
+    if cluster is None:
+        return fail(f"no cluster was ever started in {options.data}")
+    backup.back_up(cluster, options.backup.absolute(), tell)
     return 0
 
 

@@ -2,37 +2,15 @@
 
 It is no fault of the campaign, because it undoes acknowledged writes. The checker could then no longer promise that none is lost.
 """
-import os
-import subprocess
 import uuid
 
 import pytest
 
-from cluster.component import program
-from cluster.ports import LOOPBACK
-from cluster.postgres import DATABASE
 from support.client import Client
+from support.guide import Shell, guide
 from support.watching import EventStream
 
 CHANGES = 8
-
-
-def on_database(cluster, name, *options):
-    """pg_dump or pg_restore."""
-    server = cluster.cluster.components["postgres"]
-    password = cluster.cluster.settings.secret("postgres-operator")
-    command = [program(name, package="postgresql-client"), "-h", LOOPBACK, "-p", str(server.port), "-U", "operator", *options]
-    subprocess.run(command, check=True, timeout=120, env={**os.environ, "PGPASSWORD": password})
-
-
-def restore(cluster, dump):
-    cluster.cluster.stop("api", "worker", say=lambda text: None)
-    on_database(cluster, "pg_restore", "--clean", "--if-exists", f"--dbname={DATABASE}", str(dump))
-    for part in cluster.cluster.select(["redis"]):
-        if part.call("ROLE")[0] in (b"master", "master"):
-            part.call("FLUSHALL")
-    cluster.cluster.start("worker")
-    cluster.cluster.start("api")
 
 
 def write(client, prefix, name):
@@ -78,12 +56,12 @@ def test_a_watcher_of_undone_changes_is_told(cluster, client, tmp_path):
     prefix = f"restore-{uuid.uuid4().hex}"
     stream = watch(cluster, prefix)
     kept = ids_of(stream, write(client, prefix, "kept"))
-    dump = tmp_path / "armazem.dump"
-    on_database(cluster, "pg_dump", "--format=custom", f"--file={dump}", DATABASE)
+    shell = Shell(tmp_path, cluster.cluster.settings)
+    shell.succeeds(guide("./start.sh --cluster --backup monday"))
     undone = ids_of(stream, write(client, prefix, "undone"))
     stream.close()
     client.close()
-    restore(cluster, dump)
+    shell.succeeds(guide("./start.sh --cluster --restore monday"))
     assert client.get(f"{prefix}/undone-0", {"Cache-Control": "no-cache"}).status == 404, "the dump is older than this key"
 
     after = write(client, prefix, "after")

@@ -1,0 +1,156 @@
+"""./start.sh --cluster --backup and --restore.
+
+A restore fills a second database while the service runs. Only when that one has proved whole do the two swap their
+names, in one transaction. So an error or an interruption at any moment leaves either the old data or the new.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import subprocess
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from cluster import dumps
+from cluster.armazem import MIGRATE_SECONDS, binary
+from cluster.cluster import Cluster
+from cluster.component import base_environment
+from cluster.postgres import DATABASE, Postgres, PostgresTier
+from cluster.rabbitmq import RabbitMQ
+from cluster.waiting import TimedOut, until
+
+Say = Callable[[str], None]
+STAGING = f"{DATABASE}_restoring"
+DEAD_LETTERS = "store-events.dead"
+DRAIN_SECONDS = 300
+PRIMARY_SECONDS = 60
+
+
+def store_of(cluster: Cluster) -> PostgresTier:
+    tier = cluster.tiers["sql"]
+    if not isinstance(tier, PostgresTier):
+        raise ValueError("--backup and --restore need PostgreSQL; docs/operations.md has the commands for CockroachDB.")
+    return tier
+
+
+def any_server(cluster: Cluster) -> Postgres:
+    """For its programs; it need not run."""
+    return next(part for part in store_of(cluster).components if isinstance(part, Postgres))
+
+
+def primary(cluster: Cluster) -> Postgres:
+    if not any(isinstance(part, Postgres) and part.running() for part in cluster.tiers["sql"].components):
+        raise RuntimeError("PostgreSQL is not running; start the cluster first.")
+    try:
+        return until(store_of(cluster).primary, PRIMARY_SECONDS, "a primary of PostgreSQL")
+    except TimedOut as late:
+        raise RuntimeError(f"{late}; see ./start.sh --cluster --status.") from None
+
+
+def queued(cluster: Cluster) -> dict[str, int] | None:
+    """Messages in each queue, with those that workers hold. None if no broker can tell."""
+    for node in cluster.tiers["rabbitmq"].components:
+        if isinstance(node, RabbitMQ) and node.takes_part():
+            with contextlib.suppress(OSError, ValueError, KeyError, http.client.HTTPException):
+                return {queue["name"]: queue["messages"] for queue in node.api("GET", "/queues/armazem")}
+    return None
+
+
+def wait_for_empty_queue(cluster: Cluster, say: Say) -> None:
+    """The broker counts every 5 s, so an empty queue must be seen for longer than that."""
+    if not any(part.running() for part in cluster.tiers["worker"].components):
+        raise RuntimeError(
+            "no API and no worker runs, so the backup could lack writes that are still in the queue; "
+            "start the workers with --only worker."
+        )
+    say("No API runs. Waiting until the workers have emptied the queue …")
+    last_seen_busy = time.monotonic()
+
+    def stays_empty() -> bool:
+        nonlocal last_seen_busy
+        counts = queued(cluster)
+        if counts is None or any(count for name, count in counts.items() if name != DEAD_LETTERS):
+            last_seen_busy = time.monotonic()
+        return time.monotonic() - last_seen_busy > 11
+
+    try:
+        until(stays_empty, DRAIN_SECONDS, "an empty queue", every=0.5)
+    except TimedOut as late:
+        raise RuntimeError(f"no backup was written: {late}; see ./start.sh --cluster --status.") from None
+    say("The queue is empty.")
+
+
+def back_up(cluster: Cluster, file: Path, say: Say) -> None:
+    store_of(cluster)
+    dumps.require_new(file)
+    server = primary(cluster)
+    if not any(part.running() for part in cluster.tiers["api"].components):
+        wait_for_empty_queue(cluster, say)
+    dumps.write(server, file)
+    say(f"Wrote and checked {file} ({file.stat().st_size:,} bytes).")
+    counts = queued(cluster) or {}
+    if dead := counts.pop(DEAD_LETTERS, 0):
+        say(f"It does not have the dead letters ({dead}); 'armazem deadletters' shows and replays them.")
+    if waiting := sum(counts.values()):
+        say(f"It does not have the writes that wait in the queue (about {waiting} messages).")
+
+
+def fault_of_staging(cluster: Cluster, server: Postgres) -> str | None:
+    """`armazem migrate` upgrades an older schema, and refuses a newer one."""
+    for table in dumps.TABLES:
+        keys = server.sql(f"SELECT 1 FROM pg_index WHERE indisprimary AND indrelid = to_regclass('{table}')", STAGING)
+        if not keys.strip():
+            return f"its table {table} has no primary key"
+    if not server.sql("SELECT 1 FROM armazem_meta WHERE name = 'schema'", STAGING).strip():
+        return "it does not name its schema"
+    store = store_of(cluster).url(through=server.port).removesuffix(DATABASE) + STAGING
+    try:
+        done = subprocess.run(
+            [binary(), "migrate", "--log-format", "text", "--log-level", "error"],
+            env={**base_environment(), "ARMAZEM_STORE": store},
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            timeout=MIGRATE_SECONDS,
+            check=False,
+        )
+    except subprocess.TimeoutExpired:
+        return f"armazem migrate did not end within {MIGRATE_SECONDS} s"
+    return f"armazem migrate refuses it: {done.stdout.strip()}" if done.returncode else None
+
+
+def fill_staging(cluster: Cluster, server: Postgres, file: Path) -> None:
+    drop = f"DROP DATABASE IF EXISTS {STAGING} WITH (FORCE);"
+    server.sql(f"{drop} CREATE DATABASE {STAGING} OWNER armazem; REVOKE CONNECT ON DATABASE {STAGING} FROM PUBLIC;")
+    options = ["--single-transaction", "--no-owner", "--no-privileges", "--no-comments", "--no-tablespaces"]
+    done = dumps.run(server, "pg_restore", *options, f"--dbname={STAGING}", str(file))
+    if fault := dumps.complaint_of(done) if done.returncode else fault_of_staging(cluster, server):
+        with contextlib.suppress(RuntimeError):  # The server may be the cause. The next restore drops it, too.
+            server.sql(drop)
+        raise dumps.BadDump(file, fault)
+
+
+def swap(server: Postgres, kept_as: str) -> None:
+    server.sql(
+        f"SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname IN ('{DATABASE}', '{STAGING}');"
+        f"BEGIN; ALTER DATABASE {DATABASE} RENAME TO {kept_as}; ALTER DATABASE {STAGING} RENAME TO {DATABASE}; COMMIT;"
+    )
+
+
+def restore(cluster: Cluster, file: Path, say: Say) -> None:
+    """The caller has checked the file, and starts the cluster afterwards."""
+    with cluster.locked():
+        cluster.start("sql")
+        say(f"Loading {file} into a second database …")
+        fill_staging(cluster, primary(cluster), file)
+        say("It is whole. Stopping the APIs, the workers and the cache …")
+        # Redis keeps nothing on disk, so it returns without the values that the store no longer has. Watches end with
+        # their API. When they resume, the change log tells whether they have seen changes that are now undone.
+        cluster.stop("api", "worker", "redis", say=say)
+        kept_as = time.strftime(f"{DATABASE}_before_%Y%m%d_%H%M%S", time.gmtime())
+        swap(primary(cluster), kept_as)
+    say(f"Restored. Writes that wait in the queue are applied on top. The earlier data is in the database {kept_as}.")
+    say(f"When you no longer need it, run this as 'operator' (docs/cluster.md#users): DROP DATABASE {kept_as};")
