@@ -39,7 +39,7 @@ web, cli, clients, scripts and compatibility, a few rounds of kill -9, and a sho
   distributions ./start.sh in a newly installed Debian 12 and 13; not part of ci
   packages      the Debian package in a newly installed Debian 12 and 13; not part of ci
   faults        one random fault after another on a whole cluster; armazem-check judges what clients saw.
-                --minutes N (default 3), --seed S, --report FILE, --only WORD…, --list
+                --minutes N (default 3), --seed S, --report FILE, --only WORD…, --once, --list
   extras        http over TLS, the examples, the JMeter plan, tests that install packages, and the benchmarks compile
 
   fuzz          each libFuzzer target. --minutes N (default 1)
@@ -220,6 +220,8 @@ stage_current() {
     contract_tests
     through_nginx "HTTP contract on the current servers" tests/http
     pytests "the current servers lose each tier" release tests/e2e/test_tiers_away.py
+    stop_cluster
+    pytests "the current brokers lose their disks" release tests/cluster/test_lost_broker_disk.py
   fi
   stop_cluster
 }

@@ -30,7 +30,7 @@ docker_test_packages="python3 debootstrap binutils"
 # The load test with JMeter. JMeter itself comes from Maven Central (load/jmeter.sh). maven installs Java, too.
 load_packages="python3 maven wrk"
 # The fault campaign drops packets and uses its own namespaces.
-faults_packages="nftables iproute2 util-linux"
+faults_packages="nftables iproute2 util-linux libfaketime"
 
 # Debian 12's default Boost is too old, so we name a newer version. Later releases have a new enough default and no
 # boost1.81. Names of shared libraries contain versions; these are Debian 13's.

@@ -4,7 +4,7 @@ ends by proving recovery; in the end everything that was seen is judged by armaz
 
     python3 tests/faults/campaign.py --minutes 5 --seed 7
 
-Run by root it works in a network and mount namespace of its own, so that packets can be dropped and a small disk be filled.
+Run by root it works in a network and mount namespace of its own, so that packets can be dropped and disks be filled.
 """
 import argparse
 import contextlib
@@ -25,12 +25,13 @@ sys.path[:0] = [str(HERE.parent), str(HERE.parents[1] / "scripts")]
 from arguments import Parser  # noqa: E402 (the path comes first)
 from cluster import Cluster, StartFailed  # noqa: E402
 from faults.clients import Clients  # noqa: E402
-from faults import operator_kinds, postgres_kinds  # noqa: E402, F401 (add their kinds)
+from faults import clock_kinds, disk_kinds, operator_kinds, postgres_kinds  # noqa: E402, F401 (add their kinds)
 from faults.kinds import KINDS  # noqa: E402
 from faults.programs import program  # noqa: E402
 from faults.proxies import Proxies  # noqa: E402
 from faults.recovery import Recovery, patience  # noqa: E402
 from faults.report import Report  # noqa: E402
+from support import disks  # noqa: E402
 from support.cluster_view import ClusterView  # noqa: E402
 from support.scratch import scratch_directory  # noqa: E402
 from support.wait import SCALE, until  # noqa: E402
@@ -39,7 +40,6 @@ CACHE_TTL_SECONDS = 10
 RECOVERY_SECONDS = 90   # writes and reads of all kinds succeed again within this
 WHOLE_SECONDS = 400     # every part says that it is well again; a broker on a busy machine takes minutes to start
 THROUGHPUT_SHARE = 0.1  # of the wanted rate, before each fault
-SMALL_DISK = "1500m"    # for PostgreSQL: its log may grow to 1 GB
 INSIDE = "--inside"
 
 
@@ -61,20 +61,25 @@ class Campaign:
         nginx.uses_sockets = arguments.seed % 2 == 0
         self.recovery = Recovery(self.cluster)
         self.report = Report(arguments)
-        self.small_disk = self._mount_small_disk()
+        self.own_disks = list(self.cluster.components.values()) if arguments.inside else []
+        for part in self.own_disks:
+            disks.mount(part)
         self.no_packet_filter = packet_filter_missing()
         if not self.no_packet_filter:
             postgres_kinds.tell_apart(self.cluster.tiers["sql"].servers)
         self.calm = []       # (begin, end) of the times in which everything was well
         self.dead_seen = 0   # dead letters so far
 
-    def _mount_small_disk(self):
-        if not self.arguments.inside:
-            return None
-        path = self.cluster.settings.data / "postgres-1"
-        path.mkdir(parents=True)
-        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={SMALL_DISK}", "tmpfs", str(path)], check=True)
-        return path
+    @contextlib.contextmanager
+    def outage(self, cause):
+        """Reports the time from now until the block has ended and clients are served again, with nothing repaired."""
+        begun = time.monotonic()
+        yield
+        self.wait_until_served()
+        self.report.outage(cause, time.monotonic() - begun)
+
+    def wait_until_served(self):
+        self.recovery.wait(RECOVERY_SECONDS)
 
     @staticmethod
     def pause(seconds):
@@ -114,6 +119,13 @@ class Campaign:
                 self.report.skip(kind.name, reason)
             elif not self.arguments.only or any(word in kind.name for word in self.arguments.only):
                 possible.append(kind)
+        last = [kind for kind in possible if kind.last]
+        if len(last) < len(possible):
+            yield from self._turns([kind for kind in possible if not kind.last])
+        if not self.short or self.arguments.only or self.arguments.once:
+            yield from last
+
+    def _turns(self, possible):
         first = [kind for kind in possible if kind.quick]
         self.random.shuffle(first)
         rest = [kind for kind in possible if not kind.quick]
@@ -124,6 +136,11 @@ class Campaign:
             order = self.random.sample(possible, len(possible))
             if turn == 0 and self.short:
                 order = first + self.random.sample(rest, len(rest))
+            elif turn == 0:
+                order.sort(key=lambda kind: not kind.early)
+            if self.arguments.once:
+                yield from order
+                return
             for kind in order:
                 late = time.monotonic() >= end
                 if late and not (self.short and turn == 0 and kind.quick and time.monotonic() < hard_end):
@@ -181,8 +198,6 @@ class Campaign:
             self.proxies.command(name, "calm")
         if not self.no_packet_filter:
             subprocess.run(["nft", "flush", "ruleset"], check=False)  # of our own network namespace
-        if self.small_disk:
-            (self.small_disk / "filler").unlink(missing_ok=True)
 
     def _enough_answers(self):
         """Answers per second, when they are as many as a run without them must have."""
@@ -271,6 +286,7 @@ def parse_arguments():
     parser.add_argument("--report", type=Path, help="where to write the table; FILE.jsonl beside it has a line per fault")
     parser.add_argument("--keep", type=Path, help="where to keep histories and logs when something is wrong")
     parser.add_argument("--only", nargs="*", help="kinds of faults whose name contains one of these words")
+    parser.add_argument("--once", action="store_true", help="each kind once, however long that takes")
     parser.add_argument("--list", action="store_true", help="print the kinds of faults")
     parser.add_argument(INSIDE, action="store_true", help=argparse.SUPPRESS)
     return parser.parse_args()
@@ -313,8 +329,8 @@ def main():
             if not good:
                 keep(directory, arguments)
             campaign.cluster.stop(say=lambda text: None)
-            if campaign.small_disk:
-                subprocess.run(["umount", "--lazy", str(campaign.small_disk)], check=False)
+            for part in campaign.own_disks:
+                disks.unmount(part)
     return 0 if good else 1
 
 

@@ -2,6 +2,7 @@
 
 A kind is a function of (campaign, random) that breaks something, yields what exactly it broke, and heals it when it is
 resumed. The campaign waits in between. `quick` kinds take seconds and are what a short run is sure to include.
+A long run begins with the `early` ones, and ends with the `last` ones, whose effect outlasts them.
 """
 import contextlib
 import json
@@ -9,22 +10,22 @@ import os
 import resource
 import subprocess
 import time
-from pathlib import Path
 
 KINDS = {}
 
 
-def kind(name, quick=True, needs=None):
+def kind(name, quick=True, needs=None, early=False, last=False):
     """Registers a kind; `needs(campaign)` says why it is not possible here, or None."""
     def add(function):
-        KINDS[name] = Kind(name, contextlib.contextmanager(function), quick, needs)
+        KINDS[name] = Kind(name, contextlib.contextmanager(function), quick, needs, early, last)
         return function
     return add
 
 
 class Kind:
-    def __init__(self, name, broken, quick, needs):
+    def __init__(self, name, broken, quick, needs, early, last):
         self.name, self.broken, self.quick, self.needs = name, broken, quick, needs
+        self.early, self.last = early, last
         # The queue takes the writes meanwhile.
         self.only_sql = "PostgreSQL" in name or "etcd" in name
 
@@ -180,22 +181,6 @@ def disk_alarm(campaign, random):
     name = rabbitmqctl(campaign, "set_disk_free_limit", "100000GB")
     yield name, random.uniform(2, 5)
     rabbitmqctl(campaign, "set_disk_free_limit", "200MB")
-
-
-def no_small_disk(campaign):
-    return None if campaign.small_disk else "a small disk for PostgreSQL needs root and a mount namespace"
-
-
-@kind("PostgreSQL: disk full", quick=False, needs=no_small_disk)
-def disk_full(campaign, random):
-    filler = Path(campaign.small_disk) / "filler"
-    with open(filler, "wb") as file, contextlib.suppress(OSError):
-        while True:
-            file.write(b"x" * (1 << 20))
-            file.flush()
-    yield f"{filler.stat().st_size >> 20} MiB of filler", random.uniform(2, 5)
-    filler.unlink()
-    campaign.cluster.start("postgres")
 
 
 def add_descriptor_kind(tier):

@@ -65,21 +65,22 @@ def wait_until_replaced(campaign, old):
     until(lambda: getattr(sql.primary(), "name", old) != old, REPLACED_SECONDS, f"another primary than {old}")
 
 
-def add_lost_kind(name, replaced_first):
-    """The recovery time begins when the primary is lost, or when it returns."""
-    @kind(f"PostgreSQL: {name}", quick=False)
+def add_lost_kind(name, outage, with_guard):
+    """The recovery time of the table begins when the old primary returns."""
+    @kind(f"PostgreSQL: {name}", quick=False, early=True)
     def lost(campaign, random):
         old = primary(campaign)
-        campaign.cluster.kill(old)
-        if replaced_first:
+        if with_guard:
+            campaign.cluster.components[old].guard.kill()
+        with campaign.outage(outage):
+            campaign.cluster.kill(old)
             wait_until_replaced(campaign, old)
         yield old, 0
-        wait_until_replaced(campaign, old)
         campaign.cluster.start(old)
 
 
-add_lost_kind("the primary is lost", False)
-add_lost_kind("the old primary returns", True)
+add_lost_kind("the primary is lost", "the primary's processes are killed", False)
+add_lost_kind("the primary's machine is lost", "the primary's machine is lost", True)
 
 
 @kind("PostgreSQL: switchover", quick=False)

@@ -12,6 +12,7 @@ class Report:
         self.faults = []
         self.failures = []
         self.skipped = {}
+        self.outages = {}
         self.counts, self.keys = {}, 0
         self.crowd = self.meetings = self.verdict = ""
         self.lines = open(f"{arguments.report}.jsonl", "w") if arguments.report else None
@@ -27,6 +28,15 @@ class Report:
         record["failed"] = f"{type(error).__name__}: {error}"
         self.failures.append(dict(record))  # it may fail again
         print(f"  FAILED: {record['failed']}", flush=True)
+
+    def outage(self, cause, seconds):
+        self.outages.setdefault(cause, []).append(seconds)
+
+    def outage_table(self):
+        rows = ["| from this moment until clients are served again | times | p50 (s) | max (s) |", "| --- | --- | --- | --- |"]
+        rows += [f"| {cause} | {len(times)} | {statistics.median(times):.1f} | {max(times):.1f} |"
+                 for cause, times in sorted(self.outages.items())]
+        return "\n".join(rows)
 
     def begin(self, record):
         print(f"{record['at']:7.1f} s  {record['kind']} (before: {record['operations_per_second']} answers/s)", end="",
@@ -61,6 +71,8 @@ class Report:
 
     def write(self):
         text = f"{self.summary()}\n\n{self.table()}\n"
+        if self.outages:
+            text += f"\n{self.outage_table()}\n"
         for record in self.failures:
             text += f"\nFAILED: {record['kind']} at {record['at']} s: {record['failed']}\n"
         for kind, reason in self.skipped.items():

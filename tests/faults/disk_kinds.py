@@ -1,0 +1,56 @@
+"""Faults of disks: each kind of node with a full disk, and returning with an empty one."""
+
+from faults.kinds import kind, one_of, rabbitmq_node, redis_of_role
+from faults.postgres_kinds import etcd_leader, primary, standby, wait_until_replaced
+from support import disks
+
+# All but the primary, which has its own kind for a full disk.
+NODES = {
+    "PostgreSQL standby": standby,
+    "etcd leader": etcd_leader,
+    "RabbitMQ node": rabbitmq_node,
+    "Redis primary": redis_of_role("master"),
+    "API": one_of("api"),
+    "worker": one_of("worker"),
+    "HAProxy": one_of("haproxy"),
+    "NGINX": one_of("nginx"),
+}
+# They write all the time, but need a while to reach the end of the files that they have.
+WRITERS = ("PostgreSQL standby", "etcd leader", "RabbitMQ node")
+
+
+def no_disks(campaign):
+    return None if campaign.own_disks else "a disk for each node needs root and a mount namespace"
+
+
+@kind("disk full: PostgreSQL primary", quick=False, needs=no_disks, early=True)
+def primary_full(campaign, random):
+    old = primary(campaign)
+    with disks.full(campaign.cluster.components[old]), campaign.outage("the primary's disk is full"):
+        wait_until_replaced(campaign, old)
+    yield old, 0
+
+
+def add_full_kind(title, choose):
+    @kind(f"disk full: {title}", quick=False, needs=no_disks, early=True)
+    def full(campaign, random):
+        name = choose(campaign, random)
+        seconds = random.uniform(8, 12) if title in WRITERS else random.uniform(1, 3)
+        with disks.full(campaign.cluster.components[name]):
+            yield f"{name} {seconds:.1f} s", seconds
+        campaign.cluster.start(name)
+
+
+def add_empty_kind(title, choose):
+    @kind(f"empty disk: {title}", quick=False, early=True)
+    def empty(campaign, random):
+        name = choose(campaign, random)
+        disks.lose(campaign.cluster.components[name])
+        yield name, random.uniform(0, 3)
+        campaign.cluster.start(name)
+
+
+for each in NODES.items():
+    add_full_kind(*each)
+for each in {"PostgreSQL primary": primary, **NODES}.items():
+    add_empty_kind(*each)
