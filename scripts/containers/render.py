@@ -35,13 +35,13 @@ def render(deployment):
     {"postgres": _postgres, "patroni": _patroni, "cockroach": _cockroach}[deployment.choices.store](deployment)
     for name in "postgres-operator", "etcd":
         deployment.secret(name)  # Compose requires the files of all secrets
-    _own(deployment, ["config", "secrets", "cockroach", *deployment.services()])
+    _own(deployment)
 
 
 def render_brokers(deployment):
     """After a start. From now on, a broker that Docker restarts with an empty disk joins the others."""
     _brokers(deployment)
-    _own(deployment, ["config"])
+    _own(deployment)
 
 
 def _config(deployment, service):
@@ -189,12 +189,12 @@ def _cockroach(deployment):
     write_private(_config(deployment, "cockroach") / "roles.sql", roles(deployment))
 
 
-def _own(deployment, names):
+def _own(deployment):
     """If root starts the system, its containers run as another user, who must be able to read these files."""
     if os.geteuid() != 0:
         return
     user, group = deployment.user()
-    for name in names:
+    for name in ("config", "secrets", "cockroach", *deployment.services()):
         top = deployment.data / name
         if not top.exists():
             continue
