@@ -1,4 +1,5 @@
-# Arrows point one way: core <- async <- io; core, async <- ports <- service <- http, worker; adapters see ports; app sees all.
+# Arrows point one way: core <- async <- io; core, async <- ports <- service <- http, worker;
+# io <- access <- server, monitoring <- http; adapters see ports; app sees all.
 add_subdirectory(core)
 add_subdirectory(async)
 add_subdirectory(io)
@@ -6,6 +7,10 @@ add_subdirectory(ports)
 add_subdirectory(adapters)
 add_subdirectory(service)
 add_subdirectory(worker)
+add_subdirectory(access)
+add_subdirectory(server)
+add_subdirectory(client)
+add_subdirectory(monitoring)
 add_subdirectory(http)
 add_subdirectory(cli)
 add_subdirectory(app)

@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "http/client/http_client.h"
+#include "client/http_client.h"
 #include "load/options.h"
 
 namespace armazem::bench {

@@ -10,7 +10,7 @@
 #include <string>
 #include <unordered_map>
 
-#include "http/client/http_client.h"
+#include "client/http_client.h"
 #include "core/version.h"
 #include "load/options.h"
 #include "load/random.h"

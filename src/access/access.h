@@ -1,7 +1,7 @@
 // What is checked before every request: how often a client may ask, whose API key it sends, and what that key may do.
 //
-// The router calls `admit` before it looks at anything but the path. Handlers call `check` once the key of the
-// store, or the prefix of a list, is known, and before cache, queue or store are touched. Without API keys every
+// A protocol counts a request and authenticates its key before it looks at anything else. It calls `check` once the key
+// of the store, or the prefix of a list, is known, and before cache, queue or store are touched. Without API keys every
 // request is allowed, and only the rates count.
 //
 // Wrong keys from an address never block a right one: 256 bits cannot be guessed, and behind a proxy all clients have
@@ -16,16 +16,17 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
+#include "access/addresses.h"
+#include "access/key_ring.h"
 #include "core/metrics.h"
 #include "core/mutex.h"
 #include "core/time.h"
-#include "http/access/key_ring.h"
-#include "http/protocol/message.h"
-#include "http/protocol/problem.h"
 
 namespace armazem {
 
@@ -73,49 +74,75 @@ class RateLimiter {
   std::vector<Set> sets_;  // empty when there is no limit
 };
 
-namespace http {
-
 struct AccessOptions {
   Rate per_address;  // requests of any kind but health checks
   Rate per_key;  // requests with that API key
   Rate bad_keys;  // per address: requests with an invalid API key
 };
 
+// Who asks. The views must be valid during a call.
+struct Caller {
+  PeerAddress address{};
+  const ApiKey* key = nullptr;  // nullptr: none was asked for, and every right is given
+  MonotonicTime now{};
+  // For the log. They must hold neither keys nor values.
+  std::string_view method = {};
+  std::string_view route = {};
+  std::string_view request_id = {};  // as the client gave it. If it is none, a line of the log gets a new one
+};
+
+// Why a caller is refused. It has been counted and logged.
+struct Denial {
+  enum class Kind : std::uint8_t { no_key, bad_key, bad_keys_rate, forbidden, address_rate, key_rate };
+  Kind kind;
+  std::string detail;  // for the client
+  std::chrono::nanoseconds wait{0};  // of the rates: until the caller may ask again
+  std::string request_id = {};  // of the line in the log, if there is one
+};
+
+// Whom the limits count a request for: its API key or, without one, its address.
+using ClientId = RateLimiter::Subject;
+[[nodiscard]] ClientId client_of(const Caller& caller) noexcept;
+
 class Access {
  public:
+  using Authenticated = tl::expected<std::shared_ptr<const ApiKey>, Denial>;
+
   // `keys` is nullptr when there are none. Both must outlive this.
   Access(const KeyRing* keys, const AccessOptions& options, const TimeSource& time);
 
-  // By path, method and headers alone; fills request.identity. The route must be set.
-  std::optional<Problem> admit(Request& request);
   [[nodiscard]] bool needs_keys() const noexcept { return keys_ != nullptr; }
 
-  // ---- For handlers. While keys are off, all is allowed.
+  // Counts requests against the rate of the address, then against that of the key, if the caller has one. `counted` of
+  // them were counted before.
+  [[nodiscard]] std::optional<Denial> count(const Caller& caller, std::size_t requests = 1, std::size_t counted = 0);
 
-  // nullopt when the request may do that with this key, or with all keys that have this prefix.
-  [[nodiscard]] static std::optional<Problem> check(const Request& request, Right right,
-                                                    std::string_view key_or_prefix);
-  // For a request whose body will name the key: nullopt when it may do that with some key.
-  [[nodiscard]] static std::optional<Problem> check_somewhere(const Request& request, Right right);
-  // nullopt when a batch of that many operations may be done now. Each counts as a request; `admit` counted the first.
-  [[nodiscard]] static std::optional<Problem> check_rate(const Request& request, std::size_t operations);
-  static void log_admin_operation(const Request& request, std::string_view operation);
-  // For long answers, now and then: false when the key has been revoked, has expired, or may do less now.
-  [[nodiscard]] static bool still_allowed(const Identity& identity, Right right, std::string_view key_or_prefix);
+  // nullopt when the caller may do that with this key, or with all keys that have this prefix.
+  [[nodiscard]] std::optional<Denial> check(const Caller& caller, Right right, std::string_view key_or_prefix);
+  // nullopt when it may do that with some key.
+  [[nodiscard]] std::optional<Denial> check_somewhere(const Caller& caller, Right right);
+  void log_admin_operation(const Caller& caller, std::string_view operation);
+
+  // ---- Only if `needs_keys`
+
+  // The key for `id.secret`. A right one counts as a request of that key, a wrong one against the address's limit on
+  // wrong keys. `if_malformed` is the detail for a text of another form.
+  [[nodiscard]] Authenticated authenticate(const Caller& caller, std::string_view text, std::string_view if_malformed);
+  // For a caller that needs a key and has sent none.
+  [[nodiscard]] Denial deny_without_key(const Caller& caller, std::string detail);
+  // Whether `id.secret` has a right of the whole server. Nothing is counted or logged.
+  [[nodiscard]] bool would_allow(std::string_view text, Right right) const;
+  // The same key as it is now; nullptr when it was revoked, removed or replaced, or has expired.
+  [[nodiscard]] std::shared_ptr<const ApiKey> renew(const ApiKey& key) const;
 
  private:
-  enum class Denial : std::uint8_t { no_key, bad_key, bad_keys_rate, forbidden, address_rate, key_rate };
-
-  std::optional<Problem> authenticate(Request& request);
-  [[nodiscard]] bool may_see_details(const Request& request) const;
-  void log_first_use(const Request& request);
-  // For the API key with this id or, without one, for the address. `counted` of the requests were counted before.
-  std::optional<Problem> count(const Request& request, std::string_view id, std::size_t requests, std::size_t counted);
-  Problem forbid(const Request& request, Right right);
-  Problem refuse_key(const Request& request, std::string_view id, std::string detail);
-  // Counts and logs. `id`, of the API key, may be empty. Returns the problem, with the request id of the log's line.
-  Problem deny(const Request& request, Denial denial, std::string_view id, Problem problem,
-               std::string_view right = {});
+  void log_first_use(const Caller& caller, std::string_view id);
+  std::optional<Denial> count_for_key(const Caller& caller, std::string_view id, std::size_t requests,
+                                      std::size_t counted);
+  Denial forbid(const Caller& caller, Right right);
+  Denial refuse_key(const Caller& caller, std::string_view id, std::string detail);
+  // Counts and logs. `id`, of the API key, may be empty. Returns the denial, with the request id of the log's line.
+  Denial deny(const Caller& caller, std::string_view id, Denial denial, std::string_view right = {});
   [[nodiscard]] bool may_log(RateLimiter& lines, const RateLimiter::Subject& subject, MonotonicTime now);
 
   const KeyRing* const keys_;
@@ -131,8 +158,4 @@ class Access {
                     "Log lines about access left out, because one client caused too many."};
 };
 
-// Which client the limits count this request for: its API key or, without one, its address.
-[[nodiscard]] RateLimiter::Subject client_of(const Request& request) noexcept;
-
-}  // namespace http
 }  // namespace armazem

@@ -1,4 +1,4 @@
-#include "http/access/addresses.h"
+#include "access/addresses.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -7,7 +7,8 @@
 #include <algorithm>
 #include <cstring>
 
-#include "http/protocol/field_values.h"
+#include "core/ascii.h"
+#include "core/text.h"
 
 namespace armazem {
 namespace {
@@ -30,7 +31,7 @@ std::string_view take_last(std::string_view& list) noexcept {
   const auto comma = list.rfind(',');
   const std::string_view last = comma == list.npos ? list : list.substr(comma + 1);
   list = comma == list.npos ? std::string_view() : list.substr(0, comma);
-  return http::trim(last);
+  return trim(last);
 }
 
 // Some proxies add the client's port: "192.0.2.7:4711", "[2001:db8::7]:4711".
@@ -111,8 +112,6 @@ PeerAddress NetworkList::client_behind(const PeerAddress& peer, std::string_view
   return client;
 }
 
-namespace http {
-
 bool HostNames::contain(std::string_view host) const noexcept {
   if (host.starts_with('[')) return true;  // an IPv6 address
   // "store.example." is the same name, written to its end (RFC 1034, section 3.1).
@@ -133,5 +132,4 @@ bool is_host_name(std::string_view text) noexcept {
   return !text.empty() && text.size() <= 253 && text.find_first_not_of(allowed) == text.npos;
 }
 
-}  // namespace http
 }  // namespace armazem

@@ -45,8 +45,6 @@ class NetworkList {
   std::vector<Network> networks_;
 };
 
-namespace http {
-
 // The host names that a listener without API keys answers to.
 //
 // Any web site can make its own name lead to 127.0.0.1 (DNS rebinding). The browser then takes our answers for that
@@ -62,5 +60,4 @@ struct HostNames {
 // Letters, digits, '-', '_' and '.', at most 253 of them.
 [[nodiscard]] bool is_host_name(std::string_view text) noexcept;
 
-}  // namespace http
 }  // namespace armazem

@@ -1,4 +1,4 @@
-#include "http/access/addresses.h"
+#include "access/addresses.h"
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
@@ -85,12 +85,6 @@ TEST(NetworkList, BelievesOnlyItsProxies) {
   for (const auto* broken : {"[", "[]", ":", "[:80"}) EXPECT_EQ(proxies.client_behind(proxy, broken), proxy) << broken;
 }
 
-}  // namespace
-}  // namespace armazem
-
-namespace armazem::http {
-namespace {
-
 TEST(HostNames, AddressesAndLocalhostAreAlwaysKnown) {
   const HostNames hosts;
   for (const char* host : {"127.0.0.1", "127.0.0.1:8000", "192.0.2.7:80", "[::1]", "[::1]:8000", "localhost",
@@ -117,4 +111,4 @@ TEST(HostNames, NamesHaveNoPortAndNoScheme) {
 }
 
 }  // namespace
-}  // namespace armazem::http
+}  // namespace armazem

@@ -1,5 +1,5 @@
 // Keys: their text, their digests, and what a scope covers.
-#include "http/access/key_ring.h"
+#include "access/key_ring.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

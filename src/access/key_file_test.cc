@@ -1,5 +1,5 @@
 // The keys file: there and back, what is refused, and how it is replaced.
-#include "http/access/key_ring.h"
+#include "access/key_ring.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

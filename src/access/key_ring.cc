@@ -1,4 +1,4 @@
-#include "http/access/key_ring.h"
+#include "access/key_ring.h"
 
 #include <fcntl.h>
 #include <openssl/crypto.h>
@@ -23,10 +23,10 @@
 #include <utility>
 
 #include "core/assert.h"
+#include "core/calendar.h"
 #include "core/limits.h"
 #include "core/text.h"
 #include "core/time.h"
-#include "http/protocol/field_values.h"
 #include "io/log.h"
 #include "io/saved_text.h"
 
@@ -345,8 +345,8 @@ Result<std::shared_ptr<const ApiKey>> KeyRing::find(const KeyText& given, std::u
   const auto refuse = [](std::string why) { return fail(ErrorCode::invalid_argument, std::move(why)); };
   if (!same || found == all->end()) return refuse("there is no such API key");
   const ApiKey& key = *found->second;
-  if (key.revoked_at_ms) return refuse("this API key was revoked at " + http::rfc3339(*key.revoked_at_ms));
-  if (key.expired(now_ms)) return refuse("this API key expired at " + http::rfc3339(*key.expires_at_ms));
+  if (key.revoked_at_ms) return refuse("this API key was revoked at " + rfc3339(*key.revoked_at_ms));
+  if (key.expired(now_ms)) return refuse("this API key expired at " + rfc3339(*key.expires_at_ms));
   return found->second;
 }
 

@@ -1,5 +1,5 @@
 // The ring: who is known, and what a reload changes.
-#include "http/access/key_ring.h"
+#include "access/key_ring.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

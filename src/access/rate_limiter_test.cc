@@ -1,5 +1,5 @@
 // Token buckets: rate, burst, how long to wait, and the bound of the table.
-#include "http/access/access.h"
+#include "access/access.h"
 
 #include <gtest/gtest.h>
 

@@ -4,68 +4,30 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <atomic>
-#include <iomanip>
-#include <sstream>
 #include <thread>
 #include <utility>
 
+#include "access/access.h"
+#include "access/key_ring.h"
+#include "app/budgets.h"
+#include "app/credentials.h"
 #include "app/housekeeping.h"
+#include "app/ticker.h"
 #include "app/tiers.h"
 #include "async/scope.h"
-#include "http/access/access.h"
-#include "http/access/key_ring.h"
 #include "http/server/api.h"
 #include "http/server/metrics.h"
 #include "http/server/server.h"
 #include "io/build_info.h"
 #include "io/log.h"
+#include "monitoring/overview.h"
 #include "service/lister.h"
-#include "worker/worker.h"
 
 namespace armazem {
 namespace {
 
-// The memory for request bodies and answers of all clients. The largest value must fit in base64, for imports and
-// exports.
-http::Budgets request_budgets(const Settings& settings) {
-  const std::size_t largest = 2 * settings.value_bytes_max;
-  return {http::Budget::of_requests(settings.server.inflight_body_bytes_max, largest),
-          http::Budget::of_requests(settings.server.answer_bytes_max, largest)};
-}
-
-// nullptr without --tls-certificate.
-Result<std::unique_ptr<io::ServerCertificate>> open_certificate(const Settings& settings) {
-  if (settings.tls_certificate.empty()) return std::unique_ptr<io::ServerCertificate>();
-  auto opened = io::ServerCertificate::open(settings.tls_certificate, settings.tls_key);
-  if (!opened) return fail(std::move(opened.error()).with_context("--tls-certificate, --tls-key"));
-  return opened;
-}
-
-// nullptr without --keys.
-Result<std::unique_ptr<KeyRing>> open_keys(const Settings& settings) {
-  if (settings.keys_file.empty()) return std::unique_ptr<KeyRing>();
-  auto opened = KeyRing::open(settings.keys_file);
-  if (!opened) return fail(std::move(opened.error()).with_context("--keys"));
-  return opened;
-}
-
-// Reads the files again if they have changed, or always with `force`, and logs the result. They may be missing.
-void reload(Reloadable* files, std::string_view name, bool force) {
-  if (files == nullptr) return;
-  Result<bool> read = true;
-  if (!force) read = files->reload_if_changed();
-  else if (Result<void> done = files->reload(); !done) read = fail(std::move(done.error()));
-  if (!read) {
-    log::error(std::string(name) + ": cannot be used, so the old content stays in force",
-               {{"event", "access"}, {"reason", read.error().message}});
-  } else if (*read) {
-    log::info(std::string(name) + ": reloaded", {{"event", "access"}});
-  }
-}
-
-// ---- armazem serve
+constexpr std::size_t admin_connections_max = 256;  // enough for a browser and a few scrapers
 
 // What `armazem serve` consists of. Members are destroyed from the last to the first.
 struct ServerNode {
@@ -75,8 +37,8 @@ struct ServerNode {
   const io::ServerCertificate* const certificate;  // nullptr: plain HTTP
   const KeyRing* const keys;                       // nullptr: no API keys
 
-  const http::HostNames hosts{settings.hosts};
-  http::Access access{keys, settings.access, runtime.time};
+  const HostNames hosts{settings.hosts};
+  Access access{keys, settings.access, runtime.time};
   RandomOpIds ops = {};
   Applier applier{*tiers.store, tiers.cache.get(), runtime.time};
   GroupCommit group_commit{applier, *tiers.write_executor, runtime.time, settings.group_commit};
@@ -93,14 +55,21 @@ struct ServerNode {
   Housekeeping housekeeping{*tiers.store, runtime.time, settings};
   ChangeHub changes{*tiers.changes, runtime.loops[0], runtime.time, http::change_event, settings.changes};
 
-  http::Budgets budgets = request_budgets(settings);
+  // Shared by all listeners for values, so that one client has one share of every limit.
+  Clients clients{runtime.loops};
+  ConnectionBudget connections = connection_budget(settings, clients);
+  Budgets budgets = request_budgets(settings);
+  // Apart, so that an administrator is served when an address has used up its share.
+  Clients admin_clients{runtime.loops};
+  ConnectionBudget admin_connections{admin_clients, admin_connections_max, 0, settings.server.trusted_proxies};
+
   http::ServerMetrics metrics{settings.server.threads};
   http::ServerMetrics admin_metrics{settings.server.threads};  // separate: admin requests are not load of the service
-  http::SlowRequests slow_requests{settings.slow_log};
-  http::AdminHandlers admin_handlers{
-      health_checks(tiers), metrics,
-      [this](const http::Request& request, http::Response& response) { return overview.show(request, response); }};
-  http::Overview overview{settings.overview, admin_handlers, metrics, slow_requests, runtime.loops[0], runtime.time};
+  SlowRequests slow_requests{settings.slow_log};
+  const Exposition exposition{{[this](std::vector<LabelledMetric>& to) { http::report_requests(metrics, to); }}};
+  Health health{health_checks(tiers)};
+  Overview overview{settings.overview, health, exposition, slow_requests, runtime.loops[0], runtime.time};
+  http::AdminHandlers admin_handlers{health, exposition, &overview};
   Reading clock_lead{"armazem_clock_skew_seconds", "How far the hybrid clock is ahead of the wall clock.",
                      [this] { return static_cast<double>(runtime.clock.lead_ms()) / 1000; }};
 
@@ -120,14 +89,14 @@ struct ServerNode {
                  .clock = &runtime.clock,
                  .value_bytes_max = settings.value_bytes_max,
                  .store_timeout = settings.store_timeout},
-                admin_handlers,
-                [this](TaskScope& scope, MonotonicTime now) { tick(scope, now); }};
+                admin_handlers};
   // Beyond loopback it needs the same API keys.
   const bool admin_needs_key = keys != nullptr && is_beyond_loopback(settings.admin_address);
   http::Api admin_api{http::Router(settings.value_bytes_max, runtime.clock, admin_needs_key ? nullptr : &hosts,
                                    admin_needs_key ? &access : nullptr, {.store = false, .other_port = &main_port}),
                       {},
                       admin_handlers};
+  std::unique_ptr<Ticker> ticker = nullptr;
   std::unique_ptr<http::Server> admin_server = nullptr;
   std::unique_ptr<http::Server> server = nullptr;
   std::size_t freed_before = 0;  // at the last look: bytes of large bodies and answers, since the start
@@ -137,6 +106,7 @@ struct ServerNode {
   ~ServerNode() {
     if (enqueuer) enqueuer->close();
     group_commit.close();
+    ticker.reset();  // not before: the writes that waited have deadlines
     changes.close();
     runtime.replies.set_target(nullptr);
   }
@@ -159,19 +129,19 @@ struct ServerNode {
       admin.address = settings.admin_address;
       admin.port = settings.admin_port;
       admin.socket_path.clear();
-      admin.connections_max = 256;  // enough for a browser and a few scrapers
-      admin.connections_per_address_max = 0;
-      auto started = http::Server::start(admin, runtime.loops, admin_api, budgets, admin_metrics);
+      auto started = http::Server::start(admin, runtime.loops, admin_api, admin_connections, budgets, admin_metrics);
       if (!started) return fail(std::move(started.error()).with_context("--admin-listen"));
       admin_server = std::move(*started);
-      admin_port = admin_server->port();
-      log::info("administration", {{"address", settings.admin_address}, {"port", admin_server->port()}});
+      admin_port = admin_server->listener().port();
+      log::info("administration", {{"address", settings.admin_address}, {"port", admin_server->listener().port()}});
     }
     if (settings.slow_log.count() > 0) options.slow_requests = &slow_requests;
-    auto started = http::Server::start(options, runtime.loops, api, budgets, metrics);
+    auto started = http::Server::start(options, runtime.loops, api, connections, budgets, metrics);
     if (!started) return fail(std::move(started.error()));
     server = std::move(*started);
-    main_port = server->port();
+    main_port = server->listener().port();
+    ticker = std::make_unique<Ticker>(runtime.loops[0], runtime.time,
+                                      [this](TaskScope& scope, MonotonicTime now) { tick(scope, now); });
     return {};
   }
 
@@ -187,14 +157,15 @@ struct ServerNode {
   // Serves everything for the time of --drain, but /health/ready returns 503 and each answer closes its connection.
   // Then accepts no more connections and lets running requests end within --grace.
   void stop() {
-    admin_handlers.set_stopping();
+    health.set_stopping();
     if (settings.drain.count() > 0) {
-      server->drain();
+      server->listener().drain();
       std::this_thread::sleep_for(settings.drain);
     }
     if (enqueuer) enqueuer->stop_waiting();
-    const std::size_t cut = server->stop(settings.grace);
-    if (admin_server) admin_server->stop(std::chrono::milliseconds(0));
+    ticker->hurry();
+    const std::size_t cut = server->listener().stop(settings.grace);
+    if (admin_server) admin_server->listener().stop(std::chrono::milliseconds(0));
     if (cut > 0) log::warn("connections were cut at the end of the grace time", {{"connections", cut}});
   }
 };
@@ -227,25 +198,6 @@ void log_start(const Settings& settings, std::uint16_t port) {
                           {"pid", ::getpid()}});
 }
 
-// ---- armazem worker
-
-Task<void> keep_house(TaskScope& scope, Housekeeping& housekeeping, const TimeSource& time, const bool& stopping) {
-  constexpr std::chrono::milliseconds interval{200};
-  while (!stopping) {
-    housekeeping.tick(scope, time.now());
-    co_await sleep_until(time.now() + interval);
-  }
-}
-
-Task<void> run_worker(io::IoLoop& loop, Worker& worker, Housekeeping& housekeeping, const TimeSource& time) {
-  TaskScope scope(loop);
-  bool stopping = false;
-  scope.spawn(keep_house(scope, housekeeping, time, stopping));
-  co_await worker.run();
-  stopping = true;
-  co_await scope.join();
-}
-
 }  // namespace
 
 Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end) {
@@ -259,7 +211,7 @@ Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end) {
   ServerNode node{settings, runtime, std::move(*tiers), certificate->get(), keys->get()};
   if (Result<void> listening = node.listen(); !listening) return listening;
   warn_about_open_data(settings);
-  log_start(settings, node.server->port());
+  log_start(settings, node.server->listener().port());
   wait_for_end([&](bool force) {
     reload(certificate->get(), "certificate and key", force);
     reload(keys->get(), "API keys", force);
@@ -267,77 +219,6 @@ Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end) {
   });
   node.stop();
   return {};
-}
-
-Result<void> work(const Settings& settings, const WaitForEnd& wait_for_end) {
-  const Result<std::unique_ptr<io::ServerCertificate>> certificate = open_certificate(settings);
-  if (!certificate) return fail(certificate.error());
-  Runtime runtime(settings, "worker");
-  const Result<Tiers> tiers = open_for_worker(settings, runtime);
-  if (!tiers) return fail(tiers.error());
-  Applier applier(*tiers->store, tiers->cache.get(), runtime.time);
-  Worker worker(*tiers->consumer, applier, *tiers->store, runtime.time, settings.worker);
-  Housekeeping housekeeping(*tiers->store, runtime.time, settings);
-
-  const http::HostNames hosts(settings.hosts);
-  http::Budgets budgets = request_budgets(settings);
-  http::ServerMetrics metrics(settings.server.threads);
-  http::AdminHandlers admin(health_checks(*tiers), metrics);
-  // Without keys: its port is for the monitoring alone.
-  http::Api api{
-      http::Router(settings.value_bytes_max, runtime.clock, &hosts, nullptr, {.store = false, .pages = false}),
-      {},
-      admin};
-  http::ServerOptions options = settings.server;
-  options.certificate = certificate->get();
-  const auto server = http::Server::start(std::move(options), runtime.loops, api, budgets, metrics);
-  if (!server) return fail(server.error());
-
-  BackgroundTasks running;
-  running.start(runtime.loops[0], run_worker(runtime.loops[0], worker, housekeeping, runtime.time));
-  log::info("working", {{"address", settings.server.address},
-                        {"port", (*server)->port()},
-                        {"lanes_max", settings.worker.lanes_max},
-                        {"cache", settings.cache_url.empty() ? "none" : "redis"},
-                        {"version", build::version},
-                        {"commit", build::commit},
-                        {"pid", ::getpid()}});
-  wait_for_end([&](bool force) { reload(certificate->get(), "certificate and key", force); });
-  admin.set_stopping();
-  worker.stop();  // finishes the current batches and returns all other messages to the queue
-  running.wait();
-  return {};
-}
-
-// ---- Memory
-
-std::string memory_as_text(const Settings& settings) {
-  constexpr std::size_t program_bytes = std::size_t{64} << 20;
-  const http::Budgets budgets = request_budgets(settings);
-  const std::size_t page = limits::scan_bytes_max + settings.value_bytes_max;
-  const std::pair<std::size_t, std::string_view> parts[] = {
-      {program_bytes, "the program, its threads and pages"},
-      {settings.store == StoreKind::rocksdb ? settings.rocksdb.block_cache_bytes : 0,
-       "blocks and write buffers of the store (--block-cache)"},
-      {settings.group_commit.pending_bytes_max,
-       "writes that wait for the store (grows with --value-max and --inflight-bytes)"},
-      {4 * settings.group_commit.transaction_bytes_max,
-       "values that a batch of transactions reads and writes (grows with --value-max)"},
-      {2 * budgets.bodies.max(), "request bodies, twice while they are read (--inflight-bytes)"},
-      {budgets.answers.max(), "answers that clients have not received yet (--answer-bytes)"},
-      {ListerOptions().pages_max * page, "pages of lists (grows with --value-max)"},
-      {settings.server.connections_max * http::connection_bytes_max,
-       "headers and small answers of connections (--max-connections)"},
-  };
-  std::ostringstream text;
-  std::size_t total = 0;
-  constexpr int column = 14;  // for the digits of 99 TB
-  for (const auto& [bytes, what] : parts) {
-    text << std::setw(column) << bytes << "  " << what << '\n';
-    total += bytes;
-  }
-  text << std::setw(column) << total << "  total\n";
-  return text.str();
 }
 
 }  // namespace armazem

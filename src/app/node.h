@@ -2,7 +2,6 @@
 #pragma once
 
 #include <functional>
-#include <string>
 
 #include "app/settings.h"
 #include "core/result.h"
@@ -17,8 +16,5 @@ using WaitForEnd = std::function<void(const std::function<void(bool force)>& loo
 [[nodiscard]] Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end);
 // Applies the writes in the queue and purges the store. Its port serves only health and metrics.
 [[nodiscard]] Result<void> work(const Settings& settings, const WaitForEnd& wait_for_end);
-
-// For `armazem settings --memory`: a line for each part of the memory that a server may use, in bytes, and the total.
-[[nodiscard]] std::string memory_as_text(const Settings& settings);
 
 }  // namespace armazem

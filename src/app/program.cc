@@ -19,6 +19,7 @@
 #include <iostream>
 #include <string>
 
+#include "app/budgets.h"
 #include "app/command_line.h"
 #include "app/node.h"
 #include "app/settings.h"

@@ -11,9 +11,9 @@
 #include <sstream>
 #include <utility>
 
+#include "access/addresses.h"
 #include "core/text.h"
 #include "core/units.h"
-#include "http/access/addresses.h"
 #include "io/saved_text.h"
 #include "io/socket.h"
 
@@ -151,7 +151,7 @@ Result<void> put_list(std::vector<std::string>& to, std::string_view value, Chec
 // "store.example,armazem"
 Result<void> put_hosts(std::vector<std::string>& to, std::string_view value) {
   return put_list(to, value, [](std::string_view name) -> Result<void> {
-    if (http::is_host_name(name)) return {};
+    if (is_host_name(name)) return {};
     return wrong(name, "is not a host name; write names without scheme and port, separated by commas");
   });
 }

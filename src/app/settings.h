@@ -13,14 +13,14 @@
 #include <string_view>
 #include <vector>
 
+#include "access/access.h"
 #include "adapters/postgres/postgres_store.h"
 #include "adapters/rabbitmq/rabbitmq_queue.h"
 #include "adapters/rocksdb/rocksdb_store.h"
 #include "core/result.h"
-#include "http/access/access.h"
-#include "http/overview/overview.h"
 #include "http/server/server.h"
 #include "io/log.h"
+#include "monitoring/overview.h"
 #include "service/change_hub.h"
 #include "service/expirer.h"
 #include "service/operations.h"
@@ -35,7 +35,7 @@ enum class StoreKind { rocksdb, memory, sql };
 
 struct Settings {
   http::ServerOptions server;
-  http::AccessOptions access;
+  AccessOptions access;
   GroupCommitOptions group_commit;
   ReaderOptions reader;
   WriterOptions writer;
@@ -61,7 +61,7 @@ struct Settings {
   std::vector<std::string> hosts;
   std::string admin_address;  // empty: no separate listener
   std::uint16_t admin_port = 0;
-  http::OverviewOptions overview;
+  OverviewOptions overview;
   std::chrono::milliseconds slow_log{0};
   std::chrono::milliseconds drain{0};
   std::chrono::milliseconds grace{0};

@@ -95,9 +95,9 @@ Result<void> check_shared_store(const Settings& settings) {
 }  // namespace
 
 // A server accepts writes while the store or the queue is available; a worker needs both.
-std::vector<http::HealthCheck> health_checks(const Tiers& tiers) {
-  using Need = http::HealthCheck::Need;
-  std::vector<http::HealthCheck> checks;
+std::vector<HealthCheck> health_checks(const Tiers& tiers) {
+  using Need = HealthCheck::Need;
+  std::vector<HealthCheck> checks;
   checks.push_back({"store", tiers.publisher ? Need::alternative : Need::required,
                     [&store = *tiers.store](Deadline deadline) { return store.health(deadline); }});
   // Cache and queue know their health without asking.

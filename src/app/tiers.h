@@ -11,8 +11,8 @@
 #include "core/hybrid_clock.h"
 #include "core/mutex.h"
 #include "core/time.h"
-#include "http/handlers/handlers.h"
 #include "io/io_loop.h"
+#include "monitoring/health.h"
 #include "ports/cache.h"
 #include "ports/changes.h"
 #include "ports/queue.h"
@@ -68,7 +68,7 @@ struct Tiers {
 // For `armazem worker`: needs a shared store and a queue.
 [[nodiscard]] Result<Tiers> open_for_worker(const Settings& settings, Runtime& runtime);
 // The checks behind /health/ready.
-[[nodiscard]] std::vector<http::HealthCheck> health_checks(const Tiers& tiers);
+[[nodiscard]] std::vector<HealthCheck> health_checks(const Tiers& tiers);
 
 // For `armazem migrate` and `armazem backup`. Both print their results.
 [[nodiscard]] Result<void> migrate(const Settings& settings);

@@ -37,7 +37,7 @@ armazem_layer(cli
     key_commands.cc
     stream_commands.cc
     transfer_commands.cc
-  USES armazem_cli_formats armazem_command armazem_config_file armazem_http_protocol
+  USES armazem_cli_formats armazem_client armazem_command armazem_config_file armazem_http_protocol
   PRIVATE_USES Boost::json ZLIB::ZLIB)
 
 armazem_test(cli_test

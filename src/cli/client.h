@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "cli/command.h"
-#include "http/client/http_client.h"
+#include "client/http_client.h"
 
 namespace armazem::cli {
 

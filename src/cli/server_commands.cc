@@ -6,12 +6,12 @@
 #include <set>
 #include <utility>
 
+#include "access/key_ring.h"
 #include "cli/command.h"
+#include "client/http_client.h"
 #include "core/limits.h"
 #include "core/text.h"
 #include "core/units.h"
-#include "http/access/key_ring.h"
-#include "http/client/http_client.h"
 #include "http/protocol/field_values.h"
 
 namespace armazem {

@@ -10,8 +10,8 @@
 #include <iterator>
 #include <sstream>
 
+#include "access/key_ring.h"
 #include "adapters/common/message_codec.h"
-#include "http/access/key_ring.h"
 #include "support/memory_queue.h"
 #include "support/mutations.h"
 #include "support/run_task.h"

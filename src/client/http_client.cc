@@ -1,4 +1,4 @@
-#include "http/client/http_client.h"
+#include "client/http_client.h"
 
 #include <sys/socket.h>
 
@@ -10,6 +10,7 @@
 
 #include "async/scope.h"
 #include "http/protocol/field_values.h"
+#include "http/protocol/request_parser.h"
 #include "io/io_loop.h"
 
 namespace armazem {

@@ -19,10 +19,10 @@
 #include "async/task.h"
 #include "core/result.h"
 #include "core/time.h"
-#include "http/protocol/request_parser.h"
 #include "io/io_handle.h"
 #include "io/socket.h"
 #include "io/tls.h"
+#include "server/read_buffer.h"
 
 namespace armazem {
 
@@ -97,7 +97,7 @@ class HttpClient final : private Sweepable {
   const std::string host_;
   const std::size_t body_bytes_max_;
   std::optional<io::IoHandle> socket_;
-  http::ReadBuffer in_;
+  ReadBuffer in_;
   std::string head_;
   MonotonicTime deadline_ = MonotonicTime::max();
   MonotonicTime last_used_;

@@ -1,10 +1,6 @@
-# What needs no server: the protocol, and the client of commands, the load generator and the overview of a cluster.
+# What needs no server: the parsers and formats, which clients use too.
 armazem_layer(http_protocol
   SOURCES
-    access/access.cc
-    access/addresses.cc
-    access/key_ring.cc
-    client/http_client.cc
     handlers/json_body.cc
     handlers/value_text.cc
     protocol/charsets.cc
@@ -14,7 +10,7 @@ armazem_layer(http_protocol
     protocol/query_readings.cc
     protocol/request_parser.cc
     protocol/spellings.cc
-  USES armazem_io
+  USES armazem_access armazem_io
   PRIVATE_USES armazem_saved_text Boost::json OpenSSL::Crypto)
 
 armazem_layer(http
@@ -29,16 +25,17 @@ armazem_layer(http
     handlers/store.cc
     handlers/watch.cc
     handlers/watch_readings.cc
-    overview/overview.cc
-    overview/report.cc
+    server/access.cc
+    server/admission.cc
     server/api.cc
-    server/clients.cc
     server/connection.cc
     server/metrics.cc
+    server/no_room.cc
     server/refusals.cc
+    server/routes.cc
     server/server.cc
-  USES armazem_http_protocol armazem_service
-  PRIVATE_USES Boost::headers armazem_assets prometheus-cpp::core ZLIB::ZLIB
+  USES armazem_http_protocol armazem_monitoring armazem_server armazem_service
+  PRIVATE_USES Boost::headers armazem_assets ZLIB::ZLIB
 )
 
 armazem_test(http_protocol_test
@@ -60,25 +57,13 @@ armazem_test(http_protocol_test
 armazem_test(http_server_test
   LABEL unit
   SOURCES
-    access/access_test.cc
+    server/access_test.cc
     handlers/admin_test.cc
     handlers/batch_test.cc
-    server/budget_test.cc
     handlers/list_test.cc
     server/metrics_test.cc
-    protocol/read_buffer_test.cc
     server/router_test.cc
-    overview/report_test.cc
+    server/routes_test.cc
     handlers/store_test.cc
     handlers/watch_test.cc
   USES armazem_http armazem_test_doubles)
-
-armazem_test(http_access_test
-  LABEL unit
-  SOURCES
-    access/api_key_test.cc
-    access/key_file_test.cc
-    access/key_ring_test.cc
-    access/addresses_test.cc
-    access/rate_limiter_test.cc
-  USES armazem_http_protocol)

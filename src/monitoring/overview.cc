@@ -1,14 +1,14 @@
-#include "http/overview/overview.h"
+#include "monitoring/overview.h"
 
 #include <algorithm>
 #include <set>
 #include <utility>
 
+#include "core/calendar.h"
 #include "core/text.h"
-#include "http/protocol/field_values.h"
 #include "io/log.h"
 
-namespace armazem::http {
+namespace armazem {
 namespace {
 
 constexpr std::chrono::seconds timeout{1};
@@ -32,8 +32,8 @@ std::string_view tier_of(std::string_view section) {
 
 }  // namespace
 
-Overview::Overview(OverviewOptions options, AdminHandlers& parts, const ServerMetrics& metrics,
-                   const SlowRequests& slow, Executor& server_loop, const TimeSource& time)
+Overview::Overview(OverviewOptions options, const Health& parts, const Exposition& metrics, const SlowRequests& slow,
+                   Executor& server_loop, const TimeSource& time)
     : options_(std::move(options)),
       headers_(options_.peer_key.empty() ? "" : "Authorization: Bearer " + options_.peer_key + "\r\n"),
       parts_of_this_(parts),
@@ -49,27 +49,24 @@ Overview::~Overview() {
   background_.wait();
 }
 
-std::optional<Problem> Overview::show(const Request& request, Response& response) {
-  constexpr std::string_view since = "since=";
-  std::uint64_t since_ms = 0;
-  if (request.route == Route::cluster_history && request.query.starts_with(since)) {
-    const auto text = percent_decode(request.query.substr(since.size()));
-    const auto time = text ? parse_rfc3339(*text) : std::nullopt;
-    if (!time) return Problem{"query-invalid", "'since' must be a time such as 2026-12-31T12:00:00Z"};
-    since_ms = *time;
-  }
-  response.headers.append("Content-Type: application/json\r\nCache-Control: no-store\r\n");
-  if (request.route == Route::slow && request.query == "local") {  // for a peer
-    response.body = slow_.text();
-    return std::nullopt;
-  }
-  last_shown_.store(time_.now().time_since_epoch().count());
+void Overview::note_shown() { last_shown_.store(time_.now().time_since_epoch().count()); }
+
+std::string Overview::cluster() {
+  note_shown();
   const MutexLock lock(mutex_);
-  response.body = request.route == Route::cluster ? cluster_text_
-                  : request.route == Route::slow  ? slow_text_
-                                                  : history(since_ms);
-  if (response.body.empty()) return Problem{"overloaded", "the first figures are still being collected"};
-  return std::nullopt;
+  return cluster_text_;
+}
+
+std::string Overview::history(std::uint64_t since_ms) {
+  note_shown();
+  const MutexLock lock(mutex_);
+  return history_text(since_ms);
+}
+
+std::string Overview::slow() {
+  note_shown();
+  const MutexLock lock(mutex_);
+  return slow_text_;
 }
 
 Task<void> Overview::run() {
@@ -95,7 +92,7 @@ Task<void> Overview::look() {
   if (!options_.balancer.empty()) asking.spawn(ask_balancer(sweeper));
   if (options_.peers.empty()) {
     if (state_.processes.empty()) state_.processes.push_back({{.name = "armazem"}});
-    state_.processes.front().add(expose(metrics_), time_.now());
+    state_.processes.front().add(metrics_.text(), time_.now());
     state_.processes.front().slow = slow_.text();
   } else {
     co_await find_peers();
@@ -264,7 +261,7 @@ void Overview::add_point() {
   state_.usual_delay = delays[delays.size() / 2];
 }
 
-std::string Overview::history(std::uint64_t since_ms) {
+std::string Overview::history_text(std::uint64_t since_ms) {
   if (points_.empty()) return {};
   const std::uint64_t oldest = newest_step_ + 1 - points_.size();
   const std::uint64_t from = std::clamp(since_ms / step_ms + 1, oldest, newest_step_ + 1);
@@ -284,4 +281,4 @@ std::string Overview::history(std::uint64_t since_ms) {
   return out + "}\n";
 }
 
-}  // namespace armazem::http
+}  // namespace armazem

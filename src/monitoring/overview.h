@@ -18,12 +18,15 @@
 #include <vector>
 
 #include "async/scope.h"
+#include "client/http_client.h"
 #include "core/mutex.h"
 #include "core/time.h"
-#include "http/client/http_client.h"
-#include "http/handlers/handlers.h"
+#include "io/io_loop.h"
+#include "monitoring/health.h"
+#include "monitoring/prometheus.h"
+#include "monitoring/slow_requests.h"
 
-namespace armazem::http {
+namespace armazem {
 
 // ---- report.cc: what is known of the whole service at one moment, as values
 
@@ -142,12 +145,16 @@ struct OverviewOptions {
 class Overview {
  public:
   // All must outlive it. `server_loop`: where `parts` is asked.
-  Overview(OverviewOptions options, AdminHandlers& parts, const ServerMetrics& metrics, const SlowRequests& slow,
+  Overview(OverviewOptions options, const Health& parts, const Exposition& metrics, const SlowRequests& slow,
            Executor& server_loop, const TimeSource& time);
   ~Overview();
 
-  // GET /cluster, /cluster/history?since= and /slow.
-  std::optional<Problem> show(const Request& request, Response& response);
+  // JSON for /cluster, /cluster/history and /slow. Empty: the first figures are still being collected.
+  [[nodiscard]] std::string cluster();
+  [[nodiscard]] std::string history(std::uint64_t since_ms);
+  [[nodiscard]] std::string slow();
+  // Of this process alone, for a peer.
+  [[nodiscard]] std::string slow_here() const { return slow_.text(); }
 
  private:
   Task<void> run();
@@ -158,12 +165,13 @@ class Overview {
   Task<void> ask_balancer(Sweeper& sweeper);
   void note(Process& process, bool responds, bool for_certain);
   void add_point();
-  [[nodiscard]] std::string history(std::uint64_t since_ms) REQUIRES(mutex_);
+  [[nodiscard]] std::string history_text(std::uint64_t since_ms) REQUIRES(mutex_);
+  void note_shown();
 
   const OverviewOptions options_;
   const std::string headers_;  // of requests to peers
-  AdminHandlers& parts_of_this_;
-  const ServerMetrics& metrics_;
+  const Health& parts_of_this_;
+  const Exposition& metrics_;
   const SlowRequests& slow_;
   Executor& server_loop_;
   const TimeSource& time_;
@@ -186,4 +194,4 @@ class Overview {
   BackgroundTasks background_;
 };
 
-}  // namespace armazem::http
+}  // namespace armazem

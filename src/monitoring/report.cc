@@ -1,4 +1,4 @@
-#include "http/overview/overview.h"
+#include "monitoring/overview.h"
 
 #include <boost/algorithm/string/replace.hpp>
 
@@ -12,11 +12,11 @@
 #include <set>
 #include <utility>
 
+#include "core/calendar.h"
 #include "core/text.h"
-#include "http/protocol/field_values.h"
 #include "io/build_info.h"
 
-namespace armazem::http {
+namespace armazem {
 namespace {
 
 constexpr std::string_view request_counts = "armazem_http_requests_total";
@@ -395,4 +395,4 @@ std::string slow_requests_text(const ServiceState& state, std::chrono::milliseco
   return out + "}\n";
 }
 
-}  // namespace armazem::http
+}  // namespace armazem

@@ -1,8 +1,8 @@
-#include "http/overview/overview.h"
+#include "monitoring/overview.h"
 
 #include <gtest/gtest.h>
 
-namespace armazem::http {
+namespace armazem {
 namespace {
 
 const MonotonicTime start{std::chrono::seconds(1'000)};
@@ -82,4 +82,4 @@ TEST(Activity, QuantilesLieWithinTheirBuckets) {
 }
 
 }  // namespace
-}  // namespace armazem::http
+}  // namespace armazem

@@ -1,4 +1,4 @@
-#include "http/server/clients.h"
+#include "server/clients.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include <thread>
 #include <vector>
 
-namespace armazem::http {
+namespace armazem {
 namespace {
 
 TEST(Budget, SharesAreBoundedTogether) {
@@ -144,4 +144,4 @@ TEST(Budget, ManyThreadsNeverHoldMoreThanTheBound) {
 }
 
 }  // namespace
-}  // namespace armazem::http
+}  // namespace armazem

@@ -10,19 +10,19 @@
 #include <deque>
 #include <map>
 #include <memory>
-#include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
 
+#include "access/access.h"
 #include "async/line.h"
 #include "async/turns.h"
 #include "core/limits.h"
 #include "core/metrics.h"
 #include "core/mutex.h"
-#include "http/access/access.h"
-#include "http/protocol/problem.h"
 #include "io/io_loop.h"
 
-namespace armazem::http {
+namespace armazem {
 
 // An amount that is shared: bytes in memory, open connections.
 class Budget {
@@ -54,6 +54,12 @@ class Budget {
   const std::size_t shared_max_;
   std::atomic<std::size_t> used_{0};
   std::atomic<std::size_t> given_back_{0};
+};
+
+// Why a client does not get what it asked of a budget.
+struct NoRoom {
+  std::string detail;  // for the client
+  std::size_t limit = 0;
 };
 
 // What one request or connection holds of a budget; gives it back at the end of its life.
@@ -91,7 +97,7 @@ class [[nodiscard]] BudgetShare {
   [[nodiscard]] bool client_is_full() const noexcept { return client_is_full_; }
   [[nodiscard]] std::size_t limit() const noexcept { return client_is_full_ ? budget_.client_max_ : budget_.max_; }
   // `what` there is too much of, and the setting that limits it.
-  [[nodiscard]] Problem refusal(ProblemType type, std::string_view what, std::string_view setting) const;
+  [[nodiscard]] NoRoom refusal(std::string_view what, std::string_view setting) const;
 
  private:
   static bool take(std::atomic<std::size_t>& used, std::size_t more, std::size_t max) noexcept {
@@ -125,12 +131,6 @@ struct Budgets {
                        [this] { return static_cast<double>(answers.used()); }};
 };
 
-// Counts an answer that holds this number of bytes now. A problem when there is no room for them.
-[[nodiscard]] std::optional<Problem> count_answer(const Request& request, std::size_t bytes);
-// The same before such an answer is made into JSON, which takes up to 10 ms per MiB: other clients go first.
-[[nodiscard]] Task<std::optional<Problem>> prepare_answer(const Request& request, std::size_t bytes);
-[[nodiscard]] Problem no_room_for_answer(const BudgetShare& refused);
-
 // Of one client's batches together: one of the largest gathers while the store has the other. Further ones wait,
 // because in the store's queue the writes of other clients come after all of theirs.
 inline constexpr std::size_t batch_writes_max = 2 * limits::batch_operations_max;
@@ -149,18 +149,34 @@ struct Client {
 
 class Clients {
  public:
-  using Id = RateLimiter::Subject;
-
   // The loops must outlive this, and this all clients.
   explicit Clients(io::LoopGroup& loops) noexcept : loops_(loops) {}
 
   // The same client for the same id, as long as it is in use.
-  [[nodiscard]] std::shared_ptr<Client> find(const Id& id);
+  [[nodiscard]] std::shared_ptr<Client> find(const ClientId& id);
 
  private:
   io::LoopGroup& loops_;
   Mutex mutex_;
-  std::map<Id, std::weak_ptr<Client>> known_ GUARDED_BY(mutex_);
+  std::map<ClientId, std::weak_ptr<Client>> known_ GUARDED_BY(mutex_);
 };
 
-}  // namespace armazem::http
+// The connections that may be open. All listeners that are given the same one share it.
+struct ConnectionBudget {
+  // Connections beyond the bound that may wait for their refusal; more are closed without an answer.
+  static constexpr std::size_t refusals_max = 64;
+  static constexpr std::size_t refusals_per_address_max = 16;
+
+  // `accounts` outlives it and is used by no other ConnectionBudget. `per_address_max` 0: a quarter of `max`.
+  ConnectionBudget(Clients& accounts, std::size_t max, std::size_t per_address_max, NetworkList proxies)
+      : clients(accounts),
+        places(max, per_address_max > 0 ? per_address_max : std::max<std::size_t>(1, max / 4)),
+        trusted_proxies(std::move(proxies)) {}
+
+  Clients& clients;
+  Budget places;
+  Budget refusals{refusals_max, refusals_per_address_max};
+  const NetworkList trusted_proxies;  // each has many clients: of its connections only the total counts
+};
+
+}  // namespace armazem

@@ -4,9 +4,9 @@
 #include <random>
 #include <string>
 
-#include "http/protocol/request_parser.h"
+#include "server/read_buffer.h"
 
-namespace armazem::http {
+namespace armazem {
 namespace {
 
 void receive(ReadBuffer& buffer, std::string_view bytes) {
@@ -110,4 +110,4 @@ TEST(ReadBufferDeathTest, ConsumingMoreThanThereIsEndsTheProcess) {
 }
 
 }  // namespace
-}  // namespace armazem::http
+}  // namespace armazem

@@ -30,6 +30,7 @@ class Stage:
 
 
 DRIVERS = "src/adapters/postgres/* src/adapters/rabbitmq/* src/adapters/redis/*"
+SERVING = "src/http/* src/access/* src/server/* src/monitoring/* src/client/*"
 CLUSTER = "scripts/cluster/* deploy/nginx/* deploy/haproxy/* deploy/postgres/* deploy/rabbitmq/* deploy/redis/*"
 IMAGES = ".dockerignore deploy/Dockerfile deploy/postgres/Dockerfile deploy/*.sh deploy/images.env scripts/packages.sh"
 CONTAINERS = "deploy/compose.yaml deploy/cockroach/* scripts/containers/* scripts/first_start/* tests/docker/*"
@@ -38,13 +39,13 @@ CONTAINERS = "deploy/compose.yaml deploy/cockroach/* scripts/containers/* script
 STAGES = (
     Stage("hygiene", 6, "src/* .clang-tidy tests/hygiene/tidy.py"),
     Stage("simulation", 4, "src/core/* src/service/* src/worker/* src/ports/* tests/simulation/* tests/checker/*"),
-    Stage("released", 3, "src/http/* src/cli/* src/app/* web/openapi.json tests/released/*"),
+    Stage("released", 3, f"{SERVING} src/cli/* src/app/* web/openapi.json tests/released/*"),
     Stage("docker", 25, f"{IMAGES} {CONTAINERS} CMakeLists.txt CMakePresets.json cmake/*"),
     Stage("current", 10, f"{CLUSTER} {DRIVERS} tests/current/* tests/support/current_servers.py"),
-    Stage("cluster", 12, f"{CLUSTER} {DRIVERS} src/http/* scripts/first_start/* start.sh stop.sh tests/cluster/*"),
+    Stage("cluster", 12, f"{CLUSTER} {DRIVERS} {SERVING} scripts/first_start/* start.sh stop.sh tests/cluster/*"),
     Stage("failover", 10, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/e2e/*"),
-    Stage("asan", 10, "src/http/* src/io/* src/adapters/* src/async/* tests/contract/*"),
-    Stage("tsan", 14, "src/io/* src/async/* src/http/server/* src/adapters/rabbitmq/* tests/tsan.supp"),
+    Stage("asan", 10, f"{SERVING} src/io/* src/adapters/* src/async/* tests/contract/*"),
+    Stage("tsan", 14, "src/io/* src/async/* src/*server/* src/adapters/rabbitmq/* tests/tsan.supp"),
     Stage("faults", 9, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/faults/* tests/checker/*"),
     Stage("deploy", 4, "deploy/kubernetes/* deploy/prometheus/* deploy/grafana/* tests/deploy/*"),
     Stage("extras", 7, "bench/* load/* examples/* clients/* src/io/tls* tests/load/* tests/examples/*"),

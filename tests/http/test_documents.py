@@ -24,9 +24,9 @@ def openapi(client):
 
 def routes_of_the_server():
     """From the table in which the router looks paths up, so that a new route cannot be forgotten here."""
-    source = (ROOT / "src/http/protocol/message.h").read_text()
-    table = re.search(r"route_count> names\{(.*?)\};", source, re.DOTALL)[1]
-    return {"/swagger-ui/{file}" if name == "/swagger-ui" else name for name in re.findall(r'"(/[^"]*)"', table)}
+    table = (ROOT / "src/http/server/routes.cc").read_text()
+    paths = re.findall(r'\.path = "(/[^"]*)"', table)
+    return {"/swagger-ui/{file}" if name == "/swagger-ui" else name for name in paths}
 
 
 def test_openapi_names_every_route_and_operation(openapi):

@@ -53,7 +53,7 @@ def test_links_between_the_pages_lead_somewhere(page):
 
 
 def test_the_console_finds_its_advice(page):
-    source = (ROOT / "src/http/overview/report.cc").read_text("utf-8")
+    source = (ROOT / "src/monitoring/report.cc").read_text("utf-8")
     places = re.findall(r'"(armazem[a-z]+|[a-z-]+-fails)"', source)
     assert places
     operations = page("operations")

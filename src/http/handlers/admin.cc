@@ -1,19 +1,17 @@
 #include "http/handlers/handlers.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "async/scope.h"
 #include "core/text.h"
 #include "http/protocol/field_values.h"
 #include "http/protocol/spellings.h"
 #include "io/build_info.h"
+#include "monitoring/overview.h"
 #include "web/assets.h"
 
 namespace armazem::http {
 namespace {
 
-constexpr std::chrono::seconds health_timeout{2};
 // Swagger UI draws with data: images; everything else only ever comes from here.
 constexpr std::string_view page_policy =
     "Content-Security-Policy: default-src 'self'; img-src 'self' data:; object-src 'none'; form-action 'self'; "
@@ -23,15 +21,6 @@ void answer_json(Response& response, int status, std::string body) {
   response.status = status;
   response.headers.append("Content-Type: application/json\r\nCache-Control: no-store\r\n");
   response.body = std::move(body);
-}
-
-// The service survives the loss of one tier. Readiness must not send clients away from every server at once.
-bool is_ready(const std::vector<CheckResult>& results) {
-  using Need = HealthCheck::Need;
-  const auto any = [&](Need need, bool ok) {
-    return std::ranges::any_of(results, [&](const auto& one) { return one.check.need == need && one.state.ok == ok; });
-  };
-  return !any(Need::required, false) && (any(Need::alternative, true) || !any(Need::alternative, false));
 }
 
 void append_check(std::string& body, std::string_view name, bool ok, std::optional<std::string_view> detail) {
@@ -55,43 +44,48 @@ std::string_view redirect_of(std::string_view path) noexcept {
   return path == "/ui/guide" ? "guide/" : "";
 }
 
-Task<void> ask(const HealthCheck& check, Deadline deadline, TierHealth& state) { state = co_await check.ask(deadline); }
+std::optional<Problem> answer_figures(Response& response, std::string figures) {
+  if (figures.empty()) return Problem{"overloaded", "the first figures are still being collected"};
+  answer_json(response, 200, std::move(figures));
+  return std::nullopt;
+}
 
 }  // namespace
 
-Task<std::optional<Problem>> AdminHandlers::handle(Request& request, Response& response) {
-  switch (request.route) {
-    case Route::health_ready: return ready(request, response);
-    case Route::health_live: answer_json(response, 200, "{\"status\":\"live\"}\n"); break;
-    case Route::metrics:
-      response.headers.append("Content-Type: text/plain; version=0.0.4; charset=utf-8\r\nCache-Control: no-store\r\n");
-      response.body = expose(metrics_);
-      break;
-    case Route::cluster:
-    case Route::cluster_history:
-    case Route::slow: return Task<std::optional<Problem>>(show_overview_(request, response));
-    default: return Task<std::optional<Problem>>(asset(request, response));
-  }
-  return Task<std::optional<Problem>>(std::nullopt);
+std::optional<Problem> AdminHandlers::live(const Request&, Response& response) {
+  answer_json(response, 200, "{\"status\":\"live\"}\n");
+  return std::nullopt;
 }
 
-// One that hangs until the deadline must not take the time of the others.
-Task<std::vector<CheckResult>> AdminHandlers::check() {
-  const Deadline deadline = Deadline::after(MonotonicClock::now(), health_timeout);
-  std::vector<CheckResult> results;
-  results.reserve(checks_.size());  // the tasks below point into it
-  TaskScope scope(co_await this_executor());
-  for (const HealthCheck& check : checks_) {
-    CheckResult& result = results.emplace_back(CheckResult{check, {}});
-    scope.spawn(ask(check, deadline, result.state));
+std::optional<Problem> AdminHandlers::metrics(const Request&, Response& response) {
+  response.headers.append("Content-Type: text/plain; version=0.0.4; charset=utf-8\r\nCache-Control: no-store\r\n");
+  response.body = metrics_.text();
+  return std::nullopt;
+}
+
+std::optional<Problem> AdminHandlers::cluster(const Request&, Response& response) {
+  return answer_figures(response, overview_->cluster());
+}
+
+std::optional<Problem> AdminHandlers::history(const Request& request, Response& response) {
+  constexpr std::string_view since = "since=";
+  std::uint64_t since_ms = 0;
+  if (request.query.starts_with(since)) {
+    const auto text = percent_decode(request.query.substr(since.size()));
+    const auto time = text ? parse_rfc3339(*text) : std::nullopt;
+    if (!time) return Problem{"query-invalid", "'since' must be a time such as 2026-12-31T12:00:00Z"};
+    since_ms = *time;
   }
-  co_await scope.join();
-  co_return results;
+  return answer_figures(response, overview_->history(since_ms));
+}
+
+std::optional<Problem> AdminHandlers::slow(const Request& request, Response& response) {
+  return answer_figures(response, request.query == "local" ? overview_->slow_here() : overview_->slow());
 }
 
 Task<std::optional<Problem>> AdminHandlers::ready(Request& request, Response& response) {
-  const std::vector<CheckResult> results = co_await check();
-  const bool stopping = stopping_.load(std::memory_order_relaxed);
+  const std::vector<CheckResult> results = co_await health_.check();
+  const bool stopping = health_.stopping();
   const bool ready = is_ready(results) && !stopping;
   std::string body = ready ? "{\"status\":\"ready\"" : "{\"status\":\"not-ready\"";
   if (asks_verbose(request.query)) {
@@ -105,8 +99,7 @@ Task<std::optional<Problem>> AdminHandlers::ready(Request& request, Response& re
     body.append("]");
     if (request.details) {  // which also name paths, hosts and versions
       append_json_member(body, "version", build::version);
-      const auto up = std::chrono::duration_cast<std::chrono::seconds>(MonotonicClock::now() - started_);
-      body.append(",\"uptime_seconds\":").append(std::to_string(up.count()));
+      body.append(",\"uptime_seconds\":").append(std::to_string(health_.uptime().count()));
     }
   }
   if (!ready) response.headers.append("Retry-After: 1\r\n");

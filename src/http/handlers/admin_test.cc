@@ -3,8 +3,6 @@
 
 #include "async/scope.h"
 #include "http/handlers/request_fixture.h"
-#include "http/server/clients.h"
-#include "http/server/server.h"
 #include "support/run_task.h"
 
 namespace armazem::http {
@@ -19,20 +17,20 @@ HealthCheck check(std::string name, Need need, bool ok) {
 
 class ReadinessTest : public RequestTest {
  protected:
-  Response ask(AdminHandlers& handlers, std::string_view target = "/health/ready") {
+  Response ask(const Health& health, std::string_view target = "/health/ready") {
+    const Exposition metrics({});
+    AdminHandlers handlers(health, metrics);
     Response response;
     const auto admitted = admit("GET", target);
-    finish(admitted->request, executor_.run(handlers.handle(admitted->request, response)), response);
+    finish(admitted->request, executor_.run(handlers.ready(admitted->request, response)), response);
     return response;
   }
-  AdminHandlers handlers(std::vector<HealthCheck> checks) { return {std::move(checks), metrics_}; }
   int status(std::vector<HealthCheck> checks) {
-    AdminHandlers made(std::move(checks), metrics_);
+    Health made(std::move(checks));
     return ask(made).status;
   }
 
   test::TestExecutor executor_;
-  ServerMetrics metrics_{1};
 };
 
 TEST_F(ReadinessTest, ARequiredPartIsNeeded) {
@@ -64,7 +62,7 @@ TEST_F(ReadinessTest, AWantedPartIsOnlyShown) {
 }
 
 TEST_F(ReadinessTest, VerboseShowsEachInOrderAndTheServerLast) {
-  AdminHandlers made = handlers({check("store", Need::alternative, true), check("cache", Need::wanted, false)});
+  Health made({check("store", Need::alternative, true), check("cache", Need::wanted, false)});
   const Response response = ask(made, "/health/ready?verbose");
   EXPECT_EQ(response.status, 200);
   EXPECT_TRUE(response.body.starts_with(
@@ -76,7 +74,7 @@ TEST_F(ReadinessTest, VerboseShowsEachInOrderAndTheServerLast) {
 }
 
 TEST_F(ReadinessTest, AStoppingServerIsNotReadyWhateverItsParts) {
-  AdminHandlers made = handlers({check("store", Need::required, true)});
+  Health made({check("store", Need::required, true)});
   made.set_stopping();
   const Response response = ask(made, "/health/ready?verbose");
   EXPECT_EQ(response.status, 503);
@@ -101,7 +99,7 @@ TEST_F(ReadinessTest, APartThatHangsDoesNotMakeTheOthersLookBad) {
                             const bool late = deadline.expired(MonotonicClock::now());
                             co_return State{!late, late ? "asked too late" : "fine"};
                           }};
-  AdminHandlers made = handlers({hangs, works});
+  Health made({hangs, works});
   EXPECT_EQ(ask(made).status, 200);
 }
 

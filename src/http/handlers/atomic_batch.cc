@@ -7,7 +7,7 @@
 #include "core/stamps.h"
 #include "core/text.h"
 #include "http/handlers/batch_results.h"
-#include "http/server/clients.h"
+#include "http/server/no_room.h"
 #include "service/operation_list.h"
 
 namespace armazem::http {

@@ -7,10 +7,10 @@
 #include "async/line.h"
 #include "core/limits.h"
 #include "core/text.h"
-#include "http/access/access.h"
 #include "http/handlers/batch_results.h"
 #include "http/protocol/field_values.h"
-#include "http/server/clients.h"
+#include "http/server/access.h"
+#include "http/server/no_room.h"
 #include "service/operation_list.h"
 
 namespace armazem::http {

@@ -4,8 +4,8 @@
 
 #include "core/stamps.h"
 #include "core/text.h"
-#include "http/access/access.h"
 #include "http/protocol/field_values.h"
+#include "http/server/access.h"
 
 namespace armazem::http {
 

@@ -3,21 +3,20 @@
 // Thread rule: any loop; a call stays on the loop it came from.
 #pragma once
 
-#include <atomic>
 #include <chrono>
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "access/key_ring.h"
 #include "core/hybrid_clock.h"
 #include "core/mutex.h"
-#include "http/access/key_ring.h"
 #include "http/handlers/json_body.h"
 #include "http/protocol/problem.h"
-#include "http/server/metrics.h"
+#include "monitoring/health.h"
+#include "monitoring/prometheus.h"
 #include "service/change_hub.h"
 #include "service/lister.h"
 #include "service/operations.h"
@@ -25,6 +24,10 @@
 #include "service/reader.h"
 #include "service/transactor.h"
 #include "service/writer.h"
+
+namespace armazem {
+class Overview;
+}
 
 namespace armazem::http {
 
@@ -139,50 +142,25 @@ struct WatchRequest {
 
 // ---- admin.cc
 
-// A part that the server depends on, for /health/ready.
-struct HealthCheck {
-  enum class Need : std::uint8_t {
-    required,  // without it the server is not ready
-    alternative,  // at least one of these must be healthy
-    wanted,  // shown, but the server works without it
-  };
-  std::string name;
-  Need need = Need::required;
-  std::function<Task<TierHealth>(Deadline)> ask;
-};
-
-struct CheckResult {
-  const HealthCheck& check;
-  TierHealth state;
-};
-
 // Everything that is not a value: health, metrics, the OpenAPI document, Swagger UI, the console.
 class AdminHandlers {
  public:
-  // Answers /cluster, /cluster/history and /slow.
-  using ShowOverview = std::function<std::optional<Problem>(const Request&, Response&)>;
+  // All must outlive the handlers. A worker has no overview.
+  AdminHandlers(const Health& health, const Exposition& metrics, Overview* overview = nullptr)
+      : health_(health), metrics_(metrics), overview_(overview) {}
 
-  // `metrics` must outlive the handlers.
-  AdminHandlers(std::vector<HealthCheck> checks, const ServerMetrics& metrics, ShowOverview show_overview = nullptr)
-      : checks_(std::move(checks)), metrics_(metrics), show_overview_(std::move(show_overview)) {}
-
-  Task<std::optional<Problem>> handle(Request& request, Response& response);
-
-  // Asks all parts at the same time.
-  Task<std::vector<CheckResult>> check();
-
-  // From now on not ready, so that load balancers use other servers. Any thread.
-  void set_stopping() noexcept { stopping_.store(true, std::memory_order_relaxed); }
-
- private:
+  std::optional<Problem> live(const Request& request, Response& response);
   Task<std::optional<Problem>> ready(Request& request, Response& response);
+  std::optional<Problem> metrics(const Request& request, Response& response);
+  std::optional<Problem> cluster(const Request& request, Response& response);
+  std::optional<Problem> history(const Request& request, Response& response);
+  std::optional<Problem> slow(const Request& request, Response& response);
   std::optional<Problem> asset(const Request& request, Response& response);
 
-  const std::vector<HealthCheck> checks_;
-  const ServerMetrics& metrics_;
-  const ShowOverview show_overview_;
-  const MonotonicTime started_ = MonotonicClock::now();
-  std::atomic<bool> stopping_{false};
+ private:
+  const Health& health_;
+  const Exposition& metrics_;
+  Overview* const overview_;
   Mutex mutex_;
   std::map<std::string_view, std::string> unpacked_ GUARDED_BY(mutex_);  // files by their ETags
 };

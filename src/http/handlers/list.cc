@@ -7,9 +7,9 @@
 #include "async/scope.h"
 #include "core/list_cursor.h"
 #include "core/text.h"
-#include "http/access/access.h"
 #include "http/protocol/field_values.h"
-#include "http/server/clients.h"
+#include "http/server/access.h"
+#include "http/server/no_room.h"
 
 namespace armazem::http {
 namespace {

@@ -4,11 +4,11 @@
 
 #include "core/list_cursor.h"
 #include "core/text.h"
-#include "http/access/access.h"
 #include "http/handlers/handlers.h"
 #include "http/protocol/field_values.h"
 #include "http/protocol/query_readings.h"
 #include "http/protocol/spellings.h"
+#include "http/server/access.h"
 
 namespace armazem::http {
 namespace {

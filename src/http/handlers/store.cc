@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "core/text.h"
-#include "http/access/access.h"
 #include "http/protocol/field_values.h"
 #include "http/protocol/spellings.h"
-#include "http/server/clients.h"
+#include "http/server/access.h"
+#include "http/server/no_room.h"
 
 namespace armazem::http {
 namespace {

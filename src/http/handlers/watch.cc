@@ -7,10 +7,10 @@
 
 #include "core/limits.h"
 #include "core/text.h"
-#include "http/access/access.h"
 #include "http/handlers/watch_readings.h"
 #include "http/protocol/field_values.h"
 #include "http/protocol/spellings.h"
+#include "http/server/access.h"
 
 namespace armazem::http {
 namespace {

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "core/text.h"
-#include "http/access/access.h"
 #include "http/protocol/query_readings.h"
+#include "http/server/access.h"
 
 namespace armazem::http {
 namespace {

@@ -85,42 +85,7 @@ double accepted(std::string_view list, Matches matches) {
   return best;
 }
 
-struct CalendarTime {
-  unsigned year, month, day, weekday, hour, minute, second;
-};
-
-CalendarTime calendar_time(std::uint64_t unix_seconds) {
-  const std::chrono::sys_days days{std::chrono::days(static_cast<int>(unix_seconds / 86'400))};
-  const std::chrono::year_month_day date(days);
-  const auto in_day = static_cast<unsigned>(unix_seconds % 86'400);
-  return {static_cast<unsigned>(static_cast<int>(date.year())),
-          static_cast<unsigned>(date.month()),
-          static_cast<unsigned>(date.day()),
-          std::chrono::weekday(days).c_encoding(),
-          in_day / 3600,
-          in_day / 60 % 60,
-          in_day % 60};
-}
-
-// Replaces the numbers in `text`, which has their widths already. strftime takes seven times as long.
-void put_numbers(char* text, std::initializer_list<unsigned> numbers) noexcept {
-  const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
-  for (unsigned number : numbers) {
-    while (!is_digit(*text)) ++text;
-    char* const begin = text;
-    while (is_digit(*text)) ++text;
-    for (char* at = text; at != begin; number /= 10) *--at = static_cast<char>('0' + number % 10);
-  }
-}
-
 }  // namespace
-
-std::string_view trim(std::string_view text) noexcept {
-  const auto is_blank = [](char c) { return c == ' ' || c == '\t'; };
-  while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
-  while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
-  return text;
-}
 
 bool is_token(std::string_view text) noexcept {
   static constexpr auto allowed = [] {
@@ -324,14 +289,6 @@ std::optional<std::int64_t> parse_http_date(std::string_view text) {
     if (::strptime(whole.c_str(), format, &time) == whole.c_str() + whole.size()) return ::timegm(&time);
   }
   return std::nullopt;
-}
-
-std::string rfc3339(std::uint64_t unix_ms) {
-  const CalendarTime time = calendar_time(unix_ms / 1000);
-  std::string text = "1970-01-01T00:00:00.000Z";
-  put_numbers(text.data(), {time.year, time.month, time.day, time.hour, time.minute, time.second,
-                            static_cast<unsigned>(unix_ms % 1000)});
-  return text;
 }
 
 std::optional<std::uint64_t> parse_rfc3339(std::string_view text) { return parse_time(text); }

@@ -1,25 +1,22 @@
 // The values of the headers that we understand, each parsed strictly by its RFC, and the dates that we write.
 #pragma once
 
-#include <strings.h>
-
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "core/ascii.h"
+#include "core/calendar.h"
 #include "core/text.h"
 
 namespace armazem::http {
 
-// Of text without NUL.
-[[nodiscard]] inline bool equal_ignoring_case(std::string_view a, std::string_view b) noexcept {
-  // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): it looks at no more than the size
-  return a.size() == b.size() && ::strncasecmp(a.data(), b.data(), a.size()) == 0;
-}
-// Without blanks and tabs at both ends.
-[[nodiscard]] std::string_view trim(std::string_view text) noexcept;
+using armazem::equal_ignoring_case;
+using armazem::rfc3339;
+using armazem::trim;
+
 // RFC 9110, section 5.6.2: names and methods.
 [[nodiscard]] bool is_token(std::string_view text) noexcept;
 // Takes the first line off, without its CRLF.
@@ -105,8 +102,6 @@ void append_http_date(std::string& out, std::uint64_t unix_seconds);
 // That form, or one of the two obsolete ones. Returns seconds since 1970.
 [[nodiscard]] std::optional<std::int64_t> parse_http_date(std::string_view text);
 
-// RFC 3339 in UTC with milliseconds: "2026-11-23T21:00:00.123Z".
-[[nodiscard]] std::string rfc3339(std::uint64_t unix_ms);
 // Any time of RFC 3339, and the other spellings of `parse_time`.
 [[nodiscard]] std::optional<std::uint64_t> parse_rfc3339(std::string_view text);
 

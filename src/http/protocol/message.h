@@ -9,23 +9,23 @@
 #include <string>
 #include <string_view>
 
+#include "access/addresses.h"
 #include "async/task.h"
 #include "core/key.h"
 #include "core/mutation.h"
 #include "core/result.h"
 #include "core/time.h"
-#include "http/access/addresses.h"
 
 namespace armazem {
+class Access;
 struct ApiKey;
+class BudgetShare;
 class Line;
 class Turn;
 }  // namespace armazem
 
 namespace armazem::http {
 
-class Access;
-class BudgetShare;
 struct Problem;
 
 enum class Method : std::uint8_t { get, head, put, remove, post, patch, options, other };
@@ -93,7 +93,7 @@ struct RequestHead {
   [[nodiscard]] bool has_body() const noexcept { return chunked || content_length.value_or(0) > 0; }
 };
 
-// Labels of the request metrics, in this order.
+// The rows of http/server/routes.cc, in their order.
 enum class Route : std::uint8_t {
   store,
   store_key,
@@ -113,14 +113,6 @@ enum class Route : std::uint8_t {
   other,
 };
 inline constexpr std::size_t route_count = 16;
-[[nodiscard]] constexpr std::string_view to_string(Route route) noexcept {
-  constexpr std::array<std::string_view, route_count> names{
-      "/store",        "/store/{key}", "/operations/{version}", "/batch",      "/watch",
-      "/access",       "/cluster",     "/cluster/history",      "/slow",       "/health/live",
-      "/health/ready", "/metrics",     "/openapi.json",         "/swagger-ui", "/",
-      "other"};
-  return names[static_cast<std::size_t>(route)];
-}
 
 struct ReadHeaders {
   bool strong = false;  // Cache-Control: no-cache
@@ -151,9 +143,9 @@ struct WriteHeaders {
   Version after;                     // Armazem-Min-Version; nil: none given
 };
 
-// Who sent the request (http/access/access.h).
+// Who sent the request (http/server/access.h).
 struct Identity {
-  Access* access = nullptr;           // nullptr: nothing is counted or refused
+  armazem::Access* access = nullptr;  // nullptr: nothing is counted or refused
   std::shared_ptr<const ApiKey> key;  // nullptr while keys are off, and on routes that need none: all is allowed
 };
 
@@ -163,7 +155,7 @@ struct Request {
   PeerAddress peer{};   // the client, or a proxy that is not trusted
   Identity identity;
   Turn* turn = nullptr;  // of the client on this loop: long work calls `others_first` between its pieces
-  BudgetShare* answer_share = nullptr;  // counts what a handler gathers for its answer (http/server/clients.h)
+  BudgetShare* answer_share = nullptr;  // counts what a handler gathers for its answer (http/server/no_room.h)
   Line* batch_writes = nullptr;  // of the client: a batch that writes waits there for its place
   Line* list_pages = nullptr;  // and each page of a list
   Route route = Route::other;

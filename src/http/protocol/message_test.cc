@@ -7,20 +7,13 @@
 namespace armazem::http {
 namespace {
 
-TEST(Message, MethodsAndRoutesHaveNamesOfTheirOwn) {
+TEST(Message, MethodsHaveNamesOfTheirOwn) {
   std::set<std::string_view> methods;
   for (std::size_t i = 0; i < method_count; ++i) methods.insert(to_string(static_cast<Method>(i)));
   EXPECT_EQ(methods.size(), method_count);
   EXPECT_EQ(to_string(Method::remove), "DELETE");
   EXPECT_EQ(to_string(Method::options), "OPTIONS");
   EXPECT_EQ(to_string(Method::other), "other");
-
-  std::set<std::string_view> routes;
-  for (std::size_t i = 0; i < route_count; ++i) routes.insert(to_string(static_cast<Route>(i)));
-  EXPECT_EQ(routes.size(), route_count);
-  EXPECT_EQ(to_string(Route::store_key), "/store/{key}");
-  EXPECT_EQ(to_string(Route::console), "/");
-  EXPECT_EQ(to_string(Route::other), "other");
 }
 
 TEST(Message, EachStatusHasALineOfItsOwn) {

@@ -1,7 +1,5 @@
 #include "http/protocol/problem.h"
 
-#include <random>
-
 #include "core/limits.h"
 #include "core/text.h"
 
@@ -86,22 +84,8 @@ void render(const Problem& problem, std::string_view request_id, Response& respo
   response.body.push_back('\n');
 }
 
-bool is_request_id(std::string_view text) noexcept {
-  constexpr std::string_view allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._:/+=@-";
-  return !text.empty() && text.size() <= limits::request_id_bytes_max && text.find_first_not_of(allowed) == text.npos;
-}
-
-std::string new_request_id() {
-  thread_local std::mt19937_64 generator{std::random_device{}()};
-  const std::uint64_t bits = generator();
-  std::string id;
-  append_hex(id, {reinterpret_cast<const char*>(&bits), sizeof bits});
-  return id;
-}
-
 std::string request_id_or_new(const RequestHead& head) {
-  const auto given = head.header(Header::x_request_id);
-  return given && is_request_id(*given) ? std::string(*given) : new_request_id();
+  return given_or_new_request_id(head.header(Header::x_request_id).value_or(""));
 }
 
 void echo_request_id(const RequestHead& head, Response& response) {

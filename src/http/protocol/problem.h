@@ -12,6 +12,7 @@
 #include <string_view>
 #include <utility>
 
+#include "access/request_id.h"
 #include "core/result.h"
 #include "http/protocol/message.h"
 
@@ -127,8 +128,6 @@ void render(const Problem& problem, std::string_view request_id, Response& respo
 
 // The client's X-Request-Id when it is well formed, else a fresh random one.
 [[nodiscard]] std::string request_id_or_new(const RequestHead& head);
-[[nodiscard]] std::string new_request_id();
-[[nodiscard]] bool is_request_id(std::string_view text) noexcept;
 // For an answer that is no problem: adds the client's X-Request-Id when it is well formed.
 void echo_request_id(const RequestHead& head, Response& response);
 

@@ -1,5 +1,5 @@
 // The rules before every request: who is asked for a key, what the answer says, rates, and what a change of keys does.
-#include "http/access/access.h"
+#include "http/server/access.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -30,7 +30,7 @@ class AccessTest : public RequestTest {
     ASSERT_TRUE(ring_->reload().has_value());
   }
   void use(const AccessOptions& options, bool with_keys = true) {
-    access_ = std::make_unique<Access>(with_keys ? ring_.get() : nullptr, options, time_);
+    access_ = std::make_unique<armazem::Access>(with_keys ? ring_.get() : nullptr, options, time_);
   }
 
   // With an Authorization header, or without one when `authorization` is empty.
@@ -57,7 +57,7 @@ class AccessTest : public RequestTest {
   const std::string path_ = directory_.sub("keys");
   NewKey made_;
   std::unique_ptr<KeyRing> ring_;
-  std::unique_ptr<Access> access_;
+  std::unique_ptr<armazem::Access> access_;
   MonotonicTime now_ = MonotonicTime(1'000'000s);
 };
 
@@ -227,10 +227,10 @@ TEST_F(AccessTest, SaysWhatAKeyAllows) {
   made_.key.note = "monthly \"reports\"";
   made_.key.expires_at_ms = time_.wall_ms() + 1000;
   reload({made_.key});
-  const auto shown = [&](const Admitted& admitted, const Listener& listener = {}) {
+  const auto shown = [&](const Admitted& admitted, const Served& served = {}) {
     EXPECT_EQ(admitted.slug(), "admitted");
     Response response;
-    Router(value_bytes_max, clock_, nullptr, nullptr, listener).show_access(admitted.request, response);
+    Router(value_bytes_max, clock_, nullptr, nullptr, served).show_access(admitted.request, response);
     EXPECT_EQ(header_of(response, "Cache-Control"), "no-store");
     return response.body;
   };

@@ -1,82 +1,22 @@
-#include "http/server/api.h"
+#include "http/server/admission.h"
 
 #include <algorithm>
-#include <initializer_list>
 #include <string>
-#include <vector>
 
 #include "core/limits.h"
 #include "core/text.h"
+#include "http/handlers/handlers.h"
 #include "http/protocol/charsets.h"
-#include "http/protocol/digests.h"
 #include "http/protocol/field_values.h"
 #include "http/protocol/query_readings.h"
 #include "http/protocol/spellings.h"
-#include "http/server/refusals.h"
+#include "http/server/access.h"
+#include "http/server/routes.h"
 
 namespace armazem::http {
 namespace {
 
-constexpr std::string_view key_prefix = "/store/";
-constexpr std::string_view operation_prefix = "/operations/";
-// A JSON string may need six bytes for one (\u0041); names and blanks come on top.
-constexpr std::size_t json_bytes_per_byte = 6;
-constexpr std::size_t json_frame_bytes = 4096;
-// Bodies that mean nothing are read and dropped up to this size.
-constexpr std::size_t ignored_body_bytes_max = std::size_t{1} << 20;
-
-Route route_of(std::string_view path) noexcept {
-  if (path.starts_with(key_prefix)) return Route::store_key;
-  if (path.starts_with(operation_prefix)) return Route::operation;
-  if (path.starts_with("/swagger-ui/")) return Route::swagger_ui;
-  if (path.starts_with("/ui/")) return Route::console;
-  for (std::size_t i = 0; i < route_count; ++i) {  // the others have the names of their paths
-    if (to_string(static_cast<Route>(i)) == path) return static_cast<Route>(i);
-  }
-  return Route::other;
-}
-
 bool is_read(Method method) noexcept { return method == Method::get || method == Method::head; }
-
-// /store/?prefix=a is a list. Without such a query, a variable that should hold the key was probably empty.
-bool is_list_with_slash(const Request& request) noexcept {
-  return !request.query.empty() && request.path == key_prefix && request.head.method != Method::put &&
-         !request.query.starts_with("raw");
-}
-
-bool is_one_of(Route route, std::initializer_list<Route> routes) noexcept {
-  return std::ranges::find(routes, route) != routes.end();
-}
-
-bool answers(const Listener& listener, Route route) noexcept {
-  if (is_one_of(route, {Route::health_live, Route::health_ready})) return true;
-  if (!listener.pages) return route == Route::metrics;
-  if (is_one_of(route, {Route::store, Route::store_key, Route::operation, Route::batch, Route::watch})) {
-    return listener.store;
-  }
-  return listener.metrics ||
-         !is_one_of(route, {Route::metrics, Route::swagger_ui, Route::cluster, Route::cluster_history, Route::slow});
-}
-
-std::optional<Problem> admit_operation(Request& request) {
-  const Result<Version> operation = Version::parse(request.path.substr(operation_prefix.size()));
-  if (!operation) return Problem{"version-invalid", operation.error().message};
-  request.operation = *operation;
-  QueryReadings readings = readings_of(request.query);
-  if (auto problem = parse_operation_query(readings.likely, request.key)) return problem;
-  const auto allowed = [&request](const Key& key) {
-    return Access::still_allowed(request.identity, Right::read, key.text());
-  };
-  std::optional<Key> other;
-  if (readings.other && !parse_operation_query(*readings.other, other) && allowed(*other)) {
-    if (allowed(*request.key)) {
-      request.other_query = std::move(*readings.other);
-    } else {
-      request.key = std::move(other);
-    }
-  }
-  return Access::check(request, Right::read, request.key->text());
-}
 
 std::optional<Problem> check_raw(Request& request) {
   if (request.query.empty()) return std::nullopt;
@@ -131,16 +71,6 @@ std::optional<Problem> check_idempotency_key(Request& request) {
   }
   request.write.idempotency_key = *given;
   return std::nullopt;
-}
-
-std::optional<Problem> check_prefix_delete(Request& request) {
-  if (auto problem = admit_list(request, Right::remove)) return problem;
-  if (auto problem = check_idempotency_key(request)) return problem;
-  if (request.list.prefix.empty() || request.list.count || !has_only_prefix(request.list)) {
-    return Problem{"query-invalid", "a delete of many keys needs a 'prefix', and understands 'after' besides"};
-  }
-  if (!request.head.header(Header::if_match) && !request.head.header(Header::if_none_match)) return std::nullopt;
-  return Problem{"etag-invalid", "a delete of many keys has no condition"};
 }
 
 // A write that comes with a version its client has seen is stamped above it, unless this server's clock is far behind.
@@ -222,8 +152,54 @@ std::optional<Problem> check_write(Request& request, HybridClock& clock) {
   return request.head.method == Method::remove ? std::nullopt : check_media_type(request);
 }
 
+}  // namespace
+
+std::optional<Problem> admit_key(Request& request, Right right, HybridClock& clock) {
+  if (auto problem = decode_key(path_below(request), request.key)) return problem;
+  if (auto problem = Access::check(request, right, request.key->text())) return problem;
+  if (auto problem = check_raw(request)) return problem;
+  return is_read(request.head.method) ? check_read(request, clock) : check_write(request, clock);
+}
+
+std::optional<Problem> admit_key_in_body(Request& request, Right right, HybridClock& clock) {
+  if (auto problem = Access::check_somewhere(request, right)) return problem;
+  return check_write(request, clock);
+}
+
+std::optional<Problem> admit_prefix(Request& request, Right right, HybridClock&) { return admit_list(request, right); }
+
+std::optional<Problem> admit_prefix_delete(Request& request, Right right, HybridClock&) {
+  if (auto problem = admit_list(request, right)) return problem;
+  if (auto problem = check_idempotency_key(request)) return problem;
+  if (request.list.prefix.empty() || request.list.count || !has_only_prefix(request.list)) {
+    return Problem{"query-invalid", "a delete of many keys needs a 'prefix', and understands 'after' besides"};
+  }
+  if (!request.head.header(Header::if_match) && !request.head.header(Header::if_none_match)) return std::nullopt;
+  return Problem{"etag-invalid", "a delete of many keys has no condition"};
+}
+
+std::optional<Problem> admit_operation(Request& request, Right right, HybridClock&) {
+  const Result<Version> operation = Version::parse(path_below(request));
+  if (!operation) return Problem{"version-invalid", operation.error().message};
+  request.operation = *operation;
+  QueryReadings readings = readings_of(request.query);
+  if (auto problem = parse_operation_query(readings.likely, request.key)) return problem;
+  const auto allowed = [&request, right](const Key& key) {
+    return Access::still_allowed(request.identity, right, key.text());
+  };
+  std::optional<Key> other;
+  if (readings.other && !parse_operation_query(*readings.other, other) && allowed(*other)) {
+    if (allowed(*request.key)) {
+      request.other_query = std::move(*readings.other);
+    } else {
+      request.key = std::move(other);
+    }
+  }
+  return Access::check(request, right, request.key->text());
+}
+
 // What a header cannot say for many operations at once.
-std::optional<Problem> check_batch(Request& request, HybridClock& clock) {
+std::optional<Problem> admit_batch(Request& request, Right, HybridClock& clock) {
   if (request.head.header(Header::if_match) || request.head.header(Header::if_none_match)) {
     return Problem{"etag-invalid", "the conditions of a batch stand in its operations: if_match, if_none_match"};
   }
@@ -239,6 +215,10 @@ std::optional<Problem> check_batch(Request& request, HybridClock& clock) {
   return check_write(request, clock);
 }
 
+std::optional<Problem> admit_to_server(Request& request, Right right, HybridClock&) {
+  return Access::check(request, right, {});
+}
+
 std::optional<Problem> check_host(const RequestHead& head, const HostNames& names) {
   if (!head.header(Header::host)) return std::nullopt;  // HTTP/1.0, and no browser: these always send it
   const std::string_view host = head.header(Header::host).value_or(std::string_view());
@@ -248,155 +228,6 @@ std::optional<Problem> check_host(const RequestHead& head, const HostNames& name
                  is_host_name(name) ? "this server does not answer to the host name '" + name +
                                           "'; use its IP address or localhost, or start it with --hosts and its names"
                                     : "the Host header has no host name; use the server's IP address or localhost"};
-}
-
-void set_body_limit(Request& request, std::size_t value_bytes_max) noexcept {
-  const bool batch = request.route == Route::batch && request.head.method == Method::post;
-  request.drop_body = request.head.method != Method::put && !batch;
-  if (request.drop_body) {
-    request.body_bytes_max = ignored_body_bytes_max;
-  } else if (batch) {
-    request.body_bytes_max = std::max(limits::batch_body_bytes_min, 2 * value_bytes_max);
-  } else if (request.route == Route::store) {
-    request.body_bytes_max = json_bytes_per_byte * (value_bytes_max + limits::key_bytes_max) + json_frame_bytes;
-  } else {
-    request.body_bytes_max = value_bytes_max;
-  }
-}
-
-Task<std::optional<Problem>> write_if_whole(const Services& services, Request& request, Response& response) {
-  if (auto problem = co_await check_digests(request.head, request.body, request.turn)) co_return problem;
-  const auto write = request.route == Route::batch ? run_batch : write_value;
-  co_return co_await write(services, request, response);
-}
-
-// `{"prefix":"…","permissions":[…]}`. A scope has at least one permission.
-void append_scope(std::string& out, const Scope& scope) {
-  out.append("{\"prefix\":").append(json_string(scope.prefix)).append(",\"permissions\":[");
-  for (const Right right : scope.rights) out.append("\"").append(to_string(right)).append("\",");
-  out.back() = ']';
-  out.push_back('}');
-}
-
-}  // namespace
-
-std::string_view allowed_methods(Route route) noexcept {
-  if (route == Route::batch) return "POST, OPTIONS";
-  if (route == Route::store || route == Route::store_key) return "GET, HEAD, PUT, DELETE, OPTIONS";
-  return "GET, HEAD, OPTIONS";
-}
-
-std::optional<Problem> Router::admit(Request& request) const {
-  const std::string_view target = request.head.target;
-  const auto mark = target.find('?');
-  request.path = target.substr(0, mark);
-  request.query = mark == target.npos ? std::string_view() : target.substr(mark + 1);
-  request.route = is_list_with_slash(request) ? Route::store : route_of(request.path);
-  if (!answers(listener, request.route)) request.route = Route::other;
-  set_body_limit(request, value_bytes_max);
-  if (hosts != nullptr) {
-    if (auto problem = check_host(request.head, *hosts)) return problem;
-  }
-  if (access != nullptr) {
-    if (auto problem = access->admit(request)) return problem;
-  }
-  if (request.head.target == "*") return std::nullopt;  // OPTIONS *
-  if (request.route == Route::other) {
-    return Problem{"route-not-found",
-                   !listener.pages     ? "a worker has /health/live, /health/ready and /metrics"
-                   : !listener.store   ? "here are health, metrics and pages; values are at --listen and --port"
-                   : !listener.metrics ? "there is nothing at this path; metrics and Swagger UI are at --admin-listen"
-                                       : "there is nothing at this path; /swagger-ui/index.html shows what there is"};
-  }
-  const std::string_view allowed = allowed_methods(request.route);
-  const Method method = request.head.method;
-  if (allowed.find(to_string(method)) == allowed.npos) {
-    Problem problem{"method-not-allowed", "this path understands " + std::string(allowed)};
-    problem.allow = allowed;
-    return problem;
-  }
-  if (method == Method::options) return std::nullopt;
-  const bool plain_read = is_read(method) && !request.head.has_rare_header;
-  if (!plain_read && is_one_of(request.route, {Route::store_key, Route::store, Route::batch})) {
-    if (auto problem = refuse_what_is_not_obeyed(request)) return problem;
-  }
-  switch (request.route) {
-    case Route::store_key: {
-      if (auto problem = decode_key(request.path.substr(key_prefix.size()), request.key)) return problem;
-      const Right right = method == Method::put ? Right::write : method == Method::remove ? Right::remove : Right::read;
-      if (auto problem = Access::check(request, right, request.key->text())) return problem;
-      if (auto problem = check_raw(request)) return problem;
-      return is_read(method) ? check_read(request, clock) : check_write(request, clock);
-    }
-    case Route::store:
-      if (is_read(method)) return admit_list(request, Right::read);
-      if (method == Method::remove) return check_prefix_delete(request);
-      if (auto problem = Access::check_somewhere(request, Right::write)) return problem;  // the body names the key
-      return check_write(request, clock);
-    case Route::batch: return check_batch(request, clock);
-    case Route::operation: return admit_operation(request);
-    case Route::cluster:
-    case Route::cluster_history:
-    case Route::slow:
-    case Route::metrics: return Access::check(request, Right::metrics, {});
-    default: return std::nullopt;
-  }
-}
-
-void Router::show_access(const Request& request, Response& response) const {
-  const auto& [checks, key] = request.identity;
-  const bool keys_required = checks != nullptr && checks->needs_keys();
-  std::vector<Scope> scopes;
-  if (key) {
-    scopes = key->scopes;
-  } else if (!keys_required) {
-    scopes.push_back({Rights(all_rights.begin(), all_rights.end()), {}});
-  }
-  response.headers.append("Content-Type: application/json\r\nCache-Control: no-store\r\n");
-  std::string& body = response.body;
-  body.append("{\"keys_required\":").append(keys_required ? "true" : "false");
-  if (key) {
-    body.append(",\"key\":{\"id\":").append(json_string(key->id));
-    append_json_member(body, "note", key->note);
-    if (key->expires_at_ms) append_json_member(body, "expires_at", rfc3339(*key->expires_at_ms));
-    body.push_back('}');
-  }
-  body.append(",\"scopes\":[");
-  for (const Scope& scope : scopes) {
-    if (&scope != &scopes.front()) body.push_back(',');
-    append_scope(body, scope);
-  }
-  constexpr std::string_view both = R"("store","metrics")";
-  const std::string_view serves = !listener.metrics ? R"("store")" : !listener.store ? R"("metrics")" : both;
-  body.append("],\"serves\":[").append(serves).append("]");
-  const unsigned other_port = listener.other_port == nullptr ? 0 : listener.other_port->load();
-  if (other_port != 0) body.append(",\"other_port\":").append(std::to_string(other_port));
-  body.append(",\"value_max_bytes\":").append(std::to_string(value_bytes_max)).append("}\n");
-}
-
-Task<std::optional<Problem>> Api::handle(Request& request, Response& response) {
-  const Method method = request.head.method;
-  if (method == Method::options) {
-    response.status = 204;
-    response.add_header("Allow", allowed_methods(request.route));
-    return Task<std::optional<Problem>>(std::nullopt);
-  }
-  if (request.head.has_rare_header && !request.drop_body && has_digest(request.head)) {
-    return write_if_whole(services, request, response);
-  }
-  const bool reads = is_read(method);
-  switch (request.route) {
-    case Route::store_key:
-      return reads ? read_value(services, request, response) : write_value(services, request, response);
-    case Route::store:
-      if (method == Method::remove) return count_or_delete_keys(services, request, response);
-      return reads ? list_keys(services, request, response) : write_value(services, request, response);
-    case Route::batch: return run_batch(services, request, response);
-    case Route::watch: return watch_changes(services, request, response);
-    case Route::operation: return show_operation(services, request, response);
-    case Route::access: router.show_access(request, response); return Task<std::optional<Problem>>(std::nullopt);
-    default: return admin.handle(request, response);
-  }
 }
 
 }  // namespace armazem::http

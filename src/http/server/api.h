@@ -6,19 +6,18 @@
 
 #include <atomic>
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string_view>
 
-#include "async/scope.h"
 #include "core/hybrid_clock.h"
-#include "http/access/access.h"
 #include "http/handlers/handlers.h"
+#include "http/server/access.h"
+#include "http/server/routes.h"
 
 namespace armazem::http {
 
 // What a listener answers besides health checks.
-struct Listener {
+struct Served {
   bool store = true;  // keys and values
   bool metrics = true;  // also /cluster, /slow and Swagger UI
   bool pages = true;  // the console and the OpenAPI document. False: only metrics, as a worker
@@ -29,8 +28,8 @@ struct Router {
   std::size_t value_bytes_max;
   HybridClock& clock;
   const HostNames* hosts;  // the names to answer to; nullptr: all, for listeners that ask for a key
-  Access* access = nullptr;  // without it every request is allowed
-  Listener listener = {};
+  armazem::Access* access = nullptr;  // without it every request is allowed
+  Served served = {};
 
   // Fills route, key, path, query, write headers and body limits, or refuses.
   std::optional<Problem> admit(Request& request) const;
@@ -38,16 +37,12 @@ struct Router {
   void show_access(const Request& request, Response& response) const;
 };
 
-[[nodiscard]] std::string_view allowed_methods(Route route) noexcept;
-
 // What the server asks of the application. Called by every loop at the same time; a request is handled on the loop that
 // owns its connection.
 struct Api {
   Router router;  // asked before a body is read
   Services services;
   AdminHandlers& admin;
-  // A few times per second on the first loop: expires what has waited too long. Longer work goes into the scope.
-  std::function<void(TaskScope&, MonotonicTime)> tick = [](TaskScope&, MonotonicTime) {};
 
   // Fills `response`, unless it returns a problem. Ready if nothing had to wait. Both parameters outlive the task.
   Task<std::optional<Problem>> handle(Request& request, Response& response);

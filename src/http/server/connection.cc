@@ -1,19 +1,17 @@
 #include "http/server/connection.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/socket.h>
-
 #include <algorithm>
 #include <charconv>
 #include <utility>
 
 #include "core/text.h"
-#include "http/access/access.h"
 #include "http/protocol/field_values.h"
+#include "http/server/access.h"
 #include "http/server/api.h"
+#include "http/server/no_room.h"
+#include "http/server/routes.h"
 #include "io/log.h"
-#include "io/tls.h"
+#include "server/handshake.h"
 
 namespace armazem::http {
 namespace {
@@ -35,42 +33,49 @@ constexpr std::size_t body_turn_bytes = 256 * 1024;
 
 // As a slow request. A watch lasts as long as its client likes. And a client that was not let in, or has no API key
 // where others need one, must not choose what others read.
-bool may_be_noted(const Request& request, const Response& response, const Access* access) noexcept {
+bool may_be_noted(const Request& request, const Response& response, const armazem::Access* access) noexcept {
   if (request.route == Route::watch || response.status == 421) return false;
   return request.identity.key != nullptr || access == nullptr || !access->needs_keys();
 }
 
+// A handler may have taken the key, but the path is still there.
+std::string key_or_prefix_of(const Request& request) {
+  if (request.route != Route::store_key) return request.list.prefix;
+  return percent_decode(path_below(request)).value_or("");
+}
+
 }  // namespace
 
-Connection::Connection(io::FileDescriptor socket, const PeerAddress& peer, LoopContext& context)
-    : socket_(std::move(socket), context.loop),
+Connection::Connection(io::FileDescriptor socket, const PeerAddress& peer, const ListenerLoop& on, LoopContext& context)
+    : socket_(std::move(socket), on.loop),
+      on_(on),
       context_(context),
       peer_(peer),
       body_share_(context.budgets.bodies),
       answer_share_(context.budgets.answers) {
-  const int on = 1;
-  ::setsockopt(socket_.descriptor(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   belong_to(network_of(peer_));
+  context_.metrics.connections.add();
+  context_.metrics.accepted.add();
 }
 
+Connection::~Connection() { context_.metrics.connections.subtract(); }
+
 Task<void> Connection::shake_hands(std::optional<Problem>& refusal) {
-  socket_.secure(context_.options.certificate->context()->session_of_server());
   enter(Phase::handshake, context_.options.header_timeout);
-  io::ShakeHands shake(socket_);
-  const int error = co_await shake;
-  if (error == 0) co_return;
+  const Handshake handshake = co_await accept_tls(socket_, *context_.options.certificate, timed_out_);
+  if (handshake == Handshake::secure) co_return;
   context_.metrics.reject(Rejection::tls_handshake);
   refusal.reset();
-  if (socket_.tls()->met_plain_http()) {
+  if (handshake == Handshake::plain_http) {
     refusal = Problem{"request-invalid", "this port speaks TLS; use https:// for it"};
   }
-  log::debug("no TLS", {{"reason", timed_out_ ? "no handshake in time" : socket_.tls()->problem()}});
-  socket_.secure(nullptr);
-  lost_ = error != EPROTO || timed_out_;
+  lost_ = handshake == Handshake::lost;
   keep_alive_ = false;
 }
 
-Task<void> Connection::run(std::optional<Problem> refusal) {
+Task<void> Connection::run(std::optional<NoRoom> no_place) {
+  std::optional<Problem> refusal;
+  if (no_place) refusal = no_room_problem("too-many-connections", std::move(*no_place));
   if (context_.options.certificate != nullptr) co_await shake_hands(refusal);
   if (refusal && !lost_) {
     malformed_ = true;  // there is no request that the answer could refer to
@@ -147,7 +152,7 @@ bool Connection::prepare_to_read() {
     if (phase_ != Phase::header) enter(Phase::header, context_.options.header_timeout);
     return true;
   }
-  if (context_.stopping) return false;
+  if (on_.stopping) return false;
   in_.shrink_when_empty();
   enter(Phase::idle, context_.options.idle_timeout);
   return true;
@@ -163,7 +168,7 @@ std::optional<Problem> Connection::begin_request(std::optional<Problem> problem)
   problem = parse_head(in_.unread().substr(0, used_), request_.head);
   if (problem) return problem;
   malformed_ = false;
-  keep_alive_ = request_.head.keep_alive && !context_.closing;
+  keep_alive_ = request_.head.keep_alive && !on_.draining;
   const auto expect = request_.head.header(Header::expect);
   if (expect && !equal_ignoring_case(*expect, "100-continue")) {
     return Problem{"expectation-failed", "only 'Expect: 100-continue' is understood"};
@@ -190,11 +195,11 @@ std::optional<Problem> Connection::begin_request(std::optional<Problem> problem)
   return std::nullopt;
 }
 
-void Connection::belong_to(const Clients::Id& id) {
+void Connection::belong_to(const ClientId& id) {
   if (client_ && id == client_id_) return;
   client_id_ = id;
   client_ = context_.clients.find(id);
-  turn_ = &client_->turns[context_.loop_index];
+  turn_ = &client_->turns[on_.index];
   body_share_.belong_to(&client_->bodies);
   answer_share_.belong_to(&client_->answers);
 }
@@ -203,7 +208,7 @@ void Connection::belong_to(const Clients::Id& id) {
 Problem Connection::refuse(Rejection reason) {
   context_.metrics.reject(reason);
   if (reason == Rejection::answer_bytes) return no_room_for_answer(answer_share_);
-  return body_share_.refusal("overloaded", "bytes of request bodies under way", "--inflight-bytes");
+  return no_room_problem("overloaded", body_share_.refusal("bytes of request bodies under way", "--inflight-bytes"));
 }
 
 Task<std::optional<Problem>> Connection::read_body() {
@@ -334,7 +339,7 @@ void Connection::bound_answer() {
 std::string_view Connection::append_answer() {
   const std::string_view content = response_.content();
   if (!context_.options.cors_origins.empty()) allow_origin();
-  keep_alive_ = keep_alive_ && !context_.closing;
+  keep_alive_ = keep_alive_ && !on_.draining;
   out_.append("HTTP/1.1 ").append(status_lines[status_slot(response_.status)].text);
   out_.append(context_.common_headers).append(response_.headers);
   const bool http_1_0 = request_.head.http_1_0;
@@ -358,7 +363,7 @@ std::string_view Connection::append_answer() {
 // stream that fails ends the connection without the last chunk, and the client knows that something is missing. With
 // HTTP/1.0 only the content tells: a list has a last line.
 Task<void> Connection::send_stream() {
-  if (context_.stopping) stop_stream();
+  if (on_.stopping) stop_stream();
   const bool chunked = !request_.head.http_1_0;
   std::string piece;
   for (bool more = true; more && !lost_;) {
@@ -398,7 +403,16 @@ void Connection::finish_request() {
   if (response_.status >= 500 || log::enabled(log::Level::debug)) log_request(spent);
   SlowRequests* const slow = context_.options.slow_requests;
   if (slow != nullptr && spent >= slow->limit() && may_be_noted(request_, response_, context_.api.router.access)) {
-    slow->add(request_, response_, request_id(), times_, !std::exchange(context_.slow_logged, true));
+    const SlowRequest entry{.method = to_string(request_.head.method),
+                            .route = to_string(request_.route),
+                            .prefix = folder_of_key(key_or_prefix_of(request_)),
+                            .status = response_.status,
+                            .request_id = request_id(),
+                            .trace = request_.head.header(Header::traceparent).value_or(""),
+                            .waited_for = response_.waited_for,
+                            .begun = request_.begun,
+                            .times = times_};
+    slow->add(entry, !std::exchange(context_.slow_logged, true));
   }
   times_ = {};
   if (after_chunks_) {
@@ -494,7 +508,7 @@ Task<void> Connection::linger() {
 
 void Connection::enter(Phase phase, std::chrono::milliseconds limit) {
   phase_ = phase;
-  phase_end_ = context_.coarse_now + limit;
+  phase_end_ = on_.coarse_now + limit;
 }
 
 void Connection::sweep(MonotonicTime now) {

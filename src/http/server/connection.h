@@ -1,12 +1,10 @@
 // One client connection: reads requests, has them handled one after the other, writes the answers in that order.
 //
 // Answers gather while more requests are waiting in the buffer, and leave by one write. Nothing waits without a
-// deadline: the owner calls `sweep` a few times per second, and what has waited too long is answered (408) or closed.
+// deadline: the listener calls `sweep` a few times per second, and what has waited too long is answered (408) or closed.
 //
 // Thread rule: everything on the loop that owns the socket.
 #pragma once
-
-#include <boost/intrusive/list_hook.hpp>
 
 #include <optional>
 #include <span>
@@ -16,38 +14,33 @@
 #include "http/protocol/request_parser.h"
 #include "http/server/server.h"
 #include "io/io_handle.h"
+#include "server/listener.h"
+#include "server/read_buffer.h"
 
 namespace armazem::http {
 
 // What all connections of one loop share. Outlives them.
 struct LoopContext {
-  io::IoLoop& loop;
-  std::size_t loop_index;
   Api& api;
   Clients& clients;
   Budgets& budgets;
   LoopMetrics& metrics;
   const ServerOptions& options;
-  const std::atomic<bool>& closing;  // answers carry 'Connection: close' from now on
   std::string common_headers{};  // of every answer, with the date: renewed by the sweep
-  MonotonicTime coarse_now = MonotonicClock::now();  // as of the last sweep: exact enough for timeouts
   // Since the last sweep: a storm of errors must not become a storm of log lines.
   bool failure_logged = false;
   bool slow_logged = false;
-  bool stopping = false;  // no new request is waited for
 };
 
-class Connection : public boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
+class Connection final : public ClientConnection {
  public:
-  Connection(io::FileDescriptor socket, const PeerAddress& peer, LoopContext& context);
+  Connection(io::FileDescriptor socket, const PeerAddress& peer, const ListenerLoop& on, LoopContext& context);
+  ~Connection() override;
 
-  // Until the client, an error or a timeout ends the connection. A `refusal` is the only answer.
-  Task<void> run(std::optional<Problem> refusal);
-
-  void sweep(MonotonicTime now);
-  // Closes now if no request is being served; else after its answer.
-  void begin_stop();
-  void abort();
+  Task<void> run(std::optional<NoRoom> no_place) override;
+  void sweep(MonotonicTime now) override;
+  void begin_stop() override;
+  void abort() override;
 
  private:
   enum class Phase { handshake, idle, header, body, handling, writing, lingering };
@@ -59,7 +52,7 @@ class Connection : public boost::intrusive::list_base_hook<boost::intrusive::lin
   // Parses the header block and asks the handler; the problem that ends the request before its body is read.
   std::optional<Problem> begin_request(std::optional<Problem> problem);
   // From now on this client's limits count.
-  void belong_to(const Clients::Id& id);
+  void belong_to(const ClientId& id);
 
   // A problem ends the request; with `lost_`, the client is gone.
   Task<std::optional<Problem>> read_body();
@@ -94,9 +87,10 @@ class Connection : public boost::intrusive::list_base_hook<boost::intrusive::lin
   void enter(Phase phase, std::chrono::milliseconds limit = std::chrono::years(100));
 
   io::IoHandle socket_;
+  const ListenerLoop& on_;
   LoopContext& context_;
   const PeerAddress peer_;
-  Clients::Id client_id_{};
+  ClientId client_id_{};
   std::shared_ptr<Client> client_;
   Turn* turn_ = nullptr;  // of `client_` on this loop
   ReadBuffer in_;
@@ -115,7 +109,7 @@ class Connection : public boost::intrusive::list_base_hook<boost::intrusive::lin
   bool timed_out_ = false;
   bool waited_ = false;  // while this request was handled, others had the loop
   bool lost_ = false;  // the client is gone
-  SlowRequests::Times times_;
+  SlowRequest::Times times_;
   Phase phase_ = Phase::idle;
   MonotonicTime phase_end_ = MonotonicTime::max();
 };

@@ -1,20 +1,20 @@
-// The HTTP server: on every loop a listening socket of its own (SO_REUSEPORT), its own connections and metrics.
+// The HTTP server: a listener whose connections speak HTTP, with their options and metrics.
 //
-// Thread rule: `start` and `stop` from one thread that is none of the loops.
+// Thread rule: `start` and the destructor on one thread that is none of the loops.
 #pragma once
 
-#include <atomic>
 #include <chrono>
-#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "access/addresses.h"
 #include "core/result.h"
-#include "http/access/addresses.h"
-#include "http/server/clients.h"
 #include "http/server/metrics.h"
 #include "io/io_loop.h"
+#include "monitoring/slow_requests.h"
+#include "server/clients.h"
+#include "server/listener.h"
 
 namespace armazem::io {
 class ServerCertificate;
@@ -23,11 +23,9 @@ class ServerCertificate;
 namespace armazem::http {
 
 struct Api;
+struct LoopContext;
 
-struct ServerOptions {
-  std::string address = "127.0.0.1";
-  std::uint16_t port = 8000;  // 0: any free one
-  std::string socket_path;  // if set: also listens on this Unix socket
+struct ServerOptions : ListenerOptions {
   std::size_t threads = 1;  // loops
   std::size_t connections_max = 16'384;
   std::size_t connections_per_address_max = 0;  // 0: a quarter of them
@@ -44,35 +42,28 @@ struct ServerOptions {
   std::chrono::milliseconds write_timeout{30'000};  // for a client that does not read its answer
 };
 
-class Server {
+class Server final : public Protocol {
  public:
   // Listens and serves when it returns. precondition: the address cannot be used; the message says why.
-  // `loops`, `api`, `budgets` and `metrics` (made for as many loops) must outlive the server.
-  static Result<std::unique_ptr<Server>> start(ServerOptions options, io::LoopGroup& loops, Api& api, Budgets& budgets,
-                                               ServerMetrics& metrics);
+  // All references must outlive the server; `metrics` is made for as many loops.
+  static Result<std::unique_ptr<Server>> start(ServerOptions options, io::LoopGroup& loops, Api& api,
+                                               ConnectionBudget& connections, Budgets& budgets, ServerMetrics& metrics);
   // Stops without grace if that has not been done.
-  ~Server();
+  ~Server() override;
 
-  [[nodiscard]] std::uint16_t port() const noexcept { return port_; }
-  // From now on each answer closes its connection. Gives a load balancer time to notice before `stop`.
-  void drain() noexcept { closing_.store(true, std::memory_order_relaxed); }
-  // Closes the listening sockets and idle connections, lets requests in flight end (their answers carry 'Connection:
-  // close'), and after the grace time cuts what is left. Blocks until all are closed; returns how many were cut.
-  std::size_t stop(std::chrono::milliseconds grace);
+  // While it drains or stops, answers carry 'Connection: close'.
+  [[nodiscard]] Listener& listener() const noexcept { return *listener_; }
 
  private:
-  class LoopServer;
-  Server(ServerOptions options, io::LoopGroup& loops);
-  LoopServer& next_loop_server() noexcept { return *loop_servers_[next_loop_++ % loop_servers_.size()]; }
+  explicit Server(ServerOptions options);
+  std::unique_ptr<ClientConnection> connect(io::FileDescriptor socket, const PeerAddress& peer,
+                                            const ListenerLoop& on) override;
+  void count_refusal(const ListenerLoop& on) override;
+  void begin_sweep(const ListenerLoop& on) override;
 
   const ServerOptions options_;
-  Clients clients_;
-  Budget places_;  // of connections
-  Budget refusals_;  // connections that only get the answer that there is no room
-  std::atomic<bool> closing_{false};
-  std::vector<std::unique_ptr<LoopServer>> loop_servers_;
-  std::size_t next_loop_ = 0;  // that gets a connection of the Unix socket
-  std::uint16_t port_ = 0;
+  std::vector<std::unique_ptr<LoopContext>> contexts_;  // one for each loop
+  std::unique_ptr<Listener> listener_;
 };
 
 }  // namespace armazem::http

@@ -1,0 +1,19 @@
+// How much a process may use, from its settings.
+#pragma once
+
+#include <string>
+
+#include "app/settings.h"
+#include "server/clients.h"
+
+namespace armazem {
+
+// The memory for request bodies and answers of all clients.
+[[nodiscard]] Budgets request_budgets(const Settings& settings);
+// The connections of all clients.
+[[nodiscard]] ConnectionBudget connection_budget(const Settings& settings, Clients& clients);
+
+// For `armazem settings --memory`: a line for each part of the memory that a server may use, in bytes, and the total.
+[[nodiscard]] std::string memory_as_text(const Settings& settings);
+
+}  // namespace armazem

@@ -1,0 +1,4 @@
+# Of commands, the load generator and the overview of a cluster. It reads answers with the parsers of http/protocol/.
+armazem_layer(client
+  SOURCES http_client.cc
+  USES armazem_http_protocol armazem_server)

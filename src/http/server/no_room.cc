@@ -1,0 +1,37 @@
+#include "http/server/no_room.h"
+
+#include <utility>
+
+#include "async/turns.h"
+
+namespace armazem::http {
+namespace {
+
+Task<std::optional<Problem>> prepare_large_answer(const Request& request, std::size_t bytes) {
+  std::optional<Problem> no_room = count_answer(request, bytes);
+  if (!no_room) co_await others_first(request.turn);
+  co_return no_room;
+}
+
+}  // namespace
+
+Problem no_room_problem(ProblemType type, NoRoom no_room) {
+  return Problem{type, std::move(no_room.detail)}.with_limit(no_room.limit);
+}
+
+Problem no_room_for_answer(const BudgetShare& refused) {
+  return no_room_problem("overloaded", refused.refusal("bytes of answers that were not taken yet", "--answer-bytes"));
+}
+
+std::optional<Problem> count_answer(const Request& request, std::size_t bytes) {
+  BudgetShare* const share = request.answer_share;
+  if (bytes <= uncounted_bytes_max || share == nullptr || share->grow_to(bytes)) return std::nullopt;
+  return no_room_for_answer(*share);
+}
+
+Task<std::optional<Problem>> prepare_answer(const Request& request, std::size_t bytes) {
+  if (bytes <= uncounted_bytes_max) return Task<std::optional<Problem>>(std::nullopt);
+  return prepare_large_answer(request, bytes);
+}
+
+}  // namespace armazem::http
