@@ -38,3 +38,6 @@ add_library(armazem_rabbitmq_driver INTERFACE)
 target_link_libraries(armazem_rabbitmq_driver INTERFACE PkgConfig::ARMAZEM_RABBITMQ)
 
 pkg_check_modules(ARMAZEM_TOML REQUIRED IMPORTED_TARGET tomlplusplus)
+
+# The build of Lua as C++: with the one as C, an error in a script would skip our destructors.
+pkg_check_modules(ARMAZEM_LUA REQUIRED IMPORTED_TARGET lua5.1-c++)

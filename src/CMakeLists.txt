@@ -1,5 +1,5 @@
-# Arrows point one way: core <- async <- io; core, async <- ports <- service <- http, worker;
-# io <- access <- server, monitoring <- http; adapters see ports; app sees all.
+# Arrows point one way: core <- async <- io; core, async <- ports <- service <- http, resp, worker;
+# io <- access <- server, monitoring <- http, resp; adapters see ports; app sees all.
 add_subdirectory(core)
 add_subdirectory(async)
 add_subdirectory(io)
@@ -12,5 +12,6 @@ add_subdirectory(server)
 add_subdirectory(client)
 add_subdirectory(monitoring)
 add_subdirectory(http)
+add_subdirectory(resp)
 add_subdirectory(cli)
 add_subdirectory(app)

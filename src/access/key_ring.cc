@@ -142,7 +142,8 @@ std::string ids_only_in(const auto& now, const auto& before) {
 }  // namespace
 
 std::string_view to_string(Right right) noexcept {
-  constexpr std::array<std::string_view, all_rights.size()> names{"read", "write", "delete", "metrics", "admin"};
+  constexpr std::array<std::string_view, all_rights.size()> names{"read",    "write", "delete",
+                                                                  "metrics", "admin", "script"};
   return names[static_cast<std::size_t>(right)];
 }
 

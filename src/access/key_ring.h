@@ -44,8 +44,10 @@ enum class Right : std::uint8_t {
   // Of the whole server, never of a prefix:
   metrics,  // /metrics, and the details of /health/ready?verbose
   admin,  // with `write` on the key: writes that keep a version given from outside
+  script,  // Lua scripts of the Redis protocol. Their commands need the rights above
 };
-inline constexpr std::array all_rights{Right::read, Right::write, Right::remove, Right::metrics, Right::admin};
+inline constexpr std::array all_rights{Right::read,    Right::write, Right::remove,
+                                       Right::metrics, Right::admin, Right::script};
 [[nodiscard]] std::string_view to_string(Right right) noexcept;
 
 using Rights = std::set<Right>;
@@ -62,6 +64,7 @@ struct Scope {
   // Checks rights and prefix against each other and their bounds.
   static Result<Scope> make(Rights rights, std::string prefix);
   [[nodiscard]] std::string text() const;
+  friend bool operator==(const Scope&, const Scope&) = default;
 };
 
 using SecretDigest = std::array<unsigned char, 32>;

@@ -22,6 +22,7 @@
 #include "io/build_info.h"
 #include "io/log.h"
 #include "monitoring/overview.h"
+#include "resp/server.h"
 #include "service/lister.h"
 
 namespace armazem {
@@ -66,7 +67,11 @@ struct ServerNode {
   http::ServerMetrics metrics{settings.server.threads};
   http::ServerMetrics admin_metrics{settings.server.threads};  // separate: admin requests are not load of the service
   SlowRequests slow_requests{settings.slow_log};
-  const Exposition exposition{{[this](std::vector<LabelledMetric>& to) { http::report_requests(metrics, to); }}};
+  resp::ServerMetrics redis_metrics{settings.server.threads};
+  const Exposition exposition{{[this](std::vector<LabelledMetric>& to) {
+    http::report_requests(metrics, to);
+    if (settings.redis_port) resp::report_commands(redis_metrics, to);
+  }}};
   Health health{health_checks(tiers)};
   Overview overview{settings.overview, health, exposition, slow_requests, runtime.loops[0], runtime.time};
   http::AdminHandlers admin_handlers{health, exposition, &overview};
@@ -96,7 +101,10 @@ struct ServerNode {
                                    admin_needs_key ? &access : nullptr, {.store = false, .other_port = &main_port}),
                       {},
                       admin_handlers};
+  resp::ScriptStore scripts{transactor};
+  resp::Server redis{redis_services(), redis_options(), redis_metrics};
   std::unique_ptr<Ticker> ticker = nullptr;
+  std::unique_ptr<Listener> redis_listener = nullptr;
   std::unique_ptr<http::Server> admin_server = nullptr;
   std::unique_ptr<http::Server> server = nullptr;
   std::size_t freed_before = 0;  // at the last look: bytes of large bodies and answers, since the start
@@ -118,7 +126,34 @@ struct ServerNode {
     if (!enqueuer) housekeeping.tick(scope, now);  // with a queue, the workers do it
   }
 
-  // The admin listener first: when values are served, its address is known to work.
+  resp::Services redis_services() {
+    resp::Services services{transactor, lister,  scripts,      access,
+                            clients,    budgets, runtime.time, settings.value_bytes_max};
+    services.store_timeout = std::min(services.store_timeout, settings.store_timeout);
+    services.may_flush_database_0 = settings.redis_allow_flush;
+    if (settings.store == StoreKind::rocksdb) {
+      services.estimate_keys = [] { return static_cast<std::uint64_t>(metric_value("armazem_store_keys")); };
+    }
+    return services;
+  }
+
+  resp::ServerOptions redis_options() {
+    const http::ServerOptions& same = settings.server;
+    return {certificate,          settings.slow_log.count() > 0 ? &slow_requests : nullptr,
+            same.trusted_proxies, same.header_timeout,
+            same.body_timeout,    same.idle_timeout,
+            same.write_timeout};
+  }
+
+  Result<void> listen_for_redis(std::uint16_t port) {
+    auto started = Listener::start({settings.server.address, port, {}}, runtime.loops, connections, redis);
+    if (!started) return fail(std::move(started.error()).with_context("--redis-port"));
+    redis_listener = std::move(*started);
+    log::info("Redis protocol", {{"address", settings.server.address}, {"port", redis_listener->port()}});
+    return {};
+  }
+
+  // The other listeners first: when HTTP is served, their addresses are known to work.
   Result<void> listen() {
     runtime.replies.set_target(enqueuer.get());
     http::ServerOptions options = settings.server;
@@ -134,6 +169,9 @@ struct ServerNode {
       admin_server = std::move(*started);
       admin_port = admin_server->listener().port();
       log::info("administration", {{"address", settings.admin_address}, {"port", admin_server->listener().port()}});
+    }
+    if (auto listening = settings.redis_port ? listen_for_redis(*settings.redis_port) : Result<void>(); !listening) {
+      return listening;
     }
     if (settings.slow_log.count() > 0) options.slow_requests = &slow_requests;
     auto started = http::Server::start(options, runtime.loops, api, connections, budgets, metrics);
@@ -164,7 +202,9 @@ struct ServerNode {
     }
     if (enqueuer) enqueuer->stop_waiting();
     ticker->hurry();
-    const std::size_t cut = server->listener().stop(settings.grace);
+    if (redis_listener) redis_listener->begin_stop(settings.grace);
+    std::size_t cut = server->listener().stop(settings.grace);
+    if (redis_listener) cut += redis_listener->join();
     if (admin_server) admin_server->listener().stop(std::chrono::milliseconds(0));
     if (cut > 0) log::warn("connections were cut at the end of the grace time", {{"connections", cut}});
   }

@@ -223,12 +223,22 @@ constexpr unsigned for_listeners = commands(Command::serve, Command::worker, Com
 constexpr unsigned for_tiers =  // those that open store or queue
     commands(Command::serve, Command::worker, Command::migrate, Command::dead_letters);
 
+Result<void> put_redis_port(Settings& settings, std::string_view text) {
+  settings.redis_port.reset();
+  return text.empty() || text == "none" ? Result<void>() : put_number(settings.redis_port.emplace(), text, 0, 65535);
+}
+
 #define PUT [](Settings & s, std::string_view v) -> Result<void>
 constexpr Setting table[] = {
     {"listen", "127.0.0.1", "IP address", for_listeners, PUT { return put_address(s.server.address, v); },
      "Address to listen on. With `serve`, any address but loopback also needs `--keys`, or `--without-keys`."},
     {"port", "8000", "number", for_listeners, PUT { return put_number(s.server.port, v, 0, 65535); },
      "Port; 0: any free port, which the log shows. A worker serves /health and /metrics there, by default on 8100."},
+    {"redis-port", "none", "number", for_serve, put_redis_port,
+     "Also speak the Redis protocol, on this port; 0: any free port, which the log shows. It has the same address, "
+     "certificate, API keys and limits as HTTP."},
+    {"redis-allow-flush", "false", "flag", for_serve, PUT { return put_flag(s.redis_allow_flush, v); },
+     "Let FLUSHDB and FLUSHALL delete all of database 0, which is also the store of HTTP."},
     {"socket", "none", "path", for_serve, PUT { return put_text(s.server.socket_path, v); },
      "Also listen on this Unix socket, such as /run/armazem/api.sock: it costs a proxy on the same machine less than a "
      "port. Connections count as ones from 127.0.0.1, and need https if the port does. Every user who can reach the "

@@ -41,6 +41,8 @@ struct Settings {
   WriterOptions writer;
   EnqueuerOptions enqueuer;
   OperationsOptions operations;
+  std::optional<std::uint16_t> redis_port;
+  bool redis_allow_flush = false;
   ExpirerOptions expirer;
   PurgeOptions purger;
   ChangeHubOptions changes;

@@ -1,6 +1,6 @@
 armazem_layer(core
-  SOURCES apply.cc clock_guard.cc hybrid_clock.cc key.cc list_cursor.cc metrics.cc record.cc result.cc sweep.cc text.cc
-          transaction.cc units.cc version.cc write_step.cc
+  SOURCES apply.cc clock_guard.cc collection.cc hybrid_clock.cc key.cc list_cursor.cc metrics.cc record.cc
+          redis_names.cc result.cc sweep.cc text.cc transaction.cc units.cc version.cc write_step.cc
   USES armazem_expected Boost::container)
 
 armazem_test(core_test

@@ -144,6 +144,7 @@ struct Client {
   Budget::Account bodies{0};
   Budget::Account answers{0};
   Line batch_writes{batch_writes_max};
+  std::atomic<MonotonicTime> scripts_paid_at{};  // see resp/scripts/script.h
   Line list_pages{2};  // that the store makes at a time; it makes few, and others want theirs
 };
 

@@ -21,6 +21,7 @@ PAGE = ROOT / "docs/metrics.md"
 # The heading of each table, and how the names of its metrics begin.
 SUBJECTS = {
     "Requests": ("armazem_http_",),
+    "Redis protocol": ("armazem_resp_",),
     "API keys and TLS": ("armazem_access_", "armazem_keys", "armazem_tls_"),
     "Store": ("armazem_store_", "armazem_batcher_", "armazem_purged_", "armazem_expired_"),
     "Watches": ("armazem_watch",),

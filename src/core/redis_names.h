@@ -1,0 +1,32 @@
+// Redis names its keys with any bytes, in sixteen databases. This maps such names to keys and back (docs/redis.md).
+//
+// An ordinary name in database 0 is its own key. NUL and each byte that is not UTF-8 become a private-use character, so
+// prefixes keep working. A name that is too long becomes its beginning and a digest. The other databases are prefixes
+// that sort after all keys of database 0.
+#pragma once
+
+#include <array>
+#include <string>
+#include <string_view>
+
+#include "core/key.h"
+
+namespace armazem {
+
+inline constexpr int redis_databases = 16;
+
+// Returns a SHA-256 digest. The core has none of its own.
+using NameDigest = std::array<char, 32> (*)(std::string_view name);
+
+[[nodiscard]] Key key_of_redis_name(int database, std::string_view name, NameDigest digest);
+// Of a key of that database. For a name that was too long: a shorter one, which finds the same key.
+[[nodiscard]] std::string redis_name_of_key(int database, std::string_view key);
+
+// Empty for database 0.
+[[nodiscard]] std::string redis_database_prefix(int database);
+// For a key that begins with that prefix.
+[[nodiscard]] bool is_in_redis_database(int database, std::string_view key) noexcept;
+// What the keys of all names with this beginning begin with.
+[[nodiscard]] std::string key_prefix_of_redis_names(int database, std::string_view beginning);
+
+}  // namespace armazem

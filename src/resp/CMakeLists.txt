@@ -1,0 +1,29 @@
+armazem_layer(resp
+  SOURCES
+    commands/call.cc
+    commands/collections.cc
+    commands/command.cc
+    commands/connection.cc
+    commands/hashes.cc
+    commands/keys.cc
+    commands/keyspace.cc
+    commands/scripts.cc
+    commands/server.cc
+    commands/sets.cc
+    commands/strings.cc
+    commands/transactions.cc
+    protocol/request_parser.cc
+    protocol/words.cc
+    errands.cc
+    metrics.cc
+    connection.cc
+    planner.cc
+    run.cc
+    runner.cc
+    scripts/interpreter.cc
+    scripts/library.cc
+    scripts/redis_api.cc
+    scripts/script_store.cc
+    session.cc
+  USES armazem_service armazem_server armazem_monitoring Boost::headers
+  PRIVATE_USES PkgConfig::ARMAZEM_LUA OpenSSL::Crypto)

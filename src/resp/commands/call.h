@@ -1,0 +1,113 @@
+// One command while it runs on the records of its keys. As in Redis, a command checks everything before it writes, so
+// one that answers with an error has changed nothing.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "core/collection.h"
+#include "core/transaction.h"
+#include "resp/protocol/reply.h"
+#include "resp/protocol/request_parser.h"
+
+namespace armazem::resp {
+
+struct ScriptContext;
+
+inline constexpr std::string_view syntax_error = "ERR syntax error";
+inline constexpr std::string_view not_an_integer = "ERR value is not an integer or out of range";
+inline constexpr std::string_view not_a_float = "ERR value is not a valid float";
+inline constexpr std::string_view would_overflow = "ERR increment or decrement would overflow";
+inline constexpr std::string_view not_finite = "ERR increment would produce NaN or Infinity";
+
+// What commands may use while others wait. One that exceeds it may stop anywhere: its writes and its answer are dropped.
+struct Allowance {
+  std::size_t value_bytes_max = 0;
+  std::size_t answer_bytes_max = 0;  // of Reply::size
+  std::size_t work_max = 0;
+
+  std::size_t work = 0;  // about the bytes that were looked at
+  std::string refusal = {};  // the error of a script that exceeded a limit
+};
+
+class Call {
+ public:
+  using Entry = TransactionView::Entry;
+  using Write = TransactionView::Write;
+
+  // `keys[i]`: the index in the view of the command's key i.
+  Call(Arguments all, std::span<const std::size_t> keys, TransactionView& records, Reply& answer,
+       Allowance& allowed) noexcept
+      : arguments(all), view(records), reply(answer), allowance(allowed), keys_(keys) {}
+
+  const Arguments arguments;
+  TransactionView& view;
+  Reply& reply;
+  Allowance& allowance;
+  const ScriptContext* script = nullptr;  // of EVAL and its relatives
+  int database = 0;
+
+  [[nodiscard]] std::size_t key_count() const noexcept { return keys_.size(); }
+  [[nodiscard]] std::size_t key(std::size_t i) const noexcept { return keys_[i]; }
+  [[nodiscard]] Entry entry(std::size_t i = 0) const noexcept { return view.get(keys_[i]); }
+
+  // Counts work. False: the allowance is exceeded.
+  [[nodiscard]] bool spend(std::size_t work = 0) noexcept {
+    allowance.work += work;
+    return allowance.work <= allowance.work_max && reply.size() <= allowance.answer_bytes_max;
+  }
+
+  // ---- These answer with Redis's error when they return nullopt or false.
+
+  [[nodiscard]] std::optional<std::int64_t> integer(std::size_t argument);
+  // The key has this shape, or does not exist.
+  [[nodiscard]] std::optional<Entry> entry_of(Shape shape, std::size_t i = 0);
+  // Empty if the key does not exist. Its members point into the view, until the key is written.
+  [[nodiscard]] std::optional<Collection> collection(Shape shape, std::size_t i = 0);
+  [[nodiscard]] bool fits(std::size_t value_bytes);
+  // An edit that keeps the expiry. Without members, the key is deleted.
+  [[nodiscard]] bool store(const Collection& members, Shape shape, std::size_t i = 0);
+
+  // How a command counts the time at which a key expires.
+  struct TimeUnit {
+    std::int64_t ms = 1;
+    bool from_now = true;
+  };
+  // In Unix milliseconds; it may have passed.
+  [[nodiscard]] std::optional<std::int64_t> expiry(std::size_t argument, TimeUnit unit, bool must_be_positive);
+
+  // ----
+
+  [[nodiscard]] bool has_passed(std::int64_t time_ms) const noexcept;
+  void reply_value(const Entry& found);
+
+ private:
+  const std::span<const std::size_t> keys_;
+};
+
+inline constexpr Call::TimeUnit in_seconds{1000, true};
+inline constexpr Call::TimeUnit in_milliseconds{1, true};
+inline constexpr Call::TimeUnit at_second{1000, false};
+inline constexpr Call::TimeUnit at_millisecond{1, false};
+
+// A string as HTTP will show it: text if it is UTF-8.
+[[nodiscard]] Value string_value(std::string bytes);
+
+// MATCH, COUNT and TYPE of SCAN and its relatives.
+struct ScanOptions {
+  std::uint64_t cursor = 0;
+  std::string_view pattern = "*";
+  std::optional<std::string> type = {};
+};
+// `arguments` begins with the cursor. nullopt: it has answered with an error.
+[[nodiscard]] std::optional<ScanOptions> parse_scan_options(Arguments arguments, bool allows_type, Reply& reply);
+[[nodiscard]] bool is_usable_pattern(std::string_view pattern, Reply& reply);
+[[nodiscard]] std::string_view type_name(Shape shape) noexcept;
+// nullopt: it has answered with an error.
+[[nodiscard]] std::optional<int> parse_database(std::string_view argument, Reply& reply);
+
+}  // namespace armazem::resp

@@ -1,0 +1,74 @@
+#include "resp/commands/collections.h"
+
+#include <algorithm>
+#include <iterator>
+#include <random>
+
+#include "resp/protocol/words.h"
+
+namespace armazem::resp {
+namespace {
+
+constexpr std::int64_t repetitions_max = 100'000;
+
+}  // namespace
+
+void count_members(Call& call, Shape shape) {
+  if (const auto members = call.collection(shape)) call.reply.integer(members->size());
+}
+
+void has_member(Call& call, Shape shape) {
+  if (const auto members = call.collection(shape)) {
+    call.reply.integer(find_member(*members, call.arguments[2]) != nullptr);
+  }
+}
+
+void remove_members(Call& call, Shape shape) {
+  auto members = call.collection(shape);
+  if (!members) return;
+  const std::size_t removed = erase_members(*members, call.arguments.subspan(2));
+  if (removed == 0 || call.store(*members, shape)) call.reply.integer(removed);
+}
+
+void scan_members(Call& call, Shape shape) {
+  const auto options = parse_scan_options(call.arguments.subspan(2), false, call.reply);
+  auto members = options ? call.collection(shape) : std::nullopt;
+  if (!options || !members) return;
+  std::erase_if(*members, [&](const CollectionMember& member) {
+    return !call.spend(member.name.size() * options->pattern.size()) || !matches_pattern(options->pattern, member.name);
+  });
+  call.reply.array(2);
+  call.reply.bulk("0");
+  call.reply.array(members->size() * (shape == Shape::hash ? 2 : 1));
+  for (const CollectionMember& member : *members) {
+    call.reply.bulk(member.name);
+    if (shape == Shape::hash) call.reply.bulk(member.value);
+  }
+}
+
+std::optional<std::int64_t> random_count(Call& call) {
+  const std::optional<std::int64_t> count = call.integer(2);
+  if (count.value_or(0) >= -repetitions_max) return count;
+  call.reply.error("ERR value is out of range: a count with repetitions may be " + std::to_string(repetitions_max));
+  return std::nullopt;
+}
+
+Collection pick_members(const Collection& members, std::int64_t count) {
+  thread_local std::mt19937_64 random{std::random_device{}()};
+  Collection picked;
+  if (count >= 0) {
+    std::ranges::sample(members, std::back_inserter(picked), count, random);
+  } else if (!members.empty()) {
+    std::generate_n(std::back_inserter(picked), -count, [&] { return members[random() % members.size()]; });
+  }
+  return picked;
+}
+
+void reply_names(Call& call, const Collection& members) {
+  for (const CollectionMember& member : members) {
+    if (!call.spend()) return;
+    call.reply.bulk(member.name);
+  }
+}
+
+}  // namespace armazem::resp

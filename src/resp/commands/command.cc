@@ -1,0 +1,108 @@
+#include "resp/commands/command.h"
+
+#include <algorithm>
+#include <array>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "core/text.h"
+#include "resp/protocol/words.h"
+
+namespace armazem::resp {
+namespace {
+
+constexpr std::size_t command_name_max = 16;
+
+struct CommandTable {
+  std::vector<Command> rows;
+  std::unordered_map<std::string_view, const Command*> by_name;
+
+  CommandTable() {
+    const std::array<std::pair<std::string_view, std::span<const Command>>, 9> families{{
+        {"strings", string_commands()},
+        {"keys", key_commands()},
+        {"databases", keyspace_commands()},
+        {"hashes", hash_commands()},
+        {"sets", set_commands()},
+        {"transactions", transaction_commands()},
+        {"scripts", script_commands()},
+        {"connection", connection_commands()},
+        {"server", server_commands()},
+    }};
+    for (const auto& [family, commands] : families) {
+      for (Command command : commands) {
+        command.family = family;
+        command.index = rows.size();
+        rows.push_back(command);
+      }
+    }
+    for (const Command& command : rows) by_name.emplace(command.name, &command);
+  }
+};
+
+const CommandTable& command_table() {
+  static const CommandTable table;
+  return table;
+}
+
+// Of lists, sorted sets, streams and pub/sub.
+bool is_left_out(std::string_view name) {
+  static const std::vector<std::string_view> names = split(
+      "lpush lpushx rpush rpushx lpop rpop lrange llen lindex linsert lset lrem ltrim lpos lmove lmpop rpoplpush blpop "
+      "brpop blmove blmpop brpoplpush zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard zinterstore "
+      "zlexcount zmpop zmscore zpopmax zpopmin zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem "
+      "zremrangebylex zremrangebyrank zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore "
+      "zunion zunionstore bzmpop bzpopmax bzpopmin xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange "
+      "xread xreadgroup xrevrange xsetid xtrim publish spublish pubsub subscribe psubscribe ssubscribe unsubscribe "
+      "punsubscribe sunsubscribe",
+      ' ');
+  return std::ranges::any_of(names, [name](std::string_view one) { return is_word(name, one); });
+}
+
+}  // namespace
+
+KeyUses Command::key_uses(Arguments arguments) const {
+  KeyUses uses;
+  const int last = keys.last < 0 ? static_cast<int>(arguments.size()) + keys.last : keys.last;
+  for (int at = keys.first; at > 0 && at <= last; at += keys.step) {
+    uses.push_back({static_cast<std::size_t>(at), at == keys.first ? keys.of_first : keys.of_others});
+  }
+  if (adjust_keys != nullptr) adjust_keys(arguments, uses);
+  return uses;
+}
+
+std::span<const Command> all_commands() { return command_table().rows; }
+
+const Command* find_command(std::string_view name) {
+  std::array<char, command_name_max> lower{};
+  if (name.size() > lower.size()) return nullptr;
+  std::ranges::transform(name, lower.begin(), lower_letter);
+  const auto& by_name = command_table().by_name;
+  const auto found = by_name.find({lower.data(), name.size()});
+  return found == by_name.end() ? nullptr : found->second;
+}
+
+std::string unknown_command_error(Arguments arguments) {
+  constexpr std::size_t shown_max = 128;
+  const std::string error = "ERR unknown command '" + excerpt(arguments.front()) + "'";
+  if (is_left_out(arguments.front())) return error + ": Armazem has no lists, sorted sets, streams or pub/sub";
+  std::string shown;
+  for (const std::string_view argument : arguments.subspan(1)) {
+    if (shown.size() >= shown_max) break;
+    shown += "'" + excerpt(argument).substr(0, shown_max - shown.size()) + "' ";
+  }
+  return error + ", with args beginning with: " + shown;
+}
+
+std::string unknown_subcommand_error(Arguments arguments) {
+  std::string name = in_lower_case(arguments[0]);
+  for (char& c : name) c = static_cast<char>(c - 'a' + 'A');
+  return "ERR unknown subcommand '" + excerpt(arguments[1]) + "'. Try " + name + " HELP.";
+}
+
+std::string arity_error(std::string_view name) {
+  return "ERR wrong number of arguments for '" + std::string(name) + "' command";
+}
+
+}  // namespace armazem::resp

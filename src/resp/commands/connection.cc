@@ -1,0 +1,159 @@
+// The handshake, and what else concerns the connection alone.
+#include <algorithm>
+#include <array>
+
+#include "core/counter_text.h"
+#include "resp/commands/call.h"
+#include "resp/commands/command.h"
+#include "resp/protocol/words.h"
+#include "resp/session.h"
+
+namespace armazem::resp {
+namespace {
+
+constexpr std::size_t client_name_bytes_max = 256;
+
+void ping(Call& call) {
+  if (call.arguments.size() > 2) return call.reply.error(arity_error("ping"));
+  call.arguments.size() == 1 ? call.reply.status("PONG") : call.reply.bulk(call.arguments[1]);
+}
+
+void echo(Call& call) { call.reply.bulk(call.arguments[1]); }
+
+void select_database(Session& session, Arguments arguments, Reply& reply) {
+  const std::optional<int> database = parse_database(arguments[1], reply);
+  if (!database) return;
+  session.database = *database;
+  reply.ok();
+}
+
+void quit(Session& session, Arguments /*arguments*/, Reply& reply) {
+  session.quits = true;
+  reply.ok();
+}
+
+void reset(Session& session, Arguments /*arguments*/, Reply& reply) {
+  session.reset();
+  reply.status("RESET");
+}
+
+// There are no replicas to read from, so either changes nothing, as on a primary of Redis.
+void read_from_anywhere(Session& /*session*/, Arguments /*arguments*/, Reply& reply) { reply.ok(); }
+
+// The password is the API key. The user's name means nothing.
+void auth(Session& session, Arguments arguments, Reply& reply) {
+  if (arguments.size() > 3) return reply.error(syntax_error);
+  if (const auto error = session.authenticate(arguments.back())) return reply.error(*error);
+  reply.ok();
+}
+
+// ---- CLIENT and HELLO
+
+bool is_usable_name(std::string_view name) noexcept {
+  return name.size() <= client_name_bytes_max && std::ranges::all_of(name, [](char c) { return c > ' ' && c <= '~'; });
+}
+
+constexpr std::string_view unusable_name = "ERR Client names cannot contain spaces, newlines or special characters.";
+
+void client_setinfo(Session& session, Arguments arguments, Reply& reply) {
+  const bool is_name = is_word(arguments[2], "lib-name");
+  if (!is_name && !is_word(arguments[2], "lib-ver")) {
+    return reply.error("ERR Unrecognized option '" + excerpt(arguments[2]) + "'");
+  }
+  if (!is_usable_name(arguments[3])) {
+    return reply.error("ERR " + std::string(arguments[2]) + " cannot contain spaces, newlines or special characters.");
+  }
+  (is_name ? session.library_name : session.library_version) = arguments[3];
+  reply.ok();
+}
+
+std::string client_line(const Session& session) {
+  return "id=" + std::to_string(session.id) + " addr=" + to_text(session.peer()) + ":0 name=" + session.name +
+         " db=" + std::to_string(session.database) +
+         " user=default resp=" + std::to_string(static_cast<int>(session.dialect)) +
+         " lib-name=" + session.library_name + " lib-ver=" + session.library_version + "\n";
+}
+
+void client(Session& session, Arguments arguments, Reply& reply) {
+  const std::string what = in_lower_case(excerpt(arguments[1]));
+  const bool only_asks = what == "id" || what == "getname" || what == "info";
+  if (!only_asks && what != "setname" && what != "setinfo") return reply.error(unknown_subcommand_error(arguments));
+  if (arguments.size() != (only_asks ? 2 : what == "setname" ? 3 : 4))
+    return reply.error(arity_error("client|" + what));
+  if (what == "id") return reply.integer(session.id);
+  if (what == "getname") return session.name.empty() ? reply.null() : reply.bulk(session.name);
+  if (what == "info") return reply.text(client_line(session));
+  if (what == "setinfo") return client_setinfo(session, arguments, reply);
+  if (!is_usable_name(arguments[2])) return reply.error(unusable_name);
+  session.name = arguments[2];
+  reply.ok();
+}
+
+void describe_server(const Session& session, Reply& reply) {
+  constexpr std::size_t facts = 7;
+  const auto fact = [&reply](std::string_view name, std::string_view text) {
+    reply.bulk(name);
+    reply.bulk(text);
+  };
+  reply.map(facts);
+  fact("server", "redis");
+  fact("version", redis_version);
+  reply.bulk("proto");
+  reply.integer(static_cast<int>(session.dialect));
+  reply.bulk("id");
+  reply.integer(session.id);
+  fact("mode", "standalone");
+  fact("role", "master");
+  reply.bulk("modules");
+  reply.array(0);
+}
+
+void hello(Session& session, Arguments arguments, Reply& reply) {
+  const auto version = arguments.size() > 1 ? parse_counter(arguments[1]) : static_cast<int>(session.dialect);
+  if (!version) return reply.error("ERR Protocol version is not an integer or out of range");
+  if (*version != 2 && *version != 3) return reply.error("NOPROTO unsupported protocol version");
+  std::optional<std::string_view> password;
+  std::optional<std::string_view> name;
+  for (std::size_t i = 2; i < arguments.size(); ++i) {
+    if (is_word(arguments[i], "auth") && i + 2 < arguments.size()) {
+      i += 2;
+      password = arguments[i];
+    } else if (is_word(arguments[i], "setname") && i + 1 < arguments.size()) {
+      name = arguments[++i];
+    } else {
+      return reply.error("ERR Syntax error in HELLO option '" + excerpt(arguments[i]) + "'");
+    }
+  }
+  if (name && !is_usable_name(*name)) return reply.error(unusable_name);
+  if (const auto error = password ? session.authenticate(*password) : std::nullopt) return reply.error(*error);
+  if (!session.is_authenticated()) {
+    return reply.error(
+        "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> "
+        "<pass> option can be used to authenticate the client and select the RESP protocol version at the same time");
+  }
+  if (name) session.name = *name;
+  session.dialect = static_cast<Dialect>(*version);
+  reply.switch_to(session.dialect);
+  describe_server(session, reply);
+}
+
+constexpr auto early = Command::Role::before_auth;
+
+constexpr auto connection_rows = std::to_array<Command>({
+    {.name = "auth", .arity = -2, .on_session = auth, .role = early},
+    {.name = "client", .arity = -2, .on_session = client},
+    {.name = "echo", .arity = 2, .on_data = echo},
+    {.name = "hello", .arity = -1, .on_session = hello, .role = early},
+    {.name = "ping", .arity = -1, .on_data = ping},
+    {.name = "quit", .arity = -1, .on_session = quit, .role = early},
+    {.name = "readonly", .arity = 1, .on_session = read_from_anywhere},
+    {.name = "readwrite", .arity = 1, .on_session = read_from_anywhere},
+    {.name = "reset", .arity = 1, .on_session = reset, .role = early},
+    {.name = "select", .arity = 2, .on_session = select_database},
+});
+
+}  // namespace
+
+std::span<const Command> connection_commands() { return connection_rows; }
+
+}  // namespace armazem::resp

@@ -1,0 +1,200 @@
+// Commands for keys of any type: deleting, renaming, and their expiry.
+#include <array>
+#include <utility>
+
+#include "core/counter_text.h"
+#include "core/redis_names.h"
+#include "resp/commands/call.h"
+#include "resp/commands/command.h"
+#include "resp/protocol/words.h"
+
+namespace armazem::resp {
+namespace {
+
+constexpr std::string_view same_object = "ERR source and destination objects are the same";
+
+// A key that does not exist gets no tombstone: a cache is asked to delete many of those.
+void del(Call& call) {
+  std::size_t deleted = 0;
+  for (std::size_t i = 0; i < call.key_count(); ++i) {
+    if (!call.entry(i).live) continue;
+    call.view.remove(call.key(i));
+    ++deleted;
+  }
+  call.reply.integer(deleted);
+}
+
+void exists(Call& call) {
+  std::size_t found = 0;
+  for (std::size_t i = 0; i < call.key_count(); ++i) found += call.entry(i).live ? 1 : 0;
+  call.reply.integer(found);
+}
+
+void type(Call& call) {
+  const Call::Entry found = call.entry();
+  call.reply.status(found.live ? type_name(shape_of(found.content_type)) : "none");
+}
+
+// ---- from the first key to the second
+
+void copy_value(Call& call) {
+  const Call::Entry source = call.entry(0);
+  call.allowance.work += source.bytes.size();
+  call.view.put(call.key(1), source.value(), source.expires_at_ms, Call::Write::replacement);
+}
+
+void move_value(Call& call) {
+  copy_value(call);
+  call.view.remove(call.key(0));
+}
+
+void rename(Call& call) {
+  if (!call.entry(0).live) return call.reply.error("ERR no such key");
+  if (call.arguments[1] != call.arguments[2]) move_value(call);
+  call.reply.ok();
+}
+
+void renamenx(Call& call) {
+  if (!call.entry(0).live) return call.reply.error("ERR no such key");
+  const bool is_free = !call.entry(1).live;
+  if (is_free) move_value(call);
+  call.reply.integer(is_free);
+}
+
+std::optional<int> database_or_none(std::string_view argument) noexcept {
+  const std::int64_t number = parse_counter(argument).value_or(-1);
+  return number >= 0 && number < redis_databases ? std::optional(static_cast<int>(number)) : std::nullopt;
+}
+
+void keys_of_copy(Arguments arguments, KeyUses& uses) {
+  for (std::size_t i = 3; i + 1 < arguments.size(); ++i) {
+    if (is_word(arguments[i], "db")) uses.back().database = database_or_none(arguments[++i]);
+  }
+}
+
+void copy(Call& call) {
+  bool replaces = false;
+  std::optional<int> database = call.database;
+  for (std::size_t i = 3; i < call.arguments.size(); ++i) {
+    if (is_word(call.arguments[i], "replace")) {
+      replaces = true;
+    } else if (is_word(call.arguments[i], "db") && i + 1 < call.arguments.size()) {
+      database = parse_database(call.arguments[++i], call.reply);
+      if (!database) return;
+    } else {
+      return call.reply.error(syntax_error);
+    }
+  }
+  if (database == call.database && call.arguments[1] == call.arguments[2]) return call.reply.error(same_object);
+  const bool copies = call.entry(0).live && (replaces || !call.entry(1).live);
+  if (copies) copy_value(call);
+  call.reply.integer(copies);
+}
+
+void keys_of_move(Arguments arguments, KeyUses& uses) {
+  uses.push_back({1, needs::write, database_or_none(arguments[2])});
+}
+
+void move_to_database(Call& call) {
+  const std::optional<int> database = parse_database(call.arguments[2], call.reply);
+  if (!database) return;
+  if (*database == call.database) return call.reply.error(same_object);
+  const bool moves = call.entry(0).live && !call.entry(1).live;
+  if (moves) move_value(call);
+  call.reply.integer(moves);
+}
+
+// ---- expiry
+
+struct ExpireOptions {
+  bool if_none = false;
+  bool if_any = false;
+  bool if_later = false;
+  bool if_earlier = false;
+
+  // A key without an expiry counts as one that expires later than all.
+  [[nodiscard]] bool allow(std::optional<std::uint64_t> old_ms, std::int64_t new_ms) const noexcept {
+    if (!old_ms) return !if_any && !if_later;
+    return !if_none && (!if_later || std::cmp_greater(new_ms, *old_ms)) &&
+           (!if_earlier || std::cmp_less(new_ms, *old_ms));
+  }
+};
+
+std::optional<ExpireOptions> parse_expire_options(Call& call) {
+  const auto refuse = [&call](const std::string& error) {
+    call.reply.error(error);
+    return std::nullopt;
+  };
+  ExpireOptions options;
+  for (const std::string_view option : call.arguments.subspan(3)) {
+    bool* const flag = is_word(option, "nx")   ? &options.if_none
+                       : is_word(option, "xx") ? &options.if_any
+                       : is_word(option, "gt") ? &options.if_later
+                       : is_word(option, "lt") ? &options.if_earlier
+                                               : nullptr;
+    if (flag == nullptr) return refuse("ERR Unsupported option " + excerpt(option));
+    *flag = true;
+  }
+  if (options.if_none && (options.if_any || options.if_later || options.if_earlier)) {
+    return refuse("ERR NX and XX, GT or LT options at the same time are not compatible");
+  }
+  if (options.if_later && options.if_earlier)
+    return refuse("ERR GT and LT options at the same time are not compatible");
+  return options;
+}
+
+template <Call::TimeUnit unit>
+void expire(Call& call) {
+  const auto options = parse_expire_options(call);
+  const auto time_ms = options ? call.expiry(2, unit, false) : std::nullopt;
+  if (!options || !time_ms) return;
+  const Call::Entry found = call.entry();
+  const bool applies = found.live && options->allow(found.expires_at_ms, *time_ms);
+  call.reply.integer(applies);
+  if (!applies) return;
+  if (call.has_passed(*time_ms)) return call.view.remove(call.key(0));
+  call.view.set_expiry(call.key(0), static_cast<std::uint64_t>(*time_ms));
+}
+
+void persist(Call& call) {
+  const bool expires = call.entry().expires_at_ms.has_value();
+  if (expires) call.view.set_expiry(call.key(0), std::nullopt);
+  call.reply.integer(expires);
+}
+
+template <Call::TimeUnit unit>
+void time_to_live(Call& call) {
+  const Call::Entry found = call.entry();
+  if (!found.expires_at_ms) return call.reply.integer(found.live ? -1 : -2);
+  const auto ms = static_cast<std::int64_t>(*found.expires_at_ms - (unit.from_now ? call.view.now_ms() : 0));
+  call.reply.integer((ms + unit.ms / 2) / unit.ms);
+}
+
+constexpr Needs takes_away = needs::read | needs::removal;
+
+constexpr auto key_rows = std::to_array<Command>({
+    {"copy", -3, two_keys(needs::read, needs::write), copy, nullptr, nullptr, keys_of_copy},
+    {"del", -2, all_keys(needs::removal), del},
+    {"exists", -2, all_keys(needs::sight), exists},
+    {"expire", -3, one_key(needs::edit), expire<in_seconds>},
+    {"expireat", -3, one_key(needs::edit), expire<at_second>},
+    {"expiretime", 2, one_key(needs::sight), time_to_live<at_second>},
+    {"move", 3, one_key(takes_away), move_to_database, nullptr, nullptr, keys_of_move},
+    {"persist", 2, one_key(needs::edit), persist},
+    {"pexpire", -3, one_key(needs::edit), expire<in_milliseconds>},
+    {"pexpireat", -3, one_key(needs::edit), expire<at_millisecond>},
+    {"pexpiretime", 2, one_key(needs::sight), time_to_live<at_millisecond>},
+    {"pttl", 2, one_key(needs::sight), time_to_live<in_milliseconds>},
+    {"rename", 3, two_keys(takes_away, needs::write), rename},
+    {"renamenx", 3, two_keys(takes_away, needs::write), renamenx},
+    {"touch", -2, all_keys(needs::sight), exists},
+    {"ttl", 2, one_key(needs::sight), time_to_live<in_seconds>},
+    {"type", 2, one_key(needs::sight), type},
+    {"unlink", -2, all_keys(needs::removal), del},
+});
+
+}  // namespace
+
+std::span<const Command> key_commands() { return key_rows; }
+
+}  // namespace armazem::resp

@@ -1,0 +1,210 @@
+// Commands for all keys of a database. They go page by page, so they are not atomic, and show only what the API key may
+// read.
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <utility>
+
+#include "async/turns.h"
+#include "core/redis_names.h"
+#include "resp/commands/call.h"
+#include "resp/commands/command.h"
+#include "resp/errands.h"
+#include "resp/permissions.h"
+#include "resp/protocol/words.h"
+#include "resp/session.h"
+
+namespace armazem::resp {
+namespace {
+
+constexpr std::chrono::hours cursor_life{1};
+constexpr std::chrono::seconds count_time{1};
+constexpr std::size_t matching_work_max = std::size_t{2} << 20;  // between two turns: a few milliseconds
+
+// The keys of one database that begin alike, a page at a time.
+class KeyPages {
+ public:
+  KeyPages(Session& session, int database, std::string_view beginning, std::optional<std::string> after = {})
+      : session_(session), database_(database) {
+    request_.prefix = key_prefix_of_redis_names(database, beginning);
+    request_.after = std::move(after);
+    request_.entries_max = limits::scan_entries_max;
+    request_.keys_only = true;
+  }
+
+  struct Found {
+    Key key;
+    std::string name;
+    Shape shape = Shape::string;
+  };
+  // Those of the next page that match, and for which the API key has `wanted`.
+  Task<Result<std::vector<Found>>> next(std::string_view pattern, Needs wanted, Deadline deadline) {
+    Line::Places place(session_.client->list_pages, 1);
+    co_await place.free();
+    Result<ListPage> page = co_await session_.services.lister.page(request_, deadline);
+    if (!page) co_return fail(std::move(page.error()));
+    request_.after = std::move(page->next_after);
+    ended_ = !request_.after || !is_in_redis_database(database_, *request_.after);
+    std::vector<Found> found;
+    std::size_t work = 0;
+    for (ScanEntry& entry : page->entries) {
+      if (!is_in_redis_database(database_, entry.key.text())) break;
+      std::string name = redis_name_of_key(database_, entry.key.text());
+      work += name.size() * pattern.size();
+      if (work > matching_work_max) {
+        co_await others_first(session_.turn);
+        work = 0;
+      }
+      if (missing_right(session_.api_key(), wanted, name) || !matches_pattern(pattern, name)) continue;
+      found.push_back({std::move(entry.key), std::move(name), shape_of(entry.record.value.content_type)});
+    }
+    co_return found;
+  }
+  [[nodiscard]] bool ended() const noexcept { return ended_; }
+  [[nodiscard]] std::string position() const { return request_.after.value_or(""); }
+
+ private:
+  Session& session_;
+  const int database_;
+  ListRequest request_;
+  bool ended_ = false;
+};
+
+// ---- SCAN
+
+// A cursor is a number, so it cannot hold a key. The store keeps that for a while, because the next page may be asked of
+// another process.
+Key cursor_key(std::uint64_t cursor) { return Key::internal("cursor " + std::to_string(cursor)); }
+
+std::uint64_t cursor_at(std::string_view position) {
+  constexpr std::uint64_t first = std::uint64_t{1} << 52;  // below 2^53, which JavaScript's numbers hold exactly
+  std::uint64_t bits = 0;
+  std::memcpy(&bits, name_digest(position).data(), sizeof bits);
+  return first | (bits & (first - 1));
+}
+
+Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
+  const std::optional<ScanOptions> options = parse_scan_options(arguments.subspan(1), true, reply);
+  if (!options) co_return;
+  if (!session.may_somewhere(Right::read, "scan")) co_return reply.error(no_permission_for_key);
+  Transactor& transactor = session.services.transactor;
+  const Deadline deadline = session.deadline();
+  std::optional<std::string> after;
+  if (options->cursor != 0) {
+    std::vector<DeclaredKey> key{{cursor_key(options->cursor), true}};
+    const Result<std::vector<Sighting>> seen = co_await look_at(transactor, std::move(key), deadline);
+    if (!seen) co_return reply.error(store_error(seen.error()));
+    if (!seen->front().live) co_return reply.error("ERR invalid cursor");
+    after = seen->front().bytes;
+  }
+  KeyPages pages(session, session.database, literal_beginning(options->pattern), std::move(after));
+  auto found = co_await pages.next(options->pattern, needs::sight, deadline);
+  if (!found) co_return reply.error(store_error(found.error()));
+  const std::uint64_t cursor = pages.ended() ? 0 : cursor_at(pages.position());
+  if (cursor != 0) {
+    const Result<void> kept =
+        co_await keep_note(transactor, cursor_key(cursor), pages.position(), cursor_life, deadline);
+    if (!kept) co_return reply.error("TRYAGAIN " + kept.error().message);
+  }
+  std::erase_if(*found,
+                [&](const KeyPages::Found& one) { return options->type && options->type != type_name(one.shape); });
+  reply.array(2);
+  reply.bulk(std::to_string(cursor));
+  reply.array(found->size());
+  for (const KeyPages::Found& one : *found) reply.bulk(one.name);
+}
+
+// ---- KEYS and DBSIZE
+
+Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
+  if (!is_usable_pattern(arguments[1], reply)) co_return;
+  if (!session.may_somewhere(Right::read, "keys")) co_return reply.error(no_permission_for_key);
+  const Deadline deadline = session.deadline();
+  std::vector<std::string> names;
+  std::size_t bytes = 0;
+  for (KeyPages pages(session, session.database, literal_beginning(arguments[1])); !pages.ended();) {
+    auto found = co_await pages.next(arguments[1], needs::sight, deadline);
+    const bool too_slow = !found && found.error().code == ErrorCode::deadline_exceeded;
+    if (!found && !too_slow) co_return reply.error(store_error(found.error()));
+    if (too_slow || !session.hold_answer(bytes)) co_return reply.error("ERR too many keys for KEYS; use SCAN");
+    for (KeyPages::Found& one : *found) {
+      bytes += 2 * one.name.size() + sizeof(std::string);
+      names.push_back(std::move(one.name));
+    }
+  }
+  reply.array(names.size());
+  for (const std::string& name : names) reply.bulk(name);
+}
+
+Task<void> dbsize(Session& session, Arguments /*arguments*/, Reply& reply) {
+  if (!session.may_somewhere(Right::read, "dbsize")) co_return reply.error(no_permission_for_key);
+  const Deadline deadline = session.deadline();
+  const MonotonicTime estimate_at = MonotonicClock::now() + count_time;
+  const bool may_estimate =
+      session.services.estimate_keys && session.database == 0 && !missing_right(session.api_key(), needs::sight, "");
+  std::uint64_t count = 0;
+  for (KeyPages pages(session, session.database, ""); !pages.ended();) {
+    if (may_estimate && MonotonicClock::now() > estimate_at) {
+      co_return reply.integer(std::max(count, session.services.estimate_keys()));
+    }
+    const auto found = co_await pages.next("*", needs::sight, deadline);
+    if (!found && found.error().code == ErrorCode::deadline_exceeded) {
+      co_return reply.error("ERR too many keys to count in time; there are at least " + std::to_string(count));
+    }
+    if (!found) co_return reply.error(store_error(found.error()));
+    count += found->size();
+  }
+  reply.integer(count);
+}
+
+// ---- FLUSHDB and FLUSHALL
+
+Task<Result<void>> empty_database(Session& session, int database) {
+  for (KeyPages pages(session, database, ""); !pages.ended();) {
+    auto found = co_await pages.next("*", needs::removal, session.deadline());
+    if (!found) co_return fail(std::move(found.error()));
+    std::vector<DeclaredKey> doomed;
+    for (KeyPages::Found& one : *found) doomed.push_back({std::move(one.key), false});
+    if (doomed.empty()) continue;
+    co_await session.pay_for(doomed.size());
+    const Result<void> deleted =
+        co_await delete_keys(session.services.transactor, std::move(doomed), session.deadline());
+    if (!deleted) co_return deleted;
+  }
+  co_return Result<void>();
+}
+
+Task<void> flush(Session& session, Arguments arguments, Reply& reply) {
+  const bool has_mode = arguments.size() == 2 && (is_word(arguments[1], "sync") || is_word(arguments[1], "async"));
+  if (arguments.size() > 1 && !has_mode) co_return reply.error(syntax_error);
+  const bool all = is_word(arguments[0], "flushall");
+  const std::string_view name = all ? "flushall" : "flushdb";
+  if (!session.may_somewhere(Right::remove, name)) co_return reply.error(no_permission_for_key);
+  const int first = all ? 0 : session.database;
+  // Django's cache.clear() is a FLUSHDB.
+  if (first == 0 && !session.services.may_flush_database_0 && !missing_right(session.api_key(), needs::removal, "")) {
+    co_return reply.error(
+        "ERR database 0 is also the store of HTTP. Use another database or an API key with a prefix, or start the "
+        "server with --redis-allow-flush");
+  }
+  session.log_operation(name);
+  for (int database = first; database < (all ? redis_databases : first + 1); ++database) {
+    const Result<void> emptied = co_await empty_database(session, database);
+    if (!emptied) co_return reply.error("ERR some keys may be left; send it again: " + emptied.error().message);
+  }
+  reply.ok();
+}
+
+constexpr auto keyspace_rows = std::to_array<Command>({
+    {.name = "dbsize", .arity = 1, .alone = dbsize},
+    {.name = "flushall", .arity = -1, .alone = flush},
+    {.name = "flushdb", .arity = -1, .alone = flush},
+    {.name = "keys", .arity = 2, .alone = keys},
+    {.name = "scan", .arity = -2, .alone = scan},
+});
+
+}  // namespace
+
+std::span<const Command> keyspace_commands() { return keyspace_rows; }
+
+}  // namespace armazem::resp

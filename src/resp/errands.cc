@@ -1,0 +1,82 @@
+#include "resp/errands.h"
+
+#include <memory>
+#include <utility>
+
+namespace armazem::resp {
+namespace {
+
+struct Look final : Transaction {
+  std::vector<Sighting> seen;
+
+  void run(TransactionView& view) override {
+    seen.assign(keys.size(), {});
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      const TransactionView::Entry entry = view.get(i);
+      const Record* const record = view.record(i);
+      seen[i] = {record != nullptr ? record->version : Version(), entry.live, std::string(entry.bytes), std::nullopt};
+      if (entry.expires_at_ms) seen[i].time_left.emplace(*entry.expires_at_ms - view.now_ms());
+    }
+  }
+};
+
+struct Note final : Transaction {
+  std::string bytes;
+  std::uint64_t life_ms = 0;
+
+  void run(TransactionView& view) override {
+    view.put(0, {bytes, "application/octet-stream", ValueForm::bytes}, view.now_ms() + life_ms,
+             TransactionView::Write::replacement);
+    view.commit();
+  }
+};
+
+struct Deletion final : Transaction {
+  void run(TransactionView& view) override {
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      if (view.get(i).live) view.remove(i);
+    }
+    view.commit();
+  }
+};
+
+Task<Result<void>> run_errand(Transactor& transactor, std::shared_ptr<Transaction> errand, Deadline deadline) {
+  const Result<Transactor::Done> done = co_await transactor.write(std::move(errand), deadline);
+  if (!done) co_return fail(done.error());
+  co_return Result<void>();
+}
+
+}  // namespace
+
+Task<Result<std::vector<Sighting>>> look_at(Transactor& transactor, std::vector<DeclaredKey> keys, Deadline deadline) {
+  Look look;
+  look.keys = std::move(keys);
+  const Result<Transactor::Done> done = co_await transactor.read(look, transactor.bytes_max(), deadline);
+  if (!done) co_return fail(done.error());
+  if (*done != Transactor::Done::yes) co_return fail(ErrorCode::data_damaged, "a record of the server is too large");
+  co_return std::move(look.seen);
+}
+
+Task<Result<void>> keep_note(Transactor& transactor, Key key, std::string bytes, std::chrono::milliseconds life,
+                             Deadline deadline) {
+  auto note = std::make_shared<Note>();
+  note->keys.push_back({std::move(key), false});
+  note->argument_bytes = bytes.size();
+  note->bytes = std::move(bytes);
+  note->life_ms = static_cast<std::uint64_t>(life.count());
+  return run_errand(transactor, std::move(note), deadline);
+}
+
+Task<Result<void>> delete_keys(Transactor& transactor, std::vector<DeclaredKey> keys, Deadline deadline) {
+  auto deletion = std::make_shared<Deletion>();
+  deletion->keys = std::move(keys);
+  return run_errand(transactor, std::move(deletion), deadline);
+}
+
+std::string store_error(const Error& error) {
+  if (error.code == ErrorCode::outcome_unknown) return "ERR the command may or may not take effect: " + error.message;
+  const bool lasts = error.code == ErrorCode::data_damaged || error.code == ErrorCode::internal;
+  return (lasts ? "ERR " : "TRYAGAIN ") + error.message;
+}
+
+}  // namespace armazem::resp

@@ -1,0 +1,37 @@
+#include "resp/metrics.h"
+
+#include <string>
+#include <utility>
+
+namespace armazem::resp {
+
+void report_commands(const ServerMetrics& server, std::vector<LabelledMetric>& to) {
+  LabelledMetric total{Metric::Kind::counter, "armazem_resp_commands_total", "Commands of the Redis protocol."};
+  LabelledMetric duration{Metric::Kind::histogram, "armazem_resp_command_duration_seconds",
+                          "Time from a command's arrival to its answer. Those of a pipeline share it."};
+  for (std::size_t i = 0; i <= all_commands().size(); ++i) {
+    LatencyTotal latency;
+    for (const LoopMetrics& loop : server) latency.add(loop.commands[i]);
+    if (latency.count == 0) continue;
+    const std::string name(i < all_commands().size() ? all_commands()[i].name : "other");
+    total.samples.push_back({{{"command", name}}, static_cast<double>(latency.count)});
+    duration.samples.push_back({{{"command", name}}, 0, latency});
+  }
+  to.push_back(std::move(total));
+  to.push_back(std::move(duration));
+  const auto add = [&](Metric::Kind kind, const char* name, const char* help, LoopCounter LoopMetrics::* counter) {
+    std::uint64_t sum = 0;
+    for (const LoopMetrics& loop : server) sum += (loop.*counter).read();
+    to.push_back({kind, name, help, {{{}, static_cast<double>(sum)}}});
+  };
+  add(Metric::Kind::counter, "armazem_resp_failed_total", "Commands that the store did not answer.",
+      &LoopMetrics::failed);
+  add(Metric::Kind::gauge, "armazem_resp_connections", "Open connections of Redis clients.",
+      &LoopMetrics::connections);
+  add(Metric::Kind::counter, "armazem_resp_refused_total", "Connections for which there was no room.",
+      &LoopMetrics::refused);
+  add(Metric::Kind::counter, "armazem_resp_malformed_total", "Connections closed for an error of the protocol.",
+      &LoopMetrics::malformed);
+}
+
+}  // namespace armazem::resp

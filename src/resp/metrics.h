@@ -1,0 +1,28 @@
+// What the Redis protocol counts: one shard for each loop, which only that loop writes.
+#pragma once
+
+#include <deque>
+#include <vector>
+
+#include "monitoring/loop_counters.h"
+#include "monitoring/prometheus.h"
+#include "resp/commands/command.h"
+
+namespace armazem::resp {
+
+struct alignas(64) LoopMetrics {
+  std::vector<LatencyHistogram> commands = std::vector<LatencyHistogram>(all_commands().size() + 1);  // last: unknown
+  LoopCounter failed;  // commands, by the store
+  LoopCounter connections;  // open now
+  LoopCounter refused;  // connections
+  LoopCounter malformed;
+
+  void count(const Command* command, std::uint64_t nanoseconds) noexcept {
+    commands[command != nullptr ? command->index : commands.size() - 1].observe(nanoseconds);
+  }
+};
+using ServerMetrics = std::deque<LoopMetrics>;
+
+void report_commands(const ServerMetrics& server, std::vector<LabelledMetric>& to);
+
+}  // namespace armazem::resp

@@ -1,0 +1,158 @@
+#include "resp/planner.h"
+
+#include <utility>
+
+#include "resp/errands.h"
+#include "resp/permissions.h"
+#include "resp/protocol/words.h"
+#include "resp/scripts/interpreter.h"
+
+namespace armazem::resp {
+namespace {
+
+bool names_its_script(const Command& command) noexcept { return command.name.starts_with("evalsha"); }
+
+std::string sha_of(const Command& command, Arguments arguments) {
+  return names_its_script(command) ? in_lower_case(excerpt(arguments[1])) : sha1_text(arguments[1]);
+}
+
+}  // namespace
+
+bool Planner::plan(Request& request, Run& run) {
+  const Arguments arguments = request.arguments();
+  const Command* const command = find_command(arguments.front());
+  if (const auto error = refusal(command, arguments)) {
+    refuse(command, *error, run);
+    return true;
+  }
+  if (const auto error = is_queued(*command) ? refusal_in_multi(*command, request) : std::nullopt) {
+    refuse(command, *error, run);
+    return true;
+  }
+  if (command->alone != nullptr) return false;
+  ScriptStore::Found script;
+  if (command->runs_script()) {
+    script = session_.services.scripts.remembered(session_.owner(), sha_of(*command, arguments), MonotonicClock::now());
+    if (!script) return false;
+  }
+  accept({command, std::move(request), std::move(script)}, run);
+  return true;
+}
+
+Task<void> Planner::plan_alone(Request request, Run& run) {
+  const Arguments arguments = request.arguments();
+  const Command& command = *find_command(arguments.front());
+  if (command.alone != nullptr) {
+    Reply reply = answer(&command, run);
+    co_await command.alone(session_, arguments, reply);
+    co_return;
+  }
+  ScriptStore& scripts = session_.services.scripts;
+  const std::string owner(session_.owner());
+  Script given{sha_of(command, arguments), {}};
+  Result<ScriptStore::Found> found;
+  if (names_its_script(command)) {
+    found = co_await scripts.find(owner, std::move(given.sha), session_.deadline());
+  } else {
+    given.source = arguments[1];
+    if (const auto error = compile_error(owner, given)) co_return accept({&command, {}, nullptr, *error}, run);
+    found = co_await scripts.add(owner, std::move(given), session_.deadline());
+  }
+  if (!found) co_return refuse(&command, store_error(found.error()), run);
+  if (!*found) co_return accept({&command, {}, nullptr, "NOSCRIPT No matching script. Please use EVAL."}, run);
+  accept({&command, std::move(request), std::move(*found)}, run);
+}
+
+std::optional<std::string> Planner::refusal(const Command* command, Arguments arguments) {
+  if (!session_.is_authenticated() && (command == nullptr || command->role != Command::Role::before_auth)) {
+    return session_.refuse_stranger(command != nullptr ? command->name : "other");
+  }
+  if (command == nullptr) return unknown_command_error(arguments);
+  if (!command->takes(arguments.size())) return arity_error(command->name);
+  if (session_.api_key() == nullptr || command->on_data == nullptr) return std::nullopt;
+  if (command->runs_script()) return session_.script_refusal(command->name);
+  for (const KeyUse& use : command->key_uses(arguments)) {
+    if (!session_.may(use.needs, arguments[use.argument], command->name)) return std::string(no_permission_for_key);
+  }
+  return std::nullopt;
+}
+
+bool Planner::is_queued(const Command& command) const noexcept {
+  return session_.multi && command.role != Command::Role::controls_multi && command.name != "quit" &&
+         command.name != "reset";
+}
+
+std::optional<std::string> Planner::refusal_in_multi(const Command& command, const Request& request) {
+  // What concerns the connection is done before the store says whether a watched key has changed.
+  const bool cannot_be_undone = command.name == "select" && !session_.watched.empty();
+  if (command.alone != nullptr || command.role == Command::Role::before_auth || cannot_be_undone) {
+    return "ERR Command not allowed inside a transaction";
+  }
+  return session_.make_room_in_multi(command, request);
+}
+
+Reply Planner::answer(const Command* command, Run& run) const {
+  return {run.steps.emplace_back(Step{Step::Kind::answered, command}).answer, session_.dialect};
+}
+
+void Planner::refuse(const Command* command, std::string_view error, Run& run) {
+  answer(command, run).error(error);
+  if (session_.multi) session_.multi->refuse();
+}
+
+void Planner::accept(QueuedCommand checked, Run& run) {
+  const Command& command = *checked.command;
+  if (is_queued(command)) {
+    answer(nullptr, run).status("QUEUED");
+    run.steps.back().is_counted = false;
+    // NOLINTNEXTLINE(bugprone-unchecked-optional-access): `is_queued` has checked it
+    if (!session_.multi->refused) session_.multi->commands.push_back(std::move(checked));
+  } else if (command.name == "exec" && session_.multi) {
+    add_exec(command, run);
+  } else {
+    add_step(std::move(checked), run);
+  }
+}
+
+void Planner::add_step(QueuedCommand checked, Run& run) {
+  const Command& command = *checked.command;
+  const Arguments arguments = checked.request.arguments();
+  if (!checked.error.empty()) return answer(&command, run).error(checked.error);
+  if (command.on_session != nullptr) {
+    Reply reply = answer(&command, run);
+    command.on_session(session_, arguments, reply);
+    session_.planned_answer_bytes += reply.size();
+    return;
+  }
+  const KeyUses uses = command.key_uses(arguments);
+  if (uses.size() > command_keys_max) {
+    return answer(&command, run).error("ERR a command may have " + std::to_string(command_keys_max) + " keys");
+  }
+  for (const KeyUse& use : uses) {
+    run.keys.push_back({session_.key_of(arguments[use.argument], use.database), (use.needs & needs::value) != 0});
+  }
+  run.argument_bytes += checked.request.size_bytes();
+  Step& step =
+      run.steps.emplace_back(Step{Step::Kind::command, &command, session_.dialect, session_.database, uses.size()});
+  step.request = std::move(checked.request);
+  if (!checked.script) return;
+  step.script = std::make_unique<ScriptContext>(ScriptContext{std::move(checked.script), session_.shared_api_key(),
+                                                              command.role == Command::Role::read_only_script});
+}
+
+void Planner::add_exec(const Command& exec, Run& run) {
+  Multi multi =
+      *std::exchange(session_.multi, std::nullopt);  // NOLINT(bugprone-unchecked-optional-access): by `accept`
+  std::vector<Watched> watched = std::move(session_.watched);
+  const bool watch_failed = session_.watch_failed;
+  session_.unwatch();
+  if (multi.refused) return answer(&exec, run).error("EXECABORT Transaction discarded because of previous errors.");
+  if (watch_failed) return answer(&exec, run).null_array();
+  for (const Watched& one : watched) run.keys.push_back({one.key, false});
+  run.steps.push_back(
+      {Step::Kind::exec, &exec, session_.dialect, session_.database, watched.size(), multi.commands.size()});
+  run.steps.back().watched = std::move(watched);
+  for (QueuedCommand& queued : multi.commands) add_step(std::move(queued), run);
+}
+
+}  // namespace armazem::resp

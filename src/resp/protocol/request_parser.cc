@@ -1,0 +1,154 @@
+#include "resp/protocol/request_parser.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/counter_text.h"
+#include "core/text.h"
+
+namespace armazem::resp {
+namespace {
+
+using ParserStep = RequestParser::Step;
+
+constexpr std::size_t inline_bytes_max = std::size_t{64} << 10;
+constexpr std::size_t length_line_max = 32;
+constexpr std::size_t pieces_kept = 1024;
+
+ParserStep malformed(std::string_view error) { return {ParserStep::Kind::malformed, 0, error}; }
+
+// A line such as "$5\r\n".
+struct LengthLine {
+  std::size_t size = 0;  // 0: incomplete
+  std::optional<std::int64_t> number = {};  // nullopt: malformed
+};
+
+LengthLine read_length_line(std::string_view input) noexcept {
+  const std::string_view start = input.substr(0, length_line_max);
+  const auto end = static_cast<std::size_t>(std::ranges::find(start, '\n') - start.begin());
+  if (end == start.size()) return {start.size() == length_line_max ? length_line_max : 0};
+  if (end < 2 || start[end - 1] != '\r') return {end + 1};
+  return {end + 1, parse_counter(start.substr(1, end - 2))};
+}
+
+bool is_blank(char c) noexcept { return c == ' ' || (c >= '\t' && c <= '\r'); }
+
+char unescaped(char c) noexcept {
+  constexpr std::string_view letters = "nrtba";
+  constexpr std::string_view meanings = "\n\r\t\b\a";
+  const std::size_t at = letters.find(c);
+  return at == std::string_view::npos ? c : meanings[at];
+}
+
+// `rest` begins after the opening quote. False: it is not closed, or no blank follows.
+bool take_quoted(std::string_view& rest, char quote, std::string& word) {
+  for (; !rest.empty() && rest.front() != quote; rest.remove_prefix(1)) {
+    const bool escapes = rest.front() == '\\' && rest.size() > 1 && (quote == '"' || rest[1] == '\'');
+    if (!escapes) {
+      word.push_back(rest.front());
+    } else if (rest.size() > 3 && rest[1] == 'x' && hex_value(rest[2]) >= 0 && hex_value(rest[3]) >= 0) {
+      word.push_back(static_cast<char>(16 * hex_value(rest[2]) + hex_value(rest[3])));
+      rest.remove_prefix(3);
+    } else {
+      word.push_back(unescaped(rest[1]));
+      rest.remove_prefix(1);
+    }
+  }
+  if (rest.empty()) return false;
+  rest.remove_prefix(1);
+  return rest.empty() || is_blank(rest.front());
+}
+
+bool is_http(const std::vector<std::string>& words) {
+  std::string first = words.front();
+  for (char& c : first) c = static_cast<char>(c | 0x20);
+  const bool is_request_line = words.size() == 3 && words[2].starts_with("HTTP/") && first != "set";
+  return is_request_line || first == "post" || first == "host:";
+}
+
+}  // namespace
+
+Request::Request(Arguments arguments) {
+  for (const std::string_view argument : arguments) bytes_size_ += argument.size();
+  bytes_ = std::make_unique_for_overwrite<char[]>(bytes_size_);  // NOLINT(modernize-avoid-c-arrays)
+  arguments_.reserve(arguments.size());
+  char* next = bytes_.get();
+  for (const std::string_view argument : arguments) {
+    arguments_.emplace_back(next, argument.size());
+    next = std::ranges::copy(argument, next).out;
+  }
+}
+
+ParserStep RequestParser::next(std::string_view input, RequestLimits limits, Request& into) {
+  const Step step = input.front() == '*' ? next_array(input, limits, into) : next_inline(input, limits, into);
+  if (step.kind == Step::Kind::incomplete) return step;
+  at_ = announced_ = 0;
+  pieces_.clear();
+  if (pieces_.capacity() > pieces_kept) pieces_.shrink_to_fit();
+  return step;
+}
+
+ParserStep RequestParser::next_array(std::string_view input, RequestLimits limits, Request& into) {
+  if (announced_ == 0) {
+    const auto [size, count] = read_length_line(input);
+    if (size == 0) return {};
+    if (!count || std::cmp_greater(*count, limits.arguments_max)) return malformed("invalid multibulk length");
+    if (*count <= 0) return {Step::Kind::nothing, size};
+    at_ = size;
+    announced_ = static_cast<std::size_t>(*count);
+  }
+  while (pieces_.size() < announced_) {
+    if (at_ == input.size()) return {};
+    if (input[at_] != '$') return malformed("expected '$'");
+    const auto [size, length] = read_length_line(input.substr(at_));
+    if (size == 0) return {};
+    if (!length || *length < 0) return malformed("invalid bulk length");
+    const std::size_t begin = at_ + size;
+    const std::size_t end = begin + static_cast<std::size_t>(*length);
+    if (end > limits.bytes_max) return malformed("invalid bulk length");
+    if (end + 2 > input.size()) return {};
+    if (input[end] != '\r' || input[end + 1] != '\n') return malformed("a bulk string is longer than its length");
+    pieces_.push_back({static_cast<std::uint32_t>(begin), static_cast<std::uint32_t>(*length)});
+    at_ = end + 2;
+  }
+  boost::container::small_vector<std::string_view, 8> arguments;
+  for (const Piece piece : pieces_) arguments.push_back(input.substr(piece.begin, piece.size));
+  into = Request({arguments.data(), arguments.size()});
+  return {Step::Kind::request, at_};
+}
+
+ParserStep RequestParser::next_inline(std::string_view input, RequestLimits limits, Request& into) {
+  const std::size_t end = input.find('\n', at_);
+  if (std::min(end, input.size()) > std::min(inline_bytes_max, limits.bytes_max)) {
+    return malformed("too big inline request");
+  }
+  at_ = input.size();
+  if (end == std::string_view::npos) return {};
+  const auto words = split_inline(input.substr(0, end));
+  if (!words) return malformed("unbalanced quotes in request");
+  if (words->empty()) return {Step::Kind::nothing, end + 1};
+  if (is_http(*words)) return {Step::Kind::http};
+  const std::vector<std::string_view> arguments(words->begin(), words->end());
+  into = Request(arguments);
+  return {Step::Kind::request, end + 1};
+}
+
+std::optional<std::vector<std::string>> split_inline(std::string_view line) {
+  std::vector<std::string> words;
+  while (true) {
+    while (!line.empty() && is_blank(line.front())) line.remove_prefix(1);
+    if (line.empty()) return words;
+    std::string& word = words.emplace_back();
+    while (!line.empty() && !is_blank(line.front())) {
+      const char c = line.front();
+      line.remove_prefix(1);
+      if (c != '"' && c != '\'') {
+        word.push_back(c);
+      } else if (!take_quoted(line, c, word)) {
+        return std::nullopt;
+      }
+    }
+  }
+}
+
+}  // namespace armazem::resp

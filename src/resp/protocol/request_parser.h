@@ -1,0 +1,76 @@
+// Requests of the Redis protocol: arrays of bulk strings, and inline commands as people type them.
+#pragma once
+
+#include <boost/container/small_vector.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace armazem::resp {
+
+using Arguments = std::span<const std::string_view>;  // the command's name first
+
+// Owns its bytes, because the store may still run it when its connection is gone.
+class Request {
+ public:
+  Request() = default;
+  explicit Request(Arguments arguments);
+
+  [[nodiscard]] Arguments arguments() const noexcept { return {arguments_.data(), arguments_.size()}; }
+  // The memory that it holds.
+  [[nodiscard]] std::size_t size_bytes() const noexcept {
+    return bytes_size_ + arguments_.size() * sizeof(std::string_view);
+  }
+
+ private:
+  std::unique_ptr<char[]> bytes_;  // NOLINT(modernize-avoid-c-arrays): a string would move its small contents
+  std::size_t bytes_size_ = 0;
+  boost::container::small_vector<std::string_view, 4> arguments_;
+};
+
+struct RequestLimits {
+  std::size_t arguments_max = 0;
+  std::size_t bytes_max = 0;  // of a whole request
+};
+
+// Each byte of a request that arrives in pieces is looked at once.
+class RequestParser {
+ public:
+  struct Step {
+    enum class Kind : std::uint8_t {
+      incomplete,
+      nothing,  // an empty line or array
+      request,
+      malformed,  // nothing after it can be trusted
+      http,  // a web page may have sent it: close without an answer
+    };
+    Kind kind = Kind::incomplete;
+    std::size_t used = 0;  // bytes at the front of the input
+    std::string_view error = {};  // of `malformed`
+  };
+  // `input` is all that is unread, and not empty. After `incomplete`, the next call must have the same beginning.
+  [[nodiscard]] Step next(std::string_view input, RequestLimits limits, Request& into);
+
+ private:
+  struct Piece {
+    std::uint32_t begin;
+    std::uint32_t size;
+  };
+  [[nodiscard]] Step next_array(std::string_view input, RequestLimits limits, Request& into);
+  [[nodiscard]] Step next_inline(std::string_view input, RequestLimits limits, Request& into);
+
+  std::size_t at_ = 0;  // how far the request has been read
+  std::size_t announced_ = 0;  // arguments; 0: the array's first line is still missing
+  std::vector<Piece> pieces_;
+};
+
+// The words of an inline command, with the quotes and escapes of redis-cli. nullopt: a quote is not closed.
+[[nodiscard]] std::optional<std::vector<std::string>> split_inline(std::string_view line);
+
+}  // namespace armazem::resp

@@ -1,0 +1,154 @@
+#include "resp/run.h"
+
+#include <algorithm>
+#include <iterator>
+#include <numeric>
+
+#include "core/text.h"
+
+namespace armazem::resp {
+namespace {
+
+// A few milliseconds. After this much, others go first.
+constexpr std::size_t turn_work = std::size_t{4} << 20;
+// One command, or one EXEC, may work on the largest values a few times.
+constexpr std::size_t unit_work_min = std::size_t{64} << 20;
+constexpr std::size_t answers_kept_bytes = std::size_t{16} << 10;
+constexpr std::size_t steps_kept = 32;
+
+bool has_changed(const TransactionView& view, std::size_t key, const Watched& watched) {
+  const Record* const record = view.record(key);
+  if (record != nullptr) return record->version != watched.version || view.get(key).live != watched.live;
+  // It may have been written, deleted and purged since.
+  return watched.live || MonotonicClock::now() - watched.since >= limits::short_retention;
+}
+
+}  // namespace
+
+void Run::run(TransactionView& view) {
+  answers.clear();
+  steps_done = 0;
+  stop = Stop::none;
+  const std::size_t work_max = std::max(unit_work_min, 8 * limits.value_bytes_max);
+  Allowance allowance{limits.value_bytes_max, limits.answer_bytes_max, work_max};
+  for (std::size_t first_key = 0; steps_done < steps.size() && allowance.work < turn_work;) {
+    const Step& step = steps[steps_done];
+    if (must_wait_for_scripts(steps_done)) {
+      stop = Stop::scripts_must_wait;
+      return;
+    }
+    const std::size_t begin = answers.size();
+    if (step.kind == Step::Kind::exec) {
+      perform_exec(view, steps_done, first_key, allowance);
+    } else {
+      perform(view, step, first_key, allowance);
+    }
+    const bool lacks_room = answers.size() > limits.answer_bytes_max;
+    if (lacks_room || allowance.work > work_max || view.writes_too_much() || !allowance.refusal.empty()) {
+      const bool is_final = !allowance.refusal.empty() || (steps_done == 0 && !lacks_room);
+      view.roll_back();
+      answers.resize(begin);
+      if (!is_final) {  // it begins the next run, which is all its own
+        if (steps_done == 0) stop = Stop::needs_room;
+        return;
+      }
+      const std::string_view too_much = "ERR the command reads or writes more bytes than one transaction may";
+      Reply(answers, step.dialect).error(allowance.refusal.empty() ? too_much : allowance.refusal);
+      allowance.work = turn_work;
+    }
+    view.commit();
+    first_key += keys_of(steps_done, end_of_unit(steps_done));
+    steps_done = end_of_unit(steps_done);
+  }
+}
+
+void Run::perform(TransactionView& view, const Step& step, std::size_t first_key, Allowance& allowance) {
+  if (step.kind == Step::Kind::answered) {
+    answers.append(step.answer);
+    return;
+  }
+  boost::container::small_vector<std::size_t, 4> indexes(step.key_count);
+  std::iota(indexes.begin(), indexes.end(), first_key);
+  Reply reply(answers, step.dialect);
+  Call call(step.request.arguments(), {indexes.data(), indexes.size()}, view, reply, allowance);
+  call.database = step.database;
+  call.script = step.script.get();
+  if (call.script == nullptr) return step.command->on_data(call);
+  const MonotonicTime begun = MonotonicClock::now();
+  step.command->on_data(call);
+  ScriptTime(*limits.scripts_paid_at).charge(begun, MonotonicClock::now());
+}
+
+void Run::perform_exec(TransactionView& view, std::size_t step, std::size_t first_key, Allowance& allowance) {
+  const Step& exec = steps[step];
+  Reply reply(answers, exec.dialect);
+  for (const Watched& watched : exec.watched) {
+    if (has_changed(view, first_key++, watched)) return reply.null_array();
+  }
+  reply.array(exec.members);
+  std::optional<MonotonicTime> scripts_end;  // they share their time, because nothing can come between them
+  for (const Step& member : std::span(steps).subspan(step + 1, exec.members)) {
+    if (member.script && !scripts_end) scripts_end = MonotonicClock::now() + 10 * script_limits::processor_time_max;
+    if (member.script && MonotonicClock::now() > scripts_end) {
+      allowance.refusal = "ERR the scripts of one transaction exceeded their limit of 100 ms";
+    }
+    if (allowance.refusal.empty()) perform(view, member, first_key, allowance);
+    first_key += member.key_count;
+    if (!allowance.refusal.empty()) allowance.refusal.replace(0, 3, "EXECABORT Transaction discarded because");
+    const bool exceeded = answers.size() > allowance.answer_bytes_max || allowance.work > allowance.work_max;
+    if (exceeded || view.writes_too_much() || !allowance.refusal.empty()) return;
+  }
+}
+
+bool Run::must_wait_for_scripts(std::size_t step) const noexcept {
+  const auto unit = std::span(steps).subspan(step, 1 + steps[step].members);
+  return std::ranges::any_of(unit, [](const Step& one) { return one.script != nullptr; }) &&
+         MonotonicClock::now() < ScriptTime(*limits.scripts_paid_at).next_turn();
+}
+
+std::size_t Run::keys_of(std::size_t first_step, std::size_t end_step) const noexcept {
+  std::size_t count = 0;
+  for (std::size_t i = first_step; i < end_step; ++i) count += steps[i].key_count;
+  return count;
+}
+
+bool Run::writes() const noexcept {
+  return std::ranges::any_of(steps, [](const Step& step) {
+    return step.kind == Step::Kind::command && step.key_count > 0 && step.command->writes();
+  });
+}
+
+std::shared_ptr<Run> Run::split_off(std::size_t step) {
+  auto rest = std::make_shared<Run>();
+  rest->limits = limits;
+  const auto first_key = keys.begin() + static_cast<std::ptrdiff_t>(keys_of(0, step));
+  rest->keys.assign(std::make_move_iterator(first_key), std::make_move_iterator(keys.end()));
+  keys.erase(first_key, keys.end());
+  const auto first_step = steps.begin() + static_cast<std::ptrdiff_t>(step);
+  rest->steps.assign(std::make_move_iterator(first_step), std::make_move_iterator(steps.end()));
+  steps.erase(first_step, steps.end());
+  for (const Step& moved : rest->steps) rest->argument_bytes += moved.request.size_bytes();
+  argument_bytes -= rest->argument_bytes;
+  return rest;
+}
+
+void Run::refuse(std::string_view error, std::string& out) const {
+  for (std::size_t i = 0; i < steps.size(); i = end_of_unit(i)) {
+    if (steps[i].kind == Step::Kind::answered) {
+      out.append(steps[i].answer);
+    } else {
+      Reply(out, steps[i].dialect).error(error);
+    }
+  }
+}
+
+void Run::clear() {
+  keys.clear();
+  steps.clear();
+  argument_bytes = 0;
+  if (answers.capacity() > answers_kept_bytes) free_buffer(answers);
+  if (steps.capacity() > steps_kept) steps.shrink_to_fit();
+  if (keys.capacity() > steps_kept) keys.shrink_to_fit();
+}
+
+}  // namespace armazem::resp

@@ -1,0 +1,86 @@
+// The commands that a client has sent together, as one transaction. So a pipeline shares one sync, keeps its order and
+// reads its own writes. As in Redis, a command that fails does not undo the others.
+//
+// A run may stop early, when it has used up what one client may take at a time. The rest is the next run.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "core/transaction.h"
+#include "resp/commands/call.h"
+#include "resp/commands/command.h"
+#include "resp/scripts/script.h"
+
+namespace armazem::resp {
+
+// A key as WATCH saw it.
+struct Watched {
+  Key key;
+  Version version;  // of its record; nil: there was none
+  bool live = false;
+  MonotonicTime since;
+};
+
+struct Step {
+  enum class Kind : std::uint8_t {
+    answered,  // it needs nothing of the store
+    command,
+    exec,  // the next `members` steps are its commands; its keys are those of `watched`
+  };
+  Kind kind = Kind::answered;
+  const Command* command = nullptr;  // null: unknown
+  Dialect dialect = Dialect::resp2;
+  int database = 0;
+  std::size_t key_count = 0;  // they follow those of the step before it
+  std::size_t members = 0;
+  Request request = {};
+  std::string answer = {};
+  std::unique_ptr<ScriptContext> script = {};
+  std::vector<Watched> watched = {};
+  bool is_counted = true;  // in the metrics. A queued command counts when it runs
+};
+
+class Run final : public Transaction {
+ public:
+  struct Limits {
+    std::size_t value_bytes_max = 0;
+    std::size_t answer_bytes_max = 0;
+    std::shared_ptr<std::atomic<MonotonicTime>> scripts_paid_at;  // see ScriptTime
+  };
+  Limits limits;
+  std::vector<Step> steps;
+
+  void run(TransactionView& view) override;
+
+  [[nodiscard]] bool writes() const noexcept;
+  // Where the command, or the EXEC with its commands, ends that begins at this step.
+  [[nodiscard]] std::size_t end_of_unit(std::size_t step) const noexcept { return step + 1 + steps[step].members; }
+  // Takes the steps from this one on.
+  [[nodiscard]] std::shared_ptr<Run> split_off(std::size_t step);
+  // Appends the answers of steps that the store did not run. It may still do so, so this changes nothing.
+  void refuse(std::string_view error, std::string& out) const;
+  // For the next commands of the same connection.
+  void clear();
+
+  // ---- after `run`
+
+  enum class Stop : std::uint8_t {
+    none,  // or it just lets others go first
+    needs_room,  // the answer of its first command is larger than `answer_bytes_max`
+    scripts_must_wait,
+  };
+  std::string answers;
+  std::size_t steps_done = 0;
+  Stop stop = Stop::none;
+
+ private:
+  void perform(TransactionView& view, const Step& step, std::size_t first_key, Allowance& allowance);
+  void perform_exec(TransactionView& view, std::size_t step, std::size_t first_key, Allowance& allowance);
+  [[nodiscard]] bool must_wait_for_scripts(std::size_t step) const noexcept;
+  [[nodiscard]] std::size_t keys_of(std::size_t first_step, std::size_t end_step) const noexcept;
+};
+
+}  // namespace armazem::resp

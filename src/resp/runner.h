@@ -1,0 +1,45 @@
+// Takes the runs of one connection to the store, and divides those that are too large for one transaction.
+//
+// Commands that only read see one snapshot. All others are one transaction in the store's write step. Neither uses the
+// cache or the queue, so every answer is linearizable, and durable if it is that of a write.
+//
+// Thread rule: the connection's loop.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "resp/run.h"
+#include "resp/session.h"
+
+namespace armazem::resp {
+
+class Runner {
+ public:
+  // `session` must outlive it.
+  explicit Runner(Session& session) noexcept : session_(session) {}
+
+  struct Progress {
+    std::shared_ptr<Run> rest;  // null: `run` had no more steps
+    bool waited = false;  // others had the loop meanwhile
+    bool failed = false;  // the store did
+  };
+  // Answers the first steps, usually all, into `out`, and leaves only these in `run`. After `failed`, the store may
+  // still have `run`. `unsent`: bytes of earlier answers that the connection still holds.
+  Task<Progress> advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent);
+
+  // Begins with small answers again.
+  void forget_room() noexcept { room_ = uncounted_room; }
+
+ private:
+  static constexpr std::size_t uncounted_room = 4 * uncounted_bytes_max;
+
+  Task<Result<Transactor::Done>> execute(const std::shared_ptr<Run>& run, Progress& progress);
+  Task<Result<Transactor::Done>> write_in_line(std::shared_ptr<Run> run);
+  [[nodiscard]] bool grow_room(std::size_t limit, std::size_t unsent);
+
+  Session& session_;
+  std::size_t room_ = uncounted_room;  // for the values that a run reads, and for its answers
+};
+
+}  // namespace armazem::resp

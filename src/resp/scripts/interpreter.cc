@@ -1,0 +1,232 @@
+#include "resp/scripts/interpreter.h"
+
+#include <cstdlib>
+#include <ctime>
+#include <map>
+#include <memory>
+#include <new>
+
+#include "resp/scripts/lua_state.h"
+
+namespace armazem::resp {
+namespace {
+
+constexpr int instructions_between_looks = 64;
+constexpr std::chrono::milliseconds processor_look_interval{1};  // asking for it is a system call
+constexpr std::size_t kept_bytes_max = std::size_t{2} << 20;  // of an interpreter between two calls
+constexpr std::size_t interpreters_max = 16;  // of one thread
+constexpr std::string_view time_limit = "10 ms of processor time";
+constexpr std::string_view instruction_limit = "1000000 instructions";
+constexpr std::string_view memory_limit = "16 MiB of memory";
+
+std::chrono::nanoseconds processor_time() noexcept {
+  timespec time{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+}
+
+// NOLINTBEGIN(cppcoreguidelines-no-malloc): Lua's interface
+void* allocate_for_lua(void* of_usage, void* block, std::size_t old_size, std::size_t size) {
+  auto& usage = *static_cast<ScriptUsage*>(of_usage);
+  if (size > old_size && usage.memory_bytes + (size - old_size) > usage.memory_bytes_max) {
+    usage.exceeded = memory_limit;
+    return nullptr;
+  }
+  void* moved = nullptr;
+  if (size == 0) {
+    std::free(block);
+  } else {
+    moved = std::realloc(block, size);
+    if (moved == nullptr) return nullptr;
+  }
+  usage.memory_bytes += size - old_size;
+  return moved;
+}
+// NOLINTEND(cppcoreguidelines-no-malloc)
+
+// Also at each call, because a function of the library is one instruction.
+void look_at_usage(lua_State* lua, lua_Debug* event) {
+  ScriptUsage& usage = usage_of(lua);
+  if (event->event == LUA_HOOKCOUNT) usage.instructions += instructions_between_looks;
+  if (usage.instructions > script_limits::instructions_max) usage.exceeded = instruction_limit;
+  const MonotonicTime now = MonotonicClock::now();
+  if (now >= usage.next_look_at_processor) {
+    usage.next_look_at_processor = now + processor_look_interval;
+    const std::chrono::nanoseconds used = processor_time();
+    if (!usage.processor_begin) usage.processor_begin = used - processor_look_interval;
+    if (used - *usage.processor_begin > script_limits::processor_time_max) usage.exceeded = time_limit;
+  }
+  check_limits(lua);
+}
+
+int note_error_line(lua_State* lua) {
+  lua_Debug frame{};
+  for (int level = 1; level <= 2 && lua_getstack(lua, level, &frame) != 0; ++level) {
+    if (lua_getinfo(lua, "l", &frame) == 0 || frame.currentline < 0) continue;
+    usage_of(lua).error_line = frame.currentline;
+    break;
+  }
+  return 1;
+}
+
+class Interpreter {
+ public:
+  Interpreter() {
+    usage_.memory_bytes_max = script_limits::memory_bytes_max;
+    lua_ = lua_newstate(allocate_for_lua, &usage_);
+    if (lua_ == nullptr) throw std::bad_alloc();
+    protect([this](lua_State* lua) {
+      push_globals(lua);
+      globals_ = luaL_ref(lua, LUA_REGISTRYINDEX);
+      writable_globals_ = luaL_ref(lua, LUA_REGISTRYINDEX);
+      lua_pushcfunction(lua, note_error_line);
+      error_handler_ = luaL_ref(lua, LUA_REGISTRYINDEX);
+    });
+  }
+  Interpreter(const Interpreter&) = delete;
+  Interpreter& operator=(const Interpreter&) = delete;
+  ~Interpreter() { lua_close(lua_); }
+
+  // Whether it can run another script.
+  [[nodiscard]] bool tidy_up() {
+    if (!usage_.exceeded.empty()) return false;
+    if (usage_.memory_bytes > kept_bytes_max) protect([](lua_State* lua) { lua_gc(lua, LUA_GCCOLLECT, 0); });
+    return usage_.exceeded.empty() && usage_.memory_bytes <= kept_bytes_max;
+  }
+
+  std::optional<std::string> compile(const Script& script) {
+    std::optional<std::string> error;
+    begin(nullptr);
+    protect([&](lua_State* lua) { error = push_function(lua, script); });
+    return usage_.exceeded.empty() ? error : refusal();
+  }
+
+  void run(Call& call) {
+    begin(&call);
+    protect([&](lua_State* lua) { call_function(lua, call); });
+    if (!usage_.exceeded.empty()) call.allowance.refusal = refusal();
+  }
+
+ private:
+  void begin(Call* call) {
+    usage_ = {.call = call,
+              .memory_bytes = usage_.memory_bytes,
+              .memory_bytes_max = usage_.memory_bytes + script_limits::memory_bytes_max,
+              .next_look_at_processor = MonotonicClock::now() + processor_look_interval,
+              .processor_begin = {},
+              .exceeded = {}};
+  }
+
+  // Every function of Lua that allocates may raise an error.
+  template <class Work>
+  void protect(Work work) {
+    const auto enter = [](lua_State* lua) {
+      (*static_cast<Work*>(lua_touserdata(lua, 1)))(lua);
+      return 0;
+    };
+    if (lua_cpcall(lua_, enter, &work) != 0 && usage_.exceeded.empty()) usage_.exceeded = memory_limit;
+    lua_settop(lua_, 0);
+  }
+
+  [[nodiscard]] std::string refusal() const {
+    return "ERR the script exceeded its limit of " + std::string(usage_.exceeded) + "; its writes were dropped";
+  }
+
+  // Or returns the error.
+  std::optional<std::string> push_function(lua_State* lua, const Script& script) {
+    if (const auto known = functions_.find(script.sha); known != functions_.end()) {
+      lua_rawgeti(lua, LUA_REGISTRYINDEX, known->second);
+      return std::nullopt;
+    }
+    const std::string error = "ERR Error compiling script (new function): ";
+    if (script.source.starts_with(LUA_SIGNATURE[0])) return error + "bytecode is not accepted";
+    // This version's parser does not protect the name of a chunk from the collector (CVE-2025-49844).
+    lua_gc(lua, LUA_GCSTOP, 0);
+    const int failed = luaL_loadbuffer(lua, script.source.data(), script.source.size(), "@user_script");
+    lua_gc(lua, LUA_GCRESTART, 0);
+    if (failed != 0) return error + std::string(lua_text(lua, -1));
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, globals_);
+    lua_setfenv(lua, -2);
+    lua_pushvalue(lua, -1);
+    functions_.emplace(script.sha, luaL_ref(lua, LUA_REGISTRYINDEX));
+    return std::nullopt;
+  }
+
+  void set_list(lua_State* lua, const char* name, Arguments texts) const {
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, writable_globals_);
+    lua_createtable(lua, static_cast<int>(texts.size()), 0);
+    int index = 0;
+    for (const std::string_view text : texts) {
+      push_text(lua, text);
+      lua_rawseti(lua, -2, ++index);
+    }
+    lua_setfield(lua, -2, name);
+    lua_pop(lua, 1);
+  }
+
+  void call_function(lua_State* lua, Call& call) {
+    const Script& script = *call.script->script;
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, error_handler_);
+    if (const auto error = push_function(lua, script)) return call.reply.error(*error);
+    set_list(lua, "KEYS", call.arguments.subspan(3, call.key_count()));
+    set_list(lua, "ARGV", call.arguments.subspan(3 + call.key_count()));
+    lua_sethook(lua, look_at_usage, LUA_MASKCALL | LUA_MASKCOUNT, instructions_between_looks);
+    const int failed = lua_pcall(lua, 0, 1, -2);
+    lua_sethook(lua, nullptr, 0, 0);
+    if (!usage_.exceeded.empty()) return;
+    if (failed == 0) return reply_with_value(lua, call);
+    const bool has_code = lua_istable(lua, -1) && push_member(lua, -1, "err") == LUA_TSTRING;
+    const std::string_view message = lua_isstring(lua, -1) != 0 ? lua_text(lua, -1) : "unknown error";
+    call.reply.error((has_code ? "" : "ERR ") + std::string(message) + " script: " + script.sha +
+                     ", on @user_script:" + std::to_string(usage_.error_line) + ".");
+  }
+
+  ScriptUsage usage_;
+  lua_State* lua_ = nullptr;
+  int globals_ = LUA_NOREF;
+  int writable_globals_ = LUA_NOREF;
+  int error_handler_ = LUA_NOREF;
+  std::map<std::string, int, std::less<>> functions_;  // by the digest of their source
+};
+
+template <class Work>
+void with_interpreter(std::string_view owner, Work work) {
+  thread_local std::map<std::string, Interpreter, std::less<>> interpreters;
+  auto found = interpreters.find(owner);
+  if (found == interpreters.end()) {
+    if (interpreters.size() == interpreters_max) interpreters.clear();
+    found = interpreters.try_emplace(std::string(owner)).first;
+  }
+  work(found->second);
+  if (!found->second.tidy_up()) interpreters.erase(found);
+}
+
+}  // namespace
+
+ScriptUsage& usage_of(lua_State* lua) noexcept {
+  void* usage = nullptr;
+  lua_getallocf(lua, &usage);
+  return *static_cast<ScriptUsage*>(usage);
+}
+
+void check_limits(lua_State* lua) {
+  if (usage_of(lua).exceeded.empty()) return;
+  lua_pushnil(lua);
+  lua_error(lua);
+}
+
+std::optional<std::string> compile_error(std::string_view owner, const Script& script) {
+  if (script.source.size() > script_limits::source_bytes_max) {
+    return "ERR a script may have " + std::to_string(script_limits::source_bytes_max) + " bytes";
+  }
+  std::optional<std::string> error;
+  with_interpreter(owner, [&](Interpreter& interpreter) { error = interpreter.compile(script); });
+  return error;
+}
+
+void run_script(Call& call) {
+  const std::shared_ptr<const ApiKey>& key = call.script->api_key;
+  with_interpreter(key ? std::string_view(key->id) : "", [&](Interpreter& interpreter) { interpreter.run(call); });
+}
+
+}  // namespace armazem::resp

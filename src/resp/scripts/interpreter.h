@@ -1,0 +1,24 @@
+// Runs scripts on Lua 5.1, within the limits of script_limits.
+//
+// Each thread keeps an interpreter for each API key, because a new one costs fifty times as much as a call. Nothing that
+// a script can reach outlives its call: globals and libraries are read-only.
+//
+// Thread rule: any thread.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "resp/commands/call.h"
+#include "resp/scripts/script.h"
+
+namespace armazem::resp {
+
+// The error to answer with; nullopt: it compiles. `owner` as in ScriptStore.
+[[nodiscard]] std::optional<std::string> compile_error(std::string_view owner, const Script& script);
+
+// EVAL or one of its relatives, whose number of keys is valid. Over a limit, it sets Allowance::refusal.
+void run_script(Call& call);
+
+}  // namespace armazem::resp

@@ -1,0 +1,57 @@
+// Lua scripts, and what running one needs to know.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "access/key_ring.h"
+#include "core/time.h"
+
+namespace armazem::resp {
+
+struct Script {
+  std::string sha;  // of the source: 40 hexadecimal digits in lower case
+  std::string source;
+};
+
+[[nodiscard]] std::string sha1_text(std::string_view bytes);
+
+struct ScriptContext {
+  std::shared_ptr<const Script> script;
+  std::shared_ptr<const ApiKey> api_key;  // null: there are no API keys
+  bool read_only = false;
+};
+
+// All writes wait while a script runs.
+namespace script_limits {
+inline constexpr std::size_t source_bytes_max = std::size_t{128} << 10;
+inline constexpr std::size_t instructions_max = 1'000'000;
+// One instruction can compare megabytes, so its time counts, too.
+inline constexpr std::chrono::milliseconds processor_time_max{10};
+inline constexpr std::size_t memory_bytes_max = std::size_t{16} << 20;
+inline constexpr std::size_t commands_max = 10'000;
+}  // namespace script_limits
+
+// The scripts of one client may take half of the time. Thread rule: any thread.
+class ScriptTime {
+ public:
+  // `paid_at` is the client's, and must outlive this.
+  explicit ScriptTime(std::atomic<MonotonicTime>& paid_at) noexcept : paid_at_(paid_at) {}
+
+  [[nodiscard]] MonotonicTime next_turn() const noexcept { return paid_at_.load(std::memory_order_relaxed) - burst; }
+  void charge(MonotonicTime begun, MonotonicTime ended) const noexcept {
+    // A thread that was not scheduled has used no more than a script may.
+    const auto used = std::min<MonotonicClock::duration>(ended - begun, 2 * script_limits::processor_time_max);
+    paid_at_.store(std::max(paid_at_.load(std::memory_order_relaxed), begun) + 2 * used, std::memory_order_relaxed);
+  }
+
+ private:
+  static constexpr std::chrono::milliseconds burst{5};
+  std::atomic<MonotonicTime>& paid_at_;
+};
+
+}  // namespace armazem::resp

@@ -1,0 +1,36 @@
+// What the Redis protocol works with. All must outlive its connections.
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <string_view>
+
+#include "access/access.h"
+#include "resp/scripts/script_store.h"
+#include "server/clients.h"
+#include "service/lister.h"
+#include "service/transactor.h"
+
+namespace armazem::resp {
+
+// Whose commands and answers these are.
+inline constexpr std::string_view redis_version = "7.2.0";
+
+struct Services {
+  Transactor& transactor;
+  Lister& lister;
+  ScriptStore& scripts;
+  Access& access;
+  Clients& clients;
+  Budgets& budgets;
+  const TimeSource& time;
+  std::size_t value_bytes_max = limits::value_bytes_default;
+  std::chrono::milliseconds store_timeout{4'000};  // less than most clients wait before they send a command again
+  bool may_flush_database_0 = false;
+  std::function<std::uint64_t()> estimate_keys = nullptr;  // null: the store has no estimate
+  MonotonicTime started = MonotonicClock::now();
+};
+
+}  // namespace armazem::resp
