@@ -70,7 +70,7 @@ def test_promised_names_types_and_labels(server, client, key):
     ("GET", "/store/{key}-absent", None, "/store/{key}", "404"),
     ("HEAD", "/store/{key}-absent", None, "/store/{key}", "404"),
     ("DELETE", "/store/{key}-absent", None, "/store/{key}", "404"),
-    ("PUT", "/store", b"x", "/store", "415"),
+    ("PUT", "/store", b"x", "/store", "400"),
     ("GET", "/health/live", None, "/health/live", "200"),
     ("GET", "/health/ready", None, "/health/ready", "200"),
     ("GET", "/openapi.json", None, "/openapi.json", "200"),

@@ -46,6 +46,7 @@ ACCEPTED_NOW = [
         ["4-headers2-/store-415-unsupported-media-type"],
         "JSON with another Content-Type",
     ),
+    ("test_metrics.py::test_request_counter_moves_by_one_each", ["PUT-/store-x-/store-415"], "another Content-Type"),
     ("test_ttl.py::test_bad_header", ["raw-1e3", "json-1e3"], "a whole number with an exponent"),
     (
         "test_ttl.py::test_bad_body_field",

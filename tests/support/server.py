@@ -149,6 +149,12 @@ class Server:
         return self._reached_at(line["address"], line["port"])
 
     @property
+    def redis_address(self):
+        """Of --redis-port; it is said before `listening`."""
+        line = next(json.loads(line) for line in self.lines if '"Redis protocol"' in line)
+        return self.address[0], line["port"]
+
+    @property
     def pid(self):
         return self.process.pid
 

@@ -3,6 +3,7 @@
 import contextlib
 import re
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -32,7 +33,7 @@ SUBJECTS = {
     "Process": ("armazem_build_", "armazem_clock_", "process_"),
 }
 # The values of these labels depend on the requests or on the build.
-OPEN_LABELS = ("route", "method", "status", "version", "commit")
+OPEN_LABELS = ("route", "method", "status", "version", "commit", "command")
 # Instead of help texts that are clear only beside their neighbour in the source.
 MEANINGS = {
     "armazem_enqueuer_mutations_total": "Mutations in the messages given to the queue.",
@@ -56,14 +57,25 @@ def scrape(address, headers=()):
     return until(complete, START_SECONDS, "a request is counted")
 
 
+def ping(server):
+    """The metrics of commands have labels only once there was one."""
+    context = ssl.create_default_context()
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    with context.wrap_socket(socket.create_connection(server.redis_address, START_SECONDS)) as connection:
+        connection.sendall(b"PING\r\n")
+        assert connection.recv(100).startswith(b"-NOAUTH")
+
+
 def of_server(folder, *options):
     """Starts a server with API keys and TLS, which have metrics of their own."""
     keys = folder / "keys.jsonl"
     key = api_keys.create(keys, "--allow", "metrics")
-    server = Server("--keys", keys, *options)
+    server = Server("--keys", keys, "--redis-port", "0", *options)
     server.certificate = Certificate(folder).make()
     with contextlib.closing(server):
-        return scrape(server.start().address, api_keys.bearer(key))
+        server.start()
+        ping(server)
+        return scrape(server.address, api_keys.bearer(key))
 
 
 def of_worker(folder, *options):
