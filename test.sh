@@ -9,7 +9,7 @@ usage() {
 Usage: ./test.sh [STAGE] [OPTIONS]
 
 Without STAGE it runs what you want to know before every commit, in about 5 minutes once built: linters, unit, http,
-web, cli, clients, scripts and compatibility, a few rounds of kill -9, and a short look at a whole cluster.
+resp, web, cli, clients, scripts and compatibility, a few rounds of kill -9, and a short look at a whole cluster.
 
   all           every stage below except fuzz and soak. Run it before a release or after a large change.
   ci            the run without STAGE, the unit tests and the corpora of the fuzz targets under AddressSanitizer, and
@@ -18,6 +18,7 @@ web, cli, clients, scripts and compatibility, a few rounds of kill -9, and a sho
   linters       linters and type checkers on new files
   unit          unit, property and contract tests; the contract tests also use real servers
   http          the HTTP contract against a single server
+  resp          the Redis protocol against a single server, and beside a real Redis
   web           OpenAPI document and web pages, in a headless browser
   cli           client commands
   clients       client libraries
@@ -54,7 +55,7 @@ deep=(asan failover simulation docker hygiene faults tsan cluster current releas
 stage=${1:-quick}
 [ $# -eq 0 ] || shift
 [ "${1:-}" != --help ] || [ "$stage" = faults ] || { usage; exit 0; }
-stages=(all ci linters unit http web cli clients scripts compatibility crash "${deep[@]}" distributions packages fuzz soak)
+stages=(all ci linters unit http resp web cli clients scripts compatibility crash "${deep[@]}" distributions packages fuzz soak)
 case $stage in
   -h|--help) usage; exit 0 ;;
   quick) ;;
@@ -128,6 +129,7 @@ tests_without_servers() { ARMAZEM_PROPERTY_SEQUENCES=20000 ARMAZEM_SEEDS=30 ctes
 contract_tests() { wait_for_cluster; ctests release -L 'contract|cluster'; }
 stage_unit() { build_release; start_cluster; tests_without_servers; contract_tests; }
 stage_http() { build_release; pytests "HTTP contract" release tests/http "${side_by_side[@]}"; }
+stage_resp() { build_release; pytests "Redis protocol" release tests/resp "${side_by_side[@]}"; }
 stage_web() { build_release; pytests "documents and pages" release tests/web "${side_by_side[@]}"; }
 stage_cli() { build_release; pytests "client commands" release tests/cli "${side_by_side[@]}"; }
 stage_clients() { build_release; pytests "client libraries" release tests/clients "${side_by_side[@]}"; }
@@ -146,7 +148,7 @@ stage_quick() {
   build_release; start_cluster
   stage_linters
   tests_without_servers
-  pytests "web pages, clients, commands, HTTP" release tests/{web,clients,cli,http} "${side_by_side[@]}" -m "not installs"
+  pytests "web pages, clients, commands, protocols" release tests/{web,clients,cli,http,resp} "${side_by_side[@]}" -m "not installs"
   stage_scripts
   contract_tests
   stage_compatibility

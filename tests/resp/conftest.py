@@ -1,0 +1,37 @@
+"""Fixtures of the tests of the Redis protocol. With ARMAZEM_URL and ARMAZEM_REDIS_URL they run on that cluster."""
+
+import contextlib
+import os
+from urllib.parse import urlsplit
+
+import pytest
+
+from support.resp import RespConnection
+from support.server import External, Server
+
+
+@pytest.fixture(scope="module")
+def server():
+    """Shared by the tests of a module, so each must use keys of its own."""
+    if url := os.environ.get("ARMAZEM_URL"):
+        if not os.environ.get("ARMAZEM_REDIS_URL"):
+            pytest.skip("ARMAZEM_URL is set without ARMAZEM_REDIS_URL")
+        redis_url = urlsplit(os.environ["ARMAZEM_REDIS_URL"])
+        external = External(url)
+        external.redis_address = (redis_url.hostname, redis_url.port)
+        yield external
+        return
+    with contextlib.closing(Server("--redis-port", "0")) as own:
+        yield own.start()
+
+
+@pytest.fixture
+def connect_redis():
+    """Connections to a server's Redis port, closed with the test."""
+    with contextlib.ExitStack() as stack:
+        yield lambda server, wrap=None: stack.enter_context(RespConnection(server.redis_address, wrap))
+
+
+@pytest.fixture
+def redis(server, connect_redis):
+    return connect_redis(server)
