@@ -6,10 +6,15 @@
     store.put("greeting", "Olá")
     print(store.get("greeting").value)
 """
-from .errors import ArmazemError, Conflict, Forbidden, KeyRequired, Refused, TooOld, Unreachable
+from .async_lock import AsyncLock
+from .async_store import AsyncStore
+from .errors import ArmazemError, Conflict, Forbidden, KeyRequired, LockLost, OutOfRange, Refused, TooOld, Unreachable
+from .lock import Lock
+from .operations import Transaction
 from .store import Change, Entry, Store
+from .watch import Watch
 
 __all__ = [
-    "ArmazemError", "Change", "Conflict", "Entry", "Forbidden", "KeyRequired", "Refused", "Store", "TooOld",
-    "Unreachable",
+    "ArmazemError", "AsyncLock", "AsyncStore", "Change", "Conflict", "Entry", "Forbidden", "KeyRequired", "Lock",
+    "LockLost", "OutOfRange", "Refused", "Store", "TooOld", "Transaction", "Unreachable", "Watch",
 ]

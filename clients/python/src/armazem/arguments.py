@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import inspect
 import math
 import re
 import uuid
 import warnings
+from collections.abc import Iterable
 from datetime import timedelta
 from decimal import Decimal
 from numbers import Real
 
 _VERSION = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+_NO_VERSION = "00000000-0000-7000-8000-000000000000"  # well-formed, but no key has it
 
 
 class NotGiven:
@@ -30,6 +33,18 @@ def text_of(name: str, given: object) -> str:
     if not isinstance(given, str):
         raise TypeError(f"The {name} must be a str, not {type(given).__name__}.")
     return given
+
+
+def keys_of(given: Iterable[str]) -> list[str]:
+    if isinstance(given, (str, bytes, bytearray)):
+        raise TypeError("The keys must be a list or another iterable, not one key.")
+    return [text_of("key", key) for key in given]
+
+
+def flag_of(name: str, given: object) -> bool:
+    if isinstance(given, str):
+        raise TypeError(f"{name} must be True or False, not a str.")
+    return bool(given)
 
 
 def seconds_of(name: str, given: object) -> float:
@@ -62,9 +77,7 @@ def expiry_headers(ttl: object) -> dict[str, str]:
 
 def condition_headers(if_version: object, if_absent: object = False) -> dict[str, str]:
     """An empty version is a condition, too: it never holds."""
-    if isinstance(if_absent, str):
-        raise TypeError("if_absent must be True or False, not a str.")
-    headers = {"If-None-Match": "*"} if if_absent else {}
+    headers = {"If-None-Match": "*"} if flag_of("if_absent", if_absent) else {}
     if isinstance(if_version, (str, uuid.UUID)):
         headers["If-Match"] = f'"{version_in(str(if_version))}"'
     elif if_version is None:
@@ -73,10 +86,28 @@ def condition_headers(if_version: object, if_absent: object = False) -> dict[str
                 "if_version=None is no condition: this call changes the key whatever its version is. "
                 "If that is intended, leave if_version out."
             )
-            warnings.warn(message, RuntimeWarning, stacklevel=3)
+            warnings.warn(message, RuntimeWarning, stacklevel=_level_of_caller())
     elif if_version is not NOT_GIVEN:
         raise TypeError(f"if_version must be a str such as Entry.version, not {type(if_version).__name__}.")
     return headers
+
+
+def condition_members(if_version: object, if_absent: object = False) -> dict[str, str]:
+    """The same for an operation of a batch."""
+    headers = condition_headers(if_version, if_absent)
+    members = {"if_none_match": "*"} if "If-None-Match" in headers else {}
+    if "If-Match" in headers:
+        found = _VERSION.search(headers["If-Match"])
+        members["if_match"] = found[0] if found else _NO_VERSION
+    return members
+
+
+def _level_of_caller() -> int:
+    """The stacklevel of the first code outside this package."""
+    level, frame = 0, inspect.currentframe()
+    while frame and frame.f_globals.get("__package__") == __package__:
+        level, frame = level + 1, frame.f_back
+    return level
 
 
 def version_in(tag: str) -> str:

@@ -1,6 +1,8 @@
 """Every error that comes from the server or the network is an ArmazemError."""
 from __future__ import annotations
 
+import re
+from datetime import datetime
 from typing import Any, Optional
 
 
@@ -26,6 +28,12 @@ class ArmazemError(Exception):
     def detail(self) -> str:
         return str(self.problem.get("detail", ""))
 
+    @property
+    def index(self) -> Optional[int]:
+        """Of the operation that made a transaction fail, from 0."""
+        found = re.match(r"operations\[(\d+)\]", str(self.problem.get("field")))
+        return int(found[1]) if found else None
+
 
 class Unreachable(ArmazemError):
     """No server answered in time. A write may or may not have happened."""
@@ -49,3 +57,15 @@ class Conflict(ArmazemError):
 
 class Refused(ArmazemError):
     """Any other problem. Decide by `type`."""
+
+
+class OutOfRange(Refused):
+    """The sum would be less than `min` or more than `max`. Nothing was changed."""
+
+    # Of the counter as it is. None in a transaction.
+    value: Optional[int] = None
+    expires_at: Optional[datetime] = None
+
+
+class LockLost(ArmazemError):
+    """The lock was lost before its release, so somebody else may have held it meanwhile."""

@@ -52,13 +52,16 @@ def decode(content_type: str, body: bytes) -> Any:
 
 
 def embedded(entry: dict[str, Any]) -> Any:
-    """The value in an event, where the server has already decoded JSON and text. None if it is left out."""
+    """The value in an event or a result, where the server has already decoded JSON and text. None if it is left out."""
     if "value_base64" in entry:
         return decode(entry["content_type"], base64.b64decode(entry["value_base64"]))
     value = entry.get("value")
-    if _is_json(entry["content_type"]) or value is None:
+    if not isinstance(value, str):
         return value
-    return decode(entry["content_type"], value.encode())
+    body = value.encode(errors="surrogatepass")
+    # A JSON string is stored with its quotes. Text of just this size only claims to be JSON.
+    is_decoded = _is_json(entry["content_type"]) and len(body) != entry.get("size")
+    return value if is_decoded else decode(entry["content_type"], body)
 
 
 def _json_of(value: Any) -> bytes:

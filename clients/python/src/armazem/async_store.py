@@ -1,0 +1,81 @@
+"""The store for asyncio."""
+
+from __future__ import annotations
+
+import contextlib
+import inspect
+from collections.abc import AsyncGenerator, Callable
+from datetime import timedelta
+from typing import Any
+
+from .async_lock import AsyncLock
+from .async_network import AsyncNetwork
+from .calls import Calls, Pages, open_session
+from .entries import Change, Entry, entry_of
+from .lease import Lease
+from .network import Address
+from .watcher import Watcher
+
+
+class AsyncStore(Calls):
+    """Has the methods, guarantees and errors of Store, as coroutines and asynchronous iterators. Any number of tasks of
+    one event loop may use it. A write that is cancelled may or may not have happened."""
+
+    def __init__(
+        self, url: str = "http://127.0.0.1:8000", api_key: str | None = None, timeout: float | timedelta = 10.0
+    ):
+        super().__init__(open_session(AsyncNetwork(Address(url)), api_key, timeout))
+
+    async def __aenter__(self) -> AsyncStore:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """Closes idle connections. The store stays usable."""
+        network = self._session.transport.network
+        network.close()
+        await network.sleep(0)  # the loop closes their sockets in its next turn
+
+    async def keys(self, prefix: str = "") -> AsyncGenerator[str, None]:
+        pages = Pages(self._session, prefix, with_values=False)
+        while not pages.is_done:
+            for entry in await pages.next():
+                yield entry["key"]
+
+    async def items(self, prefix: str = "") -> AsyncGenerator[tuple[str, Entry], None]:
+        pages = Pages(self._session, prefix, with_values=True)
+        while not pages.is_done:
+            for entry in await pages.next():
+                yield entry["key"], entry_of(entry)
+
+    async def update(
+        self, key: str, change: Callable[[Any], Any], *, ttl: float | timedelta | None = None, keep_ttl: bool = False
+    ) -> Any:
+        """`change` may be a coroutine function."""
+
+        async def changed(old: Any) -> Any:
+            value = change(old)
+            return await value if inspect.isawaitable(value) else value
+
+        return await self._update(key, changed, ttl, keep_ttl)
+
+    async def watch(self, prefix: str = "", *, expiries: bool = False) -> AsyncGenerator[Change, None]:
+        """To end it from outside, cancel its task."""
+        with contextlib.closing(Watcher(self._session.apart(), "prefix", prefix, expiries)) as watcher:
+            while change := await watcher.next():
+                yield change
+
+    def lock(
+        self,
+        key: str,
+        *,
+        ttl: float | timedelta = 30,
+        wait: float | timedelta | None = None,
+        on_lost: Callable[[], object] | None = None,
+    ) -> AsyncLock:
+        """For `async with`. `on_lost` is a plain function, such as the `cancel` of a task."""
+        if inspect.iscoroutinefunction(on_lost):
+            raise TypeError("on_lost must be a plain function. To await the loss, use lock.lost.wait().")
+        return AsyncLock(Lease(self._session, key, ttl, wait), on_lost)
