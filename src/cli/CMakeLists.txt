@@ -30,11 +30,14 @@ armazem_layer(cli_formats
 armazem_layer(cli
   SOURCES
     client.cc
+    command_group.cc
     files.cc
     flags.cc
     import/dry_run.cc
     import/import_command.cc
     key_commands.cc
+    lock_command.cc
+    lock_lease.cc
     stream_commands.cc
     transfer_commands.cc
   USES armazem_cli_formats armazem_client armazem_command armazem_config_file armazem_http_protocol

@@ -22,7 +22,7 @@ constexpr std::size_t shown_bytes_max = 200;  // of an answer from something els
 
 int exit_code_of(int status, std::string_view problem_type) {
   if (status == 404 && problem_type == "not-found") return client_exit::not_found;
-  if (status == 412 || status == 304) return client_exit::condition_failed;
+  if (status == 412 || status == 304 || problem_type == "out-of-range") return client_exit::condition_failed;
   // Too many requests are temporary, like an unavailable server.
   if (status >= 500 || status == 408 || status == 429) return client_exit::unavailable;
   return client_exit::refused;
@@ -35,6 +35,14 @@ std::string advice(const HttpAnswer& answer, const std::string& current_etag) {
   if (answer.status == 412 && !current_etag.empty()) return "; its version is " + current_etag;
   if (answer.status == 504) return "; the write may or may not have happened";
   return {};
+}
+
+// The client sends only what today's servers understand, so this is how an older one refuses it.
+bool is_from_older_server(std::string_view problem_type, std::string_view detail) {
+  const auto says = [detail](std::string_view words) { return detail.find(words) != detail.npos; };
+  if (problem_type == "query-invalid") return says("a watch understands") && !says("?expiries");
+  return problem_type == "body-invalid" &&
+         (says("unknown member") || says("means nothing to") || says("is understood here"));
 }
 
 constexpr std::size_t api_key_bytes_max = 4096;
@@ -133,6 +141,7 @@ Failure failure_of(const HttpAnswer& answer) {
   } else {
     failure.problem = answer.body.substr(0, answer.body.find_last_not_of('\n') + 1);
     about += " " + type;
+    if (is_from_older_server(type, detail)) detail = "the server is too old for this; upgrade it. It says: " + detail;
     if (const std::string id = text_of(members, "request_id"); !id.empty()) about += ", request " + id;
   }
   failure.message = printable(detail + advice(answer, text_of(members, "current_etag")) + " (" + about + ")");

@@ -1,4 +1,4 @@
-// The commands that are clients of a server: get, put, delete, touch, add, list, watch, export and import.
+// The commands that are clients of a server: get, put, delete, touch, add, lock, list, watch, export and import.
 #pragma once
 
 #include <chrono>
@@ -25,8 +25,9 @@ inline constexpr int not_found = 1;
 inline constexpr int usage = 2;
 inline constexpr int refused = 3;           // 4xx, or an answer that makes no sense
 inline constexpr int unavailable = 4;       // no server, no answer in time, or 5xx
-inline constexpr int condition_failed = 5;  // 412, and 304
+inline constexpr int condition_failed = 5;  // 412, 304, and a sum out of its range
 inline constexpr int local_data = 6;        // a local file cannot be read or written, or has the wrong content
+inline constexpr int lock_lost = 7;
 }  // namespace client_exit
 
 // The server and the API key.
@@ -65,6 +66,7 @@ struct ClientOptions : ServerAccess {
   std::string file;  // to read the value from
   std::string output;  // to write the value to
   std::optional<std::chrono::milliseconds> ttl;
+  bool keep_ttl = false;
   std::optional<std::string> content_type;
   std::string if_match;
   std::string if_none_match;
@@ -72,12 +74,19 @@ struct ClientOptions : ServerAccess {
   bool strong = false;
   std::string min_version;
   std::int64_t amount = 1;  // to add
+  std::optional<std::int64_t> min;  // of the sum
+  std::optional<std::int64_t> max;
   bool yes = false;  // delete --prefix does not ask
+
+  // lock
+  std::vector<std::string> words;  // the command and its arguments
+  std::optional<std::chrono::milliseconds> wait;  // nullopt: for ever
 
   // list, watch, export, import, delete
   std::string prefix;
   std::string from_event;  // watch continues after it
   std::optional<std::uint64_t> count;  // list and watch end after so many
+  bool expiries = false;
   bool details = false;
   bool values = false;
   bool null_ends_keys = false;
@@ -137,6 +146,7 @@ Task<int> put_key(ClientSession& session);
 Task<int> delete_key(ClientSession& session);
 Task<int> touch_key(ClientSession& session);
 Task<int> add_to_key(ClientSession& session);
+Task<int> run_with_lock(ClientSession& session);
 Task<int> list_keys(ClientSession& session);
 Task<int> watch_keys(ClientSession& session);
 Task<int> export_entries(ClientSession& session);

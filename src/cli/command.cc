@@ -19,6 +19,7 @@ void add_flag(CLI::App& command, const FlagSpec& flag) {
   if (flag.required) option.required();
   for (const std::string& other : flag.excludes) option.excludes(command.get_option(other));
   option.check([&flag](const std::string& text) {
+    if (flag.after_dashes) return std::string("put -- before it");
     const Result<void> taken = flag.take(text);
     return taken ? std::string() : taken.error().message;
   });
@@ -77,6 +78,17 @@ std::vector<std::string> words_to_parse(const CommandSpec& program, int argc, ch
   return words;
 }
 
+// Returns how many arguments are left for CLI11, which would split a word like "[a,b]".
+int take_words_after_dashes(const CommandSpec& program, int argc, char** argv) {
+  const auto command = std::ranges::find(program.commands, argc > 1 ? argv[1] : "", &CommandSpec::name);
+  if (command == program.commands.end()) return argc;
+  const auto flag = std::ranges::find_if(command->flags, &FlagSpec::after_dashes);
+  if (flag == command->flags.end()) return argc;
+  const int dashes = static_cast<int>(std::find(argv, argv + argc, std::string_view("--")) - argv);
+  for (int i = dashes + 1; i < argc; ++i) (void)flag->take(argv[i]);
+  return dashes;
+}
+
 // Names the first word that the chosen command does not know; empty: it knows all.
 std::string unknown_word(const CLI::App& program) {
   const CLI::App* command = &program;
@@ -128,7 +140,7 @@ std::optional<ExitRequest> parse(const CommandSpec& program, const std::string& 
   if (!version.empty()) app.set_version_flag("--version", version);
   add_parts(app, program);
   try {
-    app.parse(words_to_parse(program, argc, argv));
+    app.parse(words_to_parse(program, take_words_after_dashes(program, argc, argv), argv));
   } catch (const CLI::ParseError& error) {
     std::ostringstream out;
     std::ostringstream err;

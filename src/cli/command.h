@@ -27,6 +27,7 @@ struct FlagSpec {
   bool required = false;
   bool repeated = false;
   bool may_be_empty = false;  // see refuse_empty_values
+  bool after_dashes = false;  // takes all words after "--", exactly as they are
 
   [[nodiscard]] bool positional() const noexcept { return !name.starts_with("--"); }
 };

@@ -53,6 +53,17 @@ constexpr std::string_view add_examples = R"(
 Examples:
   armazem add visits                                        prints the sum
   armazem add -- stock/apples -12                           after --, a number may begin with a dash
+  armazem add --min 0 -- stock/apples -12                   exit code 5 if there are not enough
+  armazem add "mails/$user" --ttl 1h --max 10 || exit       at most 10 in an hour
+)";
+
+constexpr std::string_view lock_examples = R"(
+Examples:
+  armazem lock locks/migration -- ./migrate.sh              waits until the lock is free
+  armazem lock locks/nightly --wait 0 -- ./backup.sh        exit code 5 if somebody else holds it
+COMMAND finds in FENCING_TOKEN a number that is higher for each new holder. Signals are passed on to it.
+If the lock is lost, or cannot be renewed in time, the process group of COMMAND is stopped, and the exit code is 7.
+Otherwise it is that of COMMAND (126 or 127 if it cannot be run), or one of these if the lock was never held:
 )";
 
 constexpr std::string_view list_examples = R"(
@@ -147,6 +158,18 @@ Result<std::chrono::milliseconds> parse_ttl(std::string_view text) {
   return fail(ErrorCode::invalid_argument, "'" + std::string(text) + "' is not a whole number of seconds, from 1 on");
 }
 
+Result<std::chrono::milliseconds> parse_wait(std::string_view text) {
+  if (text == "0" || text == "0s") return std::chrono::milliseconds(0);
+  const bool only_digits = text.find_first_not_of("0123456789") == text.npos;
+  return parse_duration(std::string(text) + (only_digits ? "s" : ""));
+}
+
+Result<std::chrono::milliseconds> parse_lock_ttl(std::string_view text) {
+  Result<std::chrono::milliseconds> span = parse_ttl(text);
+  if (!span || *span <= std::chrono::hours(24)) return span;
+  return fail(ErrorCode::invalid_argument, "at most 1d; the lock is renewed while the command runs");
+}
+
 }  // namespace
 
 std::vector<FlagSpec> access_flags(ServerAccess& access) {
@@ -173,6 +196,12 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
       options.command = command;
       if (command == delete_key && options.key.empty() && options.prefix.empty()) {
         return fail(ErrorCode::invalid_argument, "KEY is missing: give it, or --prefix");
+      }
+      if (command == run_with_lock && options.words.empty()) {
+        return fail(ErrorCode::invalid_argument, "COMMAND is missing: armazem lock KEY -- COMMAND");
+      }
+      if (options.min && options.max && *options.min > *options.max) {
+        return fail(ErrorCode::invalid_argument, "--min is greater than --max");
       }
       if (options.resume && !options.format.empty() && options.format != "armazem") {
         return fail(ErrorCode::invalid_argument, "--resume works only with --format armazem");
@@ -210,6 +239,8 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
                  into(options.content_type, parse_header)}),
        {"--ttl", "time", "Delete the key after this time, like 3600 (seconds), 1h30m or 90d [never]",
         into(options.ttl, parse_ttl)},
+       {"--keep-ttl", "", "If the key exists, keep its expiry; --ttl is then only for a new key",
+        into(options.keep_ttl)},
        if_match,
        {"--create-only", "", "Only if the key does not exist", into(options.create_only), {"--if-match"}},
        {"--if-none-match",
@@ -232,7 +263,20 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
   add(touch_key, "touch", "Change when a key expires, and print its new version.", touch_examples,
       {key, {"--ttl", "time", "Delete the key after this time [never]", into(options.ttl, parse_ttl)}, if_match});
   add(add_to_key, "add", "Add to a whole number, and print the sum. Concurrent additions are never lost.", add_examples,
-      {key, {"AMOUNT", "", "What to add [1]", into(options.amount, parse_amount)}});
+      {key,
+       {"AMOUNT", "", "What to add [1]", into(options.amount, parse_amount)},
+       {"--ttl", "time", "If this creates the key: delete it after this time [never]", into(options.ttl, parse_ttl)},
+       {"--min", "number", "Only if the sum is at least this", into(options.min, parse_amount)},
+       {"--max", "number", "Only if the sum is at most this", into(options.max, parse_amount)}});
+  FlagSpec words = or_empty({"COMMAND", "", "After --: the program and its arguments", into(options.words)});
+  words.repeated = true;
+  words.after_dashes = true;
+  add(run_with_lock, "lock", "Run a command while holding a lock, and stop it if the lock is lost.", lock_examples,
+      {key,
+       words,
+       {"--ttl", "time", "How long the lock outlives a holder that has died [30s]", into(options.ttl, parse_lock_ttl)},
+       {"--wait", "time", "How long to wait for the lock; 0: not at all [for ever]", into(options.wait, parse_wait)},
+       quiet});
   add(list_keys, "list", "Print the keys that begin with a prefix, in byte order.", list_examples,
       {or_empty({"PREFIX", "", "The prefix [all keys]", into(options.prefix)}),
        {"--limit", "number", "Print at most this many keys", into(options.count, number_from(1))},
@@ -244,6 +288,7 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
       {or_empty({"PREFIX", "", "Only keys that begin with this [all keys]", into(options.prefix)}),
        {"--key", "key", "Only this key", into(options.key), {"PREFIX"}},
        or_empty({"--from", "id", "Continue after the event with this id", into(options.from_event, parse_header)}),
+       {"--expiries", "", "Also print an event 'expire' when a key expires", into(options.expiries)},
        {"--count", "number", "Stop after this many events", into(options.count, number_from(1))}});
   add(export_entries, "export", "Write all keys with versions and expiry, one JSON object a line.", export_examples,
       {or_empty({"--prefix", "prefix", "Only keys that begin with this [all keys]", into(options.prefix)}),

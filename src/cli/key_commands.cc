@@ -46,7 +46,7 @@ std::string as_json(std::string_view key, const HttpAnswer& answer) {
   if (const auto expires = answer.header("Armazem-Expires")) append_json_member(line, "expires_at", *expires);
   if (const auto source = answer.header("Armazem-Source")) append_json_member(line, "source", *source);
   line.push_back(',');
-  http::append_value_member(line, answer.body, http::form_of(answer.body, type));
+  http::append_value_members(line, {answer.body, std::string(type), http::form_of(answer.body, type)});
   return line + "}\n";
 }
 
@@ -164,6 +164,25 @@ Task<int> run_operation(ClientSession& session, const std::string& operation) {
              "{\"operations\":[" + operation + "]}", print_result);
 }
 
+// Without its closing brace.
+std::string begin_operation(std::string_view name, const ClientOptions& options) {
+  std::string operation = "{\"op\":" + json_string(name) + ",\"key\":" + json_string(options.key);
+  if (options.ttl) operation.append(",\"ttl\":").append(std::to_string(options.ttl->count() / 1000));
+  if (!options.if_match.empty()) append_json_member(operation, "if_match", as_etag(options.if_match));
+  return operation;
+}
+
+// Only a batch has "keep_ttl".
+Task<int> put_and_keep_ttl(ClientSession& session, std::string_view value) {
+  const ClientOptions& options = session.options;
+  std::string operation = begin_operation("put", options);
+  if (options.create_only || !options.if_none_match.empty()) append_json_member(operation, "if_none_match", "*");
+  if (const std::string type = type_to_put(options); !type.empty()) append_json_member(operation, "content_type", type);
+  operation.append(",\"keep_ttl\":true,");
+  http::append_value_member(operation, value, ValueForm::bytes);
+  return run_operation(session, operation + "}");
+}
+
 // ---- delete --prefix: what the server does in steps, until there is no next one
 
 constexpr int step_attempts_max = 10;
@@ -252,6 +271,7 @@ Task<int> put_key(ClientSession& session) {
   } else if (options.json && !options.content_type && is_terminal(stderr) && http::is_json(*value)) {
     std::fputs("armazem: --json only changes what is printed; --as-json stores the value as JSON\n", stderr);
   }
+  if (options.keep_ttl) return put_and_keep_ttl(session, *value);
   return ask(session, "PUT", target_of(options), put_headers(session), std::move(*value), print_write);
 }
 
@@ -264,17 +284,15 @@ Task<int> delete_key(ClientSession& session) {
 }
 
 Task<int> touch_key(ClientSession& session) {
-  const ClientOptions& options = session.options;
-  std::string operation = "{\"op\":\"touch\",\"key\":" + json_string(options.key);
-  if (options.ttl) operation.append(",\"ttl\":").append(std::to_string(options.ttl->count() / 1000));
-  if (!options.if_match.empty()) append_json_member(operation, "if_match", as_etag(options.if_match));
-  return run_operation(session, operation + "}");
+  return run_operation(session, begin_operation("touch", session.options) + "}");
 }
 
 Task<int> add_to_key(ClientSession& session) {
   const ClientOptions& options = session.options;
-  return run_operation(session, "{\"op\":\"add\",\"key\":" + json_string(options.key) +
-                                    ",\"amount\":" + std::to_string(options.amount) + "}");
+  std::string operation = begin_operation("add", options) + ",\"amount\":" + std::to_string(options.amount);
+  if (options.min) operation.append(",\"min\":").append(std::to_string(*options.min));
+  if (options.max) operation.append(",\"max\":").append(std::to_string(*options.max));
+  return run_operation(session, operation + "}");
 }
 
 }  // namespace armazem::cli

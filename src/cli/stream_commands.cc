@@ -49,7 +49,7 @@ std::string event_line(const StreamEvent& event) {
   const auto members = split_members(event.data);
   if (!members) return event.type + "\n";
   const bool put = event.type == "put";
-  return coloured(stdout, put ? Colour::green : Colour::red, put ? "put   " : "delete") + "  " +
+  return coloured(stdout, put ? Colour::green : Colour::red, put ? "put   " : event.type) + "  " +
          text_of(*members, "version") + "  " + printable(text_of(*members, "key")) + "\n";
 }
 
@@ -106,8 +106,9 @@ Task<int> watch_keys(ClientSession& session) {
     if (++printed == options.count || code != client_exit::done) exit_code = code;
     return exit_code ? fail(ErrorCode::internal, "enough") : Result<void>();  // ends the exchange
   };
-  const std::string target = options.key.empty() ? "/watch?prefix=" + percent_encode_path(options.prefix)
-                                                 : "/watch?key=" + percent_encode_path(options.key);
+  std::string target = options.key.empty() ? "/watch?prefix=" + percent_encode_path(options.prefix)
+                                           : "/watch?key=" + percent_encode_path(options.key);
+  if (options.expiries) target += "&expiries";
   bool opened = false;
   for (int failures = 0;; ++failures) {
     const std::string before = parser.last_id();

@@ -1,0 +1,168 @@
+#include "cli/command_group.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <spawn.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cerrno>
+#include <csignal>
+#include <string_view>
+#include <utility>
+
+namespace armazem::cli {
+namespace {
+
+struct GuardOrder {
+  pid_t group = 0;
+  int kill_after_ms = -1;
+};
+
+// Runs after a fork of a process with threads, so it makes only system calls.
+[[noreturn]] void guard_group(int orders) {
+  sigset_t all;
+  sigfillset(&all);
+  ::sigprocmask(SIG_SETMASK, &all, nullptr);
+  ::setpgid(0, 0);
+  GuardOrder order;
+  pollfd waiting{orders, POLLIN, 0};
+  while (::poll(&waiting, 1, order.kill_after_ms) > 0) {
+    if (::recv(orders, &order, sizeof order, 0) <= 0) break;
+  }
+  if (order.group > 0) ::kill(-order.group, SIGKILL);
+  ::_exit(0);
+}
+
+std::atomic<pid_t> signalled_group{0};
+std::atomic<int> unpassed_signal{0};  // it came while the command was being started
+
+void pass_signal_on(int signal) {
+  const int saved = errno;
+  const pid_t group = signalled_group;
+  if (group > 0) {
+    ::kill(-group, signal);
+    ::kill(-group, SIGCONT);  // a stopped process would not notice it
+  } else {
+    unpassed_signal = signal;
+  }
+  errno = saved;
+}
+
+// Those that are ignored, as below nohup, stay ignored, also in the command.
+void pass_signals_on() {
+  for (const int signal : {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2}) {
+    struct sigaction action{};
+    ::sigaction(signal, nullptr, &action);
+    if (action.sa_handler == SIG_IGN) continue;
+    action.sa_handler = pass_signal_on;
+    action.sa_flags = SA_RESTART;
+    ::sigaction(signal, &action, nullptr);
+  }
+}
+
+std::vector<char*> environment_with(std::string& variable) {
+  const std::string_view name = std::string_view(variable).substr(0, variable.find('=') + 1);
+  std::vector<char*> entries{variable.data()};
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    if (!std::string_view(*entry).starts_with(name)) entries.push_back(*entry);
+  }
+  entries.push_back(nullptr);
+  return entries;
+}
+
+}  // namespace
+
+CommandGroup::~CommandGroup() {
+  signalled_group = 0;
+  send(SIGKILL);
+  if (guard_ > 0) {
+    ::kill(guard_, SIGKILL);
+    ::waitpid(guard_, nullptr, 0);
+  }
+  if (lent_terminal_.is_open()) ::tcsetpgrp(lent_terminal_.get(), ::getpgrp());
+}
+
+int CommandGroup::start(std::vector<std::string> words, std::string variable, std::chrono::milliseconds permitted) {
+  (void)std::signal(SIGCHLD, SIG_DFL);  // if it is ignored, there are no exit codes
+  ::prctl(PR_SET_CHILD_SUBREAPER, 1);   // in a container, nobody else may collect the group's orphans
+  if (const int error = start_guard(); error != 0) return error;
+  pass_signals_on();
+  std::vector<char*> arguments;
+  arguments.reserve(words.size() + 1);
+  for (std::string& word : words) arguments.push_back(word.data());
+  arguments.push_back(nullptr);
+  posix_spawnattr_t how;
+  ::posix_spawnattr_init(&how);
+  ::posix_spawnattr_setflags(&how, POSIX_SPAWN_SETPGROUP);
+  pid_t started = 0;
+  const int error =
+      ::posix_spawnp(&started, arguments[0], nullptr, &how, arguments.data(), environment_with(variable).data());
+  ::posix_spawnattr_destroy(&how);
+  if (error != 0) return error;
+  group_ = started;
+  signalled_group = started;
+  permit(permitted);
+  // Each would stop or end this process, which must go on. Only now, because the command would inherit it.
+  for (const int signal : {SIGPIPE, SIGTSTP, SIGTTIN, SIGTTOU}) (void)std::signal(signal, SIG_IGN);
+  return 0;
+}
+
+int CommandGroup::start_guard() {
+  int ends[2];
+  if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) return errno;
+  to_guard_ = io::FileDescriptor(ends[0]);
+  const io::FileDescriptor orders(ends[1]);
+  guard_ = ::fork();
+  if (guard_ != 0) return guard_ < 0 ? errno : 0;
+  ::close(ends[0]);
+  guard_group(ends[1]);
+}
+
+void CommandGroup::permit(std::chrono::milliseconds span) const {
+  const GuardOrder order{group_, std::max(0, static_cast<int>(span.count()))};
+  ::send(to_guard_.get(), &order, sizeof order, MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+void CommandGroup::look_after() {
+  if (is_empty()) return;
+  if (const int signal = unpassed_signal.exchange(0); signal != 0) send(signal);
+  int status = 0;
+  for (pid_t one = 0; (one = ::waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0;) {
+    if (WIFSTOPPED(status)) {
+      const int signal = WSTOPSIG(status);
+      needs_terminal_ = needs_terminal_ || signal == SIGTTIN || signal == SIGTTOU;
+      if (signal == SIGTSTP) send(SIGCONT);  // after Ctrl-Z, nobody would have the terminal to continue it
+    } else if (one == group_) {
+      exit_code_ = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+    } else if (one == guard_) {
+      guard_ = 0;
+    }
+  }
+  if (needs_terminal_) lend_terminal();
+  if (!exit_code_ || ::kill(-group_, 0) == 0) return;
+  // From now on, another process may get this id.
+  group_ = 0;
+  signalled_group = 0;
+  permit({});
+}
+
+// Only while this process is in the foreground.
+void CommandGroup::lend_terminal() {
+  io::FileDescriptor terminal(::open("/dev/tty", O_RDWR | O_CLOEXEC));
+  if (!terminal.is_open() || ::tcgetpgrp(terminal.get()) != ::getpgrp()) return;
+  if (::tcsetpgrp(terminal.get(), group_) != 0) return;
+  lent_terminal_ = std::move(terminal);
+  needs_terminal_ = false;
+  send(SIGCONT);
+}
+
+void CommandGroup::send(int signal) const {
+  if (!is_empty()) ::kill(-group_, signal);
+}
+
+}  // namespace armazem::cli
