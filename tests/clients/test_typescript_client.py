@@ -8,11 +8,12 @@ import threading
 
 import pytest
 
+from armazem import Conflict, Store
 from support import api_keys, npm
-from support.commands import url_of
+from support.commands import finish, start, url_of
 from support.front_proxy import NGINX, nginx_before
 from support.server import ROOT, Server
-from support.wait import SCALE
+from support.wait import SCALE, take
 
 LIBRARY = ROOT / "clients/typescript"
 DOCUMENTS = [LIBRARY / "README.md", ROOT / "docs/clients.md", ROOT / "README.md", ROOT / "README.pt.md"]
@@ -82,6 +83,22 @@ def test_a_watch_continues_after_a_restart(project, start_server, make_client):
         finally:
             limit.cancel()
             follower.kill()
+
+
+def test_the_three_locks_exclude_each_other(project, server, key):
+    url = url_of(server)
+    shutil.copy(LIBRARY / "test/hold.mjs", project)
+    with Store(url).lock(key) as first:
+        holder = subprocess.Popen(["node", "hold.mjs", url, key], cwd=project, text=True, stdin=subprocess.PIPE,
+                                  stdout=subprocess.PIPE)
+        assert finish(start("lock", "--url", url, key, "--wait", "1s", "--", "true")).code == 5
+        assert Store(url).get(f"{key}.token").value == first.token == 1
+    with holder:
+        assert take(holder.stdout, 1) == ["2\n"]
+        with pytest.raises(Conflict):
+            Store(url).lock(key, wait=0).acquire()
+        assert finish(start("lock", "--url", url, key, "--wait", "0", "--", "true")).code == 5
+    assert finish(start("lock", "--url", url, key, "--wait", "0", "--", "printenv", "FENCING_TOKEN")).out == "3\n"
 
 
 @pytest.mark.parametrize("document", DOCUMENTS, ids=lambda path: str(path.relative_to(ROOT)))

@@ -5,6 +5,8 @@ export type Fields = Record<string, string>;
 
 /** Names that other stores and languages have, in lower case and without `_` or `-`, and what they are called here. */
 const synonyms: [RegExp, string][] = [
+  [/keep/, 'keepTtl'],
+  [/expir/, 'expiries'],
   [/ttl|expir|^[ep]x$|maxage/, 'ttl'],
   [/absent|^nx$|nonematch|notexist|createonly/, 'ifAbsent'],
   [/version|match|etag|^cas$/, 'ifVersion'],
@@ -72,6 +74,29 @@ export function textOf(name: string, given: unknown): string {
   return text;
 }
 
+export function keysOf(given: unknown): string[] {
+  if (!isIterable(given)) throw new TypeError(`The keys must be an array or another iterable, not ${kindOf(given)}.`);
+  return Array.from(given, (key) => textOf('key', key));
+}
+
+/** Keys with their values. */
+export function pairsOf(given: unknown): [string, unknown][] {
+  const pairs = isIterable(given) ? [...given] : kindOf(given) === 'Object' && Object.entries(given as object);
+  if (!pairs || !pairs.every((pair) => Array.isArray(pair) && pair.length === 2)) {
+    throw new TypeError('The values must be an object, a Map, or an iterable of [key, value].');
+  }
+  return pairs as [string, unknown][];
+}
+
+function isIterable(given: unknown): given is Iterable<unknown> {
+  return typeof given === 'object' && given !== null && Symbol.iterator in given;
+}
+
+export function flagOf(name: string, given: unknown): boolean {
+  if (typeof given === 'string') throw new TypeError(`${name} must be true or false, not a string.`);
+  return Boolean(given);
+}
+
 /** Without a slash at its end. No message shows the address: it may hold a password, or be the API key. */
 export function addressOf(given: unknown): string {
   let url: URL | undefined;
@@ -119,8 +144,7 @@ export function expiryFields(ttl: unknown): Fields {
 /** An empty version and null are conditions, too: they never hold. */
 export function conditionFields(options: { ifVersion?: unknown; ifAbsent?: unknown }): Fields {
   const { ifVersion, ifAbsent } = options;
-  if (typeof ifAbsent === 'string') throw new TypeError('ifAbsent must be true or false, not a string.');
-  const fields: Fields = ifAbsent ? { 'If-None-Match': '*' } : {};
+  const fields: Fields = flagOf('ifAbsent', ifAbsent) ? { 'If-None-Match': '*' } : {};
   if (ifVersion === undefined) {
     if ('ifVersion' in options && !ifAbsent) {
       warnOnce('ifVersion: undefined is no condition: this call changes the key whatever its version is. '
@@ -135,7 +159,16 @@ export function conditionFields(options: { ifVersion?: unknown; ifAbsent?: unkno
   return { ...fields, 'If-Match': `"${version}"` };
 }
 
+const versionForm = /[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/;
+const noVersion = '00000000-0000-7000-8000-000000000000';  // well-formed, but no key has it
+
+/** The same for an operation of a batch. */
+export function conditionMembers(options: { ifVersion?: unknown; ifAbsent?: unknown }): Fields {
+  const { 'If-Match': tag, 'If-None-Match': star } = conditionFields(options);
+  return { ...(star && { if_none_match: star }), ...(tag && { if_match: versionForm.exec(tag)?.[0] ?? noVersion }) };
+}
+
 /** Whoever compresses an answer changes its ETag: to W/"…", or to "…-gzip". */
 export function versionIn(tag: string): string {
-  return /[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/.exec(tag)?.[0] ?? tag.replace(/^(W\/)?"|"$/g, '');
+  return versionForm.exec(tag)?.[0] ?? tag.replace(/^(W\/)?"|"$/g, '');
 }

@@ -25,6 +25,12 @@ export class ArmazemError extends Error {
   get type(): string { return this.problem?.type ?? 'about:blank'; }
   get title(): string { return this.problem?.title ?? ''; }
   get detail(): string { return this.problem?.detail ?? ''; }
+
+  /** Of the operation that made a transaction fail, from 0. */
+  get index(): number | undefined {
+    const found = /^operations\[(\d+)\]/.exec(String(this.problem?.field));
+    return found ? Number(found[1]) : undefined;
+  }
 }
 
 /** No server answered in time. A write may or may not have happened. */
@@ -55,4 +61,17 @@ export class Conflict extends ArmazemError {
 /** Any other problem. Decide by `type`. */
 export class Refused extends ArmazemError {
   override name = 'Refused';
+}
+
+/** The sum would be less than `min` or more than `max`. Nothing was changed. */
+export class OutOfRange extends Refused {
+  override name = 'OutOfRange';
+  /** Of the counter as it is. Undefined in a transaction. */
+  value?: number;
+  expiresAt?: Date | null;
+}
+
+/** The lock was lost before its release, so somebody else may have held it meanwhile. */
+export class LockLost extends ArmazemError {
+  override name = 'LockLost';
 }

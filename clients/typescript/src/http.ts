@@ -1,6 +1,6 @@
 import { addressOf, authorizationFields } from './arguments.js';
 import {
-  ArmazemError, Conflict, Forbidden, KeyRequired, type Problem, Refused, TooOld, Unreachable,
+  ArmazemError, Conflict, Forbidden, KeyRequired, OutOfRange, type Problem, Refused, TooOld, Unreachable,
 } from './errors.js';
 
 export interface Request {
@@ -11,6 +11,10 @@ export interface Request {
   signal?: AbortSignal;
   /** The answer has no end. The caller reads it from `response`, and ends it with `abort`. */
   isStream?: boolean;
+  /** Milliseconds for each attempt, in place of the store's. */
+  timeout?: number;
+  /** Throws an error that it finds inside a success. It is treated like any other. */
+  check?: (answer: Answer) => void;
 }
 
 export interface Answer {
@@ -25,6 +29,8 @@ export const urn = 'urn:armazem:problem:';
 const errors = new Map([[401, KeyRequired], [403, Forbidden], [404, TooOld], [405, TooOld], [412, Conflict]]);
 // Includes answers after which the outcome of a write is unknown: its Idempotency-Key makes the repetition safe.
 const temporary = [408, 429, 502, 503, 504];
+// This package sends only what today's servers understand, so this is how an older one refuses it.
+const olderServer = /unknown member|means nothing to|is understood here|a watch understands (?!.*\?expiries)/;
 
 /** Sends requests, and repeats them while that can help. */
 export class Http {
@@ -37,10 +43,13 @@ export class Http {
   }
 
   /** Returns successes, and 404 if the key does not exist. */
-  async request(request: Request, deadline = Date.now() + this.timeout): Promise<Answer> {
+  async request(whole: Request, deadline = Date.now() + this.timeout): Promise<Answer> {
+    const { timeout = this.timeout, check, ...request } = whole;
     for (let pause = pause_ms_min; ; pause = Math.min(2 * pause, pause_ms_max)) {
       try {
-        return await this.#attempt(request, Math.min(this.timeout, deadline - Date.now()));
+        const answer = await this.#attempt(request, Math.min(timeout, deadline - Date.now()));
+        check?.(answer);
+        return answer;
       } catch (error) {
         const { retryAfter } = error as ArmazemError;
         if (retryAfter === undefined || request.signal?.aborted) throw error;
@@ -61,6 +70,7 @@ export class Http {
       const response = await fetch(this.#url + path, { ...options, headers, signal: abort.signal } as RequestInit);
       const body = isStream && response.ok ? new Uint8Array() : new Uint8Array(await response.arrayBuffer());
       if (!response.ok) this.#judge(response, problemIn(body));
+      if (signal && !isStream) abort.abort();  // removes the listener
       return { response, body, abort };
     } catch (error) {
       abort.abort();
@@ -75,13 +85,24 @@ export class Http {
 
   #judge({ status, headers }: Response, problem?: Problem) {
     if (problem?.type === `${urn}not-found`) return;
-    const isTemporary = temporary.includes(status);
-    const retryAfter = isTemporary ? Number(headers.get('Retry-After')) || 0 : undefined;
-    const Type = errors.get(status) ?? (problem || isTemporary ? Refused : TooOld);
-    const message = problem ? `${problem.title}: ${problem.detail}`
-      : `${this.#url} does not answer like Armazém: status ${status}`;
-    throw new Type(message, problem, retryAfter);
+    if (problem) throw errorOf(status, problem, headers);
+    const retryAfter = retryAfterOf(status, headers);
+    const Type = errors.get(status) ?? (retryAfter === undefined ? TooOld : Refused);
+    throw new Type(`${this.#url} does not answer like Armazém: status ${status}`, undefined, retryAfter);
   }
+}
+
+export function errorOf(status: number, problem: Problem, headers: Headers): ArmazemError {
+  const { type, title, detail } = problem;
+  if ([`${urn}body-invalid`, `${urn}query-invalid`].includes(type) && olderServer.test(detail)) {
+    return new TooOld(`The server is too old for this call; upgrade it. It says: ${detail}`, problem);
+  }
+  const Type = type === `${urn}out-of-range` ? OutOfRange : errors.get(status) ?? Refused;
+  return new Type(`${title}: ${detail}`, problem, retryAfterOf(status, headers));
+}
+
+function retryAfterOf(status: number, headers: Headers): number | undefined {
+  return temporary.includes(status) ? Number(headers.get('Retry-After')) || 0 : undefined;
 }
 
 /** Undefined if the answer comes from something else, such as a proxy. */

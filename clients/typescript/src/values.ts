@@ -82,14 +82,25 @@ export function decode(type: string, body: Uint8Array): unknown {
 
 export interface Embedded {
   content_type: string;
+  size?: number;
   value?: unknown;
   value_base64?: string;
 }
 
-/** The value in an event, where the server has already decoded JSON and text. Undefined if it is left out. */
-export function embedded({ content_type: type, value, value_base64: base64 }: Embedded): unknown {
+/** The value in an event or a result, where the server has already decoded JSON and text. Undefined if it is left out. */
+export function embedded({ content_type: type, size, value, value_base64: base64 }: Embedded): unknown {
   if (base64 !== undefined) return decode(type, Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0)));
-  return value === undefined || isJson(type) ? value : decode(type, new TextEncoder().encode(value as string));
+  if (typeof value !== 'string') return value;
+  const body = new TextEncoder().encode(value);
+  // A JSON string is stored with its quotes. Text of just this size only claims to be JSON.
+  return isJson(type) && body.length !== size ? value : decode(type, body);
+}
+
+export function base64Of(bytes: Uint8Array): string {
+  const piece = 8192;  // a call takes only so many arguments
+  let text = '';
+  for (let at = 0; at < bytes.length; at += piece) text += String.fromCharCode(...bytes.subarray(at, at + piece));
+  return btoa(text);
 }
 
 const isJson = (type: string) => /^application\/([^;]+\+)?json\b/i.test(type);
