@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { assertAccessible, base, picture, until, visit } from './browser.mjs';
+import { cluster } from './cluster_answers.mjs';
 
 const [name, ...given] = process.argv.slice(4);
 const [SECOND, HOUR] = [1000, 3_600_000];
@@ -306,6 +307,25 @@ const scenarios = {
     });
   },
 
+  async an_expiry_is_an_event() {
+    await put('brief', 'x');
+    await visit(at('brief'), {}, async (page) => {
+      await row(page, 'brief').waitFor();
+      await button(page, 'Edit').waitFor();
+      // The page's own clock will never reach the expiry.
+      await page.route('**/*', async (route) => {
+        if (route.request().url().includes('/watch')) return route.continue();
+        const response = await route.fetch();
+        return route.fulfill({ response, headers: { ...response.headers(), date: new Date(Date.now() - HOUR).toUTCString() } });
+      });
+      await page.clock.setFixedTime(Date.now() - HOUR);
+      await put('brief', 'y', { ttl: 3 });
+      await page.getByText('This key expired at').waitFor();
+      await row(page, 'brief').waitFor({ state: 'detached' });
+      await page.unrouteAll({ behavior: 'ignoreErrors' });
+    });
+  },
+
   async behind_a_proxy() {
     for (const key of ['p/a/b', 'p/a//b', 'p/c d+é%']) await put(key, `value of ${key}`);
     const { headers } = await fetch(`${base}/store/p/a/b?raw`);
@@ -334,6 +354,10 @@ const scenarios = {
         const address = await page.getByRole('link', { name: text }).evaluate((link) => link.href);
         assert.equal((await fetch(address)).status, 200, address);
       }
+      await page.route((url) => url.pathname.endsWith('/cluster'), (route) => route.fulfill({ json: cluster() }));
+      const advice = await page.getByRole('link', { name: 'What to do' }).evaluate((link) => link.href);
+      assert.equal(advice, `${base}/ui/guide/operations.html#armazemworkerdown`);
+      assert.equal((await fetch(advice)).status, 200);
     });
   },
 };

@@ -62,6 +62,8 @@ const load = (name) => import(new URL(name, folder));
   listing.sortBy('size', true);
   assert.equal(keys(), 'fabe');
   assert.equal(listing.dropExpired(1), false);
+  assert.equal(listing.apply({ ...entry('f', '4'), deleted: true, expired: true }), null, 'of an older value');
+  assert.deepEqual(listing.apply({ ...entry('f', '5'), deleted: true, expired: true }), { at: 3, grown: -1 });
 }
 
 // The last hour: points that overlap, and gaps.

@@ -28,6 +28,7 @@ def play(run_node, screenshots):
         "delete_spares_a_newer_value",
         "delete_all_spares_newer_values",
         "delete_all_needs_a_count",
+        "an_expiry_is_an_event",
         "many_windows",
         "folders_come_and_go",
         "typed_addresses",

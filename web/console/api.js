@@ -255,7 +255,7 @@ const untilVisible = () => document.hidden
   && new Promise((done) => { document.addEventListener('visibilitychange', done, { once: true }); });
 
 /**
- * Calls `onchange({deleted, …entry})` for each change below a prefix, `onreset()` if changes were missed, and
+ * Calls `onchange({deleted, expired, …entry})` for each change below a prefix, `onreset()` if changes were missed, and
  * `onstate(live)`. Pauses while the tab is hidden. Returns {opened, stop()}: list the keys after `opened`, so that no
  * change is missed between the two. By fetch, because EventSource cannot send an API key.
  */
@@ -287,7 +287,7 @@ export function watch(prefix, { onchange, onreset, onstate }) {
 
   async function follow(again, settle) {
     const headers = last ? { 'Last-Event-ID': last } : {};
-    const path = `/watch?${query({ prefix, keys_only: true })}`;
+    const path = `/watch?${query({ prefix, keys_only: true, expiries: true })}`;
     after(STATUS_MS, abort);
     const response = await ask('GET', path, { headers, signal: connection.signal });
     const holds = mayHold();
@@ -300,7 +300,7 @@ export function watch(prefix, { onchange, onreset, onstate }) {
       if (holds) after(SILENCE_MS, abort);
       last = id ?? last;
       if (name === 'reset') onreset();
-      else if (data) onchange({ deleted: name === 'delete', ...entryOf(JSON.parse(data)) });
+      else if (data) onchange({ deleted: name !== 'put', expired: name === 'expire', ...entryOf(JSON.parse(data)) });
     }
   }
 

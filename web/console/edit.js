@@ -110,6 +110,7 @@ export function editView(pane, value, original) {
 
   /** Others wrote while one types: says so at once. */
   function changed(change) {
+    if (change.expired) return; // nobody has written; saving finds out that the key is gone
     if (saving || change.version <= (base ?? '') || !pane.shows(view)) return;
     outdated = true;
     if (!change.deleted) known = change;

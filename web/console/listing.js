@@ -10,6 +10,9 @@ export function compareKeys(a, b) {
   return i === end ? a.length - b.length : a.codePointAt(i) - b.codePointAt(i);
 }
 
+/** Whether a change is news to one who knows this entry. An expiry has the version of the value that has expired. */
+export const isAfter = (change, entry) => (change.expired ? change.version >= entry.version : change.version > entry.version);
+
 const ORDERS = {
   key: (a, b) => compareKeys(a.key, b.key),
   size: (a, b) => a.size - b.size,
@@ -54,14 +57,14 @@ export class Listing {
   apply(change) {
     const at = this.from(change.key);
     const known = this.entries[at]?.key === change.key ? this.entries[at] : null;
-    if (known && known.version >= change.version) return null;
+    if (known && !isAfter(change, known)) return null;
     if (known) this.entries.splice(at, 1, ...(change.deleted ? [] : [change]));
     else if (!change.deleted && (this.complete || at < this.entries.length)) this.entries.splice(at, 0, change);
     else return null;
     return { at, grown: (change.deleted ? 0 : 1) - (known ? 1 : 0) };
   }
 
-  /** A key that expires makes no event. */
+  /** Also while the watch is interrupted, or rests for other windows. */
   dropExpired(now) {
     const left = this.entries.filter((one) => !one.expires || one.expires > now);
     const dropped = left.length < this.entries.length;

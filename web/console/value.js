@@ -4,6 +4,7 @@ import { changeExpiry, deleteKey } from './delete.js';
 import { editView, expiryAgain, expiryText } from './edit.js';
 import { button, choice, code, copyButton, el, keyTitle, note, present } from './elements.js';
 import { SECOND, clock, day, flat, sizeOf, spanOf } from './format.js';
+import { isAfter } from './listing.js';
 import { HEX_MAX, codeLines, hexLines, isJson, legible, picture, shortType, textOf } from './look.js';
 import { can, session } from './session.js';
 import { rich, t } from './words.js';
@@ -122,13 +123,13 @@ export function valueView(pane, first) {
   // ---- Changes by others
 
   async function changed(change) {
-    if (change.version <= value.version) return;
+    if (!isAfter(change, value)) return;
     const next = change.deleted ? null : await api.read(change).catch(() => null);
     if (next && next.version <= value.version) return;
     if (next) {
       [value, text, gone, changedAt] = [next, textOf(next), null, api.now()];
     } else if (change.deleted) {
-      gone = { at: change.written, expired: false };
+      gone = { at: change.expired ? change.expires : change.written, expired: change.expired };
     }
     if (pane.shows(view)) draw();
   }
