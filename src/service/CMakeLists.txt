@@ -37,3 +37,8 @@ armazem_test(service_test
     writer_queue_test.cc
     writer_test.cc
   USES armazem_service armazem_test_doubles armazem_io)
+
+armazem_test(service_transaction_test
+  LABEL unit
+  SOURCES operation_list_test.cc queued_writes_test.cc receipt_test.cc
+  USES armazem_service armazem_test_doubles armazem_io)

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/stamps.h"
+#include "service/queue_barrier.h"
 
 namespace armazem {
 
@@ -105,7 +106,8 @@ Task<Reader::Found> Reader::read_at_least(const Key& key, Version at_least, Dead
   co_return fail(ErrorCode::not_yet_visible, "the write with that version has not been applied yet");
 }
 
-Task<Result<void>> Reader::wait_for(std::span<const DeclaredKey> keys, Version token, Deadline deadline) {
+Task<Result<void>> Reader::wait_for(std::span<const DeclaredKey> keys, Version token, Deadline deadline,
+                                    QueueBarrier* barrier) {
   if (!options_.writes_may_be_pending || token.is_nil() || stamps::by_store(token.op())) co_return Result<void>();
   const auto has_write = [&](const std::optional<Record>& record) {
     return record && record->history.find_write(token) != nullptr;
@@ -120,8 +122,12 @@ Task<Result<void>> Reader::wait_for(std::span<const DeclaredKey> keys, Version t
       co_await sleep_until(time_.now() + options_.session_poll);
       continue;
     }
-    // It may have been superseded, and then nothing tells which key it was for.
-    if (std::ranges::any_of(found->records, has_passed)) break;
+    // Either it was superseded, or it is for one of the other keys and still in the queue.
+    if (barrier != nullptr && std::ranges::any_of(found->records, has_passed)) {
+      const MonotonicTime until = std::min(deadline.time(), time_.now() + options_.session_wait);
+      const Result<void> passed = co_await barrier->pass(Deadline::at(until));
+      if (passed) break;
+    }
     not_yet_visible_.add();
     co_return fail(ErrorCode::not_yet_visible, "the write with that version has not been applied yet");
   }

@@ -28,6 +28,8 @@
 
 namespace armazem {
 
+class QueueBarrier;
+
 struct ReadRequest {
   bool strong = false;
   Version at_least;  // session level; nil: any
@@ -104,8 +106,10 @@ class Reader {
   Task<Result<ReadAnswer>> read(const Key& key, ReadRequest request, Deadline deadline);
 
   // For a write that depends on what is stored: waits until the write that was answered with `token` has left the
-  // queue. It was a write of one of `keys`, which are without values and stay alive until the task has ended.
-  Task<Result<void>> wait_for(std::span<const DeclaredKey> keys, Version token, Deadline deadline);
+  // queue. It was a write of one of `keys`, which are without values and stay alive until the task has ended. Where
+  // the records of several keys cannot tell, `barrier` does.
+  Task<Result<void>> wait_for(std::span<const DeclaredKey> keys, Version token, Deadline deadline,
+                              QueueBarrier* barrier = nullptr);
 
  private:
   using Found = Result<std::optional<Record>>;

@@ -37,6 +37,7 @@ armazem_fuzz(fuzz_spellings USES armazem_http_protocol)
 armazem_fuzz(fuzz_request USES armazem_http_protocol)
 # The codec alone: librocksdb is not instrumented and not needed.
 armazem_fuzz(fuzz_record_codec SOURCES "${CMAKE_SOURCE_DIR}/src/adapters/rocksdb/record_codec.cc" USES armazem_core)
+armazem_fuzz(fuzz_receipt SOURCES "${CMAKE_SOURCE_DIR}/src/service/receipt.cc" USES armazem_core)
 armazem_fuzz(fuzz_redis USES armazem_redis armazem_hiredis)
 armazem_fuzz(fuzz_fields USES armazem_http_protocol)
 # The table alone; the rest of the layer brings every driver along.

@@ -103,7 +103,8 @@ Task<std::optional<Problem>> run_atomically(const Services& services, const Requ
     keys.reserve(operations.size());
     // NOLINTNEXTLINE(bugprone-unchecked-optional-access): set by the parser
     for (const StoreOperation& operation : operations) keys.push_back({*operation.key, false});
-    const Result<void> arrived = co_await services.reader->wait_for(keys, request.write.after, deadline);
+    const Result<void> arrived =
+        co_await services.reader->wait_for(keys, request.write.after, deadline, services.barrier);
     if (!arrived) co_return problem_of(arrived.error());
   }
   const std::shared_ptr<OperationList> list = make_atomic_list(services, request, std::move(operations));

@@ -78,7 +78,8 @@ class BatchRun {
       if (!check_right(request_, operation)) keys.push_back({*operation.key, false});
     }
     if (keys.empty() || std::ranges::none_of(operations_, depends_on_store)) co_return;
-    const Result<void> arrived = co_await services_.reader->wait_for(keys, request_.write.after, deadline_);
+    const Result<void> arrived =
+        co_await services_.reader->wait_for(keys, request_.write.after, deadline_, services_.barrier);
     if (!arrived) not_arrived_ = problem_of(arrived.error());
   }
 
