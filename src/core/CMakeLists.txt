@@ -10,6 +10,11 @@ armazem_test(core_test
           word_scan_test.cc
   USES armazem_core Boost::json)
 
+armazem_test(core_transaction_test
+  LABEL unit
+  SOURCES clock_guard_test.cc edits_property_test.cc sweep_test.cc write_step_test.cc
+  USES armazem_core)
+
 # Seeded; ARMAZEM_PROPERTY_SEQUENCES, ARMAZEM_LINEARIZABILITY_RUNS and ARMAZEM_SEED choose how many and which.
 armazem_test(core_property_test
   LABEL property
