@@ -2,8 +2,10 @@
 set(store_contract_cases
   "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_apply.cc"
   "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_callers.cc"
+  "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_expire.cc"
   "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_purge.cc"
-  "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_scan.cc")
+  "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_scan.cc"
+  "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_transactions.cc")
 
 armazem_test(store_contract_test
   LABEL contract
@@ -11,7 +13,9 @@ armazem_test(store_contract_test
   USES armazem_test_doubles armazem_rocksdb)
 
 # The cases of the ChangeLog contract, likewise (see change_log_contract.h).
-set(change_log_contract_cases "${CMAKE_CURRENT_SOURCE_DIR}/change_log_contract.cc")
+set(change_log_contract_cases
+  "${CMAKE_CURRENT_SOURCE_DIR}/change_log_contract.cc"
+  "${CMAKE_CURRENT_SOURCE_DIR}/change_log_contract_transactions.cc")
 
 armazem_test(change_log_contract_test
   LABEL contract
@@ -56,6 +60,11 @@ armazem_test(postgres_changes_test
 armazem_test(postgres_store_test
   LABEL contract
   SOURCES postgres_fault_test.cc postgres_store_test.cc ../support/wire_proxy.cc
+  USES armazem_postgres armazem_libpq)
+
+armazem_test(postgres_transaction_test
+  LABEL contract
+  SOURCES postgres_transaction_test.cc postgres_upkeep_test.cc ../support/wire_proxy.cc
   USES armazem_postgres armazem_libpq)
 
 # The cases of the Cache contract. Redis is tried where ARMAZEM_TEST_REDIS names one (see redis_fixture.h).

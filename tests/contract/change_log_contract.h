@@ -1,6 +1,6 @@
 // The contract of ports/changes.h as tests, the same for every store that keeps a change log.
 //
-// A program that tries one links change_log_contract.cc and instantiates the suite with ways to make it:
+// A program that tries one links the change_log_contract*.cc files and instantiates the suite with ways to make it:
 //   INSTANTIATE_TEST_SUITE_P(Memory, ChangeLogContract, testing::Values(ChangeLogKind{"memory", make_memory}));
 #pragma once
 

@@ -48,6 +48,14 @@ class StoreContract : public testing::TestWithParam<StoreKind> {
   }
   Outcome apply_one(Mutation mutation, ApplyGuard guard = {}) { return apply({std::move(mutation)}, guard).front(); }
 
+  BatchResult write(Batch batch) {
+    return value_of(executor_.run(store().write(std::move(batch), {.retention_ms = ApplyGuard::for_ever}, soon())));
+  }
+
+  Snapshot get_many(const std::vector<DeclaredKey>& keys, std::size_t bytes_max) {
+    return value_of(executor_.run(store().get_many(keys, bytes_max, soon())));
+  }
+  std::uint64_t store_time_ms() { return get_many({{key("any")}}, 0).now_ms; }
   std::optional<Record> get(const std::string& name) {
     const Key wanted = key(name);
     return value_of(executor_.run(store().get(wanted, soon())));

@@ -52,6 +52,7 @@ struct KeyRange {
   } else {
     ++range.end.back();
   }
+  if (Key::is_internal(range.end)) range.end = "\xFF";
   // The least string that is greater than `after`.
   if (request.after) range.first = std::max(range.first, *request.after + '\0');
   return range;

@@ -199,7 +199,8 @@ SQL(find_write_obstacle,
     "SELECT CASE WHEN current_setting('transaction_read_only') = 'on' THEN 'the database is read-only' "
     "WHEN NOT (SELECT bool_and(has_table_privilege(t, p)) "
     "FROM unnest(ARRAY['armazem_records', 'armazem_changes']) AS t, unnest(ARRAY['INSERT', 'DELETE']) AS p) "
-    "OR NOT has_table_privilege('armazem_records', 'UPDATE') THEN 'the user may not write to the tables' "
+    "OR NOT has_table_privilege('armazem_records', 'UPDATE') OR NOT has_table_privilege('armazem_meta', 'INSERT') "
+    "OR NOT has_table_privilege('armazem_meta', 'UPDATE') THEN 'the user may not write to the tables' "
     "WHEN current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') <> 'local' "
     "AND NOT EXISTS (SELECT FROM pg_stat_replication) THEN 'commits wait for a standby, and none is connected' END");
 

@@ -260,6 +260,9 @@ class PostgresStore::BatchWriter {
       if (reply.results[i].changed() == rows_sent[i]) continue;
       failure.emplace().message = "the database wrote fewer rows than were sent";
       maybe_committed = true;
+      if (!step_->has_transactions()) break;
+      maybe_committed_ = true;  // and its claim would say that all is well
+      co_return give_up({ErrorCode::outcome_unknown, failure->message});
     }
     if (maybe_committed && step_->has_transactions() && !std::exchange(in_doubt_, true)) {
       maybe_committed_before_ = maybe_committed_;

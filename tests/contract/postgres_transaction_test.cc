@@ -1,0 +1,145 @@
+// Transactions on PostgreSQL: races for keys without a row, and commits whose answer is lost.
+#include <thread>
+
+#include "contract/postgres_fixture.h"
+#include "support/scripted_transaction.h"
+
+namespace armazem::test {
+namespace {
+
+Result<BatchResult> run_script(Store& store, const Script& one) {
+  return run_task(store.write({{}, {one}}, {}, soon()));
+}
+
+// `meanwhile` runs once, after the rows were read and before the commit.
+Script interrupted(const Script& inner, std::function<void()> meanwhile) {
+  auto outer = script({}, [inner, pending = std::move(meanwhile)](TransactionView& view) mutable {
+    if (pending) std::exchange(pending, nullptr)();
+    inner->run(view);
+    return inner->answer;
+  });
+  outer->keys = inner->keys;
+  return outer;
+}
+
+Script create_if_neither_exists(const std::string& mine, const std::string& other) {
+  return script({mine, other}, [](TransactionView& view) {
+    if (view.get(0).live || view.get(1).live) return "lost";
+    add_at(view, 0, 1);
+    view.commit();
+    return "won";
+  });
+}
+
+// The second store has loops of its own, so a transaction of the first may wait for it.
+class PostgresRaceTest : public PostgresTest {
+ protected:
+  void SetUp() override {
+    PostgresTest::SetUp();
+    if (IsSkipped()) return;
+    first_ = open();
+    second_ = PostgresStore::open(options(), second_loops_).value();
+  }
+
+  io::LoopGroup second_loops_{"pg-second", 1};
+  std::unique_ptr<PostgresStore> first_;
+  std::unique_ptr<PostgresStore> second_;
+};
+
+TEST_F(PostgresRaceTest, AKeyThatIsCreatedAfterItWasReadAsAbsentIsNoticed) {
+  const Script right = create_if_neither_exists("right", "left");
+  const Script left = interrupted(create_if_neither_exists("left", "right"),
+                                  [&] { EXPECT_TRUE(run_script(*second_, right).has_value()); });
+  value_of(run_script(*first_, left));
+  EXPECT_EQ(right->answer, "won");
+  EXPECT_EQ(left->answer, "lost");
+  EXPECT_EQ(schema_->session().run("SELECT count(*) FROM armazem_records"), "1");
+}
+
+TEST_F(PostgresRaceTest, OfTwoThatCreateTheirKeyIfNeitherExistsOneWins) {
+  for (int round = 0; round < 40; ++round) {
+    const std::string name = std::to_string(round);
+    const Script left = create_if_neither_exists("left" + name, "right" + name);
+    const Script right = create_if_neither_exists("right" + name, "left" + name);
+    std::jthread beside([&] { EXPECT_TRUE(run_script(*second_, right).has_value()); });
+    EXPECT_TRUE(run_script(*first_, left).has_value());
+    beside.join();
+    ASSERT_NE(left->answer, right->answer) << "round " << round;
+  }
+}
+
+// The reader takes its snapshot and waits for the row "a". Then it gets the new "a", but not the new row "b".
+TEST_F(PostgresRaceTest, ATransactionThatWaitedForARowSeesNoHalfOfAnother) {
+  value_of(apply(*first_, {put("a", "10", 1)}));
+  const Script sum = total_of({"a", "b"});
+  SqlSession session = schema_->session();
+  const auto waits = [&] {
+    return session.run(
+               "SELECT count(*) FROM pg_locks WHERE relation = 'armazem_records'::regclass "
+               "AND locktype = 'tuple'") != "0";
+  };
+  std::jthread reader;
+  const Script move = interrupted(transfer("a", "b"), [&] {
+    reader = std::jthread([&] { EXPECT_TRUE(run_script(*second_, sum).has_value()); });
+    EXPECT_TRUE(eventually(waits));
+  });
+  value_of(run_script(*first_, move));
+  reader.join();
+  EXPECT_EQ(sum->answer, "10");
+}
+
+TEST_F(PostgresRaceTest, ABatchIsHalvedBetweenTransactionsAndNotInsideOne) {
+  value_of(apply(*first_, {put("warm", "up", 1)}));
+  schema_->session().run("ALTER TABLE armazem_records ADD CHECK (key <> 'bad')");
+  const Batch batch{{put("c", "v", 1)}, {increment("a"), transfer("a", "bad"), increment("a")}};
+  EXPECT_EQ(value_of(run_task(first_->write(batch, {}, soon()))).endings,
+            (std::vector{Ending::done, Ending::refused, Ending::done}));
+  EXPECT_EQ(bytes(*first_, "a"), "2");
+  EXPECT_EQ(bytes(*first_, "c"), "v");
+}
+
+TEST_F(PostgresRaceTest, ARowThatTheDatabaseDropsIsNoSuccess) {
+  value_of(apply(*first_, {put("k", "1", 1)}));
+  schema_->session().run(
+      "CREATE FUNCTION drop_row() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN RETURN NULL; END$$;"
+      "CREATE TRIGGER drops BEFORE UPDATE ON armazem_records FOR EACH ROW EXECUTE FUNCTION drop_row()");
+  const Result<BatchResult> written = run_script(*first_, increment("k"));
+  ASSERT_FALSE(written.has_value());
+  EXPECT_EQ(written.error().code, ErrorCode::outcome_unknown);
+}
+
+TEST_F(PostgresFaultTest, ATransactionWhoseCommitSucceededUnheardDoesNotRunAgain) {
+  int sum = 0;
+  for (const auto& [sqlstate, fatal] : {std::pair("57P01", true), {"40003", false}}) {
+    const Script add = increment("k");
+    proxy_->answer_instead("COMMIT", sqlstate, fatal);
+    const BatchResult result = value_of(run_task(store_->write({{put(sqlstate, "v", 1)}, {add}}, {}, soon())));
+    EXPECT_EQ(add->runs, 1);
+    EXPECT_EQ(add->answer, std::to_string(++sum));
+    EXPECT_EQ(result.outcomes.front().verdict, Verdict::applied);
+    EXPECT_EQ(bytes(*store_, "k"), std::to_string(sum));
+  }
+  EXPECT_EQ(proxy_->faults(), 2U);
+}
+
+TEST_F(PostgresFaultTest, ATransactionWhoseCommitNeverArrivedRunsAgain) {
+  const Script add = interrupted(increment("k"), [this] { proxy_->cut_requests_after(20); });
+  value_of(run_script(*store_, add));
+  EXPECT_EQ(metric_value("armazem_sql_commits_ambiguous_total"), 1);
+  EXPECT_EQ(add->runs, 2);
+  EXPECT_EQ(bytes(*store_, "k"), "1");
+}
+
+TEST_F(PostgresFaultTest, ACommitWhoseReplyIsCutAnywhereLeavesATransactionAppliedOnce) {
+  int sum = 0;
+  for (std::size_t cut = 1; cut < 90; cut += 5) {
+    const Script add = interrupted(increment("k"), [this, cut] { proxy_->cut_replies_after(cut); });
+    value_of(run_script(*store_, add));
+    proxy_->calm();
+    ASSERT_EQ(add->answer, std::to_string(++sum)) << cut;
+  }
+  EXPECT_GT(metric_value("armazem_sql_commits_ambiguous_total"), 0);
+}
+
+}  // namespace
+}  // namespace armazem::test
