@@ -138,7 +138,7 @@ stage_compatibility() {
   build_release; wait_for_cluster
   pytests "data and names of released versions" release tests/compatibility "${side_by_side[@]}"
 }
-stage_released() { build_release; pytests "tests of the last release" release tests/released; }
+stage_released() { build_release; wait_for_cluster; pytests "tests of the last release" release tests/released; }
 # clang-tidy reads the commands of a build by Clang.
 stage_linters() { configure asan; run "linters and type checkers" step /usr/bin/python3 tests/hygiene/lint.py --build build/asan; }
 stage_crash() { build_release; ctests release -L crash; pytests "kill -9" release tests/crash; }

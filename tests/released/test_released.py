@@ -21,7 +21,7 @@ OF_TODAY = ["start.sh", "stop.sh", "scripts", "clients", "deploy", "docs"]
 
 # A test may be left out only if it demands a wrong result, or depends on the speed of the machine.
 EXCEPTIONS = {
-    "cli/test_key_commands.py::test_time_to_live": "demands that `--ttl 10` is refused; it means seconds, as in the API",
+    "cli/test_key_commands.py::test_time_to_live": "demands that `--ttl 10` is refused; it means seconds, as in HTTP",
     "http/test_fairness.py::test_others_are_served_in_time": "demands a p99 of 50 ms, which a busy machine misses",
     "http/test_delete_prefix.py::test_others_are_served_meanwhile": "demands a p99 of 100 ms, likewise",
     "http/test_slow_clients.py::test_slowloris": "demands every answer within a second, likewise",

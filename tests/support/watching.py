@@ -1,4 +1,5 @@
 """Watches over a raw connection: a strict reader of chunks and of server-sent events."""
+import contextlib
 import json
 import re
 import socket
@@ -9,7 +10,7 @@ from support.wait import Deadline
 
 class Event:
     def __init__(self, kind, event_id, data):
-        self.kind = kind  # "put", "delete", "reset", or None for a mere mark
+        self.kind = kind  # "put", "delete", "expire", "reset", or None for a mere mark
         self.id = event_id
         self.data = json.loads(data) if data else None
 
@@ -125,3 +126,10 @@ class EventStream:
             raise AssertionError("nothing came in time") from None
         assert data, "the connection broke inside the stream"
         self.buffer += data
+
+
+def wait_for_a_sweep(server, client):
+    """Returns when the server has swept all that is due now. Takes a second."""
+    with contextlib.closing(EventStream(server.address, "key=swept&expiries")) as watch:
+        assert client.put("swept", b"", {"Armazem-TTL": "1"}).status == 201
+        assert [watch.next().kind for _ in range(2)] == ["put", "expire"]

@@ -1,0 +1,37 @@
+"""The newest log of the data directory is deleted or emptied after a crash."""
+
+import pytest
+
+from support.server import run_to_exit
+
+
+@pytest.mark.parametrize("damage", [lambda log: log.unlink(), lambda log: log.write_bytes(b"")], ids=["gone", "empty"])
+@pytest.mark.parametrize("restarted", [False, True], ids=["new", "restarted"])
+def test_the_server_refuses_to_start_until_it_is_back(start_server, make_client, damage, restarted):
+    server = start_server()
+    if restarted:
+        assert make_client(server).put("earlier", b"v").status == 201
+        server.stop()
+        server.restart()
+    assert make_client(server).put("acknowledged", b"v").status == 201
+    server.kill()
+    log = max(server.data.glob("*.log"))
+    content = log.read_bytes()
+    damage(log)
+    for _ in range(2):
+        code, printed = run_to_exit("serve", "--port", "0", "--data", server.data)
+        assert code != 0 and "log file" in printed and str(server.data) in printed, printed
+    log.write_bytes(content)
+    assert make_client(server.restart()).get("acknowledged").status == 200
+
+
+def test_an_operator_can_accept_the_loss(start_server, make_client):
+    server = start_server()
+    assert make_client(server).put("earlier", b"v").status == 201
+    server.stop()
+    assert make_client(server.restart()).put("lost", b"v").status == 201
+    server.kill()
+    max(server.data.glob("*.log")).write_bytes(b"")
+    (server.data / "SYNCED").unlink()
+    client = make_client(server.restart())
+    assert (client.get("earlier").status, client.get("lost").status) == (200, 404)
