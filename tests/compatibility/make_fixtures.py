@@ -29,6 +29,7 @@ from support.server import Server
 from support.wait import until
 
 HOST_NAME = "fixture"
+BEFORE_TRANSACTIONS = ("44e551d", "83bf367", "631de3c", "8fe25fe")
 
 
 def disguise():
@@ -76,6 +77,7 @@ class Maker:
     """Each public method writes one kind of fixture."""
 
     def __init__(self, folder, scratch):
+        self.has_transactions = folder.name not in BEFORE_TRANSACTIONS
         self.folder = folder
         self.scratch = scratch
         self.prefix = disguise()
@@ -106,6 +108,8 @@ class Maker:
             server.restart()
             with contextlib.closing(Client(server.address)) as client:
                 expected = sample.observe(client, replaced, sample.write_second_half(client, {}))
+                if self.has_transactions:
+                    expected = sample.write_transactions(client, expected)
             yield server, expected
 
     def data_directories(self):
@@ -127,6 +131,7 @@ class Maker:
     def sql_dump(self):
         with Schema() as schema:
             self._run("migrate", "--store", schema.url)
+            schema.trust_time(WRITTEN_AT)
             with self._filled_server("--store", schema.url) as (server, expected):
                 server.stop()
             self._save("dump.sql", schema.dump().encode(), expected)
@@ -136,6 +141,7 @@ class Maker:
         with Schema() as schema, VirtualHost() as host:
             tiers = ["--store", schema.url, "--queue", host.url]
             self._run("migrate", *tiers)
+            schema.trust_time(WRITTEN_AT)
             with self._server(*tiers) as server, contextlib.closing(Client(server.address)) as client:
                 until(lambda: has_healthy_queue(client), 60, "the server to reach the queue")
                 later = {"Prefer": "respond-async"}
@@ -197,6 +203,7 @@ KINDS = {
         Maker.configuration,
     ],  # data directory 2, SQL schema 2, exports without an end line
     "8fe25fe": [Maker.export],  # exports with an end line
+    "92ee061": [Maker.data_directories, Maker.backup, Maker.sql_dump],  # data directory 3, lanes, receipts
 }
 
 

@@ -6,7 +6,7 @@ import tarfile
 import time
 from pathlib import Path
 
-from compatibility.sample import read_entry, repeat
+from compatibility.sample import read_entry, repeat, transact
 from support.watching import EventStream
 
 FIXTURES = Path(__file__).parent / "fixtures"
@@ -65,6 +65,8 @@ def assert_history(client, expected):
     for before in expected["repeated"]:
         answer = repeat(client, before["request"])
         assert (answer.status, answer.header("Armazem-Version")) == (before["status"], before["version"]), before
+    for before in expected.get("transactions", []):
+        assert transact(client, before)[0]["version"] == before["results"][0]["version"], before
 
 
 def assert_whole(client, expected):

@@ -2,6 +2,7 @@
 
 import base64
 
+from support.transactions import add, atomically, put, results_of
 from support.wait import until
 
 MONTH = {"Armazem-TTL": str(30 * 86_400)}
@@ -58,6 +59,19 @@ def write_second_half(client, more):
     for key, value in LAST_VALUES.items():
         accepted(client.put(key, value, TEXT | more))
     return accepted(client.delete("deleted", more))
+
+
+def transact(client, request):
+    return results_of(atomically(client, *request["operations"], headers=request["headers"]))
+
+
+def write_transactions(client, expected):
+    """For programs that have them. Returns what is expected afterwards."""
+    request = {"operations": [add("counter", 5), put("moved", "here")], "headers": {"Idempotency-Key": "atomic-1"}}
+    first = transact(client, request)
+    results_of(atomically(client, add("counter")))
+    entries = expected["entries"] | {key: read_entry(client, key) for key in ("counter", "moved")}
+    return expected | {"entries": entries, "transactions": [request | {"results": first}]}
 
 
 def read_entry(client, key):

@@ -75,6 +75,11 @@ class Schema:
         lines = [line for line in text.splitlines() if line and not line.startswith(left_out)]
         return "\n".join(lines).replace(self.name, self.NAME_IN_DUMPS) + "\n"
 
+    def trust_time(self, seconds):
+        """No test can set the database's clock. So it looks as if that had jumped ahead since this time, and for a
+        while the sweep destroys nothing that lived then."""
+        psql(f"INSERT INTO {self.name}.armazem_meta VALUES ('clock', {seconds * 1000}, '', now())")
+
     def load(self, dump):
         psql(f"DROP SCHEMA {self.name};\n" + dump.replace(self.NAME_IN_DUMPS, self.name))
 

@@ -4,7 +4,7 @@ import base64
 
 import pytest
 
-from compatibility.recorded import FIXTURES, assert_usable, assert_whole, clock, expected_of, fixtures
+from compatibility.recorded import FIXTURES, WRITTEN_AT, assert_usable, assert_whole, clock, expected_of, fixtures
 from compatibility.servers import armazem, worker
 from support.wait import until
 
@@ -28,6 +28,7 @@ def test_queued_writes_are_applied(name, schema, virtual_host, start_server, mak
     expected = expected_of(name)
     tiers = ["--store", schema.url, "--queue", virtual_host.url]
     armazem("migrate", *tiers)
+    schema.trust_time(WRITTEN_AT)
     virtual_host.publish(base64.b64decode(line) for line in (FIXTURES / name).read_text().splitlines())
     client = make_client(start_server("--store", schema.url, *clock()))
     # One lane, so that the last message is also the last one to be applied.

@@ -1,10 +1,13 @@
 """Data directories and backups of released programs open whole."""
 
 import configparser
+import contextlib
 
 import pytest
 
 from compatibility.recorded import assert_usable, assert_whole, clock, expected_of, fixtures, unpack
+from compatibility.sample import transact
+from support.watching import EventStream, wait_for_a_sweep
 
 
 @pytest.mark.parametrize("name", fixtures("*.tar.gz"))
@@ -23,6 +26,25 @@ def test_a_time_to_live_ends_when_it_was_promised(name, start_server, make_clien
     server = start_server(*clock(hours=30 * 24 + 1), data=unpack(name, tmp_path / "data"))
     client = make_client(server)
     assert (client.get("expires in a month").status, client.get("text").status) == (404, 200)
+
+
+@pytest.mark.parametrize("name", fixtures("data-stopped.tar.gz"))
+def test_a_time_to_live_ends_with_an_event(name, start_server, make_client, tmp_path):
+    server = start_server(*clock(), data=unpack(name, tmp_path / "data"))
+    with contextlib.closing(EventStream(server.address)) as watch:
+        wait_for_a_sweep(server, make_client(server))
+    server.stop()
+    later = start_server(*clock(hours=30 * 24 + 1), data=server.data)
+    query = "key=expires%20in%20a%20month&expiries"
+    with contextlib.closing(EventStream(later.address, query, {"Last-Event-ID": watch.last_id})) as watch:
+        assert watch.next().kind == "expire"
+
+
+@pytest.mark.parametrize("name", [name for name in fixtures("*.tar.gz") if "transactions" in expected_of(name)])
+def test_receipts_give_their_answers(name, start_server, make_client, tmp_path):
+    client = make_client(start_server(*clock(hours=1 / 60), data=unpack(name, tmp_path / "data")))
+    for before in expected_of(name)["transactions"]:
+        assert transact(client, before) == before["results"]
 
 
 def test_age_removes_nothing_from_the_change_log(start_server):
