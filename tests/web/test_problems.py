@@ -8,8 +8,6 @@ from support.server import ROOT
 
 SERVER_TABLE = next((ROOT / "src" / "http").rglob("problem.h"))
 PAGE = ROOT / "docs" / "problems.md"
-# Results of a batch can have these; no request is answered with them.
-ONLY_IN_RESULTS = {"not-a-number"}
 BASE_MEMBERS = {"type", "title", "status", "detail", "retryable", "request_id"}
 
 
@@ -64,7 +62,7 @@ def test_same_as_the_table_of_the_server(page):
 
 def test_same_statuses(description, page):
     documented = set().union(*(description.problems(operation) for operation in every_operation(description)))
-    assert documented == {(status, slug) for slug, (status, _, _) in page.items() if slug not in ONLY_IN_RESULTS}
+    assert documented == {(status, slug) for slug, (status, _, _) in page.items()}
 
 
 def test_same_members(description, page):
@@ -104,7 +102,7 @@ def test_examples_of_problems(description, page):
                 assert (value["status"], value["retryable"]) == (want_status, retryable) and status == want_status, name
                 assert set(value) == BASE_MEMBERS | more, name
                 seen.add(name)
-    assert seen == set(page) - ONLY_IN_RESULTS
+    assert seen == set(page)
 
 
 def test_retryable_of_executable_examples(description, page):
