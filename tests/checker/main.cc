@@ -3,10 +3,12 @@
 #include <CLI/CLI.hpp>
 #include <fstream>
 #include <iostream>
+#include <iterator>
 
 #include "checker/check.h"
 #include "checker/edn.h"
 #include "checker/json_lines.h"
+#include "checker/ledger_json.h"
 #include "checker/meetings.h"
 
 namespace armazem::checker {
@@ -47,6 +49,19 @@ int judge_file(const std::string& path, const CheckOptions& options, Totals& tot
   return verdicts.empty() ? 0 : 1;
 }
 
+int judge_ledger(const std::string& path) {
+  std::ifstream in(path);
+  const Result<Ledger> ledger = parse_ledger(std::string(std::istreambuf_iterator<char>(in), {}));
+  if (!ledger) {
+    std::cerr << path << ": " << (in.is_open() ? ledger.error().message : "cannot be opened") << '\n';
+    return 2;
+  }
+  const std::vector<Breach> breaches = check_ledger(*ledger);
+  std::cout << path << ": " << (breaches.empty() ? "good" : "NOT GOOD") << '\n';
+  for (const Breach& breach : breaches) std::cout << "  " << breach.rule << ": " << breach.why << '\n';
+  return breaches.empty() ? 0 : 1;
+}
+
 int export_file(const std::string& path) {
   std::ifstream in(path);
   HistoryReader reader;
@@ -67,6 +82,7 @@ int main(int argc, char** argv) {
   std::vector<std::string> files;
   CheckOptions options;
   bool edn = false;
+  bool ledgers = false;
   double ttl_seconds = 60, margin_seconds = 2;
   app.add_option("files", files, "histories as JSON lines")->required();
   app.add_option("--ttl", ttl_seconds, "seconds that a cache entry may live");
@@ -74,10 +90,15 @@ int main(int argc, char** argv) {
   app.add_option("--steps", options.search_steps_max, "bound of the search, per key");
   app.add_flag("--drained,!--no-drained", options.drained, "whether the final states are those of a drained system");
   app.add_flag("--edn", edn, "print the strong operations as EDN, for Knossos and Porcupine, instead of judging");
+  app.add_flag("--ledger", ledgers, "the files are ledgers of transactions");
   CLI11_PARSE(app, argc, argv);
   options.ttl_us = static_cast<std::uint64_t>(ttl_seconds * 1e6);
   options.margin_us = static_cast<std::uint64_t>(margin_seconds * 1e6);
   int worst = 0;
+  if (ledgers) {
+    for (const std::string& file : files) worst = std::max(worst, judge_ledger(file));
+    return worst;
+  }
   Totals totals;
   for (const std::string& path : files)
     worst = std::max(worst, edn ? export_file(path) : judge_file(path, options, totals));

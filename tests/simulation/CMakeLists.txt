@@ -15,7 +15,10 @@ armazem_program(simulation
     campaign.cc
     clients.cc
     deployment.cc
+    errands.cc
     fault_injector.cc
+    ledger_clients.cc
+    ledger_run.cc
     main.cc
     plan.cc
     processes.cc

@@ -52,7 +52,8 @@ Outcome outcome_of(const Operation& operation, const Response& response) noexcep
 }  // namespace
 
 Clients::Clients(Deployment& deployment, const Plan& plan, checker::History& history)
-    : plan_(plan),
+    : deployment_(deployment),
+      plan_(plan),
       history_(history),
       settings_(plan.settings),
       world_(deployment.world),
@@ -104,24 +105,6 @@ Task<void> Clients::work(std::uint32_t client) {
   --left_;
 }
 
-Task<Response> Clients::send(std::size_t to, Request request) {
-  Process& home = *clients_[0];
-  auto& answer = *new Rpc<Response>(world_, home);
-  world_.after(settings_.client_patience, nullptr, [&answer] { answer.finish(Response()); });
-  world_.after(world_.random.between(20, 200), nullptr, [this, to, &answer, request = std::move(request)]() mutable {
-    Api& api = *apis_[to];
-    if (!api.process.alive()) {
-      Response refused;
-      refused.refused = true;
-      return answer.finish(refused);
-    }
-    world_.after(api.clients.delay(), &api.process, [&api, &answer, request = std::move(request)]() mutable {
-      api.serve(std::move(request), answer);
-    });
-  });
-  co_return co_await answer;
-}
-
 Task<Outcome> Clients::perform(const Operation& operation) {
   Version& seen = seen_[operation.client][operation.key];
   Request request{operation.kind, operation.level, keys_[operation.key], operation.value, {}, {}, {}, operation.respond_async,
@@ -141,7 +124,7 @@ Task<Outcome> Clients::perform(const Operation& operation) {
   bool any_unknown = false;
   Response response;
   for (unsigned attempt = 0; attempt < operation.tries; ++attempt) {
-    response = co_await send((operation.api + attempt) % apis_.size(), request);
+    response = co_await deployment_.send(*clients_[0], (operation.api + attempt) % apis_.size(), request);
     event.outcome = outcome_of(operation, response);
     if (event.outcome == Outcome::ok || event.outcome == Outcome::accepted || response.status == 412 || response.status == 400) break;
     any_unknown = any_unknown || event.outcome == Outcome::unknown;

@@ -28,11 +28,11 @@ class Clients {
   Task<void> prove_recovery();
   Task<void> prove_recovery(std::uint32_t key);
   Task<checker::Outcome> perform(const Operation& operation);
-  Task<Response> send(std::size_t to, Request request);
   void learn(const Operation& operation, const Response& response, checker::Event& event, bool any_unknown, Version& seen);
   void count(const Operation& operation);
   void count(const checker::Event& event, const Response& response);
 
+  Deployment& deployment_;
   const Plan& plan_;
   checker::History& history_;
   const Settings& settings_;

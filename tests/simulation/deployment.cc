@@ -87,4 +87,29 @@ void Deployment::heal() {
   tiers.broker.hand_out();
 }
 
+bool Deployment::drain() {
+  constexpr Microseconds drained_max = 60'000'000;
+  (void)world.run_until(world.now() + settle, [] { return false; });
+  const bool empty = world.run_until(world.now() + drained_max, [this] { return tiers.broker.depth() == 0; });
+  if (empty) (void)world.run_until(world.now() + settle / 4, [] { return false; });
+  return empty;
+}
+
+Task<Response> Deployment::send(Process& home, std::size_t to, Request request) {
+  auto& answer = *new Rpc<Response>(world, home);
+  world.after(settings.client_patience, nullptr, [&answer] { answer.finish(Response()); });
+  world.after(world.random.between(20, 200), nullptr, [this, to, &answer, request = std::move(request)]() mutable {
+    Api& api = *apis[to];
+    if (!api.process.alive()) {
+      Response refused;
+      refused.refused = true;
+      return answer.finish(refused);
+    }
+    world.after(api.clients.delay(), &api.process, [&api, &answer, request = std::move(request)]() mutable {
+      api.serve(std::move(request), answer);
+    });
+  });
+  co_return co_await answer;
+}
+
 }  // namespace armazem::sim

@@ -18,6 +18,12 @@ class Deployment {
   void crash(Process& process);
   // Everything is there, and everything gets through.
   void heal();
+  // Lets time pass until the queue is empty. False: it is not, after a minute.
+  [[nodiscard]] bool drain();
+  // A request of a client that runs on `home`, to that API.
+  Task<Response> send(Process& home, std::size_t to, Request request);
+
+  static constexpr Microseconds settle = 1'000'000;  // what is on its way arrives: longer than any fault's delay
 
   const Settings& settings;
   World world;

@@ -79,6 +79,7 @@ int run_one(const Options& options) {
   if (options.trace) {
     std::printf("seed %llu: %s\n", static_cast<Number>(options.seed), describe(plan.settings).c_str());
     for (const Operation& operation : plan.operations) std::printf("  %s\n", describe(operation).c_str());
+    for (const Errand& errand : plan.errands) std::printf("  %s\n", describe(errand).c_str());
     for (const Fault& fault : plan.faults) std::printf("  fault: %s\n", describe(fault).c_str());
   }
   const RunResult first = run(plan, coverage, options.trace);
@@ -86,7 +87,7 @@ int run_one(const Options& options) {
   std::printf("seed %llu: %s%s%s\n%llu events, %llu KiB, digest %016llx\n", static_cast<Number>(options.seed),
               first.ok ? "ok" : first.violation.c_str(), first.ok ? "" : ": ", first.why.c_str(), static_cast<Number>(first.events),
               static_cast<Number>(first.memory / 1024), static_cast<Number>(first.digest));
-  if (first.digest != again.digest) {
+  if (!first.same_steps(again)) {
     std::printf("NOT DETERMINISTIC: the second run took other steps, digest %016llx\n", static_cast<Number>(again.digest));
     return 1;
   }
@@ -96,13 +97,13 @@ int run_one(const Options& options) {
 // The same seeds twice must be the same runs, whatever ran before them in this process.
 bool is_deterministic(const Campaign& campaign) {
   constexpr std::uint64_t looked_at = 200;
-  std::vector<std::uint64_t> digests;
+  std::vector<RunResult> results;
   Coverage coverage;
   const std::uint64_t count = std::min(looked_at, campaign.seeds);
-  for (std::uint64_t i = 0; i < count; ++i) digests.push_back(run(make_plan(campaign.first + i, campaign.size), coverage, false).digest);
+  for (std::uint64_t i = 0; i < count; ++i) results.push_back(run(make_plan(campaign.first + i, campaign.size), coverage, false));
   for (std::uint64_t i = count; i > 0; --i) {
     const std::uint64_t seed = campaign.first + i - 1;
-    if (run(make_plan(seed, campaign.size), coverage, false).digest == digests[i - 1]) continue;
+    if (run(make_plan(seed, campaign.size), coverage, false).same_steps(results[i - 1])) continue;
     std::printf("NOT DETERMINISTIC: seed %llu took other steps the second time\n", static_cast<Number>(seed));
     return false;
   }
@@ -195,7 +196,7 @@ int main(int argc, char** argv) {
       ->check(CLI::Range(1, 100));
   app.add_option("--seed", options.seed, "this one seed only");
   app.add_flag("--trace", options.trace, "with --seed: every step");
-  app.add_option("--without", options.without, "with --seed: operations and faults that are left out, such as o3,o4,f0");
+  app.add_option("--without", options.without, "with --seed: operations, faults and errands that are left out, such as o3,o4,f0,e1");
   app.add_option("--bug", options.bug, "a planted bug; only in a build of the preset 'planted'")->capture_default_str();
   app.add_option("--planted-bugs", options.planted_table, "finds each bug of this table")->check(CLI::ExistingFile);
   app.add_flag("--no-progress", options.quiet, "only the result");

@@ -182,6 +182,7 @@ Plan make_plan(std::uint64_t seed, unsigned size) {
   }
   const Microseconds until = 400'000 * size;
   for (std::uint64_t i = 0; i < faults; ++i) plan.faults.push_back(make_fault(root.stream(500'000 + i), plan.settings, until));
+  plan.errands = make_errands(root, size);
   return plan;
 }
 

@@ -14,6 +14,7 @@
 #include "service/reader.h"
 #include "service/writer.h"
 #include "simulation/cache_server.h"
+#include "simulation/errands.h"
 #include "simulation/world.h"
 #include "worker/worker.h"
 
@@ -88,6 +89,7 @@ struct Plan {
   Settings settings;
   std::vector<Operation> operations;  // of all clients, in the order of each
   std::vector<Fault> faults;
+  std::vector<Errand> errands;
 };
 
 // `size` 1: a short run; larger: as many times the operations and faults.

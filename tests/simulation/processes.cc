@@ -73,7 +73,9 @@ void Api::serve(Request request, Rpc<Response>& to) {
 
 Task<void> Api::answer(Request request, Rpc<Response>& to) {
   Response response;
-  if (request.kind == checker::Kind::get) {
+  if (!request.operations.empty()) {
+    response = co_await transact(request);
+  } else if (request.kind == checker::Kind::get) {
     response = co_await read(request);
   } else {
     response = co_await write(request);
@@ -138,6 +140,28 @@ Task<Response> Api::write(const Request& request) {
     response.version = result.answer->version;
     response.replayed = result.answer->replayed;
   }
+  co_return response;
+}
+
+Task<Response> Api::transact(const Request& request) {
+  using Answer = OperationList::Answer;
+  const std::string receipt = receipt_name(request.idempotency_key, request.operations);
+  const OpId op = receipt.empty() ? ops_.next() : stamps::of_request(key_hash(receipt));
+  const auto list = std::make_shared<OperationList>(request.operations, OperationList::Mode::atomic, op, receipt);
+  list->answer_bytes_max = transactor_.bytes_max();
+  const Deadline deadline = Deadline::after(process.now(), settings_.writer.store_timeout);
+  Task<Result<Transactor::Done>> deciding = list->only_reads()
+                                                ? transactor_.read(*list, list->answer_bytes_max, deadline)
+                                                : transactor_.write(list, deadline);
+  const Result<Transactor::Done> done = co_await std::move(deciding);
+  Response response;
+  if (!done) {
+    response.status = status_of(done.error().code);
+    co_return response;
+  }
+  response.status = list->answer.kind == Answer::Kind::failed ? 412 : 200;
+  response.replayed = list->answer.kind == Answer::Kind::repeated;
+  response.results = list->answer.results;
   co_return response;
 }
 

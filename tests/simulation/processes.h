@@ -7,13 +7,16 @@
 #include <vector>
 
 #include "core/hybrid_clock.h"
+#include "core/stamps.h"
 #include "service/applier.h"
 #include "service/enqueuer.h"
 #include "service/group_commit.h"
 #include "service/op_ids.h"
+#include "service/operation_list.h"
 #include "service/operations.h"
 #include "service/purger.h"
 #include "service/reader.h"
+#include "service/transactor.h"
 #include "service/writer.h"
 #include "simulation/broker.h"
 #include "simulation/cache_server.h"
@@ -41,6 +44,7 @@ struct Request {
   std::string idempotency_key;  // empty: none
   bool respond_async = false;
   bool patient = false;
+  std::vector<StoreOperation> operations = {};  // not empty: an atomic batch
 };
 
 struct Response {
@@ -50,6 +54,7 @@ struct Response {
   std::uint64_t value = 0;
   bool from_cache = false;
   bool replayed = false;
+  std::vector<OperationResult> results = {};  // of an atomic batch
 };
 
 class Api {
@@ -73,7 +78,7 @@ class Api {
   class OpIds final : public OpIdSource {
    public:
     explicit OpIds(World& world) : world_(world) {}
-    OpId next() override { return OpId(world_.random.next()); }
+    OpId next() override { return stamps::of_request(world_.random.next()); }
 
    private:
     World& world_;
@@ -82,6 +87,7 @@ class Api {
   Task<void> answer(Request request, Rpc<Response>& to);
   Task<Response> read(const Request& request);
   Task<Response> write(const Request& request);
+  Task<Response> transact(const Request& request);
   Task<void> chores();
 
   World& world_;
@@ -92,6 +98,7 @@ class Api {
   std::optional<Enqueuer> enqueuer_;
   Reader reader_;
   Writer writer_;
+  Transactor transactor_{store, batcher_, clock, process};
   Operations operations_;
   Purger purger_;
   std::vector<Rpc<Response>*> open_;

@@ -11,6 +11,7 @@
 #include "simulation/arena.h"
 #include "simulation/clients.h"
 #include "simulation/fault_injector.h"
+#include "simulation/ledger_run.h"
 
 namespace armazem::sim {
 namespace {
@@ -19,8 +20,6 @@ using checker::Event;
 using checker::Outcome;
 
 constexpr Microseconds busy_max = 120'000'000;    // clients are done by then, or hang
-constexpr Microseconds drained_max = 60'000'000;  // and the queue is empty
-constexpr Microseconds settle = 1'000'000;        // what is on its way arrives: longer than any fault's delay
 
 class Run {
  public:
@@ -40,10 +39,10 @@ class Run {
     if (!answered) return broken("liveness", "a client got no answer at all");
     faults_.disarm();
     deployment_.heal();
-    if (!drain()) return broken("liveness", "the queue is not empty a minute after everything was healed");
+    if (!deployment_.drain()) return broken("liveness", "the queue is not empty a minute after everything was healed");
     if (!letters_are_hopeless()) return broken("set-aside", "a write became a dead letter although it could be applied");
     replay_letters();
-    if (!drain()) return broken("liveness", "the queue is not empty a minute after the dead letters were replayed");
+    if (!deployment_.drain()) return broken("liveness", "the queue is not empty a minute after the dead letters were replayed");
     if (!recover()) return broken("liveness", "a write or a read failed although everything was healed");
     look_up_unresolved();
     if (!all_accepted_decided()) return broken("lost-202", "a write was accepted, and nobody ever decided it");
@@ -53,13 +52,6 @@ class Run {
   }
 
  private:
-  bool drain() {
-    (void)world_.run_until(world_.now() + settle, [] { return false; });
-    const bool empty = world_.run_until(world_.now() + drained_max, [this] { return tiers_.broker.depth() == 0; });
-    if (empty) (void)world_.run_until(world_.now() + settle / 4, [] { return false; });
-    return empty;
-  }
-
   // Only what the store refuses for its data, or what is old by the store's clock.
   bool letters_are_hopeless() const {
     const auto retention_ms = static_cast<std::uint64_t>(settings_.worker.retention.count());
@@ -98,7 +90,7 @@ class Run {
   bool recover() {
     clients_.start_to_prove_recovery();
     const bool done = world_.run_until(world_.now() + 20'000'000, [this] { return clients_.done(); });
-    (void)world_.run_until(world_.now() + settle / 4, [] { return false; });
+    (void)world_.run_until(world_.now() + Deployment::settle / 4, [] { return false; });
     return done && clients_.recovered();
   }
 
@@ -213,9 +205,7 @@ checker::CheckOptions check_options(const Settings& settings) {
   return options;
 }
 
-}  // namespace
-
-RunResult run(const Plan& plan, Coverage& coverage, bool trace) {
+RunResult run_operations(const Plan& plan, Coverage& coverage, bool trace) {
   static checker::History history;
   history.events.clear();
   history.finals.clear();
@@ -244,6 +234,16 @@ RunResult run(const Plan& plan, Coverage& coverage, bool trace) {
                   std::to_string(event.status) + ", version " + event.version.text();
   }
   return result;
+}
+
+}  // namespace
+
+RunResult run(const Plan& plan, Coverage& coverage, bool trace) {
+  RunResult result = run_operations(plan, coverage, trace);
+  if (!result.ok) return result;
+  RunResult errands = run_errands(plan, coverage, trace);
+  result.errands_digest = errands.digest;
+  return errands.ok ? result : errands;
 }
 
 }  // namespace armazem::sim

@@ -17,9 +17,14 @@ struct RunResult {
   std::uint64_t digest = 0;
   std::uint64_t events = 0;
   std::uint64_t memory = 0;
+  std::uint64_t errands_digest = 0;
+
+  [[nodiscard]] bool same_steps(const RunResult& other) const noexcept {
+    return digest == other.digest && errands_digest == other.errands_digest;
+  }
 };
 
-// With `trace`, every step is printed.
+// The operations, then the errands. With `trace`, every step is printed.
 [[nodiscard]] RunResult run(const Plan& plan, Coverage& coverage, bool trace);
 
 }  // namespace armazem::sim

@@ -49,8 +49,8 @@ LeftOut LeftOut::parse(const std::string& text) {
   LeftOut left_out;
   std::istringstream parts(text);
   for (std::string part; std::getline(parts, part, ',');) {
-    if (part.size() < 2 || (part[0] != 'o' && part[0] != 'f')) throw std::invalid_argument("expected o3,f0 and the like: " + part);
-    (part[0] == 'o' ? left_out.operations : left_out.faults).insert(std::stoul(part.substr(1)));
+    if (part.size() < 2 || (part[0] != 'o' && part[0] != 'f' && part[0] != 'e')) throw std::invalid_argument("expected o3,f0 and the like: " + part);
+    (part[0] == 'o' ? left_out.operations : part[0] == 'e' ? left_out.errands : left_out.faults).insert(std::stoul(part.substr(1)));
   }
   return left_out;
 }
@@ -60,6 +60,7 @@ std::string LeftOut::text() const {
   const auto add = [&](char kind, std::size_t at) { text += (text.empty() ? "" : ",") + (kind + std::to_string(at)); };
   for (const std::size_t at : operations) add('o', at);
   for (const std::size_t at : faults) add('f', at);
+  for (const std::size_t at : errands) add('e', at);
   return text;
 }
 
@@ -73,6 +74,7 @@ Plan without(Plan plan, const LeftOut& left_out) {
   for (std::size_t at = 0; at < plan.faults.size(); ++at) {
     if (!left_out.faults.contains(at)) smaller.faults.push_back(plan.faults[at]);
   }
+  std::erase_if(smaller.errands, [&](const Errand& errand) { return left_out.errands.contains(errand.number - 1); });
   return smaller;
 }
 
@@ -82,6 +84,7 @@ LeftOut shrink(const Plan& plan) {
   while (any) {
     any = leave_out_what_can_go(plan, left_out, left_out.faults, plan.faults.size());
     any = leave_out_what_can_go(plan, left_out, left_out.operations, plan.operations.size()) || any;
+    any = leave_out_what_can_go(plan, left_out, left_out.errands, plan.errands.size()) || any;
   }
   return left_out;
 }

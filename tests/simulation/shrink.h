@@ -8,12 +8,13 @@
 
 namespace armazem::sim {
 
-// Positions in Plan::operations and Plan::faults that are left out.
+// Positions in Plan::operations, Plan::faults and Plan::errands that are left out.
 struct LeftOut {
   std::set<std::size_t> operations;
   std::set<std::size_t> faults;
+  std::set<std::size_t> errands;
 
-  // As the option --without takes it: "o3,o4,f0"; throws std::invalid_argument.
+  // As the option --without takes it: "o3,o4,f0,e1"; throws std::invalid_argument.
   static LeftOut parse(const std::string& text);
   [[nodiscard]] std::string text() const;
 };

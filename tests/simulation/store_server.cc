@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "adapters/common/store_rules.h"
+#include "core/stamps.h"
 #include "simulation/planted.h"
 
 namespace armazem::sim {
@@ -16,6 +17,13 @@ constexpr Microseconds sync_delay = 20'000;
 struct NoChangeLog final : ChangeSink {
   void add_change(std::string_view, const Record&, std::string_view) override {}
   void add_expiry(std::string_view, const Version&, std::uint64_t) override {}
+};
+
+// One try of a batch with transactions.
+struct Claim {
+  std::vector<Key> read_as_absent;
+  std::optional<BatchResult> committed = {};
+  bool given_up = false;  // it can no longer commit
 };
 
 // What an adapter may make of an error that it does not know. The write was rolled back.
@@ -45,7 +53,7 @@ bool StoreServer::refuses(std::uint64_t value) const noexcept {
   return refuses_every_ != 0 && value != 0 && value < recovery_values && value % refuses_every_ == 0;
 }
 
-BatchResult StoreServer::commit(Batch batch, ApplyGuard guard) {
+BatchResult StoreServer::commit(Batch batch, ApplyGuard guard, std::span<const Key> read_as_absent) {
   guard = guard.at(wall_ms());
   std::vector<Outcome> outcomes = commit_mutations(std::exchange(batch.mutations, {}), guard);
   BatchResult result(batch);
@@ -54,16 +62,37 @@ BatchResult StoreServer::commit(Batch batch, ApplyGuard guard) {
   for (Slot& slot : step.slots()) {
     slot.state = Slot::State::loaded;
     slot.has_value = true;
-    slot.record = row(*slot.key).record;
+    // A key that was created meanwhile makes the batch begin again, which is as if it had read now.
+    const bool unnoticed = planted(Bug::no_lock_on_absent_keys) && std::ranges::count(read_as_absent, *slot.key) > 0;
+    if (!unnoticed) slot.record = row(*slot.key).record;
   }
   NoChangeLog no_log;
   step.decide(guard, no_log, result);
+  // Even with that bug, the primary key refuses a second row.
+  const auto conflicts = [&](const Slot& slot) {
+    return slot.changed && row(*slot.key).record && std::ranges::count(read_as_absent, *slot.key) > 0;
+  };
+  if (planted(Bug::no_lock_on_absent_keys) && std::ranges::any_of(step.slots(), conflicts)) {
+    result = commit(batch, guard);
+    result.outcomes = std::move(outcomes);
+    return result;
+  }
   for (const Slot& slot : step.slots()) {
     if (slot.changed) row(*slot.key).record = slot.record;
   }
   step.return_records(result);
   result.outcomes = std::move(outcomes);
   return result;
+}
+
+std::vector<Key> StoreServer::absent_keys(const Batch& batch) {
+  std::vector<Key> absent;
+  for (const auto& transaction : batch.transactions) {
+    for (const DeclaredKey& declared : transaction->keys) {
+      if (!row(declared.key).record) absent.push_back(declared.key);
+    }
+  }
+  return absent;
 }
 
 Snapshot StoreServer::snapshot(std::span<const DeclaredKey> keys) {
@@ -91,6 +120,7 @@ std::vector<Outcome> StoreServer::commit_mutations(std::vector<Mutation> mutatio
     outcomes[i] = applied.outcome;
     if (applied.changed) {
       row.applied.push_back({applied.outcome.version, value});
+      if (stamps::is_edit(applied.outcome.version.op())) world_.count(Seen::applied_after_edit);
       if (!dropped_before && row.record->history.has_dropped()) world_.count(Seen::history_dropped);
     }
     switch (applied.outcome.verdict) {
@@ -199,10 +229,39 @@ Task<Result<Snapshot>> SimStore::get_many(std::span<const DeclaredKey> keys, std
 }
 
 Task<Result<BatchResult>> SimStore::write(Batch batch, ApplyGuard guard, Deadline deadline) {
+  if (!batch.transactions.empty()) return transact(std::move(batch), guard, deadline);
   if (batch.mutations.size() > 1) world_.count(Seen::batched);
   StoreServer* const server = &server_;
   const auto execute = [server, guard, own = std::move(batch)]() mutable { return server->commit(std::move(own), guard); };
   return call<BatchResult>(execute, deadline, true);
+}
+
+Task<Result<BatchResult>> SimStore::transact(Batch batch, ApplyGuard guard, Deadline deadline) {
+  StoreServer* const server = &server_;
+  // These live until the end of the run, because a request may arrive late.
+  const Batch* const kept = new Batch(std::move(batch));
+  const Error unknown{ErrorCode::outcome_unknown, "the answer to a commit was lost"};
+  while (true) {
+    const auto read = [server, kept] { return server->absent_keys(*kept); };
+    Result<std::vector<Key>> absent = co_await call<std::vector<Key>>(read, deadline, false);
+    if (!absent) co_return fail(absent.error());
+    auto* const claim = new Claim{std::move(*absent)};
+    const auto commit = [server, kept, guard, claim]() -> Result<BatchResult> {
+      if (claim->given_up) return fail(ErrorCode::unavailable, "rolled back");
+      return claim->committed.emplace(server->commit(*kept, guard, claim->read_as_absent));
+    };
+    // The faults of a plan hardly ever hit this moment.
+    if (world_.random.chance(8)) ++(world_.random.chance(50) ? link.lose_answers : link.lose_requests);
+    Result<BatchResult> answer = co_await call<BatchResult>(commit, deadline, true);
+    if (answer || answer.error().code != ErrorCode::outcome_unknown) co_return answer;
+    if (deadline.expired(process_.now())) co_return fail(unknown);
+    if (planted(Bug::repeat_after_lost_commit)) continue;
+    const auto find_out = [claim] { return claim->given_up = true; };
+    const Result<bool> found = co_await call<bool>(find_out, deadline, true);
+    if (!found) co_return fail(unknown);
+    world_.count(claim->committed ? Seen::commit_found : Seen::commit_repeated);
+    if (claim->committed) co_return *claim->committed;
+  }
 }
 
 Task<Result<ExpireReport>> SimStore::expire(ExpireRequest, Deadline) {

@@ -1,5 +1,8 @@
 // The database, and the store adapter of one process in front of it. A transaction takes effect at one instant between its
 // request and its answer, as in a serializable database; which instant, and whether the answer arrives, is chance.
+//
+// A batch with transactions goes as in adapters/postgres/write_batch.cc: it reads, it commits, and after a lost answer it
+// finds out what became of the commit.
 #pragma once
 
 #include <vector>
@@ -31,7 +34,9 @@ class StoreServer {
   [[nodiscard]] Row& row(const Key& key);
   [[nodiscard]] std::vector<Row>& rows() noexcept { return rows_; }
 
-  [[nodiscard]] BatchResult commit(Batch batch, ApplyGuard guard);
+  // `read_as_absent`: keys that had no row to lock when the batch read them.
+  [[nodiscard]] BatchResult commit(Batch batch, ApplyGuard guard, std::span<const Key> read_as_absent = {});
+  [[nodiscard]] std::vector<Key> absent_keys(const Batch& batch);
   [[nodiscard]] Snapshot snapshot(std::span<const DeclaredKey> keys);
   [[nodiscard]] PurgeReport purge(PurgeRequest request);
   [[nodiscard]] std::uint64_t wall_ms() const noexcept;
@@ -79,6 +84,8 @@ class SimStore final : public Store {
   // Runs `execute` at the server and brings back what it returns. `writes`: what is not answered may have happened.
   template <class T, class Execute>
   Task<Result<T>> call(Execute execute, Deadline deadline, bool writes);
+
+  Task<Result<BatchResult>> transact(Batch batch, ApplyGuard guard, Deadline deadline);
 
   StoreServer& server_;
   World& world_;
