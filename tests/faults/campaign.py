@@ -27,6 +27,7 @@ from cluster import Cluster, StartFailed  # noqa: E402
 from faults.clients import Clients  # noqa: E402
 from faults import clock_kinds, disk_kinds, operator_kinds, postgres_kinds  # noqa: E402, F401 (add their kinds)
 from faults.kinds import KINDS  # noqa: E402
+from faults.ledger_clients import LedgerClients  # noqa: E402
 from faults.programs import program  # noqa: E402
 from faults.proxies import Proxies  # noqa: E402
 from faults.recovery import Recovery, patience  # noqa: E402
@@ -93,6 +94,7 @@ class Campaign:
         ports = self.cluster.settings.ports
         apis = [ports.of("api", number) for number in range(1, self.cluster.settings.choices.apis + 1)]
         self.clients = Clients([ports.of("nginx")] * 5 + apis, self.histories, self.arguments)
+        self.ledger = LedgerClients([("127.0.0.1", port) for port in [ports.of("nginx"), *apis]], self.arguments.seed)
         self.well_since = time.monotonic()
         try:
             try:
@@ -102,6 +104,7 @@ class Campaign:
                 self.report.fail({"kind": "the cluster", "at": round(self.report.seconds(), 1)}, error)
             finally:
                 self.calm.append((self.well_since, time.monotonic()))
+                self.ledger.stop()
                 finished = self.clients.command("finish", 60)
                 self.report.counts, self.report.keys = finished["counts"], finished["keys"]
             self._judge_crowd(finished["crowd"])
@@ -231,6 +234,7 @@ class Campaign:
         self._look_for_dead_letters({"kind": "the end", "at": round(self.report.seconds(), 1)})
         self.pause(CACHE_TTL_SECONDS)  # the longest that an entry of the cache may be wrong
         self.clients.command("finals", 600)
+        self.ledger.finish(self.histories / "ledger.json")
 
 
 class Measured:
@@ -323,6 +327,7 @@ def main():
         try:
             campaign.run()
             good = judge(campaign.histories, campaign.report) and not campaign.report.failures
+            good = campaign.ledger.judge(campaign.histories / "ledger.json") and good
         finally:
             campaign.report.write()
             campaign.proxies.close()
