@@ -32,6 +32,7 @@ resp, web, cli, clients, scripts and compatibility, a few rounds of kill -9, and
   simulation    our code with simulated servers, time and crashes, and planted bugs that it must find.
                 --seeds N (default 100000)
   cluster       the servers of a cluster, and the HTTP contract through NGINX
+  applications  clients and libraries for Redis, unchanged, on a single server and on a cluster
   failover      a cluster under load loses a tier or a node, or is restarted
   current       contract tests, HTTP contract and the loss of each tier on RabbitMQ 4, Valkey and PostgreSQL 18
   released      the HTTP and CLI tests of the last release against today's program
@@ -50,7 +51,7 @@ ARMAZEM_SKIP_INSTALL=1 installs no packages.
 EOT
 }
 
-deep=(asan failover simulation docker hygiene faults tsan cluster current released extras deploy)
+deep=(asan failover simulation docker hygiene faults tsan cluster applications current released extras deploy)
 
 stage=${1:-quick}
 [ $# -eq 0 ] || shift
@@ -203,6 +204,15 @@ stage_cluster() {
   build_release; wait_for_cluster
   pytests "the cluster's servers" release tests/cluster
   through_nginx "HTTP contract through NGINX" tests/http
+}
+stage_applications() {
+  # Without Java, Maven or Go their tests are skipped, with the reason.
+  need_packages load || true
+  build_release
+  pytests "software for Redis" release tests/applications
+  wait_for_cluster
+  ARMAZEM_URL="$ARMAZEM_CLUSTER_URL" ARMAZEM_REDIS_URL="${ARMAZEM_CLUSTER_REDIS_URL:-}" \
+    pytests "software for Redis on a cluster" release tests/applications -k "not with-key and not kill_9"
 }
 stage_failover() { build_release; wait_for_cluster; pytests "the cluster loses tiers and nodes" release tests/e2e; }
 stage_current() {

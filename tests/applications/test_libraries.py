@@ -1,0 +1,71 @@
+"""Clients and libraries for Redis, unchanged. Each check in programs/ covers the main uses of one of them."""
+
+import re
+
+import pytest
+
+import toolchains
+from support.resp import encode
+
+PYTHON = [
+    "redis-py-resp2",
+    "redis-py-resp3",
+    "redis-py-lock",
+    "django",
+    "django-redis",
+    "flask-limiter-fixed-window",
+    "flask-limiter-sliding-window-counter",
+]
+
+
+def assert_passes(endpoint, command, check):
+    assert f"passed {check}" in endpoint.run(*command, check).splitlines()
+
+
+@pytest.mark.parametrize("check", PYTHON)
+def test_python(endpoint, check):
+    assert_passes(endpoint, [*toolchains.python(), toolchains.PROGRAMS / "python/checks.py"], check)
+
+
+@pytest.mark.parametrize("check", ["ioredis", "node-redis", "connect-redis", "redlock", "rate-limiter-flexible"])
+def test_node(endpoint, check):
+    assert_passes(endpoint, toolchains.node("checks.mjs"), check)
+
+
+@pytest.mark.parametrize("check", ["go-redis", "redsync"])
+def test_go(endpoint, check):
+    assert_passes(endpoint, toolchains.go(), check)
+
+
+@pytest.mark.parametrize("check", ["jedis", "lettuce", "spring-cache", "spring-redis-template", "spring-session"])
+def test_java(endpoint, check):
+    assert_passes(endpoint, toolchains.java(), check)
+
+
+def test_redis_cli(endpoint):
+    toolchains.need("redis-cli")
+    cli = ["redis-cli", "-h", endpoint.host, "-p", str(endpoint.port)]
+    keys = [f"{endpoint.prefix}{number}" for number in range(3000)]
+    piped = endpoint.run(*cli, "--pipe", stdin=b"".join(encode("SET", key, "Olá") for key in keys))
+    assert "errors: 0, replies: 3000" in piped
+    assert set(endpoint.run(*cli, "--scan", "--pattern", f"{endpoint.prefix}*").split()) == set(keys)
+    assert endpoint.run(*cli, "GET", keys[-1]) == "Olá\n"
+
+
+def test_go_ycsb(endpoint):
+    """Workload E scans ranges, which its driver for Redis cannot do."""
+    folder = toolchains.go_ycsb()
+    settings = [f"redis.addr={endpoint.host}:{endpoint.port}", f"redis.password={endpoint.password or ''}"]
+    options = [f"--prop={setting}" for setting in (*settings, f"table={endpoint.prefix}", "threadcount=8")]
+
+    def counts(phase, workload):
+        """It ends with 0 whatever happens, and counts failed operations under names like READ_ERROR."""
+        report = endpoint.run(folder / "go-ycsb", phase, "redis", "-P", folder / f"workload{workload}", *options)
+        return {
+            name: int(count) for name, count in re.findall(r"^(\w+) +- Takes.*? Count: (\d+)", report, re.MULTILINE)
+        }
+
+    assert counts("load", "a") == {"INSERT": 1000, "TOTAL": 1000}
+    for workload in "abcf":
+        done = counts("run", workload)
+        assert done["TOTAL"] >= 1000 and not any("ERROR" in name for name in done), (workload, done)

@@ -1,0 +1,66 @@
+"""redis-py's own tests of pipelines, locks and scripting, from its source package."""
+
+import subprocess
+from xml.etree import ElementTree
+
+import pytest
+
+import toolchains
+from endpoint import Endpoint
+from support.wait import SCALE
+
+# The tests that need what Armazém does not have, each with a part of the error that it must fail with.
+UNSUPPORTED = {
+    "pipeline": {
+        "test_pipeline": "unknown command 'ZADD'",
+        "test_callback_error_does_not_leave_replies_on_connection": "unknown command 'ZADD'",
+        "test_exec_error_in_response": "unknown command 'LPUSH'",
+        "test_watch_exec_no_unwatch": "unknown command 'MONITOR'",
+        "test_watch_reset_unwatch": "unknown command 'MONITOR'",
+        "test_exec_error_in_pipeline_redacts_credentials": "unknown command 'ACL'",
+        "test_pipeline_with_bitfield": "unknown command 'BITFIELD'",
+    },
+    "lock": {},
+    "scripting": {
+        "test_eval_msgpack": "'cmsgpack'",
+        "test_eval_msgpack_pipeline_error_in_lua": "'cmsgpack'",
+    },
+}
+PASSING = {"pipeline": 27, "lock": 42, "scripting": 16}
+
+
+@pytest.mark.parametrize("protocol", [2, 3], ids=["resp2", "resp3"])
+@pytest.mark.parametrize("subject", UNSUPPORTED)
+def test_redis_py(server, tmp_path, subject, protocol):
+    endpoint = Endpoint(*server.redis_address)
+    url = f"{endpoint.url}/9"  # they flush their database
+    report = tmp_path / "report.xml"
+    done = subprocess.run(
+        [
+            *toolchains.python(),
+            *("-m", "pytest", f"tests/test_{subject}.py", "-c", "/dev/null", "--rootdir=.", f"--junit-xml={report}"),
+            *("-p", "no:cacheprovider", "--tb=short", "--disable-warnings", "-q"),
+            # Without the second URL they would also connect to a default port.
+            *(f"--redis-url={url}", f"--redis-mod-url={url}", f"--protocol={protocol}"),
+            # The first are for Redis Cluster, and the second use mocks instead of a server.
+            *("-m", "not onlycluster and not fixed_client"),
+        ],
+        cwd=toolchains.python_folder(),
+        env={name: value for name, value in endpoint.environment.items() if name != "RE_CLUSTER"},
+        capture_output=True,
+        text=True,
+        check=False,
+        timeout=300 * SCALE,
+    )
+    print(done.stdout, done.stderr)
+    cases = list(ElementTree.parse(report).iter("testcase"))
+    failures = {
+        case.get("name"): outcome.get("message")
+        for case in cases
+        for outcome in case
+        if outcome.tag in ("failure", "error")
+    }
+    assert sorted(failures) == sorted(UNSUPPORTED[subject]), failures
+    for name, reason in UNSUPPORTED[subject].items():
+        assert reason in failures[name], name
+    assert sum(len(case) == 0 for case in cases) == PASSING[subject]

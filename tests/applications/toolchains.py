@@ -1,0 +1,116 @@
+"""Builds the programs of these tests, each once, in a folder of the user's cache. Lock files fix the versions."""
+
+import fcntl
+import hashlib
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from support.server import ROOT
+from support.wait import SCALE
+
+PROGRAMS = Path(__file__).resolve().parent / "programs"
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "armazem/applications"
+BUILD_SECONDS = 900 * SCALE
+LEFT_BY_TOOLS = {"target", "node_modules", "__pycache__"}
+# The optimizing compiler costs a short run more than it saves.
+JAVA_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m"]
+
+
+def need(*programs: str) -> None:
+    for program in programs:
+        if not shutil.which(program):
+            pytest.skip(f"{program} is not installed")
+
+
+def step(folder: Path, *command: str | Path) -> str:
+    environment = {**os.environ, "MAVEN_OPTS": " ".join([*JAVA_OPTIONS, os.environ.get("MAVEN_OPTS", "")])}
+    done = subprocess.run(
+        command, cwd=folder, env=environment, capture_output=True, text=True, check=False, timeout=BUILD_SECONDS
+    )
+    assert done.returncode == 0, f"{command} failed:\n{done.stdout}{done.stderr}"
+    return done.stdout
+
+
+def built(source: Path, build: Callable[[Path], object], inputs: str = "*") -> Path:
+    """A copy of the files of `source` that match `inputs`, in which `build` has run. New contents get a new folder."""
+    found = (path.relative_to(source) for path in source.rglob(inputs) if path.is_file() and path.suffix != ".md")
+    files = {path: (source / path).read_bytes() for path in sorted(found) if LEFT_BY_TOOLS.isdisjoint(path.parts)}
+    folder = CACHE / f"{source.name}-{hashlib.sha256(repr(files).encode()).hexdigest()[:16]}"
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with open(CACHE / f"{source.name}.lock", "w") as shared:
+        fcntl.flock(shared, fcntl.LOCK_EX)
+        if not (folder / "complete").exists():
+            shutil.rmtree(folder, ignore_errors=True)
+            for path, content in files.items():
+                (folder / path).parent.mkdir(parents=True, exist_ok=True)
+                (folder / path).write_bytes(content)
+            build(folder)
+            (folder / "complete").touch()
+    return folder
+
+
+def python_folder() -> Path:
+    """It has the libraries in venv/, and the tests of redis-py's source package in tests/."""
+
+    def install(folder: Path) -> None:
+        locked = ["--require-hashes", "--requirement", "requirements.txt"]
+        step(folder, sys.executable, "-m", "venv", "venv")
+        step(folder, "venv/bin/pip", "install", "--only-binary=:all:", "--no-compile", *locked)
+        step(folder, "venv/bin/pip", "download", "--no-binary=redis", "--dest", "packages", *locked)
+        (source,) = folder.glob("packages/redis-*.tar.gz")
+        step(folder, "tar", "--extract", "--file", source, "--strip-components=1", "--wildcards", "redis-*/tests")
+        shutil.rmtree(folder / "packages")
+
+    return built(PROGRAMS / "python", install, "requirements.txt")
+
+
+def python() -> list[str | Path]:
+    return [python_folder() / "venv/bin/python", "-I"]
+
+
+def node(program: str) -> list[str | Path]:
+    need("node", "npm")
+    folder = built(PROGRAMS / "node", lambda folder: step(folder, "npm", "ci", "--ignore-scripts", "--no-audit"))
+    return ["node", folder / program]
+
+
+def go() -> list[str | Path]:
+    need("go")
+    return [built(PROGRAMS / "go", lambda folder: step(folder, "go", "build", "-o", "checks", ".")) / "checks"]
+
+
+def go_ycsb() -> Path:
+    """A folder with go-ycsb and its workloads. Its drivers for other databases would take minutes to compile."""
+
+    def build(folder: Path) -> None:
+        module = Path(json.loads(step(folder, "go", "mod", "download", "-json", "github.com/pingcap/go-ycsb"))["Dir"])
+        for source in (module / "cmd/go-ycsb").glob("*.go"):
+            (folder / source.name).write_text(re.sub(r'_ "\S+/db/(?!redis")\w+"', "", source.read_text()))
+        for workload in (module / "workloads").glob("workload?"):
+            shutil.copyfile(workload, folder / workload.name)
+        step(folder, "go", "build", "-o", "go-ycsb", ".")
+
+    need("go")
+    return built(PROGRAMS / "ycsb", build)
+
+
+def spring_boot(source: Path, jar: str) -> list[str | Path]:
+    need("java", "javac", "mvn")
+    folder = built(source, lambda folder: step(folder, "mvn", "--batch-mode", "--strict-checksums", "-q", "package"))
+    return ["java", *JAVA_OPTIONS, "-jar", folder / "target" / jar]
+
+
+def java() -> list[str | Path]:
+    return spring_boot(PROGRAMS / "java", "checks.jar")
+
+
+def spring_session_example() -> list[str | Path]:
+    return spring_boot(ROOT / "examples/spring-session", "shop.jar")
