@@ -5,6 +5,7 @@ armazem_layer(rocksdb
     data_directory.cc
     database.cc
     engine.cc
+    hot_records.cc
     record_codec.cc
     record_writer.cc
     rocksdb_store.cc

@@ -168,9 +168,7 @@ Result<void> Database::admit_if_healthy() {
 Result<void> Database::write(rocksdb::WriteBatch& batch, bool synced) {
   // Cleared before the write, and asked again after it: a log that begins after it stays new.
   const bool had_new_log = synced && has_new_log_.exchange(false);
-  rocksdb::WriteOptions options;
-  options.sync = synced;
-  const rocksdb::Status status = engine_->db->Write(options, &batch);
+  const rocksdb::Status status = engine_->write(batch, synced);
   if (!status.ok()) {
     write_failures_.add();
     Error error = cannot_write(to_error(status, "writing a batch"));

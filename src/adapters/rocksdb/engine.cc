@@ -14,6 +14,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "core/assert.h"
 #include "io/socket.h"
 
 namespace armazem::rocks {
@@ -148,6 +149,38 @@ std::vector<rocksdb::ColumnFamilyDescriptor> all_families(const RocksdbOptions& 
           {"meta", plain}};
 }
 
+// A quarter of the cache that the write buffers leave.
+std::size_t hot_bytes(const RocksdbOptions& options) noexcept {
+  return (options.block_cache_bytes - std::min(options.block_cache_bytes, options.write_buffer_bytes)) / 4;
+}
+
+// Calls `visit(key, stored)` for each record of a batch; `stored` is nullopt if it is deleted.
+template <class Visit>
+class RecordVisitor final : public rocksdb::WriteBatch::Handler {
+ public:
+  RecordVisitor(std::uint32_t records_family, Visit visit) : family_(records_family), visit_(std::move(visit)) {}
+
+  rocksdb::Status PutCF(std::uint32_t family, const rocksdb::Slice& key, const rocksdb::Slice& value) override {
+    if (family == family_) visit_(key.ToStringView(), std::optional(value.ToStringView()));
+    return rocksdb::Status::OK();
+  }
+  rocksdb::Status DeleteCF(std::uint32_t family, const rocksdb::Slice& key) override {
+    if (family == family_) visit_(key.ToStringView(), std::optional<std::string_view>());
+    return rocksdb::Status::OK();
+  }
+
+ private:
+  std::uint32_t family_;
+  Visit visit_;
+};
+
+template <class Visit>
+void visit_records(const Engine& engine, const rocksdb::WriteBatch& batch, Visit visit) {
+  RecordVisitor<Visit> visitor(engine.records()->GetID(), std::move(visit));
+  const rocksdb::Status status = batch.Iterate(&visitor);
+  ARMAZEM_ASSERT(status.ok());  // it has only puts and deletes
+}
+
 ErrorCode code_of(const rocksdb::Status& status) noexcept {
   // A table that is gone is damage, not an outage: trying again does not bring it back.
   if (status.IsCorruption() || status.IsPathNotFound()) return ErrorCode::data_damaged;
@@ -163,8 +196,9 @@ ErrorCode code_of(const rocksdb::Status& status) noexcept {
 
 Engine::Engine(const RocksdbOptions& options)
     : has_table_files(!options.test_file_system),
-      env(rocksdb::NewCompositeEnv(has_table_files ? std::make_shared<TableFiles>() : options.test_file_system)) {
-  const auto cache = rocksdb::NewLRUCache(options.block_cache_bytes);
+      env(rocksdb::NewCompositeEnv(has_table_files ? std::make_shared<TableFiles>() : options.test_file_system)),
+      hot(std::make_unique<HotRecords>(hot_bytes(options))) {
+  const auto cache = rocksdb::NewLRUCache(options.block_cache_bytes - hot->bytes_max());
   wanted = all_families(options, cache);
   settings.env = env.get();
   // Write buffers are charged to the cache, so the cache's size bounds both.
@@ -229,6 +263,17 @@ Engine::~Engine() {
 void Engine::flush() const {
   // Every acknowledged write is synced already: a failure here loses nothing that was promised.
   db->Flush(rocksdb::FlushOptions(), families).PermitUncheckedError();
+}
+
+rocksdb::Status Engine::write(rocksdb::WriteBatch& batch, bool synced) const {
+  rocksdb::WriteOptions options;
+  options.sync = synced;
+  visit_records(*this, batch, [this](std::string_view key, auto) { hot->begin_write(key); });
+  rocksdb::Status status = db->Write(options, &batch);
+  visit_records(*this, batch, [&](std::string_view key, std::optional<std::string_view> stored) {
+    hot->end_write(key, status.ok() ? stored : std::nullopt);
+  });
+  return status;
 }
 
 // ---- errors

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "adapters/rocksdb/hot_records.h"
 #include "adapters/rocksdb/rocksdb_store.h"
 #include "core/result.h"
 
@@ -52,9 +53,12 @@ struct Engine {
   [[nodiscard]] std::uint64_t memtable_bytes() const { return settings.write_buffer_manager->memory_usage(); }
   // Flushes all memtables, for example before closing, so that the next start has no log to replay.
   void flush() const;
+  // The only way to change records while there are readers: it keeps `hot` right.
+  [[nodiscard]] rocksdb::Status write(rocksdb::WriteBatch& batch, bool synced) const;
 
   const bool has_table_files;  // its reads obey `no_waiting`; false with the file system of a test
   const std::unique_ptr<rocksdb::Env> env;
+  const std::unique_ptr<HotRecords> hot;
   rocksdb::DBOptions settings;
   std::vector<rocksdb::ColumnFamilyDescriptor> wanted;  // to be opened
   rocksdb::DB* db = nullptr;

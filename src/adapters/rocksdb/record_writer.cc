@@ -78,35 +78,48 @@ Result<void> RecordWriter::load(WriteStep& step, std::size_t bytes_max) {
 
 Result<void> RecordWriter::load(WriteStep& step, std::span<const WriteStep::Load> loads, std::size_t& room,
                                 bool sorted) {
+  std::vector<WriteStep::Load> cold;
   std::vector<rocksdb::Slice> keys;
-  keys.reserve(loads.size());
-  for (const WriteStep::Load& one : loads) keys.emplace_back(one.slot->key->text());
-  std::vector<rocksdb::PinnableSlice> stored(loads.size());
-  std::vector<rocksdb::Status> statuses(loads.size());
+  for (const WriteStep::Load& one : loads) {
+    const std::string& key = one.slot->key->text();
+    // Values take their room in order. And a slot may be loaded twice, the second time with its value.
+    const bool may_be_hot = cold.empty() || !one.with_value;
+    const auto take_hot = [&](std::string_view stored) { take(step, one, stored, room); };
+    if (may_be_hot && !engine().hot->find(key, take_hot)) continue;
+    cold.push_back(one);
+    keys.emplace_back(key);
+  }
+  if (cold.empty()) return {};
+  std::vector<rocksdb::PinnableSlice> stored(cold.size());
+  std::vector<rocksdb::Status> statuses(cold.size());
   engine().db->MultiGet(rocksdb::ReadOptions(), engine().records(), keys.size(), keys.data(), stored.data(),
                         statuses.data(), sorted);
-  for (std::size_t i = 0; i < loads.size(); ++i) {
-    Slot& slot = *loads[i].slot;
-    slot.state = Slot::State::loaded;
-    if (statuses[i].IsNotFound()) continue;
-    if (!statuses[i].ok()) {
+  for (std::size_t i = 0; i < cold.size(); ++i) {
+    if (statuses[i].ok()) {
+      take(step, cold[i], stored[i].ToStringView(), room);
+    } else if (statuses[i].IsNotFound()) {
+      cold[i].slot->state = Slot::State::loaded;
+    } else {
       Error error = to_error(statuses[i], "reading a record before writing it");
       if (error.code != ErrorCode::data_damaged) return fail(std::move(error));
+      cold[i].slot->state = Slot::State::damaged;
     }
-    auto head = decode_head(stored[i].ToStringView());
-    if (!statuses[i].ok() || !head) {
-      slot.state = Slot::State::damaged;
-      continue;
-    }
-    const auto index = static_cast<std::size_t>(&slot - step.slots().data());
-    before_[index] = {place_of(slot.key->text(), head->record), head->value.size()};
-    slot.record = std::move(head->record);
-    if (!loads[i].with_value) continue;
-    room -= std::min(room, head->value.size());
-    slot.has_value = room > 0;
-    if (slot.has_value) slot.record->value.bytes = head->value;
   }
   return {};
+}
+
+void RecordWriter::take(WriteStep& step, WriteStep::Load load, std::string_view stored, std::size_t& room) {
+  Slot& slot = *load.slot;
+  auto head = decode_head(stored);
+  slot.state = head ? Slot::State::loaded : Slot::State::damaged;
+  if (!head) return;
+  const auto index = static_cast<std::size_t>(&slot - step.slots().data());
+  before_[index] = {place_of(slot.key->text(), head->record), head->value.size()};
+  slot.record = std::move(head->record);
+  if (!load.with_value) return;
+  room -= std::min(room, head->value.size());
+  slot.has_value = room > 0;
+  if (slot.has_value) slot.record->value.bytes = head->value;
 }
 
 // ---- the sweep

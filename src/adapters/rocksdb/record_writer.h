@@ -42,6 +42,7 @@ class RecordWriter final : private ChangeSink {
   [[nodiscard]] Result<void> load(WriteStep& step, std::size_t bytes_max);
   [[nodiscard]] Result<void> load(WriteStep& step, std::span<const WriteStep::Load> loads, std::size_t& room,
                                   bool sorted);
+  void take(WriteStep& step, WriteStep::Load load, std::string_view stored, std::size_t& room);
   [[nodiscard]] Result<void> sweep_lane(Lane lane, Sweeping& sweeping);
   [[nodiscard]] Result<void> sweep_entry(std::string_view entry, Sweeping& sweeping);
   [[nodiscard]] Result<std::uint64_t> noted_time();

@@ -24,9 +24,27 @@ constexpr std::size_t scanned_max = 10'000;
 // Keys of one read that an event loop looks up itself: less than a millisecond.
 constexpr std::size_t inline_max = 256;
 
-// nullopt: not all of it is in memory, and the tier does not allow the disk.
-std::optional<Found> find_record(const Engine& engine, std::string_view key, rocksdb::ReadTier tier,
-                                 const rocksdb::Snapshot* snapshot = nullptr, bool with_value = true) {
+// How a lookup ended that did not fail.
+enum class Lookup : std::uint8_t { done, needs_disk };
+
+Result<Lookup> take_record(std::string_view stored, bool with_value, std::optional<Record>& into) {
+  auto head = decode_head(stored);
+  if (!head) return fail(std::move(head.error()));
+  into = std::move(head->record);
+  if (with_value) into->value.bytes = head->value;
+  return Lookup::done;
+}
+
+// `needs_disk`: not all of it is in memory, and the tier does not allow the disk.
+Result<Lookup> find_record(const Engine& engine, std::string_view key, rocksdb::ReadTier tier,
+                           std::optional<Record>& into, bool with_value = true,
+                           const rocksdb::Snapshot* snapshot = nullptr) {
+  std::optional<HotRecords::Ticket> ticket;
+  if (snapshot == nullptr) {
+    Result<Lookup> taken = Lookup::done;
+    ticket = engine.hot->find(key, [&](std::string_view stored) { taken = take_record(stored, with_value, into); });
+    if (!ticket) return taken;
+  }
   stop_counting();
   rocksdb::ReadOptions read;
   read.snapshot = snapshot;
@@ -40,33 +58,56 @@ std::optional<Found> find_record(const Engine& engine, std::string_view key, roc
     status = engine.db->Get(read, engine.records(), key, &stored);
     no_waiting = false;
   }
-  if (status.IsIncomplete() || status.IsBusy()) return std::nullopt;
+  if (status.IsIncomplete() || status.IsBusy()) return Lookup::needs_disk;
   // When the table itself is not open, RocksDB (7.8) says OK with an empty value. A record is never empty.
-  if (status.ok() && stored.empty() && tier == rocksdb::kBlockCacheTier) return std::nullopt;
-  if (status.IsNotFound()) return Found(std::nullopt);
-  if (!status.ok()) return Found(fail(to_error(status, "reading a record")));
-  auto head = decode_head(stored.ToStringView());
-  if (!head) return Found(fail(std::move(head.error())));
-  if (with_value) head->record.value.bytes = head->value;
-  return std::optional<Found>(std::in_place, tl::in_place, std::move(head->record));
+  if (status.ok() && stored.empty() && tier == rocksdb::kBlockCacheTier) return Lookup::needs_disk;
+  if (status.IsNotFound()) return Lookup::done;
+  if (!status.ok()) return fail(to_error(status, "reading a record"));
+  if (ticket) engine.hot->offer(key, stored.ToStringView(), *ticket);
+  return take_record(stored.ToStringView(), with_value, into);
 }
 
-// nullopt: as above.
-std::optional<Result<Snapshot>> find_records(const Engine& engine, std::span<const DeclaredKey> keys,
-                                             std::size_t bytes_max, rocksdb::ReadTier tier, std::uint64_t now_ms) {
-  std::optional<rocksdb::ManagedSnapshot> moment;
-  if (keys.size() > 1) moment.emplace(engine.db);
+// nullopt: it needs the disk.
+std::optional<Found> find_record(const Engine& engine, std::string_view key, rocksdb::ReadTier tier) {
+  std::optional<Found> found(std::in_place);
+  Result<Lookup> lookup = find_record(engine, key, tier, **found);
+  if (!lookup) {
+    found = Found(fail(std::move(lookup.error())));
+  } else if (*lookup == Lookup::needs_disk) {
+    found.reset();
+  }
+  return found;
+}
+
+// Without `moment`, each key is read as it is at its turn. nullopt: as above.
+std::optional<Result<Snapshot>> find_records_at(const Engine& engine, std::span<const DeclaredKey> keys,
+                                                std::size_t bytes_max, rocksdb::ReadTier tier, std::uint64_t now_ms,
+                                                const rocksdb::Snapshot* moment) {
   Snapshot snapshot{now_ms, {}};
   snapshot.records.reserve(keys.size());
   std::size_t bytes = 0;
   for (const auto& [key, with_value] : keys) {
-    auto found = find_record(engine, key.text(), tier, moment ? moment->snapshot() : nullptr, with_value);
-    if (!found) return std::nullopt;
-    if (!*found) return Result<Snapshot>(fail(std::move(found->error())));
-    if (const auto& record = snapshot.records.emplace_back(std::move(**found))) bytes += record->value.bytes.size();
+    std::optional<Record>& record = snapshot.records.emplace_back();
+    Result<Lookup> lookup = find_record(engine, key.text(), tier, record, with_value, moment);
+    if (!lookup) return Result<Snapshot>(fail(std::move(lookup.error())));
+    if (*lookup == Lookup::needs_disk) return std::nullopt;
+    if (record) bytes += record->value.bytes.size();
     if (bytes > bytes_max) return Snapshot{now_ms, {}, true};
   }
   return snapshot;
+}
+
+// Hot records have no snapshots. But a few keys are usually read between two writes, and that is one moment, too.
+std::optional<Result<Snapshot>> find_records(const Engine& engine, std::span<const DeclaredKey> keys,
+                                             std::size_t bytes_max, rocksdb::ReadTier tier, std::uint64_t now_ms) {
+  if (keys.size() == 1) return find_records_at(engine, keys, bytes_max, tier, now_ms, nullptr);
+  if (keys.size() <= inline_max) {
+    const rocksdb::SequenceNumber before = engine.db->GetLatestSequenceNumber();
+    auto found = find_records_at(engine, keys, bytes_max, tier, now_ms, nullptr);
+    if (!found || engine.db->GetLatestSequenceNumber() == before) return found;
+  }
+  rocksdb::ManagedSnapshot moment(engine.db);
+  return find_records_at(engine, keys, bytes_max, tier, now_ms, moment.snapshot());
 }
 
 Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request) {
@@ -198,11 +239,12 @@ class EmbeddedStore final : public RocksdbStore {
       return access && database_.engine() != nullptr ? static_cast<double>(ask(*database_.engine())) : 0;
     };
   }
-  std::function<double()> property(const std::string& name) {
-    return of_engine([name](const Engine& engine) {
+  using OfHotRecords = std::size_t (HotRecords::*)() const;
+  std::function<double()> property(const std::string& name, OfHotRecords plus = nullptr) {
+    return of_engine([name, plus](const Engine& engine) {
       std::uint64_t value = 0;
       engine.db->GetIntProperty(engine.records(), name, &value);
-      return value;
+      return value + (plus != nullptr ? (*engine.hot.*plus)() : 0);
     });
   }
 
@@ -217,9 +259,9 @@ class EmbeddedStore final : public RocksdbStore {
   Counter reads_handed_over_{"armazem_store_reads_handed_over_total", "Reads that had to go to a reader thread."};
   Counter reads_refused_{"armazem_store_reads_refused_total", "Reads refused because too many were waiting."};
   Reading cache_bytes_{"armazem_store_block_cache_bytes", "Memory used by the block cache, write buffers included.",
-                       property(Property::kBlockCacheUsage)};
+                       property(Property::kBlockCacheUsage, &HotRecords::bytes)};
   Reading cache_bytes_max_{"armazem_store_block_cache_max_bytes", "Upper bound of the block cache.",
-                           property(Property::kBlockCacheCapacity)};
+                           property(Property::kBlockCacheCapacity, &HotRecords::bytes_max)};
   Reading memtable_bytes_{"armazem_store_memtable_bytes", "Memory used by write buffers.",
                           of_engine(&Engine::memtable_bytes)};
   Reading data_bytes_{"armazem_store_live_data_bytes", "Estimated size of the data on disk.",
