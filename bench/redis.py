@@ -1,0 +1,162 @@
+"""Compares the Redis port with Valkey and Kvrocks, in turns. All three sync before they answer a write.
+
+    python3 bench/redis.py --document                    strings, hashes and a script
+    python3 bench/redis.py --only set-16 get --peers valkey
+    python3 bench/redis.py --memory 10000000             memory and GET with that many keys
+    python3 bench/redis.py --ycsb PATH/go-ycsb           YCSB's workloads A, B, C and F
+    python3 bench/redis.py --cluster-port PORT           a cluster on this machine, without peers; writes to it
+
+It needs redis-benchmark (Debian's redis-tools). Peers that are not in PATH are installed with micromamba.
+"""
+
+import argparse
+import hashlib
+import sys
+import tempfile
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from lib import page, redis_loads, redis_servers, rounds
+from lib.processes import Failed, Processes
+from lib.redis_loads import CONNECTIONS, GET, KEYS, LOADS, Load, Sample
+from lib.redis_servers import RedisServer
+from lib.rounds import Contestant
+
+ROOT = Path(__file__).resolve().parents[1]
+PEERS = {"valkey": redis_servers.start_valkey, "kvrocks": redis_servers.start_kvrocks}
+WARM_UP_REQUESTS_PER_CONNECTION = 200
+SMALL_CACHE = "128MiB"
+YCSB_RECORDS = 20_000
+YCSB_WORKLOADS = {
+    "A: 50% updates": {"readproportion": 0.5, "updateproportion": 0.5},
+    "B: 5% updates": {"readproportion": 0.95, "updateproportion": 0.05},
+    "C: only reads": {"readproportion": 1, "updateproportion": 0},
+    "F: 50% read, modify, write": {"readproportion": 0.5, "updateproportion": 0, "readmodifywriteproportion": 0.5},
+}
+
+Results = dict[str, dict[str, Any]]
+
+
+def contestant(server: RedisServer, label: str, run: Callable[[int], Sample], first: int, seconds: float) -> Contestant:
+    """The tools take a number of requests. A warm-up of `first` requests shows how many last `seconds`."""
+    requests = max(first, int(run(first)["per_second"] * seconds))
+    return Contestant(server.name, f"{label}, {server.name}", server.groups, measure=lambda _: run(requests))
+
+
+def compare(processes: Processes, servers: list[RedisServer], load: Load, options: argparse.Namespace) -> Results:
+    first = WARM_UP_REQUESTS_PER_CONNECTION * max(load.connections, 5)
+    runs = [(server, partial(redis_loads.run_benchmark, processes, server, load)) for server in servers]
+    return rounds.run([contestant(one, load.label, run, first, options.seconds) for one, run in runs], options.rounds)
+
+
+def table(rows: dict[str, Results]) -> str:
+    names = list(next(iter(rows.values())))
+    ours, peers = names[0], names[1:]
+    head = ["per second (server's CPU each)", *names, *(f"relative to {peer} (range)" for peer in peers[:1])]
+    lines = [head, ["---"] * len(head)]
+    for label, results in rows.items():
+        cells = [label]
+        for one in results.values():
+            cpu = f" ({one['server_cpu_us']['median']:.1f} µs)" if "server_cpu_us" in one else ""
+            cells.append(f"{one['per_second']['median']:,.0f}{cpu}")
+        ratios = (rounds.ratio(results, ours, peer) for peer in peers[:1])
+        lines.append(cells + ["{median:.2f} ({min:.2f} to {max:.2f})".format(**ratio) for ratio in ratios])
+    return "\n".join(f"| {' | '.join(line)} |" for line in lines)
+
+
+def measure_commands(processes: Processes, servers: list[RedisServer], options: argparse.Namespace) -> str:
+    for server in servers:
+        redis_loads.fill(server)
+    rows = {LOADS[name].label: compare(processes, servers, LOADS[name], options) for name in options.only}
+    return f"redis-benchmark with {CONNECTIONS} connections, {KEYS:,} keys and values of 100 bytes.\n\n{table(rows)}"
+
+
+def measure_memory(processes: Processes, servers: list[RedisServer], options: argparse.Namespace) -> str:
+    for server in servers:  # with values that differ, or compression would make them vanish
+        value_of = lambda number: hashlib.sha512(b"%d" % number).hexdigest()[:100]  # noqa: E731
+        redis_loads.send_all(server, redis_loads.strings(options.memory, value_of))
+    results = compare(processes, servers, Load("GET", GET, keys=options.memory), options)
+    resident = ", ".join(f"{server.name} {server.resident_bytes() / 2**20:,.0f} MiB" for server in servers)
+    return (
+        f"{options.memory:,} keys with values of 100 bytes. Armazém has `--block-cache {SMALL_CACHE}`; its files stay "
+        f"in the system's page cache,\nwhich is not counted. Resident memory after the reads: {resident}.\n\n"
+        + table({"GET": results})
+    )
+
+
+def measure_ycsb(processes: Processes, servers: list[RedisServer], options: argparse.Namespace) -> str:
+    def run(server: RedisServer, phase: str, mix: dict[str, Any], requests: int) -> Sample:
+        sizes = {"recordcount": YCSB_RECORDS, "operationcount": requests, "requestdistribution": "zipfian"}
+        return redis_loads.run_ycsb(processes, options.ycsb, server, phase, {"workload": "core", **sizes, **mix})
+
+    for server in servers:
+        run(server, "load", {}, YCSB_RECORDS)
+    rows = {}
+    for label, mix in YCSB_WORKLOADS.items():
+        entrants = [contestant(one, label, partial(run, one, "run", mix), 5000, options.seconds) for one in servers]
+        rows[label] = rounds.run(entrants, options.rounds)
+    return f"go-ycsb with {CONNECTIONS} threads and {YCSB_RECORDS:,} hashes of ten fields, zipfian.\n\n{table(rows)}"
+
+
+def start_servers(processes: Processes, options: argparse.Namespace) -> list[RedisServer]:
+    if options.cluster_port:
+        return [RedisServer("Armazém", options.cluster_port, None)]
+    settings = ("--block-cache", SMALL_CACHE) if options.memory else ()
+    ours = redis_servers.start_armazem(processes, options.program, processes.scratch / "armazem", *settings)
+    return [ours, *(PEERS[name](processes, processes.scratch / name) for name in options.peers)]
+
+
+def method(options: argparse.Namespace) -> str:
+    peers = {
+        "valkey": ("Valkey {} has `appendfsync always`. ", "valkey-server"),
+        "kvrocks": (f"Kvrocks {{}} syncs each write, with {redis_servers.KVROCKS_WORKERS} workers. ", "kvrocks"),
+    }
+    chosen = [] if options.cluster_port else [peers[name] for name in options.peers]
+    said = "".join(text.format(redis_servers.version_of(redis_servers.find_program(name))) for text, name in chosen)
+    return f"{said}Medians of {options.rounds} rounds of about {options.seconds:g} s."
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--program", type=Path, default=ROOT / "build/release/bin/armazem")
+    parser.add_argument("--only", nargs="+", choices=LOADS, default=list(LOADS))
+    parser.add_argument("--peers", nargs="*", choices=PEERS, default=list(PEERS))
+    subject = parser.add_mutually_exclusive_group()
+    subject.add_argument("--memory", type=int, metavar="KEYS")
+    subject.add_argument("--ycsb", metavar="PROGRAM")
+    subject.add_argument("--cluster-port", type=int, metavar="PORT")
+    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--seconds", type=float, default=2, help="of each measurement")
+    parser.add_argument("--document", action="store_true", help="write the section of docs/performance.md")
+    options = parser.parse_args()
+    if min(options.rounds, options.seconds) <= 0:
+        parser.error("--rounds and --seconds must be more than 0")
+    return options
+
+
+def main() -> None:
+    options = parse_options()
+    title, measure = "The Redis protocol", measure_commands
+    if options.memory:
+        title, measure = "Memory beside Valkey", measure_memory
+    elif options.ycsb:
+        title, measure = "YCSB", measure_ycsb
+    elif options.cluster_port:
+        title = "The Redis protocol on a cluster"
+    place = ROOT / "build/bench"  # a real disk; the temporary directory may be in memory
+    place.mkdir(parents=True, exist_ok=True)
+    try:
+        with tempfile.TemporaryDirectory(prefix="redis-", dir=place) as scratch, Processes(Path(scratch)) as processes:
+            figures = measure(processes, start_servers(processes, options), options)
+    except (Failed, OSError) as failure:
+        sys.exit(f"bench: {failure}")
+    text = page.section(title, page.command_line("bench/redis.py", sys.argv[1:]), f"{method(options)}\n{figures}")
+    print(text)
+    if options.document:
+        page.write(text)
+
+
+if __name__ == "__main__":
+    main()
