@@ -36,7 +36,7 @@ class OneKey {
   void deliver() {
     if (queue_.empty()) return;
     const auto at = queue_.begin() + static_cast<std::ptrdiff_t>(below(queue_.size()));
-    const Mutation mutation = *at;
+    const Mutation mutation = *at;  // NOLINT(performance-unnecessary-copy-initialization): it may be erased
     if (below(3) != 0) queue_.erase(at);
     const std::optional<Record> before = record_;
     const Applied applied = armazem::apply(record_, mutation, {});

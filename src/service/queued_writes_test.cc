@@ -9,7 +9,7 @@ namespace {
 
 class QueuedWritesTest : public ClusterTest {
  protected:
-  ~QueuedWritesTest() override { let_pass(std::chrono::minutes(2), true); }
+  void TearDown() override { let_pass(std::chrono::minutes(2), true); }
 
   void accept(const std::string& name) {
     WriteRequest request = put_request(name, "100");

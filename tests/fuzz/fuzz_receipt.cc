@@ -7,6 +7,7 @@
 
 using namespace armazem;
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer's name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const auto results = decode_receipt({reinterpret_cast<const char*>(data), size});
   if (!results) return 0;
