@@ -5,6 +5,7 @@
 #include "core/counter_text.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
+#include "resp/commands/help.h"
 #include "resp/protocol/words.h"
 #include "resp/session.h"
 
@@ -76,6 +77,9 @@ std::string client_line(const Session& session) {
 
 void client(Session& session, Arguments arguments, Reply& reply) {
   const std::string what = in_lower_case(excerpt(arguments[1]));
+  if (what == "help") {
+    return list_subcommands(reply, {"GETNAME", "ID", "INFO", "SETINFO LIB-NAME|LIB-VER <value>", "SETNAME <name>"});
+  }
   const bool only_asks = what == "id" || what == "getname" || what == "info";
   if (!only_asks && what != "setname" && what != "setinfo") return reply.error(unknown_subcommand_error(arguments));
   if (arguments.size() != (only_asks ? 2 : what == "setname" ? 3 : 4))

@@ -4,6 +4,7 @@
 
 #include "core/counter_text.h"
 #include "resp/commands/command.h"
+#include "resp/commands/help.h"
 #include "resp/errands.h"
 #include "resp/protocol/words.h"
 #include "resp/scripts/interpreter.h"
@@ -64,6 +65,10 @@ Task<void> script_flush(Session& session, Arguments options, Reply& reply) {
   flushed ? reply.ok() : reply.error(store_error(flushed.error()));
 }
 
+void script_help(Reply& reply) {
+  list_subcommands(reply, {"EXISTS <sha1> [<sha1> ...]", "FLUSH [ASYNC|SYNC]", "KILL", "LOAD <script>"});
+}
+
 Task<void> script(Session& session, Arguments arguments, Reply& reply) {
   if (const auto error = session.script_refusal("script")) co_return reply.error(*error);
   const Arguments rest = arguments.subspan(2);
@@ -77,6 +82,8 @@ Task<void> script(Session& session, Arguments arguments, Reply& reply) {
     co_await script_flush(session, rest, reply);
   } else if (is_word(arguments[1], "kill")) {  // none runs long enough
     reply.error("NOTBUSY No scripts in execution right now.");
+  } else if (is_word(arguments[1], "help")) {
+    script_help(reply);
   } else {
     reply.error(unknown_subcommand_error(arguments));
   }

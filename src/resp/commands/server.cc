@@ -8,6 +8,7 @@
 #include "io/build_info.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
+#include "resp/commands/help.h"
 #include "resp/protocol/words.h"
 #include "resp/session.h"
 
@@ -51,6 +52,7 @@ void info(Session& session, Arguments arguments, Reply& reply) {
 void config(Session& session, Arguments arguments, Reply& reply) {
   if (is_word(arguments[1], "set"))
     return reply.error("ERR CONFIG SET is not supported: settings are those of the server");
+  if (is_word(arguments[1], "help")) return list_subcommands(reply, {"GET <pattern> [<pattern> ...]"});
   if (!is_word(arguments[1], "get")) return reply.error(unknown_subcommand_error(arguments));
   const Arguments patterns = arguments.subspan(2);
   if (patterns.empty() || patterns.size() > names_asked_max) return reply.error(arity_error("config|get"));
@@ -108,28 +110,16 @@ void command_getkeys(Arguments arguments, Reply& reply) {
   for (const KeyUse& use : uses) reply.bulk(arguments[use.argument]);
 }
 
-void command_docs(Arguments names, Reply& reply) {
-  std::vector<const Command*> asked;
-  for (const Command& one : all_commands()) {
-    const auto is_it = [&one](std::string_view name) { return is_word(name, one.name); };
-    if (names.empty() || std::ranges::any_of(names, is_it)) asked.push_back(&one);
-  }
-  reply.map(asked.size());
-  for (const Command* const one : asked) {
-    reply.bulk(one->name);
-    reply.map(1);
-    reply.bulk("group");
-    reply.bulk(one->family);
-  }
-}
-
+// There is no DOCS: when it is refused, redis-cli shows its own help and hints for arguments.
 void command(Session& /*session*/, Arguments arguments, Reply& reply) {
   const std::string what = arguments.size() == 1 ? "info" : in_lower_case(excerpt(arguments[1]));
   const Arguments rest = arguments.subspan(std::min<std::size_t>(2, arguments.size()));
   if (what == "getkeys" && !rest.empty()) return command_getkeys(rest, reply);
   if (rest.size() > names_asked_max) return reply.error(arity_error("command|" + what));
   if (what == "count") return reply.integer(all_commands().size());
-  if (what == "docs") return command_docs(rest, reply);
+  if (what == "help") {
+    return list_subcommands(reply, {"COUNT", "GETKEYS <command> [<argument> ...]", "INFO [<command> ...]", "LIST"});
+  }
   if (what != "info" && (what != "list" || !rest.empty())) return reply.error(unknown_subcommand_error(arguments));
   reply.array(rest.empty() ? all_commands().size() : rest.size());
   for (const std::string_view name : rest) {
