@@ -21,6 +21,12 @@ std::string sha_of(const Command& command, Arguments arguments) {
 bool Planner::plan(Request& request, Run& run) {
   const Arguments arguments = request.arguments();
   const Command* const command = find_command(arguments.front());
+  if (command != nullptr && arguments.size() > 1 && command->name == "exec" && session_.is_authenticated()) {
+    session_.multi.reset();
+    session_.unwatch();
+    refuse(command, "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command", run);
+    return true;
+  }
   if (const auto error = refusal(command, arguments)) {
     refuse(command, *error, run);
     return true;

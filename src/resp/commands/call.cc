@@ -79,15 +79,19 @@ Value string_value(std::string bytes) {
   return {std::move(bytes), "application/octet-stream", ValueForm::bytes};
 }
 
+std::optional<std::uint64_t> parse_cursor(std::string_view argument, Reply& reply) {
+  const auto cursor = parse_digits<std::uint64_t>(argument);
+  if (!cursor) reply.error("ERR invalid cursor");
+  return cursor;
+}
+
 std::optional<ScanOptions> parse_scan_options(Arguments arguments, bool allows_type, Reply& reply) {
   const auto refuse = [&reply](std::string_view error) {
     reply.error(error);
     return std::nullopt;
   };
-  const auto cursor = parse_digits<std::uint64_t>(arguments[0]);
-  if (!cursor) return refuse("ERR invalid cursor");
-  ScanOptions options{*cursor};
-  for (std::size_t i = 1; i < arguments.size(); i += 2) {
+  ScanOptions options;
+  for (std::size_t i = 0; i < arguments.size(); i += 2) {
     if (i + 1 == arguments.size()) return refuse(syntax_error);
     const std::string_view given = arguments[i + 1];
     if (is_word(arguments[i], "match")) {
@@ -119,7 +123,11 @@ std::string_view type_name(Shape shape) noexcept {
 std::optional<int> parse_database(std::string_view argument, Reply& reply) {
   const std::optional<std::int64_t> number = parse_counter(argument);
   if (number && *number >= 0 && *number < redis_databases) return static_cast<int>(*number);
-  reply.error(number ? "ERR DB index is out of range" : not_an_integer);
+  if (number && !std::in_range<std::int32_t>(*number)) {
+    reply.error("ERR value is out of range, value must between -2147483648 and 2147483647");
+  } else {
+    reply.error(number ? "ERR DB index is out of range" : not_an_integer);
+  }
   return std::nullopt;
 }
 

@@ -99,11 +99,11 @@ inline constexpr Call::TimeUnit at_millisecond{1, false};
 
 // MATCH, COUNT and TYPE of SCAN and its relatives.
 struct ScanOptions {
-  std::uint64_t cursor = 0;
   std::string_view pattern = "*";
   std::optional<std::string> type = {};
 };
-// `arguments` begins with the cursor. nullopt: it has answered with an error.
+// nullopt: these two have answered with an error.
+[[nodiscard]] std::optional<std::uint64_t> parse_cursor(std::string_view argument, Reply& reply);
 [[nodiscard]] std::optional<ScanOptions> parse_scan_options(Arguments arguments, bool allows_type, Reply& reply);
 [[nodiscard]] bool is_usable_pattern(std::string_view pattern, Reply& reply);
 [[nodiscard]] std::string_view type_name(Shape shape) noexcept;

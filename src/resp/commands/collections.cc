@@ -31,9 +31,13 @@ void remove_members(Call& call, Shape shape) {
 }
 
 void scan_members(Call& call, Shape shape) {
-  const auto options = parse_scan_options(call.arguments.subspan(2), false, call.reply);
-  auto members = options ? call.collection(shape) : std::nullopt;
-  if (!options || !members) return;
+  if (!parse_cursor(call.arguments[2], call.reply)) return;
+  auto members = call.collection(shape);
+  if (!members) return;
+  // As Redis, it does not look at the options for a key that does not exist.
+  const auto options =
+      parse_scan_options(members->empty() ? Arguments() : call.arguments.subspan(3), false, call.reply);
+  if (!options) return;
   std::erase_if(*members, [&](const CollectionMember& member) {
     return !call.spend(member.name.size() * options->pattern.size()) || !matches_pattern(options->pattern, member.name);
   });

@@ -84,14 +84,16 @@ std::uint64_t cursor_at(std::string_view position) {
 }
 
 Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
-  const std::optional<ScanOptions> options = parse_scan_options(arguments.subspan(1), true, reply);
+  const std::optional<std::uint64_t> given = parse_cursor(arguments[1], reply);
+  if (!given) co_return;
+  const std::optional<ScanOptions> options = parse_scan_options(arguments.subspan(2), true, reply);
   if (!options) co_return;
   if (!session.may_somewhere(Right::read, "scan")) co_return reply.error(no_permission_for_key);
   Transactor& transactor = session.services.transactor;
   const Deadline deadline = session.deadline();
   std::optional<std::string> after;
-  if (options->cursor != 0) {
-    std::vector<DeclaredKey> key{{cursor_key(options->cursor), true}};
+  if (*given != 0) {
+    std::vector<DeclaredKey> key{{cursor_key(*given), true}};
     const Result<std::vector<Sighting>> seen = co_await look_at(transactor, std::move(key), deadline);
     if (!seen) co_return reply.error(store_error(seen.error()));
     if (!seen->front().live) co_return reply.error("ERR invalid cursor");

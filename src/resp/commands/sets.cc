@@ -46,9 +46,9 @@ void smove(Call& call) {
   if (!source || !target) return;
   const bool found = erase_members(*source, call.arguments.subspan(3)) > 0;
   if (found && call.arguments[1] != call.arguments[2]) {
-    merge_members(*target, {{call.arguments[3]}});
+    const bool is_new = merge_members(*target, {{call.arguments[3]}}) > 0;
     // The target first: it may become too large, and then nothing has changed.
-    if (!call.store(*target, Shape::set, 1) || !call.store(*source, Shape::set, 0)) return;
+    if ((is_new && !call.store(*target, Shape::set, 1)) || !call.store(*source, Shape::set, 0)) return;
   }
   call.reply.integer(found);
 }
