@@ -20,10 +20,17 @@ armazem_layer(resp
     planner.cc
     run.cc
     runner.cc
+    scripts/bit.cc
+    scripts/cjson_decode.cc
+    scripts/cjson_encode.cc
+    scripts/conversions.cc
     scripts/interpreter.cc
     scripts/library.cc
+    scripts/pattern.cc
     scripts/redis_api.cc
     scripts/script_store.cc
+    scripts/shebang.cc
+    scripts/string_search.cc
     session.cc
   USES armazem_service armazem_server armazem_monitoring Boost::headers
   PRIVATE_USES PkgConfig::ARMAZEM_LUA OpenSSL::Crypto)

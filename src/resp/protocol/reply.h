@@ -29,12 +29,15 @@ class Reply {
     out_.append(bytes).append("\r\n");
   }
   // For people: a verbatim string where the protocol has one.
-  void text(std::string_view lines) {
+  void text(std::string_view lines, std::string_view format = "txt") {
     if (!is_resp3()) return bulk(lines);
-    constexpr std::string_view format = "txt:";
-    numbered('=', static_cast<std::int64_t>(format.size() + lines.size()));
-    out_.append(format).append(lines).append("\r\n");
+    numbered('=', static_cast<std::int64_t>(format.size() + 1 + lines.size()));
+    out_.append(format).append(":").append(lines).append("\r\n");
   }
+  // Only scripts answer with these three.
+  void boolean(bool truth) { is_resp3() ? line('#', truth ? "t" : "f") : integer(truth); }
+  void decimal(std::string_view digits) { is_resp3() ? line(',', digits) : bulk(digits); }
+  void big_number(std::string_view digits) { is_resp3() ? line('(', digits) : bulk(digits); }
   void null() { out_.append(is_resp3() ? "_\r\n" : "$-1\r\n"); }
   void null_array() { out_.append(is_resp3() ? "_\r\n" : "*-1\r\n"); }
 

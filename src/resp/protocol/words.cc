@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cerrno>
+#include <charconv>
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
@@ -68,6 +69,21 @@ std::string decimal_text(long double number) {
   text.erase(text.find_last_not_of('0') + 1);
   if (text.ends_with('.')) text.pop_back();
   return text == "-0" ? "0" : text;
+}
+
+std::string double_text(double number) {
+  if (std::isnan(number)) return "nan";
+  const double size = std::fabs(number);
+  const bool needs_exponent = size > 0x1p62 || (size > 0 && size < 1e-6);
+  std::array<char, 32> digits{};
+  const auto format = needs_exponent ? std::chars_format::scientific : std::chars_format::fixed;
+  std::string text(digits.begin(), std::to_chars(digits.begin(), digits.end(), number, format).ptr);
+  if (const std::size_t at = text.find("e-0"); at != std::string::npos) text.erase(at + 2, 1);
+  return text;
+}
+
+std::string_view without_line_ends(std::string_view text) noexcept {
+  return text.substr(0, text.find_last_not_of("\r\n") + 1);
 }
 
 // Only the last star is ever tried again: what an earlier one could take, the last one can take as well.

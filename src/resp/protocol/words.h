@@ -26,6 +26,10 @@ namespace armazem::resp {
 // As INCRBYFLOAT reads and writes them.
 [[nodiscard]] std::optional<long double> parse_decimal(std::string_view text);
 [[nodiscard]] std::string decimal_text(long double number);
+// The fewest digits that read as this number again.
+[[nodiscard]] std::string double_text(double number);
+
+[[nodiscard]] std::string_view without_line_ends(std::string_view text) noexcept;
 
 // Patterns as in KEYS: * ? [a-c] [^a] and \x. Takes at most the product of both lengths in steps.
 [[nodiscard]] bool matches_pattern(std::string_view pattern, std::string_view text) noexcept;

@@ -7,6 +7,7 @@
 #include <new>
 
 #include "resp/scripts/lua_state.h"
+#include "resp/scripts/shebang.h"
 
 namespace armazem::resp {
 namespace {
@@ -48,25 +49,23 @@ void* allocate_for_lua(void* of_usage, void* block, std::size_t old_size, std::s
 void look_at_usage(lua_State* lua, lua_Debug* event) {
   ScriptUsage& usage = usage_of(lua);
   if (event->event == LUA_HOOKCOUNT) usage.instructions += instructions_between_looks;
-  if (usage.instructions > script_limits::instructions_max) usage.exceeded = instruction_limit;
-  const MonotonicTime now = MonotonicClock::now();
-  if (now >= usage.next_look_at_processor) {
-    usage.next_look_at_processor = now + processor_look_interval;
-    const std::chrono::nanoseconds used = processor_time();
-    if (!usage.processor_begin) usage.processor_begin = used - processor_look_interval;
-    if (used - *usage.processor_begin > script_limits::processor_time_max) usage.exceeded = time_limit;
-  }
-  check_limits(lua);
+  look_at_limits(lua);
 }
 
 int note_error_line(lua_State* lua) {
   lua_Debug frame{};
-  for (int level = 1; level <= 2 && lua_getstack(lua, level, &frame) != 0; ++level) {
+  for (int level = 1; level <= 3 && lua_getstack(lua, level, &frame) != 0; ++level) {
     if (lua_getinfo(lua, "l", &frame) == 0 || frame.currentline < 0) continue;
     usage_of(lua).error_line = frame.currentline;
     break;
   }
   return 1;
+}
+
+// Of the value at the top of the stack, which is no text.
+std::string_view name_of_other_error(lua_State* lua) {
+  if (!lua_isboolean(lua, -1)) return luaL_typename(lua, -1);
+  return lua_toboolean(lua, -1) != 0 ? "true" : "false";
 }
 
 class Interpreter {
@@ -134,6 +133,9 @@ class Interpreter {
 
   // Or returns the error.
   std::optional<std::string> push_function(lua_State* lua, const Script& script) {
+    const Shebang shebang = read_shebang(script.source);
+    if (!shebang.error.empty()) return shebang.error;
+    usage_.forbids_writes = shebang.forbids_writes;
     if (const auto known = functions_.find(script.sha); known != functions_.end()) {
       lua_rawgeti(lua, LUA_REGISTRYINDEX, known->second);
       return std::nullopt;
@@ -142,7 +144,7 @@ class Interpreter {
     if (script.source.starts_with(LUA_SIGNATURE[0])) return error + "bytecode is not accepted";
     // This version's parser does not protect the name of a chunk from the collector (CVE-2025-49844).
     lua_gc(lua, LUA_GCSTOP, 0);
-    const int failed = luaL_loadbuffer(lua, script.source.data(), script.source.size(), "@user_script");
+    const int failed = luaL_loadbuffer(lua, shebang.code.data(), shebang.code.size(), "@user_script");
     lua_gc(lua, LUA_GCRESTART, 0);
     if (failed != 0) return error + std::string(lua_text(lua, -1));
     lua_rawgeti(lua, LUA_REGISTRYINDEX, globals_);
@@ -176,7 +178,7 @@ class Interpreter {
     if (!usage_.exceeded.empty()) return;
     if (failed == 0) return reply_with_value(lua, call);
     const bool has_code = lua_istable(lua, -1) && push_member(lua, -1, "err") == LUA_TSTRING;
-    const std::string_view message = lua_isstring(lua, -1) != 0 ? lua_text(lua, -1) : "unknown error";
+    const std::string_view message = lua_isstring(lua, -1) != 0 ? lua_text(lua, -1) : name_of_other_error(lua);
     call.reply.error((has_code ? "" : "ERR ") + std::string(message) + " script: " + script.sha +
                      ", on @user_script:" + std::to_string(usage_.error_line) + ".");
   }
@@ -213,6 +215,19 @@ void check_limits(lua_State* lua) {
   if (usage_of(lua).exceeded.empty()) return;
   lua_pushnil(lua);
   lua_error(lua);
+}
+
+void look_at_limits(lua_State* lua) {
+  ScriptUsage& usage = usage_of(lua);
+  if (usage.instructions > script_limits::instructions_max) usage.exceeded = instruction_limit;
+  const MonotonicTime now = MonotonicClock::now();
+  if (now >= usage.next_look_at_processor) {
+    usage.next_look_at_processor = now + processor_look_interval;
+    const std::chrono::nanoseconds used = processor_time();
+    if (!usage.processor_begin) usage.processor_begin = used - processor_look_interval;
+    if (used - *usage.processor_begin > script_limits::processor_time_max) usage.exceeded = time_limit;
+  }
+  check_limits(lua);
 }
 
 std::optional<std::string> compile_error(std::string_view owner, const Script& script) {

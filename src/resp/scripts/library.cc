@@ -2,9 +2,10 @@
 // collector, and nothing that can run long without a look at the limits.
 #include <algorithm>
 #include <cmath>
-#include <cstring>
+#include <cstdint>
 #include <initializer_list>
 #include <limits>
+#include <memory>
 #include <random>
 
 #include "resp/scripts/lua_state.h"
@@ -12,12 +13,26 @@
 namespace armazem::resp {
 namespace {
 
-// Calls the function that this one stands in for, its upvalue.
-int call_original(lua_State* lua) {
-  lua_pushvalue(lua, lua_upvalueindex(1));
-  lua_insert(lua, 1);
-  lua_call(lua, lua_gettop(lua) - 1, LUA_MULTRET);
-  return lua_gettop(lua);
+// Goes on as the function that this one stands in for, its upvalue. That has no upvalues of its own.
+int call_original(lua_State* lua) { return lua_tocfunction(lua, lua_upvalueindex(1))(lua); }
+
+int refuse_change(lua_State* lua) { return luaL_error(lua, "Attempt to modify a readonly table"); }
+
+// For functions that write to their first argument without asking its metatable.
+int unless_read_only(lua_State* lua) {
+  if (luaL_getmetafield(lua, 1, "__newindex") == 0) return call_original(lua);
+  const bool is_read_only = lua_tocfunction(lua, -1) == refuse_change;
+  lua_pop(lua, 1);
+  if (!is_read_only) return call_original(lua);
+  lua_pushliteral(lua, "Attempt to modify a readonly table");
+  return lua_error(lua);
+}
+
+// That of strings would outlast the script.
+int guarded_getmetatable(lua_State* lua) {
+  if (lua_type(lua, 1) != LUA_TSTRING) return call_original(lua);
+  lua_pushboolean(lua, 0);
+  return 1;
 }
 
 // As in Redis, the error of a command becomes its text.
@@ -27,6 +42,24 @@ int guarded_pcall(lua_State* lua) {
   check_limits(lua);
   if (!succeeded && lua_istable(lua, 1)) {
     push_member(lua, 1, "err") == LUA_TSTRING ? lua_remove(lua, 1) : lua_pop(lua, 1);
+  }
+  lua_pushboolean(lua, succeeded ? 1 : 0);
+  lua_insert(lua, 1);
+  return lua_gettop(lua);
+}
+
+// The handler runs after the call has ended. Within the error of a limit, Lua would run it without looking at limits.
+int guarded_xpcall(lua_State* lua) {
+  luaL_checkany(lua, 2);
+  lua_settop(lua, 2);
+  lua_insert(lua, 1);
+  const bool succeeded = lua_pcall(lua, 0, LUA_MULTRET, 0) == 0;
+  check_limits(lua);
+  if (succeeded) {
+    lua_remove(lua, 1);
+  } else {
+    lua_pcall(lua, 1, 1, 0);
+    check_limits(lua);
   }
   lua_pushboolean(lua, succeeded ? 1 : 0);
   lua_insert(lua, 1);
@@ -44,7 +77,7 @@ int guarded_rep(lua_State* lua) {
 // It moves every element from its position on, also those that a negative one would have.
 int guarded_insert(lua_State* lua) {
   if (lua_gettop(lua) == 3) luaL_argcheck(lua, luaL_checkint(lua, 2) >= 1, 2, "position out of bounds");
-  return call_original(lua);
+  return unless_read_only(lua);
 }
 
 // This version counts the elements of a huge range wrongly (CVE-2025-46817).
@@ -72,37 +105,25 @@ int guarded_sort(lua_State* lua) {
   return call_original(lua);
 }
 
-int no_patterns(lua_State* lua) {
-  return luaL_error(lua, "string patterns are not supported, because nothing bounds their time");
+// Lua's own has one state for the whole process, which one client's script could set for another's. This is in the
+// interpreter's registry.
+constexpr const char* generator_name = "generator";
+
+std::minstd_rand& generator_of(lua_State* lua) {
+  lua_getfield(lua, LUA_REGISTRYINDEX, generator_name);
+  auto* const generator = static_cast<std::minstd_rand*>(lua_touserdata(lua, -1));
+  lua_pop(lua, 1);
+  return *generator;
 }
 
-int plain_find(lua_State* lua) {
-  luaL_checkstring(lua, 1);
-  luaL_checkstring(lua, 2);
-  const std::string_view text = lua_text(lua, 1);
-  const std::string_view wanted = lua_text(lua, 2);
-  if (lua_toboolean(lua, 4) == 0 && wanted.find_first_of("^$*+?.([%-") != std::string_view::npos) {
-    return no_patterns(lua);
-  }
-  const auto size = static_cast<lua_Integer>(text.size());
-  const lua_Integer given = luaL_optinteger(lua, 3, 1);
-  const std::string_view rest =
-      text.substr(static_cast<std::size_t>(std::clamp<lua_Integer>(given < 0 ? given + size : given - 1, 0, size)));
-  // In linear time, unlike Lua's own.
-  const auto* const found = static_cast<const char*>(memmem(rest.data(), rest.size(), wanted.data(), wanted.size()));
-  if (found == nullptr) {
-    lua_pushnil(lua);
-    return 1;
-  }
-  lua_pushinteger(lua, found - text.data() + 1);
-  lua_pushinteger(lua, found - text.data() + static_cast<lua_Integer>(wanted.size()));
-  return 2;
+int own_randomseed(lua_State* lua) {
+  std::seed_seq mixed{static_cast<std::uint32_t>(luaL_checkinteger(lua, 1))};
+  generator_of(lua).seed(mixed);
+  return 0;
 }
 
-// Lua's own has one state for the whole process, which one client's script could set for another's.
 int own_random(lua_State* lua) {
-  thread_local std::mt19937_64 generator{std::random_device{}()};
-  const double fraction = std::uniform_real_distribution<double>()(generator);
+  const double fraction = std::uniform_real_distribution<double>()(generator_of(lua));
   if (lua_gettop(lua) == 0) {
     lua_pushnumber(lua, fraction);
     return 1;
@@ -113,8 +134,6 @@ int own_random(lua_State* lua) {
   lua_pushnumber(lua, first + std::floor(fraction * (last - first + 1)));
   return 1;
 }
-
-int refuse_change(lua_State* lua) { return luaL_error(lua, "Attempt to modify a readonly table"); }
 
 int refuse_unknown_global(lua_State* lua) {
   const char* const name = lua_isstring(lua, 2) != 0 ? lua_tostring(lua, 2) : "?";
@@ -153,6 +172,16 @@ void push_library(lua_State* lua, lua_CFunction open, std::initializer_list<cons
   lua_remove(lua, -2);
 }
 
+void push_cjson_table(lua_State* lua) {
+  lua_newtable(lua);
+  lua_pushcfunction(lua, cjson_encode);
+  lua_setfield(lua, -2, "encode");
+  lua_pushcfunction(lua, cjson_decode);
+  lua_setfield(lua, -2, "decode");
+  lua_pushlightuserdata(lua, nullptr);
+  lua_setfield(lua, -2, "null");
+}
+
 // Takes the table from the top of the stack, and gives the one below it a view of it.
 void add_library(lua_State* lua, const char* name) {
   push_read_only_view(lua);
@@ -166,14 +195,18 @@ void push_globals(lua_State* lua) {
   push_library(lua, luaopen_base,
                {"_VERSION", "assert", "error", "ipairs", "next", "pairs", "rawequal", "rawget", "select",
                 "setmetatable", "tonumber", "tostring", "type"},
-               {{"pcall", guarded_pcall}, {"unpack", guarded_unpack}});
+               {{"getmetatable", guarded_getmetatable},
+                {"pcall", guarded_pcall},
+                {"rawset", unless_read_only},
+                {"unpack", guarded_unpack},
+                {"xpcall", guarded_xpcall}});
 
   push_library(lua, luaopen_string, {"byte", "char", "format", "len", "lower", "reverse", "sub", "upper"},
                {{"rep", guarded_rep},
-                {"find", plain_find},
-                {"gmatch", no_patterns},
-                {"gsub", no_patterns},
-                {"match", no_patterns}});
+                {"find", string_find},
+                {"gmatch", string_gmatch},
+                {"gsub", string_gsub},
+                {"match", string_match}});
   lua_pushliteral(lua, "");  // the methods of strings
   lua_getmetatable(lua, -1);
   lua_pushvalue(lua, -3);
@@ -186,10 +219,19 @@ void push_globals(lua_State* lua) {
   add_library(lua, "table");
 
   push_library(lua, luaopen_math, {"abs",   "acos", "asin",  "atan", "atan2", "ceil", "cos",   "cosh", "deg", "exp",
-                                   "floor", "fmod", "frexp", "huge", "ldexp", "log",  "log10", "max",  "min", "modf",
-                                   "pi",    "pow",  "rad",   "sin",  "sinh",  "sqrt", "tan",   "tanh"},
-               {{"random", own_random}});
+                                   "floor", "fmod", "frexp", "huge", "ldexp", "log",  "log10", "max",  "min", "mod",
+                                   "modf",  "pi",   "pow",   "rad",  "sin",   "sinh", "sqrt",  "tan",  "tanh"},
+               {{"random", own_random}, {"randomseed", own_randomseed}});
   add_library(lua, "math");
+  std::construct_at(static_cast<std::minstd_rand*>(lua_newuserdata(lua, sizeof(std::minstd_rand))),
+                    std::random_device()());
+  lua_setfield(lua, LUA_REGISTRYINDEX, generator_name);
+
+  push_bit_table(lua);
+  add_library(lua, "bit");
+
+  push_cjson_table(lua);
+  add_library(lua, "cjson");
 
   push_redis_table(lua);
   add_library(lua, "redis");
@@ -199,6 +241,8 @@ void push_globals(lua_State* lua) {
   lua_setfield(lua, -2, "__index");
   lua_setmetatable(lua, -2);
   push_read_only_view(lua);
+  lua_pushvalue(lua, -1);
+  lua_setfield(lua, -3, "_G");
 }
 
 }  // namespace armazem::resp

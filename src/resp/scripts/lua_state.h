@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdlib>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -26,19 +27,39 @@ struct ScriptUsage {
   std::optional<std::chrono::nanoseconds> processor_begin;
   std::string_view exceeded;  // the limit
   int error_line = 0;
+  Dialect dialect = Dialect::resp2;  // of the answers that the script gets; it may choose
+  bool forbids_writes = false;  // by its first line
 };
 
 [[nodiscard]] ScriptUsage& usage_of(lua_State* lua) noexcept;
 // Raises an error if a limit is exceeded. No `pcall` catches it.
 void check_limits(lua_State* lua);
+// The same, after a look at the instructions and the time that the script has used.
+void look_at_limits(lua_State* lua);
+
+// With the line of the script in front.
+[[noreturn]] inline void raise_error(lua_State* lua, const std::string& message) {
+  luaL_error(lua, "%s", message.c_str());
+  std::abort();  // Lua does not declare that it never returns
+}
 
 [[nodiscard]] inline std::string_view lua_text(lua_State* lua, int index) {
   std::size_t size = 0;
   const char* const bytes = lua_tolstring(lua, index, &size);
   return {bytes, size};
 }
+[[nodiscard]] inline std::string_view text_argument(lua_State* lua, int index) {
+  luaL_checkstring(lua, index);
+  return lua_text(lua, index);
+}
 inline void push_text(lua_State* lua, std::string_view text) {
   lua_pushlstring(lua, text.empty() ? "" : text.data(), text.size());
+}
+// Such as {err = text}.
+inline void push_table_of(lua_State* lua, const char* name, std::string_view text) {
+  lua_createtable(lua, 0, 1);
+  push_text(lua, text);
+  lua_setfield(lua, -2, name);
 }
 // Pushes the member of that name, without metamethods, and returns its type.
 inline int push_member(lua_State* lua, int table, const char* name) {
@@ -57,7 +78,33 @@ void push_globals(lua_State* lua);
 
 // Pushes the table `redis`.
 void push_redis_table(lua_State* lua);
+
+// ---- conversions.cc
+
+// Takes one answer, as our own commands write it, from `rest`.
+void push_answer(lua_State* lua, std::string_view& rest);
 // Answers with the value at the top of the stack, and pops it.
 void reply_with_value(lua_State* lua, Call& call);
+
+// ---- string_search.cc
+
+int string_find(lua_State* lua);
+int string_match(lua_State* lua);
+int string_gmatch(lua_State* lua);
+int string_gsub(lua_State* lua);
+
+// ---- cjson_encode.cc and cjson_decode.cc
+
+inline constexpr int cjson_depth_max = 1'000;
+inline constexpr std::size_t cjson_value_steps = 8;  // a value counts as that many instructions
+inline constexpr std::string_view json_escaped_characters = "\"\\/\b\f\n\r\t";
+inline constexpr std::string_view json_escape_letters = "\"\\/bfnrt";  // in the same order
+
+int cjson_encode(lua_State* lua);
+int cjson_decode(lua_State* lua);
+
+// ---- bit.cc
+
+void push_bit_table(lua_State* lua);
 
 }  // namespace armazem::resp

@@ -1,70 +1,37 @@
-// The table `redis` of scripts, and how answers become Lua values and back.
+// The table `redis` of scripts.
 #include <algorithm>
 #include <array>
-#include <charconv>
-#include <cmath>
 #include <utility>
 
-#include "core/counter_text.h"
 #include "resp/commands/command.h"
 #include "resp/permissions.h"
+#include "resp/protocol/words.h"
 #include "resp/scripts/lua_state.h"
 #include "resp/scripts/script.h"
+#include "resp/services.h"
 
 namespace armazem::resp {
 namespace {
-
-constexpr int answer_depth_max = 64;
-constexpr std::size_t value_work = 64;
-
-void push_table_of(lua_State* lua, const char* name, std::string_view text) {
-  lua_createtable(lua, 0, 1);
-  push_text(lua, text);
-  lua_setfield(lua, -2, name);
-}
-
-// ---- from a command's answer to Lua
-
-// Takes one answer in RESP2, as our own commands write it, from `rest`.
-void push_answer(lua_State* lua, std::string_view& rest) {
-  const char type = rest.front();
-  const std::string_view line = rest.substr(1, rest.find('\r') - 1);
-  rest.remove_prefix(line.size() + 3);
-  if (type == '+' || type == '-') return push_table_of(lua, type == '+' ? "ok" : "err", line);
-  const std::int64_t number = parse_counter(line).value_or(0);
-  if (type == ':') return lua_pushnumber(lua, static_cast<lua_Number>(number));
-  if (number < 0) return lua_pushboolean(lua, 0);
-  if (type == '$') {
-    push_text(lua, rest.substr(0, static_cast<std::size_t>(number)));
-    return rest.remove_prefix(static_cast<std::size_t>(number) + 2);
-  }
-  lua_createtable(lua, static_cast<int>(number), 0);
-  for (int i = 1; i <= number; ++i) {
-    push_answer(lua, rest);
-    lua_rawseti(lua, -2, i);
-  }
-}
 
 // ---- redis.call
 
 // Replaces a number on the stack by its text: Lua's own has only 14 digits.
 void write_out_number(lua_State* lua, int index) {
-  std::array<char, 32> digits{};
-  const auto written =
-      std::to_chars(digits.begin(), digits.end(), lua_tonumber(lua, index), std::chars_format::general, 17);
-  push_text(lua, {digits.begin(), written.ptr});
+  push_text(lua, double_text(lua_tonumber(lua, index)));
   lua_replace(lua, index);
 }
 
 // The error, if the script may not run this command. `keys` gets their indexes in the view.
-std::optional<std::string> admit_command(const Call& script, const Command* command, Arguments arguments,
+std::optional<std::string> admit_command(const ScriptUsage& usage, const Command* command, Arguments arguments,
                                          boost::container::small_vector<std::size_t, 2>& keys) {
+  const Call& script = *usage.call;
   if (command == nullptr) return "ERR Unknown Redis command called from script";
   if (!command->takes(arguments.size())) return "ERR Wrong number of args calling Redis command from script";
   const char* const not_allowed = "ERR This Redis command is not allowed from script";
   if (command->on_data == nullptr || command->runs_script()) return not_allowed;
-  if (command->writes() && script.script->read_only)
+  if (command->writes() && (script.script->read_only || usage.forbids_writes)) {
     return "ERR Write commands are not allowed from read-only scripts.";
+  }
   const Arguments declared = script.arguments.subspan(3, script.key_count());
   for (const KeyUse& use : command->key_uses(arguments)) {
     if (use.database) return not_allowed;
@@ -97,7 +64,7 @@ void run_command(lua_State* lua, Reply& reply) {
   const Arguments arguments(texts.data(), texts.size());
   const Command* const command = find_command(arguments.front());
   boost::container::small_vector<std::size_t, 2> keys;
-  if (const auto error = admit_command(script, command, arguments, keys)) return reply.error(*error);
+  if (const auto error = admit_command(usage, command, arguments, keys)) return reply.error(*error);
 
   Allowance allowance = script.allowance;
   allowance.answer_bytes_max = script_limits::memory_bytes_max;
@@ -114,7 +81,7 @@ void run_command(lua_State* lua, Reply& reply) {
 template <bool raises>
 int call_command(lua_State* lua) {
   std::string answer;
-  Reply reply(answer, Dialect::resp2);
+  Reply reply(answer, usage_of(lua).dialect);
   run_command(lua, reply);
   std::string_view rest = answer;
   push_answer(lua, rest);
@@ -123,22 +90,60 @@ int call_command(lua_State* lua) {
 
 // ---- the other functions
 
+// As an error of a command: without the line of the script in front.
+int raise_redis_error(lua_State* lua, std::string_view error) {
+  push_table_of(lua, "err", error);
+  return lua_error(lua);
+}
+
+// Otherwise it pushes the error.
+bool has_one_text(lua_State* lua) {
+  if (lua_gettop(lua) == 1 && lua_type(lua, 1) == LUA_TSTRING) return true;
+  push_table_of(lua, "err", "ERR wrong number or type of arguments");
+  return false;
+}
+
 int error_reply(lua_State* lua) {
-  std::string text = luaL_checkstring(lua, 1);
+  if (!has_one_text(lua)) return 1;
+  std::string text(without_line_ends(lua_text(lua, 1)));
   if (text.starts_with('-')) text.erase(0, 1);
   push_table_of(lua, "err", text.find(' ') == std::string::npos ? "ERR " + text : text);
   return 1;
 }
 
 int status_reply(lua_State* lua) {
-  push_table_of(lua, "ok", luaL_checkstring(lua, 1));
+  if (has_one_text(lua)) push_table_of(lua, "ok", lua_text(lua, 1));
   return 1;
 }
 
 int sha1hex(lua_State* lua) {
-  luaL_checkstring(lua, 1);
+  if (lua_gettop(lua) != 1) return raise_redis_error(lua, "ERR wrong number of arguments");
   push_text(lua, sha1_text(lua_text(lua, 1)));
   return 1;
+}
+
+int setresp(lua_State* lua) {
+  if (lua_gettop(lua) != 1) return raise_redis_error(lua, "ERR redis.setresp() requires one argument.");
+  const lua_Integer version = lua_tointeger(lua, 1);
+  if (version != 2 && version != 3) return raise_redis_error(lua, "ERR RESP version must be 2 or 3.");
+  usage_of(lua).dialect = static_cast<Dialect>(version);
+  return 0;
+}
+
+constexpr int log_warning = 3;
+
+// It writes nothing: the message may hold values, and the log never does.
+int log_nothing(lua_State* lua) {
+  if (lua_gettop(lua) < 2) return raise_redis_error(lua, "ERR redis.log() requires two arguments or more.");
+  if (lua_isnumber(lua, 1) == 0) return raise_redis_error(lua, "ERR First argument must be a number (log level).");
+  const lua_Integer level = lua_tointeger(lua, 1);
+  return level >= 0 && level <= log_warning ? 0 : raise_redis_error(lua, "ERR Invalid debug level.");
+}
+
+// Every write is durable, whatever a script would be content with.
+int set_repl(lua_State* lua) {
+  if (lua_gettop(lua) != 1) return raise_redis_error(lua, "ERR redis.set_repl() requires one argument.");
+  return 0;
 }
 
 // Scripts for Redis before 5 ask for it. Only effects are ever stored here.
@@ -147,59 +152,41 @@ int replicate_commands(lua_State* lua) {
   return 1;
 }
 
-// ---- from Lua to the script's answer
-
-void reply_with_value(lua_State* lua, Call& call, int depth);
-
-void reply_with_table(lua_State* lua, Call& call, int depth) {
-  const int table = lua_gettop(lua);
-  if (push_member(lua, table, "err") == LUA_TSTRING) return call.reply.error(lua_text(lua, -1));
-  if (push_member(lua, table, "ok") == LUA_TSTRING) return call.reply.status(lua_text(lua, -1));
-  lua_settop(lua, table);
-  int size = 0;  // up to the first nil
-  for (lua_rawgeti(lua, table, 1); !lua_isnil(lua, -1); lua_rawgeti(lua, table, ++size + 1)) lua_pop(lua, 1);
-  call.reply.array(static_cast<std::size_t>(size));
-  for (int i = 1; i <= size && call.spend(value_work); ++i) {
-    lua_rawgeti(lua, table, i);
-    reply_with_value(lua, call, depth + 1);
-  }
-  call.allowance.work += static_cast<std::size_t>(size);
-}
-
-void reply_with_value(lua_State* lua, Call& call, int depth) {
-  constexpr int stack_needed = 4;
-  constexpr lua_Number integer_end = 0x1p63;
-  const int below = lua_gettop(lua) - 1;
-  const int type = lua_type(lua, -1);
-  if (depth > answer_depth_max || lua_checkstack(lua, stack_needed) == 0) {
-    call.reply.error("ERR reached lua stack limit");
-  } else if (type == LUA_TSTRING) {
-    call.reply.bulk(lua_text(lua, -1));
-  } else if (type == LUA_TNUMBER) {
-    const lua_Number number = lua_tonumber(lua, -1);
-    call.reply.integer(static_cast<std::int64_t>(std::fabs(number) < integer_end ? number : -integer_end));
-  } else if (type == LUA_TTABLE) {
-    reply_with_table(lua, call, depth);
-  } else {
-    type == LUA_TBOOLEAN&& lua_toboolean(lua, -1) != 0 ? call.reply.integer(1) : call.reply.null();
-  }
-  lua_settop(lua, below);
-}
-
 }  // namespace
 
 void push_redis_table(lua_State* lua) {
-  constexpr std::array<luaL_Reg, 7> functions{{{"call", call_command<true>},
-                                               {"pcall", call_command<false>},
-                                               {"error_reply", error_reply},
-                                               {"status_reply", status_reply},
-                                               {"sha1hex", sha1hex},
-                                               {"replicate_commands", replicate_commands},
-                                               {nullptr, nullptr}}};
+  constexpr auto functions = std::to_array<luaL_Reg>({
+      {"call", call_command<true>},
+      {"error_reply", error_reply},
+      {"log", log_nothing},
+      {"pcall", call_command<false>},
+      {"replicate_commands", replicate_commands},
+      {"set_repl", set_repl},
+      {"setresp", setresp},
+      {"sha1hex", sha1hex},
+      {"status_reply", status_reply},
+      {nullptr, nullptr},
+  });
+  constexpr auto numbers = std::to_array<std::pair<const char*, int>>({
+      {"LOG_DEBUG", 0},
+      {"LOG_VERBOSE", 1},
+      {"LOG_NOTICE", 2},
+      {"LOG_WARNING", log_warning},
+      {"REPL_NONE", 0},
+      {"REPL_AOF", 1},
+      {"REPL_REPLICA", 2},
+      {"REPL_SLAVE", 2},
+      {"REPL_ALL", 3},
+      {"REDIS_VERSION_NUM", redis_version_number},
+  });
   lua_newtable(lua);
   luaL_register(lua, nullptr, functions.data());
+  for (const auto& [name, number] : numbers) {
+    lua_pushinteger(lua, number);
+    lua_setfield(lua, -2, name);
+  }
+  push_text(lua, redis_version);
+  lua_setfield(lua, -2, "REDIS_VERSION");
 }
-
-void reply_with_value(lua_State* lua, Call& call) { reply_with_value(lua, call, 0); }
 
 }  // namespace armazem::resp
