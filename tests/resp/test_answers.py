@@ -1,0 +1,73 @@
+"""Answers that test_differential.py cannot judge, because they are random or differ on purpose (docs/redis.md)."""
+
+import pytest
+
+from support.resp import Error
+
+MEMBERS = [b"a", b"b", b"c", b"d"]
+END_OF_9999_MS = 253_402_300_799_999
+
+
+@pytest.mark.parametrize("command", ["SRANDMEMBER", "HRANDFIELD"])
+def test_every_member_is_picked_and_no_other(redis, key, command):
+    redis(*(["SADD", key, *MEMBERS] if command == "SRANDMEMBER" else ["HSET", key, *sorted(MEMBERS * 2)]))
+    assert set(redis.pipeline([[command, key]] * 200)) == set(MEMBERS)
+    assert set(redis(command, key, -200)) == set(MEMBERS)
+    for picked in redis.pipeline([[command, key, 3]] * 20):
+        assert len(set(picked) & set(MEMBERS)) == len(picked) == 3
+
+
+def test_spop_removes_what_it_answers(redis, key):
+    redis("SADD", key, *MEMBERS)
+    popped = [redis("SPOP", key), *redis("SPOP", key, 2)]
+    assert sorted(popped + redis("SMEMBERS", key)) == MEMBERS
+
+
+def test_repetitions_have_a_limit(redis, key):
+    redis("HSET", key, "a", 1)
+    assert len(redis("HRANDFIELD", key, -100_000)) == 100_000
+    for count in (-100_001, -9223372036854775807):
+        assert "may be 100000" in redis("HRANDFIELD", key, count).text
+
+
+def test_members_come_in_byte_order_and_in_one_page(redis, key):
+    members = [b"%d" % number for number in range(2000)]
+    redis("SADD", key, *members)
+    assert redis("SSCAN", key, 0, "COUNT", 10) == [b"0", sorted(members)]
+
+
+def test_scan_gives_each_key_once_also_through_another_connection(server, connect_redis, key):
+    names = sorted(f"{key}:{number}".encode() for number in range(2500))
+    assert connect_redis(server)("MSET", *(word for name in names for word in (name, 1))) == "OK"
+    cursor, pages = 0, []
+    while cursor != b"0":
+        cursor, page = connect_redis(server)("SCAN", cursor, "MATCH", f"{key}:*", "COUNT", 5000)
+        pages.append(page)
+    assert [len(page) for page in pages] == [1000, 1000, 500]
+    assert [name for page in pages for name in page] == names
+
+
+def test_dbsize_counts_the_live_keys_of_its_database(start_server, connect_redis):
+    redis = connect_redis(start_server("--redis-port", "0"))
+    redis.pipeline([["MSET", "a", 1, "b", 1, "c", 1], ["DEL", "a"], ["MOVE", "b", 1], ["SET", "d", 1, "PXAT", 1]])
+    assert redis.pipeline([["DBSIZE"], ["SELECT", 1], ["SADD", "s", 1, 2], ["DBSIZE"]]) == [1, "OK", 2, 2]
+
+
+def test_a_key_can_expire_up_to_the_year_9999(redis, key):
+    assert redis("SET", key, 1, "PXAT", END_OF_9999_MS) == "OK"
+    assert redis("PEXPIREAT", key, END_OF_9999_MS + 1) == Error("ERR invalid expire time in 'pexpireat' command")
+    assert redis("PEXPIRETIME", key) == END_OF_9999_MS
+
+
+def test_a_collection_over_the_value_limit_is_refused_and_nothing_changes(redis, key):
+    first, second, source = b"a" * 600_000, b"b" * 600_000, f"{key}:source"
+    assert redis.pipeline([["SADD", key, first], ["SADD", source, second]]) == [1, 1]
+    for command in (["SADD", key, "c", second], ["SMOVE", source, key, second], ["SUNIONSTORE", key, key, source]):
+        assert "--value-max" in redis(*command).text
+    assert redis.pipeline([["SMEMBERS", key], ["SMEMBERS", source]]) == [[first], [second]]
+
+
+def test_smove_does_not_touch_a_target_that_has_the_member(redis, key):
+    source = f"{key}:source"
+    redis.pipeline([["SADD", key, "a"], ["SADD", source, "a"], ["WATCH", key], ["SMOVE", source, key, "a"]])
+    assert redis.pipeline([["MULTI"], ["EXISTS", source], ["EXEC"]]) == ["OK", "QUEUED", [0]]

@@ -1,0 +1,137 @@
+"""When two answers to a Redis command count as the same, and the list of the differences that are intended."""
+
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from support.random_commands import SECONDS_APART
+from support.random_scripts import command_inside
+from support.resp import Error, Typed
+
+UNORDERED = {"keys", "hkeys", "hvals", "smembers", "sinter", "sunion", "sdiff", "spop", "srandmember", "hrandfield"}
+AT_RANDOM = {"spop", "srandmember", "hrandfield"}
+MILLISECONDS_OF_UNIT = {"ttl": 1000, "pttl": 1, "expiretime": 1000, "pexpiretime": 1}
+YEAR_2099_MS = 4_070_908_800_000  # later times were given as such, and do not depend on a clock
+
+
+@dataclass(frozen=True)
+class Exchange:
+    command: list
+    ours: object
+    theirs: object
+    version: tuple[int, int]  # of the other server
+
+    @property
+    def words(self):
+        return command_inside(self.command)
+
+    @property
+    def name(self):
+        return self.words[0].lower()
+
+    def we_say(self, text):
+        return isinstance(self.ours, Error) and re.search(text, self.ours.text) is not None
+
+    def both_refuse(self):
+        return isinstance(self.ours, Error) and isinstance(self.theirs, Error)
+
+
+def in_order(answer, group=1):
+    if isinstance(answer, Typed) and isinstance(answer.value, list):
+        return Typed(answer.kind, in_order(answer.value))
+    if not isinstance(answer, list):
+        return answer
+    return sorted((answer[at : at + group] for at in range(0, len(answer), group)), key=repr)
+
+
+def shape_of(answer):
+    if isinstance(answer, Typed):
+        return Typed(answer.kind, shape_of(answer.value))
+    if isinstance(answer, list):
+        return [shape_of(item) for item in answer]
+    return b"" if isinstance(answer, bytes) else answer
+
+
+def without_order(name, answer):
+    if name in ("scan", "sscan", "hscan") and isinstance(answer, list):
+        return [answer[0], in_order(answer[1], 2 if name == "hscan" else 1)]
+    if name == "hgetall":
+        return in_order(answer, 2)
+    return in_order(answer) if name in UNORDERED else answer
+
+
+def is_same(exchange):
+    """But for what Redis does not promise: the order of members, and the time between two servers' answers."""
+    name, ours, theirs = exchange.name, exchange.ours, exchange.theirs
+    unit = MILLISECONDS_OF_UNIT.get(name)
+    if unit and all(isinstance(time, int) and 0 < time * unit < YEAR_2099_MS for time in (ours, theirs)):
+        return abs(ours - theirs) * unit < SECONDS_APART * 1000 / 4
+    return repr(without_order(name, ours)) == repr(without_order(name, theirs))
+
+
+@dataclass(frozen=True)
+class Difference:
+    what: str
+    applies: Callable[[Exchange], bool]
+    changes_data: bool = False  # afterwards the two servers may hold different data
+
+
+def picks_others(exchange):
+    return exchange.name in AT_RANDOM and shape_of(exchange.ours) == shape_of(exchange.theirs)
+
+
+def has_other_pages(exchange):
+    return exchange.name == "scan" and isinstance(exchange.theirs, list) and exchange.theirs[0] != b"0"
+
+
+def has_other_wording(exchange):
+    return exchange.both_refuse() and exchange.ours.text.split()[:1] == exchange.theirs.text.split()[:1]
+
+
+# docs/redis.md tells users of each.
+INTENDED = [
+    Difference("SPOP picks at random", lambda it: it.name == "spop" and picks_others(it), changes_data=True),
+    Difference("members are picked at random", picks_others),
+    Difference(
+        "DBSIZE counts no key that has expired",
+        lambda it: it.name == "dbsize" and isinstance(it.ours, int) and it.ours < it.theirs,
+    ),
+    Difference("SCAN has its own pages", has_other_pages),
+    Difference(
+        "a cursor is a number that the server gave",
+        lambda it: it.we_say("^ERR invalid cursor") and it.words[1 if it.name == "scan" else 2] != "0",
+    ),
+    Difference(
+        "SSCAN and HSCAN give all members, whatever the cursor",
+        lambda it: it.name in ("sscan", "hscan") and it.words[2] != "0" and isinstance(it.ours, list),
+    ),
+    Difference(
+        "in MULTI, the arguments of a subcommand are checked when it runs",
+        lambda it: it.name == "client" and it.ours == "QUEUED" and isinstance(it.theirs, Error),
+        changes_data=True,
+    ),
+    Difference(
+        "keys expire up to the year 9999",
+        lambda it: it.we_say("^ERR invalid expire time") and "9223372036854775807" in it.words,
+        changes_data=True,
+    ),
+    Difference("values have a limit of their own", lambda it: it.both_refuse() and it.we_say("--value-max")),
+    Difference("repetitions have a limit", lambda it: it.both_refuse() and it.we_say("a count with repetitions")),
+    Difference(
+        "some commands are not allowed in MULTI",
+        lambda it: (
+            it.we_say("^ERR Command not allowed inside a transaction")
+            and it.name in ("scan", "keys", "dbsize", "flushdb", "script", "select")
+        ),
+        changes_data=True,
+    ),
+]
+
+# Where the other server is not Redis 7.2.
+OF_OTHER_VERSIONS = [
+    Difference("later versions word errors differently", lambda it: it.version > (7, 2) and has_other_wording(it)),
+]
+
+
+def explanation(exchange):
+    return next((known for known in INTENDED + OF_OTHER_VERSIONS if known.applies(exchange)), None)
