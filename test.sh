@@ -31,7 +31,7 @@ resp, web, cli, clients, scripts and compatibility, a few rounds of kill -9, and
   hygiene       clang-tidy over src/, names that a unity build would mix up, strings that keep their memory
   simulation    our code with simulated servers, time and crashes, and planted bugs that it must find.
                 --seeds N (default 100000)
-  cluster       the servers of a cluster, and the HTTP contract through NGINX
+  cluster       the servers of a cluster, the HTTP contract through NGINX, and the Redis protocol through HAProxy
   applications  clients and libraries for Redis, unchanged, on a single server and on a cluster
   failover      a cluster under load loses a tier or a node, or is restarted
   current       contract tests, HTTP contract and the loss of each tier on RabbitMQ 4, Valkey and PostgreSQL 18
@@ -99,7 +99,7 @@ stop_cluster() {
   /usr/bin/python3 tests/support/whole_cluster.py stop "$cluster_directory"
   rm -rf "$cluster_directory"
   cluster_directory=""
-  unset ARMAZEM_CLUSTER ARMAZEM_CLUSTER_URL ARMAZEM_TEST_{POSTGRES,REDIS,AMQP,AMQP_APP}
+  unset ARMAZEM_CLUSTER ARMAZEM_CLUSTER_{URL,REDIS_URL} ARMAZEM_TEST_{POSTGRES,REDIS,AMQP,AMQP_APP}
 }
 
 build_release() {
@@ -122,7 +122,8 @@ pytests() {  # pytests NAME PRESET PATH…
 # For files whose tests start their own servers: they wait more than they compute.
 side_by_side=(-n 6 --dist loadfile)
 through_nginx() {  # through_nginx NAME PATH…
-  ARMAZEM_URL="$ARMAZEM_CLUSTER_URL" ARMAZEM_URL_VIA_PROXY=1 pytests "$1" release "${@:2}" "${side_by_side[@]}"
+  ARMAZEM_URL="$ARMAZEM_CLUSTER_URL" ARMAZEM_REDIS_URL="$ARMAZEM_CLUSTER_REDIS_URL" ARMAZEM_URL_VIA_PROXY=1 \
+    pytests "$1" release "${@:2}" "${side_by_side[@]}"
 }
 
 # Random histories and power cuts are fewer here than in 'simulation'.
@@ -204,6 +205,7 @@ stage_cluster() {
   build_release; wait_for_cluster
   pytests "the cluster's servers" release tests/cluster
   through_nginx "HTTP contract through NGINX" tests/http
+  through_nginx "Redis protocol through HAProxy" tests/resp
 }
 stage_applications() {
   # Without Java, Maven or Go their tests are skipped, with the reason.
@@ -231,6 +233,7 @@ stage_current() {
   if pytests "versions of the current servers" release tests/current; then
     contract_tests
     through_nginx "HTTP contract on the current servers" tests/http
+    through_nginx "Redis protocol on the current servers" tests/resp
     pytests "the current servers lose each tier" release tests/e2e/test_tiers_away.py
     stop_cluster
     pytests "the current brokers lose their disks" release tests/cluster/test_lost_broker_disk.py

@@ -12,6 +12,16 @@ def host_names(text):
     return "" if text == "none" else text
 
 
+def or_none(port):
+    """The type of an option that takes such a port, or 'none', which gives 0."""
+    def port_or_none(text):
+        try:
+            return 0 if text == "none" else port(text)
+        except ValueError:
+            raise argparse.ArgumentTypeError(f"'{text}' is neither a port nor 'none'") from None
+    return port_or_none
+
+
 def not_empty(text):
     """An unset shell variable must not mean 'all', or the current directory."""
     if not text:

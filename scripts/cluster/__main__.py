@@ -4,13 +4,13 @@ import os
 import signal
 import sys
 
-from arguments import Parser, host_names, not_empty, path
+from arguments import Parser, host_names, not_empty, or_none, path
 from cluster import backup, cockroach, dumps
 from cluster.cluster import SQL_STORES, Cluster, StartFailed
 from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low, require_free
 from cluster.progress import Progress
 from cluster.settings import default_data
-from cluster.status import print_status, print_welcome
+from cluster.status import print_redis_port, print_status, print_welcome
 from first_start import report
 from first_start.check import CheckFailed
 from first_start.state import FirstStart
@@ -47,12 +47,15 @@ def parse(arguments):
                "  ./start.sh --cluster                          on http://127.0.0.1:8000\n"
                "  ./start.sh --cluster --status                 processes, memory and health\n"
                "  ./start.sh --cluster --port 9000 --apis 5\n"
+               "  ./start.sh --cluster --redis-port 6379        also for Redis clients\n"
                "  ./start.sh --cluster --only redis,rabbitmq    some tiers, or components by name (redis-3)\n"
                "  ./start.sh --cluster --backup monday.dump     while it runs; --restore monday.dump goes back to it\n"
                "  ./stop.sh                                     stops it; see ./stop.sh --help\n"
                "docs/cluster.md has the details.")
     start.add_argument("--data", **data)
     start.add_argument("--port", type=base, metavar="N", help=f"port of NGINX (default {DEFAULT_NGINX})")
+    start.add_argument("--redis-port", type=or_none(base), metavar="N",
+                       help="also speak the Redis protocol, on this port; 'none' (the default) turns it off again")
     start.add_argument("--port-base", type=base, metavar="N",
                        help=f"all other ports are this and up to 999 more (default {DEFAULT_BASE})")
     start.add_argument("--apis", type=count, metavar="N", help="API processes (default: one per two cores, at most 3)")
@@ -100,7 +103,9 @@ def start(options):
         cluster = Cluster.load(options.data)
         if cluster is None:
             return fail(f"no cluster was ever started in {options.data}")
-        return 0 if print_status(cluster.select(names)) else 1
+        healthy = print_status(cluster.select(names))
+        print_redis_port(cluster)
+        return 0 if healthy else 1
     if options.rolling_restart:
         return restart(options)
     if options.only and (options.backup or options.restore):
@@ -108,7 +113,8 @@ def start(options):
     if options.backup:
         return back_up(options)
     cluster = Cluster.make(options.data, port=options.port, port_base=options.port_base, apis=options.apis,
-                           workers=options.workers, hosts=options.hosts, sql=options.sql, queue_when=options.queue_when)
+                           workers=options.workers, hosts=options.hosts, sql=options.sql, queue_when=options.queue_when,
+                           redis_port=options.redis_port)
     wanted = {part.name for part in cluster.select(names)}
     if cluster.settings.choices.sql == "cockroach":
         cockroach.binary()  # fails if it is missing, before anything is installed or built
@@ -140,7 +146,7 @@ def start(options):
         with Progress(progress_rows(cluster, wanted)) as progress:
             cluster.start(*names, notify=progress)
         if whole:
-            report.check_once(first, cluster.settings.ports.of("nginx"))
+            report.check_once(first, cluster.settings.ports.of("nginx"), cluster.settings.choices.redis_port)
     except StartFailed as failed:
         explain(failed, options.data)
         return offer_patroni(cluster) if whole else 1
@@ -175,7 +181,8 @@ def offer_patroni(cluster):
     settings, choices = cluster.settings, cluster.settings.choices
     if choices.sql != "patroni":
         saved = {"--port": choices.port, "--port-base": choices.port_base, "--apis": choices.apis, "--workers": choices.workers,
-                 "--hosts": choices.hosts or "none", "--queue-when": choices.queue_when or "always"}
+                 "--hosts": choices.hosts or "none", "--queue-when": choices.queue_when or "always",
+                 "--redis-port": choices.redis_port or "none"}
         commands = report.Commands(["./start.sh", "--cluster", "--sql", "patroni"], ["./stop.sh"], settings.data, default_data(),
                                    unsaved=[], saved=[str(word) for pair in saved.items() for word in pair])
         print(commands.for_patroni(FirstStart(settings.data).has_failed()), file=sys.stderr)
@@ -252,7 +259,8 @@ def main(arguments):
         sys.stdout.flush()
         os._exit(128 + signal.SIGINT)  # threads may still wait for a server, but need no cleanup
     except PortTaken as taken:
-        return fail(f"{taken}; stop what uses it, or choose other ports with --port and --port-base.")
+        flags = "--port, --port-base and --redis-port" if "--redis-port" in str(taken) else "--port and --port-base"
+        return fail(f"{taken}; stop what uses it, or choose other ports with {flags}.")
     except (KeyError, ValueError, OSError, RuntimeError) as error:
         return fail(error.args[0] if isinstance(error, KeyError) else error)
 

@@ -40,10 +40,11 @@ class Process(Component):
         super().__init__(settings, f"{kind}-{number}")
         self.verb = {"api": "serve", "worker": "worker"}[kind]
         self.port = settings.ports.of(kind, number)
+        self.redis_port = settings.ports.of("api-resp", number) if kind == "api" and settings.choices.redis_port else None
         self.sql = sql
 
     def listens(self):
-        return {self.port: self.name}
+        return {self.port: self.name} | ({self.redis_port: f"{self.name} (Redis protocol)"} if self.redis_port else {})
 
     def prepare(self):
         ports = self.settings.ports
@@ -55,6 +56,8 @@ class Process(Component):
                 of_api["socket"] = socket
             if self.settings.choices.queue_when:
                 of_api["queue_when"] = self.settings.choices.queue_when
+            if self.redis_port:
+                of_api["redis_port"] = self.redis_port
         write_config(
             self.home / "armazem.toml", **of_api,
             store=self.sql.url(through=ports.of("haproxy-sql")),

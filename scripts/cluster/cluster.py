@@ -101,6 +101,18 @@ class Cluster:
             # within that time, clients get only 502.
             if api_returns or nginx.leaves_some_out():
                 nginx.send_nothing_to()
+            self._await_redis_port([part for part in self.tiers["api"].components if part in wanted])
+
+    def _await_redis_port(self, apis):
+        """HAProxy starts before the APIs, and finds each with its next check."""
+        haproxy = self.components["haproxy"]
+        apis = [api for api in apis if not api.daemon.paused()]
+        if not (apis and haproxy.redis_port and haproxy.running()) or haproxy.daemon.paused():
+            return
+        try:
+            haproxy.wait(lambda: haproxy.unused(apis))
+        except ComponentFailed as error:
+            raise StartFailed([error]) from error
 
     @staticmethod
     def _require_ports(stopped):
@@ -175,6 +187,7 @@ class Cluster:
                     raise StartFailed([error]) from error
                 self._restart(part, notify, say)
                 nginx.send_nothing_to()
+                self._await_redis_port([part])
 
     @staticmethod
     def _restart(part, notify, say):

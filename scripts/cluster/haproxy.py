@@ -1,4 +1,4 @@
-"""HAProxy: one fixed address each for RabbitMQ and for the SQL store."""
+"""HAProxy: one fixed address each for RabbitMQ, for the SQL store and, if wanted, for the Redis protocol of the APIs."""
 import csv
 import http.client
 import os
@@ -6,6 +6,7 @@ import os
 from cluster import rabbitmq, templates
 from cluster.component import Component, Tier, program
 from cluster.ports import LOOPBACK
+from cluster.settings import write_private
 
 # Sections of the configuration that list servers.
 BACKENDS = ("rabbitmq", "sql")
@@ -18,34 +19,43 @@ class HAProxy(Component):
         self.amqp_port = settings.ports.of("haproxy-amqp")
         self.sql_port = settings.ports.of("haproxy-sql")
         self.stats_port = settings.ports.of("haproxy-stats")
+        self.redis_port = settings.choices.redis_port
 
     def listens(self):
-        return {self.amqp_port: "haproxy (AMQP)", self.sql_port: "haproxy (SQL)",
-                self.stats_port: "haproxy (statistics)"}
+        always = {self.amqp_port: "haproxy (AMQP)", self.sql_port: "haproxy (SQL)", self.stats_port: "haproxy (statistics)"}
+        return always | ({self.redis_port: "--redis-port"} if self.redis_port else {})
 
     def prepare(self):
         ports = [self.settings.ports.of("rabbitmq", number) for number in range(1, rabbitmq.NODES + 1)]
         # Only root can drop its privileges.
         privileges = "  user haproxy\n  group haproxy" if os.geteuid() == 0 else "  # started without privileges"
-        templates.render(
-            "haproxy/haproxy.cfg.in", self.home / "haproxy.cfg", LISTEN=LOOPBACK, PRIVILEGES=privileges,
+        base = templates.text(
+            "haproxy/haproxy.cfg.in", LISTEN=LOOPBACK, PRIVILEGES=privileges,
             AMQP_PORT=self.amqp_port, SQL_PORT=self.sql_port, STATS_PORT=self.stats_port,
             AMQP_SERVERS="\n".join(f"  server rabbitmq-{number} {LOOPBACK}:{port} check"
                                    for number, port in enumerate(ports, 1)),
             SQL_CHECK=self.sql.haproxy_check(), SQL_SERVERS="\n".join(self.sql.haproxy_servers()),
         )
+        write_private(self.home / "haproxy.cfg", base + (self._redis_protocol() if self.redis_port else ""))
+
+    def _redis_protocol(self):
+        of = self.settings.ports.of
+        servers = "\n".join(f"  server api-{number} {LOOPBACK}:{of('api-resp', number)} check port {of('api', number)}"
+                            for number in range(1, self.settings.choices.apis + 1))
+        return templates.text("haproxy/redis-protocol.cfg.in", LISTEN=LOOPBACK, PORT=self.redis_port,
+                              READY_SERVERS=servers, LIVE_SERVERS=servers)
 
     def command(self):
         return [program("haproxy", package="haproxy"), "-db", "-f", str(self.home / "haproxy.cfg")]
 
-    def servers(self):
+    def servers(self, backends=BACKENDS):
         """{'rabbitmq-1': 'UP', …} as HAProxy sees them."""
         connection = http.client.HTTPConnection(LOOPBACK, self.stats_port, timeout=3)
         try:
             connection.request("GET", "/;csv")
             rows = csv.DictReader(connection.getresponse().read().decode().removeprefix("# ").splitlines())
             return {row["svname"]: row["status"] for row in rows
-                    if row["pxname"] in BACKENDS and row["svname"] not in ("FRONTEND", "BACKEND")}
+                    if row["pxname"] in backends and row["svname"] not in ("FRONTEND", "BACKEND")}
         finally:
             connection.close()
 
@@ -57,6 +67,15 @@ class HAProxy(Component):
             return f"port {self.stats_port}: {error}"
         missing = {"rabbitmq", self.sql.name} - up
         return f"no server up for {', '.join(sorted(missing))}" if missing else None
+
+    def unused(self, apis):
+        """None if these APIs get clients of the Redis protocol, otherwise the problem."""
+        try:
+            states = self.servers(["resp"])
+        except (OSError, http.client.HTTPException) as error:
+            return f"port {self.stats_port}: {error}"
+        missing = [api.name for api in apis if not states.get(api.name, "").startswith("UP")]
+        return f"port {self.redis_port} does not lead to {', '.join(missing)}" if missing else None
 
 
 class HAProxyTier(Tier):

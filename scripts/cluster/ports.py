@@ -8,6 +8,8 @@ DEFAULT_BASE = 26000
 DEFAULT_NGINX = 8000
 NODES_MAX = 30
 SPAN = 1000
+# As `redis_port` of a cluster with free_ports: a port that follows from the base.
+FROM_BASE = -1
 
 # Offsets from the base. Numbered components add their number, so redis-1 is base + 101.
 OFFSETS = {
@@ -16,7 +18,9 @@ OFFSETS = {
     "worker": 50,
     "redis": 100,
     "redis-bus": 200,
+    "api-resp": 300,  # the Redis protocol of the APIs; "redis" is the cache
     "epmd": 369,
+    "haproxy-resp": 379,  # only with FROM_BASE; otherwise it has its own port
     "haproxy-sql": 400,
     "postgres": 431,
     "cockroach": 440,
@@ -57,12 +61,20 @@ class Ports:
 
     def all(self, apis=3, workers=3):
         """Every port that a cluster of this size can use."""
-        counts = {"api": apis, "worker": workers, "redis": 6, "redis-bus": 6, "cockroach": 3, "cockroach-http": 3,
+        counts = {"api": apis, "api-resp": apis, "worker": workers, "redis": 6, "redis-bus": 6, "cockroach": 3, "cockroach-http": 3,
                   "postgres": 3, "patroni": 3, "etcd": 3, "etcd-peer": 3, "rabbitmq": 3, "rabbitmq-distribution": 3, "rabbitmq-management": 3}
         for what in OFFSETS:
             numbers = range(1, counts[what] + 1) if what in counts else [0]
             for number in numbers:
                 yield self.of(what, number)
+
+    def require_apart(self, redis_port):
+        """The cluster's own servers would only notice each other when half of them run."""
+        if redis_port == self.nginx:
+            raise ValueError(f"--port and --redis-port are both {redis_port}; give one of them another port.")
+        if redis_port != self.of("haproxy-resp") and redis_port in self.all(NODES_MAX, NODES_MAX):
+            raise ValueError(f"--redis-port {redis_port} is one of the cluster's own ports; choose one outside of "
+                             f"{self.base} to {self.base + SPAN - 1}, such as 6379.")
 
 
 def is_free(port, address=LOOPBACK):

@@ -8,10 +8,12 @@ class Refused(Exception):
 
 class Connection:
     def __init__(self, host, port, user, password, seconds):
+        """Without a user it does not log in."""
         self.socket = socket.create_connection((host, port), timeout=seconds)
         self.stream = self.socket.makefile("rb")
         try:
-            self.call("AUTH", user, password)
+            if user:
+                self.call("AUTH", user, password)
         except BaseException:
             self.close()
             raise

@@ -51,6 +51,7 @@ class Choices:
     sql: str
     hosts: str = ""  # host names of NGINX besides localhost and addresses, separated by commas
     queue_when: str = ""  # of the API processes; empty: their default, 'always'
+    redis_port: int = 0  # where HAProxy offers the Redis protocol of the API processes; 0: nowhere
 
 
 class DataDirectory:
@@ -99,7 +100,7 @@ class Settings(DataDirectory):
 
     @classmethod
     def make(cls, data, *, free_ports=False, port_base=None, port=None, apis=None, workers=None, sql=None, hosts=None,
-             queue_when=None):
+             queue_when=None, redis_port=None):
         """Given options have priority, then saved ones, then the defaults."""
         before = cls.load(data)
         known = before.choices if before else None
@@ -109,11 +110,15 @@ class Settings(DataDirectory):
                 port = port if port is not None else port_base
             known = Choices(ports.DEFAULT_BASE, ports.DEFAULT_NGINX, default_processes(), default_processes(), "patroni")
         given = {"port_base": port_base, "port": port, "apis": apis, "workers": workers, "sql": sql, "hosts": hosts,
-                 "queue_when": "" if queue_when == "always" else queue_when}
+                 "queue_when": "" if queue_when == "always" else queue_when, "redis_port": redis_port}
         if before and sql not in (None, known.sql) and not FirstStart(before.data).has_failed():
             raise ValueError(f"{data} holds a {known.sql} store; use another --data for {sql}")
         given = {name: value for name, value in given.items() if value is not None}
-        return cls(data, Choices(**{**asdict(known), **given}))
+        made = cls(data, Choices(**{**asdict(known), **given}))
+        if redis_port == ports.FROM_BASE:
+            made.choices.redis_port = made.ports.of("haproxy-resp")
+        made.ports.require_apart(made.choices.redis_port)
+        return made
 
     def save(self):
         self.make_directories()
@@ -136,7 +141,7 @@ class Settings(DataDirectory):
 
 def text_of(choices):
     """Omits empty values. After a downgrade, the previous version would refuse names that it does not know."""
-    return json.dumps({name: value for name, value in asdict(choices).items() if value != ""}, indent=2) + "\n"
+    return json.dumps({name: value for name, value in asdict(choices).items() if value}, indent=2) + "\n"
 
 
 def write_private(path, text):

@@ -1,4 +1,7 @@
-"""Sends a write, a read, a conditional write, a list and a watch to a running system, and deletes what it wrote."""
+"""Sends a write, a read, a conditional write, a list and a watch to a running system, and deletes what it wrote.
+
+If the system has a Redis port, the key is also read and written there.
+"""
 
 from __future__ import annotations
 
@@ -11,6 +14,8 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
+from cluster import resp
+
 PREFIX = "armazem-check/"
 STEP_SECONDS = 60.0
 # For the requests after a failure, which the user waits for.
@@ -22,7 +27,7 @@ SHOWN_BYTES_MAX = 400
 
 
 class CheckFailed(Exception):
-    """`tiers` are the suspects, the likeliest first: nginx, api, worker, store, queue or cache."""
+    """`tiers` are the suspects, the likeliest first: nginx, haproxy, api, worker, store, queue or cache."""
 
     def __init__(self, text: str, *tiers: str) -> None:
         super().__init__(text)
@@ -44,8 +49,9 @@ class Answer:
 
 
 class Check:
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, redis_port: int = 0) -> None:
         self.port = port
+        self.redis_port = redis_port
         self.seconds = STEP_SECONDS
         self.key = PREFIX + secrets.token_hex(8)
         self.path = f"/store/{self.key}"
@@ -67,6 +73,9 @@ class Check:
                 self.list_keys([(self.key, second)])
             with self.step("watch"):
                 self.read_events(stream, [first, second])
+        if self.redis_port:
+            with self.step("use of the Redis port"):
+                self.use_redis_port("second")
         with self.step("delete"):
             self.applied(self.send("DELETE", self.path), 204)
             self.list_keys([])
@@ -167,6 +176,29 @@ class Check:
         if seen != versions:
             raise CheckFailed(f"expected events for the versions {versions}, got {seen}", "api")
 
+    def use_redis_port(self, value: str) -> None:
+        if (found := self.command("SET", self.key, "through Redis", "KEEPTTL", "GET")) != value:
+            raise CheckFailed(f"expected the value '{value}' that HTTP wrote, got {found!r}", "api")
+        answer = self.send("GET", self.path + "?raw", headers={"Cache-Control": "no-cache"})
+        if answer.status != 200 or answer.body != b"through Redis":
+            raise answer.unexpected("the value that the Redis port wrote")
+
+    def command(self, *words: str) -> object:
+        """Repeats only what had no effect: TRYAGAIN, or a connection that failed before the command was sent."""
+        while True:
+            sent = False
+            try:
+                with resp.Connection("127.0.0.1", self.redis_port, None, None, self.seconds) as connection:
+                    connection.call("PING")
+                    sent = True
+                    return connection.call(*words)
+            except resp.Refused as error:
+                if not str(error).startswith("TRYAGAIN") or not self.pause():
+                    raise CheckFailed(f"port {self.redis_port} answered {error}", "api") from None
+            except OSError as error:
+                if sent or not self.pause():
+                    raise CheckFailed(f"no answer on port {self.redis_port}: {error}", "haproxy", "api") from None
+
     def delete_key(self) -> None:
         """After a failure, which is the error that counts."""
         with contextlib.suppress(OSError, http.client.HTTPException):
@@ -182,9 +214,9 @@ class Check:
         return [tier for tier in ("store", "queue", "cache") if tier in failed]
 
 
-def check(port: int, on_stored: Callable[[], None] = lambda: None) -> None:
+def check(port: int, on_stored: Callable[[], None] = lambda: None, redis_port: int = 0) -> None:
     """Checks the system at this port of 127.0.0.1. Calls `on_stored` after the first write. Raises CheckFailed."""
-    running = Check(port)
+    running = Check(port, redis_port)
     try:
         running.run(on_stored)
     except CheckFailed as failure:

@@ -11,14 +11,14 @@ from first_start.check import check
 from first_start.state import FirstStart
 
 
-def check_once(first: FirstStart, port: int) -> None:
+def check_once(first: FirstStart, port: int, redis_port: int = 0) -> None:
     """Checks a system that has not passed yet. Raises CheckFailed."""
     if not first.needs_check():
         return
     print("  checking through NGINX …", flush=True)
-    check(port, first.stores_writes)
+    check(port, first.stores_writes, redis_port)
     first.passed()
-    print("  check passed: write, read, conditional write, list, watch", flush=True)
+    print("  check passed: write, read, conditional write, list, watch" + (", Redis port" if redis_port else ""), flush=True)
 
 
 def log_end(source: str, lines: Iterable[str]) -> str:

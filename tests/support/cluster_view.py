@@ -114,7 +114,7 @@ class ClusterView:
     def another_api(self, *flags):
         """One more API process on the cluster's tiers. It has its own port, and NGINX does not know it."""
         config = self.cluster.components["api-1"].home / "armazem.toml"
-        server = Server("--config", str(config), "--socket", "none", *flags)
+        server = Server("--config", str(config), "--socket", "none", "--redis-port", "none", *flags)
         try:
             yield server.start()
         finally:

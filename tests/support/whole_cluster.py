@@ -3,7 +3,8 @@
     eval "$(python3 tests/support/whole_cluster.py start DIR)"
     python3 tests/support/whole_cluster.py stop DIR
 
-Prints `export ARMAZEM_CLUSTER=DIR`, `ARMAZEM_CLUSTER_URL=http://…` (NGINX) and the tiers' `ARMAZEM_TEST_…` (see tiers.py).
+Prints `export ARMAZEM_CLUSTER=DIR`, `ARMAZEM_CLUSTER_URL=http://…` (NGINX), `ARMAZEM_CLUSTER_REDIS_URL=redis://…` (the
+Redis protocol, through HAProxy) and the tiers' `ARMAZEM_TEST_…` (see tiers.py).
 With CLUSTER_SERVER_PATH it also prints PATH, where tests look for their own `redis-server`, `psql` and `pg_dump`.
 """
 import os
@@ -13,17 +14,18 @@ from pathlib import Path
 
 sys.path[:0] = [str(Path(__file__).resolve().parents[1]), str(Path(__file__).resolve().parents[2] / "scripts")]
 
-from cluster import Cluster, StartFailed, server_path  # noqa: E402 (the path comes first)
+from cluster import Cluster, StartFailed, ports, server_path  # noqa: E402 (the path comes first)
 from support import tiers  # noqa: E402
 
 
 def start(directory):
     directory.mkdir(parents=True, exist_ok=True)
     directory.chmod(0o711)  # PostgreSQL's user passes through
-    cluster = Cluster.make(directory / "data", free_ports=True, apis=3, workers=3, sql="single")
+    cluster = Cluster.make(directory / "data", free_ports=True, apis=3, workers=3, sql="single", redis_port=ports.FROM_BASE)
     cluster.start()
     variables = {"ARMAZEM_CLUSTER": str(directory / "data"),
-                 "ARMAZEM_CLUSTER_URL": f"http://127.0.0.1:{cluster.settings.ports.of('nginx')}"}
+                 "ARMAZEM_CLUSTER_URL": f"http://127.0.0.1:{cluster.settings.ports.of('nginx')}",
+                 "ARMAZEM_CLUSTER_REDIS_URL": f"redis://127.0.0.1:{cluster.settings.choices.redis_port}"}
     if server_path.folders():
         variables["PATH"] = os.pathsep.join([*server_path.folders(), os.environ["PATH"]])
     for name, value in (variables | tiers.exports(cluster, tiers.TIERS)).items():
