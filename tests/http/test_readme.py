@@ -20,6 +20,7 @@ NOT_RUN = {
     "scripts/release.sh --dry-run": "builds for minutes; tests/packages runs it",
     "sudo apt install ./build/release/0.2.0/armazem_*.deb": "needs root and changes the machine; tests/packages does it in a fresh system",
     "./start.sh": "may install packages and build; tests/distributions runs it in a fresh system",
+    "./start.sh --redis-port 6379": "takes a fixed port; tests/start runs it with a free one",
     "./test.sh": "is what runs this test",
     "docker build -f deploy/Dockerfile -t armazem .": "builds for minutes; tests/docker runs it",
     "docker run -d --name armazem -p 127.0.0.1:8000:8000 -v armazem-data:/var/lib/armazem --entrypoint armazem-single armazem":
@@ -49,6 +50,7 @@ class Reader:
 
     def __init__(self, server, folder):
         self.url, self.folder = url_of(server), folder
+        self.redis_port = server.redis_address[1]
         (folder / "armazem").symlink_to(binary())
         built = shutil.ignore_patterns("node_modules", "dist", "build", "*.egg-info", "*.tgz")
         shutil.copytree(ROOT / "clients", folder / "clients", ignore=built)
@@ -56,6 +58,7 @@ class Reader:
         self.environment = {**environment, "PATH": f"{folder}:{environment['PATH']}"}
 
     def here(self, text):
+        text = text.replace("redis-cli -p 6379", f"redis-cli --no-raw -p {self.redis_port}")  # as on a terminal
         return re.sub(r"http://127\.0\.0\.1:8000|localhost:8000", self.url, text)
 
     def run(self, command):
@@ -67,7 +70,7 @@ class Reader:
 
 @pytest.fixture
 def reader(start_server, tmp_path):
-    return Reader(start_server(), tmp_path)
+    return Reader(start_server("--redis-port", "0"), tmp_path)
 
 
 @pytest.mark.parametrize("readme", READMES)
@@ -78,7 +81,7 @@ def test_every_command_is_run_or_has_a_reason(readme):
 
 @pytest.mark.parametrize("readme", READMES)
 def test_commands_give_what_is_shown(reader, readme):
-    [session] = blocks(readme, "console")
+    session = "".join(blocks(readme, "console"))
     for step in re.split(r"^\$ ", session, flags=re.MULTILINE)[1:]:
         command, _, shown = step.partition("\n")
         assert re.sub(VERSION, "VERSION", reader.run(command)).strip() == re.sub(VERSION, "VERSION", shown).strip(), command
