@@ -29,7 +29,7 @@ PEERS = {"valkey": redis_servers.start_valkey, "kvrocks": redis_servers.start_kv
 WARM_UP_REQUESTS_PER_CONNECTION = 200
 SMALL_CACHE = "128MiB"
 YCSB_RECORDS = 20_000
-YCSB_WORKLOADS = {
+YCSB_WORKLOADS: dict[str, dict[str, float]] = {
     "A: 50% updates": {"readproportion": 0.5, "updateproportion": 0.5},
     "B: 5% updates": {"readproportion": 0.95, "updateproportion": 0.05},
     "C: only reads": {"readproportion": 1, "updateproportion": 0},

@@ -26,8 +26,7 @@ void report_commands(const ServerMetrics& server, std::vector<LabelledMetric>& t
   };
   add(Metric::Kind::counter, "armazem_resp_failed_total", "Commands that the store did not answer.",
       &LoopMetrics::failed);
-  add(Metric::Kind::gauge, "armazem_resp_connections", "Open connections of Redis clients.",
-      &LoopMetrics::connections);
+  add(Metric::Kind::gauge, "armazem_resp_connections", "Open connections of Redis clients.", &LoopMetrics::connections);
   add(Metric::Kind::counter, "armazem_resp_refused_total", "Connections for which there was no room.",
       &LoopMetrics::refused);
   add(Metric::Kind::counter, "armazem_resp_malformed_total", "Connections closed for an error of the protocol.",
