@@ -153,7 +153,8 @@ Result<Rights> parse_rights(std::string_view text) {
     const auto* const found = std::ranges::find(all_rights, name, [](Right right) { return to_string(right); });
     if (found == all_rights.end()) {
       return fail(ErrorCode::invalid_argument,
-                  "'" + std::string(name) + "' is not a right; the rights are read, write, delete, metrics and admin");
+                  "'" + std::string(name) +
+                      "' is not a right; the rights are read, write, delete, metrics, admin and script");
     }
     if (!rights.insert(*found).second) {
       return fail(ErrorCode::invalid_argument, "the right '" + std::string(name) + "' appears twice");

@@ -44,7 +44,7 @@ enum class Right : std::uint8_t {
   // Of the whole server, never of a prefix:
   metrics,  // /metrics, and the details of /health/ready?verbose
   admin,  // with `write` on the key: writes that keep a version given from outside
-  script,  // Lua scripts of the Redis protocol. Their commands need the rights above
+  script,  // with or without a prefix: Lua scripts of the Redis protocol. Their commands need the rights above
 };
 inline constexpr std::array all_rights{Right::read,    Right::write, Right::remove,
                                        Right::metrics, Right::admin, Right::script};

@@ -146,7 +146,7 @@ CommandSpec describe_program(Invocation& invocation, Texts& given, std::string& 
           keys_command(
               KeysAction::create, "create", "Create a key and print it. It cannot be shown again.",
               {or_empty({"--allow", "permissions",
-                         "Permissions, separated by commas: read, write, delete, metrics, admin.",
+                         "Permissions, separated by commas: read, write, delete, metrics, admin, script.",
                          into(request.allow)}),
                {"--prefix", "prefix", "Limits --allow to keys that begin with this [all keys].", into(request.prefix)},
                scope,

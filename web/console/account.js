@@ -22,7 +22,9 @@ export function accountPanel({ changeLanguage, signOut }) {
       el('h2', key.note || key.id),
       el('p.quiet', code(key.id), key.expires && ` · ${t('Expires on {date}', { date: day(key.expires) })}`),
       el('table.rights', el('caption', t('Permissions of this key')), el('thead', el('tr', heads)), el('tbody', rows,
-        row(t('Cluster and slow requests'), answer(can('metrics')), el('td', { colspan: 2 })))),
+        row(t('Cluster and slow requests'), answer(can('metrics')), el('td', { colspan: 2 })),
+        row(t('Lua scripts'), answer(scopes.some((scope) => scope.permissions.includes('script'))),
+          el('td', { colspan: 2 })))),
     ];
   }
 

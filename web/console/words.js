@@ -159,6 +159,7 @@ export const PORTUGUESE = {
   'This server requires no API key': 'Este servidor não exige chave de API',
   'Everyone who can reach it can read and change all keys.':
     'Quem tiver acesso ao servidor pode ler e alterar todas as chaves.',
+  'Lua scripts': 'Scripts em Lua',
   'Permissions of this key': 'Permissões desta chave',
   'read': 'ler',
   'write': 'gravar',

@@ -245,7 +245,7 @@ TEST_F(AccessTest, SaysWhatAKeyAllows) {
   EXPECT_EQ(ask("GET", "/access", other_secret())->slug(), "unauthenticated");
   use({}, false);
   const std::string all = R"({"keys_required":false,"scopes":[)"
-                          R"({"prefix":"","permissions":["read","write","delete","metrics","admin"]})";
+                          R"({"prefix":"","permissions":["read","write","delete","metrics","admin","script"]})";
   EXPECT_EQ(shown(*ask("GET", "/access", "")), all + end);
   const std::atomic<std::uint16_t> port{8001};
   EXPECT_EQ(shown(*ask("GET", "/access", ""), {.metrics = false, .other_port = &port}),
