@@ -67,6 +67,7 @@ void TransactionView::remove(std::size_t key, Write write) {
 TransactionView::Staged& TransactionView::stage(std::size_t key, Write write, std::size_t bytes) {
   Slot& slot = *slots_[key];
   if (slot.staged == 0) {
+    if (staged_.empty()) staged_.reserve(slots_.size());  // an Entry points into them, also into a short string
     staged_.emplace_back().slot = &slot;
     slot.staged = static_cast<std::uint32_t>(staged_.size());
   }
