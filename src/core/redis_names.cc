@@ -87,7 +87,7 @@ bool is_in_redis_database(int database, std::string_view key) noexcept { return 
 std::string key_prefix_of_redis_names(int database, std::string_view beginning) {
   // What follows decides whether the last bytes are a character.
   beginning = beginning.substr(0, kept_of_long_name / first_escape.size());
-  while (!beginning.empty() && !is_ascii(beginning.back())) beginning.remove_suffix(1);
+  while (!is_utf8(beginning) && !is_ascii(beginning.back())) beginning.remove_suffix(1);
   std::string prefix = redis_database_prefix(database);
   append_escaped(prefix, beginning);
   return prefix;

@@ -17,6 +17,7 @@ armazem_layer(resp
     errands.cc
     metrics.cc
     connection.cc
+    permissions.cc
     planner.cc
     run.cc
     runner.cc

@@ -14,7 +14,7 @@
 namespace armazem::resp {
 namespace {
 
-constexpr RequestLimits stranger_limits{10, std::size_t{16} << 10};  // enough for HELLO
+constexpr RequestLimits stranger_limits{10, std::size_t{16} << 10, true};  // enough for HELLO
 constexpr std::size_t request_arguments_max = std::size_t{1} << 17;
 constexpr std::size_t request_bytes_min = std::size_t{8} << 20;
 
@@ -178,7 +178,7 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
     next = std::move(progress.rest);
     if (!next) break;
     send();
-    if (!session_.hold_answer(unsent())) co_await writer_.join();
+    if (progress.awaits_client || !session_.hold_answer(unsent())) co_await writer_.join();
     if (session_.turn->over()) co_await others_first(session_.turn);
     begun = MonotonicClock::now();
   }

@@ -28,9 +28,10 @@ class Input {
   // For the next read. `request_bytes_max`: of one request.
   [[nodiscard]] std::size_t wanted_capacity(std::size_t request_bytes_max) const noexcept {
     constexpr std::size_t next_line_bytes = 64;
-    if (is_full()) return std::clamp(2 * data_.size(), first_capacity, request_bytes_max + next_line_bytes);
+    const std::size_t largest = std::max(data_.size(), request_bytes_max + next_line_bytes);
+    if (is_full()) return std::clamp(2 * data_.size(), first_capacity, largest);
     if (data_.size() > pipeline_capacity) return end_ - begin_ < first_capacity ? pipeline_capacity : data_.size();
-    return end_ == data_.size() ? std::min(4 * data_.size(), pipeline_capacity) : data_.size();
+    return end_ == data_.size() ? std::min({4 * data_.size(), pipeline_capacity, largest}) : data_.size();
   }
   // Room for the next read. Views into what is unread end here. `capacity` is more than that.
   [[nodiscard]] std::span<char> prepare(std::size_t capacity) {

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "access/key_ring.h"
 #include "resp/commands/command.h"
@@ -20,5 +22,10 @@ inline constexpr std::string_view no_permission_for_key = "NOPERM No permissions
   if ((wanted & needs::removal) != 0 && !key->allows(Right::remove, name)) return Right::remove;
   return std::nullopt;
 }
+
+// Prefixes of keys, in order and without overlap. They cover the names with this beginning for which the API key has
+// `wanted`, so a list need not pass the keys of others: its cursors and its time would tell of them.
+[[nodiscard]] std::vector<std::string> permitted_prefixes(const ApiKey* key, Needs wanted, int database,
+                                                          std::string_view beginning);
 
 }  // namespace armazem::resp

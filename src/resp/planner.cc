@@ -1,5 +1,6 @@
 #include "resp/planner.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "resp/errands.h"
@@ -14,6 +15,15 @@ bool names_its_script(const Command& command) noexcept { return command.name.sta
 
 std::string sha_of(const Command& command, Arguments arguments) {
   return names_its_script(command) ? in_lower_case(excerpt(arguments[1])) : sha1_text(arguments[1]);
+}
+
+bool may_change_api_key(const Command& command) noexcept {
+  return command.role == Command::Role::before_auth && command.name != "quit";
+}
+
+bool has_script(const Run& run, const ScriptStore::Found& script) noexcept {
+  return std::any_of(run.steps.rbegin(), run.steps.rend(),
+                     [&script](const Step& step) { return step.script && step.script->script == script; });
 }
 
 }  // namespace
@@ -35,7 +45,8 @@ bool Planner::plan(Request& request, Run& run) {
     refuse(command, *error, run);
     return true;
   }
-  if (command->alone != nullptr) return false;
+  // A run counts against the rate and the shares of the API key that the connection has at its end.
+  if (command->alone != nullptr || (may_change_api_key(*command) && !run.steps.empty())) return false;
   ScriptStore::Found script;
   if (command->runs_script()) {
     script = session_.services.scripts.remembered(session_.owner(), sha_of(*command, arguments), MonotonicClock::now());
@@ -53,6 +64,7 @@ Task<void> Planner::plan_alone(Request request, Run& run) {
     co_await command.alone(session_, arguments, reply);
     co_return;
   }
+  if (!command.runs_script()) co_return accept({&command, std::move(request)}, run);
   ScriptStore& scripts = session_.services.scripts;
   const std::string owner(session_.owner());
   Script given{sha_of(command, arguments), {}};
@@ -61,7 +73,8 @@ Task<void> Planner::plan_alone(Request request, Run& run) {
     found = co_await scripts.find(owner, std::move(given.sha), session_.deadline());
   } else {
     given.source = arguments[1];
-    if (const auto error = compile_error(owner, given)) co_return accept({&command, {}, nullptr, *error}, run);
+    if (const auto error = compile_error(owner, given, *session_.turn))
+      co_return accept({&command, {}, nullptr, *error}, run);
     found = co_await scripts.add(owner, std::move(given), session_.deadline());
   }
   if (!found) co_return refuse(&command, store_error(found.error()), run);
@@ -76,9 +89,13 @@ std::optional<std::string> Planner::refusal(const Command* command, Arguments ar
   if (command == nullptr) return unknown_command_error(arguments);
   if (!command->takes(arguments.size())) return arity_error(command->name);
   if (session_.api_key() == nullptr || command->on_data == nullptr) return std::nullopt;
-  if (command->runs_script()) return session_.script_refusal(command->name);
+  if (auto error = command->runs_script() ? session_.script_refusal(command->name) : std::nullopt) return error;
   for (const KeyUse& use : command->key_uses(arguments)) {
-    if (!session_.may(use.needs, arguments[use.argument], command->name)) return std::string(no_permission_for_key);
+    // The store loads and locks the keys of a script. What it may do with them is checked for each of its commands.
+    const std::string_view name = arguments[use.argument];
+    const bool allowed =
+        command->runs_script() ? session_.may_name(name, command->name) : session_.may(use.needs, name, command->name);
+    if (!allowed) return std::string(no_permission_for_key);
   }
   return std::nullopt;
 }
@@ -108,7 +125,9 @@ void Planner::refuse(const Command* command, std::string_view error, Run& run) {
 
 void Planner::accept(QueuedCommand checked, Run& run) {
   const Command& command = *checked.command;
+  const std::size_t script_bytes = checked.script ? checked.script->source.size() : 0;
   if (is_queued(command)) {
+    if (const auto error = session_.make_room_in_multi(script_bytes)) return refuse(&command, *error, run);
     answer(nullptr, run).status("QUEUED");
     run.steps.back().is_counted = false;
     // NOLINTNEXTLINE(bugprone-unchecked-optional-access): `is_queued` has checked it
@@ -116,6 +135,7 @@ void Planner::accept(QueuedCommand checked, Run& run) {
   } else if (command.name == "exec" && session_.multi) {
     add_exec(command, run);
   } else {
+    if (checked.script && !has_script(run, checked.script)) session_.planned_answer_bytes += script_bytes;
     add_step(std::move(checked), run);
   }
 }

@@ -16,7 +16,7 @@ class Planner {
   // `session` must outlive it.
   explicit Planner(Session& session) noexcept : session_(session) {}
 
-  // False: it needs the store, after all that is in `run`. Finish the run, and then call `plan_alone`.
+  // False: it must wait for all that is in `run`. Finish the run, and then call `plan_alone`.
   [[nodiscard]] bool plan(Request& request, Run& run);
   Task<void> plan_alone(Request request, Run& run);
 

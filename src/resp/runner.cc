@@ -62,6 +62,11 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     const bool needs_room = has_run || !run->writes();
     const std::size_t limit = has_run ? 2 * bytes_max : is_one_unit ? bytes_max : shared_room_max;
     if (needs_room && grow_room(limit, unsent)) continue;
+    if (needs_room && room_ < limit && unsent > 0) {
+      keep_first(0);
+      progress.awaits_client = true;
+      break;
+    }
     if (!is_one_unit) {
       keep_first(has_run ? run->end_of_unit(0) : middle_unit(*run));
       continue;

@@ -23,6 +23,7 @@ class Runner {
     std::shared_ptr<Run> rest;  // null: `run` had no more steps
     bool waited = false;  // others had the loop meanwhile
     bool failed = false;  // the store did
+    bool awaits_client = false;  // `rest` has no room until the client has taken the earlier answers
   };
   // Answers the first steps, usually all, into `out`, and leaves only these in `run`. After `failed`, the store may
   // still have `run`. `unsent`: bytes of earlier answers that the connection still holds.

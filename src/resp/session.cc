@@ -22,6 +22,11 @@ std::uint64_t next_session_id() noexcept {
   return last.fetch_add(1, std::memory_order_relaxed) + 1;
 }
 
+std::optional<std::string> make_room(BudgetShare& share, std::size_t bytes) {
+  if (bytes <= uncounted_bytes_max || share.grow_to(bytes)) return std::nullopt;
+  return "OOM " + share.refusal("bytes of commands under way", "--inflight-bytes").detail;
+}
+
 }  // namespace
 
 std::array<char, 32> name_digest(std::string_view name) {
@@ -39,12 +44,14 @@ Session::Session(const Services& used, const PeerAddress& peer, std::size_t loop
       peer_(peer),
       input_(used.budgets.bodies),
       queue_(used.budgets.bodies),
+      watches_(used.budgets.bodies),
       answers_(used.budgets.answers) {
   find_client();
 }
 
 void Session::unwatch() noexcept {
-  watched.clear();
+  watched = std::vector<Watched>();
+  watches_.release();
   watch_failed = false;
 }
 
@@ -76,6 +83,11 @@ std::optional<std::string> Session::authenticate(std::string_view password) {
   }
   Access::Authenticated key = services.access.authenticate(caller("auth"), password, "the password is an API key");
   if (key) {
+    // What it watches counts for the API key that asked. An EXEC must not pass without these watches.
+    if (!watched.empty() && (!api_key_ || api_key_->id != (*key)->id)) {
+      unwatch();
+      watch_failed = true;
+    }
     api_key_ = std::move(*key);
     return std::nullopt;
   }
@@ -95,13 +107,19 @@ std::optional<std::string> Session::script_refusal(std::string_view command) {
 void Session::renew_api_key() {
   if (!api_key_) return;
   const std::shared_ptr<const ApiKey> before = std::exchange(api_key_, services.access.renew(*api_key_));
+  if (!api_key_) multi.reset();  // it would refuse AUTH
   // Queued commands were checked against what it could do then.
-  if (multi && (!api_key_ || (api_key_ != before && api_key_->scopes != before->scopes))) multi->refuse();
+  if (multi && api_key_ != before && api_key_->scopes != before->scopes) multi->refuse();
 }
 
 bool Session::may(Needs wanted, std::string_view key_name, std::string_view command) {
   const std::optional<Right> missing = missing_right(api_key_.get(), wanted, key_name);
   return !missing || !services.access.check(caller(command), *missing, key_name);
+}
+
+bool Session::may_name(std::string_view key_name, std::string_view command) {
+  const auto has = [&](Needs wanted) { return !missing_right(api_key_.get(), wanted, key_name); };
+  return has(needs::write) || has(needs::removal) || may(needs::sight, key_name, command);
 }
 
 bool Session::may_somewhere(Right right, std::string_view command) {
@@ -115,12 +133,13 @@ void Session::log_operation(std::string_view command) { services.access.log_admi
 void Session::find_client() {
   const ClientId now = client_of(caller("", {}));
   if (client && now == client_id_) return;
-  for (BudgetShare* const share : {&input_, &queue_, &answers_}) share->release();
+  for (BudgetShare* const share : {&input_, &queue_, &watches_, &answers_}) share->release();
   client_id_ = now;
   client = services.clients.find(now);
   turn = &client->turns[loop_index_];
   input_.belong_to(&client->bodies);
   queue_.belong_to(&client->bodies);
+  watches_.belong_to(&client->bodies);
   answers_.belong_to(&client->answers);
 }
 
@@ -149,16 +168,27 @@ bool Session::hold_answer(std::size_t bytes) {
   return bytes <= 4 * uncounted_bytes_max || (is_authenticated() && answers_.grow_to(bytes));
 }
 
+std::optional<std::string> Session::make_room_to_watch(std::span<const DeclaredKey> more) {
+  std::size_t bytes = (watched.size() + more.size()) * sizeof(Watched);
+  for (const Watched& one : watched) bytes += one.key.text().size();
+  for (const DeclaredKey& one : more) bytes += one.key.text().size();
+  return make_room(watches_, bytes);
+}
+
+std::optional<std::string> Session::make_room_in_multi(std::size_t bytes) {
+  if (!multi || multi->refused) return std::nullopt;
+  multi->bytes += bytes;
+  return make_room(queue_, multi->bytes);
+}
+
 std::optional<std::string> Session::make_room_in_multi(const Command& command, const Request& request) {
   if (!multi || multi->refused) return std::nullopt;
   const std::size_t keys = command.key_uses(request.arguments()).size();
   multi->weight += command.on_session != nullptr ? session_command_weight : std::max<std::size_t>(keys, 1);
-  multi->bytes += request.size_bytes() + sizeof(Step) + keys * limits::declared_key_bytes;
   if (multi->weight > queued_commands_max) {
     return "ERR a transaction may have " + std::to_string(queued_commands_max) + " commands or keys";
   }
-  if (multi->bytes <= uncounted_bytes_max || queue_.grow_to(multi->bytes)) return std::nullopt;
-  return "OOM " + queue_.refusal("bytes of commands under way", "--inflight-bytes").detail;
+  return make_room_in_multi(request.size_bytes() + sizeof(Step) + keys * limits::declared_key_bytes);
 }
 
 void Session::release_multi() noexcept {

@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -58,7 +59,7 @@ class Session {
   std::vector<Watched> watched;
   bool watch_failed = false;
   bool quits = false;
-  std::size_t planned_answer_bytes = 0;  // of commands that the planner has answered, since the last run
+  std::size_t planned_answer_bytes = 0;  // since the last run: of answers that the planner has made, and of scripts
 
   void unwatch() noexcept;
   // As a new connection.
@@ -84,6 +85,8 @@ class Session {
   // The API key may have been revoked, or may do less now.
   void renew_api_key();
   [[nodiscard]] bool may(Needs wanted, std::string_view key_name, std::string_view command);
+  // Whether it has any permission on that key.
+  [[nodiscard]] bool may_name(std::string_view key_name, std::string_view command);
   [[nodiscard]] bool may_somewhere(Right right, std::string_view command);
   void log_operation(std::string_view command);
 
@@ -102,7 +105,9 @@ class Session {
   [[nodiscard]] bool hold_input(std::size_t bytes);
   [[nodiscard]] bool hold_answer(std::size_t bytes);
   void release_answers() noexcept { answers_.release(); }
-  // Returns the error if the command cannot be queued.
+  // These return the error if there is no room.
+  [[nodiscard]] std::optional<std::string> make_room_to_watch(std::span<const DeclaredKey> more);
+  [[nodiscard]] std::optional<std::string> make_room_in_multi(std::size_t bytes);
   [[nodiscard]] std::optional<std::string> make_room_in_multi(const Command& command, const Request& request);
   void release_multi() noexcept;
 
@@ -116,6 +121,7 @@ class Session {
   ClientId client_id_{};
   BudgetShare input_;
   BudgetShare queue_;
+  BudgetShare watches_;
   BudgetShare answers_;
 };
 

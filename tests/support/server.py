@@ -151,7 +151,7 @@ class Server:
     @property
     def redis_address(self):
         """Of --redis-port; it is said before `listening`."""
-        line = next(json.loads(line) for line in self.lines if '"Redis protocol"' in line)
+        line = next(json.loads(line) for line in reversed(self.lines) if '"Redis protocol"' in line)
         return self.address[0], line["port"]
 
     @property

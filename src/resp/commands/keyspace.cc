@@ -21,15 +21,17 @@ constexpr std::chrono::hours cursor_life{1};
 constexpr std::chrono::seconds count_time{1};
 constexpr std::size_t matching_work_max = std::size_t{2} << 20;  // between two turns: a few milliseconds
 
-// The keys of one database that begin alike, a page at a time.
+// The keys of one database that begin alike, and for which the API key has `wanted`, a page at a time.
 class KeyPages {
  public:
-  KeyPages(Session& session, int database, std::string_view beginning, std::optional<std::string> after = {})
-      : session_(session), database_(database) {
-    request_.prefix = key_prefix_of_redis_names(database, beginning);
-    request_.after = std::move(after);
+  KeyPages(Session& session, int database, Needs wanted, std::string_view beginning, std::string position = {})
+      : session_(session),
+        database_(database),
+        wanted_(wanted),
+        prefixes_(permitted_prefixes(session.api_key(), wanted, database, beginning)) {
     request_.entries_max = limits::scan_entries_max;
     request_.keys_only = true;
+    go_on_after(std::move(position));
   }
 
   struct Found {
@@ -37,14 +39,14 @@ class KeyPages {
     std::string name;
     Shape shape = Shape::string;
   };
-  // Those of the next page that match, and for which the API key has `wanted`.
-  Task<Result<std::vector<Found>>> next(std::string_view pattern, Needs wanted, Deadline deadline) {
+  // Those of the next page that match.
+  Task<Result<std::vector<Found>>> next(std::string_view pattern, Deadline deadline) {
+    if (ended()) co_return std::vector<Found>();
     Line::Places place(session_.client->list_pages, 1);
     co_await place.free();
     Result<ListPage> page = co_await session_.services.lister.page(request_, deadline);
     if (!page) co_return fail(std::move(page.error()));
-    request_.after = std::move(page->next_after);
-    ended_ = !request_.after || !is_in_redis_database(database_, *request_.after);
+    go_on_after(std::move(page->next_after).value_or(end_of(request_.prefix)));
     std::vector<Found> found;
     std::size_t work = 0;
     for (ScanEntry& entry : page->entries) {
@@ -55,26 +57,44 @@ class KeyPages {
         co_await others_first(session_.turn);
         work = 0;
       }
-      if (missing_right(session_.api_key(), wanted, name) || !matches_pattern(pattern, name)) continue;
+      if (missing_right(session_.api_key(), wanted_, name) || !matches_pattern(pattern, name)) continue;
       found.push_back({std::move(entry.key), std::move(name), shape_of(entry.record.value.content_type)});
     }
     co_return found;
   }
-  [[nodiscard]] bool ended() const noexcept { return ended_; }
-  [[nodiscard]] std::string position() const { return request_.after.value_or(""); }
+  [[nodiscard]] bool ended() const noexcept { return prefixes_.empty(); }
+  [[nodiscard]] const std::string& position() const noexcept { return position_; }
 
  private:
+  // Keys are UTF-8, so none with this prefix is greater.
+  static std::string end_of(const std::string& prefix) { return prefix + '\xFF'; }
+
+  void go_on_after(std::string position) {
+    position_ = std::move(position);
+    std::erase_if(prefixes_, [this](const std::string& prefix) {
+      return end_of(prefix) <= position_ || !is_in_redis_database(database_, position_);
+    });
+    if (ended()) return;
+    request_.prefix = prefixes_.front();
+    const bool is_within = !position_.empty() && position_.starts_with(request_.prefix);
+    request_.after = is_within ? std::optional(position_) : std::nullopt;
+  }
+
   Session& session_;
   const int database_;
+  const Needs wanted_;
+  std::vector<std::string> prefixes_;  // that are left
+  std::string position_;
   ListRequest request_;
-  bool ended_ = false;
 };
 
 // ---- SCAN
 
 // A cursor is a number, so it cannot hold a key. The store keeps that for a while, because the next page may be asked of
-// another process.
-Key cursor_key(std::uint64_t cursor) { return Key::internal("cursor " + std::to_string(cursor)); }
+// another process. Each API key has its own.
+Key cursor_key(const Session& session, std::uint64_t cursor) {
+  return Key::internal("cursor " + std::string(session.owner()) + " " + std::to_string(cursor));
+}
 
 std::uint64_t cursor_at(std::string_view position) {
   constexpr std::uint64_t first = std::uint64_t{1} << 52;  // below 2^53, which JavaScript's numbers hold exactly
@@ -91,21 +111,21 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   if (!session.may_somewhere(Right::read, "scan")) co_return reply.error(no_permission_for_key);
   Transactor& transactor = session.services.transactor;
   const Deadline deadline = session.deadline();
-  std::optional<std::string> after;
+  std::string after;
   if (*given != 0) {
-    std::vector<DeclaredKey> key{{cursor_key(*given), true}};
+    std::vector<DeclaredKey> key{{cursor_key(session, *given), true}};
     const Result<std::vector<Sighting>> seen = co_await look_at(transactor, std::move(key), deadline);
     if (!seen) co_return reply.error(store_error(seen.error()));
     if (!seen->front().live) co_return reply.error("ERR invalid cursor");
     after = seen->front().bytes;
   }
-  KeyPages pages(session, session.database, literal_beginning(options->pattern), std::move(after));
-  auto found = co_await pages.next(options->pattern, needs::sight, deadline);
+  KeyPages pages(session, session.database, needs::sight, literal_beginning(options->pattern), std::move(after));
+  auto found = co_await pages.next(options->pattern, deadline);
   if (!found) co_return reply.error(store_error(found.error()));
   const std::uint64_t cursor = pages.ended() ? 0 : cursor_at(pages.position());
   if (cursor != 0) {
     const Result<void> kept =
-        co_await keep_note(transactor, cursor_key(cursor), pages.position(), cursor_life, deadline);
+        co_await keep_note(transactor, cursor_key(session, cursor), pages.position(), cursor_life, deadline);
     if (!kept) co_return reply.error("TRYAGAIN " + kept.error().message);
   }
   std::erase_if(*found,
@@ -124,8 +144,8 @@ Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
   const Deadline deadline = session.deadline();
   std::vector<std::string> names;
   std::size_t bytes = 0;
-  for (KeyPages pages(session, session.database, literal_beginning(arguments[1])); !pages.ended();) {
-    auto found = co_await pages.next(arguments[1], needs::sight, deadline);
+  for (KeyPages pages(session, session.database, needs::sight, literal_beginning(arguments[1])); !pages.ended();) {
+    auto found = co_await pages.next(arguments[1], deadline);
     const bool too_slow = !found && found.error().code == ErrorCode::deadline_exceeded;
     if (!found && !too_slow) co_return reply.error(store_error(found.error()));
     if (too_slow || !session.hold_answer(bytes)) co_return reply.error("ERR too many keys for KEYS; use SCAN");
@@ -145,11 +165,11 @@ Task<void> dbsize(Session& session, Arguments /*arguments*/, Reply& reply) {
   const bool may_estimate =
       session.services.estimate_keys && session.database == 0 && !missing_right(session.api_key(), needs::sight, "");
   std::uint64_t count = 0;
-  for (KeyPages pages(session, session.database, ""); !pages.ended();) {
+  for (KeyPages pages(session, session.database, needs::sight, ""); !pages.ended();) {
     if (may_estimate && MonotonicClock::now() > estimate_at) {
       co_return reply.integer(std::max(count, session.services.estimate_keys()));
     }
-    const auto found = co_await pages.next("*", needs::sight, deadline);
+    const auto found = co_await pages.next("*", deadline);
     if (!found && found.error().code == ErrorCode::deadline_exceeded) {
       co_return reply.error("ERR too many keys to count in time; there are at least " + std::to_string(count));
     }
@@ -162,8 +182,8 @@ Task<void> dbsize(Session& session, Arguments /*arguments*/, Reply& reply) {
 // ---- FLUSHDB and FLUSHALL
 
 Task<Result<void>> empty_database(Session& session, int database) {
-  for (KeyPages pages(session, database, ""); !pages.ended();) {
-    auto found = co_await pages.next("*", needs::removal, session.deadline());
+  for (KeyPages pages(session, database, needs::removal, ""); !pages.ended();) {
+    auto found = co_await pages.next("*", session.deadline());
     if (!found) co_return fail(std::move(found.error()));
     std::vector<DeclaredKey> doomed;
     for (KeyPages::Found& one : *found) doomed.push_back({std::move(one.key), false});

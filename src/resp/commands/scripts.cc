@@ -34,7 +34,7 @@ void eval(Call& call) {
 
 Task<void> script_load(Session& session, std::string_view source, Reply& reply) {
   Script script{sha1_text(source), std::string(source)};
-  if (const auto error = compile_error(session.owner(), script)) co_return reply.error(*error);
+  if (const auto error = compile_error(session.owner(), script, *session.turn)) co_return reply.error(*error);
   const Result<ScriptStore::Found> added =
       co_await session.services.scripts.add(std::string(session.owner()), std::move(script), session.deadline());
   added ? reply.bulk((*added)->sha) : reply.error(store_error(added.error()));

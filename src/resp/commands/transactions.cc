@@ -45,13 +45,16 @@ Task<void> watch(Session& session, Arguments arguments, Reply& reply) {
     if (!session.may(needs::sight, name, "watch")) co_return reply.error(no_permission_for_key);
     keys.push_back({session.key_of(name), false});
   }
+  if (const auto error = session.make_room_to_watch(keys)) co_return reply.error(*error);
   const MonotonicTime since = MonotonicClock::now();
   const Result<std::vector<Sighting>> seen = co_await look_at(session.services.transactor, keys, session.deadline());
   if (!seen) co_return reply.error(store_error(seen.error()));
+  const MonotonicTime looked = MonotonicClock::now();
   for (std::size_t i = 0; i < keys.size(); ++i) {
     if (std::ranges::find(session.watched, keys[i].key, &Watched::key) != session.watched.end()) continue;
     session.watched.push_back({std::move(keys[i].key), (*seen)[i].version, (*seen)[i].live, since});
   }
+  session.turn->spend(MonotonicClock::now() - looked);
   session.watch_failed = failed_before;
   reply.ok();
 }

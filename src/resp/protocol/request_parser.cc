@@ -1,7 +1,6 @@
 #include "resp/protocol/request_parser.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "core/counter_text.h"
 #include "core/text.h"
@@ -16,6 +15,14 @@ constexpr std::size_t length_line_max = 32;
 constexpr std::size_t pieces_kept = 1024;
 
 ParserStep malformed(std::string_view error) { return {ParserStep::Kind::malformed, 0, error}; }
+
+ParserStep too_many_arguments(RequestLimits limits) {
+  return malformed(limits.before_auth ? "unauthenticated multibulk length" : "invalid multibulk length");
+}
+
+ParserStep too_many_bytes(RequestLimits limits) {
+  return malformed(limits.before_auth ? "unauthenticated bulk length" : "invalid bulk length");
+}
 
 // A line such as "$5\r\n".
 struct LengthLine {
@@ -92,11 +99,13 @@ ParserStep RequestParser::next_array(std::string_view input, RequestLimits limit
   if (announced_ == 0) {
     const auto [size, count] = read_length_line(input);
     if (size == 0) return {};
-    if (!count || std::cmp_greater(*count, limits.arguments_max)) return malformed("invalid multibulk length");
+    if (!count) return malformed("invalid multibulk length");
     if (*count <= 0) return {Step::Kind::nothing, size};
     at_ = size;
     announced_ = static_cast<std::size_t>(*count);
   }
+  if (announced_ > limits.arguments_max) return too_many_arguments(limits);
+  if (at_ > limits.bytes_max + 2) return too_many_bytes(limits);
   while (pieces_.size() < announced_) {
     if (at_ == input.size()) return {};
     if (input[at_] != '$') return malformed("expected '$'");
@@ -105,7 +114,7 @@ ParserStep RequestParser::next_array(std::string_view input, RequestLimits limit
     if (!length || *length < 0) return malformed("invalid bulk length");
     const std::size_t begin = at_ + size;
     const std::size_t end = begin + static_cast<std::size_t>(*length);
-    if (end > limits.bytes_max) return malformed("invalid bulk length");
+    if (end > limits.bytes_max) return too_many_bytes(limits);
     if (end + 2 > input.size()) return {};
     if (input[end] != '\r' || input[end + 1] != '\n') return malformed("a bulk string is longer than its length");
     pieces_.push_back({static_cast<std::uint32_t>(begin), static_cast<std::uint32_t>(*length)});

@@ -37,6 +37,7 @@ class Request {
 struct RequestLimits {
   std::size_t arguments_max = 0;
   std::size_t bytes_max = 0;  // of a whole request
+  bool before_auth = false;  // errors say so
 };
 
 // Each byte of a request that arrives in pieces is looked at once.
@@ -54,7 +55,8 @@ class RequestParser {
     std::size_t used = 0;  // bytes at the front of the input
     std::string_view error = {};  // of `malformed`
   };
-  // `input` is all that is unread, and not empty. After `incomplete`, the next call must have the same beginning.
+  // `input` is all that is unread, and not empty. After `incomplete`, the next call must have the same beginning. It may
+  // have lower limits.
   [[nodiscard]] Step next(std::string_view input, RequestLimits limits, Request& into);
 
  private:

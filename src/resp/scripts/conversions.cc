@@ -65,6 +65,7 @@ bool reply_with_verbatim(lua_State* lua, Call& call) {
 }
 
 void reply_with_table(lua_State* lua, Call& call, int depth) {
+  look_at_limits(lua);
   const int table = lua_gettop(lua);
   const auto has = [lua, table](const char* name, int type) {
     lua_settop(lua, table);

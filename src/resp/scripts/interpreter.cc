@@ -1,10 +1,12 @@
 #include "resp/scripts/interpreter.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <ctime>
 #include <map>
 #include <memory>
 #include <new>
+#include <utility>
 
 #include "resp/scripts/lua_state.h"
 #include "resp/scripts/shebang.h"
@@ -12,13 +14,16 @@
 namespace armazem::resp {
 namespace {
 
-constexpr int instructions_between_looks = 64;
+constexpr int instructions_between_looks = 16;
+constexpr std::size_t large_block_bytes = std::size_t{128} << 10;
+constexpr std::size_t string_header_bytes = 64;
 constexpr std::chrono::milliseconds processor_look_interval{1};  // asking for it is a system call
 constexpr std::size_t kept_bytes_max = std::size_t{2} << 20;  // of an interpreter between two calls
 constexpr std::size_t interpreters_max = 16;  // of one thread
 constexpr std::string_view time_limit = "10 ms of processor time";
 constexpr std::string_view instruction_limit = "1000000 instructions";
 constexpr std::string_view memory_limit = "16 MiB of memory";
+constexpr std::string_view block_limit = "4 MiB of memory for one string or table";
 
 std::chrono::nanoseconds processor_time() noexcept {
   timespec time{};
@@ -26,13 +31,47 @@ std::chrono::nanoseconds processor_time() noexcept {
   return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
 }
 
+bool is_out_of_time(ScriptUsage& usage, bool look_now = false) noexcept {
+  const MonotonicTime now = MonotonicClock::now();
+  const bool is_due = now >= usage.next_look_at_processor;
+  if (!is_due && !look_now) return false;
+  usage.next_look_at_processor = now + processor_look_interval;
+  const std::chrono::nanoseconds used = processor_time();
+  if (!usage.processor_begin) usage.processor_begin = is_due ? used - processor_look_interval : used;
+  if (used - *usage.processor_begin <= script_limits::processor_time_max) return false;
+  usage.exceeded = time_limit;
+  return true;
+}
+
+// Also at each call, because a function of the library is one instruction.
+void look_at_usage(lua_State* lua, lua_Debug* event) {
+  ScriptUsage& usage = usage_of(lua);
+  if (event->event == LUA_HOOKCOUNT) usage.instructions += static_cast<std::size_t>(lua_gethookcount(lua));
+  look_at_limits(lua);
+}
+
+// One instruction can take milliseconds to compare large strings.
+void set_hook(const ScriptUsage& usage) noexcept {
+  const int instructions = usage.has_large_block ? 1 : instructions_between_looks;
+  lua_sethook(usage.running, look_at_usage, LUA_MASKCALL | LUA_MASKCOUNT, instructions);
+}
+
+// It looks at the time, too: Lua compares each new string with all of the same hash, and that skips most of their bytes.
+bool may_grow(ScriptUsage& usage, std::size_t old_size, std::size_t size) noexcept {
+  const bool fits = usage.memory_bytes + (size - old_size) <= usage.memory_bytes_max;
+  if (!fits || size > usage.block_bytes_max) {
+    usage.exceeded = fits ? block_limit : memory_limit;
+    return false;
+  }
+  const bool is_large = old_size == 0 && size > large_block_bytes;  // strings do not grow
+  if (is_large && !std::exchange(usage.has_large_block, true) && usage.running != nullptr) set_hook(usage);
+  return !is_out_of_time(usage, is_large);
+}
+
 // NOLINTBEGIN(cppcoreguidelines-no-malloc): Lua's interface
 void* allocate_for_lua(void* of_usage, void* block, std::size_t old_size, std::size_t size) {
   auto& usage = *static_cast<ScriptUsage*>(of_usage);
-  if (size > old_size && usage.memory_bytes + (size - old_size) > usage.memory_bytes_max) {
-    usage.exceeded = memory_limit;
-    return nullptr;
-  }
+  if (size > old_size && !may_grow(usage, old_size, size)) return nullptr;
   void* moved = nullptr;
   if (size == 0) {
     std::free(block);
@@ -45,11 +84,15 @@ void* allocate_for_lua(void* of_usage, void* block, std::size_t old_size, std::s
 }
 // NOLINTEND(cppcoreguidelines-no-malloc)
 
-// Also at each call, because a function of the library is one instruction.
-void look_at_usage(lua_State* lua, lua_Debug* event) {
-  ScriptUsage& usage = usage_of(lua);
-  if (event->event == LUA_HOOKCOUNT) usage.instructions += instructions_between_looks;
+// In small pieces, because the compiler's time for some expressions grows with the square of their length.
+const char* read_source(lua_State* lua, void* of_rest, std::size_t* size) {
+  constexpr std::size_t piece_bytes = 256;
   look_at_limits(lua);
+  auto& rest = *static_cast<std::string_view*>(of_rest);
+  const std::string_view piece = rest.substr(0, piece_bytes);
+  rest.remove_prefix(piece.size());
+  *size = piece.size();
+  return piece.data();
 }
 
 int note_error_line(lua_State* lua) {
@@ -71,7 +114,8 @@ std::string_view name_of_other_error(lua_State* lua) {
 class Interpreter {
  public:
   Interpreter() {
-    usage_.memory_bytes_max = script_limits::memory_bytes_max;
+    begin(nullptr);
+    usage_.next_look_at_processor = MonotonicTime::max();  // this is no script's time
     lua_ = lua_newstate(allocate_for_lua, &usage_);
     if (lua_ == nullptr) throw std::bad_alloc();
     protect([this](lua_State* lua) {
@@ -88,7 +132,7 @@ class Interpreter {
 
   // Whether it can run another script.
   [[nodiscard]] bool tidy_up() {
-    if (!usage_.exceeded.empty()) return false;
+    if (!usage_.exceeded.empty() || usage_.has_large_block) return false;
     if (usage_.memory_bytes > kept_bytes_max) protect([](lua_State* lua) { lua_gc(lua, LUA_GCCOLLECT, 0); });
     return usage_.exceeded.empty() && usage_.memory_bytes <= kept_bytes_max;
   }
@@ -108,12 +152,19 @@ class Interpreter {
 
  private:
   void begin(Call* call) {
-    usage_ = {.call = call,
-              .memory_bytes = usage_.memory_bytes,
-              .memory_bytes_max = usage_.memory_bytes + script_limits::memory_bytes_max,
-              .next_look_at_processor = MonotonicClock::now() + processor_look_interval,
-              .processor_begin = {},
-              .exceeded = {}};
+    const std::size_t kept_bytes = usage_.memory_bytes;
+    const std::size_t value_bytes_max = call != nullptr ? call->allowance.value_bytes_max : 0;
+    usage_ = ScriptUsage();
+    usage_.call = call;
+    usage_.memory_bytes = kept_bytes;
+    usage_.memory_bytes_max = kept_bytes + script_limits::memory_bytes_max;
+    usage_.block_bytes_max = std::max(script_limits::block_bytes_max, value_bytes_max) + string_header_bytes;
+    begin_time();
+  }
+
+  void begin_time() {
+    usage_.next_look_at_processor = MonotonicClock::now() + processor_look_interval;
+    usage_.processor_begin.reset();
   }
 
   // Every function of Lua that allocates may raise an error.
@@ -144,8 +195,11 @@ class Interpreter {
     if (script.source.starts_with(LUA_SIGNATURE[0])) return error + "bytecode is not accepted";
     // This version's parser does not protect the name of a chunk from the collector (CVE-2025-49844).
     lua_gc(lua, LUA_GCSTOP, 0);
-    const int failed = luaL_loadbuffer(lua, shebang.code.data(), shebang.code.size(), "@user_script");
+    std::string_view unread = shebang.code;
+    const int failed = lua_load(lua, read_source, &unread, "@user_script");
     lua_gc(lua, LUA_GCRESTART, 0);
+    check_limits(lua);
+    begin_time();  // so that a first call has as much as later ones
     if (failed != 0) return error + std::string(lua_text(lua, -1));
     lua_rawgeti(lua, LUA_REGISTRYINDEX, globals_);
     lua_setfenv(lua, -2);
@@ -172,8 +226,10 @@ class Interpreter {
     if (const auto error = push_function(lua, script)) return call.reply.error(*error);
     set_list(lua, "KEYS", call.arguments.subspan(3, call.key_count()));
     set_list(lua, "ARGV", call.arguments.subspan(3 + call.key_count()));
-    lua_sethook(lua, look_at_usage, LUA_MASKCALL | LUA_MASKCOUNT, instructions_between_looks);
+    usage_.running = lua;
+    set_hook(usage_);
     const int failed = lua_pcall(lua, 0, 1, -2);
+    usage_.running = nullptr;
     lua_sethook(lua, nullptr, 0, 0);
     if (!usage_.exceeded.empty()) return;
     if (failed == 0) return reply_with_value(lua, call);
@@ -220,22 +276,24 @@ void check_limits(lua_State* lua) {
 void look_at_limits(lua_State* lua) {
   ScriptUsage& usage = usage_of(lua);
   if (usage.instructions > script_limits::instructions_max) usage.exceeded = instruction_limit;
-  const MonotonicTime now = MonotonicClock::now();
-  if (now >= usage.next_look_at_processor) {
-    usage.next_look_at_processor = now + processor_look_interval;
-    const std::chrono::nanoseconds used = processor_time();
-    if (!usage.processor_begin) usage.processor_begin = used - processor_look_interval;
-    if (used - *usage.processor_begin > script_limits::processor_time_max) usage.exceeded = time_limit;
-  }
+  is_out_of_time(usage);
   check_limits(lua);
 }
 
-std::optional<std::string> compile_error(std::string_view owner, const Script& script) {
+void check_string_size(lua_State* lua, double bytes) {
+  ScriptUsage& usage = usage_of(lua);
+  if (bytes > static_cast<double>(usage.block_bytes_max)) usage.exceeded = block_limit;
+  check_limits(lua);
+}
+
+std::optional<std::string> compile_error(std::string_view owner, const Script& script, Turn& turn) {
   if (script.source.size() > script_limits::source_bytes_max) {
     return "ERR a script may have " + std::to_string(script_limits::source_bytes_max) + " bytes";
   }
   std::optional<std::string> error;
+  const MonotonicTime begun = MonotonicClock::now();
   with_interpreter(owner, [&](Interpreter& interpreter) { error = interpreter.compile(script); });
+  turn.spend(MonotonicClock::now() - begun);
   return error;
 }
 

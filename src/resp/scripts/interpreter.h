@@ -10,13 +10,14 @@
 #include <string>
 #include <string_view>
 
+#include "async/turns.h"
 #include "resp/commands/call.h"
 #include "resp/scripts/script.h"
 
 namespace armazem::resp {
 
-// The error to answer with; nullopt: it compiles. `owner` as in ScriptStore.
-[[nodiscard]] std::optional<std::string> compile_error(std::string_view owner, const Script& script);
+// The error to answer with; nullopt: it compiles. `owner` as in ScriptStore. Its time counts against `turn`.
+[[nodiscard]] std::optional<std::string> compile_error(std::string_view owner, const Script& script, Turn& turn);
 
 // EVAL or one of its relatives, whose number of keys is valid. Over a limit, it sets Allowance::refusal.
 void run_script(Call& call);

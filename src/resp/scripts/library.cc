@@ -9,6 +9,7 @@
 #include <random>
 
 #include "resp/scripts/lua_state.h"
+#include "resp/scripts/script.h"
 
 namespace armazem::resp {
 namespace {
@@ -66,18 +67,37 @@ int guarded_xpcall(lua_State* lua) {
   return lua_gettop(lua);
 }
 
-// The memory limit ends all but the repetition of nothing.
-int guarded_rep(lua_State* lua) {
+// Lua's own takes a step for each byte, and for each repetition of nothing.
+int own_rep(lua_State* lua) {
   luaL_checkstring(lua, 1);
-  if (!lua_text(lua, 1).empty()) return call_original(lua);
-  lua_settop(lua, 1);
+  const std::string_view text = lua_text(lua, 1);
+  const auto times = static_cast<std::size_t>(std::max(luaL_checkint(lua, 2), 0));
+  check_string_size(lua, static_cast<double>(text.size()) * static_cast<double>(times));
+  const std::size_t size = text.size() * times;
+  std::string repeated(text.substr(0, size));
+  repeated.reserve(size);
+  while (repeated.size() < size) repeated.append(repeated, 0, size - repeated.size());
+  push_text(lua, repeated);
   return 1;
+}
+
+// Of the first argument. A few elements, at the powers of two, can make a table's length a billion.
+void check_length(lua_State* lua) {
+  constexpr std::size_t element_bytes = 16;
+  luaL_checktype(lua, 1, LUA_TTABLE);
+  luaL_argcheck(lua, lua_objlen(lua, 1) <= script_limits::block_bytes_max / element_bytes, 1, "table is too long");
 }
 
 // It moves every element from its position on, also those that a negative one would have.
 int guarded_insert(lua_State* lua) {
+  check_length(lua);
   if (lua_gettop(lua) == 3) luaL_argcheck(lua, luaL_checkint(lua, 2) >= 1, 2, "position out of bounds");
   return unless_read_only(lua);
+}
+
+int guarded_remove(lua_State* lua) {
+  check_length(lua);
+  return call_original(lua);
 }
 
 // This version counts the elements of a huge range wrongly (CVE-2025-46817).
@@ -202,7 +222,7 @@ void push_globals(lua_State* lua) {
                 {"xpcall", guarded_xpcall}});
 
   push_library(lua, luaopen_string, {"byte", "char", "format", "len", "lower", "reverse", "sub", "upper"},
-               {{"rep", guarded_rep},
+               {{"rep", own_rep},
                 {"find", string_find},
                 {"gmatch", string_gmatch},
                 {"gsub", string_gsub},
@@ -214,8 +234,8 @@ void push_globals(lua_State* lua) {
   lua_pop(lua, 2);
   add_library(lua, "string");
 
-  push_library(lua, luaopen_table, {"concat", "getn", "maxn", "remove"},
-               {{"insert", guarded_insert}, {"sort", guarded_sort}});
+  push_library(lua, luaopen_table, {"concat", "getn", "maxn"},
+               {{"insert", guarded_insert}, {"remove", guarded_remove}, {"sort", guarded_sort}});
   add_library(lua, "table");
 
   push_library(lua, luaopen_math, {"abs",   "acos", "asin",  "atan", "atan2", "ceil", "cos",   "cosh", "deg", "exp",

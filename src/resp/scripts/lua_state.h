@@ -21,6 +21,9 @@ struct ScriptUsage {
   Call* call = nullptr;
   std::size_t memory_bytes = 0;  // of the whole interpreter
   std::size_t memory_bytes_max = 0;
+  std::size_t block_bytes_max = 0;
+  bool has_large_block = false;
+  lua_State* running = nullptr;  // while the script's own code runs
   std::size_t instructions = 0;
   std::size_t commands = 0;
   MonotonicTime next_look_at_processor;
@@ -36,6 +39,8 @@ struct ScriptUsage {
 void check_limits(lua_State* lua);
 // The same, after a look at the instructions and the time that the script has used.
 void look_at_limits(lua_State* lua);
+// Raises an error if a string of that size would exceed a limit.
+void check_string_size(lua_State* lua, double bytes);
 
 // With the line of the script in front.
 [[noreturn]] inline void raise_error(lua_State* lua, const std::string& message) {

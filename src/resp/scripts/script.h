@@ -33,6 +33,8 @@ inline constexpr std::size_t instructions_max = 1'000'000;
 // One instruction can compare megabytes, so its time counts, too.
 inline constexpr std::chrono::milliseconds processor_time_max{10};
 inline constexpr std::size_t memory_bytes_max = std::size_t{16} << 20;
+// Of one string or table, or the largest value if that is more: nothing interrupts one instruction.
+inline constexpr std::size_t block_bytes_max = std::size_t{4} << 20;
 inline constexpr std::size_t commands_max = 10'000;
 }  // namespace script_limits
 

@@ -1,0 +1,223 @@
+"""Bad input gets a clear error, changes nothing, and takes a bounded amount of memory."""
+
+import contextlib
+import socket
+
+import pytest
+
+from support.metrics import fetch_metrics
+from support.resp import NULL, NULL_ARRAY, RespConnection, encode
+from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, held_bytes, is_error
+from support.server import Server
+from support.wait import until
+
+MALFORMED = {
+    "count-is-no-number": b"*x\r\n",
+    "count-without-return": b"*1\n",
+    "count-without-end": b"*" + b"1" * 40,
+    "too-many-arguments": b"*200000\r\n",
+    "no-bulk-string": b"*1\r\n:1\r\n",
+    "negative-length": b"*1\r\n$-1\r\n",
+    "huge-length": b"*1\r\n$9223372036854775807\r\n",
+    "length-beyond-64-bits": b"*1\r\n$18446744073709551617\r\n",
+    "longer-than-its-length": b"*1\r\n$3\r\nPING\r\n",
+    "open-quote": b'SET a "b\r\n',
+    "endless-line": b"a" * 70_000,
+}
+
+
+def test_an_unknown_command_leaves_the_connection_usable(redis: RespConnection) -> None:
+    assert_error(redis("FLY", "a\r\n+OK"), "ERR unknown command 'FLY', with args beginning with: 'a  +OK'")
+    assert len(redis("x" * 100_000, "y" * 100_000).text) < 400
+    assert_error(redis("LPUSH", "a", "b"), "ERR unknown command 'LPUSH'", "no lists")
+    assert_error(redis("GET"), "ERR wrong number of arguments for 'get' command")
+    redis.send(b"\r\n*0\r\n*-1\r\n")
+    assert redis("PING") == "PONG"
+
+
+@pytest.mark.parametrize("wire", MALFORMED.values(), ids=MALFORMED.keys())
+def test_a_protocol_error_ends_the_connection(server: Server, connect_redis: Connect, key: str, wire: bytes) -> None:
+    redis = connect_redis(server)
+    redis.send(encode("SET", key, "before") + wire + encode("SET", key, "after"))
+    assert redis.read() == "OK"
+    assert_error(redis.read(), "ERR Protocol error: ")
+    assert redis.rest() == b""
+    assert connect_redis(server)("GET", key) == b"before"
+
+
+@pytest.mark.parametrize("method", ["GET", "POST", "PUT", "OPTIONS", "SET"])
+def test_an_http_request_runs_no_command(server: Server, connect_redis: Connect, key: str, method: str) -> None:
+    redis = connect_redis(server)
+    redis.send(f"{method} /{key} HTTP/1.1\r\nHost: localhost\r\n\r\nSET {key} body\r\n".encode())
+    assert redis.rest() == b""
+    assert connect_redis(server)("EXISTS", key, f"/{key}") == 0
+
+
+def test_a_command_that_is_cut_off_has_no_effect(server: Server, connect_redis: Connect, key: str) -> None:
+    for wire in (encode("SET", key, "value")[:-3], encode("MULTI") + encode("SET", key, "value")):
+        redis = connect_redis(server)
+        redis.send(wire)
+        redis.socket.shutdown(socket.SHUT_WR)
+        assert b"*" not in redis.rest()
+        assert connect_redis(server)("GET", key) == NULL
+
+
+def test_a_value_over_the_limit_changes_nothing(redis: RespConnection, key: str) -> None:
+    assert redis("SET", key, b"x" * MiB) == "OK"
+    for command in (
+        ("SET", key, b"y" * (MiB + 1)),
+        ("APPEND", key, "y"),
+        ("SETRANGE", key, 2**62, "y"),
+        ("MSET", key, "y", f"{key}-2", b"y" * (MiB + 1)),
+    ):
+        assert_error(redis(*command), "ERR the value would have", "--value-max")
+    assert redis("MGET", key, f"{key}-2") == [b"x" * MiB, NULL]
+
+
+def test_a_collection_over_the_limit_changes_nothing(redis: RespConnection, key: str) -> None:
+    half, other = b"x" * (MiB // 2), b"y" * (MiB // 2)
+    assert (
+        redis.pipeline([("HSET", key, "a", half), ("SADD", f"{key}-1", half), ("SADD", f"{key}-2", other)]) == [1] * 3
+    )
+    for command in (
+        ("HSET", key, "b", "1", "c", half),
+        ("SADD", f"{key}-1", other),
+        ("SMOVE", f"{key}-2", f"{key}-1", other),
+        ("SUNIONSTORE", key, f"{key}-1", f"{key}-2"),
+    ):
+        assert_error(redis(*command), "ERR the value would have", "--value-max")
+    assert redis.pipeline([("HLEN", key), ("SCARD", f"{key}-1"), ("SCARD", f"{key}-2")]) == [1] * 3
+
+
+def test_a_command_on_the_wrong_type_changes_nothing(redis: RespConnection, key: str) -> None:
+    string, fields, members = (f"{key}-{kind}" for kind in "abc")
+    redis.pipeline([("SET", string, "1"), ("HSET", fields, "f", "1"), ("SADD", members, "m")])
+    for command in (
+        ("INCR", fields),
+        ("APPEND", members, "x"),
+        ("GETDEL", fields),
+        ("SET", members, "x", "GET"),
+        ("HSET", string, "f", "2"),
+        ("HDEL", members, "m"),
+        ("SADD", fields, "f"),
+        ("SMOVE", members, string, "m"),
+    ):
+        assert_error(redis(*command), "WRONGTYPE")
+    assert redis.pipeline([("GET", string), ("HGETALL", fields), ("SMEMBERS", members)]) == [b"1", [b"f", b"1"], [b"m"]]
+
+
+@pytest.mark.parametrize("count", [-(2**63), -(2**63) + 1, -100_001])
+def test_huge_counts_are_refused(redis: RespConnection, key: str, count: int) -> None:
+    redis.pipeline([("HSET", key, "f", "v"), ("SADD", f"{key}-set", "m")])
+    assert_error(redis("HRANDFIELD", key, count), "ERR value is out of range")
+    assert_error(redis("SRANDMEMBER", f"{key}-set", count), "ERR value is out of range")
+    assert redis("HRANDFIELD", key, 2**62) == [b"f"]
+
+
+def test_an_answer_has_a_limit(redis: RespConnection, key: str) -> None:
+    assert redis("SADD", key, b"m" * 500_000) == 1
+    assert_error(redis("SRANDMEMBER", key, -100_000), "ERR one command or transaction may read")
+    assert redis("SCARD", key) == 1
+
+
+def test_keys_and_queued_commands_have_limits(redis: RespConnection, key: str) -> None:
+    assert_error(redis("DEL", *[key] * 20_001), "ERR a command may have 20000 keys")
+    answers = redis.pipeline([("MULTI",), *[("INCR", key)] * 20_001, ("EXEC",)])
+    assert_error(answers[-2], "ERR a transaction may have 20000")
+    assert_error(answers[-1], "EXECABORT")
+    assert_error(redis("WATCH", *(f"{key}-{n}" for n in range(1001))), "ERR a connection may watch 1000 keys")
+    assert redis.pipeline([("MULTI",), ("INCR", key), ("EXEC",)])[-1] == NULL_ARRAY
+    assert redis("GET", key) == NULL
+
+
+def test_a_set_that_a_transaction_has_just_made_can_be_moved_from(redis: RespConnection, key: str) -> None:
+    """Its bytes are in the transaction's own memory, which grows with the second key."""
+    moves = [("SADD", key, "a", "b"), ("SMOVE", key, f"{key}-2", "a"), ("SMEMBERS", key)]
+    assert redis.pipeline([("MULTI",), *moves, ("EXEC",)])[-1] == [2, 1, [b"b"]]
+
+
+def test_memory_is_counted_as_bytes_arrive(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    redis.send(encode("PING") + b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$8000000\r\n")
+    assert redis.read() == "PONG"
+    assert held_bytes(server.address) == 0
+    redis.send(b"x" * 2 * MiB)
+    until(lambda: 2 * MiB <= held_bytes(server.address) <= 4 * MiB, 10, "the bytes are counted")
+    redis.close()
+    until(lambda: held_bytes(server.address) == 0, 10, "they are given back")
+
+
+def test_unfinished_commands_cannot_take_all_memory(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT, "--inflight-bytes", "32MiB")
+    for _ in range(12):
+        with contextlib.suppress(ConnectionError):
+            connect_redis(server).send(b"*2\r\n$4\r\nECHO\r\n$8000000\r\n" + b"x" * 3 * MiB)
+    until(lambda: fetch_metrics(server.address).value("armazem_resp_connections") <= 4, 20, "the others are closed")
+    assert 0 < held_bytes(server.address) <= 16 * MiB
+    assert connect_redis(server)("SET", "small", "1") == "OK"
+
+
+def test_a_command_has_its_time_but_an_idle_connection_stays(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT, "--body-timeout", "300ms", "--idle-timeout", "100ms")
+    idle, slow = connect_redis(server), connect_redis(server)
+    assert idle("PING") == "PONG"
+    slow.send(b"*1\r\n$4\r\nPI")
+    assert slow.rest() == b""
+    assert idle("PING") == "PONG"
+
+
+def test_what_waits_for_exec_is_counted(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT, "--inflight-bytes", "32MiB")
+    redis = connect_redis(server)
+    assert redis("MULTI") == "OK"
+    answers = [redis("SET", "k", b"x" * 100_000) for _ in range(200)]
+    assert any(is_error(answer, "OOM") for answer in answers)
+    assert_error(redis("EXEC"), "EXECABORT")
+
+    sha = redis("SCRIPT", "LOAD", "return 1 --" + "x" * 100_000)
+    answers = redis.pipeline([("MULTI",), *[("EVALSHA", sha, 0)] * 200, ("EXEC",)])
+    assert any(is_error(answer, "OOM") for answer in answers)
+    assert_error(answers[-1], "EXECABORT")
+    until(lambda: held_bytes(server.address) == 0, 10, "all is given back")
+
+
+def test_watched_keys_are_counted(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    for number in range(100):
+        assert redis("WATCH", f"{number:01000}") == "OK"
+    assert held_bytes(server.address) >= 100_000
+    assert redis("UNWATCH") == "OK"
+    assert held_bytes(server.address) == 0
+
+
+def test_unread_answers_are_bounded(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT, "--answer-bytes", "64MiB", "--send-timeout", "500ms")
+    other, deaf = connect_redis(server), connect_redis(server)
+    assert other("SET", "large", b"x" * MiB) == "OK"
+    assert deaf("PING") == "PONG"
+    deaf.send(encode("GET", "large") * 1000)
+
+    def is_closed() -> bool:
+        assert held_bytes(server.address, "held_answer") <= 64 * MiB
+        return fetch_metrics(server.address).value("armazem_resp_connections") == 1
+
+    until(is_closed, 20, "the connection is closed")
+    assert fetch_metrics(server.address).total("armazem_resp_commands_total", command="get") < 200
+    assert other("STRLEN", "large") == MiB
+
+
+def test_large_answers_wait_for_their_reader(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT, "--answer-bytes", "64MiB")
+    redis, value = connect_redis(server), b"x" * MiB
+    assert redis("SET", "large", value) == "OK"
+    redis.send(encode("GET", "large") * 100)
+    until(lambda: held_bytes(server.address, "held_answer") > 16 * MiB, 10, "answers pile up")
+    assert sum(redis.read() == value for _ in range(100)) == 100
+
+
+def test_a_client_may_send_a_long_pipeline_before_it_reads(redis: RespConnection, key: str) -> None:
+    value = b"x" * 2000
+    answers = redis.pipeline([command for _ in range(4000) for command in (("INCR", key), ("ECHO", value))])
+    assert answers == [answer for number in range(4000) for answer in (number + 1, value)]
