@@ -85,8 +85,17 @@ def test_there_are_no_files_loaders_or_bytecode(redis: RespConnection) -> None:
 
 @pytest.mark.parametrize(
     "source",
-    ["left = 1", "redis.call = nil", "string.len = nil", "table.insert(math, 'left')", "setmetatable(string, {})",
-     "rawset(math, 1, 1)", "rawset(_G, 'math', {1})", "getmetatable('').__index.len = nil", "getmetatable(_G).__index.math = {1}"],
+    [
+        "left = 1",
+        "redis.call = nil",
+        "string.len = nil",
+        "table.insert(math, 'left')",
+        "setmetatable(string, {})",
+        "rawset(math, 1, 1)",
+        "rawset(_G, 'math', {1})",
+        "getmetatable('').__index.len = nil",
+        "getmetatable(_G).__index.math = {1}",
+    ],
 )
 def test_a_script_leaves_nothing_for_the_next(redis: RespConnection, source: str) -> None:
     changed, seen = redis.pipeline([("EVAL", source, 0), ("EVAL", "return {#math, string.len('ab')}", 0)])
