@@ -213,7 +213,7 @@ stage_applications() {
   build_release
   pytests "software for Redis" release tests/applications
   wait_for_cluster
-  ARMAZEM_URL="$ARMAZEM_CLUSTER_URL" ARMAZEM_REDIS_URL="${ARMAZEM_CLUSTER_REDIS_URL:-}" \
+  ARMAZEM_URL="$ARMAZEM_CLUSTER_URL" ARMAZEM_REDIS_URL="$ARMAZEM_CLUSTER_REDIS_URL" \
     pytests "software for Redis on a cluster" release tests/applications -k "not with-key and not kill_9"
 }
 stage_failover() { build_release; wait_for_cluster; pytests "the cluster loses tiers and nodes" release tests/e2e; }

@@ -30,6 +30,14 @@ def need(*programs: str) -> None:
             pytest.skip(f"{program} is not installed")
 
 
+def need_version(least: tuple[int, ...], *command: str) -> None:
+    """`command` prints the version of its program."""
+    need(command[0])
+    version = re.findall(r"\d+(?:\.\d+)+", step(PROGRAMS, *command))[0]
+    if tuple(map(int, version.split("."))) < least:
+        pytest.skip(f"{command[0]} {version} is too old: the libraries need {'.'.join(map(str, least))}")
+
+
 def step(folder: Path, *command: str | Path) -> str:
     environment = {**os.environ, "MAVEN_OPTS": " ".join([*JAVA_OPTIONS, os.environ.get("MAVEN_OPTS", "")])}
     done = subprocess.run(
@@ -77,13 +85,14 @@ def python() -> list[str | Path]:
 
 
 def node(program: str) -> list[str | Path]:
-    need("node", "npm")
+    need("npm")
+    need_version((20,), "node", "--version")
     folder = built(PROGRAMS / "node", lambda folder: step(folder, "npm", "ci", "--ignore-scripts", "--no-audit"))
     return ["node", folder / program]
 
 
 def go() -> list[str | Path]:
-    need("go")
+    need_version((1, 26), "go", "version")
     return [built(PROGRAMS / "go", lambda folder: step(folder, "go", "build", "-o", "checks", ".")) / "checks"]
 
 
