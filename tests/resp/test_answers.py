@@ -30,6 +30,10 @@ def test_repetitions_have_a_limit(redis, key):
         assert "may be 100000" in redis("HRANDFIELD", key, count).text
 
 
+def test_a_count_whose_double_overflows_is_refused(redis, key):
+    assert redis("HRANDFIELD", key, 2**62, "WITHVALUES") == Error("ERR value is out of range")
+
+
 def test_members_come_in_byte_order_and_in_one_page(redis, key):
     members = [b"%d" % number for number in range(2000)]
     redis("SADD", key, *members)
@@ -57,6 +61,10 @@ def test_a_key_can_expire_up_to_the_year_9999(redis, key):
     assert redis("SET", key, 1, "PXAT", END_OF_9999_MS) == "OK"
     assert redis("PEXPIREAT", key, END_OF_9999_MS + 1) == Error("ERR invalid expire time in 'pexpireat' command")
     assert redis("PEXPIRETIME", key) == END_OF_9999_MS
+
+
+def test_a_set_with_a_time_that_has_passed_deletes(redis, key):
+    assert redis.pipeline([["SET", key, 1], ["SET", key, 2, "EXAT", 1, "GET"], ["EXISTS", key]]) == ["OK", b"1", 0]
 
 
 def test_a_collection_over_the_value_limit_is_refused_and_nothing_changes(redis, key):

@@ -1,4 +1,4 @@
-"""The cases of tair-opensource/resp-compatibility that use only our commands. ARMAZEM_REDIS_CASES names its cts.json."""
+"""The cases of tair-opensource/resp-compatibility with only our commands. ARMAZEM_REDIS_CASES names its cts.json."""
 
 import json
 import os

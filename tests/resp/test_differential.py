@@ -1,6 +1,6 @@
 """Sends the same random commands to us and to a real Redis, and compares each answer.
 
-ARMAZEM_DIFFERENTIAL_COMMANDS says how many for each protocol version. support/redis_differences.py lists what may differ.
+ARMAZEM_DIFFERENTIAL_COMMANDS says how many for each protocol. support/redis_differences.py lists what may differ.
 """
 
 import contextlib
@@ -10,13 +10,13 @@ from collections import Counter
 import pytest
 
 from support import random_scripts
-from support.random_commands import RandomCommands
+from support.random_commands import KEYS, RandomCommands
 from support.real_redis import real_redis
 from support.redis_differences import Exchange, explanation, is_same
 from support.resp import RespConnection
 from support.server import Server
 
-COMMANDS = int(os.environ.get("ARMAZEM_DIFFERENTIAL_COMMANDS", "6000"))
+COMMANDS = int(os.environ.get("ARMAZEM_DIFFERENTIAL_COMMANDS", "4000"))
 BATCHES_OF_A_ROUND = 100
 FAILURES_MAX = 10
 SHOWN_COMMANDS = 12
@@ -112,6 +112,20 @@ def test_random_commands(comparison, seeded):
             batches = ((seeded.choice([first, first, second]), generator.batch()) for _ in range(BATCHES_OF_A_ROUND))
             if all(comparison.compare(twin, batch) for twin, batch in batches):
                 comparison.compare(onlooker, list(generator.look_at_everything()))
+    comparison.conclude()
+
+
+def test_what_aborts_a_watch(comparison, seeded):
+    generator = RandomCommands(seeded, comparison.databases[:1])
+    while comparison.counts["answers"] < COMMANDS / 2 and len(comparison.failures) < FAILURES_MAX:
+        with comparison.round() as (watcher, other, _):
+            for _ in range(BATCHES_OF_A_ROUND):
+                batch = generator.batch()
+                named = [word for command in batch for word in random_scripts.command_inside(command) if word in KEYS]
+                watch = ["watch", seeded.choice(named or KEYS)]
+                steps = [(watcher, [watch]), (other, batch), (watcher, [["multi"], ["exec"]])]
+                if not all(comparison.compare(twin, commands) for twin, commands in steps):
+                    break
     comparison.conclude()
 
 

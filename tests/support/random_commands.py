@@ -1,6 +1,7 @@
 """Random Redis commands on a few keys, so that they meet each other's types and values. Some are spoiled on purpose.
 
 No answer may depend on the moment: a key expires at once or after hours, and no two times to live are close.
+SET gets no time that has passed: Redis would keep such a key for a while, which DBSIZE and WATCH show.
 """
 
 from support import random_scripts
@@ -29,7 +30,7 @@ incr <string> | decr <string> | incrby <string> <integer> | decrby <string> <int
 del {<key>} | unlink <key> | exists {<key>} | touch {<key>} | type <key> | rename <key> <key> | renamenx <key> <key>
 copy <key> <key> [replace] | persist <key> | ttl <key> | pttl <key> | expiretime <key> | pexpiretime <key>
 expire <key> <seconds> [<condition>] [<condition>] | pexpire <key> <milliseconds> [<condition>]
-expireat <key> <second> [<condition>] | pexpireat <key> <millisecond> [<condition>]
+expireat <key> <second> [<condition>] | pexpireat <key> <millisecond> [<condition>] | expireat <key> 1 [<condition>]
 hset <hash> {<member> <value>} | hmset <hash> {<member> <value>} | hsetnx <hash> <member> <value> | hlen <hash>
 hget <hash> <member> | hmget <hash> {<member>} | hgetall <hash> | hkeys <hash> | hvals <hash> | hdel <hash> {<member>}
 hexists <hash> <member> | hstrlen <hash> <member> | hincrby <hash> <member> <integer>
@@ -137,7 +138,7 @@ class RandomCommands:
         return self.of([*EXPIRY_OPTIONS, "nx", "XX", "get", "keepttl"])
 
     def getex_option(self):
-        return self.of([*EXPIRY_OPTIONS, "persist"])
+        return self.of([*EXPIRY_OPTIONS, "persist", "pxat 1"])
 
     def database(self):
         return [self.random.choice([*self.databases * 4, "16", "-1", "x", "4294967296"])]
@@ -154,7 +155,7 @@ class RandomCommands:
         return [self.seconds()[0] * 1000]
 
     def second(self):
-        return [self.random.choice([YEAR_2100, YEAR_2100, YEAR_2100 + 1, YEAR_2100 + 60, 1])]
+        return [self.random.choice([YEAR_2100, YEAR_2100, YEAR_2100 + 1, YEAR_2100 + 60])]
 
     def millisecond(self):
         return [self.second()[0] * 1000 + self.random.choice([0, 499, 500])]

@@ -84,6 +84,21 @@ def has_other_pages(exchange):
     return exchange.name == "scan" and isinstance(exchange.theirs, list) and exchange.theirs[0] != b"0"
 
 
+def finds_the_empty_name(exchange):
+    def without_it(answer):
+        names = answer if exchange.name == "keys" else answer[1]
+        step = 2 if exchange.name == "hscan" else 1
+        return sorted(names[at : at + step] for at in range(0, len(names), step) if names[at] != b"")
+
+    has_stars = any(re.fullmatch(r"\*\*+", str(word)) for word in exchange.words)
+    has_names = isinstance(exchange.ours, list) and isinstance(exchange.theirs, list)
+    return has_stars and has_names and without_it(exchange.ours) == without_it(exchange.theirs)
+
+
+def has_range_beyond_ascii(exchange):
+    return isinstance(exchange.ours, list) and any(re.search(r"\[.*(é-|-é)", str(word)) for word in exchange.words)
+
+
 def has_other_wording(exchange):
     return exchange.both_refuse() and exchange.ours.text.split()[:1] == exchange.theirs.text.split()[:1]
 
@@ -92,10 +107,8 @@ def has_other_wording(exchange):
 INTENDED = [
     Difference("SPOP picks at random", lambda it: it.name == "spop" and picks_others(it), changes_data=True),
     Difference("members are picked at random", picks_others),
-    Difference(
-        "DBSIZE counts no key that has expired",
-        lambda it: it.name == "dbsize" and isinstance(it.ours, int) and it.ours < it.theirs,
-    ),
+    Difference("`**` matches the empty name", finds_the_empty_name),
+    Difference("a range in a pattern orders bytes from 0 to 255", has_range_beyond_ascii),
     Difference("SCAN has its own pages", has_other_pages),
     Difference(
         "a cursor is a number that the server gave",
@@ -129,6 +142,23 @@ INTENDED = [
 
 # Where the other server is not Redis 7.2.
 OF_OTHER_VERSIONS = [
+    Difference(
+        "later versions word errors differently, also for pcall",
+        lambda it: it.version > (7, 2) and it.name == "eval" and "pcall(redis.call, 'nosuch')" in it.words[1],
+    ),
+    Difference(
+        "later versions check the time of GETEX before its key",
+        lambda it: it.version > (7, 2) and it.name == "getex" and isinstance(it.theirs, Error),
+    ),
+    Difference(
+        "later versions refuse an unknown type in SCAN",
+        lambda it: it.version > (7, 2) and isinstance(it.theirs, Error) and "unknown type name" in it.theirs.text,
+    ),
+    Difference(
+        "in later versions, MULTI or WATCH inside MULTI spoil the transaction",
+        lambda it: it.version > (7, 2) and it.we_say("^ERR (MULTI calls can not be nested|WATCH inside MULTI)"),
+        changes_data=True,
+    ),
     Difference("later versions word errors differently", lambda it: it.version > (7, 2) and has_other_wording(it)),
 ]
 

@@ -1,6 +1,7 @@
 // Hashes. Their fields are in bytewise order.
 #include <array>
 #include <cmath>
+#include <limits>
 #include <utility>
 
 #include "core/counter_text.h"
@@ -62,6 +63,9 @@ void hrandfield(Call& call) {
   if (!count) return;
   const bool with_values = call.arguments.size() == 4 && is_word(call.arguments[3], "withvalues");
   if (call.arguments.size() > 3 && !with_values) return call.reply.error(syntax_error);
+  if (with_values && *count > std::numeric_limits<std::int64_t>::max() / 2) {
+    return call.reply.error("ERR value is out of range");
+  }
   const auto fields = call.collection(Shape::hash);
   if (!fields) return;
   const Collection picked = pick_members(*fields, *count);
