@@ -26,6 +26,11 @@ bool receive(PGconn* connection) {
   return true;
 }
 
+bool allows_standby(const PgTarget& target) {
+  const auto wanted = target.parameters.find("target_session_attrs");
+  return wanted != target.parameters.end() && wanted->second != "read-write" && wanted->second != "primary";
+}
+
 }  // namespace
 
 Task<Result<void>> PgConnection::open(std::size_t host, io::Resolver& resolver, std::chrono::milliseconds timeout) {
@@ -57,6 +62,10 @@ void PgConnection::close() noexcept {
   connection_.reset();
   ready_ = false;
   broken_ = false;
+  pooled_ = false;
+  limits_lock_waits_ = false;
+  transaction_tuned_ = false;
+  is_tuning_.clear();
 }
 
 Task<Result<void>> PgConnection::connect(std::string address, MonotonicTime due) {
@@ -105,6 +114,35 @@ Task<Result<void>> PgConnection::connect(std::string address, MonotonicTime due)
 }
 
 void PgConnection::send(const PgStatement& statement, std::span<const std::string_view> parameters) {
+  if (!pooled_) return gather(statement, parameters);
+  const std::string_view text = statement.text;
+  // The isolation level must be set before any query, and a failed transaction accepts only its end.
+  const bool begins = text.starts_with("BEGIN");
+  const bool ends = text == sql::commit.text || text == sql::rollback.text;
+  if (!begins && !ends && !transaction_tuned_) tune_transaction();
+  gather(statement, parameters);
+  is_tuning_.push_back(false);
+  if (begins) tune_transaction();
+  if (ends) transaction_tuned_ = false;
+}
+
+// Without a BEGIN, the statements up to the sync are one transaction.
+void PgConnection::tune_transaction() {
+  const std::string timeout = std::to_string(pg_statement_timeout.count());
+  const std::array<std::string_view, 2> parameters{timeout, std::string_view(limits_lock_waits_ ? "\1" : "\0", 1)};
+  gather(sql::tune_transaction, parameters);
+  is_tuning_.push_back(true);
+  transaction_tuned_ = true;
+}
+
+Task<void> PgConnection::limit_lock_waits() {
+  limits_lock_waits_ = true;
+  if (pooled_) co_return;
+  send(sql::limit_lock_waits);
+  (void)co_await finish(Deadline::none());
+}
+
+void PgConnection::gather(const PgStatement& statement, std::span<const std::string_view> parameters) {
   constexpr std::size_t parameters_max = 9;
   constexpr int binary = 1;
   ARMAZEM_ASSERT(parameters.size() <= parameters_max);
@@ -117,10 +155,10 @@ void PgConnection::send(const PgStatement& statement, std::span<const std::strin
     formats[i] = binary;
   }
   const int count = static_cast<int>(parameters.size());
-  const int sent = ready_ ? PQsendQueryPrepared(connection_.get(), statement.name, count, values.data(), lengths.data(),
-                                                formats.data(), binary)
-                          : PQsendQueryParams(connection_.get(), statement.text, count, nullptr, values.data(),
-                                              lengths.data(), formats.data(), binary);
+  const int sent = ready_ && !pooled_ ? PQsendQueryPrepared(connection_.get(), statement.name, count, values.data(),
+                                                            lengths.data(), formats.data(), binary)
+                                      : PQsendQueryParams(connection_.get(), statement.text, count, nullptr,
+                                                          values.data(), lengths.data(), formats.data(), binary);
   if (sent != 1) broken_ = true;
 }
 
@@ -153,6 +191,8 @@ Task<PgReply> PgConnection::finish(Deadline deadline) {
     reply.failure->sqlstate = "40003";
     reply.failure->message = "the wait for a standby was canceled, so the commit may not last";
   }
+  is_tuning_.clear();
+  transaction_tuned_ = PQtransactionStatus(connection_.get()) == PQTRANS_INTRANS;
   co_return reply;
 }
 
@@ -179,7 +219,7 @@ PgConnection::PgProgress PgConnection::take_results(PgReply& reply) {
     const ExecStatusType status = result.status();
     if (status == PGRES_PIPELINE_SYNC) return PgProgress::done;
     if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) {
-      reply.results.push_back(std::move(result));
+      take_result(std::move(result), reply);
     } else if (status != PGRES_PIPELINE_ABORTED && !reply.failure) {
       PgFailure& failure = reply.failure.emplace();
       failure.at = reply.results.size();
@@ -193,6 +233,20 @@ PgConnection::PgProgress PgConnection::take_results(PgReply& reply) {
     if (broken_ || PQstatus(connection_.get()) == CONNECTION_BAD) return PgProgress::broken;
   }
   return PgProgress::wait;
+}
+
+// libpq looks for a primary only when it connects. A pooler keeps the connection when its server becomes a standby,
+// whose data may be old.
+void PgConnection::take_result(PgResult result, PgReply& reply) {
+  const bool is_tuning = !is_tuning_.empty() && is_tuning_.front();
+  if (!is_tuning_.empty()) is_tuning_.pop_front();
+  if (!is_tuning) return reply.results.push_back(std::move(result));
+  if (!result.boolean(0, 0) || allows_standby(target_)) return;
+  PgFailure& failure = reply.failure.emplace();
+  failure.at = reply.results.size();
+  failure.sqlstate = "25006";
+  failure.message = "the pooler leads to a standby; point it at the primary";
+  broken_ = true;
 }
 
 Task<bool> PgConnection::idle(MonotonicTime until) {
@@ -252,21 +306,20 @@ bool may_be_a_race(const PgFailure& failure) noexcept {
 }  // namespace
 
 Task<Result<void>> PgConnection::start_session(Deadline deadline) {
-  send(sql::start_session, {std::to_string(pg_statement_timeout.count())});
-  const PgReply started = co_await finish(deadline);
-  if (started.failure) co_return fail(started.failure->error("starting a session"));
-  const std::string_view version = started.results.front().bytes(0, 2);
+  send(sql::identify_server);
+  const PgReply identified = co_await finish(deadline);
+  if (identified.failure) co_return fail(identified.failure->error("starting a session"));
+  const std::string_view version = identified.results.front().bytes(0, 0);
   server_ = version.substr(0, std::min(version.find(" ("), version.find(" on ")));
-  send(cockroach() ? sql::tune_cockroach : sql::tune_postgresql);
-  const PgReply tuned = co_await finish(deadline);
-  // Old versions of CockroachDB do not have this setting, and no generic plans.
-  if (tuned.failure && (tuned.failure->lost || !cockroach())) {
-    co_return fail(tuned.failure->error("starting a session"));
-  }
+  // A pooler greets its clients with a process id of its own invention. Its mode cannot be asked for.
+  const auto greeted_by = static_cast<std::uint64_t>(PQbackendPID(connection_.get()));
+  pooled_ = !cockroach() && identified.results.front().integer(0, 1) != greeted_by;
+  auto starting = pooled_ ? check_pooler(deadline) : tune_session(deadline);
+  if (Result<void> started = co_await std::move(starting); !started) co_return started;
   Result<void> schema = co_await check_whole(false, deadline);
   if (schema) schema = co_await ensure_schema(deadline);
   if (schema) schema = co_await check_whole(true, deadline);
-  if (!schema) co_return schema;
+  if (!schema || pooled_) co_return schema;
   std::vector<PgStatement> statements(std::begin(sql::prepared), std::end(sql::prepared));
   if (cockroach()) {
     statements.push_back(sql::log_counted_changes);
@@ -280,6 +333,36 @@ Task<Result<void>> PgConnection::start_session(Deadline deadline) {
   const PgReply prepared = co_await finish(deadline);
   if (prepared.failure) co_return fail(prepared.failure->error("preparing statements"));
   co_return Result<void>();
+}
+
+Task<Result<void>> PgConnection::tune_session(Deadline deadline) {
+  send(sql::start_session, {std::to_string(pg_statement_timeout.count())});
+  const PgReply started = co_await finish(deadline);
+  if (started.failure) co_return fail(started.failure->error("starting a session"));
+  send(cockroach() ? sql::tune_cockroach : sql::tune_postgresql);
+  const PgReply tuned = co_await finish(deadline);
+  // Old versions of CockroachDB do not have this setting, and no generic plans.
+  if (tuned.failure && (tuned.failure->lost || !cockroach())) {
+    co_return fail(tuned.failure->error("starting a session"));
+  }
+  co_return Result<void>();
+}
+
+// A batch of writes is a transaction of two round trips. PgBouncer in statement mode hangs up after the first.
+Task<Result<void>> PgConnection::check_pooler(Deadline deadline) {
+  begin();
+  PgReply reply = co_await finish(deadline);
+  if (!reply.failure) {
+    send(sql::rollback);
+    reply = co_await finish(deadline);
+  }
+  if (!reply.failure) co_return Result<void>();
+  if (reply.failure->message.find("statement pooling") != std::string::npos) {
+    co_return fail(ErrorCode::precondition,
+                   "the pooler is in statement mode, which allows no transactions: set its pool_mode to transaction or "
+                   "session");
+  }
+  co_return fail(reply.failure->error("starting a session"));
 }
 
 // `created`: the schema is complete by its own account. CockroachDB has no table without a primary key.

@@ -4,9 +4,13 @@
 // After a failed statement the server skips the rest of its pipeline. After a lost or timed-out one the connection is
 // not `ready` any more and has to be closed.
 //
+// Behind a pooler each transaction may get another session of the server. So nothing is kept in the session there:
+// statements are not prepared, and each transaction begins with its settings, whose result callers do not see.
+//
 // Thread rule: the loop's own thread; one coroutine at a time.
 #pragma once
 
+#include <deque>
 #include <initializer_list>
 #include <memory>
 #include <optional>
@@ -52,6 +56,8 @@ class PgConnection {
   }
   // Gathers a BEGIN: SERIALIZABLE on CockroachDB, READ COMMITTED on PostgreSQL, where row locks do the rest.
   void begin() { send(cockroach() ? sql::begin_serializable : sql::begin_read_committed); }
+  // From now on, statements wait for a lock only briefly.
+  Task<void> limit_lock_waits();
   // Sends the gathered statements and waits for all answers, but no longer than the server may take for one statement.
   // A COMMIT fails with SQLSTATE 40003 if PostgreSQL warns that no standby may have it: it may not last.
   Task<PgReply> finish(Deadline deadline);
@@ -73,6 +79,7 @@ class PgConnection {
   [[nodiscard]] bool clean() const noexcept;
   [[nodiscard]] std::size_t host() const noexcept { return host_; }
   [[nodiscard]] const std::string& server() const noexcept { return server_; }
+  [[nodiscard]] bool pooled() const noexcept { return pooled_; }
   [[nodiscard]] bool cockroach() const noexcept { return is_cockroach(server_); }
 
  private:
@@ -80,10 +87,15 @@ class PgConnection {
 
   Task<Result<void>> connect(std::string address, MonotonicTime due);
   Task<Result<void>> start_session(Deadline deadline);
+  Task<Result<void>> tune_session(Deadline deadline);
+  Task<Result<void>> check_pooler(Deadline deadline);
   Task<Result<void>> check_whole(bool created, Deadline deadline);
   Task<Result<void>> ensure_schema(Deadline deadline);
   Task<std::optional<PgFailure>> create_schema(Deadline deadline);
 
+  void gather(const PgStatement& statement, std::span<const std::string_view> parameters);
+  void tune_transaction();
+  void take_result(PgResult result, PgReply& reply);
   static void take_notice(void* connection, const PGresult* notice);
   PgProgress take_results(PgReply& reply);
   [[nodiscard]] std::string driver_message() const;
@@ -100,6 +112,12 @@ class PgConnection {
   bool idle_ = false;
   bool warned_ = false;  // the server's licence was mentioned in the log
   bool unreplicated_ = false;  // since `finish` began, the server has warned that no standby may have a commit
+
+  bool pooled_ = false;
+  // These are used behind a pooler only.
+  bool limits_lock_waits_ = false;
+  bool transaction_tuned_ = false;  // the one in which the next statement will run
+  std::deque<bool> is_tuning_;  // for each result to come: whether it is that of `tune_transaction`
 };
 
 }  // namespace armazem

@@ -96,7 +96,7 @@ Task<void> PgPool::keep_open(PgConnection& connection, Use use) {
     }
     failures = 0;
     last_failure_.reset();
-    server = connection.server();
+    server = connection.server() + (connection.pooled() ? " behind a pooler" : "");
     open_connections_.add();
     const auto age_max = std::uniform_int_distribution(lifetime_min.count(), lifetime_max.count())(random);
     co_await (this->*use)(connection, MonotonicClock::now() + std::chrono::seconds(age_max));
@@ -249,10 +249,7 @@ Task<Result<PgLease>> PgPool::borrow(Deadline deadline) {
 
 Task<void> PgPool::lend(PgConnection& connection, MonotonicTime replace_at) {
   // CockroachDB's counter of changes is locked by every transaction in turn.
-  if (!connection.cockroach()) {
-    connection.send(sql::limit_lock_waits);
-    (void)co_await connection.finish(Deadline::none());
-  }
+  if (!connection.cockroach()) co_await connection.limit_lock_waits();
   LeaseRequests::Batch borrower(lease_requests_);
   Event returned;
   while (connection.clean() && !closing && MonotonicClock::now() < replace_at) {

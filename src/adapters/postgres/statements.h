@@ -18,10 +18,13 @@ namespace sql {
 
 // --- A session ---
 
+// It changes nothing, because the session may be a pooler's.
+SQL(identify_server, "SELECT version(), pg_backend_pid()::bigint");
+
 // $1: milliseconds as text. A server that works longer than the client waits would hold its locks for nothing.
 SQL(start_session,
     "SELECT set_config('statement_timeout', $1::text, false), "
-    "set_config('idle_in_transaction_session_timeout', $1::text, false), version()");
+    "set_config('idle_in_transaction_session_timeout', $1::text, false)");
 
 SQL(tune_postgresql,
     "SELECT set_config('enable_seqscan', 'off', false), set_config('enable_bitmapscan', 'off', false), "
@@ -29,6 +32,18 @@ SQL(tune_postgresql,
     "set_config('client_min_messages', 'warning', false), "
     "set_config('synchronous_commit', CASE current_setting('synchronous_commit') WHEN 'off' THEN 'on' "
     "ELSE current_setting('synchronous_commit') END, false)");
+
+// Behind a pooler, in place of start_session, tune_postgresql and limit_lock_waits: their settings for one transaction.
+// $1: as in start_session. $2: whether the connection writes.
+SQL(tune_transaction,
+    "SELECT pg_is_in_recovery(), set_config('statement_timeout', $1::text, true), "
+    "set_config('idle_in_transaction_session_timeout', $1::text, true), "
+    "set_config('lock_timeout', CASE WHEN $2::boolean THEN '1s' ELSE current_setting('lock_timeout') END, true), "
+    "set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), "
+    "set_config('plan_cache_mode', 'force_generic_plan', true), set_config('jit', 'off', true), "
+    "set_config('client_min_messages', 'warning', true), "
+    "set_config('synchronous_commit', CASE current_setting('synchronous_commit') WHEN 'off' THEN 'on' "
+    "ELSE current_setting('synchronous_commit') END, true)");
 
 // For connections that write. A row may be locked by a program that has nothing to do with this one.
 SQL(limit_lock_waits, "SELECT set_config('lock_timeout', '1s', false)");

@@ -144,7 +144,7 @@ TEST(PostgresStatements, AreThoseOfTheDocument) {
        {sql::start_session, sql::tune_postgresql, sql::tune_cockroach, sql::read_schema, sql::create_meta,
         sql::create_records, sql::create_purge_index, sql::create_positions, sql::create_changes, sql::raise_number,
         sql::log_changes, sql::log_counted_changes, sql::find_change_writers, sql::describe_replication,
-        sql::find_missing_parts, sql::find_write_obstacle}) {
+        sql::find_missing_parts, sql::find_write_obstacle, sql::identify_server, sql::tune_transaction}) {
     sent[one.name] = one.text;
   }
   EXPECT_EQ(documented, sent);
