@@ -56,7 +56,14 @@ Result<Tiers> open_store(const Settings& settings, Runtime& runtime) {
 
 Task<void> ask_health(Store& store, Deadline deadline, TierHealth& health) { health = co_await store.health(deadline); }
 
-// The first connection creates or upgrades the tables. Waits for that.
+// Sets `refusal` if the database answers and cannot be used: its schema, or the user's permissions.
+Task<void> ask_for_refusal(Store& store, Deadline deadline, Result<void>& refusal) {
+  const Key any = Key::parse("migrate").value();
+  const Result<std::optional<Record>> read = co_await store.get(any, deadline);
+  if (!read && read.error().code == ErrorCode::precondition) refusal = fail(read.error());
+}
+
+// The first connection creates or upgrades the tables. Waits for that, unless waiting cannot help.
 Result<void> migrate_sql(const Settings& settings) {
   constexpr std::chrono::seconds migration_max{60};
   constexpr std::chrono::milliseconds interval{100};
@@ -69,6 +76,9 @@ Result<void> migrate_sql(const Settings& settings) {
   while (true) {
     io::run_to_end(loops[0], ask_health(*tiers->store, deadline, health));
     if (health.ok) return {};
+    Result<void> refusal;
+    io::run_to_end(loops[0], ask_for_refusal(*tiers->store, deadline, refusal));
+    if (!refusal) return refusal;
     if (deadline.expired(time.now())) return fail(ErrorCode::unavailable, health.detail);
     std::this_thread::sleep_for(interval);
   }
