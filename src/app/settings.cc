@@ -283,7 +283,8 @@ constexpr Setting table[] = {
      "Where the data is: `rocksdb` (on disk), `memory` (lost when the server stops; for tests), or "
      "`postgres://user:password@host:port,host:port/database` (PostgreSQL, CockroachDB)."},
     {"cache", "none", "URL", for_both, PUT { return put_url(s.cache_url, v, "redis"); },
-     "Redis Cluster in front of a shared store: `redis://user:password@host:port,host:port`; `rediss://` with TLS."},
+     "Redis or Valkey in front of a shared store, one server or a cluster: "
+     "`redis://user:password@host:port,host:port`; `rediss://` with TLS."},
     {"queue", "none", "URL", for_tiers, PUT { return put_url(s.rabbitmq.url, v, "amqp"); },
      "RabbitMQ in front of a shared store: `amqp://user:password@host:port,host:port/vhost`; `amqps://` with TLS. "
      "Workers apply the writes."},

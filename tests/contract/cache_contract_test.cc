@@ -1,4 +1,4 @@
-// The caches to try: memory always, Redis where there is one.
+// The caches to try: memory always, a Redis Cluster where there is one, and a single Redis where it is installed.
 #include "contract/cache_contract.h"
 
 #include <thread>
@@ -52,8 +52,21 @@ MadeCache make_redis(const CacheSetup& setup, io::LoopGroup& loops) {
   return std::make_unique<RedisUnderTest>(std::get<RedisOptions>(options), setup, loops);
 }
 
+MadeCache make_single_redis(const CacheSetup& setup, io::LoopGroup& loops) {
+  if (auto why = no_redis_server()) return *why;
+  static const RedisCluster server = [] {
+    RedisClusterOptions options;
+    options.primaries = 1;
+    options.replicas = 0;
+    options.clustered = false;
+    return RedisCluster(options);
+  }();
+  return std::make_unique<RedisUnderTest>(parse_redis_url(server.url()).value(), setup, loops);
+}
+
 INSTANTIATE_TEST_SUITE_P(Caches, CacheContract,
-                         testing::Values(CacheKind{"memory", make_memory}, CacheKind{"redis", make_redis}),
+                         testing::Values(CacheKind{"memory", make_memory}, CacheKind{"redis", make_redis},
+                                         CacheKind{"single_redis", make_single_redis}),
                          [](const auto& kind) { return kind.param.name; });
 
 }  // namespace

@@ -104,6 +104,7 @@ RedisCluster::RedisCluster(Options options) : options_(std::move(options)) {
     write_configuration(i);
     start(i);
   }
+  if (!options_.clustered) return;
   form();
   wait_until_whole();
 }
@@ -125,13 +126,14 @@ void RedisCluster::write_configuration(std::size_t i) const {
   std::filesystem::create_directory(folder);
   std::ofstream file(folder + "/redis.conf");
   file << "bind 127.0.0.1\nport " << nodes_[i].port << "\ncluster-port " << nodes_[i].bus_port
-       << "\ncluster-announce-ip 127.0.0.1\ncluster-enabled yes\ncluster-config-file nodes.conf\ncluster-node-timeout "
-       << options_.node_timeout_ms
+       << "\ncluster-announce-ip 127.0.0.1\ncluster-enabled " << (options_.clustered ? "yes" : "no")
+       << "\ncluster-config-file nodes.conf\ncluster-node-timeout " << options_.node_timeout_ms
        << "\ncluster-require-full-coverage no\ncluster-allow-reads-when-down no\ncluster-replica-validity-factor 0\n"
           "save \"\"\nappendonly no\nrepl-diskless-sync-delay 0\nmaxmemory 64mb\nmaxmemory-policy allkeys-lfu\n"
           "logfile log\ndir "
        << folder << "\nuser armazem on >" << password
-       << " resetchannels ~armazem:* -@all +get +getrange +set +del +eval +evalsha +ping +cluster|nodes +auth +asking\n";
+       << " resetchannels ~armazem:* -@all +get +getrange +set +del +eval +evalsha +ping +auth "
+       << (options_.clustered ? "+cluster|nodes +asking\n" : "+info\n");
   for (const std::string& line : options_.more_lines) file << line << "\n";
 }
 

@@ -25,6 +25,7 @@ namespace armazem::test {
 struct RedisClusterOptions {
   int primaries = 3;
   int replicas = 3;
+  bool clustered = true;  // false: single servers that know nothing of each other
   int node_timeout_ms = 1'500;
   std::vector<std::string> more_lines;  // of every node's configuration
 };

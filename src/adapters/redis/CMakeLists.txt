@@ -4,6 +4,7 @@ armazem_layer(redis
     entry.cc
     link.cc
     redis_cache.cc
+    server_info.cc
   USES armazem_ports armazem_io
   PRIVATE_USES armazem_hiredis OpenSSL::Crypto)
 

@@ -4,6 +4,7 @@
 #include <boost/crc.hpp>
 #include <map>
 
+#include "adapters/redis/server_info.h"
 #include "core/text.h"
 #include "io/log.h"
 
@@ -15,7 +16,7 @@ using std::chrono::milliseconds;
 constexpr milliseconds keep_unused_link{10'000};
 constexpr milliseconds between_refreshes{50};
 constexpr std::size_t nodes_asked_max = 8;
-constexpr std::size_t logged_reply_bytes_max = 200;
+constexpr std::size_t reason_bytes_max = 300;
 
 // Errors of a node that cannot serve, and will not when it is asked again at once.
 bool is_refusal(std::string_view word) {
@@ -241,7 +242,7 @@ Task<Result<RedisReply>> ClusterClient::call(KeyCommand& command, Deadline deadl
 bool ClusterClient::is_current(const KeyCommand& command, std::uint64_t epoch) {
   adopt_topology();
   if (epoch != command.epoch) return false;
-  if (generation_ == command.generation) return true;
+  if (generation_ == command.generation || topology_->single()) return true;
   const std::uint16_t shard = topology_->owners[slot_of(command.name)];
   return shard != ClusterTopology::none && topology_->shards[shard].epoch == epoch;
 }
@@ -255,11 +256,37 @@ Task<Result<ClusterClient::NodeRoute>> ClusterClient::find_route(std::string_vie
   adopt_topology();
   // Callers wait for the very first refresh only: a cluster that is down must not cost them time.
   if (topology_->shards.empty() && state_.refreshes_ended == 0) co_await wait_for_refresh(0, deadline);
+  if (topology_->single()) co_return co_await route_to_single_server(deadline);
   if (const auto route = route_to(topology_->owners[slot_of(name)])) co_return *route;
   state_.refresh_wanted = true;
   context_.failures[LinkContext::at_once].add();
   co_return fail(ErrorCode::unavailable,
                  topology_->shards.empty() ? "redis: no node answers" : "redis: no node serves the key's slot");
+}
+
+// Asks for the epoch before the first command of each connection, so that nothing from before a restart is ever served.
+// A change of the role closes no connection; for that, one call asks again after each refresh period.
+Task<Result<ClusterClient::NodeRoute>> ClusterClient::route_to_single_server(Deadline deadline) {
+  RedisLink& link = *primaries_.front();
+  const std::uint64_t connection_number = link.connection_number();
+  const MonotonicTime now = MonotonicClock::now();
+  const MonotonicTime ask_again_at = now + context_.options.refresh_period;
+  if (single_epoch_ && single_epoch_->connection_number == connection_number) {
+    if (now < single_epoch_->ask_again_at) co_return NodeRoute{&link, single_epoch_->epoch};
+    single_epoch_->ask_again_at = ask_again_at;  // other calls go on meanwhile
+  }
+  constexpr std::string_view command[] = {"INFO", "replication"};
+  const Result<RedisReply> reply = co_await link.ask(command, deadline, RequestKind::normal);
+  single_epoch_.reset();
+  if (!reply) co_return fail(reply.error());
+  Result<std::uint64_t> epoch = epoch_of_single_server(reply->type() == REDIS_REPLY_STRING ? reply->text() : "");
+  if (!epoch) {
+    link.refused(epoch.error().message);
+    state_.refresh_wanted = true;
+    co_return fail(std::move(epoch.error()).with_context("redis " + link.node().text()));
+  }
+  single_epoch_ = SingleEpoch{connection_number, *epoch, ask_again_at};
+  co_return NodeRoute{&link, *epoch};
 }
 
 // Goes at once to a primary that is known. Of an unknown one (a replica took over) the epoch is needed first: without
@@ -301,6 +328,7 @@ void ClusterClient::adopt_topology() {
     topology_ = state_.topology;
   }
   primaries_.clear();
+  single_epoch_.reset();
   for (const ClusterNode& shard : topology_->shards) primaries_.push_back(&link_to(shard.address));
 }
 
@@ -373,19 +401,28 @@ Task<void> ClusterClient::refresh() {
 
 Task<void> ClusterClient::ask_for_nodes(RedisLink& link, std::vector<std::vector<ClusterNode>>& answers) {
   const io::HostPort asked = link.node();
+  const bool was_single = topology_->single();
+  if (was_single) {
+    const bool settled = co_await ask_single_server(link, answers);
+    if (settled) co_return;
+  }
   constexpr std::string_view command[] = {"CLUSTER", "NODES"};
   const Result<RedisReply> reply = co_await link.ask(command, Deadline::none(), RequestKind::probe);
   if (!reply) co_return;
-  if (reply->type() != REDIS_REPLY_STRING) {
-    log_unusable_reply(asked, reply->type() == REDIS_REPLY_ERROR ? reply->text() : "not a string");
+  if (reply->type() == REDIS_REPLY_ERROR) {
+    if (!was_single) {
+      const bool settled = co_await ask_single_server(link, answers);
+      if (settled) co_return;
+    }
+    note_unusable(asked, "a single server must allow INFO, and a cluster CLUSTER NODES: " + std::string(reply->text()));
     co_return;
   }
-  auto nodes = parse_cluster_nodes(reply->text(), asked);
+  auto nodes = parse_cluster_nodes(reply->type() == REDIS_REPLY_STRING ? reply->text() : "", asked);
   if (!nodes) {
-    log_unusable_reply(asked, reply->text());
+    note_unusable(asked, nodes.error().message);
     co_return;
   }
-  unusable_logged_.erase(asked);
+  unusable_.erase(asked);
   for (ClusterNode& node : *nodes) {
     // Where nodes have hostnames, certificates name these.
     if (context_.options.tls && !node.hostname.empty()) std::swap(node.address.host, node.hostname);
@@ -393,11 +430,33 @@ Task<void> ClusterClient::ask_for_nodes(RedisLink& link, std::vector<std::vector
   answers.push_back(std::move(*nodes));
 }
 
-// Once per node, until it gives a usable reply: every refresh asks it again.
-void ClusterClient::log_unusable_reply(const io::HostPort& node, std::string_view reply) {
-  if (!unusable_logged_.insert(node).second) return;
-  log::warn("a node of the cache does not answer CLUSTER NODES with its nodes; the cache must be a Redis Cluster",
-            {{"node", node.text()}, {"reply", reply.substr(0, logged_reply_bytes_max)}});
+// False: it answers, but not that it is a single server.
+Task<bool> ClusterClient::ask_single_server(RedisLink& link, std::vector<std::vector<ClusterNode>>& answers) {
+  const io::HostPort asked = link.node();
+  constexpr std::string_view command[] = {"INFO"};
+  const Result<RedisReply> reply = co_await link.ask(command, Deadline::none(), RequestKind::probe);
+  if (!reply) co_return true;
+  if (reply->type() != REDIS_REPLY_STRING || !is_single_server(reply->text())) co_return false;
+  if (context_.options.seeds.size() > 1) {
+    // Processes could choose different ones, and miss each other's writes.
+    note_unusable(asked, "it is a single server, so it must be the only address of the cache");
+  } else if (const Result<std::uint64_t> epoch = epoch_of_single_server(reply->text()); !epoch) {
+    note_unusable(asked, epoch.error().message);
+  } else {
+    unusable_.erase(asked);
+    ClusterNode& node = answers.emplace_back().emplace_back();
+    node.address = asked;
+    node.primary = true;
+    node.single = true;
+    node.slots.emplace_back(0, slot_count - 1);
+  }
+  co_return true;
+}
+
+// Logs once per node, until it is usable: every refresh asks it again.
+void ClusterClient::note_unusable(const io::HostPort& node, std::string_view reason) {
+  const auto [noted, first] = unusable_.insert_or_assign(node, std::string(reason.substr(0, reason_bytes_max)));
+  if (first) log::warn("a node of the cache cannot be used", {{"node", node.text()}, {"reason", noted->second}});
 }
 
 // Ignores a topology that is older than ours and comes from less than half of the nodes: they are cut off.
@@ -420,16 +479,23 @@ void ClusterClient::report_health() {
   const bool known = !primaries_.empty();
   TierHealth health{known && healthy == std::ssize(primaries_), "no node has answered yet"};
   if (known) health.detail = std::to_string(healthy) + " of " + std::to_string(primaries_.size()) + " shards";
+  const bool single = topology_->single();
+  if (single) health.detail = "a single server";
+  if (!known && !unusable_.empty()) health.detail = "no node can be used";
   for (const auto& [node, link] : links_) {
     const bool primary = std::ranges::find(primaries_, link.get()) != primaries_.end();
-    if (known && (!primary || link->healthy())) continue;
-    health.detail += (known ? "; shard " : "; ") + node.text() + ": " + link->problem();
+    // A shard of a cluster goes on serving with the last good topology.
+    const auto unusable = link->healthy() && (single || !known) ? unusable_.find(node) : unusable_.end();
+    if (known && (!primary || (link->healthy() && unusable == unusable_.end()))) continue;
+    health.ok = false;
+    health.detail += (known && !single ? "; shard " : "; ") + node.text() + ": " +
+                     (unusable == unusable_.end() ? link->problem() : unusable->second);
   }
   const MutexLock lock(state_.mutex);
   if (state_.access_denied) {
     health.ok = false;
-    health.detail +=
-        "; the user needs get, getrange, set, del, eval, evalsha, ping, asking and cluster|nodes on its keys: ";
+    health.detail += "; the user needs get, getrange, set, del, eval, evalsha, ";
+    health.detail += single ? "ping and info on its keys: " : "ping, asking and cluster|nodes on its keys: ";
     health.detail += state_.denied;
   }
   state_.health = std::move(health);

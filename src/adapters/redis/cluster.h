@@ -1,4 +1,5 @@
-// A client of a Redis Cluster: knows which node serves which keys, and sends each command there.
+// A client of a Redis Cluster: knows which node serves which keys, and sends each command there. A single server
+// counts as one shard with all slots.
 #pragma once
 
 #include <array>
@@ -34,6 +35,7 @@ struct ClusterNode {
   std::string hostname;  // empty when the node announces none
   bool primary = false;
   bool usable = true;  // false: no address known, or not yet part of the cluster
+  bool single = false;  // no cluster: not from CLUSTER NODES, and each loop asks it for its epoch
   std::uint64_t epoch = 0;
   std::vector<std::pair<std::uint16_t, std::uint16_t>> slots;  // ranges: the first and the last
   friend bool operator==(const ClusterNode&, const ClusterNode&) = default;
@@ -56,6 +58,7 @@ struct ClusterTopology {
   ClusterTopology() { owners.fill(none); }
   // The shard whose primary has that address or hostname, or none.
   [[nodiscard]] std::uint16_t find(const io::HostPort& address) const noexcept;
+  [[nodiscard]] bool single() const noexcept { return !shards.empty() && shards.front().single; }
   friend bool operator==(const ClusterTopology&, const ClusterTopology&) = default;
 
   std::vector<ClusterNode> shards;  // the primaries that have slots; `owners` says which
@@ -131,6 +134,7 @@ class ClusterClient {
     RequestKind kind = RequestKind::normal;
   };
   Task<Result<NodeRoute>> find_route(std::string_view name, Deadline deadline);
+  Task<Result<NodeRoute>> route_to_single_server(Deadline deadline);
   Task<Result<NodeRoute>> follow_moved(std::string_view reply, const NodeRoute& from, Deadline deadline);
   [[nodiscard]] std::optional<NodeRoute> route_to(std::uint16_t shard) const;
   Task<void> wait_for_refresh(std::uint64_t after, Deadline deadline);
@@ -142,7 +146,8 @@ class ClusterClient {
   void tick(MonotonicTime now);
   Task<void> refresh();
   Task<void> ask_for_nodes(RedisLink& link, std::vector<std::vector<ClusterNode>>& answers);
-  void log_unusable_reply(const io::HostPort& node, std::string_view reply);
+  Task<bool> ask_single_server(RedisLink& link, std::vector<std::vector<ClusterNode>>& answers);
+  void note_unusable(const io::HostPort& node, std::string_view reason);
   void publish(std::span<const std::vector<ClusterNode>> answers);
   void report_health();
 
@@ -167,7 +172,15 @@ class ClusterClient {
   std::shared_ptr<const ClusterTopology> topology_ = std::make_shared<ClusterTopology>();
   std::uint64_t generation_ = 0;
   std::vector<RedisLink*> primaries_;  // of topology_, in the order of its shards
-  std::set<io::HostPort> unusable_logged_;  // nodes whose last reply to CLUSTER NODES was no list of nodes
+  std::map<io::HostPort, std::string> unusable_;  // nodes that answer and cannot be used, with the reason
+
+  // What a single server has said on one connection. It holds for no other: the server may have been restarted.
+  struct SingleEpoch {
+    std::uint64_t connection_number = 0;
+    std::uint64_t epoch = 0;
+    MonotonicTime ask_again_at{};
+  };
+  std::optional<SingleEpoch> single_epoch_;
 
   std::atomic<bool> closing_{false};
   bool refreshing_ = false;

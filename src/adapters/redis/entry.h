@@ -16,7 +16,8 @@
 //
 // The epoch is the config epoch of the shard's primary as the writer knew it. An entry or lease of another epoch counts
 // as absent (docs/adr/0009), with one exception: `put` with an older version does not replace an entry of a *later*
-// epoch, because then it is the writer whose view of the cluster is old.
+// epoch, because then it is the writer whose view of the cluster is old. The epochs of a single server (server_info.h)
+// have no order, and need none: a writer learns the epoch on the connection that it writes to.
 #pragma once
 
 #include <cstdint>

@@ -260,6 +260,7 @@ Task<void> RedisLink::receive() {
 void RedisLink::break_off(std::string why) {
   if (state_ == LinkState::down) return;
   state_ = LinkState::down;
+  ++connection_number_;
   problem_ = std::move(why);
   if (!retired_) note_failure();
   Wakeups woken;

@@ -144,6 +144,8 @@ class RedisLink {
   [[nodiscard]] bool breaker_open() const noexcept { return breaker_.open(); }
   // Why it is not healthy, for people.
   [[nodiscard]] const std::string& problem() const noexcept { return problem_; }
+  // Changes whenever the connection breaks. The next one may lead to another process.
+  [[nodiscard]] std::uint64_t connection_number() const noexcept { return connection_number_; }
   [[nodiscard]] MonotonicTime last_used() const noexcept { return last_used_; }
 
   // To be called a few dozen times per second: timeouts, the end of a pause, pings.
@@ -189,6 +191,7 @@ class RedisLink {
   bool first_attempt_ = true;
   std::string problem_ = "not yet connected";
   int attempts_ = 0;  // to connect, since the last connection
+  std::uint64_t connection_number_ = 0;
 
   std::unique_ptr<io::IoHandle> handle_;
   std::unique_ptr<RedisReplyParser> parser_;

@@ -259,7 +259,9 @@ Result<RedisOptions> parse_redis_url(std::string_view text) {
   constexpr std::size_t prefix_bytes_max = 64;
   Result<io::ServerUrl> url = io::parse_server_url(text, "redis", port, port);
   if (!url) return fail(std::move(url.error()));
-  if (!url->path.empty()) return fail(ErrorCode::invalid_argument, "URL: a Redis Cluster has no numbered databases");
+  if (!url->path.empty() && url->path != "0") {
+    return fail(ErrorCode::invalid_argument, "URL: the cache uses only database 0; keep its keys apart with ?prefix=…");
+  }
   if (url->password.empty() && !url->user.empty()) {
     return fail(ErrorCode::invalid_argument, "URL: a user without a password");
   }

@@ -1,4 +1,5 @@
-// The cache on a Redis Cluster. Each I/O loop has its own connections, so a request takes no lock and keeps its thread.
+// The cache on a Redis Cluster or a single server. Each I/O loop has its own connections, so a request takes no lock
+// and keeps its thread.
 //
 // One string per key holds an entry or a lease (entry.h). Readers ignore entries of another config epoch of the shard's
 // primary: a failover may bring back an older state, which must never be served (docs/adr/0009).
