@@ -18,8 +18,9 @@ install_output(armazem share/bash-completion/completions "${program} completion 
 install_output(_armazem share/zsh/vendor-completions "${program} completion zsh")
 install_output(armazem.fish share/fish/vendor_completions.d "${program} completion fish")
 install_output(armazem-bench.1.gz "${CMAKE_INSTALL_MANDIR}/man1" "echo .so man1/armazem.1 COMMAND gzip -9n")
-install(FILES "${package}/armazem.service" DESTINATION lib/systemd/system)
-install(FILES "${package}/etc/armazem/armazem.toml" DESTINATION "${CMAKE_INSTALL_DOCDIR}/examples")
+install(FILES "${package}/armazem.service" "${package}/armazem-worker.service" DESTINATION lib/systemd/system)
+install(FILES "${package}/etc/armazem/armazem.toml" "${package}/etc/armazem/worker.toml"
+  DESTINATION "${CMAKE_INSTALL_DOCDIR}/examples")
 install(FILES LICENSE DESTINATION "${CMAKE_INSTALL_DOCDIR}" RENAME copyright)
 install_output(changelog.gz "${CMAKE_INSTALL_DOCDIR}" "gzip -9nc \"${CMAKE_SOURCE_DIR}/CHANGELOG.md\"")
 
@@ -44,7 +45,8 @@ set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "durable key-value store with a REST API")
 set(CPACK_PACKAGE_DESCRIPTION "One server keeps its data in an embedded database. Several servers
  share Redis, RabbitMQ, and PostgreSQL or CockroachDB. This package has the
- server and its service, the command-line client and the load generator.")
+ server, the worker, their services, the command-line client and the load
+ generator.")
 set(CPACK_STRIP_FILES ON)
 set(CPACK_INSTALLED_DIRECTORIES "${package}/etc;/etc")
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)

@@ -167,11 +167,18 @@ def test_under_systemd(system, package, newer_package):
     system.run("apt-get", "purge", "-y", "armazem")
 
 
-def test_systemd_has_no_complaints_about_the_unit(system, package):
+def test_the_worker_waits_for_its_settings_which_other_users_cannot_read(system, package):
+    install(system, package)
+    assert system.run("stat", "--format", "%U %G %a", "/etc/armazem/worker.toml").strip() == "root armazem 640"
+    assert not list((system.root / "etc/systemd/system").glob("*/armazem-worker.service"))
+
+
+@pytest.mark.parametrize("unit", ["armazem.service", "armazem-worker.service"])
+def test_systemd_has_no_complaints_about_the_unit(system, package, unit):
     install(system, package, "systemd", "man-db")
-    assert system.run("systemd-analyze", "verify", "armazem.service") == ""
+    assert system.run("systemd-analyze", "verify", unit) == ""
     # 0 is best, 10 worst. A server needs the network, which costs most of it.
-    system.run("systemd-analyze", "security", "--offline=true", "--threshold=20", "armazem.service")
+    system.run("systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
 
 
 def test_lintian_has_no_complaints_about_the_package(package):
