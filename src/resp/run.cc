@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t turn_work = std::size_t{4} << 20;
 // One command, or one EXEC, may work on the largest values a few times.
 constexpr std::size_t unit_work_min = std::size_t{64} << 20;
+// With more bytes of arguments, values or answers, a unit can hold up the writes of others as a script can.
+constexpr std::size_t costly_bytes = std::size_t{256} << 10;
 constexpr std::size_t answers_kept_bytes = std::size_t{16} << 10;
 constexpr std::size_t steps_kept = 32;
 
@@ -29,11 +31,13 @@ void Run::run(TransactionView& view) {
   answers.clear();
   steps_done = 0;
   stop = Stop::none;
+  is_in_write_step_ = writes();
   const std::size_t work_max = std::max(unit_work_min, 8 * limits.value_bytes_max);
   Allowance allowance{limits.value_bytes_max, limits.answer_bytes_max, work_max};
   for (std::size_t first_key = 0; steps_done < steps.size() && allowance.work < turn_work;) {
     const Step& step = steps[steps_done];
-    if (must_wait_for_scripts(steps_done)) {
+    is_timed_ = is_costly(view, steps_done, first_key);
+    if (is_timed_ && MonotonicClock::now() < ScriptTime(*limits.scripts_paid_at).next_turn()) {
       stop = Stop::scripts_must_wait;
       return;
     }
@@ -73,10 +77,11 @@ void Run::perform(TransactionView& view, const Step& step, std::size_t first_key
   Call call(step.request.arguments(), {indexes.data(), indexes.size()}, view, reply, allowance);
   call.database = step.database;
   call.script = step.script.get();
-  if (call.script == nullptr) return step.command->on_data(call);
+  if (!is_timed_) return step.command->on_data(call);
   const MonotonicTime begun = MonotonicClock::now();
   step.command->on_data(call);
-  ScriptTime(*limits.scripts_paid_at).charge(begun, MonotonicClock::now());
+  const bool was_heavy = !allowance.refusal.empty() || allowance.work > turn_work;
+  ScriptTime(*limits.scripts_paid_at).charge(begun, MonotonicClock::now(), was_heavy);
 }
 
 void Run::perform_exec(TransactionView& view, std::size_t step, std::size_t first_key, Allowance& allowance) {
@@ -100,10 +105,15 @@ void Run::perform_exec(TransactionView& view, std::size_t step, std::size_t firs
   }
 }
 
-bool Run::must_wait_for_scripts(std::size_t step) const noexcept {
-  const auto unit = std::span(steps).subspan(step, 1 + steps[step].members);
-  return std::ranges::any_of(unit, [](const Step& one) { return one.script != nullptr; }) &&
-         MonotonicClock::now() < ScriptTime(*limits.scripts_paid_at).next_turn();
+bool Run::is_costly(const TransactionView& view, std::size_t step, std::size_t first_key) const noexcept {
+  std::size_t bytes = limits.answer_bytes_max;
+  for (const Step& one : std::span(steps).subspan(step, 1 + steps[step].members)) {
+    if (one.script) return true;
+    if (!is_in_write_step_) continue;
+    bytes += one.request.size_bytes();
+    for (std::size_t i = 0; i < one.key_count; ++i) bytes += view.get(first_key++).bytes.size();
+  }
+  return bytes > costly_bytes && is_in_write_step_;
 }
 
 std::size_t Run::keys_of(std::size_t first_step, std::size_t end_step) const noexcept {

@@ -70,7 +70,7 @@ class Run final : public Transaction {
   enum class Stop : std::uint8_t {
     none,  // or it just lets others go first
     needs_room,  // the answer of its first command is larger than `answer_bytes_max`
-    scripts_must_wait,
+    scripts_must_wait,  // or other costly commands
   };
   std::string answers;
   std::size_t steps_done = 0;
@@ -79,8 +79,12 @@ class Run final : public Transaction {
  private:
   void perform(TransactionView& view, const Step& step, std::size_t first_key, Allowance& allowance);
   void perform_exec(TransactionView& view, std::size_t step, std::size_t first_key, Allowance& allowance);
-  [[nodiscard]] bool must_wait_for_scripts(std::size_t step) const noexcept;
+  // Whether the unit that begins at this step counts against its client's ScriptTime.
+  [[nodiscard]] bool is_costly(const TransactionView& view, std::size_t step, std::size_t first_key) const noexcept;
   [[nodiscard]] std::size_t keys_of(std::size_t first_step, std::size_t end_step) const noexcept;
+
+  bool is_in_write_step_ = false;  // what only reads takes turns on its loop instead
+  bool is_timed_ = false;  // the unit that runs now
 };
 
 }  // namespace armazem::resp

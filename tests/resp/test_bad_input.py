@@ -114,6 +114,13 @@ def test_huge_counts_are_refused(redis: RespConnection, key: str, count: int) ->
     assert redis("HRANDFIELD", key, 2**62) == [b"f"]
 
 
+def test_matching_has_a_limit(redis: RespConnection, key: str) -> None:
+    assert redis("SADD", key, b"a" * 1_000_000, "aab") == 2
+    assert_error(redis("SSCAN", key, 0, "MATCH", "*" + "a" * 30 + "b"), "ERR the command reads or writes more")
+    assert redis("SSCAN", key, 0, "MATCH", "*b") == [b"0", [b"aab"]]
+    assert redis("SSCAN", key, 0, "MATCH", "b" * 500 + "*") == [b"0", []]
+
+
 def test_an_answer_has_a_limit(redis: RespConnection, key: str) -> None:
     assert redis("SADD", key, b"m" * 500_000) == 1
     assert_error(redis("SRANDMEMBER", key, -100_000), "ERR one command or transaction may read")
@@ -213,7 +220,13 @@ def test_large_answers_wait_for_their_reader(start_server: Start, connect_redis:
     redis, value = connect_redis(server), b"x" * MiB
     assert redis("SET", "large", value) == "OK"
     redis.send(encode("GET", "large") * 100)
-    until(lambda: held_bytes(server.address, "held_answer") > 16 * MiB, 10, "answers pile up")
+    counts = [0.0]
+
+    def has_stopped() -> bool:
+        counts.append(fetch_metrics(server.address).value("armazem_resp_commands_total", command="get"))
+        return counts[-1] == counts[-2] > 0
+
+    until(has_stopped, 20, "the answers have piled up", every=0.2)
     assert sum(redis.read() == value for _ in range(100)) == 100
 
 

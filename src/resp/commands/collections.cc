@@ -10,6 +10,7 @@ namespace armazem::resp {
 namespace {
 
 constexpr std::int64_t repetitions_max = 100'000;
+constexpr std::size_t pattern_step_work = 16;
 
 }  // namespace
 
@@ -38,9 +39,13 @@ void scan_members(Call& call, Shape shape) {
   const auto options =
       parse_scan_options(members->empty() ? Arguments() : call.arguments.subspan(3), false, call.reply);
   if (!options) return;
+  const std::size_t steps_max = call.allowance.work_max / pattern_step_work + 1;
+  std::size_t steps_left = steps_max;
   std::erase_if(*members, [&](const CollectionMember& member) {
-    return !call.spend(member.name.size() * options->pattern.size()) || !matches_pattern(options->pattern, member.name);
+    steps_left -= std::min(steps_left, options->pattern.size() / 16);  // for stars at its end
+    return !matches_pattern(options->pattern, member.name, steps_left);
   });
+  if (!call.spend((steps_max - steps_left) * pattern_step_work)) return;
   call.reply.array(2);
   call.reply.bulk("0");
   call.reply.array(members->size() * (shape == Shape::hash ? 2 : 1));

@@ -6,6 +6,7 @@
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
+#include <limits>
 #include <utility>
 
 namespace armazem::resp {
@@ -86,10 +87,18 @@ std::string_view without_line_ends(std::string_view text) noexcept {
   return text.substr(0, text.find_last_not_of("\r\n") + 1);
 }
 
-// Only the last star is ever tried again: what an earlier one could take, the last one can take as well.
 bool matches_pattern(std::string_view pattern, std::string_view text) noexcept {
+  std::size_t steps_left = std::numeric_limits<std::size_t>::max();
+  return matches_pattern(pattern, text, steps_left);
+}
+
+// Only the last star is ever tried again: what an earlier one could take, the last one can take as well.
+bool matches_pattern(std::string_view pattern, std::string_view text, std::size_t& steps_left) noexcept {
   std::optional<std::pair<std::string_view, std::string_view>> after_star;
   while (!text.empty()) {
+    const std::size_t class_bytes = pattern.starts_with('[') ? pattern.size() : 0;  // at most
+    steps_left -= std::min(steps_left, 1 + class_bytes / 4);
+    if (steps_left == 0) return false;
     if (pattern.starts_with('*')) {
       pattern.remove_prefix(1);
       if (pattern.empty()) return true;

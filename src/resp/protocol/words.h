@@ -33,6 +33,8 @@ namespace armazem::resp {
 
 // Patterns as in KEYS: * ? [a-c] [^a] and \x. Takes at most the product of both lengths in steps.
 [[nodiscard]] bool matches_pattern(std::string_view pattern, std::string_view text) noexcept;
+// The same, but it takes its steps from `steps_left`, and gives up when none is left.
+[[nodiscard]] bool matches_pattern(std::string_view pattern, std::string_view text, std::size_t& steps_left) noexcept;
 // What every text that matches begins with.
 [[nodiscard]] std::string literal_beginning(std::string_view pattern);
 

@@ -38,16 +38,18 @@ inline constexpr std::size_t block_bytes_max = std::size_t{4} << 20;
 inline constexpr std::size_t commands_max = 10'000;
 }  // namespace script_limits
 
-// The scripts of one client may take half of the time. Thread rule: any thread.
+// The scripts and large writes of one client may take half of the time. Thread rule: any thread.
 class ScriptTime {
  public:
   // `paid_at` is the client's, and must outlive this.
   explicit ScriptTime(std::atomic<MonotonicTime>& paid_at) noexcept : paid_at_(paid_at) {}
 
   [[nodiscard]] MonotonicTime next_turn() const noexcept { return paid_at_.load(std::memory_order_relaxed) - burst; }
-  void charge(MonotonicTime begun, MonotonicTime ended) const noexcept {
-    // A thread that was not scheduled has used no more than a script may.
-    const auto used = std::min<MonotonicClock::duration>(ended - begun, 2 * script_limits::processor_time_max);
+  // `was_heavy`: it exceeded a limit, or worked on megabytes. Otherwise a long time means that the thread was not
+  // scheduled.
+  void charge(MonotonicTime begun, MonotonicTime ended, bool was_heavy) const noexcept {
+    const auto most = (was_heavy ? 50 : 2) * script_limits::processor_time_max;
+    const auto used = std::min<MonotonicClock::duration>(ended - begun, most);
     paid_at_.store(std::max(paid_at_.load(std::memory_order_relaxed), begun) + 2 * used, std::memory_order_relaxed);
   }
 
