@@ -24,13 +24,14 @@ sys.path[:0] = [str(HERE.parent), str(HERE.parents[1] / "scripts")]
 
 from arguments import Parser  # noqa: E402 (the path comes first)
 from cluster import Cluster, StartFailed  # noqa: E402
+from cluster.ports import FROM_BASE  # noqa: E402
 from faults.clients import Clients  # noqa: E402
 from faults import clock_kinds, disk_kinds, operator_kinds, postgres_kinds  # noqa: E402, F401 (add their kinds)
 from faults.kinds import KINDS  # noqa: E402
 from faults.ledger_clients import LedgerClients  # noqa: E402
 from faults.programs import program  # noqa: E402
 from faults.proxies import Proxies  # noqa: E402
-from faults.recovery import Recovery, patience  # noqa: E402
+from faults.recovery import Recovery, patience, redis_ports  # noqa: E402
 from faults.report import Report  # noqa: E402
 from support import disks  # noqa: E402
 from support.cluster_view import ClusterView  # noqa: E402
@@ -49,7 +50,7 @@ class Campaign:
         self.arguments = arguments
         self.short = arguments.minutes <= 10
         self.random = random.Random(arguments.seed)
-        self.cluster = Cluster.make(directory / "data", free_ports=True, apis=3, workers=3)
+        self.cluster = Cluster.make(directory / "data", free_ports=True, apis=3, workers=3, redis_port=FROM_BASE)
         self.view = ClusterView(self.cluster)
         self.histories = directory / "histories"
         self.histories.mkdir()
@@ -93,8 +94,10 @@ class Campaign:
         self.recovery.wait(RECOVERY_SECONDS)
         ports = self.cluster.settings.ports
         apis = [ports.of("api", number) for number in range(1, self.cluster.settings.choices.apis + 1)]
-        self.clients = Clients([ports.of("nginx")] * 5 + apis, self.histories, self.arguments)
-        self.ledger = LedgerClients([("127.0.0.1", port) for port in [ports.of("nginx"), *apis]], self.arguments.seed)
+        balanced, *direct = redis_ports(self.cluster)
+        self.clients = Clients([ports.of("nginx")] * 5 + apis, self.histories, self.arguments, [balanced] * 5 + direct)
+        self.ledger = LedgerClients([("127.0.0.1", port) for port in [ports.of("nginx"), *apis]], self.arguments.seed,
+                                    [("127.0.0.1", port) for port in [balanced, *direct]])
         self.well_since = time.monotonic()
         try:
             try:
@@ -108,6 +111,7 @@ class Campaign:
                 finished = self.clients.command("finish", 60)
                 self.report.counts, self.report.keys = finished["counts"], finished["keys"]
             self._judge_crowd(finished["crowd"])
+            self._judge_redis(finished["redis"])
             self._end()
         finally:
             self.clients.close()
@@ -227,6 +231,13 @@ class Campaign:
             self.report.fail({"kind": "32 writers of one key", "at": round(self.report.seconds(), 1)},
                              AssertionError(f"{len(refused)} writes were refused while everything was well: {refused[:3]}"))
 
+    def _judge_redis(self, counts):
+        """A history without answers has no violation either."""
+        self.report.redis = "Of these, by Redis clients: " + ", ".join(f"{count} {name}" for name, count in counts.items())
+        if min(counts["reads"], counts["applied"]) <= counts["unknown"]:
+            self.report.fail({"kind": "the Redis clients", "at": round(self.report.seconds(), 1)},
+                             AssertionError(f"too few of their commands were answered: {counts}"))
+
     def _end(self):
         """Nothing is under way any more: what is there now is what is left."""
         self._wait_until_whole()
@@ -285,7 +296,7 @@ def parse_arguments():
     parser = Parser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--minutes", type=float, default=3)
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(2**31))
-    parser.add_argument("--clients", type=int, default=24)
+    parser.add_argument("--clients", type=int, default=24, help="those that speak HTTP (default 24); 8 more speak the Redis protocol")
     parser.add_argument("--rate", type=float, default=600, help="operations per second that the clients try (default 600)")
     parser.add_argument("--report", type=Path, help="where to write the table; FILE.jsonl beside it has a line per fault")
     parser.add_argument("--keep", type=Path, help="where to keep histories and logs when something is wrong")

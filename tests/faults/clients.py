@@ -8,15 +8,15 @@ from faults.programs import program
 
 
 class Clients:
-    def __init__(self, ports, out, options):
-        """`options` has seed, clients and rate; keys begin with the seed."""
+    def __init__(self, ports, out, options, redis_ports=()):
+        """`options` has seed, clients and rate; keys begin with the seed. Each of `redis_ports` gets one more client."""
         self.seen = []    # (moment, counts) of each second
         self.answers = []
         self.refused = []  # writes of the key that all write (crowd.h); begin and end are of time.monotonic()
         self.process = subprocess.Popen(
             [program("armazem-fault-clients"), "--ports", ",".join(map(str, ports)), "--out", str(out),
              "--prefix", f"f{options.seed}-", "--seed", str(options.seed), "--clients", str(options.clients),
-             "--rate", str(options.rate)],
+             "--rate", str(options.rate), *(f"--redis-ports={port}" for port in redis_ports)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.changed = threading.Condition()
         threading.Thread(target=self._listen, daemon=True).start()

@@ -11,6 +11,15 @@ constexpr std::uint32_t keys_per_file = 1000;
 
 }  // namespace
 
+void Counts::add(const checker::Event& event) {
+  switch (event.outcome) {
+    case checker::Outcome::ok: ++(event.kind == checker::Kind::get ? reads : applied); break;
+    case checker::Outcome::accepted: ++accepted; break;
+    case checker::Outcome::unknown: ++unknown; break;
+    case checker::Outcome::failed: ++(event.status == 412 ? applied : event.status == 503 ? refused : failed); break;
+  }
+}
+
 std::string Counts::json() const {
   std::string out = "{";
   const auto add = [&](const char* name, std::uint64_t count) {
@@ -26,7 +35,7 @@ std::string Counts::json() const {
 }
 
 void HistoryFiles::add(const checker::Event& event, const Version& operation) {
-  count(event);
+  counts_.add(event);
   std::string line;
   checker::append_event(line, event, operation);
   const std::scoped_lock lock(mutex_);
@@ -60,18 +69,6 @@ std::ofstream& HistoryFiles::file_of(std::uint32_t key) {
     files_[number] = std::make_unique<std::ofstream>(directory_ / name);
   }
   return *files_[number];
-}
-
-void HistoryFiles::count(const checker::Event& event) {
-  const bool reads = event.kind == checker::Kind::get;
-  switch (event.outcome) {
-    case checker::Outcome::ok: ++(reads ? counts_.reads : counts_.applied); break;
-    case checker::Outcome::accepted: ++counts_.accepted; break;
-    case checker::Outcome::unknown: ++counts_.unknown; break;
-    case checker::Outcome::failed:
-      ++(event.status == 412 ? counts_.applied : event.status == 503 ? counts_.refused : counts_.failed);
-      break;
-  }
 }
 
 }  // namespace armazem::faults

@@ -21,6 +21,7 @@ namespace armazem::faults {
 // Answers so far, by what they say.
 struct Counts {
   std::atomic<std::uint64_t> reads{0}, applied{0}, accepted{0}, refused{0}, unknown{0}, failed{0};
+  void add(const checker::Event& event);
   [[nodiscard]] std::string json() const;
 };
 
@@ -42,7 +43,6 @@ class HistoryFiles {
 
  private:
   std::ofstream& file_of(std::uint32_t key);
-  void count(const checker::Event& event);
 
   const std::filesystem::path directory_;
   mutable std::mutex mutex_;

@@ -1,12 +1,7 @@
 #include "faults/http_connection.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <poll.h>
 #include <strings.h>
-#include <sys/socket.h>
 
-#include <array>
 #include <charconv>
 #include <optional>
 
@@ -42,46 +37,11 @@ std::string text_member(std::string_view json, const std::string& name) {
   return std::string(json.substr(begin, end - begin));
 }
 
-bool HttpConnection::connect() {
-  if (socket_.get() >= 0) return true;
-  socket_ = io::FileDescriptor(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  const timeval patience{2, 0};  // of connect and of sends
-  ::setsockopt(socket_.get(), SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
-  const int on = 1;
-  ::setsockopt(socket_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_port = htons(port_);
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  if (::connect(socket_.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0) return true;
-  socket_.reset();
-  return false;
-}
-
-bool HttpConnection::send(std::string_view bytes) const {
-  while (!bytes.empty()) {
-    const ssize_t sent = ::send(socket_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
-    if (sent <= 0) return false;
-    bytes.remove_prefix(static_cast<std::size_t>(sent));
-  }
-  return true;
-}
-
-bool HttpConnection::receive_some(std::string& into) const {
-  const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline_ - std::chrono::steady_clock::now()).count();
-  pollfd ready{socket_.get(), POLLIN, 0};
-  if (left <= 0 || ::poll(&ready, 1, static_cast<int>(left)) != 1) return false;
-  std::array<char, 16'384> buffer;
-  const ssize_t got = ::recv(socket_.get(), buffer.data(), buffer.size(), 0);
-  if (got > 0) into.append(buffer.data(), static_cast<std::size_t>(got));
-  return got > 0;
-}
-
 bool HttpConnection::receive(HttpAnswer& answer) {
   std::string bytes;
   std::size_t end = std::string::npos;
   while ((end = bytes.find("\r\n\r\n")) == std::string::npos) {
-    if (!receive_some(bytes)) return false;
+    if (!socket_.receive_some(bytes, deadline_)) return false;
   }
   const std::string head = bytes.substr(0, end);
   bytes.erase(0, end + 4);
@@ -94,7 +54,7 @@ bool HttpConnection::receive(HttpAnswer& answer) {
     return false;  // neither our servers nor NGINX in front of them answer without
   }
   while (bytes.size() < length) {
-    if (!receive_some(bytes)) return false;
+    if (!socket_.receive_some(bytes, deadline_)) return false;
   }
   answer.status = status;
   answer.body = bytes.substr(0, length);
@@ -103,22 +63,22 @@ bool HttpConnection::receive(HttpAnswer& answer) {
   answer.version = version ? std::string(*version) : tag ? unquoted(*tag) : "";
   answer.from_cache = header_of(head, "Armazem-Source") == "cache";
   const auto connection = header_of(head, "Connection");
-  if (connection && ::strncasecmp(connection->data(), "close", 5) == 0) socket_.reset();
+  if (connection && ::strncasecmp(connection->data(), "close", 5) == 0) socket_.close();
   return true;
 }
 
 HttpAnswer HttpConnection::ask(std::string_view request) {
   HttpAnswer answer;
-  if (!connect()) return answer;
+  if (!socket_.connect()) return answer;
   answer.was_sent = true;
   deadline_ = std::chrono::steady_clock::now() + timeout_;
-  if (!send(request) || !receive(answer)) socket_.reset();
+  if (!socket_.send(request) || !receive(answer)) socket_.close();
   return answer;
 }
 
 void HttpConnection::ask_and_leave(std::string_view request) {
-  if (connect()) (void)send(request);
-  socket_.reset();
+  if (socket_.connect()) (void)socket_.send(request);
+  socket_.close();
 }
 
 }  // namespace armazem::faults

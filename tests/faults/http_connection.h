@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "io/socket.h"
+#include "faults/blocking_socket.h"
 
 namespace armazem::faults {
 
@@ -24,21 +24,17 @@ struct HttpAnswer {
 
 class HttpConnection {
  public:
-  HttpConnection(std::uint16_t port, std::chrono::milliseconds timeout) : port_(port), timeout_(timeout) {}
+  HttpConnection(std::uint16_t port, std::chrono::milliseconds timeout) : socket_(port), timeout_(timeout) {}
 
   HttpAnswer ask(std::string_view request);
   // Sends it and goes away.
   void ask_and_leave(std::string_view request);
 
  private:
-  bool connect();
-  bool send(std::string_view bytes) const;
-  bool receive_some(std::string& into) const;
   bool receive(HttpAnswer& answer);
 
-  std::uint16_t port_;
+  BlockingSocket socket_;
   std::chrono::milliseconds timeout_;
-  io::FileDescriptor socket_;
   std::chrono::steady_clock::time_point deadline_;
 };
 

@@ -10,13 +10,14 @@ import threading
 import time
 
 from faults.programs import program
+from faults.redis_ledger import BALANCE_MIN, RedisJobs
 from support import transactions
 from support.client import Client
 from support.http_raw import Closed
 from support.operations import operation_path
 from support.transactions import add, check, delete, get, put, touch
 
-CLIENTS = 4
+CLIENTS = 6
 PAUSE_SECONDS = 0.05  # between two jobs of a client, on average
 ACCOUNTS = 5
 PUT_UNIT = 1_000_000  # an edited key holds the number of a PUT times this, plus the adds since
@@ -33,10 +34,11 @@ def outcome_of(response):
 
 
 class LedgerClients:
-    def __init__(self, addresses, seed):
+    def __init__(self, addresses, seed, redis_addresses=()):
         self.addresses = addresses
         self.prefix = f"ledger{seed}/"
         self.accounts = [f"{self.prefix}account/{number}" for number in range(ACCOUNTS)]
+        self.redis = RedisJobs(redis_addresses, self.accounts, self.prefix + "counter")
         # The threads only append to these, and take the next number.
         self.snapshots, self.transfers, self.adds, self.holds, self.wins, self.puts = [], [], [], [], [], []
         self.pair_jobs, self.edit_jobs = itertools.count(), itertools.count()
@@ -53,7 +55,7 @@ class LedgerClients:
         jobs = self._transfer, self._audit, self._count, self._lock, self._create_one_of_a_pair, self._put_or_edit
         try:
             while not self.stopping.wait(chance.expovariate(1 / PAUSE_SECONDS)):
-                chance.choice(jobs)(chance)
+                chance.choice([*jobs, *self.redis.all()])(chance)
         except Exception as error:  # raised again by `finish`
             self.errors.append(error)
 
@@ -79,7 +81,7 @@ class LedgerClients:
 
     def _transfer(self, chance):
         (payer, payee), amount = chance.sample(self.accounts, 2), chance.randint(1, 50)
-        told, results = self._transact(chance, add(payee, amount), add(payer, -amount, min=-100))
+        told, results = self._transact(chance, add(payee, amount), add(payer, -amount, min=BALANCE_MIN))
         if results:
             self.transfers.append(told.span)
 
@@ -88,7 +90,7 @@ class LedgerClients:
         first = chance.choice([get, add])(self.prefix + "audits")
         _, results = self._transact(chance, first, *map(get, self.accounts))
         if results:
-            self.snapshots.append([result.get("value", 0) for result in results[1:]])
+            self.snapshots.append([int(result.get("value", 0)) for result in results[1:]])
 
     def _count(self, chance):
         told, results = self._transact(chance, add(self.prefix + "counter"))
@@ -134,12 +136,12 @@ class LedgerClients:
         with contextlib.closing(Client(self.addresses[0])) as client:
 
             def stored(*keys):
-                return [value or 0 for value in transactions.values(client, *keys)]
+                return [int(value or 0) for value in transactions.values(client, *keys)]
 
             pairs = range(next(self.pair_jobs) // JOBS_PER_KEY + 1)
             ledger = {
-                "snapshots": [*self.snapshots, stored(*self.accounts)],
-                "counters": [{"adds": self.adds, "final_value": stored(self.prefix + "counter")[0]}],
+                "snapshots": [*self.snapshots, *self.redis.snapshots, stored(*self.accounts)],
+                "counters": [{"adds": self.adds + self.redis.adds, "final_value": stored(self.prefix + "counter")[0]}],
                 "locks": [{"holds": self.holds}],
                 "pairs": [{"winners": self.wins.count(n), "final_keys": sum(stored(*self._pair(n)))} for n in pairs],
                 "edited_keys": self._edited_keys(client),
@@ -157,16 +159,20 @@ class LedgerClients:
             for key, puts in by_key.items()
         ]
 
-    def judge(self, path):
-        """Prints what the ledger has, and returns whether it is good."""
-        counts = {
+    def counts(self):
+        return {
             "transfers": len(self.transfers),
             "snapshots": len(self.snapshots),
             "answered adds": sum(one["outcome"] == "ok" for one in self.adds),
             "locks held": len(self.holds),
             "pairs won": len(self.wins),
             "queued PUTs beside edits": sum(one["outcome"] == "accepted" for _, one in self.puts),
+            **self.redis.counts(),
         }
+
+    def judge(self, path):
+        """Prints what the ledger has, and returns whether it is good."""
+        counts = self.counts()
         enough = min(counts.values()) >= ENOUGH
         print(", ".join(f"{count} {what}" for what, count in counts.items()), "" if enough else "TOO FEW", flush=True)
         return subprocess.run([program("armazem-check"), "--ledger", path], check=False).returncode == 0 and enough

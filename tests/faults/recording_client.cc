@@ -16,10 +16,6 @@ constexpr std::chrono::seconds patience{12};
 constexpr int attempts_max = 4;
 constexpr std::size_t tokens_max = 2000;
 
-std::string body_of(std::uint32_t key, std::uint64_t value, std::size_t padding) {
-  return "k" + std::to_string(key) + "/" + std::to_string(value) + "/" + std::string(padding, '.');
-}
-
 std::string request_of(std::string_view method, const std::string& target, const std::string& headers,
                        const std::string& body) {
   std::string out = std::string(method) + " " + target + " HTTP/1.1\r\nHost: 127.0.0.1\r\n" + headers;
@@ -37,6 +33,31 @@ Version operation_in(const std::string& body) {
 
 }  // namespace
 
+std::uint64_t Run::now_after(std::uint64_t last_answer_us) const {
+  std::uint64_t now = now_us();
+  while (now <= last_answer_us) now = now_us();
+  return now;
+}
+
+void Run::repeat(std::mt19937_64& random, const std::function<void()>& operation) const {
+  auto next = std::chrono::steady_clock::now();
+  while (!stopping) {
+    operation();
+    next += pause / 2 +
+            std::chrono::microseconds(pause.count() == 0 ? 0 : random() % static_cast<std::uint64_t>(pause.count()));
+    const auto now = std::chrono::steady_clock::now();
+    if (next < now) {
+      next = now;  // what was missed while nobody answered is not made up for
+    } else {
+      std::this_thread::sleep_until(next);
+    }
+  }
+}
+
+std::string body_of(std::uint32_t key, std::uint64_t value, std::size_t padding) {
+  return "k" + std::to_string(key) + "/" + std::to_string(value) + "/" + std::string(padding, '.');
+}
+
 std::uint64_t value_in(std::string_view body, std::uint32_t key) {
   const std::string start = "k" + std::to_string(key) + "/";
   std::uint64_t value = 0;
@@ -51,19 +72,7 @@ RecordingClient::RecordingClient(Run& run, std::uint32_t number, std::uint16_t p
     : run_(run), id_(number), random_(seed * 1000 + number), connection_(port, patience) {}
 
 void RecordingClient::work() {
-  auto next = std::chrono::steady_clock::now();
-  while (!run_.stopping) {
-    one_operation();
-    next +=
-        run_.pause / 2 + std::chrono::microseconds(
-                             run_.pause.count() == 0 ? 0 : random_() % static_cast<std::uint64_t>(run_.pause.count()));
-    const auto now = std::chrono::steady_clock::now();
-    if (next < now) {
-      next = now;  // what was missed while nobody answered is not made up for
-    } else {
-      std::this_thread::sleep_until(next);
-    }
-  }
+  run_.repeat(random_, [this] { one_operation(); });
 }
 
 void RecordingClient::one_operation() {
@@ -80,12 +89,6 @@ Level RecordingClient::any_level(std::uint32_t key) {
   return share < 65 && tokens_.contains(key) ? Level::session : Level::cached;
 }
 
-std::uint64_t RecordingClient::begin_us() const {
-  std::uint64_t now = run_.now_us();
-  while (now <= last_answer_us_) now = run_.now_us();
-  return now;
-}
-
 void RecordingClient::read(const Lease& lease, Level level) {
   Event event;
   event.client = id_;
@@ -100,7 +103,7 @@ void RecordingClient::read(const Lease& lease, Level level) {
     headers = "Armazem-Min-Version: " + event.min_version.text() + "\r\n";
   }
   const std::string request = request_of("GET", run_.path_of(lease.key) + "?raw", headers, "");
-  event.invoked_us = begin_us();
+  event.invoked_us = run_.now_after(last_answer_us_);
   const HttpAnswer answer = connection_.ask(request);
   event.returned_us = run_.now_us();
   event.status = static_cast<std::uint16_t>(answer.status);
@@ -120,7 +123,7 @@ void RecordingClient::write(const Lease& lease) {
   event.kind = chance(18) ? Kind::remove : Kind::put;
   const std::string request = write_request(event, lease);
   if (event.kind == Kind::remove) event.value = 0;
-  event.invoked_us = begin_us();
+  event.invoked_us = run_.now_after(last_answer_us_);
   Version operation;
   if (lease.use != KeyUse::retry && random_() % 500 == 0) {
     connection_.ask_and_leave(request);

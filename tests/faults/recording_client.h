@@ -6,6 +6,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <random>
 #include <string>
 #include <unordered_map>
@@ -27,14 +28,21 @@ struct Run {
   std::atomic<std::uint64_t> next_value{1};
   KeyPool& pool;
   HistoryFiles& files;
+  Counts redis_counts{};  // they are part of the files' counts, too
 
   [[nodiscard]] std::uint64_t now_us() const {
     return static_cast<std::uint64_t>(
         std::chrono::duration_cast<std::chrono::microseconds>(std::chrono::steady_clock::now() - begin).count());
   }
-  [[nodiscard]] std::string path_of(std::uint32_t key) const { return "/store/" + key_prefix + std::to_string(key); }
+  // Later than a client's last answer, even if that came within the same microsecond.
+  [[nodiscard]] std::uint64_t now_after(std::uint64_t last_answer_us) const;
+  [[nodiscard]] std::string name_of(std::uint32_t key) const { return key_prefix + std::to_string(key); }
+  [[nodiscard]] std::string path_of(std::uint32_t key) const { return "/store/" + name_of(key); }
+  // With a client's pauses in between, until the run stops.
+  void repeat(std::mt19937_64& random, const std::function<void()>& operation) const;
 };
 
+[[nodiscard]] std::string body_of(std::uint32_t key, std::uint64_t value, std::size_t padding);
 // The number that stands in a stored value; nobody's number when it is no value of this key.
 [[nodiscard]] std::uint64_t value_in(std::string_view body, std::uint32_t key);
 [[nodiscard]] Version version_in(std::string_view text);
@@ -57,8 +65,6 @@ class RecordingClient {
   // known.
   Version attempt_all(checker::Event& event, const std::string& request, bool may_repeat);
   void note(checker::Event& event, const Lease& lease, const Version& operation);
-  // Later than the last answer, even if that came within the same microsecond.
-  [[nodiscard]] std::uint64_t begin_us() const;
   [[nodiscard]] bool chance(unsigned percent) { return random_() % 100 < percent; }
 
   Run& run_;

@@ -5,6 +5,7 @@ import time
 
 from support.client import Client
 from support.http_raw import Closed
+from support.resp import RespConnection
 from support.wait import SCALE
 
 APPLIED = (200, 201)
@@ -16,11 +17,17 @@ def patience():
     return SCALE * min(PATIENCE_MAX, max(1, os.getloadavg()[0] / (8 * os.cpu_count())))
 
 
+def redis_ports(cluster):
+    """That of HAProxy, then those of the APIs."""
+    return [cluster.settings.choices.redis_port, *(api.redis_port for api in cluster.tiers["api"].components)]
+
+
 class Recovery:
     def __init__(self, cluster):
         ports = cluster.settings.ports
         self.front = ("127.0.0.1", ports.of("nginx"))
         self.apis = [("127.0.0.1", ports.of("api", number)) for number in range(1, cluster.settings.choices.apis + 1)]
+        self.redis_ports = redis_ports(cluster)
         self.numbers = itertools.count()
 
     def complaint(self):
@@ -35,7 +42,19 @@ class Recovery:
                 client.close()
             if complaint:
                 return f"{address[1]}: {complaint}"
+        for port in self.redis_ports:
+            if complaint := self._redis_round(port, f"probe-{next(self.numbers)}"):
+                return f"{port}: {complaint}"
         return None
+
+    @staticmethod
+    def _redis_round(port, key):
+        try:
+            with RespConnection(("127.0.0.1", port)) as redis:
+                answers = [redis("SET", key, 1), redis("GET", key), redis("DEL", key)]
+        except OSError as error:
+            return f"no answer: {error}"
+        return None if answers == ["OK", b"1", 1] else f"SET, GET, DEL: {answers}"
 
     @staticmethod
     def _round(client, key):

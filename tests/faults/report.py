@@ -14,7 +14,7 @@ class Report:
         self.skipped = {}
         self.outages = {}
         self.counts, self.keys = {}, 0
-        self.crowd = self.meetings = self.verdict = ""
+        self.redis = self.crowd = self.meetings = self.verdict = ""
         self.lines = open(f"{arguments.report}.jsonl", "w") if arguments.report else None
 
     def seconds(self):
@@ -67,7 +67,7 @@ class Report:
         kinds = len({fault["kind"] for fault in self.faults})
         return (f"{len(self.faults)} faults of {kinds} kinds in {self.seconds() / 60:.0f} minutes, seed {self.arguments.seed}; "
                 f"{sum(self.counts.values())} operations on {self.keys} keys ({counts}).\n"
-                f"{self.crowd}.\n{self.meetings}.\narmazem-check: {self.verdict}")
+                f"{self.redis}.\n{self.crowd}.\n{self.meetings}.\narmazem-check: {self.verdict}")
 
     def write(self):
         text = f"{self.summary()}\n\n{self.table()}\n"
