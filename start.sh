@@ -6,13 +6,14 @@ cd "$(dirname "${BASH_SOURCE[0]}")"
 
 usage() {
   cat <<'EOT'
-Usage: ./start.sh [--port N] [--listen ADDRESS] [--data DIR] [more 'armazem serve' options]
+Usage: ./start.sh [--port N] [--redis-port N] [--listen ADDRESS] [--data DIR] [more 'armazem serve' options]
        ./start.sh --cluster [its own options: ./start.sh --cluster --help]
        ./start.sh --docker  [its own options: ./start.sh --docker --help]
 
 Installs missing packages (Debian), builds Armazém if needed, and serves the REST API in the foreground until Ctrl-C.
 
   --port N          port to listen on (default 8000)
+  --redis-port N    also speak the Redis protocol, on this port (usually 6379)
   --listen ADDRESS  IP address to listen on (default 127.0.0.1)
   --data DIR        data directory (default ./data)
   --rebuild         build even if no source file has changed
@@ -86,7 +87,7 @@ serve_options() { awk -F ' *[|] *' -v flags="$1" '/^[|] `--/ && ($4 == "flag") =
 with_value=" --config $(serve_options 0)"
 without_value=" --rebuild --cluster --docker --help $(serve_options 1)"
 
-port=${ARMAZEM_PORT:-} listen=${ARMAZEM_LISTEN:-} config=${ARMAZEM_CONFIG:-} rebuild=""
+port=${ARMAZEM_PORT:-} redis_port=${ARMAZEM_REDIS_PORT:-} listen=${ARMAZEM_LISTEN:-} config=${ARMAZEM_CONFIG:-} rebuild=""
 arguments=()
 while [ $# -gt 0 ]; do
   option=${1%%=*}
@@ -100,6 +101,7 @@ while [ $# -gt 0 ]; do
       arguments+=("$1"); shift; value=$1
     else value=${1#*=}; fi
     [ "$option" = --port ] && port=$value
+    [ "$option" = --redis-port ] && redis_port=${value:-none}
     [ "$option" = --listen ] && listen=$value
     [ "$option" = --config ] && config=$value
   elif [[ $without_value != *" $option "* ]]; then unknown_option ./start.sh "$option" $with_value $without_value; fi
@@ -108,11 +110,9 @@ done
 . scripts/address.sh
 port=${port:-$(setting_in "$config" port 8000)}
 listen=${listen:-$(setting_in "$config" listen 127.0.0.1)}
-[[ $port =~ ^[0-9]+$ && ${#port} -le 5 && 10#$port -le 65535 ]] || { echo "start.sh: port '$port' is out of range. Use 1 to 65535." >&2; exit 2; }
-if port_is_taken "$listen" "$((10#$port))"; then
-  echo "error: port $port is taken by another program; stop that program, or choose another port with --port N." >&2
-  exit 1
-fi
+redis_port=${redis_port:-$(setting_in "$config" redis-port none)}
+require_port "$listen" "$port" --port
+[ "$redis_port" = none ] || require_port "$listen" "$redis_port" --redis-port
 
 if [ -n "$rebuild" ] || ! is_fresh; then build; fi
 
@@ -124,6 +124,15 @@ esac
 url="http://$host:$port"
 client_options=""
 [ "$url" = http://127.0.0.1:8000 ] || client_options=" --url $url"
+redis_example=""
+if [ "$redis_port" = 0 ]; then
+  redis_example=$'\n'"    redis-cli -p PORT get hello    # the log below has the port, after 'Redis protocol'"
+elif [ "$redis_port" != none ]; then
+  redis_example=$'\n'"    redis-cli -p $redis_port"
+  [ "$host" = 127.0.0.1 ] || redis_example+=" -h $listen"
+  redis_example+=" get hello"
+  command -v redis-cli >/dev/null || redis_example+="    # from the package redis-tools"
+fi
 cat <<EOT
 
   Armazém
@@ -134,7 +143,7 @@ cat <<EOT
   Try it from another terminal, in this folder:
     curl -X PUT $url/store -H 'Content-Type: application/json' -d '{"key":"hello","value":"world"}'
     curl $url/store/hello
-    ./armazem get hello$client_options
+    ./armazem get hello$client_options$redis_example
 
   Ctrl-C stops it. The data stays.
 

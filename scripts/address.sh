@@ -37,3 +37,12 @@ port_is_taken() {
   done
   return 1
 }
+
+# require_port ADDRESS PORT OPTION: ends the script if this is no port, or a taken one.
+require_port() {
+  [[ $2 =~ ^[0-9]{1,5}$ && $((10#$2)) -le 65535 ]] || { echo "start.sh: ${3#--} '$2' is out of range. Use 1 to 65535." >&2; exit 2; }
+  if port_is_taken "$1" "$((10#$2))"; then
+    echo "error: port $2 is taken by another program; stop that program, or choose another port with $3 N." >&2
+    exit 1
+  fi
+}

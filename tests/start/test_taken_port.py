@@ -40,8 +40,8 @@ def listener(address, dual=False):
         yield server.getsockname()[1]
 
 
-def assert_refused(text, port):
-    assert re.fullmatch(rf"error: port {port} is taken[^.\n]*--port N\.\n", text), text
+def assert_refused(text, port, option="--port"):
+    assert re.fullmatch(rf"error: port {port} is taken[^.\n]* {option} N\.\n", text), text
 
 
 @pytest.mark.parametrize(
@@ -63,6 +63,16 @@ def test_only_a_listener_in_the_way_stops_the_start(start, other, dual, listen, 
         assert_refused(text, port)
     else:
         assert text == f"{BUILDS}\n"
+
+
+def test_the_redis_port_is_checked_too(start, tmp_path):
+    config = tmp_path / "armazem.toml"
+    with listener("127.0.0.1") as port:
+        config.write_text(f"redis-port = {port}\n")
+        assert_refused(start("--port", 0, "--redis-port", port), port, "--redis-port")
+        assert_refused(start("--port", 0, ARMAZEM_REDIS_PORT=str(port)), port, "--redis-port")
+        assert_refused(start("--port", 0, "--config", config), port, "--redis-port")
+        assert start("--port", 0, "--config", config, "--redis-port", "none") == f"{BUILDS}\n"
 
 
 def test_the_port_may_come_from_the_environment_or_a_file(start, tmp_path):
