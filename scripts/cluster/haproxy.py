@@ -42,8 +42,7 @@ class HAProxy(Component):
         of = self.settings.ports.of
         servers = "\n".join(f"  server api-{number} {LOOPBACK}:{of('api-resp', number)} check port {of('api', number)}"
                             for number in range(1, self.settings.choices.apis + 1))
-        return templates.text("haproxy/redis-protocol.cfg.in", LISTEN=LOOPBACK, PORT=self.redis_port,
-                              READY_SERVERS=servers, LIVE_SERVERS=servers)
+        return templates.text("haproxy/redis-protocol.cfg.in", LISTEN=LOOPBACK, PORT=self.redis_port, SERVERS=servers)
 
     def command(self):
         return [program("haproxy", package="haproxy"), "-db", "-f", str(self.home / "haproxy.cfg")]

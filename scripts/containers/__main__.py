@@ -12,9 +12,10 @@ import tempfile
 import time
 from pathlib import Path
 
-from arguments import Parser, host_names, path
+from arguments import Parser, host_names, or_none, path
 from cluster.progress import Progress
 from cluster.settings import ROOT, write_private
+from cluster.status import redis_example
 from containers import compose, diagnosis, needs, render
 from containers.layout import ETCD, ONE_SHOTS, RABBITMQ, REDIS, STORES, Deployment, default_data, free_net
 from first_start import report
@@ -55,6 +56,7 @@ def parse(arguments):
                "  ./start.sh --docker                       on http://127.0.0.1:8000\n"
                "  ./start.sh --docker --store patroni       PostgreSQL on three nodes instead of CockroachDB\n"
                "  ./start.sh --docker --api 5 --workers 5   scales a running system\n"
+               "  ./start.sh --docker --redis-port 6379     also for Redis clients\n"
                "  ./stop.sh --docker                        stops it; --wipe also deletes the data\n"
                "docs/containers.md has the details.")
     start.add_argument("--data", **data)
@@ -64,6 +66,8 @@ def parse(arguments):
     start.add_argument("--api", dest="apis", type=count, metavar="N", help="API containers (default 3)")
     start.add_argument("--workers", type=count, metavar="N", help="worker containers (default 3)")
     start.add_argument("--port", type=port, metavar="N", help="port of the API on 127.0.0.1 (default 8000)")
+    start.add_argument("--redis-port", type=or_none(port), metavar="N",
+                       help="also speak the Redis protocol, on this port of 127.0.0.1; 'none' (the default) turns it off again")
     start.add_argument("--hosts", type=host_names, metavar="NAMES",
                        help="host names that clients use besides localhost and IP addresses, separated by commas")
     start.add_argument("--rabbitmq-console", type=port, metavar="N", help="port of RabbitMQ's console (default 15672)")
@@ -81,6 +85,8 @@ def published(choices):
     ports = {"--port": choices.port, "--rabbitmq-console": choices.rabbitmq_console}
     if choices.store == "cockroach":
         ports["--cockroach-console"] = choices.cockroach_console
+    if choices.redis_port:
+        ports["--redis-port"] = choices.redis_port
     return ports
 
 
@@ -98,6 +104,14 @@ def check_ports(deployment, containers):
                 probe.bind(("127.0.0.1", number))
             except OSError as error:
                 raise compose.Unusable(f"port {number} cannot be used ({error.strerror}); choose another one with {option} N.") from None
+
+
+def check_redis_port(before, deployment, containers):
+    """With another list of files, Compose 1.29 replaces all containers, the nodes of the store at the same moment."""
+    switched = before and bool(before.choices.redis_port) != bool(deployment.choices.redis_port)
+    if switched and any(one["state"] in ("running", "restarting", "paused") for one in containers):
+        raise compose.Unusable("to turn the Redis port on or off, stop the system first; the data stays: "
+                               f"./stop.sh --docker --data {shlex.quote(str(deployment.data))}")
 
 
 def get_images(deployment):
@@ -249,7 +263,7 @@ def start_all(deployment, composer):
 
 def check(deployment, composer):
     try:
-        report.check_once(FirstStart(deployment.data), deployment.choices.port)
+        report.check_once(FirstStart(deployment.data), deployment.choices.port, deployment.choices.redis_port)
     except CheckFailed as failed:
         servers = [service for service in STORES[deployment.choices.store] if service not in ONE_SHOTS and service not in ETCD]
         services = {"store": servers, "queue": RABBITMQ, "cache": REDIS}
@@ -282,6 +296,8 @@ def welcome(deployment):
              ("RabbitMQ", f"http://127.0.0.1:{choices.rabbitmq_console}", f"user operator, password: cat {secrets}/rabbitmq-operator")]
     if choices.store == "cockroach":
         lines.append(("CockroachDB", f"https://127.0.0.1:{choices.cockroach_console}", f"user armazem, password: cat {secrets}/cockroach-armazem"))
+    if choices.redis_port:
+        lines.append(("Redis port", f"redis://127.0.0.1:{choices.redis_port}", f"try: {redis_example(choices.redis_port)}"))
     print(f"\n  Armazém in containers, {choices.apis} APIs and {choices.workers} workers")
     for name, url, note in lines:
         print(f"    {name:<12} {url}" + (f"\n{'':<17}{note}" if note else ""))
@@ -298,7 +314,7 @@ def start(options):
     cpus, memory_bytes = compose.engine()
     before = Deployment.load(options.data)
     deployment = Deployment.make(options.data, store=options.store, apis=options.apis, workers=options.workers, port=options.port, hosts=options.hosts,
-                                 rabbitmq_console=options.rabbitmq_console, cockroach_console=options.cockroach_console,
+                                 rabbitmq_console=options.rabbitmq_console, cockroach_console=options.cockroach_console, redis_port=options.redis_port,
                                  images=options.images and str(Path(options.images).absolute()))
     if shortage := needs.shortage(cpus, memory_bytes, deployment.choices.store):
         if deployment.is_new():
@@ -309,6 +325,7 @@ def start(options):
     composer = compose.Compose(deployment.variables())
     containers = composer.containers()
     check_ports(deployment, containers)
+    check_redis_port(before, deployment, containers)
     check_brokers(deployment, containers)
     if before and not before.is_new() and before.choices.store != deployment.choices.store:
         print(report.store_changed(before.choices.store, deployment.data), flush=True)

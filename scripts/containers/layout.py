@@ -47,6 +47,7 @@ class Choices:
     apis: int = 3
     workers: int = 3
     hosts: str = ""  # host names of NGINX besides localhost and addresses, separated by commas
+    redis_port: int = 0  # of the Redis protocol; 0: none
     images: str = str(ROOT / "deploy/images.env")
 
 
@@ -113,12 +114,17 @@ class Deployment(DataDirectory):
     def variables(self):
         choices = self.choices
         user, group = self.user()
+        files, optional = [ROOT / "deploy/compose.yaml"], {}
+        if choices.redis_port:
+            files.append(ROOT / "deploy/compose.redis-port.yaml")
+            optional["REDIS_PROTOCOL_PORT"] = str(choices.redis_port)
         return {
             **self.images(), "ARMAZEM_IMAGE": f"{self.project}-server", "PATRONI_IMAGE": f"{self.project}-patroni",
             "ARMAZEM_USER": f"{user}:{group}", "ARMAZEM_DATA": str(self.data),
             "ARMAZEM_NET": choices.net, "ARMAZEM_PORT": str(choices.port), "RABBITMQ_CONSOLE_PORT": str(choices.rabbitmq_console),
             "COCKROACH_CONSOLE_PORT": str(choices.cockroach_console), "RABBITMQ_ERL_ARGS": "+S 1:1",
-            "COMPOSE_PROFILES": choices.store, "COMPOSE_PROJECT_NAME": self.project, "COMPOSE_FILE": str(ROOT / "deploy/compose.yaml"),
+            "COMPOSE_PROFILES": choices.store, "COMPOSE_PROJECT_NAME": self.project, "COMPOSE_FILE": os.pathsep.join(map(str, files)),
+            **optional,
         }
 
 

@@ -15,6 +15,8 @@ EVERYWHERE = "0.0.0.0"
 # For the console. Docker's resolver knows the addresses of all processes.
 PEERS = "http://api:8000,http://worker:8000"
 AMQP_PORT, SQL_PORT, PATRONI_PORT, STATS_PORT = 5672, 5432, 8008, 8404
+# Of the APIs and of HAProxy, as in compose.redis-port.yaml.
+REDIS_PROTOCOL_PORT = 6379
 # Of Armazém and NGINX: as many as 'cpus' in compose.yaml. That limit hides no cores, and each thread costs memory and
 # a connection to the store.
 THREADS = 2
@@ -78,9 +80,9 @@ def _armazem(deployment):
     common = dict(store=_store_url(deployment), cache=cache, queue=_amqp(deployment, "armazem", f"{_balancer(deployment)}:{AMQP_PORT}"),
                   listen=EVERYWHERE, port=8000, threads=THREADS)
     # Only NGINX can reach the APIs, in the network between them. Bodies and answers together fit into the container's
-    # memory.
+    # memory. HAProxy is trusted in both of its networks: an API would take an untrusted PROXY line for a command.
     write_config(_config(deployment, "api") / "armazem.toml", **common, drain=DRAIN, without_keys="true", peers=PEERS, answer_bytes="96MiB",
-                 trusted_proxies=f"{deployment.choices.net}.0/25")
+                 trusted_proxies=f"{deployment.choices.net}.0/25,{_balancer(deployment)}")
     write_config(_config(deployment, "worker") / "armazem.toml", **common)
     brokers = ",".join(f"{address}:{AMQP_PORT}" for address in _rabbitmq_addresses(deployment))
     write_config(_config(deployment, "migrate") / "armazem.toml", store=_store_url(deployment),
@@ -120,6 +122,10 @@ def _haproxy(deployment):
     more = templates.text(
         "haproxy/containers.cfg.in", LISTEN=deployment.address(5),
         CONSOLE_SERVERS="\n".join(f"  server {name} {address}:15672 check" for name, address in zip(RABBITMQ, brokers)))
+    if deployment.choices.redis_port:
+        # Docker publishes this port, from a network whose addresses are not fixed.
+        apis = f"  server-template api- 1-24 api:{REDIS_PROTOCOL_PORT} check port 8000 resolvers docker init-addr none"
+        more += templates.text("haproxy/redis-protocol.cfg.in", LISTEN=EVERYWHERE, PORT=REDIS_PROTOCOL_PORT, SERVERS=apis)
     write_private(_config(deployment, "haproxy") / "haproxy.cfg", base + more)
 
 

@@ -18,7 +18,10 @@ def check_once(first: FirstStart, port: int, redis_port: int = 0) -> None:
     print("  checking through NGINX …", flush=True)
     check(port, first.stores_writes, redis_port)
     first.passed()
-    print("  check passed: write, read, conditional write, list, watch" + (", Redis port" if redis_port else ""), flush=True)
+    print(
+        "  check passed: write, read, conditional write, list, watch" + (", Redis port" if redis_port else ""),
+        flush=True,
+    )
 
 
 def log_end(source: str, lines: Iterable[str]) -> str:

@@ -33,7 +33,7 @@ DRIVERS = "src/adapters/postgres/* src/adapters/rabbitmq/* src/adapters/redis/*"
 SERVING = "src/http/* src/resp/* src/access/* src/server/* src/monitoring/* src/client/*"
 CLUSTER = "scripts/cluster/* deploy/nginx/* deploy/haproxy/* deploy/postgres/* deploy/rabbitmq/* deploy/redis/*"
 IMAGES = ".dockerignore deploy/Dockerfile deploy/postgres/Dockerfile deploy/*.sh deploy/images.env scripts/packages.sh"
-CONTAINERS = "deploy/compose.yaml deploy/cockroach/* scripts/containers/* scripts/first_start/* tests/docker/*"
+CONTAINERS = "deploy/compose*.yaml deploy/cockroach/* scripts/containers/* scripts/first_start/* tests/docker/*"
 
 # Of the stages that one commit concerns, the earlier ones run first.
 STAGES = (

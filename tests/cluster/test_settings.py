@@ -28,8 +28,14 @@ def test_the_version_before_can_read_what_was_chosen(scratch, make):
     """It refuses settings that it does not know, so a new one is only written when it is used."""
     settings = make(scratch / "data")
     settings.save()
-    assert "hosts" not in settings.file_of(settings.data).read_text()
+    assert not re.search("hosts|redis_port", settings.file_of(settings.data).read_text())
     assert settings.load(settings.data).choices == settings.choices
+
+
+@pytest.mark.parametrize("redis_port, said", [(8000, "are both 8000"), (26101, "own ports"), (26301, "own ports")])
+def test_the_redis_port_is_none_of_the_clusters_own(scratch, redis_port, said):
+    with pytest.raises(ValueError, match=said):
+        Settings.make(scratch / "data", redis_port=redis_port)
 
 
 def test_a_cluster_keeps_its_sql_store(scratch):

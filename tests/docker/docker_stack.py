@@ -39,7 +39,7 @@ class Stack:
         self.data, self.images, self.store = data, images, store
         self.images_file = data.with_name(f"{data.name}.env")
         self.images_file.write_text("".join(f"{variable}={image}\n" for variable, image in images.items()))
-        self.port, self.console, self.cockroach = free_ports(3)
+        self.port, self.console, self.cockroach, self.redis_port = free_ports(4)
 
     def _script(self, name, *options):
         code, text = run_script(name, "--data", self.data, *options)
@@ -48,7 +48,7 @@ class Stack:
 
     def options(self):
         return ["--store", self.store, "--port", self.port, "--rabbitmq-console", self.console,
-                "--cockroach-console", self.cockroach, "--images", self.images_file]
+                "--cockroach-console", self.cockroach, "--redis-port", self.redis_port, "--images", self.images_file]
 
     def start(self, *options):
         return self._script("start.sh", *self.options(), *options)

@@ -16,7 +16,7 @@ from docker_engine import docker
 def test_published_ports_are_the_named_ones_on_loopback(stack):
     found = sorted((binding["HostIp"], int(binding["HostPort"])) for one in stack.inspect()
                    for bindings in (one["NetworkSettings"]["Ports"] or {}).values() for binding in bindings or [])
-    wanted = [("127.0.0.1", stack.port), ("127.0.0.1", stack.console)]
+    wanted = [("127.0.0.1", stack.port), ("127.0.0.1", stack.console), ("127.0.0.1", stack.redis_port)]
     if stack.store == "cockroach":
         wanted.append(("127.0.0.1", stack.cockroach))
     assert found == sorted(wanted)

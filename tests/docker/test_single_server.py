@@ -11,6 +11,7 @@ import pytest
 from cluster.settings import ROOT
 from docker_engine import docker
 from docker_stack import SCRIPT_SECONDS, free_ports
+from support.resp import RespConnection
 from support.wait import until
 
 
@@ -75,6 +76,16 @@ def test_data_and_key_survive_a_new_container(reader):
 
     docker("stop", "-t", 60, reader.name)
     assert docker("inspect", "-f", "{{.State.ExitCode}}", reader.name).stdout == "0\n"
+
+
+def test_the_redis_port_takes_the_same_key_and_has_the_same_data(reader):
+    [redis_port] = free_ports(1)
+    reader.run = reader.run.replace(" -p ", f" -p 127.0.0.1:{redis_port}:6379 -p ") + " --redis-port 6379"
+    key = reader.start()
+    assert reader.request("PUT", key, "world")[0] == 201
+    with RespConnection(("127.0.0.1", redis_port)) as redis:
+        assert redis("GET", "hello").text.startswith("NOAUTH")
+        assert [redis("AUTH", key), redis("GET", "hello")] == ["OK", b"world"]
 
 
 def test_a_folder_of_another_user_is_refused(reader):

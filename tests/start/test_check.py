@@ -164,6 +164,24 @@ def test_a_closed_port_is_the_fault_of_nginx():
     assert raised.value.tiers[0] == "nginx"
 
 
+def test_the_redis_port_must_lead_to_the_same_data(start_server, make_client):
+    one, other = start_server("--redis-port", 0), start_server("--redis-port", 0)
+    check(one.address[1], redis_port=one.redis_address[1])
+    with pytest.raises(CheckFailed, match="the use of the Redis port failed: expected the value 'second'"):
+        check(one.address[1], redis_port=other.redis_address[1])
+    assert keys_of_checks(make_client(one)) == []
+
+
+def test_a_closed_redis_port_is_the_fault_of_haproxy(own_server, monkeypatch):
+    clock = types.SimpleNamespace(monotonic=itertools.count().__next__, sleep=lambda seconds: None)
+    monkeypatch.setattr("first_start.check.time", clock)
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        with pytest.raises(CheckFailed, match="Redis port failed: no answer") as raised:
+            check(own_server.address[1], redis_port=closed.getsockname()[1])
+    assert raised.value.tiers[0] == "haproxy"
+
+
 def test_the_check_is_repeated_until_it_has_passed(spoiled, tmp_path, capsys):
     FirstStart(tmp_path).begin()
     for _ in range(2):

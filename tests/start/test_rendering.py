@@ -1,10 +1,13 @@
 """The configuration that ./start.sh --docker writes."""
 
 import re
+import string
+import subprocess
 import tomllib
 
 import pytest
 
+from cluster.component import program
 from containers import render
 from containers.layout import STORES, Choices, Deployment
 from support.server import ROOT
@@ -26,6 +29,23 @@ def test_threads_follow_the_limit_of_the_container_and_not_the_cores_of_the_host
         assert tomllib.loads((config / service / "armazem.toml").read_text())["threads"] == cpus_of("\nx-armazem:")
     nginx_cpus = cpus_of("\n  nginx:")
     assert f"\nworker_processes {nginx_cpus};" in (config / "nginx/nginx.conf").read_text()
+
+
+def test_the_redis_port_is_off_by_default(config):
+    assert "frontend resp" not in (config / "haproxy/haproxy.cfg").read_text()
+    assert Deployment(config, Choices()).variables()["COMPOSE_FILE"] == str(ROOT / "deploy/compose.yaml")
+
+
+def test_compose_and_haproxy_agree_on_the_redis_port(tmp_path):
+    deployment = Deployment(tmp_path, Choices(net="10.0.0", store="postgres", redis_port=7000))
+    render.render(deployment)
+    config, variables = tmp_path / "config/haproxy/haproxy.cfg", deployment.variables()
+    with open(variables["COMPOSE_FILE"].split(":")[1]) as file:
+        compose = string.Template(file.read()).substitute(variables)
+    [inside] = re.findall(r'"127.0.0.1:7000:(\d+)"', compose)
+    [of_apis] = re.findall(r'--redis-port, "(\d+)"', compose)
+    assert f"bind 0.0.0.0:{inside}\n" in config.read_text() and f" api:{of_apis} check port 8000 " in config.read_text()
+    subprocess.run([program("haproxy", package="haproxy"), "-c", "-f", config], check=True, timeout=60)
 
 
 def test_every_version_of_rabbitmq_gets_the_same_size_of_its_log(config):
