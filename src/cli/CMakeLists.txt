@@ -11,6 +11,7 @@ armazem_layer(cli_formats
     answer_formats.cc
     export_formats.cc
     import/armazem_export.cc
+    import/collection_json.cc
     import/consul.cc
     import/entry_fields.cc
     import/env_file.cc
@@ -20,6 +21,7 @@ armazem_layer(cli_formats
     import/json_object.cc
     import/json_source.cc
     import/records.cc
+    import/redis_answer.cc
     import/table.cc
     import/table_layout.cc
     import/table_row.cc
@@ -35,13 +37,17 @@ armazem_layer(cli
     flags.cc
     import/dry_run.cc
     import/import_command.cc
+    import/redis_address.cc
+    import/redis_connection.cc
+    import/redis_source.cc
+    import/redis_survey.cc
     key_commands.cc
     lock_command.cc
     lock_lease.cc
     stream_commands.cc
     transfer_commands.cc
   USES armazem_cli_formats armazem_client armazem_command armazem_config_file armazem_http_protocol
-  PRIVATE_USES Boost::json ZLIB::ZLIB)
+  PRIVATE_USES Boost::json OpenSSL::Crypto ZLIB::ZLIB)
 
 armazem_test(cli_test
   LABEL unit

@@ -71,6 +71,7 @@ struct ClientOptions : ServerAccess {
   std::string if_match;
   std::string if_none_match;
   bool create_only = false;
+  bool raw = false;  // get: the stored bytes of a hash or a set
   bool strong = false;
   std::string min_version;
   std::int64_t amount = 1;  // to add
@@ -95,6 +96,8 @@ struct ClientOptions : ServerAccess {
   std::string path = "-";
   std::string format;  // empty: export writes our own, and import recognises it
   std::string encoding;
+  std::string from_password_file;  // of a Redis server
+  std::string from_ca_file;
   bool resume = false;
   std::uint64_t skip = 0;  // lines
   bool allow_incomplete = false;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cli/answer_formats.h"
+#include "core/collection.h"
 #include "core/text.h"
 #include "http/handlers/json_body.h"
 #include "http/protocol/charsets.h"
@@ -14,6 +15,7 @@ namespace {
 
 bool is_readable(const ExportedEntry& entry) {
   const auto is_control = [](unsigned char c) { return c < ' ' && c != '\t' && c != '\n' && c != '\r'; };
+  if (shape_of(entry.content_type) != Shape::string) return false;  // its lengths may look like letters
   return is_utf8(entry.bytes) && std::ranges::none_of(entry.bytes, is_control) &&
          !http::declares_wide_text(entry.content_type);
 }
@@ -75,6 +77,9 @@ std::string array_element_of(const ExportedEntry& entry, bool is_first) {
   append_json_member(text, "content_type", entry.content_type);
   if (!entry.expires_at.empty()) append_json_member(text, "expires_at", entry.expires_at);
   text.push_back(',');
+  if (const Shape shape = shape_of(entry.content_type); shape != Shape::string) {
+    if (const auto json = collection_as_json(entry.bytes, shape)) return text + "\"value\":" + *json + "}";
+  }
   ValueForm form = ValueForm::bytes;
   if (is_readable(entry)) form = survives_as_json(entry) ? ValueForm::json : ValueForm::text;
   http::append_value_member(text, entry.bytes, form);

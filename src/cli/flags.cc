@@ -6,6 +6,7 @@
 
 #include "cli/client.h"
 #include "cli/import/formats.h"
+#include "cli/import/redis_address.h"
 #include "core/key.h"
 #include "core/text.h"
 #include "io/saved_text.h"
@@ -96,9 +97,11 @@ Examples:
   armazem import settings.csv --prefix shop/ --dry-run             only checks, and names every wrong line
   consul kv export | armazem import
   etcdctl get '' --prefix --write-out json | armazem import
+  armazem import --from redis://old:6379                           strings, hashes and sets of all databases
+  armazem import --from rediss://reader@old/2 --from-password-file password.txt
 Of an export, versions and expiry are kept. Keys that were changed or deleted after the export stay as they are,
 unless you use --as-new. With API keys, this needs the permissions 'admin' and 'write'.
-Other formats overwrite what is stored, and need only 'write'.
+Other formats and Redis overwrite what is stored, and need only 'write'.
 )";
 
 Result<std::string> parse_key(const std::string& text) {
@@ -170,6 +173,15 @@ Result<std::chrono::milliseconds> parse_lock_ttl(std::string_view text) {
   return fail(ErrorCode::invalid_argument, "at most 1d; the lock is renewed while the command runs");
 }
 
+Result<void> check_import_source(const ClientOptions& options) {
+  if (!is_redis_url(options.path)) {
+    if (options.from_password_file.empty() && options.from_ca_file.empty()) return {};
+    return fail(ErrorCode::invalid_argument, "--from-password-file and --from-ca-file need --from redis://…");
+  }
+  if (options.format.empty() && options.encoding.empty() && options.skip == 0) return {};
+  return fail(ErrorCode::invalid_argument, "--format, --encoding and --skip are for files, not for a Redis server");
+}
+
 }  // namespace
 
 std::vector<FlagSpec> access_flags(ServerAccess& access) {
@@ -206,6 +218,7 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
       if (options.resume && !options.format.empty() && options.format != "armazem") {
         return fail(ErrorCode::invalid_argument, "--resume works only with --format armazem");
       }
+      if (command == import_entries) return check_import_source(options);
       if (command != put_key || options.value || !options.file.empty()) return {};
       return fail(ErrorCode::invalid_argument, "VALUE is missing: give it, or --file, or '-' for standard input");
     };
@@ -220,11 +233,12 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
     return into(options.value)(text);
   };
 
-  add(get_key, "get", "Print the value of a key, byte for byte.", get_examples,
+  add(get_key, "get", "Print the value of a key, byte for byte; a hash or a set as JSON.", get_examples,
       {key,
        or_empty({"--output", "file", "Write the value to this file", into(options.output)}),
        or_empty({"--if-none-match", "version", "Only if the key has another version than this one",
                  into(options.if_none_match, parse_header)}),
+       {"--raw", "", "Of a hash or a set: the bytes that are stored", into(options.raw)},
        {"--strong", "", "Linearizable: the newest value, never from a cache", into(options.strong)},
        {"--min-version", "version", "This version of the key or a newer one",
         into(options.min_version, parse_header)}});
@@ -300,7 +314,15 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
   add(import_entries, "import", "Store the keys of an export, of another store, or of a CSV, JSON or .env file.",
       import_examples,
       {{"FILE", "file", "File to read, compressed or not; '-' for standard input [-]", into(options.path)},
-       {"--from", "file", "The same as FILE", into(options.path), {"FILE"}},
+       {"--from",
+        "file",
+        "The same as FILE, or a Redis server: redis[s]://[USER:PASSWORD@]HOST[:PORT][/DATABASE]",
+        into(options.path),
+        {"FILE"}},
+       {"--from-password-file", "file", "File with the password of Redis; REDISCLI_AUTH can hold the password itself",
+        into(options.from_password_file)},
+       {"--from-ca-file", "file", "With rediss: PEM file of the authorities to trust [the system's]",
+        into(options.from_ca_file)},
        {"--format", std::string(import_format_names), "The format of the file [recognised by its content]",
         into(options.format, one_of(import_format_names))},
        {"--prefix", "prefix", "Put the keys into this folder, like shop/ or user:", into(options.prefix, parse_folder)},
@@ -309,7 +331,8 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
        {"--skip", "number", "Skip this many lines at the beginning [0]", into(options.skip, number_from(0))},
        {"--as-new", "", "Store every entry under a new version. This restores deleted keys and overwrites newer values",
         into(options.as_new)},
-       {"--allow-incomplete", "", "Import what is there of a file that was cut off", into(options.allow_incomplete)},
+       {"--allow-incomplete", "", "Import what is there of a file that was cut off, or on one node of a Redis Cluster",
+        into(options.allow_incomplete)},
        {"--dry-run", "", "Store nothing, and report every line that would be refused", into(options.dry_run)},
        quiet});
   return commands;

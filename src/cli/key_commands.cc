@@ -8,6 +8,7 @@
 #include "cli/answer_formats.h"
 #include "cli/client.h"
 #include "cli/files.h"
+#include "core/collection.h"
 #include "core/limits.h"
 #include "core/text.h"
 #include "http/handlers/json_body.h"
@@ -57,16 +58,28 @@ Result<void> write_value(const std::string& path, std::string_view bytes) {
   return (*file)->complete();
 }
 
+// A hash as an object, or a set as an array; empty: the value is printed as it is stored.
+std::string collection_line(const ClientOptions& options, const HttpAnswer& answer) {
+  const Shape shape = shape_of(answer.header("Content-Type").value_or(""));
+  if (shape == Shape::string || options.raw) return {};
+  if (const std::optional<std::string> json = collection_as_json(answer.body, shape)) return *json + "\n";
+  std::fputs(decode_collection(answer.body, shape)
+                 ? "armazem: the name of a field is not UTF-8, so these are the stored bytes of the hash\n"
+                 : "armazem: the value has the type of a hash or a set, but is none; these are its bytes\n",
+             stderr);
+  return {};
+}
+
 int print_value(const ClientOptions& options, const HttpAnswer& answer) {
-  const std::string line = options.json ? as_json(options.key, answer) : std::string();
-  const std::string& shown = options.json ? line : answer.body;
+  const std::string line = options.json ? as_json(options.key, answer) : collection_line(options, answer);
+  const std::string& shown = line.empty() ? answer.body : line;
   if (!options.output.empty() && options.output != "-") {
     const Result<void> written = write_value(options.output, shown);
     return written ? client_exit::done : report({client_exit::local_data, written.error().message}, options.json);
   }
   // A file or a program gets the exact bytes. A terminal would obey some, and its prompt needs a line of its own.
   if (!is_terminal(stdout)) return print_out(shown);
-  const std::string text = options.json ? printable_json(shown) : printable_lines(shown);
+  const std::string text = line.empty() ? printable_lines(shown) : printable_json(shown);
   return print_out(text.ends_with('\n') ? text : text + "\n");
 }
 

@@ -25,6 +25,7 @@ class DryRun {
   Task<std::string> ask_server();
   // Parses the operation as the server does. Returns why that would refuse it; empty: it would not.
   Task<std::string> check(std::string_view operation);
+  [[nodiscard]] std::size_t value_bytes_max() const noexcept { return value_bytes_max_; }
 
  private:
   [[nodiscard]] std::string check_with_server(const StoreOperation& operation) const;

@@ -55,6 +55,8 @@ class ImportNotes {
 
 class EntrySource {
  public:
+  using Counts = std::map<std::string, std::uint64_t>;
+
   virtual ~EntrySource() = default;
 
   // nullopt at the end. After an error nothing more can be read.
@@ -65,14 +67,21 @@ class EntrySource {
   // After the end: it is an export of a version that did not mark its end.
   [[nodiscard]] virtual bool may_be_cut_off() const { return false; }
   [[nodiscard]] const ImportNotes& notes() const noexcept { return notes_; }
+  // Keys that could not become entries, by their type or another reason.
+  [[nodiscard]] const Counts& left_out() const noexcept { return left_out_; }
 
  protected:
   void set_cut_off(std::string why) { cut_off_ = std::move(why); }
   void note(std::uint64_t line, std::string_view text) { notes_.add(line, text); }
+  void leave_out(const std::string& why, std::uint64_t keys = 1) {
+    constexpr std::size_t reasons_max = 32;
+    if (keys > 0) left_out_[left_out_.size() < reasons_max || left_out_.contains(why) ? why : "other"] += keys;
+  }
 
  private:
   std::string cut_off_;
   ImportNotes notes_;
+  Counts left_out_;
 };
 
 }  // namespace armazem::cli

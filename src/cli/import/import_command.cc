@@ -13,6 +13,7 @@
 #include "cli/import/dry_run.h"
 #include "cli/import/entry_fields.h"
 #include "cli/import/formats.h"
+#include "cli/import/redis_source.h"
 #include "cli/transfer_progress.h"
 #include "core/text.h"
 
@@ -42,6 +43,7 @@ struct ImportPlan {
   std::string_view format;
   bool keeps_versions = false;
   std::function<double()> progress;  // from 0 to 1; negative if unknown
+  RedisSource* redis = nullptr;  // the source, if it is a server: it has no lines, and adds the prefix itself
 };
 
 std::string source_name(const ClientOptions& options) { return options.path == "-" ? "standard input" : options.path; }
@@ -109,6 +111,10 @@ class Import {
   [[nodiscard]] int report_failure(const Failure& failure) const {
     const int code = report(failure, options_.json);
     if (options_.dry_run) return code;
+    if (plan_.redis != nullptr) {
+      print_line("armazem: imported keys stay. Start again to copy the rest");
+      return code;
+    }
     print_line("armazem: imported keys stay. Continue with --skip " + std::to_string(lines_done()) +
                ", or start again" + (plan_.keeps_versions ? ": nothing is stored twice" : ""));
     return code;
@@ -123,14 +129,26 @@ class Import {
     if (options_.json) print_counts();
     if (cut_off) return report(incomplete(options_, plan_.source), options_.json);
     if (!options_.allow_incomplete && plan_.source.may_be_cut_off()) warn_of_missing_end_line(options_);
-    if (errors_ == 0) return client_exit::done;
+    print_left_out();
+    if (errors_ == 0) return plan_.source.left_out().empty() ? client_exit::done : client_exit::refused;
     const bool all_shown = options_.dry_run || errors_ <= errors_shown_max;
-    print_line("armazem: " + std::to_string(errors_) + " lines could not be imported" +
-               (all_shown ? "" : "; --dry-run lists them all"));
+    print_line("armazem: " + std::to_string(errors_) + (plan_.redis != nullptr ? " keys" : " lines") +
+               " could not be imported" + (all_shown ? "" : "; --dry-run lists them all"));
     return client_exit::refused;
   }
 
+  void print_left_out() const {
+    std::string reasons;
+    for (const auto& [why, keys] : plan_.source.left_out()) reasons += ", " + why + ": " + std::to_string(keys);
+    if (!reasons.empty()) print_line("armazem: keys that were left out: " + printable(reasons.substr(2)));
+  }
+
   void print_exceptions() const {
+    if (plan_.redis != nullptr) {
+      if (replaced_ > 0) print_line(std::to_string(replaced_) + " replaced a value that was stored");
+      if (expired_ > 0) print_line(std::to_string(expired_) + " more expired on the way");
+      return;
+    }
     if (newer_ > 0) {
       print_line(std::to_string(newer_) +
                  " of them were changed or deleted after the export and stayed as they are; --as-new overwrites them");
@@ -144,7 +162,8 @@ class Import {
   void print_notes() const {
     for (const auto& [text, seen] : plan_.source.notes().kinds()) {
       const std::string more = seen.count > 1 ? " and " + std::to_string(seen.count - 1) + " more" : "";
-      print_line("armazem: warning: line " + std::to_string(seen.first_line) + more + ": " + printable(text));
+      const std::string where = plan_.redis != nullptr ? "" : "line " + std::to_string(seen.first_line) + more + ": ";
+      print_line("armazem: warning: " + where + printable(text));
     }
   }
 
@@ -155,6 +174,13 @@ class Import {
     for (const auto& [name, count] : counts) line.append(",\"").append(name).append("\":" + std::to_string(count));
     // Scripts compare the result for an export as a whole.
     if (plan_.format != "armazem") append_json_member(line, "format", plan_.format);
+    if (plan_.redis != nullptr) {
+      std::string reasons;
+      for (const auto& [why, keys] : plan_.source.left_out()) {
+        reasons.append(reasons.empty() ? "" : ",").append(json_string(printable(why)) + ":" + std::to_string(keys));
+      }
+      line.append(",\"left_out\":{" + reasons + "}");
+    }
     print_out("{" + line.substr(1) + "}\n");
   }
 
@@ -162,7 +188,13 @@ class Import {
   Task<void> check_all() {
     DryRun dry_run(session_);
     bool asked = false;
-    while (const std::optional<ImportLine> line = next_line()) {
+    while (true) {
+      const std::optional<ImportLine> line = next_line();
+      if (!line) {
+        const bool goes_on = co_await read_more();
+        if (goes_on) continue;
+        break;
+      }
       if (!std::exchange(asked, true)) {
         const std::string why = co_await dry_run.ask_server();
         if (!why.empty()) print_line("armazem: warning: limits and permissions are not checked: " + why);
@@ -178,12 +210,25 @@ class Import {
     HttpClient client(session_.loop, session_.sweeper, session_.endpoint);
     while (!failure_) {
       ImportLines lines = take();
-      if (lines.empty()) break;
+      if (lines.empty()) {
+        const bool goes_on = co_await read_more();
+        if (goes_on) continue;
+        break;
+      }
       const std::uint64_t first = lines.front().number;
       in_progress_.push_back(first);
       co_await send(client, std::move(lines));
       if (!failure_) in_progress_.erase(std::ranges::find(in_progress_, first));
     }
+  }
+
+  // After the last entry: whether a server that is the source may have further ones.
+  Task<bool> read_more() {
+    if (plan_.redis == nullptr || failure_) co_return false;
+    const OrFailure<bool> more = co_await plan_.redis->read_more();
+    if (!more) failure_ = more.error();
+    ended_ = !more.value_or(false);
+    co_return !ended_;
   }
 
   // The next entry that can be sent; nullopt at the end, and after a failure.
@@ -194,7 +239,7 @@ class Import {
       ended_ = !next || !*next;
       if (ended_ || (*next)->line <= options_.skip) continue;
       ImportEntry& entry = **next;
-      if (!entry.key.empty()) entry.key.insert(0, options_.prefix);
+      if (!entry.key.empty() && plan_.redis == nullptr) entry.key.insert(0, options_.prefix);
       if (!plan_.keeps_versions) entry.version.clear();
       const auto expiry = plan_.keeps_versions ? std::nullopt : entry.expires_at_ms;
       Result<std::string> operation = operation_of(entry);
@@ -220,7 +265,7 @@ class Import {
       bytes += line->operation.size();
       lines.push_back(std::move(*line));
     }
-    progress_.show(done_, bytes_, plan_.progress);
+    if (!lines.empty()) progress_.show(done_, bytes_, plan_.progress);
     return failure_ ? ImportLines() : std::move(lines);
   }
 
@@ -306,7 +351,8 @@ class Import {
     if (++errors_ > errors_shown_max && !options_.dry_run) return;
     progress_.clear();
     const std::string which = key.empty() ? "" : " (key " + quoted_start(key) + ")";
-    print_line("armazem: line " + std::to_string(number) + ": " + printable(why + which));
+    const std::string where = plan_.redis != nullptr ? "" : "line " + std::to_string(number) + ": ";
+    print_line("armazem: " + where + printable(why + which));
   }
 
   // The lines before the first batch that is not finished.
@@ -355,10 +401,34 @@ Result<const ImportFormat*> format_of(const ClientOptions& options, const TextIn
   return find_import_format(options.format);
 }
 
+Task<int> import_from_redis(ClientSession& session) {
+  const ClientOptions& options = session.options;
+  const OrFailure<RedisAddress> address = redis_address_of(options);
+  if (!address) co_return report(address.error(), options.json);
+  // If the server does not tell its limit, the first batch finds out why.
+  DryRun server(session);
+  co_await server.ask_server();
+  RedisSource source(session, *address, server.value_bytes_max());
+  const std::optional<Failure> failure = co_await source.open();
+  if (failure) co_return report(*failure, options.json);
+  const RedisSurvey& survey = source.survey();
+  if (!options.quiet) {
+    std::string databases;
+    for (const int database : survey.databases) databases += ", " + std::to_string(database);
+    if (!databases.empty()) databases.replace(0, 1, survey.databases.size() > 1 ? " in databases" : " in database");
+    print_line("reading " + address->text() + ": " + std::to_string(survey.keys) + " keys" + databases +
+               (options.prefix.empty() ? "" : ", into " + printable(options.prefix)));
+  }
+  for (const std::string& warning : survey.warnings) print_line("armazem: warning: " + printable(warning));
+  Import import(session, {source, "redis", false, [&source] { return source.progress(); }, &source});
+  co_return co_await import.run();
+}
+
 }  // namespace
 
 Task<int> import_entries(ClientSession& session) {
   const ClientOptions& options = session.options;
+  if (is_redis_url(options.path)) co_return co_await import_from_redis(session);
   const Result<std::unique_ptr<TextInput>> opened = TextInput::open(options.path, options.encoding);
   if (!opened) co_return report(unreadable(options, opened.error()), options.json);
   TextInput& input = **opened;

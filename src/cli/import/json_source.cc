@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cli/import/collection_json.h"
 #include "cli/import/entry_fields.h"
 #include "core/text.h"
 #include "http/protocol/spellings.h"
@@ -69,6 +70,7 @@ void JsonRecord::take_value_and_expiry() {
     refuse("an entry needs a \"value\"");
   }
   entry_.content_type = take_text("content_type").value_or("");
+  encode_json_collection(entry_);
   if (const std::optional<std::string> time = take_text("expires_at")) set_expiry_time(entry_, *time);
   if (const std::optional<std::string_view> ttl = take("ttl")) set_ttl(entry_, unquoted(*ttl));
 }

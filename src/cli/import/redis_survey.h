@@ -1,0 +1,24 @@
+// What a Redis server holds, found out before its keys are read.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cli/import/redis_connection.h"
+
+namespace armazem::cli {
+
+struct RedisSurvey {
+  std::vector<int> databases;  // to read: those that are wanted and have keys
+  int selected = 0;            // on the connection, now
+  std::uint64_t keys = 0;      // in them
+  std::uint64_t keys_in_higher_databases = 0;
+  bool is_cluster = false;
+  std::vector<std::string> warnings;
+};
+
+// A failure is the connection's. It needs neither INFO nor, for database 0, SELECT, which a user may lack.
+Task<RedisSurvey> survey_redis(RedisConnection& redis);
+
+}  // namespace armazem::cli
