@@ -28,6 +28,16 @@
 namespace armazem {
 namespace {
 
+CommandKinds command_kinds() {
+  CommandKinds kinds;
+  for (const resp::Command& command : resp::all_commands()) {
+    if (command.keys.first == 0 && command.alone == nullptr && !command.runs_script()) continue;
+    const bool writes = command.writes() || command.name.starts_with("flush");
+    kinds.emplace(command.name, writes ? CommandKind::write : CommandKind::read);
+  }
+  return kinds;
+}
+
 constexpr std::size_t admin_connections_max = 256;  // enough for a browser and a few scrapers
 
 // What `armazem serve` consists of. Members are destroyed from the last to the first.
@@ -73,7 +83,8 @@ struct ServerNode {
     if (settings.redis_port) resp::report_commands(redis_metrics, to);
   }}};
   Health health{health_checks(tiers)};
-  Overview overview{settings.overview, health, exposition, slow_requests, runtime.loops[0], runtime.time};
+  Overview overview{settings.overview, command_kinds(),  health,      exposition,
+                    slow_requests,     runtime.loops[0], runtime.time};
   http::AdminHandlers admin_handlers{health, exposition, &overview};
   Reading clock_lead{"armazem_clock_skew_seconds", "How far the hybrid clock is ahead of the wall clock.",
                      [this] { return static_cast<double>(runtime.clock.lead_ms()) / 1000; }};

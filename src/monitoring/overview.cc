@@ -32,8 +32,8 @@ std::string_view tier_of(std::string_view section) {
 
 }  // namespace
 
-Overview::Overview(OverviewOptions options, const Health& parts, const Exposition& metrics, const SlowRequests& slow,
-                   Executor& server_loop, const TimeSource& time)
+Overview::Overview(OverviewOptions options, CommandKinds commands, const Health& parts, const Exposition& metrics,
+                   const SlowRequests& slow, Executor& server_loop, const TimeSource& time)
     : options_(std::move(options)),
       headers_(options_.peer_key.empty() ? "" : "Authorization: Bearer " + options_.peer_key + "\r\n"),
       parts_of_this_(parts),
@@ -41,6 +41,7 @@ Overview::Overview(OverviewOptions options, const Health& parts, const Expositio
       slow_(slow),
       server_loop_(server_loop),
       time_(time) {
+  state_.commands = std::move(commands);
   background_.start(loops_[0], run());
 }
 

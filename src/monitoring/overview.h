@@ -11,8 +11,10 @@
 #include <deque>
 #include <functional>
 #include <list>
+#include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -53,6 +55,11 @@ using LabelFilter = std::function<bool(std::string_view labels)>;
 // What several processes did, each between two readings. The readings must outlive it.
 class Activity {
  public:
+  struct Series {
+    std::string_view name;
+    LabelFilter wanted;
+  };
+
   // Only readings of the same run of a process can be compared.
   void add(const Scrape& before, const Scrape& after);
 
@@ -61,6 +68,8 @@ class Activity {
   // Of a histogram, in the middle of its bucket as histogram_quantile() of Prometheus; nullopt if nothing happened.
   [[nodiscard]] std::optional<double> quantile(double q, std::string_view name,
                                                const LabelFilter& wanted = nullptr) const;
+  // Of several histograms with the same buckets.
+  [[nodiscard]] std::optional<double> quantile(double q, std::span<const Series> histograms) const;
 
  private:
   struct Growth {
@@ -106,7 +115,12 @@ struct Process : ServiceMember {
   }
 };
 
+// The commands of the Redis protocol that concern data, by their names.
+enum class CommandKind : std::uint8_t { read, write };
+using CommandKinds = std::map<std::string, CommandKind, std::less<>>;
+
 struct ServiceState {
+  CommandKinds commands;
   std::uint64_t now_ms = 0;
   std::list<Process> processes;
   std::vector<TierNode> nodes;
@@ -114,8 +128,8 @@ struct ServiceState {
   std::optional<double> usual_delay;  // of queued writes, in seconds
 
   [[nodiscard]] Activity activity(bool with_workers = true) const;
-  // Of a figure now, as a whole number.
-  [[nodiscard]] std::string total(std::string_view metric, bool with_workers = true) const;
+  // Of these figures now, as a whole number.
+  [[nodiscard]] std::string total(std::initializer_list<std::string_view> metrics, bool with_workers = true) const;
   // Of a figure that several processes see alike.
   [[nodiscard]] std::optional<double> largest(std::string_view metric) const;
 };
@@ -145,8 +159,8 @@ struct OverviewOptions {
 class Overview {
  public:
   // All must outlive it. `server_loop`: where `parts` is asked.
-  Overview(OverviewOptions options, const Health& parts, const Exposition& metrics, const SlowRequests& slow,
-           Executor& server_loop, const TimeSource& time);
+  Overview(OverviewOptions options, CommandKinds commands, const Health& parts, const Exposition& metrics,
+           const SlowRequests& slow, Executor& server_loop, const TimeSource& time);
   ~Overview();
 
   // JSON for /cluster, /cluster/history and /slow. Empty: the first figures are still being collected.

@@ -15,12 +15,10 @@
 #include "core/calendar.h"
 #include "core/text.h"
 #include "io/build_info.h"
+#include "monitoring/traffic.h"
 
 namespace armazem {
 namespace {
-
-constexpr std::string_view request_counts = "armazem_http_requests_total";
-constexpr std::string_view request_durations = "armazem_http_request_duration_seconds";
 
 double number_of(std::string_view text) noexcept {
   if (text == "+Inf") return std::numeric_limits<double>::infinity();
@@ -28,17 +26,6 @@ double number_of(std::string_view text) noexcept {
   std::from_chars(text.data(), text.data() + text.size(), value);
   return value;
 }
-
-bool is_data(std::string_view labels) {
-  constexpr std::array<std::string_view, 4> routes{"/store", "/store/{key}", "/batch", "/operations/{version}"};
-  return std::ranges::find(routes, label_of(labels, "route")) != routes.end();
-}
-bool is_data_read(std::string_view labels) {
-  const std::string_view method = label_of(labels, "method");
-  return is_data(labels) && (method == "GET" || method == "HEAD");
-}
-bool is_data_write(std::string_view labels) { return is_data(labels) && !is_data_read(labels); }
-bool is_error(std::string_view labels) { return is_data(labels) && label_of(labels, "status").starts_with('5'); }
 
 // Begins the object of a process or node.
 void append_member(std::string& out, const ServiceMember& member) {
@@ -103,8 +90,9 @@ void append_problems(std::string& out, const ServiceState& state) {
   above("dead-letters", "queue", "armazemdeadletters", "messages", state.largest("armazem_queue_dead_letters"), 0);
   above("queue-backlog", "queue", "armazemqueuebacklog", "messages", state.largest("armazem_queue_depth"), backlog_min);
   const Activity servers = state.activity(false);
-  above("errors", "api", "armazemerrors", "errors_per_second", servers.rate(request_counts, is_error),
-        servers.rate(request_counts, is_data).value_or(0) / 100);
+  const Traffic traffic(servers, state.commands);
+  above("errors", "api", "armazemerrors", "errors_per_second", traffic.errors_per_second(),
+        traffic.per_second().value_or(0) / 100);
   append_list(out, "problems", all);
 }
 
@@ -122,9 +110,11 @@ void append_process(std::string& out, const ServiceState& state, const Process& 
       append_figure(out, "requests_per_second", recent.rate("armazem_worker_mutations_total"));
       append_figure(out, "p99_seconds", recent.quantile(0.99, "armazem_worker_batch_seconds"));
     } else {
-      append_figure(out, "connections", now.sum("armazem_http_connections"));
-      append_figure(out, "requests_per_second", recent.rate(request_counts, is_data));
-      append_figure(out, "p99_seconds", recent.quantile(0.99, request_durations, is_data));
+      const Traffic traffic(recent, state.commands);
+      append_figure(out, "connections",
+                    now.sum("armazem_http_connections").value_or(0) + now.sum("armazem_resp_connections").value_or(0));
+      append_figure(out, "requests_per_second", traffic.per_second());
+      append_figure(out, "p99_seconds", traffic.quantile(0.99));
     }
   }
   out.append("}");
@@ -180,14 +170,8 @@ void append_flows(std::string& out, const ServiceState& state) {
     std::string_view count;
     std::string_view time;  // in seconds, of `timed`
     std::string_view timed;
-    bool (*wanted)(std::string_view labels) = nullptr;
   };
-  constexpr std::string_view time = "armazem_http_request_duration_seconds_sum";
-  constexpr std::string_view count = "armazem_http_request_duration_seconds_count";
-  constexpr std::array<Flow, 7> flows{{
-      {"requests", count, time, count, is_data},
-      {"reads", count, time, count, is_data_read},
-      {"writes", count, time, count, is_data_write},
+  constexpr std::array<Flow, 4> flows{{
       {"misses", "armazem_reader_store_reads_total", "armazem_sql_get_round_seconds_total",
        "armazem_sql_get_rounds_total"},
       {"deliveries", "armazem_worker_mutations_total", "armazem_worker_delay_seconds_sum",
@@ -199,12 +183,22 @@ void append_flows(std::string& out, const ServiceState& state) {
   }};
   const Activity all = state.activity();
   std::string items;
+  constexpr std::array<std::pair<std::string_view, Traffic::Part>, 3> parts{
+      {{"requests", Traffic::Part::all}, {"reads", Traffic::Part::reads}, {"writes", Traffic::Part::writes}}};
+  for (const auto& [name, part] : parts) {
+    const Traffic traffic(all, state.commands, part);
+    if (!traffic.per_second()) continue;
+    items.append(",{\"flow\":").append(json_string(name));
+    append_figure(items, "per_second", traffic.per_second());
+    append_figure(items, "seconds", traffic.mean_seconds());
+    items.append("}");
+  }
   for (const Flow& flow : flows) {
-    const std::optional<double> rate = all.rate(flow.count, flow.wanted);
+    const std::optional<double> rate = all.rate(flow.count);
     if (!rate) continue;
     items.append(",{\"flow\":").append(json_string(flow.name));
     append_figure(items, "per_second", rate);
-    const std::optional<double> took = ratio(all.rate(flow.time, flow.wanted), all.rate(flow.timed, flow.wanted));
+    const std::optional<double> took = ratio(all.rate(flow.time), all.rate(flow.timed));
     append_figure(items, "seconds", took);
     const double much_longer = std::max(0.02, 4 * state.usual_delay.value_or(std::numeric_limits<double>::infinity()));
     if (flow.name == "deliveries" && took.value_or(0) > much_longer) {
@@ -217,7 +211,7 @@ void append_flows(std::string& out, const ServiceState& state) {
 
 // Of the requests with these labels.
 void append_quality(std::string& out, const Activity& servers, const LabelFilter& wanted) {
-  const auto fails = [&](std::string_view labels) { return wanted(labels) && is_error(labels); };
+  const auto fails = [&](std::string_view labels) { return wanted(labels) && is_failed_request(labels); };
   append_figure(out, "errors_per_second", servers.rate(request_counts, fails));
   append_figure(out, "p50_seconds", servers.quantile(0.5, request_durations, wanted));
   append_figure(out, "p99_seconds", servers.quantile(0.99, request_durations, wanted));
@@ -228,7 +222,7 @@ void append_requests(std::string& out, const ServiceState& state) {
   for (const Process& process : state.processes) {
     if (process.scrapes.empty()) continue;
     for (const Scrape::Sample& sample : process.scrapes.back().samples) {
-      if (sample.name != request_counts || !is_data(sample.labels)) continue;
+      if (sample.name != request_counts || !is_data_request(sample.labels)) continue;
       kinds.emplace(label_of(sample.labels, "method"), label_of(sample.labels, "route"));
     }
   }
@@ -245,6 +239,32 @@ void append_requests(std::string& out, const ServiceState& state) {
     items.append("}");
   }
   append_list(out, "requests", items);
+}
+
+// Those of the Redis protocol that were ever used.
+void append_commands(std::string& out, const ServiceState& state) {
+  std::set<std::string_view> names;
+  for (const Process& process : state.processes) {
+    if (process.scrapes.empty()) continue;
+    for (const Scrape::Sample& sample : process.scrapes.back().samples) {
+      if (sample.name == command_counts) names.insert(label_of(sample.labels, "command"));
+    }
+  }
+  if (names.empty()) return;
+  const Activity servers = state.activity(false);
+  std::string items;
+  for (const std::string_view name : names) {
+    items.append(",{\"command\":").append(json_string(name));
+    if (const auto found = state.commands.find(name); found != state.commands.end()) {
+      append_json_member(items, "kind", found->second == CommandKind::read ? "read" : "write");
+    }
+    const auto same = [name](std::string_view labels) { return label_of(labels, "command") == name; };
+    append_figure(items, "per_second", servers.rate(command_counts, same));
+    append_figure(items, "p50_seconds", servers.quantile(0.5, command_durations, same));
+    append_figure(items, "p99_seconds", servers.quantile(0.99, command_durations, same));
+    items.append("}");
+  }
+  append_list(out, "commands", items);
 }
 
 }  // namespace
@@ -296,10 +316,17 @@ std::optional<double> Activity::rate(std::string_view name, const LabelFilter& w
 }
 
 std::optional<double> Activity::quantile(double q, std::string_view name, const LabelFilter& wanted) const {
+  const Series only{name, wanted};
+  return quantile(q, std::span(&only, 1));
+}
+
+std::optional<double> Activity::quantile(double q, std::span<const Series> histograms) const {
   std::map<double, double> buckets;  // cumulative, by upper bound
-  const std::string bucket = std::string(name) + "_bucket";
-  for (const auto& [metric, labels, value, seconds] : growth_) {
-    if (metric == bucket && (!wanted || wanted(labels))) buckets[number_of(label_of(labels, "le"))] += value;
+  for (const auto& [name, wanted] : histograms) {
+    const std::string bucket = std::string(name) + "_bucket";
+    for (const auto& [metric, labels, value, seconds] : growth_) {
+      if (metric == bucket && (!wanted || wanted(labels))) buckets[number_of(label_of(labels, "le"))] += value;
+    }
   }
   if (buckets.empty() || buckets.rbegin()->second <= 0) return std::nullopt;
   const double rank = q * buckets.rbegin()->second;
@@ -344,11 +371,11 @@ std::optional<double> ServiceState::largest(std::string_view metric) const {
   return most;
 }
 
-std::string ServiceState::total(std::string_view metric, bool with_workers) const {
+std::string ServiceState::total(std::initializer_list<std::string_view> metrics, bool with_workers) const {
   double total = 0;
   for (const Process& process : processes) {
     if (process.scrapes.empty() || (process.worker && !with_workers)) continue;
-    total += process.scrapes.back().sum(metric).value_or(0);
+    for (const std::string_view metric : metrics) total += process.scrapes.back().sum(metric).value_or(0);
   }
   return std::to_string(static_cast<std::uint64_t>(total));
 }
@@ -357,8 +384,10 @@ HistoryValues history_values(const ServiceState& state) {
   const Activity all = state.activity();
   constexpr std::string_view delay = "armazem_worker_delay_seconds";
   constexpr std::string_view sync = "armazem_store_sync_seconds";
-  return {{all.rate(request_counts, is_data_read), all.rate(request_counts, is_data_write),
-           all.quantile(0.5, request_durations, is_data), all.quantile(0.99, request_durations, is_data),
+  const Traffic both(all, state.commands);
+  const Traffic reads(all, state.commands, Traffic::Part::reads);
+  const Traffic writes(all, state.commands, Traffic::Part::writes);
+  return {{reads.per_second(), writes.per_second(), both.quantile(0.5), both.quantile(0.99),
            state.largest("armazem_queue_depth"), all.quantile(0.5, delay), all.quantile(0.99, delay),
            all.quantile(0.5, sync), all.quantile(0.99, sync)}};
 }
@@ -368,15 +397,20 @@ std::string cluster_text(const ServiceState& state) {
   std::string out = "{\"at\":" + json_string(rfc3339(state.now_ms));
   append_json_member(out, "version", build::version);
   append_problems(out, state);
-  out.append(",\"totals\":{\"connections\":").append(state.total("armazem_http_connections", false));
-  append_figure(out, "requests_per_second", servers.rate(request_counts, is_data));
-  append_quality(out, servers, is_data);
+  out.append(",\"totals\":{\"connections\":");
+  out.append(state.total({"armazem_http_connections", "armazem_resp_connections"}, false));
+  const Traffic traffic(servers, state.commands);
+  append_figure(out, "requests_per_second", traffic.per_second());
+  append_figure(out, "errors_per_second", traffic.errors_per_second());
+  append_figure(out, "p50_seconds", traffic.quantile(0.5));
+  append_figure(out, "p99_seconds", traffic.quantile(0.99));
   out.append("}");
   std::string tiers;
   for (const std::string_view tier : {"api", "cache", "queue", "workers", "store"}) append_tier(tiers, state, tier);
   append_list(out, "tiers", tiers);
   append_flows(out, state);
   append_requests(out, state);
+  append_commands(out, state);
   return out + "}\n";
 }
 
@@ -390,7 +424,7 @@ std::string slow_requests_text(const ServiceState& state, std::chrono::milliseco
   }
   std::string out = "{\"limit_seconds\":";
   append_number(out, std::chrono::duration<double>(limit).count());
-  out.append(",\"requests\":").append(state.total(request_counts));
+  out.append(",\"requests\":").append(state.total({request_counts, command_counts}));
   append_list(out, "slow", items);
   return out + "}\n";
 }

@@ -6,6 +6,7 @@
 #include "access/request_id.h"
 #include "core/calendar.h"
 #include "core/limits.h"
+#include "core/redis_names.h"
 #include "core/text.h"
 #include "io/log.h"
 
@@ -24,7 +25,10 @@ void append_seconds(std::string& out, std::string_view name, std::chrono::nanose
 
 std::string folder_of_key(std::string_view key) {
   if (key.size() > limits::key_bytes_max || !is_utf8(key)) return {};
-  return std::string(key.substr(0, key.rfind('/') + 1));
+  const std::size_t folder = key.rfind('/') + 1;
+  const bool has_only_database = !is_in_redis_database(0, key) && key.find('/') + 1 == folder;
+  const std::size_t colon = folder == 0 || has_only_database ? key.find(':', folder) : key.npos;
+  return std::string(key.substr(0, colon == key.npos ? folder : colon + 1));
 }
 
 void SlowRequests::add(const SlowRequest& request, bool also_log) {

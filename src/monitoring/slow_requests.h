@@ -37,7 +37,8 @@ struct SlowRequest {
   Times times = {};
 };
 
-// What may be shown of a key or a prefix: up to its last '/'. Nothing if it is no valid text or too long.
+// What may be shown of a key or a prefix: up to its last '/', or else up to its first ':'. Nothing
+// if it is no valid text or too long.
 [[nodiscard]] std::string folder_of_key(std::string_view key);
 
 class SlowRequests {

@@ -8,6 +8,7 @@ from support.certificate import Certificate
 from support.client import Client
 from support.http_raw import request_bytes
 from support.metrics import fetch_metrics, parse
+from support.resp import RespConnection
 from support.server import Server, binary, child_environment
 from support.tls import TlsConnection
 
@@ -39,9 +40,11 @@ def worker_metrics(worker_address):
 
 @pytest.fixture(scope="session")
 def rocksdb_metrics():
-    server = Server()
+    server = Server("--redis-port", "0")
     try:
-        yield used(server.start().address)
+        with RespConnection(server.start().redis_address) as redis:
+            redis("PING")
+        yield used(server.address)
     finally:
         server.close()
 
