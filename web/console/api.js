@@ -1,5 +1,7 @@
 // All requests of the console. docs/api.md describes them.
+import { shapeOf } from './collection.js';
 import { events } from './events.js';
+import { SEPARATORS, foldersBelow } from './folders.js';
 import { claim, mayHold, release } from './turns.js';
 
 const SHOWN_MAX = 64 * 1024; // bytes of a value that are shown; the rest is there to download
@@ -7,6 +9,7 @@ const PAGE = 1000; // keys of a request
 const CLOCK_TOLERANCE_MS = 3000; // the header Date has whole seconds
 const IMAGE_MAX = 4 * 1024 * 1024;
 const JSON_MAX = 256 * 1024; // a part of JSON cannot be formatted
+const COLLECTION_MAX = 4 * 1024 * 1024;
 const STATUS_MS = 4000; // for an answer that needs no work; after this, it counts as missed
 const ANSWER_MS = 30_000; // for any other
 const BYTES_PER_MS_MIN = 10; // a large value gets more time
@@ -117,17 +120,33 @@ export async function find(key) {
   return first?.key === key ? first : null;
 }
 
-/** The folders directly below a prefix: {folders, next}. */
+/** One page of a list that is grouped by one separator: {folders, next}. Its keys may be in folders of the other. */
+async function grouped(prefix, options) {
+  const { prefixes, entries = [], next = null } = await json('GET', `/store?${query({ prefix, limit: PAGE, ...options })}`);
+  return { folders: foldersBelow(prefix, [...prefixes, ...entries.map(({ key }) => key)]), next };
+}
+
+/**
+ * The folders directly below a prefix, in any order: {folders, next}. The server groups by one separator at a time.
+ * Usually one of them makes all keys fit into a page; else `next` has a cursor for each.
+ */
 export async function folders(prefix, after = null) {
-  const wanted = query({ prefix, after, delimiter: '/', limit: PAGE, prefixes_only: true });
-  const answer = await json('GET', `/store?${wanted}`);
-  return { folders: answer.prefixes, next: answer.next ?? null };
+  for (const delimiter of after ? [] : SEPARATORS) {
+    const page = await grouped(prefix, { delimiter, keys_only: true });
+    if (!page.next) return page;
+  }
+  const [found, next] = [[], []];
+  for (const [delimiter, cursor] of after ?? SEPARATORS.map((one) => [one, null])) {
+    const page = await grouped(prefix, { delimiter, after: cursor, prefixes_only: true });
+    found.push(...page.folders);
+    if (page.next) next.push([delimiter, page.next]);
+  }
+  return { folders: [...new Set(found)], next: next.length ? next : null };
 }
 
 /** Whether there is a folder among the first keys of a prefix: cheap, even if it has a million. */
 export async function hasFolders(prefix) {
-  const answer = await json('GET', `/store?${query({ prefix, delimiter: '/', limit: 100, keys_only: true })}`);
-  return answer.prefixes.length > 0;
+  return (await grouped(prefix, { delimiter: '/', limit: 100, keys_only: true })).folders.length > 0;
 }
 
 /** One step of a count: {count, size, next}. */
@@ -154,7 +173,10 @@ const fitsPath = (key) => !/\/\/|\/\.\.?(\/|$)/.test(`/${key}`);
 
 export const isJson = (type) => /^application\/(.*\+)?json\b/.test(type);
 
-const wholeMax = (type) => (type.startsWith('image/') ? IMAGE_MAX : isJson(type) ? JSON_MAX : SHOWN_MAX);
+function wholeMax(type) {
+  if (shapeOf(type)) return COLLECTION_MAX;
+  return type.startsWith('image/') ? IMAGE_MAX : isJson(type) ? JSON_MAX : SHOWN_MAX;
+}
 
 /** The value of an entry, or its beginning: {…entry, bytes, whole}. Null if the key is gone. */
 export async function read(entry, all = false) {
@@ -204,6 +226,20 @@ export async function write(key, bytes, { type, expires = null, version, id = ne
   const condition = version ? { 'If-Match': `"${version}"` } : version === null ? { 'If-None-Match': '*' } : {};
   const headers = { 'Content-Type': type, 'Idempotency-Key': id, ...(ttl && { 'Armazem-TTL': ttl }), ...condition };
   return (await json('PUT', pathOf(key), { headers, body: bytes })).version;
+}
+
+/**
+ * Stores bytes over this version, and the key keeps its expiry. `version` null: only if the key does not exist, and
+ * then with `expires`. False if the condition does not hold.
+ * @param {string} key
+ * @param {Uint8Array} bytes
+ * @param {{type: string, version: string | null, expires?: number | null, id: string}} how
+ */
+export async function replace(key, bytes, { type, version, expires = null, id }) {
+  const how = version ? { if_match: version, keep_ttl: true }
+    : { if_none_match: '*', ...(expires && { expires_at: new Date(expires).toISOString() }) };
+  const [result] = await batch([{ op: 'put', key, value_base64: toBase64(bytes), content_type: type, ...how }], id, 412);
+  return !result.problem;
 }
 
 /** Deletes a key whatever its version is. */

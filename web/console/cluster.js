@@ -22,7 +22,7 @@ const figure = (value, unit) => (value == null ? el('span.none', '–') : measur
 export function clusterPage(main) {
   const { history } = overview;
   const one = isOneServer();
-  const parts = [drawTop, drawTiers, drawProcesses, drawRequests];
+  const parts = [drawTop, drawTiers, drawProcesses, drawRequests, drawCommands];
   const charts = chartRow(history, chartsOf(one));
   const nodes = parts.map((draw) => draw(overview.cluster, one));
   main.append(...nodes.slice(0, 2), charts.node, ...nodes.slice(2));
@@ -185,8 +185,21 @@ function stateOf({ state, role, since }) {
   return since ? t('no response for {time}', { time: flat(spanOf(now() - Date.parse(since))) }) : t('no response');
 }
 
-const drawRequests = ({ requests }) => drawTable('routes', ['Request', 'Rate', 'p50', 'p99', 'Errors'],
+const drawRequests = ({ requests, commands }) => (commands && !requests.length
+  ? el('section.routes', { hidden: true }) : drawRoutes(requests));
+
+const drawRoutes = (requests) => drawTable('routes', ['Request', 'Rate', 'p50', 'p99', 'Errors'],
   requests.map((each) => el('tr',
     el('th', { scope: 'row' }, el('b.method', each.method), el('span.quiet', each.route)),
     el('td', figure(each.per_second, perSecond)), el('td', figure(each.p50_seconds, tookOf)),
     el('td', figure(each.p99_seconds, tookOf)), el('td', figure(each.errors_per_second, perSecond)))));
+
+/** Those of the Redis protocol, the busiest first. */
+function drawCommands({ commands }) {
+  if (!commands) return el('section.routes', { hidden: true });
+  return drawTable('routes.commands', ['Redis command', 'Rate', 'p50', 'p99'],
+    commands.toSorted((a, b) => (b.per_second ?? 0) - (a.per_second ?? 0)).map((each) => el('tr',
+      el('th', { scope: 'row' }, el('b.method', each.command.toUpperCase())),
+      el('td', figure(each.per_second, perSecond)), el('td', figure(each.p50_seconds, tookOf)),
+      el('td', figure(each.p99_seconds, tookOf)))));
+}

@@ -11,10 +11,11 @@ import { rich, t } from './words.js';
  * @param {string} prefix
  */
 export async function deletePrefix(page, prefix) {
+  const typeable = prefix.replace(/\p{Co}/gu, '') || prefix; // no keyboard has the marks of databases and binary names
   const text = el('p', { role: 'status' });
   const input = el('input.code', { type: 'text', autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false' });
   const confirm = el('label.confirm', { hidden: true },
-    el('span', rich('Type {prefix} to confirm', { prefix: code(prefix) })), input);
+    el('span', rich('Type {prefix} to confirm', { prefix: code(typeable) })), input);
   const bar = el('progress', { hidden: true, value: 0, 'aria-label': t('Deleted') });
   const go = el('button.danger', { disabled: true }, t('Delete'));
   const cancel = button('', t('Cancel'), () => close());
@@ -107,7 +108,7 @@ export async function deletePrefix(page, prefix) {
     run().catch((failure) => stopped(why(failure)));
   }
 
-  input.oninput = () => { go.disabled = input.value !== prefix; };
+  input.oninput = () => { go.disabled = input.value !== typeable; };
   count().catch((failure) => { text.textContent = why(failure); });
   await ask(t('Delete every key that begins with {prefix}?', { prefix }), (/** @type {() => void} */ closeDialog) => {
     close = closeDialog;

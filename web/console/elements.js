@@ -1,4 +1,5 @@
 // Makes elements: el('p.quiet', { title: 'x', onclick: f }, 'text', child…).
+import { parentOf } from './folders.js';
 import { t } from './words.js';
 
 /** The second argument may be the first child. Functions become properties; null and false are left out everywhere. */
@@ -59,16 +60,25 @@ export function mark(state) {
 export const measure = ([value, unit]) => [el('b', value), el('i', unit)];
 
 // Blanks at the end of a name or beside another one, and characters without a shape. Joiners and tags belong to emoji.
-const UNSEEN = /((?<=^|[ /]) | (?=[ /]|$)|[^\S ]|\p{Cc}|(?![\u200c\u200d\u{e0020}-\u{e007f}])\p{Cf})/u;
-const signOf = (one) => (one === ' ' ? '␣' : `U+${one.codePointAt(0).toString(16).toUpperCase().padStart(4, '0')}`);
+// The Redis protocol writes the byte b of a binary name as U+10FE00 + b, and U+10FF00 before a database.
+const UNSEEN = /((?<=^|[ /]) | (?=[ /]|$)|[^\S ]|\p{Cc}|(?![\u200c\u200d\u{e0020}-\u{e007f}])\p{Cf}|[\u{10fe00}-\u{10ff00}])/u;
+
+function signOf(one) {
+  const point = one.codePointAt(0);
+  if (point >= 0x10fe00) return point === 0x10ff00 ? '#' : `\\x${point.toString(16).slice(-2)}`;
+  return one === ' ' ? '␣' : `U+${point.toString(16).toUpperCase().padStart(4, '0')}`;
+}
+
+/** A font would draw a box for a character of private use. */
+const signed = (one) => (/\p{Co}/u.test(one) ? el('span', { hidden: true }, one) : one);
 
 /** A name with a sign for each character that one would not see, so that different names look different. */
 export const withSigns = (name) => name.split(UNSEEN)
-  .map((part, i) => (i % 2 ? el('span.sign', { 'data-sign': signOf(part) }, part) : part));
+  .map((part, i) => (i % 2 ? el('span.sign', { 'data-sign': signOf(part) }, signed(part)) : part));
 
 /** A key without its first `from` characters: folders quiet, the last part strong, the first `typed` ones marked. */
 export function keyText(key, from = 0, typed = 0) {
-  const cut = Math.max(key.lastIndexOf('/', key.length - 2) + 1, from);
+  const cut = Math.max(parentOf(key).length, from);
   const part = (text) => {
     const hit = Math.min(typed, text.length);
     return hit > 0 ? [el('mark', withSigns(text.slice(0, hit))), withSigns(text.slice(hit))] : withSigns(text);

@@ -1,5 +1,6 @@
 // The page Keys: folders, the list of one prefix, and one value.
 import { ask, button, el } from './elements.js';
+import { folderOf, parentOf } from './folders.js';
 import { keyList } from './list.js';
 import { valuePane } from './pane.js';
 import { address, allowed, readable } from './session.js';
@@ -47,14 +48,14 @@ export function keysPage(main, where, interrupted = null) {
 
   /** Shows a key that is new, or that somebody just asked for. */
   async function created(key) {
-    const folder = key.slice(0, key.lastIndexOf('/') + 1);
+    const folder = folderOf(key);
     page.value.forget();
     await go({ prefix: key.startsWith(place.prefix) ? place.prefix : folder, key }, { step: true });
     page.tree.added(key);
   }
 
   function deleted(prefix) {
-    const parent = prefix.slice(0, prefix.lastIndexOf('/', prefix.length - 2) + 1);
+    const parent = parentOf(prefix);
     page.tree.forget(parent);
     go({ prefix: parent.startsWith(start) ? parent : start, key: null });
   }

@@ -2,6 +2,7 @@
 import * as api from './api.js';
 import { deletePrefix } from './delete_all.js';
 import { button, code, el, icon, keyText, mark, measure } from './elements.js';
+import { folderOf } from './folders.js';
 import { number, sizeOf, spanOf } from './format.js';
 import { Listing } from './listing.js';
 import { can, readable, readableText, reasonOf, session } from './session.js';
@@ -209,7 +210,7 @@ export function keyList(page) {
 
   function drawRow(entry) {
     const { prefix } = listing;
-    const folder = prefix.lastIndexOf('/') + 1;
+    const folder = folderOf(prefix).length;
     const row = el('div.row', { role: 'row', id: `row-${rowIds += 1}` },
       el('div.c-key', { role: 'gridcell', title: entry.key }, keyText(entry.key, folder, prefix.length - folder)),
       el('div.c-size', { role: 'gridcell' }, measure(sizeOf(entry.size))),

@@ -1,7 +1,7 @@
 // The page Slow requests: causes, not log lines.
 import * as api from './api.js';
 import { drawDots } from './dots.js';
-import { choice, copyButton, el, icon, measure, patch } from './elements.js';
+import { choice, copyButton, el, icon, measure, patch, withSigns } from './elements.js';
 import { MINUTE, SECOND, clock, flat, number, tookOf } from './format.js';
 import { overview } from './overview.js';
 import { address } from './session.js';
@@ -55,8 +55,8 @@ export function slowPage(main) {
 
   // ---- What belongs together
 
-  const matching = ({ method, prefix: of = '' }) => of.startsWith(filter.prefix)
-    && (!filter.method || (filter.method === 'read') === ['GET', 'HEAD'].includes(method));
+  const matching = (one) => (one.prefix ?? '').startsWith(filter.prefix)
+    && (!filter.method || filter.method === kindOf(one));
 
   /** Requests of one kind that spent their time in the same place, within a minute of the slowest. */
   function groups() {
@@ -141,7 +141,7 @@ export function slowPage(main) {
         icon('chevron'), clock(Math.min(...many('time'))))),
       el('td.count', { 'data-n': group.length }, !member && number(group.length)),
       el('td', el('b.method', one.method), el('span.quiet', one.route)),
-      el('td.code', first, others.length > 0 && el('span.quiet', ` +${others.length}`)),
+      el('td.code', withSigns(first), others.length > 0 && el('span.quiet', ` +${others.length}`)),
       el('td.took', measure(tookOf(one.seconds))),
       el('td.where', drawBar(one, most), el('span.most', `${t(one.part)} ${share} %`)),
       el('td', processes.length > 1 ? t('{n} processes', { n: processes.length }) : one.process));
@@ -156,7 +156,13 @@ export function slowPage(main) {
 /** A request of /slow with its time, and the part that took longest. */
 function requestOf(one) {
   const part = PARTS.reduce((best, each) => ((one.parts[each] ?? 0) > (one.parts[best] ?? 0) ? each : best));
-  return { ...one, id: one.request_id, time: Date.parse(one.at), part };
+  return { ...one, method: one.method.toUpperCase(), id: one.request_id, time: Date.parse(one.at), part };
+}
+
+/** 'read' or 'write'; neither for a command like PING. */
+function kindOf({ method, route }) {
+  if (route !== 'redis') return ['GET', 'HEAD'].includes(method) ? 'read' : 'write';
+  return overview.cluster?.commands?.find(({ command }) => command === method.toLowerCase())?.kind;
 }
 
 /** Pieces as long as the time in each place; all bars share one scale. */
@@ -171,7 +177,7 @@ function piece(name, from, share) {
 }
 
 /** The steps of a request, one after the other. */
-function drawDetail({ parts, seconds, status, id, traceparent, prefix }) {
+function drawDetail({ parts, seconds, route, status, id, traceparent, prefix }) {
   let before = 0;
   const steps = Object.keys(STEPS).filter((name) => parts[name]).map((name) => {
     const bar = piece(name, before / seconds, Math.max(0.004, parts[name] / seconds));
@@ -179,10 +185,11 @@ function drawDetail({ parts, seconds, status, id, traceparent, prefix }) {
     const took = measure(tookOf(parts[name]));
     return el('li', el('span.name', t(STEPS[name])), el('span.track', bar), el('span.took', took));
   });
+  const answer = route !== 'redis' ? String(status) : status >= 500 && t('The store does not respond');
   const fact = (name, value, ...more) => value && el('div', el('dt', t(name)), el('dd.code', value, more));
   return el('tr.detail', el('td', { colspan: 7 }, el('div',
     el('ol', steps),
-    el('dl.facts', fact('Answer', String(status)), fact('Request ID', id, copyButton(id, t('Request ID'))),
+    el('dl.facts', fact('Answer', answer), fact('Request ID', id, copyButton(id, t('Request ID'))),
       fact('Trace', traceparent, traceparent && copyButton(traceparent, t('Trace')))),
     el('p', prefix && el('a', { href: address('keys', prefix) }, t('Show these keys')),
       el('span.quiet', t('Names of keys are not recorded, only their prefix.'))))));

@@ -1,12 +1,19 @@
-// The folders of the store, for prefixes that end with '/'.
+// The folders of the store, for prefixes that end with '/' or ':'.
 import * as api from './api.js';
 import { el, icon, withSigns } from './elements.js';
+import { databaseOf, foldersBelow, foldersOf } from './folders.js';
 import { compareKeys } from './listing.js';
 import { t } from './words.js';
 
 const PEEKED = 50; // folders of which it is found out whether they have folders
 const RENEW_MS = 30_000; // the watch sees only the prefix of the list
 const DOUBTED_MS = 3000; // after keys went, whose folder may be empty now
+
+/** Databases come last, in the order of their numbers. */
+const inOrder = (folders) => folders.toSorted((a, b) => (databaseOf(a) ?? 0) - (databaseOf(b) ?? 0) || compareKeys(a, b));
+
+const nameOf = (folder, parent) =>
+  (databaseOf(folder) ? t('Database {n}', { n: databaseOf(folder) }) : folder.slice(parent.length));
 
 export function folderTree(page, roots) {
   const known = new Map(); // prefix → {folders, next} once it was opened
@@ -25,7 +32,7 @@ export function folderTree(page, roots) {
     known.set(prefix, found);
     try {
       const { folders, next } = await api.folders(prefix, found.next);
-      found.folders = [...new Set([...found.folders, ...folders])];
+      found.folders = inOrder([...new Set([...found.folders, ...folders])]);
       found.whole = !found.next && !next; // the first page has all
       found.next = next;
     } catch {
@@ -43,8 +50,8 @@ export function folderTree(page, roots) {
       const found = known.get(prefix);
       if (!found?.whole) continue;
       const { folders, next } = await api.folders(prefix).catch(() => found);
-      if (next || JSON.stringify(folders) === JSON.stringify(found.folders)) continue;
-      found.folders = folders;
+      if (next || JSON.stringify(inOrder(folders)) === JSON.stringify(found.folders)) continue;
+      found.folders = inOrder(folders);
       draw();
       peek(folders.filter((folder) => !known.has(folder) && !plain.has(folder)).slice(0, PEEKED));
     }
@@ -65,10 +72,10 @@ export function folderTree(page, roots) {
       const leaf = folders.length === 0 && !next && (known.has(prefix) || plain.has(prefix));
       found.push({ prefix, name, level, leaf, open: open.has(prefix) });
       if (!open.has(prefix)) return;
-      for (const folder of folders) walk(folder, folder.slice(prefix.length), level + 1);
+      for (const folder of folders) walk(folder, nameOf(folder, prefix), level + 1);
       if (next) found.push({ prefix, name: t('More…'), level: level + 1, leaf: true, more: true });
     };
-    for (const root of roots) walk(root, root || t('All keys'), 1);
+    for (const root of roots) walk(root, nameOf(root, '') || t('All keys'), 1);
     return found;
   }
 
@@ -141,20 +148,17 @@ export function folderTree(page, roots) {
       const root = roots.find((one) => prefix.startsWith(one)) ?? roots[0];
       if (root === undefined) return;
       unfold(root);
-      for (let cut = prefix.indexOf('/', root.length); cut > 0; cut = prefix.indexOf('/', cut + 1)) {
-        unfold(prefix.slice(0, cut + 1));
-      }
+      for (const folder of foldersOf(prefix)) if (folder.length > root.length) unfold(folder);
       draw();
     },
     /** A new key may be in a new folder. */
     added(key) {
-      const folders = [...key.matchAll('/')].map(({ index }) => key.slice(0, index + 1));
+      const folders = foldersOf(key);
       let grown = folders.slice(0, -1).filter((folder) => plain.delete(folder)).length > 0;
       for (const [prefix, found] of known) {
-        const cut = key.startsWith(prefix) ? key.indexOf('/', prefix.length) + 1 : 0;
-        const folder = key.slice(0, cut);
-        if (cut === 0 || found.folders.includes(folder)) continue;
-        found.folders = [...found.folders, folder].toSorted(compareKeys);
+        const [folder] = foldersBelow(prefix, [key]);
+        if (!folder || found.folders.includes(folder)) continue;
+        found.folders = inOrder([...found.folders, folder]);
         grown = true;
       }
       if (grown) draw();

@@ -1,19 +1,28 @@
 // One value: its facts and its content, kept up to date while others write.
 import * as api from './api.js';
+import { decode, shapeOf } from './collection.js';
 import { changeExpiry, deleteKey } from './delete.js';
 import { editView, expiryAgain, expiryText } from './edit.js';
+import { editHashView } from './edit_hash.js';
 import { button, choice, code, copyButton, el, keyTitle, note, present } from './elements.js';
-import { SECOND, clock, day, flat, sizeOf, spanOf } from './format.js';
+import { SECOND, clock, day, flat, number, sizeOf, spanOf } from './format.js';
 import { isAfter } from './listing.js';
 import { HEX_MAX, codeLines, hexLines, isJson, legible, picture, shortType, textOf } from './look.js';
+import { MEMBERS_MAX, membersBody } from './members.js';
 import { can, session } from './session.js';
 import { rich, t } from './words.js';
 
 const NEW_MS = 20 * SECOND; // how long 'written 3 s ago' stands out after a change
 
+/** {text, members}: null what the value is not. The lengths in a collection may look like text. */
+function contentOf(value) {
+  const shape = shapeOf(value.type);
+  return { text: shape ? null : textOf(value), members: shape && value.whole ? decode(value.bytes, shape) : null };
+}
+
 export function valueView(pane, first) {
   let value = first;
-  let text = textOf(value);
+  let { text, members } = contentOf(value);
   let chosen = null; // which look
   let seen = null; // the text as it was shown, to light the lines that change
   let changedAt = 0;
@@ -22,6 +31,7 @@ export function valueView(pane, first) {
 
   function looks() {
     const { type, whole } = value;
+    if (members) return [shapeOf(type) === 'hash' ? 'Table' : 'List', 'Hex'];
     const image = whole && type.startsWith('image/');
     return present([image && 'Image', text !== null && isJson(type) && 'JSON', text !== null && 'Text', 'Hex']);
   }
@@ -30,7 +40,9 @@ export function valueView(pane, first) {
 
   /** A text field would change other line ends. */
   const hasPlainLines = () => !/\r(?!\n)/.test(text) && (!text.includes('\r\n') || !/[^\r]\n/.test(text));
-  const editable = () => !gone && can('write', value.key) && value.whole && text !== null && hasPlainLines();
+  const isHash = () => members !== null && shapeOf(value.type) === 'hash';
+  const editable = () => !gone && can('write', value.key) && value.whole
+    && (isHash() ? members.length <= MEMBERS_MAX : text !== null && hasPlainLines());
 
   // ---- Drawing
 
@@ -68,7 +80,8 @@ export function valueView(pane, first) {
     const shortVersion = el('span.code', { title: version }, `${version.slice(0, 8)}…${version.slice(-4)}`);
     return el('div.facts', el('dl',
       fact('Size', flat(sizeOf(size))),
-      fact('Type', el('span', { title: type }, shortType(type))),
+      fact('Type', el('span', { title: type }, shapeOf(type) ?? shortType(type))),
+      members && fact(isHash() ? 'Fields' : 'Members', number(members.length)),
       fact('Written', el('span.ago', { title: `${day(written)}, ${clock(written)}` })),
       fact('Expires', el('span.left', { title: expires ? `${day(expires)}, ${clock(expires)}` : '' }), change),
       fact('Version', shortVersion, copyButton(version, t('Copy the version')))),
@@ -83,6 +96,7 @@ export function valueView(pane, first) {
     const { key } = value;
     if (gone || editable()) return null;
     if (can('write', key)) {
+      if (isHash()) return el('p.lacks', t('Too many fields to edit here. Use a Redis client.'));
       const why = value.whole ? 'Editing here would change its line ends. Download it, and upload it again.'
         : 'Too large to edit here. Download it, and upload it again.';
       return text !== null && el('p.lacks', t(why));
@@ -96,6 +110,7 @@ export function valueView(pane, first) {
     if (size === 0) return el('div.body', el('p.cut', t('The value is empty.')));
     if (chosen === 'Image') return el('div.body.picture', picture(value));
     if (chosen === 'Hex') return el('div.body', size > HEX_MAX && drawCut(HEX_MAX), hexLines(bytes));
+    if (members) return membersBody(members, shapeOf(type));
     const shown = chosen === 'JSON' && whole ? legible(text, type, pane.node) : text;
     const lines = codeLines(shown, { colour: isJson(type), before: seen });
     seen = shown;
@@ -127,7 +142,8 @@ export function valueView(pane, first) {
     const next = change.deleted ? null : await api.read(change).catch(() => null);
     if (next && next.version <= value.version) return;
     if (next) {
-      [value, text, gone, changedAt] = [next, textOf(next), null, api.now()];
+      [value, gone, changedAt] = [next, null, api.now()];
+      ({ text, members } = contentOf(next));
     } else if (change.deleted) {
       gone = { at: change.expired ? change.expires : change.written, expired: change.expired };
     }
@@ -154,7 +170,8 @@ export function valueView(pane, first) {
   }
 
   function edit() {
-    if (editable() && session.connected) editView(pane, value, text);
+    if (!editable() || !session.connected) return;
+    if (isHash()) editHashView(pane, value, members); else editView(pane, value, text);
   }
 
   function remove() {

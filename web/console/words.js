@@ -115,6 +115,7 @@ export const PORTUGUESE = {
   'Up for': 'Ativo há',
   'Address': 'Endereço',
   'Request': 'Pedido',
+  'Redis command': 'Comando Redis',
 
   'This page is on another port of this server': 'Esta página está noutra porta deste servidor',
 
@@ -197,6 +198,7 @@ export const PORTUGUESE = {
   'Folders': 'Pastas',
   'All keys': 'Todas as chaves',
   'all keys': 'todas as chaves',
+  'Database {n}': 'Base de dados {n}',
   'More…': 'Mais…',
   'Keys that begin with': 'Chaves que começam por',
   'Type a prefix': 'Escreva um prefixo',
@@ -311,6 +313,27 @@ export const PORTUGUESE = {
   'Discard your changes?': 'Descartar as suas alterações?',
   'The text that you typed is not saved.': 'O texto que escreveu não foi guardado.',
   'Discard': 'Descartar',
+
+  // Hashes and sets
+  'Table': 'Tabela',
+  'List': 'Lista',
+  'Field': 'Campo',
+  'Fields': 'Campos',
+  'Members': 'Membros',
+  'empty': 'vazio',
+  'binary, {size}': 'binário, {size}',
+  'Add a field': 'Adicionar um campo',
+  'Value of {name}': 'Valor de {name}',
+  'Remove': 'Remover',
+  'Remove {name}': 'Remover {name}',
+  'The field {name} appears twice.': 'O campo {name} aparece duas vezes.',
+  'A hash needs at least one field. To remove all, delete the key.':
+    'Um hash precisa de pelo menos um campo. Para remover todos, elimine a chave.',
+  'Too many fields to edit here. Use a Redis client.': 'Demasiados campos para editar aqui. Use um cliente Redis.',
+  'It is no longer a hash. Your fields are not saved.': 'Já não é um hash. Os seus campos não foram guardados.',
+  'This key was deleted, or has expired': 'Esta chave foi eliminada, ou expirou',
+  'Not saved yet. The table now has their fields with your changes. Check it, and save again.':
+    'Ainda não foi guardado. A tabela tem agora os campos atuais com as suas alterações. Verifique e guarde de novo.',
 
   // New keys
   'Create': 'Criar',

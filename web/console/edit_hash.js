@@ -1,0 +1,148 @@
+// Changes a hash in a table. What was not typed over keeps its bytes, and the key keeps its expiry.
+import * as api from './api.js';
+import { decode, encodeHash, idOf, merge, plainText, shapeOf } from './collection.js';
+import { expiryAgain } from './edit.js';
+import { button, el, keyTitle, note, say } from './elements.js';
+import { fieldHeads, memberText } from './members.js';
+import { session } from './session.js';
+import { t } from './words.js';
+
+/** @typedef {import('./collection.js').Member} Member */
+/** @typedef {{key: string, type: string, version: string, written: number, expires: number | null}} Stored */
+/** @typedef {{node: HTMLElement, field: () => Member}} Row */
+
+const LINES_MAX = 8; // of a text field, before it scrolls
+const LINE_CHARACTERS = 32; // about
+const encoder = new TextEncoder();
+
+/** A text field; for bytes that it would damage, only their look. */
+function cell(/** @type {Uint8Array} */ bytes, /** @type {string} */ label) {
+  const text = plainText(bytes);
+  if (text === null) return { node: memberText(bytes), bytes: () => bytes };
+  const rows = Math.min(LINES_MAX, Math.max(text.split('\n').length, Math.ceil(text.length / LINE_CHARACTERS)));
+  const node = el('textarea.code', { rows, spellcheck: 'false', autocapitalize: 'off', 'aria-label': label });
+  node.value = text;
+  return { node, bytes: () => (node.value === text ? bytes : encoder.encode(node.value)) };
+}
+
+/** Why these fields are no hash; '' if they are one. */
+function faultOf(/** @type {Member[]} */ fields) {
+  if (fields.length === 0) return t('A hash needs at least one field. To remove all, delete the key.');
+  const names = new Set();
+  const twice = fields.find(({ name }) => names.size === names.add(idOf(name)).size);
+  return twice ? t('The field {name} appears twice.', { name: plainText(twice.name) }) : '';
+}
+
+/**
+ * @param {ReturnType<typeof import('./pane.js').valuePane>} pane
+ * @param {Stored} value
+ * @param {Member[]} first Its fields.
+ */
+export function editHashView(pane, value, first) {
+  const { key, type } = value;
+  let known = value; // the newest that was seen of the key
+  let base = first; // the fields of that one
+  let exists = true;
+  /** @type {Row[]} */
+  let rows = [];
+  let id = api.newId(); // a repetition after a lost answer is the same write
+  let typed = false;
+  let saving = false;
+
+  const body = el('tbody', { oninput: edited });
+  const verdict = el('p.verdict', { role: 'status', 'data-state': 'bad' });
+  const save = button('.main', t('Save'), store, { 'aria-keyshortcuts': 'Control+S' });
+  const adder = button('', t('Add a field'), addField);
+  const fields = () => rows.map((row) => row.field());
+  const connection = () => { save.disabled = verdict.textContent !== '' || saving || !session.connected; };
+  const nodes = [
+    pane.head(keyTitle(key), button('', t('Cancel'), () => pane.open(key)), save),
+    el('div.body', el('table.members.edited',
+      el('thead', el('tr', fieldHeads(), el('th', { scope: 'col' }, el('span.unseen', t('Remove'))))), body),
+    el('p.adds', adder)),
+    verdict,
+  ];
+
+  function edited() {
+    [typed, id] = [true, api.newId()];
+    verdict.textContent = faultOf(fields());
+    connection();
+  }
+
+  function addRow(/** @type {Member} */ field) {
+    const called = { name: plainText(field.name) ?? '…' };
+    const [name, content] = [cell(field.name, t('Field')), cell(field.value, t('Value of {name}', called).trim())];
+    const remove = button('.plain', t('Remove'), () => {
+      rows = rows.filter((other) => other !== row);
+      row.node.remove();
+      adder.focus({ preventScroll: true });
+      edited();
+    }, { 'aria-label': t('Remove {name}', called).trim() });
+    /** @type {Row} */
+    const row = {
+      node: el('tr', el('td', name.node), el('td', content.node), el('td', remove)),
+      field: () => ({ name: name.bytes(), value: content.bytes() }),
+    };
+    rows.push(row);
+    body.append(row.node);
+    return name.node;
+  }
+
+  function addField() {
+    addRow({ name: new Uint8Array(), value: new Uint8Array() }).focus();
+    edited();
+  }
+
+  function fill(/** @type {Member[]} */ all) {
+    rows = [];
+    body.replaceChildren();
+    all.forEach(addRow);
+  }
+
+  async function store() {
+    saving = true;
+    connection();
+    try {
+      const over = exists ? { version: known.version } : { version: null, expires: expiryAgain(known) };
+      if (await api.replace(key, encodeHash(fields()), { type, id, ...over })) {
+        say(t('Saved'));
+        await pane.open(key);
+      } else await takeTheirChanges();
+    } catch (failure) {
+      pane.trouble(failure);
+    }
+    saving = false;
+    connection();
+  }
+
+  /** Someone else was faster. Nothing is stored until one has seen the result and saves again. */
+  async function takeTheirChanges() {
+    const entry = await api.find(key);
+    const theirs = entry && await api.read(entry, true);
+    const stored = theirs && shapeOf(theirs.type) === 'hash' ? decode(theirs.bytes, 'hash') : null;
+    const tell = (/** @type {string} */ title, /** @type {string} */ text) =>
+      pane.remark(note('warn', 'alert', title, text));
+    if (theirs && !stored) {
+      tell(t('This key has changed'), t('It is no longer a hash. Your fields are not saved.'));
+      return;
+    }
+    exists = stored !== null;
+    if (stored) {
+      fill(merge(base, fields(), stored));
+      [known, base] = [theirs, stored];
+      tell(t('This key has changed'), t('Not saved yet. The table now has their fields with your changes. Check it, and save again.'));
+    } else tell(t('This key was deleted, or has expired'), t('Saving creates it again.'));
+    edited();
+  }
+
+  function onkey(/** @type {KeyboardEvent} */ event) {
+    if (!(event.ctrlKey || event.metaKey) || event.key !== 's') return;
+    event.preventDefault();
+    if (!save.disabled) store();
+  }
+
+  fill(first);
+  pane.put({ nodes, connection, onkey, dirty: () => typed });
+  connection();
+  body.querySelector('textarea')?.focus({ preventScroll: true });
+}
