@@ -21,6 +21,11 @@ bool may_change_api_key(const Command& command) noexcept {
   return command.role == Command::Role::before_auth && command.name != "quit";
 }
 
+bool changes_connection(const Command& command, Arguments arguments) noexcept {
+  if (command.name != "client") return command.name == "select";
+  return is_word(arguments[1], "setname") || is_word(arguments[1], "setinfo");
+}
+
 bool has_script(const Run& run, const ScriptStore::Found& script) noexcept {
   return std::any_of(run.steps.rbegin(), run.steps.rend(),
                      [&script](const Step& step) { return step.script && step.script->script == script; });
@@ -107,7 +112,7 @@ bool Planner::is_queued(const Command& command) const noexcept {
 
 std::optional<std::string> Planner::refusal_in_multi(const Command& command, const Request& request) {
   // What concerns the connection is done before the store says whether a watched key has changed.
-  const bool cannot_be_undone = command.name == "select" && !session_.watched.empty();
+  const bool cannot_be_undone = !session_.watched.empty() && changes_connection(command, request.arguments());
   if (command.alone != nullptr || command.role == Command::Role::before_auth || cannot_be_undone) {
     return "ERR Command not allowed inside a transaction";
   }

@@ -137,6 +137,13 @@ def test_keys_and_queued_commands_have_limits(redis: RespConnection, key: str) -
     assert redis("GET", key) == NULL
 
 
+def test_a_watched_transaction_cannot_change_its_connection(redis: RespConnection, key: str) -> None:
+    for command in (("SELECT", 1), ("CLIENT", "SETNAME", "changed")):
+        answers = redis.pipeline([("WATCH", key), ("INCR", key), ("MULTI",), command, ("EXEC",)])
+        assert_error(answers[3], "ERR Command not allowed inside a transaction")
+    assert redis.pipeline([("GET", key), ("CLIENT", "GETNAME")]) == [b"2", NULL]
+
+
 def test_a_set_that_a_transaction_has_just_made_can_be_moved_from(redis: RespConnection, key: str) -> None:
     """Its bytes are in the transaction's own memory, which grows with the second key."""
     moves = [("SADD", key, "a", "b"), ("SMOVE", key, f"{key}-2", "a"), ("SMEMBERS", key)]

@@ -134,7 +134,7 @@ INTENDED = [
         "some commands are not allowed in MULTI",
         lambda it: (
             it.we_say("^ERR Command not allowed inside a transaction")
-            and it.name in ("scan", "keys", "dbsize", "flushdb", "script", "select")
+            and it.name in ("scan", "keys", "dbsize", "flushdb", "script", "select", "client")
         ),
         changes_data=True,
     ),
