@@ -27,6 +27,7 @@ function(armazem_fuzz name)
 endfunction()
 
 armazem_fuzz(fuzz_batch_body USES armazem_http_protocol)
+armazem_fuzz(fuzz_collection USES armazem_core)
 armazem_fuzz(fuzz_config USES armazem_config_file)
 armazem_fuzz(fuzz_import USES armazem_cli_formats)
 armazem_fuzz(fuzz_key USES armazem_http_protocol)
@@ -39,6 +40,9 @@ armazem_fuzz(fuzz_request USES armazem_http_protocol)
 armazem_fuzz(fuzz_record_codec SOURCES "${CMAKE_SOURCE_DIR}/src/adapters/rocksdb/record_codec.cc" USES armazem_core)
 armazem_fuzz(fuzz_receipt SOURCES "${CMAKE_SOURCE_DIR}/src/service/receipt.cc" USES armazem_core)
 armazem_fuzz(fuzz_redis USES armazem_redis armazem_hiredis)
+armazem_fuzz(fuzz_redis_names USES armazem_core)
+# The parser alone; the rest of the layer brings Lua and the services along.
+armazem_fuzz(fuzz_resp_request SOURCES "${CMAKE_SOURCE_DIR}/src/resp/protocol/request_parser.cc" USES armazem_core)
 armazem_fuzz(fuzz_fields USES armazem_http_protocol)
 # The table alone; the rest of the layer brings every driver along.
 armazem_fuzz(fuzz_settings SOURCES "${CMAKE_SOURCE_DIR}/src/app/settings.cc" USES armazem_http)

@@ -1,0 +1,37 @@
+// Hashes and sets: any bytes are refused, or are the one encoding of their members. Edits keep them valid.
+#include <array>
+#include <cstddef>
+#include <cstdint>
+
+#include "core/assert.h"
+#include "core/collection.h"
+#include "core/text.h"
+
+using namespace armazem;
+
+namespace {
+
+void check(std::string_view bytes, Shape shape) {
+  std::optional<Collection> members = decode_collection(bytes, shape);
+  const std::optional<std::string> json = collection_as_json(bytes, shape);
+  ARMAZEM_ASSERT(json ? members && is_utf8(*json) : !members || shape == Shape::hash);
+  if (!members) return;
+  ARMAZEM_ASSERT(encode_collection(*members, shape).bytes == bytes);
+  for (const CollectionMember& member : *members) ARMAZEM_ASSERT(find_member(*members, member.name) == &member);
+
+  const std::string_view name = bytes.substr(bytes.size() / 2, 2);
+  const bool is_new = find_member(*members, name) == nullptr;
+  ARMAZEM_ASSERT(merge_members(*members, {{name}, {name}}) == (is_new ? 1U : 0U));
+  ARMAZEM_ASSERT(decode_collection(encode_collection(*members, shape).bytes, shape).has_value());
+  ARMAZEM_ASSERT(erase_members(*members, std::array{name, name}) == 1);
+  ARMAZEM_ASSERT(!is_new || encode_collection(*members, shape).bytes == bytes);
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  const std::string_view bytes(reinterpret_cast<const char*>(data), size);
+  check(bytes, Shape::hash);
+  check(bytes, Shape::set);
+  return 0;
+}
