@@ -51,6 +51,7 @@ std::string repeated(std::string_view text, std::size_t times) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer calls it
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   constexpr std::size_t header = 3;
   if (size < header) return 0;

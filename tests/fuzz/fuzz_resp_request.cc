@@ -59,6 +59,7 @@ std::string as_array(const std::vector<std::string>& words) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer calls it
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (size == 0) return 0;
   constexpr RequestLimits wide{100'000, 1'000'000};
