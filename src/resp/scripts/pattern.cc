@@ -134,7 +134,7 @@ PatternMatcher::End PatternMatcher::open_capture(std::string_view pattern, std::
 
 PatternMatcher::End PatternMatcher::close_capture(std::string_view pattern, std::size_t at) {
   const auto is_open = [](const Capture& one) { return one.state == Capture::State::open; };
-  const auto innermost = std::find_if(captures_.rbegin(), captures_.rend(), is_open);
+  const auto innermost = std::ranges::find_if(captures_.rbegin(), captures_.rend(), is_open);
   if (innermost == captures_.rend()) raise_error(lua_, "invalid pattern capture");
   Capture& capture = *innermost;
   capture = {Capture::State::closed, capture.begin, at - capture.begin};
