@@ -27,8 +27,8 @@ bool changes_connection(const Command& command, Arguments arguments) noexcept {
 }
 
 bool has_script(const Run& run, const ScriptStore::Found& script) noexcept {
-  return std::any_of(run.steps.rbegin(), run.steps.rend(),
-                     [&script](const Step& step) { return step.script && step.script->script == script; });
+  return std::ranges::any_of(run.steps.rbegin(), run.steps.rend(),
+                             [&script](const Step& step) { return step.script && step.script->script == script; });
 }
 
 }  // namespace

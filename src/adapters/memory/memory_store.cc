@@ -2,6 +2,7 @@
 
 #include "adapters/common/store_rules.h"
 #include "core/clock_guard.h"
+#include "core/text.h"
 
 namespace armazem {
 
@@ -27,7 +28,7 @@ Task<Result<Snapshot>> MemoryStore::get_many(std::span<const DeclaredKey> keys, 
     std::optional<Record>& record = snapshot.records.emplace_back();
     if (found == records_.end()) continue;
     record = found->second.record;
-    if (!with_value) record->value.bytes = std::string();
+    if (!with_value) free_buffer(record->value.bytes);
     bytes += record->value.bytes.size();
     snapshot.too_large = bytes > bytes_max;
     if (snapshot.too_large) break;
