@@ -33,7 +33,9 @@ def hold(server, begin, key):
     """Starts a shell script under the lock. Returns the process and the script's first line."""
 
     def go(script, at=server):
-        process = begin("lock", "--url", url_of(at), "--ttl", TTL, key, "--", "sh", "-c", script, stdin=subprocess.PIPE)
+        words = "lock", "--url", url_of(at), "--ttl", TTL, key, "--", "sh", "-c", script
+        # Tests that a script runs in the background inherit an ignored SIGINT.
+        process = begin(*words, stdin=subprocess.PIPE, prefix=("env", "--default-signal=INT"))
         return process, take(process.stdout, 1)[0].strip()
 
     return go

@@ -163,7 +163,7 @@ class TestRefused:
             assert_problem(plain_client.put(key, b"x", {**ASYNC, "Armazem-TTL": "0"}), 400, "ttl-invalid")
             assert_problem(plain_client.put_json_text(b"{", ASYNC), 400, "json-invalid")
             assert_problem(plain_client.put_json("", "x", ASYNC), 400, "key-invalid")
-            assert_problem(plain_client.put_json(key, "x", {**ASYNC, "Content-Type": "text/plain"}), 415, "unsupported-media-type")
+            assert_problem(plain_client.put_json(key, "x", {**ASYNC, "Content-Type": "text/html"}), 415, "unsupported-media-type")
             assert_problem(plain_client.put(key, b"x" * (1024 * 1024 + 1), ASYNC), 413, "value-too-large")
 
 

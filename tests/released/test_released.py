@@ -27,6 +27,7 @@ EXCEPTIONS = {
     "http/test_slow_clients.py::test_slowloris": "demands every answer within a second, likewise",
     "http/test_slow_clients.py::test_reader_that_does_not_read_holds_nobody_up": "demands the same",
     "http/test_list.py::test_a_cursor_belongs_to_its_prefix": "demands the refusal of an empty 'after'",
+    "http/test_async_writes.py::TestRefused::test_refusals_are_immediate_all_the_same": "refuses JSON as text/plain",
     "http/test_routes.py::test_swagger_ui_redirects_to_its_index": "demands a Location that leaves a proxy's path",
 }
 # These demand that input is refused which has one meaning and is understood now: test, its cases, and the input.
