@@ -110,7 +110,7 @@ TEST_F(PostgresRaceTest, ARowThatTheDatabaseDropsIsNoSuccess) {
 
 TEST_F(PostgresFaultTest, ATransactionWhoseCommitSucceededUnheardDoesNotRunAgain) {
   int sum = 0;
-  for (const auto& [sqlstate, fatal] : {std::pair("57P01", true), {"40003", false}}) {
+  for (const auto& [sqlstate, fatal] : {std::pair("57P01", true), {"40003", false}, {"40001", false}}) {
     const Script add = increment("k");
     proxy_->answer_instead("COMMIT", sqlstate, fatal);
     const BatchResult result = value_of(run_task(store_->write({{put(sqlstate, "v", 1)}, {add}}, {}, soon())));
@@ -119,7 +119,7 @@ TEST_F(PostgresFaultTest, ATransactionWhoseCommitSucceededUnheardDoesNotRunAgain
     EXPECT_EQ(result.outcomes.front().verdict, Verdict::applied);
     EXPECT_EQ(bytes(*store_, "k"), std::to_string(sum));
   }
-  EXPECT_EQ(proxy_->faults(), 2U);
+  EXPECT_EQ(proxy_->faults(), 3U);
 }
 
 TEST_F(PostgresFaultTest, ATransactionWhoseCommitNeverArrivedRunsAgain) {

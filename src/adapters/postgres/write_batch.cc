@@ -250,7 +250,9 @@ class PostgresStore::BatchWriter {
     const std::size_t commit_at = rows_sent.size();
     std::optional<PgFailure>& failure = reply.failure;
     // The server skips the COMMIT if a statement before it fails.
-    const bool commit_failed = failure && failure->at >= commit_at && failure->kind() != PgErrorKind::conflict;
+    // A conflict means a rollback. But a transaction must never run twice, so for it the claim is asked even then.
+    const bool commit_failed =
+        failure && failure->at >= commit_at && (failure->kind() != PgErrorKind::conflict || step_->has_transactions());
     bool maybe_committed = failure && (failure->lost || commit_failed);
     if (!failure && reply.results[commit_at].command() != "COMMIT") {  // but ROLLBACK
       failure.emplace().sqlstate = "40000";
