@@ -33,10 +33,12 @@ TEST_F(PostgresUpkeepTest, ATableWithoutItsIndexIsRefused) {
 
 TEST_F(PostgresUpkeepTest, AUserWhoMayNotWriteIsNotReady) {
   value_of(apply(*open(), {put("k", "v", 1)}));
-  const std::string role = schema_->name();
   SqlSession session = schema_->session();
-  session.run("CREATE ROLE " + role + "; GRANT USAGE ON SCHEMA " + role + " TO " + role);
-  const std::string grant_all = "GRANT ALL ON ALL TABLES IN SCHEMA " + role + " TO " + role;
+  // A superuser has every right, so it makes a role. Any other owner can take rights from itself.
+  const bool makes_role = session.run("SHOW is_superuser") == "on";
+  const std::string role = makes_role ? schema_->name() : session.run("SELECT current_user");
+  if (makes_role) session.run("CREATE ROLE " + role + "; GRANT USAGE ON SCHEMA " + role + " TO " + role);
+  const std::string grant_all = "GRANT ALL ON ALL TABLES IN SCHEMA " + schema_->name() + " TO " + role;
   session.run(grant_all);
   {
     const auto store = open(options_at(schema_->url() + "%20-crole%3D" + role));
@@ -50,7 +52,7 @@ TEST_F(PostgresUpkeepTest, AUserWhoMayNotWriteIsNotReady) {
       session.run(grant_all);
     }
   }
-  session.run("DROP OWNED BY " + role + "; DROP ROLE " + role);
+  if (makes_role) session.run("DROP OWNED BY " + role + "; DROP ROLE " + role);
 }
 
 TEST_F(PostgresUpkeepTest, AReadOnlyDatabaseIsNotReady) {
