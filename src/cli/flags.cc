@@ -135,7 +135,7 @@ Result<std::string> parse_encoding(const std::string& text) {
 // `names`: "one|other"
 auto one_of(std::string_view names) {
   return [names](const std::string& text) -> Result<std::string> {
-    const std::string name = io::lower_case(text);
+    std::string name = io::lower_case(text);
     if (std::ranges::count(split(names, '|'), name) > 0) return name;
     return fail(ErrorCode::invalid_argument, "'" + text + "' is not one of " + std::string(names));
   };

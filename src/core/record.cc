@@ -109,7 +109,7 @@ void History::insert_before_edits(HistoryEntry entry) {
     erase(entries().size() - 1);
   }
   push(entry);
-  std::for_each(edits.rbegin(), edits.rend(), [this](const HistoryEntry& edit) { push(edit); });
+  for (; !edits.empty(); edits.pop_back()) push(edits.back());
 }
 
 void History::append(HistoryEntry entry) {
