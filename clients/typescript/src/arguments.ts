@@ -168,7 +168,7 @@ export function conditionMembers(options: { ifVersion?: unknown; ifAbsent?: unkn
   return { ...(star && { if_none_match: star }), ...(tag && { if_match: versionForm.exec(tag)?.[0] ?? noVersion }) };
 }
 
-/** Whoever compresses an answer changes its ETag: to W/"…", or to "…-gzip". */
+/** A server or proxy that compresses an answer changes its ETag: to W/"…", or to "…-gzip". */
 export function versionIn(tag: string): string {
   return versionForm.exec(tag)?.[0] ?? tag.replace(/^(W\/)?"|"$/g, '');
 }

@@ -111,7 +111,7 @@ def _level_of_caller() -> int:
 
 
 def version_in(tag: str) -> str:
-    """Whoever compresses an answer changes its ETag: to W/"…", or to "…-gzip"."""
+    """A server or proxy that compresses an answer changes its ETag: to W/"…", or to "…-gzip"."""
     found = _VERSION.search(tag)
     return found[0] if found else tag.removeprefix("W/").strip('"')
 
