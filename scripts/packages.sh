@@ -8,7 +8,7 @@ build_packages="g++ cmake ninja-build pkg-config git ca-certificates gzip
   libpq-dev libhiredis-dev librabbitmq-dev liblua5.1-0-dev"
 fast_build_packages="ccache mold"
 test_packages="redis-server openssl libgtest-dev libgmock-dev libbenchmark-dev python3 python3-pytest python3-pytest-xdist curl strace chromium-headless-shell groff-base zsh fish
-  pgbouncer apache2-utils python3-requests libspring-web-java libjackson2-databind-java
+  libfaketime pgbouncer apache2-utils python3-requests libspring-web-java libjackson2-databind-java
   clang-19 libclang-rt-19-dev python3-venv"
 # For tests/hygiene/lint.py. Its other tools are too old in Debian 12, and come from PyPI and npm.
 lint_packages="clang-format-19 shellcheck git python3 python3-venv"

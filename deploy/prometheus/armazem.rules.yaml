@@ -78,6 +78,13 @@ groups:
         annotations:
           summary: The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind the others
           runbook_url: docs/operations.md#armazemclockskew
+      - alert: ArmazemClockWrong
+        expr: armazem_clock_corrected_seconds != 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The clock of {{ $labels.instance }} differs from the store's by {{ $value | humanizeDuration }}
+          runbook_url: docs/operations.md#armazemclockwrong
       # Only for servers that use TLS themselves. ACME clients renew certificates thirty days before the end.
       - alert: ArmazemCertificateEnds
         expr: armazem_tls_certificate_expires_seconds - time() < 14 * 86400

@@ -11,6 +11,7 @@
 #include "access/access.h"
 #include "access/key_ring.h"
 #include "app/budgets.h"
+#include "app/clock_check.h"
 #include "app/credentials.h"
 #include "app/housekeeping.h"
 #include "app/ticker.h"
@@ -64,6 +65,7 @@ struct ServerNode {
       enqueuer ? std::make_unique<QueueBarrier>(*enqueuer, runtime.clock, ops) : nullptr;
   Operations operations{*tiers.store, runtime.time, settings.operations};
   Housekeeping housekeeping{*tiers.store, runtime.time, settings};
+  ClockCheck clock_check{*tiers.store, runtime.time};
   ChangeHub changes{*tiers.changes, runtime.loops[0], runtime.time, http::change_event, settings.changes};
 
   // Shared by all listeners for values, so that one client has one share of every limit.
@@ -134,6 +136,7 @@ struct ServerNode {
     group_commit.expire(now);
     if (enqueuer) enqueuer->expire(now);
     changes.expire(now);
+    clock_check.tick(scope, now);
     if (!enqueuer) housekeeping.tick(scope, now);  // with a queue, the workers do it
   }
 
@@ -162,6 +165,13 @@ struct ServerNode {
     redis_listener = std::move(*started);
     log::info("Redis protocol", {{"address", settings.server.address}, {"port", redis_listener->port()}});
     return {};
+  }
+
+  // Before the first write is stamped.
+  void check_clock() {
+    BackgroundTasks checking;
+    checking.start(runtime.loops[0], clock_check.run());
+    checking.wait();
   }
 
   // The other listeners first: when HTTP is served, their addresses are known to work.
@@ -260,6 +270,7 @@ Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end) {
   Result<Tiers> tiers = open_for_server(settings, runtime);
   if (!tiers) return fail(std::move(tiers.error()));
   ServerNode node{settings, runtime, std::move(*tiers), certificate->get(), keys->get()};
+  node.check_clock();
   if (Result<void> listening = node.listen(); !listening) return listening;
   warn_about_open_data(settings);
   log_start(settings, node.server->listener().port());

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "app/settings.h"
+#include "core/agreed_time.h"
 #include "core/hybrid_clock.h"
 #include "core/mutex.h"
 #include "core/time.h"
@@ -46,8 +47,9 @@ class ReplyRelay final : public ReplySink {
 // Needed to open the tiers, and outlives them.
 struct Runtime {
   Runtime(const Settings& settings, const std::string& thread_name)
-      : time(settings.test_clock_offset), loops(thread_name, settings.server.threads) {}
-  const SystemTime time;
+      : time(machine, settings.test_clock_offset), loops(thread_name, settings.server.threads) {}
+  const SystemTime machine;
+  AgreedTime time;
   HybridClock clock{time};
   io::LoopGroup loops;
   ReplyRelay replies;

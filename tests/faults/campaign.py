@@ -126,13 +126,6 @@ class Campaign:
                 self.report.skip(kind.name, reason)
             elif not self.arguments.only or any(word in kind.name for word in self.arguments.only):
                 possible.append(kind)
-        last = [kind for kind in possible if kind.last]
-        if len(last) < len(possible):
-            yield from self._turns([kind for kind in possible if not kind.last])
-        if not self.short or self.arguments.only or self.arguments.once:
-            yield from last
-
-    def _turns(self, possible):
         first = [kind for kind in possible if kind.quick]
         self.random.shuffle(first)
         rest = [kind for kind in possible if not kind.quick]

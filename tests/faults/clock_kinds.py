@@ -1,19 +1,15 @@
 """The wall clock of running processes jumps ahead or back, and is then corrected. libfaketime does that."""
 
 import contextlib
-from pathlib import Path
 
 from faults.kinds import kind, one_of
 from faults.operator_kinds import ExpiringValues
+from support.fake_clock import FakeClock, library
 
 # Less than the retention, and more than the values of ExpiringValues live.
 JUMP_MINUTES = (35, 240)
 # libfaketime reads its file again when more than one whole second has passed.
 NOTICE_SECONDS = 2.5
-
-
-def library():
-    return next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
 
 
 def no_library(campaign):
@@ -31,21 +27,11 @@ def with_variables(command, variables):
 @contextlib.contextmanager
 def settable_clock(campaign, parts):
     """Restarts the parts, and yields a function that sets how many minutes their clock is ahead."""
-    file = campaign.histories.parent / "clock"
-    variables = {
-        "LD_PRELOAD": str(library()),
-        "FAKETIME_TIMESTAMP_FILE": str(file),
-        "FAKETIME_CACHE_DURATION": "1",
-        "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-        "FAKETIME_FORCE_MONOTONIC_FIX": "0",
-        "NO_FAKE_STAT": "1",
-    }
+    clock = FakeClock(campaign.histories.parent / "clock")
+    variables = clock.variables()
 
     def set_clock(minutes):
-        new = file.with_suffix(".new")
-        new.write_text(f"{minutes * 60:+}\n")
-        new.chmod(0o644)
-        new.replace(file)
+        clock.set(minutes)
         campaign.pause(NOTICE_SECONDS)
 
     def restart():
@@ -53,7 +39,6 @@ def settable_clock(campaign, parts):
         campaign.cluster.stop(*names, say=lambda text: None)
         campaign.cluster.start(*names)
 
-    set_clock(0)
     try:
         for part in parts:
             part.command = lambda usual=part.command: with_variables(usual(), variables)
@@ -66,8 +51,8 @@ def settable_clock(campaign, parts):
         restart()
 
 
-def add_jump_kind(title, choose, last=False):
-    @kind(f"clock jumps: {title}", quick=False, needs=no_library, early=True, last=last)
+def add_jump_kind(title, choose):
+    @kind(f"clock jumps: {title}", quick=False, needs=no_library, early=True)
     def jumped(campaign, random):
         parts = choose(campaign, random)
         jumps = [sign * random.randint(*JUMP_MINUTES) for sign in random.sample((1, -1), 2)]
@@ -86,8 +71,6 @@ def one_part_of(tier):
     return lambda campaign, random: campaign.cluster.select([one_of(tier)(campaign, random)])
 
 
-# Keys keep the versions that an API gave them while it was ahead. Until that time has come, their writes are superseded
-# in the queue and need the store, so later faults of the store would break promises that hold only for right clocks.
-add_jump_kind("API", one_part_of("api"), last=True)
+add_jump_kind("API", one_part_of("api"))
 add_jump_kind("worker", one_part_of("worker"))
 add_jump_kind("SQL store", lambda campaign, random: campaign.cluster.tiers["sql"].servers)

@@ -2,7 +2,7 @@
 
 A kind is a function of (campaign, random) that breaks something, yields what exactly it broke, and heals it when it is
 resumed. The campaign waits in between. `quick` kinds take seconds and are what a short run is sure to include.
-A long run begins with the `early` ones, and ends with the `last` ones, whose effect outlasts them.
+A long run begins with the `early` ones.
 """
 import contextlib
 import json
@@ -14,18 +14,18 @@ import time
 KINDS = {}
 
 
-def kind(name, quick=True, needs=None, early=False, last=False):
+def kind(name, quick=True, needs=None, early=False):
     """Registers a kind; `needs(campaign)` says why it is not possible here, or None."""
     def add(function):
-        KINDS[name] = Kind(name, contextlib.contextmanager(function), quick, needs, early, last)
+        KINDS[name] = Kind(name, contextlib.contextmanager(function), quick, needs, early)
         return function
     return add
 
 
 class Kind:
-    def __init__(self, name, broken, quick, needs, early, last):
+    def __init__(self, name, broken, quick, needs, early):
         self.name, self.broken, self.quick, self.needs = name, broken, quick, needs
-        self.early, self.last = early, last
+        self.early = early
         # The queue takes the writes meanwhile.
         self.only_sql = "PostgreSQL" in name or "etcd" in name
 

@@ -111,10 +111,10 @@ class ClusterView:
         return dict(sorted(total.items()))
 
     @contextlib.contextmanager
-    def another_api(self, *flags):
+    def another_api(self, *flags, env=None):
         """One more API process on the cluster's tiers. It has its own port, and NGINX does not know it."""
         config = self.cluster.components["api-1"].home / "armazem.toml"
-        server = Server("--config", str(config), "--socket", "none", "--redis-port", "none", *flags)
+        server = Server("--config", str(config), "--socket", "none", "--redis-port", "none", *flags, env=env)
         try:
             yield server.start()
         finally:

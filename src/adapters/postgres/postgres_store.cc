@@ -246,6 +246,15 @@ Task<Result<ChangeLogState>> PostgresStore::change_log_state(Deadline deadline) 
   return run_on_pool("the read", deadline, [=](PgPool& pool) { return read_change_log_state(pool, deadline); });
 }
 
+Task<Result<std::optional<std::uint64_t>>> PostgresStore::clock(Deadline deadline) {
+  static constexpr auto ask = [](PgPool& pool, Deadline until) -> Task<Result<std::optional<std::uint64_t>>> {
+    const Result<PgResult> read = co_await pool.read(sql::read_clock, {}, until);
+    if (!read) co_return fail(read.error());
+    co_return std::optional(read->integer(0, 0));
+  };
+  return run_on_pool("the read", deadline, [=](PgPool& pool) { return ask(pool, deadline); });
+}
+
 Task<TierHealth> PostgresStore::health(Deadline deadline) {
   const auto ask = [](PgPool& here, const PgTarget& target, Deadline until) -> Task<TierHealth> {
     const auto answer = co_await here.get(std::string(PgPool::health_key), until);
