@@ -25,7 +25,8 @@ void ClockCheck::tick(TaskScope& scope, MonotonicTime now) {
 Task<void> ClockCheck::run() {
   for (int readings = 0; readings < clock_readings_max; ++readings) {
     const MonotonicTime asked = time_.now();
-    const Result<std::optional<std::uint64_t>> read = co_await store_.clock(Deadline::after(asked, clock_check_timeout));
+    const Result<std::optional<std::uint64_t>> read =
+        co_await store_.clock(Deadline::after(asked, clock_check_timeout));
     const std::optional<std::uint64_t> store_ms = read.value_or(std::nullopt);
     if (!store_ms || time_.observe(*store_ms, asked)) break;
   }
@@ -39,8 +40,9 @@ void ClockCheck::log_change() {
   if (is_wrong == was_wrong_) return;
   was_wrong_ = is_wrong;
   if (!is_wrong) return log::info("this machine's clock agrees with the store's again");
-  log::warn(error_ms > 0 ? "this machine's clock is ahead of the store's" : "this machine's clock is behind the store's",
-            {{"seconds", std::abs(error_ms) / 1000}, {"next", "the store's time is used; check the time service"}});
+  log::warn(
+      error_ms > 0 ? "this machine's clock is ahead of the store's" : "this machine's clock is behind the store's",
+      {{"seconds", std::abs(error_ms) / 1000}, {"next", "the store's time is used; check the time service"}});
 }
 
 }  // namespace armazem

@@ -27,9 +27,10 @@ class ClockCheck {
   AgreedTime& time_;
   MonotonicTime next_ = MonotonicTime::min();
   bool was_wrong_ = false;
-  Reading error_{"armazem_clock_corrected_seconds",
-                 "How far this machine's clock is ahead of the shared store's, which is used instead. 0 while they agree.",
-                 [this] { return static_cast<double>(time_.machine_error_ms()) / 1000; }};
+  Reading error_{
+      "armazem_clock_corrected_seconds",
+      "How far this machine's clock is ahead of the shared store's, which is used instead. 0 while they agree.",
+      [this] { return static_cast<double>(time_.machine_error_ms()) / 1000; }};
 };
 
 }  // namespace armazem

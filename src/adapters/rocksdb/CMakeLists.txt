@@ -6,9 +6,11 @@ armazem_layer(rocksdb
     database.cc
     engine.cc
     hot_records.cc
+    log_checker.cc
+    log_files.cc
     record_codec.cc
     record_writer.cc
     rocksdb_store.cc
     synced_mark.cc
   USES armazem_ports armazem_io
-  PRIVATE_USES armazem_rocksdb_driver)
+  PRIVATE_USES armazem_message_codec armazem_rocksdb_driver)

@@ -165,17 +165,17 @@ Result<void> Database::admit_if_healthy() {
   return fail(std::move(*why));
 }
 
-Result<void> Database::write(rocksdb::WriteBatch& batch, bool synced) {
+Result<void> Database::write(rocksdb::WriteBatch& batch) {
   // Cleared before the write, and asked again after it: a log that begins after it stays new.
-  const bool had_new_log = synced && has_new_log_.exchange(false);
-  const rocksdb::Status status = engine_->write(batch, synced);
+  const bool had_new_log = has_new_log_.exchange(false);
+  const rocksdb::Status status = engine_->write(batch);
   if (!status.ok()) {
     write_failures_.add();
     Error error = cannot_write(to_error(status, "writing a batch"));
     error.code = ErrorCode::outcome_unknown;
     return fail(std::move(error));
   }
-  if (synced && (had_new_log || has_new_log_) && !mark_synced(options_.path, *engine_)) has_new_log_ = true;
+  if ((had_new_log || has_new_log_) && !mark_synced(options_.path, *engine_)) has_new_log_ = true;
   return {};
 }
 

@@ -63,7 +63,7 @@ class Database {
   // The same before a purge, which makes room, so it may use the reserve.
   [[nodiscard]] Result<void> admit_purge();
   // After `admit_…`. If RocksDB cannot finish it, the error is outcome_unknown.
-  [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch, bool synced);
+  [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch);
   // Something that every write needs has failed: the store is not ready until it was opened again. Returns `error`.
   [[nodiscard]] Error cannot_write(Error error);
   // Bytes that were deleted, and still take space.

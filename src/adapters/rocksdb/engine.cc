@@ -14,6 +14,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "adapters/rocksdb/log_files.h"
 #include "core/assert.h"
 #include "io/socket.h"
 
@@ -60,7 +61,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
 
 class TableFiles final : public rocksdb::FileSystemWrapper {
  public:
-  TableFiles() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+  TableFiles() : FileSystemWrapper(with_padded_logs(rocksdb::FileSystem::Default())) {}
   [[nodiscard]] const char* Name() const override { return "TableFiles"; }
 
   IOStatus NewRandomAccessFile(const std::string& name, const rocksdb::FileOptions&,
@@ -265,9 +266,9 @@ void Engine::flush() const {
   db->Flush(rocksdb::FlushOptions(), families).PermitUncheckedError();
 }
 
-rocksdb::Status Engine::write(rocksdb::WriteBatch& batch, bool synced) const {
+rocksdb::Status Engine::write(rocksdb::WriteBatch& batch) const {
   rocksdb::WriteOptions options;
-  options.sync = synced;
+  options.sync = true;  // always: see log_files.h
   visit_records(*this, batch, [this](std::string_view key, auto) { hot->begin_write(key); });
   rocksdb::Status status = db->Write(options, &batch);
   visit_records(*this, batch, [&](std::string_view key, std::optional<std::string_view> stored) {

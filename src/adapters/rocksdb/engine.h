@@ -53,8 +53,8 @@ struct Engine {
   [[nodiscard]] std::uint64_t memtable_bytes() const { return settings.write_buffer_manager->memory_usage(); }
   // Flushes all memtables, for example before closing, so that the next start has no log to replay.
   void flush() const;
-  // The only way to change records while there are readers: it keeps `hot` right.
-  [[nodiscard]] rocksdb::Status write(rocksdb::WriteBatch& batch, bool synced) const;
+  // The only way to change records while there are readers: it keeps `hot` right. It syncs.
+  [[nodiscard]] rocksdb::Status write(rocksdb::WriteBatch& batch) const;
 
   const bool has_table_files;  // its reads obey `no_waiting`; false with the file system of a test
   const std::unique_ptr<rocksdb::Env> env;

@@ -54,7 +54,7 @@ Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Dea
     if (const auto& old = before_[i].place) batch_.Delete(engine().purge_entries(), numbered_key(*old, key));
     if (place) stage_place(key, *place);
   }
-  if (auto committed = commit(true); !committed) co_return fail(std::move(committed.error()));
+  if (auto committed = commit(); !committed) co_return fail(std::move(committed.error()));
   step.return_records(result);
   outcomes_.add(result);
   co_return result;
@@ -140,8 +140,7 @@ Task<Result<ExpireReport>> RecordWriter::expire(ExpireRequest request, Deadline 
   }
   const bool notes = note_is_due(trusted_ms, *noted_ms);
   if (notes) batch_.Put(engine().meta(), clock_key, std::to_string(trusted_ms));
-  // Without a change or a note, a step that a power loss undoes is simply done again.
-  if (done) done = commit(notes || sweeping.report.announced > 0);
+  if (done) done = commit();
   if (!done) {
     sweep_from_ = {};
     co_return fail(std::move(done.error()));
@@ -249,8 +248,7 @@ Task<Result<PurgeReport>> RecordWriter::purge(PurgeRequest request, Deadline dea
   report.more = at->Valid();
   std::string next = report.more ? at->key().ToString() : std::string();
 
-  // Not synced: a step that a power loss undoes is simply done again, and the log keeps the order of writes.
-  if (auto committed = commit(false); !committed) co_return fail(std::move(committed.error()));
+  if (auto committed = commit(); !committed) co_return fail(std::move(committed.error()));
   purge_from_ = std::move(next);
   if (!report.more) database_.collect_garbage();
   co_return report;
@@ -264,7 +262,7 @@ Result<void> RecordWriter::begin() {
     const auto newest = newest_position(engine());
     if (!newest) return fail(database_.cannot_write(newest.error()));
     newest_change_ = *newest;
-    sweep_from_ = {};  // steps without a sync may be undone
+    sweep_from_ = {};  // the step that failed may be undone
     noted_ms_.reset();
   }
   newest_staged_ = *newest_change_;
@@ -298,15 +296,13 @@ void RecordWriter::stage_place(std::string_view key, std::uint64_t place) {
   if (static_cast<Lane>(lane) != Lane::retention && entry < sweep_from_[lane]) sweep_from_[lane] = std::move(entry);
 }
 
-Result<void> RecordWriter::commit(bool synced) {
+Result<void> RecordWriter::commit() {
   newest_staged_ = chunk_.stage(engine(), batch_, newest_staged_);
   if (batch_.Count() == 0) return {};
   const MonotonicTime begun = time_.now();
-  const Result<void> written = database_.write(batch_, synced);
-  if (synced) {
-    batches_.add();
-    sync_time_.observe(time_.now() - begun);
-  }
+  const Result<void> written = database_.write(batch_);
+  batches_.add();
+  sync_time_.observe(time_.now() - begun);
   if (batch_.GetDataSize() > batch_bytes_kept) batch_ = rocksdb::WriteBatch();
   newest_change_ = written ? std::optional(newest_staged_) : std::nullopt;
   return written;

@@ -51,7 +51,7 @@ class RecordWriter final : private ChangeSink {
   void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) override;
   void stage_record(std::string_view key, const Record& record, std::string_view bytes);
   void stage_place(std::string_view key, std::uint64_t place);
-  [[nodiscard]] Result<void> commit(bool synced);
+  [[nodiscard]] Result<void> commit();
 
   Database& database_;
   const TimeSource& time_;

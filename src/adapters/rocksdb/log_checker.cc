@@ -1,0 +1,142 @@
+#include "adapters/rocksdb/log_checker.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <bit>
+#include <cerrno>
+#include <cstring>
+#include <optional>
+
+#include "adapters/common/message_codec.h"
+
+namespace armazem::rocks {
+namespace {
+
+constexpr std::size_t log_block_bytes = 32'768;
+constexpr std::size_t sector_bytes = 512;  // a disk writes this much whole or not at all
+
+// A fragment: checksum (4 bytes), length of the data (2), type (1), data. Numbers are little-endian.
+constexpr std::size_t fragment_length_at = 4;
+constexpr std::size_t fragment_type_at = 6;
+constexpr std::size_t fragment_head_bytes = 7;
+constexpr char type_whole_write = 1;
+constexpr char type_first_of_write = 2;
+constexpr std::uint32_t checksum_mask = 0xa282'ead8;
+constexpr int checksum_rotation = 15;
+
+std::uint32_t little_endian(std::string_view bytes) noexcept {
+  std::uint32_t number = 0;
+  for (std::size_t i = bytes.size(); i > 0; --i) number = number << 8 | static_cast<unsigned char>(bytes[i - 1]);
+  return number;
+}
+
+// With the head. `bytes` has at least that.
+std::size_t claimed_size(std::string_view bytes) noexcept {
+  return fragment_head_bytes + little_endian(bytes.substr(fragment_length_at, 2));
+}
+
+// Of the fragment with which `bytes` begins; 0: there is none.
+std::size_t fragment_size(std::string_view bytes) noexcept {
+  if (bytes.size() < fragment_head_bytes || bytes[fragment_type_at] == 0) return 0;
+  const std::size_t size = claimed_size(bytes);
+  if (size > bytes.size()) return 0;
+  const std::uint32_t checksum = crc32c({bytes.substr(fragment_type_at, size - fragment_type_at)});
+  const std::uint32_t stored = std::rotr(checksum, checksum_rotation) + checksum_mask;
+  return stored == little_endian(bytes.substr(0, fragment_length_at)) ? size : 0;
+}
+
+std::size_t left_in_block(std::uint64_t offset) noexcept { return log_block_bytes - offset % log_block_bytes; }
+
+// How many bytes of `rest`, which is at `offset` of the file, are fragments.
+std::size_t content_size(std::string_view rest, std::uint64_t offset) noexcept {
+  std::size_t done = 0;
+  while (const std::size_t size = fragment_size(rest.substr(done))) done += size;
+  const bool no_room_for_a_head = left_in_block(offset) - done < fragment_head_bytes;
+  return no_room_for_a_head ? rest.size() : done;
+}
+
+bool is_zeros(std::string_view bytes) noexcept {
+  return !bytes.empty() && bytes.find_first_not_of('\0') == std::string_view::npos;
+}
+
+bool lacks_a_sector(std::string_view fragment, std::uint64_t offset) noexcept {
+  // RocksDB may write the head and the data with two calls.
+  if (is_zeros(fragment.substr(fragment_head_bytes))) return true;
+  for (std::size_t done = 0; done < fragment.size();) {
+    const std::size_t left_in_sector = sector_bytes - (offset + done) % sector_bytes;
+    if (is_zeros(fragment.substr(done, left_in_sector))) return true;
+    done += left_in_sector;
+  }
+  return false;
+}
+
+}  // namespace
+
+Result<std::size_t> read_at(int file, std::uint64_t offset, std::span<char> into) {
+  std::size_t done = 0;
+  while (done < into.size()) {
+    const ssize_t count = ::pread(file, &into[done], into.size() - done, static_cast<off_t>(offset + done));
+    if (count == 0) break;
+    if (count < 0 && errno != EINTR) return fail(ErrorCode::unavailable, std::strerror(errno));
+    if (count > 0) done += static_cast<std::size_t>(count);
+  }
+  return done;
+}
+
+Result<std::uint64_t> LogChecker::check_until(std::uint64_t wanted) {
+  // A server may finish this write and begin the next while they are read. So damage counts when it is seen twice.
+  std::optional<std::uint64_t> damaged_at;
+  while (checked_ < wanted) {
+    const Result<std::string_view> rest = rest_of_block(checked_);
+    if (!rest) return fail(rest.error());
+    if (const std::size_t size = content_size(*rest, checked_); size > 0) {
+      checked_ += size;
+      continue;
+    }
+    const Result<bool> unfinished = is_unfinished(*rest);
+    if (!unfinished) return fail(unfinished.error());
+    if (*unfinished) break;
+    if (damaged_at == checked_) {
+      return fail(ErrorCode::data_damaged, "the write at byte " + std::to_string(checked_) + " is damaged");
+    }
+    damaged_at = checked_;
+  }
+  return checked_;
+}
+
+Result<std::string_view> LogChecker::rest_of_block(std::uint64_t offset) {
+  block_.resize(left_in_block(offset));
+  const Result<std::size_t> count = read_at(file_, offset, block_);
+  if (!count) return fail(count.error());
+  return std::string_view(block_).substr(0, *count);
+}
+
+// `rest` is at `checked_`, and does not begin with a fragment.
+Result<bool> LogChecker::is_unfinished(std::string_view rest) {
+  if (rest.size() < fragment_head_bytes) return true;
+  const std::size_t size = claimed_size(rest);
+  const bool is_cut_off = size > rest.size() && size <= left_in_block(checked_);
+  if (!is_cut_off && !lacks_a_sector(rest.substr(0, size), checked_)) return false;
+  const Result<bool> goes_on = write_begins_from(checked_ + 1);
+  if (!goes_on) return fail(goes_on.error());
+  return !*goes_on;
+}
+
+// At any byte, because the length of the fragment before it may be what is damaged.
+Result<bool> LogChecker::write_begins_from(std::uint64_t offset) {
+  while (true) {
+    const Result<std::string_view> rest = rest_of_block(offset);
+    if (!rest) return fail(rest.error());
+    if (rest->empty()) return false;
+    for (std::size_t at = 0; at + fragment_head_bytes <= rest->size();) {
+      const std::size_t size = fragment_size(rest->substr(at));
+      const char type = (*rest)[at + fragment_type_at];
+      if (size > 0 && (type == type_whole_write || type == type_first_of_write)) return true;
+      at += std::max<std::size_t>(size, 1);
+    }
+    offset += rest->size();
+  }
+}
+
+}  // namespace armazem::rocks
