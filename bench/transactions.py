@@ -5,7 +5,8 @@
     bench/transactions.py --cluster URL          a running cluster, through its NGINX
     bench/transactions.py --disk-minutes 10      ever new keys with 10 KB and a time to live of 5 s
 
-Prints tables in Markdown. A sum that differs from the answers ends the run.
+Prints tables in Markdown, and with --document writes them to docs/performance.md. A sum that differs from the answers
+ends the run.
 """
 
 import argparse
@@ -26,7 +27,7 @@ from urllib.parse import urlsplit
 ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT / "bench"), str(ROOT / "tests")]
 
-from lib import payload  # noqa: E402 (the path comes first)
+from lib import page, payload  # noqa: E402 (the path comes first)
 from lib.armazem import Armazem  # noqa: E402
 from lib.peers import Etcd  # noqa: E402
 from lib.processes import Failed, Processes  # noqa: E402
@@ -50,6 +51,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--disk-minutes", type=float, help="measure disk space for so long, instead of speed")
     parser.add_argument("--disk-rate", type=int, default=1000, help="new keys per second")
     parser.add_argument("--directory", type=Path, help="for the data; default: the temporary directory")
+    parser.add_argument("--document", action="store_true", help="write the section of docs/performance.md")
     return parser.parse_args()
 
 
@@ -197,6 +199,20 @@ def measure_disk(processes: Processes, options: argparse.Namespace) -> list[Row]
     return rows
 
 
+def section(options: argparse.Namespace, rows: list[Row]) -> str:
+    """Without the targets."""
+    title, method = "Transactions", f"One server, HTTP. Medians of {options.rounds} rounds of {options.seconds} s."
+    arguments = ["URL" if argument == options.cluster else argument for argument in sys.argv[1:]]
+    if options.cluster:
+        title, method = "Transactions on a cluster", method.replace("One server, HTTP", "Through NGINX")
+    elif options.disk_minutes:
+        title = "Disk space of values that expire"
+        method = f"{options.disk_rate:,} new keys a second, with 10 KB and a time to live of 5 s."
+    lines = [("", "measured"), ("---", "---"), *(row[:2] for row in rows)]
+    table = "\n".join(f"| {' | '.join(line)} |" for line in lines)
+    return page.section(title, page.command_line("bench/transactions.py", arguments), f"{method}\n\n{table}")
+
+
 def main() -> None:
     options = parse_arguments()
     _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -212,3 +228,5 @@ def main() -> None:
 
 if __name__ == "__main__":
     main()
+    if options.document:
+        page.write(section(options, rows))
