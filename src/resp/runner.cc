@@ -1,6 +1,7 @@
 #include "resp/runner.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "resp/errands.h"
@@ -50,6 +51,7 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     if (has_run && run->steps_done > 0) {
       out.append(run->answers);
       keep_first(run->steps_done);
+      log_denials_of_scripts(*run);
       break;
     }
     if (has_run && run->stop == Run::Stop::scripts_must_wait) {
@@ -104,6 +106,15 @@ Task<RunDone> Runner::write_in_line(std::shared_ptr<Run> run) {
   Line::Places places(session_.client->batch_writes, std::min(run->keys.size(), limits::batch_operations_max));
   co_await places.free();
   co_return co_await session_.services.transactor.write(std::move(run), deadline);
+}
+
+void Runner::log_denials_of_scripts(const Run& run) {
+  if (session_.api_key() == nullptr) return;
+  for (const Step& step : run.steps) {
+    if (!step.script) continue;
+    const std::optional<ScriptContext::Forbidden>& forbidden = step.script->forbidden;
+    if (forbidden) std::ignore = session_.may(forbidden->wanted, forbidden->name, step.command->name);
+  }
 }
 
 bool Runner::grow_room(std::size_t limit, std::size_t unsent) {

@@ -37,6 +37,7 @@ class Runner {
 
   Task<Result<Transactor::Done>> execute(const std::shared_ptr<Run>& run, Progress& progress);
   Task<Result<Transactor::Done>> write_in_line(std::shared_ptr<Run> run);
+  void log_denials_of_scripts(const Run& run);
   [[nodiscard]] bool grow_room(std::size_t limit, std::size_t unsent);
 
   Session& session_;

@@ -245,6 +245,13 @@ def test_the_log_has_denials_and_flushes_but_no_keys_or_secrets(guarded: Guarded
     assert "private-" not in server.log() and secret not in server.log()
 
 
+def test_the_log_has_what_a_script_was_denied(guarded: Guarded, connect_redis: Connect, key: str) -> None:
+    api_key = guarded.keys["no-write"]
+    hiding = "redis.pcall('set', KEYS[1], 1) return 7"
+    assert signed_in(connect_redis(guarded.server), api_key)("EVAL", hiding, 1, key) == 7
+    until(lambda: log_lines(guarded.server, outcome="denied", key_id=api_key[:16], method="eval"), 10, "the denial")
+
+
 def test_revocation_reaches_open_connections(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:
     file = tmp_path / "keys"
     doomed, other = create(file, "--allow", ALL), create(file, "--allow", ALL)

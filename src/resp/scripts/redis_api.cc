@@ -39,7 +39,10 @@ std::optional<std::string> admit_command(const ScriptUsage& usage, const Command
     const auto found = std::ranges::find(declared, name);
     script.allowance.work += declared.size();
     if (found == declared.end()) return "ERR Script tried accessing undeclared key; pass every key in KEYS";
-    if (missing_right(script.script->api_key.get(), use.needs, name)) return std::string(no_permission_for_key);
+    if (missing_right(script.script->api_key.get(), use.needs, name)) {
+      script.script->forbidden = ScriptContext::Forbidden{use.needs, std::string(name)};
+      return std::string(no_permission_for_key);
+    }
     keys.push_back(script.key(static_cast<std::size_t>(found - declared.begin())));
   }
   return std::nullopt;

@@ -5,11 +5,13 @@
 #include <chrono>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "access/key_ring.h"
 #include "core/time.h"
+#include "resp/commands/command.h"
 
 namespace armazem::resp {
 
@@ -24,6 +26,13 @@ struct ScriptContext {
   std::shared_ptr<const Script> script;
   std::shared_ptr<const ApiKey> api_key;  // null: there are no API keys
   bool read_only = false;
+
+  // The last thing that the API key did not allow. The connection logs it, because the write step knows no caller.
+  struct Forbidden {
+    Needs wanted;
+    std::string name;
+  };
+  mutable std::optional<Forbidden> forbidden = {};
 };
 
 // All writes wait while a script runs.
