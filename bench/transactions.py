@@ -224,9 +224,9 @@ def main() -> None:
         sys.exit(str(failure))
     for row in ("", "measured", "target"), ("---",) * 3, *rows:
         print("|", " | ".join(row), "|")
+    if options.document:
+        page.write(section(options, rows))
 
 
 if __name__ == "__main__":
     main()
-    if options.document:
-        page.write(section(options, rows))

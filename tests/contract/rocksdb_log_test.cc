@@ -60,7 +60,7 @@ class RocksdbLog : public RocksdbTest {
 
   std::unique_ptr<RocksdbStore> running_;
   std::vector<std::string> values_;
-  std::mt19937 random_{1};  // NOLINT(cert-msc32-c,cert-msc51-cpp): the same cases in each run
+  std::mt19937 random_{1};  // NOLINT(bugprone-random-generator-seed): the same cases in each run
 };
 
 TEST_F(RocksdbLog, ASmallWriteDoesNotMakeItLonger) {

@@ -140,8 +140,8 @@ class PaddedLogs final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> with_padded_logs(std::shared_ptr<rocksdb::FileSystem> base) {
-  return std::make_shared<PaddedLogs>(std::move(base));
+std::shared_ptr<rocksdb::FileSystem> with_padded_logs(const std::shared_ptr<rocksdb::FileSystem>& base) {
+  return std::make_shared<PaddedLogs>(base);
 }
 
 }  // namespace armazem::rocks

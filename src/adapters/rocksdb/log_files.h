@@ -14,6 +14,6 @@
 namespace armazem::rocks {
 
 // `base` must keep its files on the real disk, under their names.
-[[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_padded_logs(std::shared_ptr<rocksdb::FileSystem> base);
+[[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_padded_logs(const std::shared_ptr<rocksdb::FileSystem>& base);
 
 }  // namespace armazem::rocks
