@@ -3,4 +3,4 @@ services:
   api:
     command: [serve, --config, /etc/armazem/armazem.toml, --redis-port, "6379"]
   haproxy:
-    ports: ["127.0.0.1:${REDIS_PROTOCOL_PORT}:6379"]
+    ports: ["${FRONT_ADDRESS:-127.0.0.1}:${REDIS_PROTOCOL_PORT}:6379"]

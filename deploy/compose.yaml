@@ -113,7 +113,7 @@ services:
     entrypoint: [nginx, -e, stderr, -c, /etc/armazem/nginx.conf]
     stop_signal: SIGQUIT
     stop_grace_period: 15s
-    ports: ["127.0.0.1:${ARMAZEM_PORT}:8000"]
+    ports: ["${FRONT_ADDRESS:-127.0.0.1}:${ARMAZEM_PORT}:8000"]
     networks: {edge: {}, app: {}}
     tmpfs: ["/tmp:mode=1777,size=16m"]
     volumes:
@@ -129,6 +129,7 @@ services:
   api:
     <<: *armazem
     command: [serve, --config, /etc/armazem/armazem.toml]
+    mem_limit: "${API_MEMORY:-256M}"
     # More than --drain, --grace and --store-timeout together.
     stop_grace_period: 40s
     networks: {app: {}, data: {}}

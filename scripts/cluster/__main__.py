@@ -5,9 +5,10 @@ import signal
 import sys
 
 from arguments import Parser, host_names, not_empty, or_none, path
-from cluster import backup, cockroach, dumps
-from cluster.cluster import SQL_STORES, Cluster, StartFailed
-from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low, require_free
+from cluster import backup, cockroach, dumps, operator_settings
+from cluster.armazem import binary
+from cluster.cluster import SQL_STORES, Cluster, StartFailed, require_ports
+from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low
 from cluster.progress import Progress
 from cluster.settings import default_data
 from cluster.status import print_redis_port, print_status, print_welcome
@@ -70,6 +71,7 @@ def parse(arguments):
                             "or unavailable, which needs less CPU time")
     start.add_argument("--only", type=not_empty, metavar="LIST", help="only these tiers or components, separated by commas")
     start.add_argument("--check-options", action="store_true", help=argparse.SUPPRESS)  # for start.sh, before it builds
+    operator_settings.add_options(start)
     other = start.add_mutually_exclusive_group()
     other.add_argument("--backup", type=path, metavar="FILE", help="write the data of a running cluster to a new file, and check it")
     other.add_argument("--restore", type=path, metavar="FILE",
@@ -99,6 +101,11 @@ def fail(text):
 
 def start(options):
     names = options.only.split(",") if options.only else []
+    given = operator_settings.given_options(options)
+    if given and (options.status or options.rolling_restart or options.backup):
+        return fail(f"--{next(iter(given))} would have no effect here; stop the cluster, and start it with this option.")
+    if not (options.status or options.backup):
+        operator_settings.refuse_variables("use an option of ./start.sh --cluster, or its --config FILE")
     if options.status:
         cluster = Cluster.load(options.data)
         if cluster is None:
@@ -114,19 +121,23 @@ def start(options):
         return back_up(options)
     cluster = Cluster.make(options.data, port=options.port, port_base=options.port_base, apis=options.apis,
                            workers=options.workers, hosts=options.hosts, sql=options.sql, queue_when=options.queue_when,
-                           redis_port=options.redis_port)
+                           redis_port=options.redis_port, options=given)
+    cluster.settings.front.require_address()
     wanted = {part.name for part in cluster.select(names)}
     if cluster.settings.choices.sql == "cockroach":
         cockroach.binary()  # fails if it is missing, before anything is installed or built
     before = Cluster.load(options.data)
     if before is None:  # later, the cluster's own processes may have the ports
-        require_free({port: what for part in cluster.select(names) for port, what in part.listens().items()})
+        require_ports(cluster.select(names))
     if options.restore:
         server = backup.any_server(cluster)
         if not options.check_options:  # PostgreSQL's programs may not be installed yet
             dumps.check(server, options.restore.absolute())
     if options.check_options:
         return 0
+    if cluster.settings.choices.values and any(name.startswith(("api-", "worker-")) for name in wanted):
+        if complaint := operator_settings.complaint_of_program(binary(), cluster.settings.choices.values):
+            return fail(complaint)
     if cluster.settings.ports.base + SPAN > ephemeral_low():
         print(f"warning: ports from {ephemeral_low()} on may be in use by outgoing connections; "
               "choose a lower --port-base", file=sys.stderr)
@@ -146,7 +157,7 @@ def start(options):
         with Progress(progress_rows(cluster, wanted)) as progress:
             cluster.start(*names, notify=progress)
         if whole:
-            report.check_once(first, cluster.settings.ports.of("nginx"), cluster.settings.choices.redis_port)
+            report.check_once(first, cluster.settings.ports.of("nginx"), cluster.settings.choices.redis_port, cluster.settings.front)
     except StartFailed as failed:
         explain(failed, options.data)
         return offer_patroni(cluster) if whole else 1
@@ -183,8 +194,9 @@ def offer_patroni(cluster):
         saved = {"--port": choices.port, "--port-base": choices.port_base, "--apis": choices.apis, "--workers": choices.workers,
                  "--hosts": choices.hosts or "none", "--queue-when": choices.queue_when or "always",
                  "--redis-port": choices.redis_port or "none"}
+        words = [str(word) for pair in saved.items() for word in pair] + operator_settings.as_words(choices.config, choices.options)
         commands = report.Commands(["./start.sh", "--cluster", "--sql", "patroni"], ["./stop.sh"], settings.data, default_data(),
-                                   unsaved=[], saved=[str(word) for pair in saved.items() for word in pair])
+                                   unsaved=[], saved=words)
         print(commands.for_patroni(FirstStart(settings.data).has_failed()), file=sys.stderr)
     return 1
 
@@ -195,6 +207,9 @@ def restart(options):
         return fail(f"no cluster was ever started in {options.data}")
     if options.only or len(cluster.tiers["api"].components) < 2 or len(cluster.tiers["worker"].components) < 2:
         return fail("--rolling-restart needs a whole cluster with at least two API processes and two workers")
+    choices = cluster.settings.choices
+    if operator_settings.chosen(choices.config, choices.options) != choices.values:
+        return fail(f"{choices.config} has changed, which would have no effect here; stop the cluster and start it.")
     if options.check_options:
         return 0
     rows = {"migrate": ["migrate"], **{tier: [part.name for part in cluster.tiers[tier].components] for tier in ("worker", "api")}}

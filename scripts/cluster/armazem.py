@@ -1,10 +1,11 @@
 """Armazém's own processes: the API replicas, the workers, and `armazem migrate`, which creates tables and queues."""
 import http.client
+import json
 import os
 import subprocess
 from pathlib import Path
 
-from cluster import rabbitmq, redis
+from cluster import operator_settings, rabbitmq, redis
 from cluster.component import Component, Tier, base_environment
 from cluster.ports import LOOPBACK
 from cluster.settings import ROOT, write_private
@@ -21,7 +22,8 @@ def binary():
 
 def write_config(path, **settings):
     """A configuration file for `armazem --config`. Mode 0600, because it contains passwords."""
-    write_private(path, "".join(f'{name.replace("_", "-")} = "{value}"\n' for name, value in settings.items()))
+    write_private(path, "".join(f'{name.replace("_", "-")} = {json.dumps(str(value), ensure_ascii=False)}\n'
+                                for name, value in settings.items()))
 
 
 def socket_of(settings, port):
@@ -52,19 +54,28 @@ class Process(Component):
         if self.verb == "serve":
             # For the console, which shows all processes.
             of_api = {"peers": ",".join(self.peers()), "balancer_stats": f"http://{LOOPBACK}:{ports.of('haproxy-stats')}/"}
-            if socket := socket_of(self.settings, self.port):
+            if socket := self.socket():
                 of_api["socket"] = socket
             if self.settings.choices.queue_when:
                 of_api["queue_when"] = self.settings.choices.queue_when
             if self.redis_port:
                 of_api["redis_port"] = self.redis_port
-        write_config(
-            self.home / "armazem.toml", **of_api,
+        own = dict(
+            **of_api,
             store=self.sql.url(through=ports.of("haproxy-sql")),
             cache=redis.url(self.settings),
             queue=rabbitmq.url(self.settings, through=ports.of("haproxy-amqp")),
             listen=LOOPBACK, port=self.port, threads=self.threads(), trusted_proxies=LOOPBACK,
         )
+        write_config(self.home / "armazem.toml", **(own | self.chosen()))
+
+    def socket(self):
+        return socket_of(self.settings, self.port)
+
+    def chosen(self):
+        """The operator's settings for this process."""
+        names = operator_settings.OF_APIS if self.verb == "serve" else operator_settings.OF_WORKERS
+        return operator_settings.share(self.settings.choices.values, names)
 
     def peers(self):
         choices = self.settings.choices
@@ -117,7 +128,8 @@ class Migrate:
 
     def run(self):
         config = self.settings.directory("migrate") / "armazem.toml"
-        write_config(config, store=self.sql.url(), queue=rabbitmq.url(self.settings, "armazem-admin"))
+        write_config(config, store=self.sql.url(), queue=rabbitmq.url(self.settings, "armazem-admin"),
+                     **operator_settings.share(self.settings.choices.values, operator_settings.OF_MIGRATE))
         with open(self.log, "ab") as log:
             try:
                 done = subprocess.run([binary(), "migrate", "--config", str(config)], timeout=MIGRATE_SECONDS,

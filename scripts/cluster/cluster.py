@@ -11,7 +11,7 @@ from cluster.component import ComponentFailed
 from cluster.haproxy import HAProxyTier
 from cluster.nginx import NginxTier
 from cluster.patroni import PatroniTier
-from cluster.ports import require_free
+from cluster.ports import PortTaken
 from cluster.postgres import PostgresTier
 from cluster.rabbitmq import RabbitMQTier
 from cluster.redis import RedisTier
@@ -119,7 +119,7 @@ class Cluster:
         """Checks all ports before anything starts, to avoid half a cluster next to another server."""
         for part in stopped:
             part.clear()
-        require_free({port: what for part in stopped for port, what in part.listens().items()})
+        require_ports(stopped)
 
     def _run_migrate(self, notify):
         notify("migrate", "starting")
@@ -256,6 +256,18 @@ class Cluster:
 
 # Other names of tiers.
 TIER_NAMES = {"postgres": "sql", "cockroach": "sql"}
+
+
+def require_ports(parts):
+    """The error names all ports that are taken."""
+    taken = []
+    for part in parts:
+        try:
+            part.require_ports()
+        except PortTaken as error:
+            taken.append(str(error))
+    if taken:
+        raise PortTaken("\n  ".join(taken))
 
 
 def stop_order(parts):

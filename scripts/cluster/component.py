@@ -28,6 +28,7 @@ class Component:
     stop_signal = signal.SIGTERM
     # How often it is started again if it ends while a start waits for it.
     relaunches = 0
+    poll_seconds = 0.1
 
     def __init__(self, settings, name):
         self.settings = settings
@@ -41,6 +42,9 @@ class Component:
     def listens(self):
         """{port: purpose}, checked before the start."""
         raise NotImplementedError
+
+    def require_ports(self):
+        ports.require_free(self.listens())
 
     def prepare(self):
         """Writes the configuration before each start. Must keep the data."""
@@ -74,7 +78,7 @@ class Component:
         if self.running():
             return
         self.clear()
-        ports.require_free(self.listens())
+        self.require_ports()
         self.home.mkdir(mode=0o700, exist_ok=True)
         self.give(self.home)
         self.prepare()
@@ -123,7 +127,7 @@ class Component:
             self.launch()
             return "it ended and was launched again"
         try:
-            until_well(complaint, seconds or self.start_seconds)
+            until_well(complaint, seconds or self.start_seconds, self.poll_seconds)
         except TimedOut as late:
             raise ComponentFailed(self, str(late)) from None
 

@@ -5,11 +5,17 @@ import os
 
 from cluster import rabbitmq, templates
 from cluster.component import Component, Tier, program
-from cluster.ports import LOOPBACK
+from cluster.front import bracketed
+from cluster.ports import LOOPBACK, require_free
 from cluster.settings import write_private
 
 # Sections of the configuration that list servers.
 BACKENDS = ("rabbitmq", "sql")
+
+
+def privileges():
+    """Only root can drop its privileges."""
+    return "  user haproxy\n  group haproxy" if os.geteuid() == 0 else "  # started without privileges"
 
 
 class HAProxy(Component):
@@ -25,12 +31,15 @@ class HAProxy(Component):
         always = {self.amqp_port: "haproxy (AMQP)", self.sql_port: "haproxy (SQL)", self.stats_port: "haproxy (statistics)"}
         return always | ({self.redis_port: "--redis-port"} if self.redis_port else {})
 
+    def require_ports(self):
+        require_free({port: what for port, what in self.listens().items() if port != self.redis_port})
+        if self.redis_port:
+            require_free({self.redis_port: "--redis-port"}, self.settings.front.listen)
+
     def prepare(self):
         ports = [self.settings.ports.of("rabbitmq", number) for number in range(1, rabbitmq.NODES + 1)]
-        # Only root can drop its privileges.
-        privileges = "  user haproxy\n  group haproxy" if os.geteuid() == 0 else "  # started without privileges"
         base = templates.text(
-            "haproxy/haproxy.cfg.in", LISTEN=LOOPBACK, PRIVILEGES=privileges,
+            "haproxy/haproxy.cfg.in", LISTEN=LOOPBACK, PRIVILEGES=privileges(),
             AMQP_PORT=self.amqp_port, SQL_PORT=self.sql_port, STATS_PORT=self.stats_port,
             AMQP_SERVERS="\n".join(f"  server rabbitmq-{number} {LOOPBACK}:{port} check"
                                    for number, port in enumerate(ports, 1)),
@@ -39,10 +48,18 @@ class HAProxy(Component):
         write_private(self.home / "haproxy.cfg", base + (self._redis_protocol() if self.redis_port else ""))
 
     def _redis_protocol(self):
+        front, pem = self.settings.front, self.home / "front.pem"
+        if front.tls:
+            write_private(pem, front.pem())
+        return templates.text("haproxy/redis-protocol.cfg.in", LISTEN=bracketed(front.listen), PORT=self.redis_port,
+                              TLS=front.haproxy_tls(pem), SERVERS="\n".join(self.api_servers()))
+
+    def api_servers(self):
+        return [self.api_server(number) for number in range(1, self.settings.choices.apis + 1)]
+
+    def api_server(self, number):
         of = self.settings.ports.of
-        servers = "\n".join(f"  server api-{number} {LOOPBACK}:{of('api-resp', number)} check port {of('api', number)}"
-                            for number in range(1, self.settings.choices.apis + 1))
-        return templates.text("haproxy/redis-protocol.cfg.in", LISTEN=LOOPBACK, PORT=self.redis_port, SERVERS=servers)
+        return f"  server api-{number} {LOOPBACK}:{of('api-resp', number)} check port {of('api', number)}"
 
     def command(self):
         return [program("haproxy", package="haproxy"), "-db", "-f", str(self.home / "haproxy.cfg")]

@@ -8,11 +8,11 @@ import socket
 
 from cluster import armazem, processes, templates
 from cluster.component import Component, ComponentFailed, Tier, program
-from cluster.ports import LOOPBACK
+from cluster.front import bracketed
+from cluster.ports import LOOPBACK, require_free
+from cluster.settings import write_private
 from cluster.waiting import TimedOut, until
 
-# Six times the API's largest value (1 MiB by default), plus room for a batch.
-BODY_MAX = "16m"
 # Shorter than the API's --idle-timeout (75 s): a connection must not be closed under a write that has just been sent.
 API_KEEPALIVE = "    keepalive_timeout 60s;"
 
@@ -46,11 +46,15 @@ class Nginx(Component):
         apis = range(1, settings.choices.apis + 1)
         self.upstreams = upstreams or [settings.ports.of("api", number) for number in apis]
         self.down = set()  # ports of upstreams that get no requests
+        self.backups = set()  # ports of those that get requests only when the others fail
         self.shutdown_seconds = SHUTDOWN_SECONDS
         self.uses_sockets = True
 
     def listens(self):
         return {self.port: self.name}
+
+    def require_ports(self):
+        require_free(self.listens(), self.settings.front.listen)
 
     def prepare(self):
         # If root starts NGINX, its workers run as another user, who needs access to the temporary files.
@@ -58,15 +62,19 @@ class Nginx(Component):
             self.home.chmod(0o711)
         # NGINX only checks an API by a request, so each check of a dead API costs a write its answer (502). A longer
         # time would leave a restarted API idle.
-        servers = [f"    server {self._address(port)} max_fails=1 fail_timeout=20s{' down' * (port in self.down)};"
-                   for port in self.upstreams]
+        servers = [f"    server {self._address(port)} max_fails=1 fail_timeout=20s"
+                   f"{' backup' * (port in self.backups)}{' down' * (port in self.down)};" for port in self.upstreams]
+        front, pem = self.settings.front, self.home / "front.pem"
+        if front.tls:
+            write_private(pem, front.pem())
         templates.render(
-            "nginx/nginx.conf.in", self.home / "nginx.conf", LISTEN=LOOPBACK, PORT=self.port, DIRECTORY=self.home,
+            "nginx/nginx.conf.in", self.home / "nginx.conf", LISTEN=bracketed(front.listen), PORT=self.port, DIRECTORY=self.home,
             HOSTS=self.settings.choices.hosts.replace(",", " "), WORKERS="auto",
-            PRIVILEGES="user www-data www-data;" if os.geteuid() == 0 else "", BODY_MAX=BODY_MAX,
+            PRIVILEGES="user www-data www-data;" if os.geteuid() == 0 else "", **front.nginx_values(pem),
             SHUTDOWN_SECONDS=self.shutdown_seconds, FILES_MAX=min(65536, resource.getrlimit(resource.RLIMIT_NOFILE)[1]),
             ACCESS_LOG=self.settings.data / "logs" / "nginx-access.log", API_SERVERS="\n".join(servers), API_KEEPALIVE=API_KEEPALIVE,
-            METRICS_ALLOWED="      allow 127.0.0.1;",
+            # With keys, the API asks for the permission.
+            METRICS_ALLOWED="      allow all;" if front.has_keys else "      allow 127.0.0.1;\n      allow ::1;",
         )
         templates.render("nginx/problems.conf.in", self.home / "problems.conf")
 
@@ -126,7 +134,7 @@ class Nginx(Component):
 
     def problem(self):
         """Checks an API through NGINX: /health/ready answers 200 if that API can serve."""
-        connection = http.client.HTTPConnection(LOOPBACK, self.port, timeout=5)
+        connection = self.settings.front.access().http(self.port, 5)
         try:
             connection.request("GET", "/health/ready")
             status = connection.getresponse().status

@@ -78,7 +78,7 @@ class Ports:
 
 
 def is_free(port, address=LOOPBACK):
-    with socket.socket() as probe:
+    with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET) as probe:
         # Servers do the same: they can use a port in TIME_WAIT.
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:

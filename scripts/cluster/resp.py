@@ -7,9 +7,9 @@ class Refused(Exception):
 
 
 class Connection:
-    def __init__(self, host, port, user, password, seconds):
+    def __init__(self, host, port, user, password, seconds, wrap=lambda plain: plain):
         """Without a user it does not log in."""
-        self.socket = socket.create_connection((host, port), timeout=seconds)
+        self.socket = wrap(socket.create_connection((host, port), timeout=seconds))
         self.stream = self.socket.makefile("rb")
         try:
             if user:

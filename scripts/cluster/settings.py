@@ -13,14 +13,16 @@ import os
 import secrets
 import shlex
 import threading
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
-from cluster import ports
+from cluster import operator_settings, ports
+from cluster.front import Front
 from first_start.state import FirstStart
 
 ROOT = Path(__file__).resolve().parents[2]
 SYSTEM_DATA = Path("/var/lib/armazem-cluster")
+BUNDLE = "bundle.json"  # in place of cluster.json on one of several machines
 PASSWORD_BYTES = 24
 _secret_lock = threading.Lock()
 
@@ -52,6 +54,9 @@ class Choices:
     hosts: str = ""  # host names of NGINX besides localhost and addresses, separated by commas
     queue_when: str = ""  # of the API processes; empty: their default, 'always'
     redis_port: int = 0  # where HAProxy offers the Redis protocol of the API processes; 0: nowhere
+    config: str = ""  # the operator's file of settings
+    options: dict = field(default_factory=dict)  # the operator's settings from the command line
+    values: dict = field(default_factory=dict)  # those in force, of both
 
 
 class DataDirectory:
@@ -81,6 +86,10 @@ class Settings(DataDirectory):
         self.choices = choices
         self.ports = ports.Ports(choices.port_base, choices.port)
 
+    @property
+    def front(self):
+        return Front(self.choices.values)
+
     @staticmethod
     def file_of(data):
         return Path(data).absolute() / "cluster.json"
@@ -100,8 +109,10 @@ class Settings(DataDirectory):
 
     @classmethod
     def make(cls, data, *, free_ports=False, port_base=None, port=None, apis=None, workers=None, sql=None, hosts=None,
-             queue_when=None, redis_port=None):
+             queue_when=None, redis_port=None, options=None):
         """Given options have priority, then saved ones, then the defaults."""
+        if (Path(data) / BUNDLE).exists():
+            raise ValueError(f"{data} is one machine of a larger cluster; use armazem-cluster, or another --data.")
         before = cls.load(data)
         known = before.choices if before else None
         if known is None:
@@ -118,6 +129,7 @@ class Settings(DataDirectory):
         if redis_port == ports.FROM_BASE:
             made.choices.redis_port = made.ports.of("haproxy-resp")
         made.ports.require_apart(made.choices.redis_port)
+        take_settings(made.choices, options or {})
         return made
 
     def save(self):
@@ -139,16 +151,26 @@ class Settings(DataDirectory):
             self.directory(name)
 
 
+def take_settings(choices, given):
+    """Adds the operator's new options to the saved ones, reads the operator's file, and checks the result."""
+    choices.config, choices.options = operator_settings.update(choices.config, choices.options, given)
+    choices.values = operator_settings.chosen(choices.config, choices.options)
+    Front(choices.values).check(choices.redis_port)
+
+
 def text_of(choices):
     """Omits empty values. After a downgrade, the previous version would refuse names that it does not know."""
     return json.dumps({name: value for name, value in asdict(choices).items() if value}, indent=2) + "\n"
 
 
-def write_private(path, text):
+def write_private(path, text, owner=None):
     """Writes the file completely or not at all. Other users can never read it, not even before a chmod. The
-    directory may belong to another user, who must not redirect the write to another file."""
+    directory may belong to another user, who must not redirect the write to another file. `owner` is
+    (user, group), for a file that a running process reads at once."""
     temporary = path.with_name(path.name + ".new")
     temporary.unlink(missing_ok=True)
-    with open(temporary, "w", opener=lambda name, flags: os.open(name, flags | os.O_EXCL | os.O_NOFOLLOW, 0o600)) as file:
-        file.write(text)
+    with open(temporary, "wb", opener=lambda name, flags: os.open(name, flags | os.O_EXCL | os.O_NOFOLLOW, 0o600)) as file:
+        file.write(text if isinstance(text, bytes) else text.encode("utf-8", "surrogateescape"))
+        if owner:
+            os.fchown(file.fileno(), *owner)
     temporary.replace(path)

@@ -32,20 +32,17 @@ def print_status(parts):
     return not unwell
 
 
-def redis_example(port):
-    return f"redis-cli -p {port} set hello world"
-
-
 def print_redis_port(cluster):
     port = cluster.settings.choices.redis_port
     if port and cluster.is_running("haproxy") and any(api.running() for api in cluster.tiers["api"].components):
-        print(f"    Redis port   redis://127.0.0.1:{port}   try: {redis_example(port)}")
+        front = cluster.settings.front
+        print(f"    Redis port   {front.url(port, 'redis')}   try: {front.redis_example(port)}")
 
 
 def print_welcome(cluster):
     settings = cluster.settings
     ports, secrets = settings.ports, settings.data / "secrets"
-    url = f"http://127.0.0.1:{ports.of('nginx')}"
+    url = settings.front.url(ports.of("nginx"))
     print("\n  Armazém, as a cluster")
     if cluster.is_running("nginx"):
         print(f"    API          {url}/store\n    Swagger UI   {url}/swagger-ui/index.html\n    Console      {url}/")

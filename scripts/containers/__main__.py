@@ -13,9 +13,9 @@ import time
 from pathlib import Path
 
 from arguments import Parser, host_names, or_none, path
+from cluster import operator_settings
 from cluster.progress import Progress
 from cluster.settings import ROOT, write_private
-from cluster.status import redis_example
 from containers import compose, diagnosis, needs, render
 from containers.layout import ETCD, ONE_SHOTS, RABBITMQ, REDIS, STORES, Deployment, default_data, free_net
 from first_start import report
@@ -65,15 +65,16 @@ def parse(arguments):
                             "or a single PostgreSQL server. Chosen at the first start")
     start.add_argument("--api", dest="apis", type=count, metavar="N", help="API containers (default 3)")
     start.add_argument("--workers", type=count, metavar="N", help="worker containers (default 3)")
-    start.add_argument("--port", type=port, metavar="N", help="port of the API on 127.0.0.1 (default 8000)")
+    start.add_argument("--port", type=port, metavar="N", help="port of the API (default 8000)")
     start.add_argument("--redis-port", type=or_none(port), metavar="N",
-                       help="also speak the Redis protocol, on this port of 127.0.0.1; 'none' (the default) turns it off again")
+                       help="also speak the Redis protocol, on this port; 'none' (the default) turns it off again")
     start.add_argument("--hosts", type=host_names, metavar="NAMES",
                        help="host names that clients use besides localhost and IP addresses, separated by commas")
     start.add_argument("--rabbitmq-console", type=port, metavar="N", help="port of RabbitMQ's console (default 15672)")
     start.add_argument("--cockroach-console", type=port, metavar="N", help="port of CockroachDB's console (default 8080)")
     start.add_argument("--images", metavar="FILE", help="other images than those of deploy/images.env")
     start.add_argument("--image", metavar="NAME", help="an existing image of Armazém (default: build one)")
+    operator_settings.add_options(start)
     stop = actions.add_parser("stop", prog="./stop.sh --docker", description="Stops the containers; their data stays.")
     stop.add_argument("--data", **data)
     stop.add_argument("--wipe", action="store_true", help="also remove the data, the secrets and the images that were built")
@@ -81,7 +82,7 @@ def parse(arguments):
 
 
 def published(choices):
-    """{option: port} of the ports published on 127.0.0.1."""
+    """{option: port} of the published ports."""
     ports = {"--port": choices.port, "--rabbitmq-console": choices.rabbitmq_console}
     if choices.store == "cockroach":
         ports["--cockroach-console"] = choices.cockroach_console
@@ -98,20 +99,25 @@ def check_ports(deployment, containers):
             raise compose.Unusable(f"{options[number]} and {option} are both {number}; give one of them another port.")
         if number in ours:
             continue
-        with socket.socket() as probe:
+        address = deployment.front.listen if option in ("--port", "--redis-port") else "127.0.0.1"
+        with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET) as probe:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             try:
-                probe.bind(("127.0.0.1", number))
+                probe.bind((address, number))
             except OSError as error:
                 raise compose.Unusable(f"port {number} cannot be used ({error.strerror}); choose another one with {option} N.") from None
 
 
-def check_redis_port(before, deployment, containers):
-    """With another list of files, Compose 1.29 replaces all containers, the nodes of the store at the same moment."""
-    switched = before and bool(before.choices.redis_port) != bool(deployment.choices.redis_port)
-    if switched and any(one["state"] in ("running", "restarting", "paused") for one in containers):
-        raise compose.Unusable("to turn the Redis port on or off, stop the system first; the data stays: "
-                               f"./stop.sh --docker --data {shlex.quote(str(deployment.data))}")
+def check_changes(before, deployment, containers):
+    """With another list of files, Compose 1.29 replaces all containers, the nodes of the store at the same moment. And
+    running containers do not read their settings again."""
+    if not before or not any(one["state"] in ("running", "restarting", "paused") for one in containers):
+        return
+    stop = f"stop the system first; the data stays: ./stop.sh --docker --data {shlex.quote(str(deployment.data))}"
+    if bool(before.choices.redis_port) != bool(deployment.choices.redis_port):
+        raise compose.Unusable(f"to turn the Redis port on or off, {stop}")
+    if (before.choices.values, before.choices.hosts) != (deployment.choices.values, deployment.choices.hosts):
+        raise compose.Unusable(f"to change settings, {stop}")
 
 
 def get_images(deployment):
@@ -263,7 +269,7 @@ def start_all(deployment, composer):
 
 def check(deployment, composer):
     try:
-        report.check_once(FirstStart(deployment.data), deployment.choices.port, deployment.choices.redis_port)
+        report.check_once(FirstStart(deployment.data), deployment.choices.port, deployment.choices.redis_port, deployment.front)
     except CheckFailed as failed:
         servers = [service for service in STORES[deployment.choices.store] if service not in ONE_SHOTS and service not in ETCD]
         services = {"store": servers, "queue": RABBITMQ, "cache": REDIS}
@@ -283,7 +289,8 @@ def explain(failed, deployment, options):
                  "--images": choices.images}
         commands = report.Commands(["./start.sh", "--docker", "--store", "patroni"], ["./stop.sh", "--docker"], deployment.data,
                                    default_data(), unsaved=["--image", options.image] if options.image else [],
-                                   saved=[str(word) for pair in saved.items() for word in pair])
+                                   saved=[str(word) for pair in saved.items() for word in pair]
+                                   + operator_settings.as_words(choices.config, choices.options))
         lines.append(commands.for_patroni(deployment.may_change_store()))
     print(*lines, sep="\n", file=sys.stderr)
     return 1
@@ -291,19 +298,20 @@ def explain(failed, deployment, options):
 
 def welcome(deployment):
     choices, secrets = deployment.choices, deployment.data / "secrets"
-    base = f"http://127.0.0.1:{choices.port}"
+    front = deployment.front
+    base, curl = front.url(choices.port), "curl" + ' -H "Authorization: Bearer $ARMAZEM_API_KEY"' * front.has_keys
     lines = [("API", f"{base}/store", ""), ("Swagger UI", f"{base}/swagger-ui/index.html", ""), ("Console", f"{base}/", ""),
              ("RabbitMQ", f"http://127.0.0.1:{choices.rabbitmq_console}", f"user operator, password: cat {secrets}/rabbitmq-operator")]
     if choices.store == "cockroach":
         lines.append(("CockroachDB", f"https://127.0.0.1:{choices.cockroach_console}", f"user armazem, password: cat {secrets}/cockroach-armazem"))
     if choices.redis_port:
-        lines.append(("Redis port", f"redis://127.0.0.1:{choices.redis_port}", f"try: {redis_example(choices.redis_port)}"))
+        lines.append(("Redis port", front.url(choices.redis_port, "redis"), f"try: {front.redis_example(choices.redis_port)}"))
     print(f"\n  Armazém in containers, {choices.apis} APIs and {choices.workers} workers")
     for name, url, note in lines:
         print(f"    {name:<12} {url}" + (f"\n{'':<17}{note}" if note else ""))
     option = "" if deployment.data == default_data() else f" --data {deployment.data}"
-    print(f"\n  Try it:\n    curl -X PUT {base}/store -H 'Content-Type: application/json' -d '{{\"key\":\"hello\",\"value\":\"world\"}}'\n"
-          f"    curl {base}/store/hello\n\n  ./stop.sh --docker{option} ends it; the data stays in {deployment.data}.")
+    print(f"\n  Try it:\n    {curl} -X PUT {base}/store -H 'Content-Type: application/json' -d '{{\"key\":\"hello\",\"value\":\"world\"}}'\n"
+          f"    {curl} {base}/store/hello\n\n  ./stop.sh --docker{option} ends it; the data stays in {deployment.data}.")
 
 
 def take_down(deployment):
@@ -313,9 +321,11 @@ def take_down(deployment):
 def start(options):
     cpus, memory_bytes = compose.engine()
     before = Deployment.load(options.data)
-    deployment = Deployment.make(options.data, store=options.store, apis=options.apis, workers=options.workers, port=options.port, hosts=options.hosts,
+    operator_settings.refuse_variables("use an option of ./start.sh --docker, or its --config FILE", before and before.variables())
+    deployment = Deployment.make(options.data, operator_settings.given_options(options), store=options.store, apis=options.apis, workers=options.workers, port=options.port, hosts=options.hosts,
                                  rabbitmq_console=options.rabbitmq_console, cockroach_console=options.cockroach_console, redis_port=options.redis_port,
                                  images=options.images and str(Path(options.images).absolute()))
+    deployment.front.require_address()
     if shortage := needs.shortage(cpus, memory_bytes, deployment.choices.store):
         if deployment.is_new():
             raise compose.Unusable(shortage)
@@ -325,7 +335,7 @@ def start(options):
     composer = compose.Compose(deployment.variables())
     containers = composer.containers()
     check_ports(deployment, containers)
-    check_redis_port(before, deployment, containers)
+    check_changes(before, deployment, containers)
     check_brokers(deployment, containers)
     if before and not before.is_new() and before.choices.store != deployment.choices.store:
         print(report.store_changed(before.choices.store, deployment.data), flush=True)

@@ -12,11 +12,13 @@ import json
 import os
 import shutil
 import subprocess
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
+from cluster import operator_settings
 from cluster.broker_disks import BrokerDisks, Disk
-from cluster.settings import ROOT, DataDirectory, text_of, write_private
+from cluster.front import Front, bracketed
+from cluster.settings import ROOT, DataDirectory, take_settings, text_of, write_private
 from first_start.state import FirstStart
 
 REDIS = [f"redis-{number}" for number in range(1, 7)]
@@ -49,12 +51,19 @@ class Choices:
     hosts: str = ""  # host names of NGINX besides localhost and addresses, separated by commas
     redis_port: int = 0  # of the Redis protocol; 0: none
     images: str = str(ROOT / "deploy/images.env")
+    config: str = ""  # the operator's file of settings
+    options: dict = field(default_factory=dict)  # the operator's settings from the command line
+    values: dict = field(default_factory=dict)  # those in force, of both
 
 
 class Deployment(DataDirectory):
     def __init__(self, data, choices):
         super().__init__(data)
         self.choices = choices
+
+    @property
+    def front(self):
+        return Front(self.choices.values)
 
     @staticmethod
     def file_of(data):
@@ -69,13 +78,19 @@ class Deployment(DataDirectory):
             return None
 
     @classmethod
-    def make(cls, data, **given):
+    def make(cls, data, options=None, **given):
         """Given options have priority, then saved ones, then the defaults."""
         before = cls.load(data)
         given = {name: value for name, value in given.items() if value is not None}
         if before and given.get("store", before.choices.store) != before.choices.store and not before.may_change_store():
             raise ValueError(f"{data} holds a {before.choices.store} store; use another --data for {given['store']}")
-        return cls(data, Choices(**{**asdict(before.choices if before else Choices()), **given}))
+        choices = Choices(**{**asdict(before.choices if before else Choices()), **given})
+        take_settings(choices, options or {})
+        return cls(data, choices)
+
+    def api_mebibytes(self):
+        """An API holds a large value several times: as JSON, decoded, and on its way to the store."""
+        return 256 + 12 * max(0, (operator_settings.value_bytes(self.choices.values) >> 20) - 1)
 
     def is_new(self):
         """No container was ever started here. The choices may be saved, if the image could not be built."""
@@ -124,7 +139,7 @@ class Deployment(DataDirectory):
             "ARMAZEM_NET": choices.net, "ARMAZEM_PORT": str(choices.port), "RABBITMQ_CONSOLE_PORT": str(choices.rabbitmq_console),
             "COCKROACH_CONSOLE_PORT": str(choices.cockroach_console), "RABBITMQ_ERL_ARGS": "+S 1:1",
             "COMPOSE_PROFILES": choices.store, "COMPOSE_PROJECT_NAME": self.project, "COMPOSE_FILE": os.pathsep.join(map(str, files)),
-            **optional,
+            "FRONT_ADDRESS": bracketed(self.front.listen), "API_MEMORY": f"{self.api_mebibytes()}M", **optional,
         }
 
 

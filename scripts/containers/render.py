@@ -1,11 +1,12 @@
 """Configuration and secrets of every service, as files that Compose mounts."""
 import contextlib
 import os
+from pathlib import Path
 
-from cluster import patroni, templates
+from cluster import operator_settings, patroni, templates
 from cluster.armazem import write_config
 from cluster.cockroach import roles
-from cluster.nginx import BODY_MAX, SHUTDOWN_SECONDS
+from cluster.nginx import SHUTDOWN_SECONDS
 from cluster.rabbitmq import VHOST, password_hash
 from cluster.redis import sha256
 from cluster.settings import write_private
@@ -25,6 +26,15 @@ NOBODY_TO_BECOME = "# one unprivileged user from the beginning"
 DRAIN, API_KEEPALIVE = "6s", "    keepalive_timeout 2s;\n    keepalive_time 10s;"
 # Requests from this machine arrive from Docker's gateway.
 PRIVATE_NETWORKS = "\n".join(f"      allow {net};" for net in ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"))
+PEM, KEYS = "front.pem", "keys.jsonl"  # in a service's folder /etc/armazem
+# With TLS, NGINX's health check still needs plain HTTP. No other container reaches this address.
+PLAIN_HEALTH = """  server {
+    listen 127.0.0.1:8000;
+    location / {
+      proxy_pass http://api/health/ready;
+    }
+  }
+"""
 
 
 def render(deployment):
@@ -81,21 +91,39 @@ def _armazem(deployment):
                   listen=EVERYWHERE, port=8000, threads=THREADS)
     # Only NGINX can reach the APIs, in the network between them. Bodies and answers together fit into the container's
     # memory. HAProxy is trusted in both of its networks: an API would take an untrusted PROXY line for a command.
-    write_config(_config(deployment, "api") / "armazem.toml", **common, drain=DRAIN, without_keys="true", peers=PEERS, answer_bytes="96MiB",
-                 trusted_proxies=f"{deployment.choices.net}.0/25,{_balancer(deployment)}")
-    write_config(_config(deployment, "worker") / "armazem.toml", **common)
+    own = dict(common, drain=DRAIN, peers=PEERS, answer_bytes="96MiB", trusted_proxies=f"{deployment.choices.net}.0/25,{_balancer(deployment)}")
+    values, share = deployment.choices.values, operator_settings.share
+    write_config(_config(deployment, "api") / "armazem.toml", **(own | share(values, operator_settings.OF_APIS) | _keys(deployment)))
+    write_config(_config(deployment, "worker") / "armazem.toml", **(common | share(values, operator_settings.OF_WORKERS)))
     brokers = ",".join(f"{address}:{AMQP_PORT}" for address in _rabbitmq_addresses(deployment))
     write_config(_config(deployment, "migrate") / "armazem.toml", store=_store_url(deployment),
-                 queue=_amqp(deployment, "armazem-admin", brokers))
+                 queue=_amqp(deployment, "armazem-admin", brokers), **share(values, operator_settings.OF_MIGRATE))
+
+
+def _keys(deployment):
+    """The containers' user cannot read the operator's file, so the APIs get a copy. Running ones load it at once."""
+    if not deployment.front.has_keys:
+        return {"without_keys": "true"}
+    write_private(_config(deployment, "api") / KEYS, Path(deployment.choices.values["keys"]).read_bytes(), deployment.user())
+    return {"keys": f"/etc/armazem/{KEYS}"}
+
+
+def _pem(deployment, service):
+    """The path of certificate and key in the container."""
+    if deployment.front.tls:
+        write_private(_config(deployment, service) / PEM, deployment.front.pem())
+    return f"/etc/armazem/{PEM}"
 
 
 def _nginx(deployment):
     deployment.directory("nginx")
-    home = _config(deployment, "nginx")
+    home, front = _config(deployment, "nginx"), deployment.front
+    of_front = front.nginx_values(_pem(deployment, "nginx"))
+    of_front["TLS"] += PLAIN_HEALTH * front.tls
     templates.render("nginx/nginx.conf.in", home / "nginx.conf", LISTEN=EVERYWHERE, PORT=8000, DIRECTORY="/var/cache/nginx",
                      HOSTS=deployment.choices.hosts.replace(",", " "), WORKERS=THREADS,
-                     PRIVILEGES=NOBODY_TO_BECOME, BODY_MAX=BODY_MAX, SHUTDOWN_SECONDS=SHUTDOWN_SECONDS, FILES_MAX=16384,
-                     ACCESS_LOG="/dev/stdout", METRICS_ALLOWED=PRIVATE_NETWORKS,
+                     PRIVILEGES=NOBODY_TO_BECOME, **of_front, SHUTDOWN_SECONDS=SHUTDOWN_SECONDS, FILES_MAX=16384,
+                     ACCESS_LOG="/dev/stdout", METRICS_ALLOWED="      allow all;" if front.has_keys else PRIVATE_NETWORKS,
                      API_SERVERS=f"    server {deployment.address(5)}:8000 max_fails=0;", API_KEEPALIVE=API_KEEPALIVE)
     templates.render("nginx/problems.conf.in", home / "problems.conf")
 
@@ -125,7 +153,8 @@ def _haproxy(deployment):
     if deployment.choices.redis_port:
         # Docker publishes this port, from a network whose addresses are not fixed.
         apis = f"  server-template api- 1-24 api:{REDIS_PROTOCOL_PORT} check port 8000 resolvers docker init-addr none"
-        more += templates.text("haproxy/redis-protocol.cfg.in", LISTEN=EVERYWHERE, PORT=REDIS_PROTOCOL_PORT, SERVERS=apis)
+        more += templates.text("haproxy/redis-protocol.cfg.in", LISTEN=EVERYWHERE, PORT=REDIS_PROTOCOL_PORT, SERVERS=apis,
+                               TLS=deployment.front.haproxy_tls(_pem(deployment, "haproxy")))
     write_private(_config(deployment, "haproxy") / "haproxy.cfg", base + more)
 
 

@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster import resp
+from cluster.front import Access
 
 PREFIX = "armazem-check/"
 STEP_SECONDS = 60.0
@@ -24,6 +25,7 @@ POLL_SECONDS = 0.2
 # If the system fails before the key is deleted, the key expires.
 TTL_SECONDS = 600
 SHOWN_BYTES_MAX = 400
+PLAIN = Access()
 
 
 class CheckFailed(Exception):
@@ -49,7 +51,8 @@ class Answer:
 
 
 class Check:
-    def __init__(self, port: int, redis_port: int = 0) -> None:
+    def __init__(self, port: int, redis_port: int = 0, access: Access = PLAIN) -> None:
+        self.access = access
         self.port = port
         self.redis_port = redis_port
         self.seconds = STEP_SECONDS
@@ -96,7 +99,7 @@ class Check:
         return self.end - time.monotonic()
 
     def connect(self) -> contextlib.closing[http.client.HTTPConnection]:
-        return contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=self.seconds))
+        return contextlib.closing(self.access.http(self.port, self.seconds))
 
     def pause(self) -> bool:
         """Waits before the next request. False if the step has no time for one."""
@@ -114,7 +117,7 @@ class Check:
 
     def send_once(self, method: str, path: str, body: str | None, headers: dict[str, str]) -> Answer:
         with self.connect() as connection:
-            connection.request(method, path, body, headers)
+            connection.request(method, path, body, self.access.headers() | headers)
             response = connection.getresponse()
             return Answer(response.status, response.getheader("Armazem-Version", ""), response.read())
 
@@ -158,7 +161,7 @@ class Check:
     def open_watch(self, connections: contextlib.ExitStack) -> http.client.HTTPResponse:
         while True:
             connection = connections.enter_context(self.connect())
-            connection.request("GET", f"/watch?key={self.key}")
+            connection.request("GET", f"/watch?key={self.key}", headers=self.access.headers())
             response = connections.enter_context(connection.getresponse())
             if response.status == 200:
                 return response
@@ -185,10 +188,12 @@ class Check:
 
     def command(self, *words: str) -> object:
         """Repeats only what had no effect: TRYAGAIN, or a connection that failed before the command was sent."""
+        access = self.access
+        login = ("default", access.api_key) if access.api_key else (None, None)
         while True:
             sent = False
             try:
-                with resp.Connection("127.0.0.1", self.redis_port, None, None, self.seconds) as connection:
+                with resp.Connection(access.host, self.redis_port, *login, self.seconds, access.wrap) as connection:
                     connection.call("PING")
                     sent = True
                     return connection.call(*words)
@@ -214,9 +219,9 @@ class Check:
         return [tier for tier in ("store", "queue", "cache") if tier in failed]
 
 
-def check(port: int, on_stored: Callable[[], None] = lambda: None, redis_port: int = 0) -> None:
-    """Checks the system at this port of 127.0.0.1. Calls `on_stored` after the first write. Raises CheckFailed."""
-    running = Check(port, redis_port)
+def check(port: int, on_stored: Callable[[], None] = lambda: None, redis_port: int = 0, access: Access = PLAIN) -> None:
+    """Checks the system at this port. Calls `on_stored` after the first write. Raises CheckFailed."""
+    running = Check(port, redis_port, access)
     try:
         running.run(on_stored)
     except CheckFailed as failure:

@@ -2,21 +2,29 @@
 
 from __future__ import annotations
 
+import os
 import shlex
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from first_start.check import check
+from cluster.front import Front
+from first_start.check import PREFIX, check
 from first_start.state import FirstStart
 
 
-def check_once(first: FirstStart, port: int, redis_port: int = 0) -> None:
+def check_once(first: FirstStart, port: int, redis_port: int = 0, front: Front | None = None, api_key: str = "") -> None:
     """Checks a system that has not passed yet. Raises CheckFailed."""
     if not first.needs_check():
         return
+    front = front or Front({})
+    api_key = api_key or os.environ.get("ARMAZEM_API_KEY", "").strip()
+    if front.has_keys and not api_key:
+        first.stores_writes()  # Clients may use it from now on.
+        print(f"  not checked: that needs a key in ARMAZEM_API_KEY that may read, write and delete {PREFIX}", flush=True)
+        return
     print("  checking through NGINX …", flush=True)
-    check(port, first.stores_writes, redis_port)
+    check(port, first.stores_writes, redis_port, front.access(api_key))
     first.passed()
     print(
         "  check passed: write, read, conditional write, list, watch" + (", Redis port" if redis_port else ""),

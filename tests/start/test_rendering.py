@@ -41,7 +41,7 @@ def test_compose_and_haproxy_agree_on_the_redis_port(tmp_path):
     render.render(deployment)
     config, variables = tmp_path / "config/haproxy/haproxy.cfg", deployment.variables()
     with open(variables["COMPOSE_FILE"].split(":")[1]) as file:
-        compose = string.Template(file.read()).substitute(variables)
+        compose = string.Template(file.read().replace(":-127.0.0.1}", "}")).substitute(variables)
     [inside] = re.findall(r'"127.0.0.1:7000:(\d+)"', compose)
     [of_apis] = re.findall(r'--redis-port, "(\d+)"', compose)
     assert f"bind 0.0.0.0:{inside}\n" in config.read_text() and f" api:{of_apis} check port 8000 " in config.read_text()

@@ -1,0 +1,129 @@
+"""How clients reach a cluster: its address, TLS and API keys. NGINX and HAProxy end TLS; the APIs check the keys."""
+
+from __future__ import annotations
+
+import http.client
+import ipaddress
+import socket
+import ssl
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from cluster import operator_settings
+from cluster.ports import LOOPBACK
+
+# The same as the program's own: forward secrecy and authenticated encryption.
+CIPHERS = "ECDHE+AESGCM:ECDHE+CHACHA20"
+
+
+def bracketed(address: str) -> str:
+    return f"[{address}]" if ":" in address else address
+
+
+@dataclass(frozen=True)
+class Access:
+    """For the start's own requests. They do not check the certificate, which has the names that clients use."""
+
+    host: str = LOOPBACK
+    tls: bool = False
+    api_key: str = ""
+
+    def context(self) -> ssl.SSLContext:
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        return context
+
+    def wrap(self, connection: socket.socket) -> socket.socket:
+        return self.context().wrap_socket(connection) if self.tls else connection
+
+    def http(self, port: int, seconds: float) -> http.client.HTTPConnection:
+        if self.tls:
+            return http.client.HTTPSConnection(self.host, port, timeout=seconds, context=self.context())
+        return http.client.HTTPConnection(self.host, port, timeout=seconds)
+
+    def headers(self) -> dict[str, str]:
+        return {"Authorization": f"Bearer {self.api_key}"} if self.api_key else {}
+
+
+class Front:
+    def __init__(self, values: Mapping[str, str]) -> None:
+        """`values` are the operator's settings."""
+        self.values = values
+        self.listen = values.get("listen", LOOPBACK)
+        self.host = {"0.0.0.0": LOOPBACK, "::": "::1"}.get(self.listen, self.listen)
+        self.tls = "tls-certificate" in values
+        self.has_keys = "keys" in values
+
+    def check(self, redis_port: int) -> None:
+        """Settings that do not fit together."""
+        is_open, is_local = "without-keys" in self.values, ipaddress.ip_address(self.listen).is_loopback
+        if not (is_local or self.has_keys or is_open):
+            raise ValueError(
+                f"other machines can reach {self.listen}; give --keys FILE, "
+                "or --without-keys if your own proxy checks the clients."
+            )
+        if is_open and (is_local or self.has_keys):
+            raise ValueError("without-keys would have no effect; it is for another address than loopback, without keys.")
+        if "peer-key" in self.values and not self.has_keys:
+            raise ValueError("peer-key would have no effect without keys.")
+        if "redis-allow-flush" in self.values and not redis_port:
+            raise ValueError("redis-allow-flush would have no effect without redis-port.")
+        if self.tls != ("tls-key" in self.values):
+            raise ValueError("tls-certificate and tls-key need each other; give both or none.")
+        if self.tls:
+            files = self.values["tls-certificate"], self.values["tls-key"]
+            try:
+                ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(*files, password="")
+            except OSError:
+                raise ValueError(
+                    f"{files[0]} and {files[1]} are not a certificate and its key, as PEM and without a passphrase."
+                ) from None
+
+    def require_address(self) -> None:
+        if not is_own_address(self.listen):
+            raise ValueError(f"listen: this machine does not have the address {self.listen}.")
+
+    def access(self, api_key: str = "") -> Access:
+        return Access(self.host, self.tls, api_key if self.has_keys else "")
+
+    def url(self, port: int, scheme: str = "http") -> str:
+        return f"{scheme}{'s' * self.tls}://{bracketed(self.host)}:{port}"
+
+    def redis_example(self, port: int) -> str:
+        options = [f"-h {self.host} "] * (self.host != LOOPBACK) + ["--tls "] * self.tls + ["--askpass "] * self.has_keys
+        return f"redis-cli {''.join(options)}-p {port} set hello world"
+
+    def pem(self) -> str:
+        """Certificate and key in one file, which both proxies can read."""
+        parts = (Path(self.values[name]).read_bytes().decode("utf-8-sig") for name in ("tls-certificate", "tls-key"))
+        return "".join(f"{part.strip()}\n" for part in parts)
+
+    def nginx_values(self, pem: Path | str) -> dict[str, str]:
+        """For nginx.conf.in. In JSON, a byte of a value can need six; the rest is room for a batch."""
+        mebibytes = -(-operator_settings.value_bytes(self.values) >> 20)
+        lines = [
+            f"ssl_certificate {pem};",
+            f"ssl_certificate_key {pem};",
+            "ssl_protocols TLSv1.2 TLSv1.3;",
+            f"ssl_ciphers {CIPHERS};",
+            "ssl_session_cache shared:sessions:4m;",
+        ]
+        return {
+            "BODY_MAX": f"{6 * mebibytes + 10}m",
+            "SSL": " ssl" * self.tls,
+            "TLS": "".join(f"  {line}\n" for line in lines) * self.tls,
+        }
+
+    def haproxy_tls(self, pem: Path | str) -> str:
+        """For redis-protocol.cfg.in."""
+        return f" ssl crt {pem} ssl-min-ver TLSv1.2 ciphers {CIPHERS}" * self.tls
+
+
+def is_own_address(address: str) -> bool:
+    try:
+        with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET) as probe:
+            probe.bind((address, 0))
+    except OSError:
+        return False
+    return True

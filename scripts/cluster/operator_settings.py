@@ -1,0 +1,180 @@
+"""Which settings of `armazem` the operator of a cluster may choose, and who gets them.
+
+A setting either has its effect or is refused. tests/start/test_operator_settings.py compares the lists with the program.
+"""
+
+from __future__ import annotations
+
+import argparse
+import ipaddress
+import os
+import re
+import subprocess
+
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+
+from arguments import not_empty
+from cluster import settings_file
+from cluster.settings_file import Entry
+
+Values = dict[str, str]
+
+OF_FRONT = ("listen", "tls-certificate", "tls-key", "without-keys")  # NGINX and HAProxy apply them
+OF_MIGRATE = ("queue-partitions",)
+OF_BOTH = (
+    *OF_MIGRATE,
+    *"cache-ttl cache-timeout store-connections threads store-timeout retention purge-interval".split(),
+    *"max-connections clock-trusted-after log-level log-format".split(),
+)
+OF_WORKERS = (*OF_BOTH, "lanes")
+OF_APIS = (
+    *OF_BOTH,
+    *"keys peer-key value-max redis-allow-flush slow-log cors-origins rate-per-address rate-per-key".split(),
+    *"bad-keys-per-minute queue-in-flight queue-wait confirm-timeout session-wait".split(),
+    *"inflight-bytes answer-bytes watch-heartbeat".split(),
+)
+ACCEPTED = {*OF_FRONT, *OF_APIS, *OF_WORKERS}
+OWN_OPTIONS = ("port", "redis-port", "hosts", "queue-when", "data")
+WITHOUT_EFFECT = {
+    name: reason
+    for names, reason in (
+        ("store cache queue socket admin-listen peers balancer-stats drain grace", "the cluster sets it itself"),
+        ("block-cache write-buffer store-reserve", "only the embedded store has it"),
+        ("header-timeout body-timeout idle-timeout send-timeout", "NGINX has the connections of the clients"),
+        ("connections-per-address trusted-proxies", "NGINX has the connections of the clients"),
+        ("test-clock-offset", "it is for tests of one process"),
+    )
+    for name in names.split()
+}
+FILES = ("keys", "tls-certificate", "tls-key")
+FLAGS = ("without-keys", "redis-allow-flush")
+OPTIONS = ("listen", "keys", "without-keys", "tls-certificate", "tls-key", "value-max")
+
+UNITS = {"": 1, "b": 1, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "kb": 10**3, "mb": 10**6, "gb": 10**9}
+VALUE_BYTES_DEFAULT = 1 << 20
+VALUE_BYTES_MAX = 64 << 20
+
+
+def value_bytes(values: Mapping[str, str]) -> int:
+    text = values.get("value-max", str(VALUE_BYTES_DEFAULT))
+    size = re.fullmatch(r"([0-9]+) ?([a-z]*)", text.lower())
+    if not size or size[2] not in UNITS or not 0 < int(size[1]) * UNITS[size[2]] <= VALUE_BYTES_MAX:
+        raise ValueError(f"value-max: '{text}' is not a size of up to 64MiB; write for example 4MiB.")
+    return int(size[1]) * UNITS[size[2]]
+
+
+def checked(name: str, value: str, folder: Path) -> str:
+    """Paths start at `folder`."""
+    if name in WITHOUT_EFFECT:
+        raise ValueError(f"'{name}' would have no effect in a cluster: {WITHOUT_EFFECT[name]}.")
+    if name in OWN_OPTIONS:
+        raise ValueError(f"'{name}' would have no effect here; the start has its own options (--help).")
+    if name not in ACCEPTED:
+        raise ValueError(f"there is no setting '{name}'.{settings_file.suggestion(name, [*ACCEPTED, *OWN_OPTIONS])}")
+    if name in FLAGS and value not in ("true", "false"):
+        raise ValueError(f"{name}: '{value}' is neither true nor false.")
+    if value == "none" or (name in FLAGS and value == "false"):
+        return "none"
+    if name == "value-max":
+        value_bytes({name: value})
+    if name == "listen":
+        try:
+            return str(ipaddress.ip_address(value))
+        except ValueError:
+            raise ValueError(f"listen: '{value}' is not an IP address.") from None
+    if name in FILES:
+        file = (folder / value).absolute()
+        if not file.is_file() or not os.access(file, os.R_OK):
+            raise ValueError(f"{name}: {file} is no file that this user can read.")
+        return str(file)
+    return value
+
+
+def of_entries(entries: Iterable[Entry]) -> Values:
+    values = {}
+    for entry in entries:
+        try:
+            values[entry.name] = checked(entry.name, entry.value, entry.file.parent)
+        except ValueError as error:
+            raise entry.refused(str(error)) from None
+    return values
+
+
+def in_force(values: Values) -> Values:
+    return {name: value for name, value in values.items() if value != "none"}
+
+
+def chosen(config: str, options: Values) -> Values:
+    """Options have priority over the file, which is read at each start."""
+    entries = settings_file.entries(Path(config)) if config else []
+    if entries and entries[-1].section:
+        raise next(entry for entry in entries if entry.section).refused("this file has no sections.")
+    of_options = {name: checked(name, value, Path.cwd()) for name, value in options.items()}
+    return in_force(of_entries(entries) | of_options)
+
+
+def update(saved_config: str, saved: Values, given: Mapping[str, str]) -> tuple[str, Values]:
+    """The file and the options to remember. `given` is from `given_options`."""
+    options = {**saved}
+    if "listen" in given or "keys" in given:
+        options.pop("without-keys", None)  # It must be said again for another address.
+    options |= {name: checked(name, value, Path.cwd()) for name, value in given.items() if name != "config"}
+    config = given.get("config", saved_config or "none")
+    return ("", in_force(options)) if config == "none" else (str(Path(config).absolute()), options)
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    group = parser.add_argument_group("settings of the service", "They are remembered; the value 'none' removes one.")
+    for option, kind, text in (
+        ("--listen", "ADDRESS", "IP address for clients (default 127.0.0.1); others need --keys or --without-keys"),
+        ("--keys", "FILE", "API keys, from 'armazem keys create'; requests without a key are refused"),
+        ("--tls-certificate", "FILE", "clients need TLS, also on the Redis port (PEM, with its chain)"),
+        ("--tls-key", "FILE", "the private key of the certificate"),
+        ("--value-max", "SIZE", "largest value (default 1MiB)"),
+        ("--config", "FILE", "more settings of APIs and workers, as for 'armazem serve'; read at each start"),
+    ):
+        group.add_argument(option, type=not_empty, metavar=kind, help=text)
+    group.add_argument(
+        "--without-keys", action="store_const", const="true", help="with --listen: your own proxy checks the clients"
+    )
+
+
+def given_options(parsed: argparse.Namespace) -> Values:
+    values = {name: getattr(parsed, name.replace("-", "_")) for name in (*OPTIONS, "config")}
+    return {name: value for name, value in values.items() if value is not None}
+
+
+def as_words(config: str, options: Values) -> list[str]:
+    """The command line for these."""
+    pairs = {**options, **({"config": config} if config else {})}
+    return [f"--{name}" if name in FLAGS else f"--{name}={value}" for name, value in pairs.items()]
+
+
+def refuse_variables(advice: str, own: Mapping[str, str] | None = None) -> None:
+    """The processes of a cluster see no variable of its starter. `own` are those that the start sets itself."""
+    for name in sorted({*ACCEPTED, *OWN_OPTIONS, *WITHOUT_EFFECT, "config"}):
+        variable = "ARMAZEM_" + name.upper().replace("-", "_")
+        value = os.environ.get(variable)
+        if value is not None and value != (own or {}).get(variable) and not value.startswith("tcp://"):
+            raise ValueError(f"{variable} would have no effect on a cluster; unset it, and {advice}.")
+
+
+def share(values: Mapping[str, str], names: Iterable[str]) -> Values:
+    """As arguments for `write_config`."""
+    return {name.replace("-", "_"): values[name] for name in names if name in values}
+
+
+def complaint_of_program(program: str, values: Mapping[str, str]) -> str | None:
+    """Only the program knows the range of each setting."""
+    if not values:
+        return None
+    variables = {f"ARMAZEM_{name.upper()}": value for name, value in share(values, {*OF_APIS, *OF_WORKERS}).items()}
+    commands = [["settings", "--memory"], *([["keys", "list"]] if "keys" in values else [])]
+    for command in commands:
+        done = subprocess.run(
+            [program, *command], env=variables, capture_output=True, text=True, timeout=60
+        )
+        if done.returncode:
+            return done.stderr.strip().removeprefix("armazem: ")
+    return None
