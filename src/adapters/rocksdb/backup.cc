@@ -9,6 +9,7 @@
 #include <system_error>
 
 #include "adapters/rocksdb/engine.h"
+#include "adapters/rocksdb/opened_into.h"
 
 namespace armazem {
 namespace {
@@ -42,7 +43,7 @@ Result<std::unique_ptr<Engine>> try_to_open(const RocksdbOptions& options, const
   source->settings.track_and_verify_wals_in_manifest = false;
   source->wanted.erase(source->wanted.begin() + changes_at);  // format 1 has no change log
   auto status = rocksdb::DB::OpenAsSecondary(source->settings, options.path, scratch, source->wanted, &source->families,
-                                             &source->db);
+                                             OpenedInto(source->db));
   // A secondary reads the manifest, then the logs. A log that was flushed to a table in between would be missing in
   // both: the reading counts only if no file changed during it.
   for (int tried = 0; status.ok() && tried < tries_max; ++tried) {

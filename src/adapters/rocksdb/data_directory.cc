@@ -9,6 +9,7 @@
 #include <ranges>
 
 #include "adapters/rocksdb/engine.h"
+#include "adapters/rocksdb/opened_into.h"
 #include "core/text.h"
 #include "io/socket.h"
 
@@ -168,7 +169,7 @@ Result<bool> prepare_directory(const RocksdbOptions& options) {
   const bool has_meta = !found.wanted.empty() && found.wanted.back().name == meta;
   const bool has_others = found.wanted.size() < existing.size();
   if (has_others && !has_meta) return not_ours(path);
-  status = rocksdb::DB::OpenForReadOnly(found.settings, path, found.wanted, &found.families, &found.db);
+  status = rocksdb::DB::OpenForReadOnly(found.settings, path, found.wanted, &found.families, OpenedInto(found.db));
   if (!status.ok()) return fail(open_error(path, status));
   // Without a format number and without a key it is a creation of ours that was interrupted.
   if (!has_others && holds_no_key(found)) return true;

@@ -15,6 +15,7 @@
 #include <cstring>
 
 #include "adapters/rocksdb/log_files.h"
+#include "adapters/rocksdb/opened_into.h"
 #include "core/assert.h"
 #include "io/socket.h"
 
@@ -239,8 +240,9 @@ Result<std::unique_ptr<Engine>> Engine::open(const RocksdbOptions& options, Open
   if (listener) settings.listeners.push_back(std::move(listener));
   const bool read_only = mode == OpenMode::read_only;
   auto status =
-      read_only ? rocksdb::DB::OpenForReadOnly(settings, options.path, engine->wanted, &engine->families, &engine->db)
-                : rocksdb::DB::Open(settings, options.path, engine->wanted, &engine->families, &engine->db);
+      read_only ? rocksdb::DB::OpenForReadOnly(settings, options.path, engine->wanted, &engine->families,
+                                               OpenedInto(engine->db))
+                : rocksdb::DB::Open(settings, options.path, engine->wanted, &engine->families, OpenedInto(engine->db));
   // What a database of this format begins with, if it is new or an older program created it.
   rocksdb::WriteBatch batch;
   if (status.ok() && !read_only) status = stage_format(*engine, batch);

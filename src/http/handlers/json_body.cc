@@ -30,7 +30,7 @@ struct JsonEvents {
   static constexpr std::size_t max_array_size = ~std::size_t{0};
   static constexpr std::size_t max_key_size = ~std::size_t{0};
   static constexpr std::size_t max_string_size = ~std::size_t{0};
-  using Code = json::error_code;
+  using Code = boost::system::error_code;
   using Text = json::string_view;
 
   bool on_document_begin(Code&) { return true; }
@@ -64,7 +64,7 @@ constexpr std::size_t json_piece_bytes = std::size_t{16} << 10;
 Problem invalid_json(std::string detail) { return {"json-invalid", std::move(detail)}; }
 
 // The parser has failed after `taken` bytes of a piece, and `used` bytes of the whole text.
-Problem json_error(const json::error_code& ec, std::string_view piece, std::size_t taken, std::size_t used) {
+Problem json_error(const boost::system::error_code& ec, std::string_view piece, std::size_t taken, std::size_t used) {
   const std::string place = "the JSON is wrong near byte " + std::to_string(used) + ": ";
   const std::size_t half = find_half_pair(piece);
   if (half > taken) return invalid_json(place + ec.message());
@@ -85,7 +85,7 @@ Task<OptionalProblem> read_json(EncodedText text, int depth_max, json::basic_par
       co_return invalid_json("the body is not valid " + std::string(text.charset) +
                              "; if it has another charset, name that in the Content-Type");
     }
-    json::error_code ec;
+    boost::system::error_code ec;
     const bool more = !text.bytes.empty();
     const std::size_t taken = parser.done() ? 0 : parser.write_some(more, piece->data(), piece->size(), ec);
     used += taken;
@@ -550,7 +550,7 @@ Task<OptionalProblem> parse_batch_body(std::string_view text, std::size_t value_
 bool is_json(std::string_view text, std::size_t depth_max) {
   if (!is_utf8(text)) return false;
   json::basic_parser<JsonEvents> parser({.max_depth = depth_max});
-  json::error_code ec;
+  boost::system::error_code ec;
   const std::size_t used = parser.write_some(false, text.data(), text.size(), ec);
   if (!ec) return parser.done() && only_blanks(text.substr(used));
   const auto whole = without_half_pairs(text);
