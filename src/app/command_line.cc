@@ -38,6 +38,7 @@ Examples:
 
 Several servers that share their data (keep passwords in a file or in the environment):
   armazem migrate --config cluster.toml          creates tables and queues; safe to repeat
+  armazem doctor --config cluster.toml           checks each tier and says what to do
   armazem serve --config cluster.toml
   armazem worker --config cluster.toml
   armazem deadletters list --config cluster.toml
@@ -60,6 +61,15 @@ Examples:
   curl -H "Authorization: Bearer $KEY" localhost:8000/store/orders/1
 )";
 
+constexpr std::string_view doctor_examples = R"(
+Exit code: 0 nothing is wrong, 1 a problem, 2 wrong settings, 3 only warnings.
+
+Examples:
+  armazem doctor --data /srv/armazem             the server may be running
+  armazem doctor --config cluster.toml
+  armazem doctor --config worker.toml --worker --json
+)";
+
 constexpr std::string_view worker_port = "8100";  // so that one machine may run server and worker with their defaults
 
 std::vector<FlagSpec> setting_flags(Command command, Texts& given) {
@@ -73,7 +83,7 @@ std::vector<FlagSpec> setting_flags(Command command, Texts& given) {
                                "Configuration file (TOML) with lines like: port = \"9000\" [none; ARMAZEM_CONFIG]",
                                keep("config")}};
   for (const Setting& setting : all_settings()) {
-    if ((setting.commands & bit_of(command)) == 0) continue;
+    if ((setting.commands & bit_of(command == Command::doctor ? Command::serve : command)) == 0) continue;
     const bool of_worker = command == Command::worker && setting.name == "port";
     flags.push_back({"--" + std::string(setting.name), std::string(setting.kind == "flag" ? "" : setting.kind),
                      std::string(setting.meaning) + " [" +
@@ -91,6 +101,18 @@ std::function<Result<void>()> set(To& to, To value) {
     to = value;
     return Result<void>();
   };
+}
+
+std::vector<FlagSpec> doctor_flags(DoctorRequest& request) {
+  const auto parse_timeout = [](std::string_view text) -> Result<std::chrono::milliseconds> {
+    auto timeout = parse_duration(text);
+    if (!timeout || (*timeout >= std::chrono::milliseconds(10) && *timeout <= std::chrono::hours(1))) return timeout;
+    return fail(ErrorCode::invalid_argument, "'" + std::string(text) + "' is out of range; from 10ms to 1h");
+  };
+  return {{"--timeout", "duration", "How long to wait for each answer of a tier [5s].",
+           into(request.timeout, parse_timeout)},
+          {"--worker", "", "The settings are those of a worker, which needs no API keys.", into(request.of_worker)},
+          {"--json", "", "One JSON object a line.", into(request.json)}};
 }
 
 // Parsing stores the command line in the arguments. `script`: of `armazem completion`; `manual`: `armazem man`.
@@ -157,6 +179,11 @@ CommandSpec describe_program(Invocation& invocation, Texts& given, std::string& 
           keys_command(KeysAction::revoke, "revoke", "Revoke keys permanently.",
                        {{"id", "", "The part of the key before the dot.", into(request.ids), {}, true, true}})}};
 
+  CommandSpec doctor = command(Command::doctor, "doctor",
+                               "Check the settings of 'serve' and each tier, and say what to do. Changes no data.",
+                               doctor_flags(invocation.doctor));
+  doctor.footer = doctor_examples;
+
   FlagSpec backup_to{"--to", "directory", "Directory for the backup. It must be new or empty.",
                      into(invocation.backup_to)};
   backup_to.required = true;
@@ -171,6 +198,7 @@ CommandSpec describe_program(Invocation& invocation, Texts& given, std::string& 
       {command(Command::serve, "serve", "Serve the REST API until SIGTERM or SIGINT."),
        command(Command::worker, "worker", "Apply the writes in the queue until SIGTERM or SIGINT."),
        command(Command::migrate, "migrate", "Create or upgrade the tables of --store and the queues of --queue."),
+       doctor,
        command(Command::health, "health",
                "Ask the server or worker at --listen and --port if it is ready; exit code 0 or 1."),
        command(Command::backup, "backup", "Copy the data directory of the embedded store. The server may be running.",
@@ -258,7 +286,8 @@ Result<void> read_settings(Invocation& invocation, Texts texts, char** environme
   }
   complete_settings(settings);
   invocation.given = std::move(texts);
-  if (command == Command::serve || command == Command::worker || command == Command::health) {
+  if (command == Command::serve || command == Command::worker || command == Command::health ||
+      command == Command::doctor) {
     if (auto done = check_server_settings(settings); !done) return done;
   }
   return command == Command::serve ? check_access_settings(settings) : Result<void>();

@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+#include "app/doctor.h"
 #include "app/settings.h"
 #include "cli/client.h"
 #include "cli/server_commands.h"
@@ -21,6 +22,7 @@ struct Invocation {
   bool markdown = false;  // of print_settings
   bool memory = false;    // of print_settings: print the memory that a server may use
   DeadLettersRequest dead_letters;
+  DoctorRequest doctor;
   KeysRequest keys;
   cli::ClientOptions client;
   std::string backup_to;

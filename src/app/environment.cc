@@ -46,7 +46,7 @@ std::string meant_for_clients(std::string_view name) {
 // A server refuses the variables of clients: somebody may believe that ARMAZEM_API_KEY protects it.
 Result<void> check_client_variable(const std::string& name, std::string_view value, Command command,
                                    std::vector<std::string>& warnings) {
-  if (command != Command::serve && command != Command::worker) return {};
+  if (command != Command::serve && command != Command::worker && command != Command::doctor) return {};
   const std::string about = name + " is only for client commands (armazem get, put, …)";
   if (name == "ARMAZEM_URL" && (value.starts_with("http://") || value.starts_with("https://"))) {
     warnings.push_back(about + "; --listen and --port set the address of a server");

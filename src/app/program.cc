@@ -21,6 +21,7 @@
 
 #include "app/budgets.h"
 #include "app/command_line.h"
+#include "app/doctor.h"
 #include "app/node.h"
 #include "app/settings.h"
 #include "app/tiers.h"
@@ -194,6 +195,7 @@ int run_command(int argc, char** argv) {
     case Command::serve: return run(settings, serve);
     case Command::worker: return run(settings, work);
     case Command::migrate: return exit_code_of(migrate(settings));
+    case Command::doctor: return run_doctor(settings, invocation.doctor, std::cout);
     case Command::backup: return exit_code_of(back_up_data(settings, invocation.backup_to));
     case Command::health: return run_health(settings, std::cout, std::cerr);
     case Command::dead_letters: return dead_letters(settings, invocation.dead_letters);

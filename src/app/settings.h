@@ -74,7 +74,19 @@ struct Settings {
   [[nodiscard]] bool has_queue() const noexcept { return !rabbitmq.url.empty(); }
 };
 
-enum class Command { serve, worker, migrate, health, backup, dead_letters, keys, bench, client, print_settings };
+enum class Command {
+  serve,
+  worker,
+  migrate,
+  doctor,
+  health,
+  backup,
+  dead_letters,
+  keys,
+  bench,
+  client,
+  print_settings
+};
 [[nodiscard]] constexpr unsigned bit_of(Command command) noexcept { return 1U << static_cast<unsigned>(command); }
 
 struct Setting {

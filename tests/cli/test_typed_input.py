@@ -65,7 +65,7 @@ def test_an_empty_limit_makes_no_key(run: Any, tmp_path: Path, arguments: list[s
 @pytest.mark.parametrize(
     "command",
     "get,put,delete,touch,add,list,watch,export,import,serve,worker,migrate,health,backup,settings,keys create,"
-    "keys list,keys revoke,deadletters list".split(","),
+    "keys list,keys revoke,deadletters list,doctor".split(","),
 )
 def test_no_flag_takes_an_empty_value(run: Any, command: str) -> None:
     options = run(*command.split(), "--help").out.split("\nExamples:")[0]

@@ -2,10 +2,13 @@ armazem_layer(postgres
   SOURCES
     change_log.cc
     connection.cc
+    examination.cc
     pool.cc
     postgres_store.cc
+    probe.cc
     row_writes.cc
     snapshots.cc
+    standby_names.cc
     sweep_step.cc
     wire.cc
     write_batch.cc

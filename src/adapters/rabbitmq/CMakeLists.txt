@@ -2,6 +2,7 @@ armazem_layer(rabbitmq
   SOURCES
     connection.cc
     consumer.cc
+    examination.cc
     publisher.cc
     rabbitmq_queue.cc
   USES armazem_ports armazem_io

@@ -2,6 +2,7 @@ armazem_layer(redis
   SOURCES
     cluster.cc
     entry.cc
+    examination.cc
     link.cc
     redis_cache.cc
     server_info.cc

@@ -5,6 +5,7 @@ armazem_layer(rocksdb
     data_directory.cc
     database.cc
     engine.cc
+    examination.cc
     hot_records.cc
     log_checker.cc
     log_files.cc

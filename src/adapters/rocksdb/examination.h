@@ -1,0 +1,13 @@
+// The checks of `armazem doctor` for the embedded store. They create and change no file, and do not open a database
+// that a server uses.
+#pragma once
+
+#include "adapters/common/findings.h"
+#include "adapters/rocksdb/rocksdb_store.h"
+
+namespace armazem {
+
+// Blocks on the disk. Not in a process that has the store open: that would lose its lock.
+[[nodiscard]] Findings examine_rocksdb(const RocksdbOptions& options, const TimeSource& time);
+
+}  // namespace armazem

@@ -1,0 +1,135 @@
+#include "app/doctor.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <functional>
+#include <future>
+#include <ostream>
+#include <vector>
+
+#include "adapters/postgres/examination.h"
+#include "adapters/rabbitmq/examination.h"
+#include "adapters/redis/examination.h"
+#include "adapters/rocksdb/examination.h"
+#include "app/credentials.h"
+#include "app/doctor_report.h"
+#include "cli/server_commands.h"
+#include "io/log.h"
+
+namespace armazem {
+namespace {
+
+// The time for a whole tier, in timeouts. It bounds what has no timeout: disks, and looking up names.
+constexpr int timeouts_per_tier = 12;
+constexpr std::chrono::days certificate_days_min{14};  // as the alert ArmazemCertificateEnds
+
+// ---- the settings of the process itself
+
+void check_tier_settings(const Settings& settings, bool of_worker, Findings& findings) {
+  const bool shares_store = settings.store == StoreKind::sql;
+  if (of_worker && (!shares_store || !settings.has_queue())) {
+    findings.problem("tiers", "a worker needs a queue and a shared store", "Give --queue and --store postgres://…");
+  } else if (!shares_store && (settings.has_queue() || !settings.cache_url.empty())) {
+    findings.problem("tiers", "--cache and --queue need a store that all servers and workers share",
+                     "Give --store postgres://…");
+  }
+}
+
+void check_api_keys(const Settings& settings, const TimeSource& time, Findings& findings) {
+  if (const Result<void> allowed = check_access_settings(settings); !allowed) {
+    return findings.problem("access", allowed.error().message, "'armazem serve' refuses to start until then");
+  }
+  if (settings.keys_file.empty()) {
+    if (!settings.without_keys) return findings.ok("access", "no API keys, and only this machine can connect");
+    return findings.note("access", "no API keys: everybody who can reach the port can read and write",
+                         "Make sure that only a proxy that authenticates can reach it");
+  }
+  const Result<std::vector<ApiKey>> keys = read_key_file(settings.keys_file);
+  if (!keys) return findings.problem("access", keys.error().message, "Correct the file, or --keys");
+  const auto valid = std::ranges::count_if(
+      *keys, [now = time.wall_ms()](const ApiKey& key) { return !key.revoked_at_ms && !key.expired(now); });
+  if (valid > 0) return findings.ok("access", "valid API keys: " + std::to_string(valid));
+  findings.warning("access", "no API key is valid, so every client is refused", "Run 'armazem keys create'");
+}
+
+void check_certificate(const Settings& settings, const TimeSource& time, Findings& findings) {
+  const auto certificate = open_certificate(settings);
+  if (!certificate) return findings.problem("certificate", certificate.error().message, "Correct these files");
+  if (!*certificate) return;
+  const std::chrono::seconds left((*certificate)->context()->expires_at_s() -
+                                  static_cast<std::int64_t>(time.wall_ms() / 1000));
+  if (left.count() <= 0) return findings.problem("certificate", "it has expired", "Renew it");
+  const std::string found =
+      "days until it expires: " + std::to_string(std::chrono::floor<std::chrono::days>(left).count());
+  if (left < certificate_days_min) return findings.warning("certificate", found, "Renew it");
+  findings.ok("certificate", found);
+}
+
+Findings examine_process(const Settings& settings, bool of_worker, const TimeSource& time) {
+  Findings findings;
+  check_tier_settings(settings, of_worker, findings);
+  if (!of_worker) check_api_keys(settings, time, findings);
+  check_certificate(settings, time, findings);
+  return findings;
+}
+
+// ---- the tiers
+
+Result<Findings> examine_store(const Settings& settings, const TimeSource& time, std::chrono::milliseconds timeout) {
+  if (settings.store == StoreKind::sql) return examine_postgres(settings.postgres, time, timeout);
+  if (settings.store == StoreKind::rocksdb) return examine_rocksdb(settings.rocksdb, time);
+  Findings findings;
+  findings.warning("fsync", "the memory store loses all data when the server stops", "Use it only for tests");
+  return findings;
+}
+
+// One tier, checked on a thread of its own.
+struct Examination {
+  std::string tier;
+  std::future<Result<Findings>> result;
+};
+
+Findings findings_of(Examination& examination) {
+  Result<Findings> result = examination.result.get();
+  if (result) return std::move(*result);
+  Findings findings;
+  findings.problem("url", result.error().message, "Correct --" + examination.tier);
+  return findings;
+}
+
+}  // namespace
+
+int run_doctor(const Settings& settings, const DoctorRequest& request, std::ostream& out) {
+  log::setup(log::Level::off, log::Format::text);  // the findings say it all
+  const SystemTime time(settings.test_clock_offset);
+  const std::chrono::milliseconds timeout = request.timeout;
+  std::vector<Examination> examinations;
+  const auto begin = [&examinations](const char* tier, std::function<Result<Findings>()> examine) {
+    examinations.push_back({tier, std::async(std::launch::async, std::move(examine))});
+  };
+  begin("server", [&] { return examine_process(settings, request.of_worker, time); });
+  begin("store", [&] { return examine_store(settings, time, timeout); });
+  if (!settings.cache_url.empty()) begin("cache", [&] { return examine_redis(settings.cache_url, timeout); });
+  if (settings.has_queue()) begin("queue", [&] { return examine_rabbitmq(settings.rabbitmq, timeout); });
+
+  const std::chrono::milliseconds time_max = timeouts_per_tier * timeout;
+  const MonotonicTime end = time.now() + time_max;
+  DoctorReport report(out, request.json);
+  bool hangs = false;
+  for (Examination& examination : examinations) {
+    Findings findings;
+    if (examination.result.wait_until(end) == std::future_status::ready) {
+      findings = findings_of(examination);
+    } else {
+      hangs = true;
+      findings.problem("time", "the checks did not end within " + std::to_string(time_max.count()) + " ms",
+                       "Look for a disk, a file or a name server that hangs, or raise --timeout");
+    }
+    report.print(examination.tier, findings);
+  }
+  report.print_summary();
+  if (hangs) std::_Exit(exit_failure);  // its thread cannot be joined
+  return report.problems() > 0 ? exit_failure : report.warnings() > 0 ? exit_only_warnings : 0;
+}
+
+}  // namespace armazem
