@@ -43,6 +43,12 @@ armazem_fuzz(fuzz_redis USES armazem_redis armazem_hiredis)
 armazem_fuzz(fuzz_redis_names USES armazem_core)
 # The parser alone; the rest of the layer brings Lua and the services along.
 armazem_fuzz(fuzz_resp_request SOURCES "${CMAKE_SOURCE_DIR}/src/resp/protocol/request_parser.cc" USES armazem_core)
+# The functions alone, on a plain Lua state.
+set(lua_functions "${CMAKE_SOURCE_DIR}/src/resp/scripts")
+armazem_fuzz(fuzz_lua_pattern SOURCES lua_harness.cc "${lua_functions}/pattern.cc" "${lua_functions}/string_search.cc"
+  USES armazem_core PkgConfig::ARMAZEM_LUA)
+armazem_fuzz(fuzz_cjson SOURCES lua_harness.cc "${lua_functions}/cjson_decode.cc" "${lua_functions}/cjson_encode.cc"
+  USES armazem_core Boost::json PkgConfig::ARMAZEM_LUA)
 armazem_fuzz(fuzz_fields USES armazem_http_protocol)
 # The table alone; the rest of the layer brings every driver along.
 armazem_fuzz(fuzz_settings SOURCES "${CMAKE_SOURCE_DIR}/src/app/settings.cc" USES armazem_http)
