@@ -2,6 +2,7 @@ cmake_minimum_required(VERSION 3.25)
 project(armazem VERSION 0.2.0 LANGUAGES C CXX ASM
         DESCRIPTION "A durable key-value store with a REST API, from one binary to a cluster")
 
+option(ARMAZEM_CLUSTER_DRIVERS "Build with libpq, hiredis and rabbitmq-c, which only a cluster needs" ON)
 option(ARMAZEM_TESTS "Build the tests" ON)
 option(ARMAZEM_BENCH "Build the benchmark programs" ON)
 option(ARMAZEM_FUZZ "Build the libFuzzer targets (Clang only)" OFF)
@@ -14,6 +15,13 @@ option(ARMAZEM_QUICK_BUILD "With GCC, leave out the optimisations that take long
 set(ARMAZEM_COMMIT "" CACHE STRING "Commit that --version shows; empty: asked of git")
 set(ARMAZEM_TEST_OPTIMIZATION "-O1;-foptimize-sibling-calls" CACHE STRING "How the code of the tests themselves is compiled")
 set(ARMAZEM_SANITIZE "" CACHE STRING "Sanitizers, e.g. address,undefined or thread")
+
+if(NOT ARMAZEM_CLUSTER_DRIVERS)
+  message(STATUS "Without the cluster's drivers: one server only. Tests, benchmarks and fuzz targets need the drivers")
+  set(ARMAZEM_TESTS OFF)
+  set(ARMAZEM_BENCH OFF)
+  set(ARMAZEM_FUZZ OFF)
+endif()
 
 list(APPEND CMAKE_MODULE_PATH "${CMAKE_SOURCE_DIR}/cmake")
 include(toolchain)     # ccache, linker, language standard, output folders

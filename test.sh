@@ -38,7 +38,7 @@ resp, web, cli, clients, scripts and compatibility, a few rounds of kill -9, and
   released      the HTTP and CLI tests of the last release against today's program
   deploy        Kubernetes manifests, alert rules and dashboards
   docker        the system in containers
-  distributions ./start.sh in a newly installed Debian 12 and 13; not part of ci
+  distributions ./start.sh in a newly installed Debian 12 and 13, and a build with current libraries; not part of ci
   packages      the Debian package in a newly installed Debian 12 and 13; not part of ci
   faults        one random fault after another on a whole cluster; armazem-check judges what clients saw.
                 --minutes N (default 3), --seed S, --report FILE, --only WORD…, --once, --list
@@ -237,6 +237,7 @@ stage_current() {
     pytests "the current servers lose each tier" release tests/e2e/test_tiers_away.py
     stop_cluster
     pytests "the current brokers lose their disks" release tests/cluster/test_lost_broker_disk.py
+    pytests "doctor on the current servers" release tests/cluster/test_doctor_*.py
   fi
   stop_cluster
 }

@@ -12,8 +12,6 @@ find_package(PkgConfig REQUIRED)
 find_path(ARMAZEM_EXPECTED_INCLUDE tl/expected.hpp REQUIRED)
 find_path(ARMAZEM_ROCKSDB_INCLUDE rocksdb/db.h REQUIRED)
 find_library(ARMAZEM_ROCKSDB_LIBRARY rocksdb REQUIRED)
-find_path(ARMAZEM_HIREDIS_INCLUDE hiredis/hiredis.h REQUIRED)
-find_library(ARMAZEM_HIREDIS_LIBRARY hiredis REQUIRED)
 
 add_library(armazem_expected INTERFACE)
 target_include_directories(armazem_expected SYSTEM INTERFACE "${ARMAZEM_EXPECTED_INCLUDE}")
@@ -22,22 +20,34 @@ add_library(armazem_rocksdb_driver INTERFACE)
 target_include_directories(armazem_rocksdb_driver SYSTEM INTERFACE "${ARMAZEM_ROCKSDB_INCLUDE}")
 target_link_libraries(armazem_rocksdb_driver INTERFACE "${ARMAZEM_ROCKSDB_LIBRARY}")
 
-# libpq, the client library of PostgreSQL, which CockroachDB's documentation supports too.
-find_package(PostgreSQL REQUIRED)
-add_library(armazem_libpq INTERFACE)
-target_include_directories(armazem_libpq SYSTEM INTERFACE "${PostgreSQL_INCLUDE_DIRS}")
-target_link_libraries(armazem_libpq INTERFACE "${PostgreSQL_LIBRARIES}")
+if(ARMAZEM_CLUSTER_DRIVERS)
+  # libpq, the client library of PostgreSQL, which CockroachDB's documentation supports too.
+  find_package(PostgreSQL REQUIRED)
+  add_library(armazem_libpq INTERFACE)
+  target_include_directories(armazem_libpq SYSTEM INTERFACE "${PostgreSQL_INCLUDE_DIRS}")
+  target_link_libraries(armazem_libpq INTERFACE "${PostgreSQL_LIBRARIES}")
 
-# Only its codec of the Redis protocol is used.
-add_library(armazem_hiredis INTERFACE)
-target_include_directories(armazem_hiredis SYSTEM INTERFACE "${ARMAZEM_HIREDIS_INCLUDE}")
-target_link_libraries(armazem_hiredis INTERFACE "${ARMAZEM_HIREDIS_LIBRARY}")
+  # Only its codec of the Redis protocol is used.
+  find_path(ARMAZEM_HIREDIS_INCLUDE hiredis/hiredis.h REQUIRED)
+  find_library(ARMAZEM_HIREDIS_LIBRARY hiredis REQUIRED)
+  add_library(armazem_hiredis INTERFACE)
+  target_include_directories(armazem_hiredis SYSTEM INTERFACE "${ARMAZEM_HIREDIS_INCLUDE}")
+  target_link_libraries(armazem_hiredis INTERFACE "${ARMAZEM_HIREDIS_LIBRARY}")
 
-pkg_check_modules(ARMAZEM_RABBITMQ REQUIRED IMPORTED_TARGET librabbitmq)
-add_library(armazem_rabbitmq_driver INTERFACE)
-target_link_libraries(armazem_rabbitmq_driver INTERFACE PkgConfig::ARMAZEM_RABBITMQ)
+  pkg_check_modules(ARMAZEM_RABBITMQ REQUIRED IMPORTED_TARGET librabbitmq)
+  add_library(armazem_rabbitmq_driver INTERFACE)
+  target_link_libraries(armazem_rabbitmq_driver INTERFACE PkgConfig::ARMAZEM_RABBITMQ)
+endif()
 
-pkg_check_modules(ARMAZEM_TOML REQUIRED IMPORTED_TARGET tomlplusplus)
+# Depending on how toml++ was installed, it has a file for pkg-config or only one for CMake.
+add_library(armazem_toml INTERFACE)
+pkg_check_modules(ARMAZEM_TOML IMPORTED_TARGET tomlplusplus)
+if(ARMAZEM_TOML_FOUND)
+  target_link_libraries(armazem_toml INTERFACE PkgConfig::ARMAZEM_TOML)
+else()
+  find_package(tomlplusplus REQUIRED)
+  target_link_libraries(armazem_toml INTERFACE tomlplusplus::tomlplusplus)
+endif()
 
 # The build of Lua as C++: with the one as C, an error in a script would skip our destructors.
 pkg_check_modules(ARMAZEM_LUA REQUIRED IMPORTED_TARGET lua5.1-c++)

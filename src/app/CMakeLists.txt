@@ -1,7 +1,17 @@
 armazem_layer(app
-  SOURCES ../cli/server_commands.cc budgets.cc command_line.cc credentials.cc doctor.cc doctor_report.cc environment.cc housekeeping.cc node.cc
-          program.cc settings.cc clock_check.cc ticker.cc tiers.cc worker_node.cc
-  USES armazem_http armazem_resp armazem_worker armazem_cli armazem_rocksdb armazem_postgres armazem_redis armazem_rabbitmq armazem_memory armazem_io)
+  SOURCES ../cli/server_commands.cc budgets.cc command_line.cc credentials.cc doctor.cc doctor_report.cc drivers.cc
+          environment.cc housekeeping.cc node.cc program.cc settings.cc clock_check.cc ticker.cc tiers.cc worker_node.cc
+  USES armazem_http armazem_resp armazem_worker armazem_cli armazem_rocksdb armazem_memory armazem_io)
+target_compile_definitions(armazem_app PRIVATE ARMAZEM_CLUSTER_DRIVERS=$<BOOL:${ARMAZEM_CLUSTER_DRIVERS}>)
+
+# A target in every build, so that the linters know how to read it.
+armazem_layer(absent_adapters SOURCES absent_adapters.cc USES armazem_http armazem_worker)
+set_target_properties(armazem_absent_adapters PROPERTIES EXCLUDE_FROM_ALL ON)
+if(ARMAZEM_CLUSTER_DRIVERS)
+  target_link_libraries(armazem_app PUBLIC armazem_postgres armazem_redis armazem_rabbitmq)
+else()
+  target_link_libraries(armazem_app PUBLIC armazem_absent_adapters)
+endif()
 
 add_executable(armazem main.cc)
 target_link_libraries(armazem PRIVATE armazem_app armazem_flags)

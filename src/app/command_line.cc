@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 
+#include "app/drivers.h"
 #include "app/environment.h"
 #include "cli/command.h"
 #include "cli/config_file.h"
@@ -286,6 +287,7 @@ Result<void> read_settings(Invocation& invocation, Texts texts, char** environme
   }
   complete_settings(settings);
   invocation.given = std::move(texts);
+  if (auto usable = check_drivers(command, settings); !usable) return usable;
   if (command == Command::serve || command == Command::worker || command == Command::health ||
       command == Command::doctor) {
     if (auto done = check_server_settings(settings); !done) return done;

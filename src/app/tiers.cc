@@ -10,6 +10,7 @@
 #include "adapters/rabbitmq/rabbitmq_queue.h"
 #include "adapters/redis/redis_cache.h"
 #include "adapters/rocksdb/rocksdb_store.h"
+#include "app/drivers.h"
 #include "io/log.h"
 
 namespace armazem {
@@ -25,11 +26,15 @@ Tiers tiers_of(std::unique_ptr<Adapter> store, Executor& writes) {
   return tiers;
 }
 
+#if ARMAZEM_CLUSTER_DRIVERS
 Result<Tiers> open_sql(const Settings& settings, io::LoopGroup& loops) {
   Result<std::unique_ptr<PostgresStore>> store = PostgresStore::open(settings.postgres, loops);
   if (!store) return fail(std::move(store.error()).with_context("--store"));
   return tiers_of(std::move(*store), loops[0]);
 }
+#else
+Result<Tiers> open_sql(const Settings&, io::LoopGroup&) { return without_drivers("PostgreSQL"); }
+#endif
 
 Result<Tiers> open_rocksdb(const Settings& settings, const TimeSource& time) {
   Result<std::unique_ptr<RocksdbStore>> store = RocksdbStore::open(settings.rocksdb, time);

@@ -2,7 +2,7 @@
 armazem_layer(command SOURCES command.cc help_pages.cc USES armazem_core PRIVATE_USES armazem_io CLI11::CLI11)
 target_compile_options(armazem_command PRIVATE -O1)
 
-armazem_layer(config_file SOURCES config_file.cc USES armazem_saved_text PRIVATE_USES PkgConfig::ARMAZEM_TOML)
+armazem_layer(config_file SOURCES config_file.cc USES armazem_saved_text PRIVATE_USES armazem_toml)
 target_compile_options(armazem_config_file PRIVATE -O1)
 
 # What reads and writes the formats of answers and files, and talks to no server.
