@@ -34,6 +34,7 @@ resp, web, cli, clients, scripts and compatibility, a few rounds of kill -9, and
   cluster       the servers of a cluster, the HTTP contract through NGINX, and the Redis protocol through HAProxy
   applications  clients and libraries for Redis, unchanged, on a single server and on a cluster
   failover      a cluster under load loses a tier or a node, or is restarted
+  machines      three machines in namespaces: the guide's commands, and the loss of each machine under load
   current       contract tests, HTTP contract and the loss of each tier on RabbitMQ 4, Valkey and PostgreSQL 18
   released      the HTTP and CLI tests of the last release against today's program
   deploy        Kubernetes manifests, alert rules and dashboards
@@ -51,7 +52,7 @@ ARMAZEM_SKIP_INSTALL=1 installs no packages.
 EOT
 }
 
-deep=(asan failover simulation docker hygiene faults tsan cluster applications current released extras deploy)
+deep=(asan failover simulation docker hygiene faults tsan cluster machines applications current released extras deploy)
 
 stage=${1:-quick}
 [ $# -eq 0 ] || shift
@@ -217,6 +218,7 @@ stage_applications() {
     pytests "software for Redis on a cluster" release tests/applications -k "not with-key and not kill_9"
 }
 stage_failover() { build_release; wait_for_cluster; pytests "the cluster loses tiers and nodes" release tests/e2e; }
+stage_machines() { need_packages machines; build_release; stop_cluster; pytests "several machines" release tests/machines; }
 stage_current() {
   local servers status=0
   build_release; stop_cluster

@@ -18,11 +18,22 @@ install_output(armazem share/bash-completion/completions "${program} completion 
 install_output(_armazem share/zsh/vendor-completions "${program} completion zsh")
 install_output(armazem.fish share/fish/vendor_completions.d "${program} completion fish")
 install_output(armazem-bench.1.gz "${CMAKE_INSTALL_MANDIR}/man1" "echo .so man1/armazem.1 COMMAND gzip -9n")
-install(FILES "${package}/armazem.service" "${package}/armazem-worker.service" DESTINATION lib/systemd/system)
+install(FILES "${package}/armazem.service" "${package}/armazem-worker.service" "${package}/armazem-cluster.service"
+  DESTINATION lib/systemd/system)
 install(FILES "${package}/etc/armazem/armazem.toml" "${package}/etc/armazem/worker.toml"
   DESTINATION "${CMAKE_INSTALL_DOCDIR}/examples")
 install(FILES LICENSE DESTINATION "${CMAKE_INSTALL_DOCDIR}" RENAME copyright)
 install_output(changelog.gz "${CMAKE_INSTALL_DOCDIR}" "gzip -9nc \"${CMAKE_SOURCE_DIR}/CHANGELOG.md\"")
+
+# armazem-cluster: the code and the templates of the cluster, in the same places as in the source.
+install(PROGRAMS "${package}/armazem-cluster" TYPE BIN)
+install_output(armazem-cluster.1.gz "${CMAKE_INSTALL_MANDIR}/man1" "gzip -9nc \"${package}/armazem-cluster.1\"")
+install(FILES scripts/arguments.py DESTINATION share/armazem/scripts)
+install(DIRECTORY scripts/cluster scripts/first_start DESTINATION share/armazem/scripts
+  FILES_MATCHING PATTERN "*.py" PATTERN __pycache__ EXCLUDE)
+install(DIRECTORY deploy/haproxy deploy/nginx deploy/postgres deploy/rabbitmq deploy/redis DESTINATION share/armazem/deploy
+  FILES_MATCHING PATTERN "*.in")
+install(PROGRAMS deploy/rabbitmq/start-node.sh DESTINATION share/armazem/deploy/rabbitmq)
 
 # A package fits one release of Debian, whose libraries it uses. That of a newer release counts as newer.
 set(release "")
@@ -45,8 +56,8 @@ set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "durable key-value store with a REST API")
 set(CPACK_PACKAGE_DESCRIPTION "One server keeps its data in an embedded database. Several servers
  share Redis, RabbitMQ, and PostgreSQL or CockroachDB. This package has the
- server, the worker, their services, the command-line client and the load
- generator.")
+ server, the worker, their services, the command-line client, the load
+ generator, and armazem-cluster, which runs a cluster on several machines.")
 set(CPACK_STRIP_FILES ON)
 set(CPACK_INSTALLED_DIRECTORIES "${package}/etc;/etc")
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
@@ -54,6 +65,8 @@ set(CPACK_DEBIAN_PACKAGE_RELEASE "${revision}")
 set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_DEPENDS adduser)
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS ca-certificates)
+set(CPACK_DEBIAN_PACKAGE_SUGGESTS
+  "python3, openssl, haproxy, nginx-light, rabbitmq-server, redis-server, postgresql, patroni, python3-psycopg2, etcd-server")
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA

@@ -31,6 +31,8 @@ docker_test_packages="python3 debootstrap binutils"
 load_packages="python3 maven wrk"
 # The fault campaign drops packets and uses its own namespaces.
 faults_packages="nftables iproute2 util-linux libfaketime"
+# tests/machines makes machines of namespaces, and captures their packets.
+machines_packages="iproute2 util-linux procps tcpdump"
 
 # Debian 12's default Boost is too old, so we name a newer version. Later releases have a new enough default and no
 # boost1.81. Names of shared libraries contain versions; these are Debian 13's.
@@ -71,6 +73,7 @@ need_packages() {
       package) wanted+=" $package_packages" ;;
       package-test) wanted+=" $package_packages $package_test_packages" ;;
       deploy) wanted+=" $deploy_packages" ;;
+      machines) wanted+=" $machines_packages" ;;
       faults) wanted+=" $faults_packages" ;;
       *) wanted+=" $purpose" ;;
     esac

@@ -88,6 +88,10 @@ def back_up(cluster: Cluster, file: Path, say: Say) -> None:
     server = primary(cluster)
     if not any(part.running() for part in cluster.tiers["api"].components):
         wait_for_empty_queue(cluster, say)
+    write_backup(cluster, server, file, say)
+
+
+def write_backup(cluster: Cluster, server: Postgres, file: Path, say: Say) -> None:
     dumps.write(server, file)
     say(f"Wrote and checked {file} ({file.stat().st_size:,} bytes).")
     counts = queued(cluster) or {}
@@ -150,7 +154,11 @@ def restore(cluster: Cluster, file: Path, say: Say) -> None:
         # Redis keeps nothing on disk, so it returns without the values that the store no longer has. Watches end with
         # their API. When they resume, the change log tells whether they have seen changes that are now undone.
         cluster.stop("api", "worker", "redis", say=say)
-        kept_as = time.strftime(f"{DATABASE}_before_%Y%m%d_%H%M%S", time.gmtime())
-        swap(primary(cluster), kept_as)
+        swap_in(primary(cluster), say)
+
+
+def swap_in(server: Postgres, say: Say) -> None:
+    kept_as = time.strftime(f"{DATABASE}_before_%Y%m%d_%H%M%S", time.gmtime())
+    swap(server, kept_as)
     say(f"Restored. Writes that wait in the queue are applied on top. The earlier data is in the database {kept_as}.")
     say(f"When you no longer need it, run this as 'operator' (docs/cluster.md#users): DROP DATABASE {kept_as};")

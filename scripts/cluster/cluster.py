@@ -272,12 +272,12 @@ def require_ports(parts):
 
 def stop_order(parts):
     """Groups of components that may stop in parallel, clients before servers. epmd and etcd are last, because the
-    nodes of RabbitMQ and Patroni need them to leave their clusters."""
+    nodes of RabbitMQ and Patroni need them to leave their clusters. The link to other machines is the very last."""
     ranks = ["nginx", "api", "worker", "haproxy"]
 
     def rank(part):
         kind = part.name.rpartition("-")[0] or part.name
-        return ranks.index(kind) if kind in ranks else len(ranks) + (kind in ("epmd", "etcd"))
+        return ranks.index(kind) if kind in ranks else len(ranks) + {"epmd": 1, "etcd": 1, "link": 2}.get(kind, 0)
 
     by_rank = {}
     for part in parts:

@@ -64,7 +64,9 @@ class Front:
                 "or --without-keys if your own proxy checks the clients."
             )
         if is_open and (is_local or self.has_keys):
-            raise ValueError("without-keys would have no effect; it is for another address than loopback, without keys.")
+            raise ValueError(
+                "without-keys would have no effect; it is for another address than loopback, without keys."
+            )
         if "peer-key" in self.values and not self.has_keys:
             raise ValueError("peer-key would have no effect without keys.")
         if "redis-allow-flush" in self.values and not redis_port:
@@ -91,7 +93,9 @@ class Front:
         return f"{scheme}{'s' * self.tls}://{bracketed(self.host)}:{port}"
 
     def redis_example(self, port: int) -> str:
-        options = [f"-h {self.host} "] * (self.host != LOOPBACK) + ["--tls "] * self.tls + ["--askpass "] * self.has_keys
+        options = (
+            [f"-h {self.host} "] * (self.host != LOOPBACK) + ["--tls "] * self.tls + ["--askpass "] * self.has_keys
+        )
         return f"redis-cli {''.join(options)}-p {port} set hello world"
 
     def pem(self) -> str:

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import base64
 import contextlib
-import os
 import signal
 import sys
 import time
@@ -20,7 +19,9 @@ from pathlib import Path
 
 from cluster import Cluster, processes
 from cluster.etcd_members import ask, log_in
+from cluster.machines.machine import Machine
 from cluster.patroni import PatroniNode
+from cluster.settings import BUNDLE
 from cluster.waiting import TimedOut, until
 
 LEADER_KEY = "/service/armazem/leader"
@@ -36,16 +37,11 @@ def say(text: str) -> None:
         print(f"{time.strftime('%Y-%m-%d %H:%M:%S')} guard: {text}", flush=True)
 
 
-def free_bytes(node: PatroniNode) -> int:
-    disk = os.statvfs(node.database)
-    return disk.f_bavail * disk.f_frsize
-
-
 def stop_if_full(node: PatroniNode) -> None:
-    if free_bytes(node) >= FULL_BYTES or not node.is_primary():
+    if node.free_bytes() >= FULL_BYTES or not node.is_primary():
         return
     standby = node.tier.synchronous_standby()
-    if standby is None or free_bytes(standby) < ROOMY_BYTES:
+    if standby is None or standby.free_bytes() < ROOMY_BYTES:
         return  # Nobody could do better, and reads still work.
     postmaster = int((node.database / "postmaster.pid").read_text().partition("\n")[0])
     if postmaster in node.backends():
@@ -89,4 +85,5 @@ def guard(node: PatroniNode) -> None:
 
 
 if __name__ == "__main__":
-    guard(Cluster.load(Path(sys.argv[1])).components[sys.argv[2]])
+    data = Path(sys.argv[1])
+    guard((Machine.installed(data) if (data / BUNDLE).exists() else Cluster.load(data)).components[sys.argv[2]])

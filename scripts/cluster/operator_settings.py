@@ -1,6 +1,6 @@
 """Which settings of `armazem` the operator of a cluster may choose, and who gets them.
 
-A setting either has its effect or is refused. tests/start/test_operator_settings.py compares the lists with the program.
+A setting either has its effect or is refused. A test compares the lists with the program.
 """
 
 from __future__ import annotations
@@ -10,7 +10,6 @@ import ipaddress
 import os
 import re
 import subprocess
-
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
@@ -47,6 +46,7 @@ WITHOUT_EFFECT = {
     )
     for name in names.split()
 }
+KNOWN = {*ACCEPTED, *OWN_OPTIONS, *WITHOUT_EFFECT}
 FILES = ("keys", "tls-certificate", "tls-key")
 FLAGS = ("without-keys", "redis-allow-flush")
 OPTIONS = ("listen", "keys", "without-keys", "tls-certificate", "tls-key", "value-max")
@@ -153,7 +153,7 @@ def as_words(config: str, options: Values) -> list[str]:
 
 def refuse_variables(advice: str, own: Mapping[str, str] | None = None) -> None:
     """The processes of a cluster see no variable of its starter. `own` are those that the start sets itself."""
-    for name in sorted({*ACCEPTED, *OWN_OPTIONS, *WITHOUT_EFFECT, "config"}):
+    for name in sorted({*KNOWN, "config"}):
         variable = "ARMAZEM_" + name.upper().replace("-", "_")
         value = os.environ.get(variable)
         if value is not None and value != (own or {}).get(variable) and not value.startswith("tcp://"):
@@ -172,9 +172,7 @@ def complaint_of_program(program: str, values: Mapping[str, str]) -> str | None:
     variables = {f"ARMAZEM_{name.upper()}": value for name, value in share(values, {*OF_APIS, *OF_WORKERS}).items()}
     commands = [["settings", "--memory"], *([["keys", "list"]] if "keys" in values else [])]
     for command in commands:
-        done = subprocess.run(
-            [program, *command], env=variables, capture_output=True, text=True, timeout=60
-        )
+        done = subprocess.run([program, *command], env=variables, capture_output=True, text=True, timeout=60)
         if done.returncode:
             return done.stderr.strip().removeprefix("armazem: ")
     return None

@@ -5,6 +5,7 @@ A commit is acknowledged when two nodes have it. Only a node that has all acknow
 import base64
 import http.client
 import json
+import os
 import signal
 import sys
 from pathlib import Path
@@ -170,6 +171,10 @@ class PatroniNode(Postgres):
             return "ok"  # etcd does not answer
         role = ROLES.get(member.get("role"), "standby")
         return f"ok, {role}" + (f", {member['lag']} bytes behind" if "lag" in member else "")
+
+    def free_bytes(self):
+        disk = os.statvfs(self.database)
+        return disk.f_bavail * disk.f_frsize
 
     def is_primary(self):
         """This node knows that no other can be the primary now. Patroni says so a moment before PostgreSQL takes writes."""

@@ -17,12 +17,19 @@ def rows_of(parts):
         return list(pool.map(row, parts))
 
 
+def table_of(parts):
+    """The rows, each with its ports at the end."""
+    return [(*row, ",".join(map(str, part.listens()))) for part, row in zip(parts, rows_of(parts))]
+
+
 def print_status(parts):
+    return print_table(table_of(parts))
+
+
+def print_table(rows):
     """True if all are healthy."""
     print(f"{'component':<14} {'state':<8} {'pid':>7} {'memory':>9}  {'ports':<18} health")
-    rows = rows_of(parts)
-    for part, (name, state, pid, memory, complaint, note) in zip(parts, rows):
-        ports = ",".join(str(port) for port in part.listens())
+    for name, state, pid, memory, complaint, note, ports in rows:
         size = f"{memory / 2**20:.1f} MiB" if pid else "-"
         print(f"{name:<14} {state:<8} {pid or '-':>7} {size:>9}  {ports:<18} {complaint or note}")
     unwell = [row[0] for row in rows if row[4]]

@@ -189,11 +189,11 @@ class Check:
     def command(self, *words: str) -> object:
         """Repeats only what had no effect: TRYAGAIN, or a connection that failed before the command was sent."""
         access = self.access
-        login = ("default", access.api_key) if access.api_key else (None, None)
+        user = "default" if access.api_key else None
         while True:
             sent = False
             try:
-                with resp.Connection(access.host, self.redis_port, *login, self.seconds, access.wrap) as connection:
+                with resp.Connection(access.host, self.redis_port, user, access.api_key, self.seconds, access.wrap) as connection:
                     connection.call("PING")
                     sent = True
                     return connection.call(*words)

@@ -13,7 +13,9 @@ from first_start.check import PREFIX, check
 from first_start.state import FirstStart
 
 
-def check_once(first: FirstStart, port: int, redis_port: int = 0, front: Front | None = None, api_key: str = "") -> None:
+def check_once(
+    first: FirstStart, port: int, redis_port: int = 0, front: Front | None = None, api_key: str = ""
+) -> None:
     """Checks a system that has not passed yet. Raises CheckFailed."""
     if not first.needs_check():
         return
@@ -21,7 +23,9 @@ def check_once(first: FirstStart, port: int, redis_port: int = 0, front: Front |
     api_key = api_key or os.environ.get("ARMAZEM_API_KEY", "").strip()
     if front.has_keys and not api_key:
         first.stores_writes()  # Clients may use it from now on.
-        print(f"  not checked: that needs a key in ARMAZEM_API_KEY that may read, write and delete {PREFIX}", flush=True)
+        print(
+            f"  not checked: that needs a key in ARMAZEM_API_KEY that may read, write and delete {PREFIX}", flush=True
+        )
         return
     print("  checking through NGINX …", flush=True)
     check(port, first.stores_writes, redis_port, front.access(api_key))

@@ -45,6 +45,7 @@ STAGES = (
     Stage("current", 10, f"{CLUSTER} {DRIVERS} tests/current/* tests/support/current_servers.py"),
     Stage("cluster", 12, f"{CLUSTER} {DRIVERS} {SERVING} scripts/first_start/* start.sh stop.sh tests/cluster/*"),
     Stage("failover", 10, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/e2e/*"),
+    Stage("machines", 14, f"{CLUSTER} deploy/package/armazem-cluster* cmake/install.cmake tests/machines/*"),
     Stage("asan", 10, f"{SERVING} src/io/* src/adapters/* src/async/* tests/contract/*"),
     Stage("tsan", 14, "src/io/* src/async/* src/*server/* src/adapters/rabbitmq/* tests/tsan.supp"),
     Stage("faults", 9, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/faults/* tests/checker/*"),

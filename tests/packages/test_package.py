@@ -181,6 +181,16 @@ def test_systemd_has_no_complaints_about_the_unit(system, package, unit):
     system.run("systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
 
 
+def test_the_package_makes_bundles_and_has_a_unit_for_them(system, package):
+    install(system, package, "python3", "openssl", "systemd", "man-db")
+    assert system.run("systemd-analyze", "verify", "armazem-cluster.service") == ""
+    assert not list((system.root / "etc/systemd/system").glob("*/armazem-cluster.service"))
+    (system.root / "root/cluster.toml").write_text("[machines]\na = 10.0.0.1\nb = 10.0.0.2\nc = 10.0.0.3\n")
+    system.run("armazem-cluster", "bundle", "/root/cluster.toml")
+    with pytest.raises(AssertionError, match="not for this machine|haproxy is not installed"):
+        system.run("armazem-cluster", "start", "/root/bundles/a.bundle")
+
+
 def test_lintian_has_no_complaints_about_the_package(package):
     if not shutil.which("lintian"):
         pytest.skip("no lintian here")

@@ -1,0 +1,125 @@
+"""A bundle is one file with all that a machine needs: the list of machines, settings, passwords and certificates.
+
+The operator's folder keeps what must stay the same when bundles are made again:
+
+    NAME.bundle      for each machine
+    ca.pem           the authority that clients trust
+    keys.jsonl       the API keys, unless the operator has another file; api-key is the first of them
+    numbers.json     the number of each machine
+    secrets/         passwords, and the keys of the certificates
+"""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+from cluster import operator_settings, settings_file
+from cluster.armazem import binary
+from cluster.component import base_environment
+from cluster.front import Front
+from cluster.machines import plan as plans
+from cluster.machines.certificates import Authority
+from cluster.machines.hosts import Host
+from cluster.settings import DataDirectory, write_private
+from first_start.check import PREFIX
+
+FORMAT = 1
+OF_PROCESSES = ("postgres-armazem", "rabbitmq-armazem", "redis-armazem")
+OF_SERVERS = (
+    *("postgres-operator", "postgres-replication", "patroni", "etcd"),
+    *("rabbitmq-operator", "rabbitmq-admin", "erlang-cookie", "redis-operator", "redis-replication"),
+)
+AUTHORITY, LINK, FRONT, KEYS = "ca.pem", "link.pem", "front.pem", "keys.jsonl"
+OWN_KEY = "own-api-key"
+
+
+@dataclass
+class Bundle:
+    name: str
+    hosts: list[Host]
+    ports: dict[str, int]
+    host_names: str
+    queue_when: str
+    values: dict[str, str]
+    secrets: dict[str, str]
+    files: dict[str, str]
+
+    @property
+    def host(self) -> Host:
+        return next(host for host in self.hosts if host.name == self.name)
+
+    def text(self) -> str:
+        return json.dumps({"format": FORMAT, **asdict(self)}, indent=1) + "\n"
+
+    @classmethod
+    def read(cls, file: Path) -> Bundle:
+        try:
+            fields = json.loads(file.read_bytes())
+            written_as = fields.pop("format")
+            if written_as == FORMAT:
+                return cls(**{**fields, "hosts": [Host(**host) for host in fields["hosts"]]})
+        except OSError as error:
+            raise ValueError(f"{file} cannot be read: {error.strerror}.") from None
+        except (ValueError, TypeError, KeyError, AttributeError):
+            raise ValueError(f"{file} is no bundle, or is damaged; 'armazem-cluster bundle' makes them.") from None
+        raise ValueError(f"{file} is from a newer version of Armazém; upgrade this machine's package first.")
+
+
+def create_key(keys: Path, shown: Path, *options: str) -> None:
+    command = [binary(), "keys", "create", "--keys", str(keys), *options]
+    done = subprocess.run(command, env=base_environment(), capture_output=True, text=True, timeout=60, check=False)
+    if done.returncode:
+        raise RuntimeError(done.stderr.strip())
+    write_private(shown, done.stdout)
+
+
+def api_keys(folder: DataDirectory, plan: plans.Plan) -> str:
+    """The operator's, and one for the console's figures and the check of the first start."""
+    own, keys = folder.directory("secrets") / "own-keys.jsonl", Path(plan.values.get("keys", folder.data / KEYS))
+    if not own.with_name(OWN_KEY).exists():
+        scopes = "--allow", "metrics", "--scope", f"read,write,delete:{PREFIX}"
+        create_key(own, own.with_name(OWN_KEY), *scopes, "--note", "the cluster itself")
+    if not keys.exists():
+        create_key(keys, folder.data / "api-key", "--allow", "read,write,delete,metrics,admin")
+    elif complaint := operator_settings.complaint_of_program(binary(), {"keys": str(keys)}):
+        raise ValueError(complaint)
+    return "".join(f"{line}\n" for file in (own, keys) for line in settings_file.text_of(file).splitlines() if line)
+
+
+def earlier_numbers(out: Path) -> dict[str, int]:
+    try:
+        return dict(json.loads((out / "numbers.json").read_text()))
+    except FileNotFoundError:
+        if out.exists() and any(out.iterdir()):
+            raise ValueError(f"{out} has other files; choose an empty folder with --out.") from None
+        return {}
+
+
+def make(file: Path, out: Path) -> list[tuple[Host, Path]]:
+    before = earlier_numbers(out)
+    plan = plans.read(file, before)
+    out.mkdir(mode=0o700, parents=True, exist_ok=True)
+    write_private(out / "numbers.json", json.dumps({host.name: host.number for host in plan.hosts}))
+    folder = DataDirectory(out)
+    authority = Authority(folder.directory("secrets"))
+    write_private(out / AUTHORITY, authority.certificate())
+    shared = {AUTHORITY: authority.certificate(), KEYS: api_keys(folder, plan)}
+    values = {name: value for name, value in plan.values.items() if name not in operator_settings.FILES}
+    made = []
+    for host in plan.hosts:
+        files = {**shared, LINK: authority.for_link(host)}
+        if "tls-certificate" in plan.values:
+            files[FRONT] = Front(plan.values).pem()
+        elif plan.tls:
+            files[FRONT] = authority.for_clients(host, list(filter(None, plan.host_names.split(","))))
+        names = (OWN_KEY, *OF_PROCESSES, *OF_SERVERS * host.has_servers)
+        secrets = {name: folder.secret(name).strip() for name in names}
+        bundle = Bundle(host.name, plan.hosts, plan.ports, plan.host_names, plan.queue_when, values, secrets, files)
+        made.append((host, out / f"{host.name}.bundle"))
+        write_private(made[-1][1], bundle.text())
+    for name in before.keys() - {host.name for host in plan.hosts}:
+        (out / f"{name}.bundle").unlink(missing_ok=True)
+    return made

@@ -1,0 +1,74 @@
+"""The commands that concern all machines: status, backup and restore."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from cluster import backup, dumps, status
+from cluster.machines.hosts import Host
+from cluster.machines.link import why_not
+from cluster.machines.machine import Machine
+from cluster.machines.peers import FACTS_SECONDS, ask
+
+STATUS_SECONDS = 60
+
+
+def print_status(machine: Machine) -> bool:
+    """True if all is healthy."""
+    settings = machine.settings
+
+    def table_of(host: Host) -> list[list[object]] | str:
+        if host == settings.host:
+            return list(status.table_of(machine.select([])))
+        if not machine.link.running():
+            return "unknown, because this machine's link is not running"
+        return ask(host, "/status", STATUS_SECONDS) or f"cannot reach {why_not(settings, host)}"
+
+    hosts, unwell = settings.bundle.hosts, []
+    with ThreadPoolExecutor(len(hosts)) as pool:
+        for host, table in zip(hosts, pool.map(table_of, hosts), strict=True):
+            print(f"{host.name} ({host.address}){', this machine' * (host == settings.host)}")
+            if isinstance(table, str):
+                print(table)
+            if isinstance(table, str) or not status.print_table(table):
+                unwell.append(host.name)
+            print()
+    names = f"; not: {', '.join(unwell)}" * bool(unwell)
+    print(f"{len(hosts) - len(unwell)} of {len(hosts)} machines are healthy{names}")
+    return not unwell
+
+
+def require_servers(machine: Machine) -> None:
+    if not machine.settings.host.has_servers:
+        raise ValueError(f"this needs a machine with servers, such as {machine.settings.server(1).name}.")
+
+
+def back_up(machine: Machine, file: Path) -> None:
+    require_servers(machine)
+    dumps.require_new(file)
+    backup.write_backup(machine, machine.store.require_primary(), file, print)
+
+
+def require_no_processes(machine: Machine) -> None:
+    for host in machine.settings.bundle.hosts:
+        facts = machine.facts() if host == machine.settings.host else ask(host, "/facts", FACTS_SECONDS)
+        if facts is None:
+            raise RuntimeError(f"a restore needs all machines, and cannot reach {why_not(machine.settings, host)}.")
+        if facts["processes"]:
+            raise RuntimeError(
+                f"{host.name} still runs {' and '.join(facts['processes'])}. No data was changed. "
+                "On every machine, first run: armazem-cluster stop api worker"
+            )
+
+
+def restore(machine: Machine, file: Path) -> None:
+    require_servers(machine)
+    dumps.check(machine.store.own, file)
+    require_no_processes(machine)
+    print(f"Loading {file} into a second database …", flush=True)
+    backup.fill_staging(machine, machine.store.require_primary(), file)
+    require_no_processes(machine)
+    machine.cache.empty()
+    backup.swap_in(machine.store.require_primary(), print)
+    print("Now run on every machine: armazem-cluster start")

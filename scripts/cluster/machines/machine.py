@@ -1,0 +1,136 @@
+"""One machine's part of the cluster: a `Cluster` whose components are those that run here."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+from collections.abc import Callable
+from pathlib import Path
+
+from cluster.armazem import Process
+from cluster.cluster import Cluster, StartFailed
+from cluster.component import ComponentFailed
+from cluster.machines.brokers import Brokers
+from cluster.machines.cache import Cache
+from cluster.machines.link import Link
+from cluster.machines.peers import Facts, Peers
+from cluster.machines.serving import Balancer, Entrance, MigrateOnce, OwnProcess, stand_ins, tier_of
+from cluster.machines.settings import MachineSettings
+from cluster.machines.store import Store
+
+Notify = Callable[..., None]
+SERVER_TIERS = ("rabbitmq", "redis", "sql")
+# An API serves without one of the tiers, but a worker is only ready with broker and store. So it comes last.
+AFTER_THE_SERVERS = (("haproxy", "api", "nginx"), ("worker",))
+
+
+class Machine(Cluster):
+    settings: MachineSettings
+
+    def __init__(self, settings: MachineSettings) -> None:
+        self.settings = settings
+        self.peers = Peers(settings)
+        self.brokers, self.store = Brokers(settings, self.peers), Store(settings, self.peers)
+        self.cache = Cache(settings)
+        self.link, self.balancer, self.entrance = Link(settings), Balancer(settings, self.store), Entrance(settings)
+        self.api, self.worker = (
+            OwnProcess(settings, kind, settings.host.number, self.store) for kind in ("api", "worker")
+        )
+        single = {"haproxy": self.balancer, "api": self.api, "worker": self.worker, "nginx": self.entrance}
+        self.tiers = {
+            "link": tier_of(self.link, "link"),
+            "rabbitmq": self.brokers,
+            "redis": self.cache,
+            "sql": self.store,
+        }
+        self.tiers |= {name: tier_of(part, name) for name, part in single.items()}
+        self.migrate: MigrateOnce = MigrateOnce(settings, self.store, self.brokers)
+        self._lock_holder = None
+        self.components = {part.name: part for tier in self.tiers.values() for part in tier.components}
+
+    @classmethod
+    def installed(cls, data: Path) -> Machine:
+        return cls(MachineSettings.installed(data))
+
+    def connect(self, seconds: float, say: Callable[[str], None]) -> None:
+        """Starts the link, and learns from the others whether this machine founds, joins or returns."""
+        if self.link.is_outdated():
+            self.link.reload()
+        self.tiers["link"].start([self.link])
+        self.peers.require(seconds, say)
+        servers = [host for host in self.settings.bundle.hosts if host.has_servers]
+        empty = [host.name for host in servers if not self.store.etcd[host.number - 1].has_data()]
+        if len(empty) > 1 and self.peers.any_complete():
+            raise RuntimeError(
+                f"{' and '.join(empty)} have no data, and one machine alone may lack acknowledged writes. Bring back "
+                "the data of one of them, or start three empty machines and restore a backup."
+            )
+
+    def bring_up(self, wanted: set[str], notify: Notify, renew: Callable[[], None] = lambda: None) -> None:
+        """After its first start, a machine serves even if one of its servers fails. The error comes at the end."""
+        failures = []
+        for tiers in SERVER_TIERS, *AFTER_THE_SERVERS:
+            try:
+                if names := [part.name for part in self.select(tiers) if part.name in wanted]:
+                    self.start(*names, notify=notify)
+                if tiers == SERVER_TIERS:
+                    renew()
+            except StartFailed as failed:
+                failures += failed.failures
+                if not self.settings.is_complete():
+                    break
+        if failures:
+            raise StartFailed(failures)
+
+    def renew(self, notify: Notify, new_program: bool) -> None:
+        """Gives running components the settings of a new bundle, and the installed program."""
+        try:
+            # An old worker of HAProxy checks no servers, so its connections must end.
+            if reconnect := self.balancer.is_outdated():
+                self.balancer.reload()
+            outdated = [part for part in (self.worker, self.api) if part.is_outdated() or reconnect or new_program]
+            if new_program:
+                self.migrate.done.unlink(missing_ok=True)
+            if restarted := [part for part in outdated if part.running()]:
+                self._run_migrate(notify)
+            if self.worker in restarted:
+                self._restart(self.worker, notify, print)
+            if self.entrance.is_outdated():
+                self.entrance.reload()
+            if self.api in restarted:
+                self._restart_api(notify)
+        except ComponentFailed as error:
+            raise StartFailed([error]) from error
+
+    def _restart_api(self, notify: Notify) -> None:
+        others = [Process(self.settings, "api", number, self.store) for number in stand_ins(self.settings)]
+        unready = [other.port for other in others if other.problem()]
+        if self.entrance.running() and len(unready) < len(others):
+            self.entrance.send_nothing_to(self.api.port, *unready)
+        self._restart(self.api, notify, print)
+        if self.entrance.running():
+            self.entrance.send_nothing_to()
+
+    def in_need(self, thoroughly: bool) -> set[str]:
+        """The components for which the service should run a start."""
+        names = {name for name, part in self.components.items() if not (part.running() and self.settings.is_complete())}
+        if thoroughly and self.settings.host.has_servers:
+            names |= {node.name for node in self.cache.components if node.should_take_over()}
+            if self.brokers.own.problem():
+                names.add(self.brokers.own.name)
+        return names - self.settings.held()
+
+    def facts(self) -> Facts:
+        has_servers = self.settings.host.has_servers
+        disk = os.statvfs(self.settings.data)
+        free_bytes = disk.f_bavail * disk.f_frsize
+        if has_servers:
+            with contextlib.suppress(FileNotFoundError):
+                free_bytes = self.store.own.free_bytes()
+        return Facts(
+            complete=self.settings.is_complete(),
+            etcd=has_servers and self.store.etcd[self.settings.host.number - 1].has_data(),
+            broker=has_servers and self.brokers.own.disk.has_data(),
+            free_bytes=free_bytes,
+            processes=[part.name for part in (self.api, self.worker) if part.running()],
+        )

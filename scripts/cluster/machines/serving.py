@@ -1,0 +1,138 @@
+"""What every machine has: NGINX, HAProxy, an API and a worker.
+
+Both proxies use their own machine's API, so the loss of another machine costs their clients no request. The APIs of the
+other machines with servers stand in while it is away.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import os
+import pwd
+from collections.abc import Iterator
+from pathlib import Path
+
+from cluster.armazem import Migrate, Process, binary
+from cluster.component import Component, Tier
+from cluster.haproxy import HAProxy
+from cluster.machines.brokers import Brokers
+from cluster.machines.bundles import KEYS
+from cluster.machines.certificates import openssl
+from cluster.machines.reloading import POLL_SECONDS, Configured, ReloadedHAProxy
+from cluster.machines.settings import MachineSettings
+from cluster.machines.store import SETUP_SECONDS, Store
+from cluster.nginx import Nginx
+from cluster.ports import LOOPBACK
+from cluster.settings import write_private
+from cluster.waiting import TimedOut, until_well
+
+USER = "armazem"
+THREADS_MAX = {"serve": 8, "worker": 2}  # Each has a connection to the store.
+
+
+def tier_of(part: Component, name: str) -> Tier:
+    tier = Tier(part.settings, [part])
+    tier.name = name
+    return tier
+
+
+def stand_ins(settings: MachineSettings) -> list[int]:
+    return [host.number for host in settings.others if host.has_servers]
+
+
+class OwnProcess(Configured, Process):
+    user = USER  # type: ignore[assignment]
+    start_seconds = 120
+
+    def socket(self) -> None:
+        """Its user may not write to NGINX's folder."""
+
+    def peers(self) -> Iterator[str]:
+        for kind in "api", "worker":
+            for host in self.settings.bundle.hosts:
+                yield f"{kind}-{host.number}=http://{LOOPBACK}:{self.settings.ports.of(kind, host.number)}"
+
+    def threads(self) -> int:
+        return min(THREADS_MAX[self.verb], max(1, len(os.sched_getaffinity(0)) // 2))
+
+    def chosen(self) -> dict[str, str]:
+        return super().chosen() | ({"keys": str(self.home / KEYS)} if self.verb == "serve" else {})
+
+    def prepare(self) -> None:
+        if self.verb == "serve":
+            owner = pwd.getpwnam(USER)
+            write_private(self.home / KEYS, self.settings.bundle.files[KEYS], (owner.pw_uid, owner.pw_gid))
+        super().prepare()
+
+    def note(self) -> str:
+        with contextlib.suppress(OSError):
+            if not Path(f"/proc/{self.daemon.running()}/exe").samefile(binary()):
+                return "ok, but not the installed program: armazem-cluster restart"
+        return "ok"
+
+
+class Entrance(Configured, Nginx):
+    def __init__(self, settings: MachineSettings) -> None:
+        others = [settings.ports.of("api", number) for number in stand_ins(settings)]
+        super().__init__(settings, [settings.ports.of("api", settings.host.number), *others])
+        self.backups = set(others)
+        self.uses_sockets = False
+
+    def fingerprint(self) -> str:
+        return f"{self.settings.front.listen} {super().fingerprint()}"
+
+    def reload(self) -> None:
+        """A running NGINX cannot change between one address and all."""
+        if self.loaded.exists() and self.loaded.read_text().startswith(f"{self.settings.front.listen} "):
+            self.send_nothing_to()
+            self.remember()
+        else:
+            self.stop()
+            self.launch()
+
+    def note(self) -> str:
+        if not self.settings.front.tls:
+            return "ok, without TLS"
+        end = openssl("x509", "-in", self.home / "front.pem", "-noout", "-enddate", "-dateopt", "iso_8601").stdout
+        return f"ok, certificate valid until {end.removeprefix('notAfter=')[:10]}"
+
+
+class Balancer(ReloadedHAProxy, HAProxy):
+    def command(self) -> list[str]:
+        return [*super().command(), "-W"]
+
+    def api_servers(self) -> list[str]:
+        others = [f"{self.api_server(number)} backup inter 3s downinter 3s" for number in stand_ins(self.settings)]
+        return [self.api_server(self.settings.host.number), *others]
+
+    def problem(self) -> str | None:
+        """The API must start even if the broker or the store is away."""
+        try:
+            self.servers()
+        except (OSError, http.client.HTTPException) as error:
+            return f"port {self.stats_port}: {error}"
+        return None
+
+
+class MigrateOnce(Migrate):
+    """Only for a new program or new settings, so that an API can return while a tier is away. Machines without servers
+    lack the passwords for it."""
+
+    def __init__(self, settings: MachineSettings, store: Store, brokers: Brokers) -> None:
+        super().__init__(settings, store)
+        self.brokers = brokers
+        self.done = settings.data / "migrated"
+
+    def run(self) -> None:
+        program = os.stat(binary())
+        state = f"{program.st_size} {program.st_mtime_ns} {self.settings.choices.values.get('queue-partitions')}"
+        if not self.settings.host.has_servers or (self.done.exists() and self.done.read_text() == state):
+            return
+        try:
+            until_well(self.brokers.unfit_for_queues, SETUP_SECONDS, POLL_SECONDS)
+        except TimedOut as late:
+            raise RuntimeError(f"armazem migrate: {late}") from None
+        with self.sql.turn():
+            super().run()
+        write_private(self.done, state)

@@ -1,0 +1,128 @@
+"""PostgreSQL with Patroni, and etcd: one node of each on each machine with servers."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import select
+import subprocess
+from collections.abc import Iterator
+
+from cluster import templates
+from cluster.component import base_environment
+from cluster.machines.peers import FACTS_SECONDS, Peers, ask, placed
+from cluster.machines.reloading import POLL_SECONDS
+from cluster.machines.settings import MachineSettings
+from cluster.patroni import NODES, Etcd, PatroniNode, PatroniTier, call
+from cluster.ports import LOOPBACK
+from cluster.waiting import until_well
+
+SETUP_SECONDS = 300
+# Machines that start together take turns at creating roles, tables and queues.
+TURN = "SELECT 'mine' FROM pg_advisory_lock(hashtext('armazem-cluster'));\n"
+
+
+class Voter(Etcd):
+    poll_seconds = POLL_SECONDS
+    start_seconds = 180
+
+    def __init__(self, settings: MachineSettings, number: int, peers: Peers) -> None:
+        super().__init__(settings, number)
+        self.peers = peers
+
+    def has_data(self) -> bool:
+        is_here = self.number == self.settings.host.number
+        return bool(super().has_data()) if is_here else self.peers.has_data(self.number, "etcd")
+
+    def protect(self, password: str) -> None:
+        """A step fails if another machine has just taken the last one."""
+
+        def problem() -> str | None:
+            try:
+                Etcd.protect(self, password)
+            except (OSError, RuntimeError) as error:
+                return str(error)
+            return None
+
+        until_well(problem, self.start_seconds, POLL_SECONDS)
+
+
+class Database(PatroniNode):
+    poll_seconds = POLL_SECONDS
+    start_seconds = 300
+
+    def problem(self) -> str | None:
+        """A standby is healthy when it has caught up. Only then may the operator take another machine away."""
+        if complaint := super().problem():
+            return str(complaint)
+        primary = self.tier.primary()
+        if primary is None or primary is self:
+            return None if primary else "no node is the primary"
+        try:
+            standbys = call(primary.patroni_port, "GET", "/patroni")[1].get("replication", [])
+        except OSError as error:
+            return f"{primary.name}: {error}"
+        follows = any((one["application_name"], one["state"]) == (self.name, "streaming") for one in standbys)
+        return None if follows else f"it has not caught up with {primary.name}"
+
+    def free_bytes(self) -> int:
+        if self.number == self.settings.host.number:
+            return int(super().free_bytes())
+        facts = ask(self.settings.server(self.number), "/facts", FACTS_SECONDS)
+        return int(facts["free_bytes"]) if facts else 0
+
+
+class Store(PatroniTier):
+    def __init__(self, settings: MachineSettings, peers: Peers) -> None:
+        here, numbers = settings.host.number, range(1, NODES + 1)
+        self.settings = settings
+        self.etcd = [placed(Voter(settings, number, peers), number == here) for number in numbers]
+        self.servers = [placed(Database(settings, number, self), number == here) for number in numbers]
+        self.components = [part for part in (*self.etcd, *self.servers) if part.number == here]
+
+    @property
+    def own(self) -> PatroniNode:
+        return self.servers[self.settings.host.number - 1]
+
+    def primary(self) -> PatroniNode | None:
+        """Asks its own node first, which needs no link."""
+        nodes = sorted(self.servers, key=lambda node: node not in self.components)
+        return next((node for node in nodes if node.is_primary()), None)
+
+    def url(self, through: int | None = None) -> str:
+        return str(super().url(through or self.require_primary().port))
+
+    def require_primary(self) -> PatroniNode:
+        if primary := self.primary():
+            return primary
+        raise RuntimeError("no node of PostgreSQL is the primary; see armazem-cluster status.")
+
+    def form(self) -> None:
+        self.own.launch_guard()
+        if not self.settings.is_complete():
+            roles = templates.text("postgres/roles.sql.in", PASSWORD=self.settings.secret("postgres-armazem"))
+            self.require_primary().sql(TURN + roles)
+
+    @contextlib.contextmanager
+    def turn(self) -> Iterator[None]:
+        """No other machine is in this block at the same time."""
+        login = {"PGHOST": LOOPBACK, "PGPORT": str(self.require_primary().port), "PGCONNECT_TIMEOUT": "10"}
+        login |= {"PGUSER": "operator", "PGPASSWORD": self.settings.secret("postgres-operator")}
+        with subprocess.Popen(
+            [self.own.program("psql"), "-XqAt", "-v", "ON_ERROR_STOP=1", "postgres"],
+            env=base_environment() | login,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            bufsize=0,
+        ) as psql:
+            assert psql.stdin and psql.stdout
+            try:
+                psql.stdin.write(TURN.encode())
+                answered = select.select([psql.stdout], [], [], SETUP_SECONDS)[0]
+                said = os.read(psql.stdout.fileno(), 1000).decode(errors="replace").strip() if answered else ""
+                if said != "mine":
+                    raise RuntimeError(f"psql: {said or f'another machine has been migrating for {SETUP_SECONDS} s'}")
+                yield
+            finally:
+                psql.kill()
