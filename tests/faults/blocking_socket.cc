@@ -6,8 +6,15 @@
 #include <sys/socket.h>
 
 #include <array>
+#include <cstdlib>
 
 namespace armazem::faults {
+
+const std::string& api_key() {
+  static const char* const given = ::secure_getenv("FAULT_CLIENTS_API_KEY");
+  static const std::string key = given == nullptr ? "" : given;
+  return key;
+}
 
 bool BlockingSocket::connect() {
   if (is_open()) return true;

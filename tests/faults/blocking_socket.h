@@ -10,6 +10,9 @@
 
 namespace armazem::faults {
 
+// FAULT_CLIENTS_API_KEY, for servers that need a key. Empty without it.
+[[nodiscard]] const std::string& api_key();
+
 class BlockingSocket {
  public:
   explicit BlockingSocket(std::uint16_t port) : port_(port) {}

@@ -26,6 +26,12 @@ std::string unquoted(std::string_view tag) {
   return std::string(tag);
 }
 
+std::string with_key(std::string_view request) {
+  std::string text(request);
+  if (!api_key().empty()) text.insert(text.find("\r\n"), "\r\nAuthorization: Bearer " + api_key());
+  return text;
+}
+
 }  // namespace
 
 std::string text_member(std::string_view json, const std::string& name) {
@@ -72,12 +78,12 @@ HttpAnswer HttpConnection::ask(std::string_view request) {
   if (!socket_.connect()) return answer;
   answer.was_sent = true;
   deadline_ = std::chrono::steady_clock::now() + timeout_;
-  if (!socket_.send(request) || !receive(answer)) socket_.close();
+  if (!socket_.send(with_key(request)) || !receive(answer)) socket_.close();
   return answer;
 }
 
 void HttpConnection::ask_and_leave(std::string_view request) {
-  if (socket_.connect()) (void)socket_.send(request);
+  if (socket_.connect()) (void)socket_.send(with_key(request));
   socket_.close();
 }
 

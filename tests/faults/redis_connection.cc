@@ -6,11 +6,15 @@ namespace armazem::faults {
 
 RedisAnswer RedisConnection::ask(const std::vector<std::string>& words) {
   // A proxy accepts connections even if it has no server. Without the PING, each write would then be unknown.
-  if (!socket_.is_open() && (!socket_.connect() || exchange({"PING"}).text != "PONG")) {
+  if (!socket_.is_open() && (!socket_.connect() || !greet())) {
     socket_.close();
     return {};
   }
   return exchange(words);
+}
+
+bool RedisConnection::greet() {
+  return api_key().empty() ? exchange({"PING"}).text == "PONG" : exchange({"AUTH", api_key()}).text == "OK";
 }
 
 RedisAnswer RedisConnection::exchange(const std::vector<std::string>& words) {

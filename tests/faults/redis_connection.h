@@ -28,6 +28,7 @@ class RedisConnection {
   RedisAnswer ask(const std::vector<std::string>& words);
 
  private:
+  bool greet();
   RedisAnswer exchange(const std::vector<std::string>& words);
   RedisAnswer receive();
 
