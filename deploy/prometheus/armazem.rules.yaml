@@ -79,7 +79,7 @@ groups:
           summary: The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind the others
           runbook_url: docs/operations.md#armazemclockskew
       - alert: ArmazemClockWrong
-        expr: armazem_clock_corrected_seconds != 0
+        expr: armazem_clock_difference_seconds != 0
         for: 2m
         labels: {severity: warning}
         annotations:

@@ -27,7 +27,8 @@ Task<void> ClockCheck::run() {
     const MonotonicTime asked = time_.now();
     const Result<std::optional<std::uint64_t>> read =
         co_await store_.clock(Deadline::after(asked, clock_check_timeout));
-    const std::optional<std::uint64_t> store_ms = read.value_or(std::nullopt);
+    if (!read) continue;
+    const std::optional<std::uint64_t> store_ms = *read;
     if (!store_ms || time_.observe(*store_ms, asked)) break;
   }
   log_change();
@@ -35,14 +36,16 @@ Task<void> ClockCheck::run() {
 }
 
 void ClockCheck::log_change() {
-  const std::int64_t error_ms = time_.machine_error_ms();
-  const bool is_wrong = error_ms != 0;
-  if (is_wrong == was_wrong_) return;
-  was_wrong_ = is_wrong;
-  if (!is_wrong) return log::info("this machine's clock agrees with the store's again");
+  const std::int64_t ahead_ms = time_.difference_ms();
+  const bool differs = ahead_ms != 0;
+  if (differs == differed_) return;
+  differed_ = differs;
+  if (!differs) return log::info("this machine's clock agrees with the store's again");
   log::warn(
-      error_ms > 0 ? "this machine's clock is ahead of the store's" : "this machine's clock is behind the store's",
-      {{"seconds", std::abs(error_ms) / 1000}, {"next", "the store's time is used; check the time service"}});
+      ahead_ms > 0 ? "this machine's clock is ahead of the store's" : "this machine's clock is behind the store's",
+      {{"seconds", std::abs(ahead_ms) / 1000},
+       {"corrected_by_seconds", -time_.machine_error_ms() / 1000},
+       {"next", "check the time service on both machines"}});
 }
 
 }  // namespace armazem

@@ -1,4 +1,4 @@
-// Compares the machine's clock with that of a shared store (core/agreed_time.h), and logs when it is wrong.
+// Compares the machine's clock with that of a shared store (core/agreed_time.h), and logs when they differ.
 //
 // Thread rule: one executor.
 #pragma once
@@ -26,11 +26,10 @@ class ClockCheck {
   Store& store_;
   AgreedTime& time_;
   MonotonicTime next_ = MonotonicTime::min();
-  bool was_wrong_ = false;
-  Reading error_{
-      "armazem_clock_corrected_seconds",
-      "How far this machine's clock is ahead of the shared store's, which is used instead. 0 while they agree.",
-      [this] { return static_cast<double>(time_.machine_error_ms()) / 1000; }};
+  bool differed_ = false;
+  Reading difference_{"armazem_clock_difference_seconds",
+                      "How far this machine's clock is ahead of the SQL store's. 0 while they agree within a second.",
+                      [this] { return static_cast<double>(time_.difference_ms()) / 1000; }};
 };
 
 }  // namespace armazem

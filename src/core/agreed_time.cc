@@ -39,6 +39,7 @@ bool AgreedTime::observe(std::uint64_t store_ms, MonotonicTime asked) noexcept {
   const std::int64_t earliest = static_cast<std::int64_t>(store_ms) - monotonic_ms(answered);
   const std::int64_t latest = static_cast<std::int64_t>(store_ms) - monotonic_ms(asked);
   const std::int64_t by_machine = static_cast<std::int64_t>(machine_.wall_ms()) - monotonic_ms(answered);
+  difference_ms_.store(clocks_agree(earliest, by_machine) ? 0 : by_machine - earliest, std::memory_order_relaxed);
   const std::int64_t so_far = origin_ms_.load(std::memory_order_relaxed);
   if (so_far != unknown && clocks_agree(earliest, so_far)) {
     origin_ms_.store(std::clamp(so_far, earliest, latest), std::memory_order_relaxed);

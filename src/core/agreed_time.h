@@ -37,6 +37,8 @@ class AgreedTime final : public TimeSource {
 
   // How far the machine's clock is ahead of the agreed time; negative if it is behind. 0 while it is used.
   [[nodiscard]] std::int64_t machine_error_ms() const noexcept;
+  // The same against the store's clock at the last reading, whichever of the two is wrong. 0 within the tolerance.
+  [[nodiscard]] std::int64_t difference_ms() const noexcept { return difference_ms_.load(std::memory_order_relaxed); }
 
  private:
   static constexpr std::int64_t unknown = INT64_MIN;
@@ -46,6 +48,7 @@ class AgreedTime final : public TimeSource {
   const TimeSource& machine_;
   const std::int64_t test_offset_ms_;
   std::atomic<std::int64_t> origin_ms_{unknown};  // the agreed time at which the monotonic clock showed 0
+  std::atomic<std::int64_t> difference_ms_{0};
 };
 
 }  // namespace armazem

@@ -63,6 +63,7 @@ TEST_F(AgreedTimeTest, AJumpOfTheStoreAloneIsNotFollowed) {
   read_store();
   for (const std::int64_t error_ms : {one_hour_ms, one_hour_ms, -one_hour_ms, std::int64_t{0}}) {
     read_store(error_ms);
+    EXPECT_EQ(time_.difference_ms(), -error_ms);
     EXPECT_EQ(time_.wall_ms(), machine_.right_ms());
   }
 }

@@ -100,6 +100,23 @@ TEST_F(RocksdbLog, AMissingSectorBeforeTheLastWriteIsDamage) {
   }
 }
 
+TEST_F(RocksdbLog, AnOlderLogHasNoUnfinishedWrite) {
+  write(300);
+  const std::string log = write(40'000);
+  const std::string copy = dir_.sub("two logs");
+  std::filesystem::copy(dir_.sub("running"), copy);
+  const std::filesystem::path older = log_in(copy);
+  std::ofstream(copy + "/000999.log") << std::string(disk_sector_bytes, '\0');  // its first write is unfinished
+  for (const std::size_t zeros_from : {4'096U, 32'768U}) {  // inside a fragment, and between two of one write
+    std::ofstream(older, std::ios::binary) << log.substr(0, zeros_from) << std::string(log.size() - zeros_from, '\0');
+    const auto store = RocksdbStore::open(options_at(copy), time_);
+    ASSERT_FALSE(store.has_value()) << zeros_from;
+    EXPECT_EQ(store.error().code, ErrorCode::data_damaged) << store.error().message;
+  }
+  std::ofstream(older, std::ios::binary) << log;
+  EXPECT_EQ(bytes(*open(copy), key_of(1)), values_[1]);
+}
+
 TEST_F(RocksdbLog, AChangedByteIsDamage) {
   const std::size_t second_at = content_bytes(write(50));
   const std::size_t last_at = content_bytes(write(50));

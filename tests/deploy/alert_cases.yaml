@@ -35,8 +35,8 @@ ArmazemClockSkew:
   quiet: {'armazem_clock_skew_seconds{instance="a"}': 0.01x3 0.4 0.01x6}
 ArmazemClockWrong:
   at: 5m
-  fires: {'armazem_clock_corrected_seconds{instance="a"}': -3600x10}
-  quiet: {'armazem_clock_corrected_seconds{instance="a"}': 0x3 5 0x6}
+  fires: {'armazem_clock_difference_seconds{instance="a"}': -3600x10}
+  quiet: {'armazem_clock_difference_seconds{instance="a"}': 0x3 5 0x6}
 ArmazemCertificateEnds:
   at: 70m
   fires: {'armazem_tls_certificate_expires_seconds{instance="a"}': 1000000x80}

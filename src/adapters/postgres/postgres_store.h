@@ -93,8 +93,8 @@ class PostgresStore final : public Store, public ChangeLog {
   Task<Result<ChangeLogState>> change_log_state(Deadline deadline) override;
   // Asks for a key that cannot exist. Also not ok while writes would fail or hang, and for some seconds after a write
   // found the disk full.
-  Task<Result<std::optional<std::uint64_t>>> clock(Deadline deadline) override;
   Task<TierHealth> health(Deadline deadline) override;
+  Task<Result<std::optional<std::uint64_t>>> clock(Deadline deadline) override;
 
  private:
   PostgresStore(const PostgresOptions& options, PgTarget target, io::LoopGroup& loops);

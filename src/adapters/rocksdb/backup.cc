@@ -49,6 +49,7 @@ Result<std::unique_ptr<Engine>> try_to_open(const RocksdbOptions& options, const
   for (int tried = 0; status.ok() && tried < tries_max; ++tried) {
     const auto before = logs_and_manifests(options.path);
     status = source->db->TryCatchUpWithPrimary();
+    if (status.ok() && source->log_unreadable) status = rocksdb::Status::Corruption("a log cannot be read");
     if (status.ok() && logs_and_manifests(options.path) == before) return source;
   }
   if (!status.ok()) return fail(open_error(options.path, status));

@@ -62,7 +62,8 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
 
 class TableFiles final : public rocksdb::FileSystemWrapper {
  public:
-  TableFiles() : FileSystemWrapper(with_padded_logs(rocksdb::FileSystem::Default())) {}
+  explicit TableFiles(std::atomic<bool>& log_unreadable)
+      : FileSystemWrapper(with_padded_logs(rocksdb::FileSystem::Default(), log_unreadable)) {}
   [[nodiscard]] const char* Name() const override { return "TableFiles"; }
 
   IOStatus NewRandomAccessFile(const std::string& name, const rocksdb::FileOptions&,
@@ -198,7 +199,8 @@ ErrorCode code_of(const rocksdb::Status& status) noexcept {
 
 Engine::Engine(const RocksdbOptions& options)
     : has_table_files(!options.test_file_system),
-      env(rocksdb::NewCompositeEnv(has_table_files ? std::make_shared<TableFiles>() : options.test_file_system)),
+      env(rocksdb::NewCompositeEnv(has_table_files ? std::make_shared<TableFiles>(log_unreadable)
+                                                   : options.test_file_system)),
       hot(std::make_unique<HotRecords>(hot_bytes(options))) {
   const auto cache = rocksdb::NewLRUCache(options.block_cache_bytes - hot->bytes_max());
   wanted = all_families(options, cache);

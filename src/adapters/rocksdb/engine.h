@@ -7,6 +7,7 @@
 #include <rocksdb/write_batch.h>
 #include <rocksdb/write_buffer_manager.h>
 
+#include <atomic>
 #include <filesystem>
 #include <memory>
 #include <string>
@@ -56,6 +57,7 @@ struct Engine {
   // The only way to change records while there are readers: it keeps `hot` right. It syncs.
   [[nodiscard]] rocksdb::Status write(rocksdb::WriteBatch& batch) const;
 
+  std::atomic<bool> log_unreadable{false};  // see log_files.h
   const bool has_table_files;  // its reads obey `no_waiting`; false with the file system of a test
   const std::unique_ptr<rocksdb::Env> env;
   const std::unique_ptr<HotRecords> hot;

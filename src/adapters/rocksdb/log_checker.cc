@@ -22,6 +22,7 @@ constexpr std::size_t fragment_type_at = 6;
 constexpr std::size_t fragment_head_bytes = 7;
 constexpr char type_whole_write = 1;
 constexpr char type_first_of_write = 2;
+constexpr char type_middle_of_write = 3;
 constexpr std::uint32_t checksum_mask = 0xa282'ead8;
 constexpr int checksum_rotation = 15;
 
@@ -47,14 +48,6 @@ std::size_t fragment_size(std::string_view bytes) noexcept {
 }
 
 std::size_t left_in_block(std::uint64_t offset) noexcept { return log_block_bytes - offset % log_block_bytes; }
-
-// How many bytes of `rest`, which is at `offset` of the file, are fragments.
-std::size_t content_size(std::string_view rest, std::uint64_t offset) noexcept {
-  std::size_t done = 0;
-  while (const std::size_t size = fragment_size(rest.substr(done))) done += size;
-  const bool no_room_for_a_head = left_in_block(offset) - done < fragment_head_bytes;
-  return no_room_for_a_head ? rest.size() : done;
-}
 
 bool is_zeros(std::string_view bytes) noexcept {
   return !bytes.empty() && bytes.find_first_not_of('\0') == std::string_view::npos;
@@ -90,10 +83,7 @@ Result<std::uint64_t> LogChecker::check_until(std::uint64_t wanted) {
   while (checked_ < wanted) {
     const Result<std::string_view> rest = rest_of_block(checked_);
     if (!rest) return fail(rest.error());
-    if (const std::size_t size = content_size(*rest, checked_); size > 0) {
-      checked_ += size;
-      continue;
-    }
+    if (pass_fragments(*rest)) continue;
     const Result<bool> unfinished = is_unfinished(*rest);
     if (!unfinished) return fail(unfinished.error());
     if (*unfinished) break;
@@ -112,12 +102,27 @@ Result<std::string_view> LogChecker::rest_of_block(std::uint64_t offset) {
   return std::string_view(block_).substr(0, *count);
 }
 
+bool LogChecker::pass_fragments(std::string_view rest) noexcept {
+  std::size_t done = 0;
+  while (const std::size_t size = fragment_size(rest.substr(done))) {
+    const char type = rest[done + fragment_type_at];
+    inside_write_ = type == type_first_of_write || type == type_middle_of_write;
+    done += size;
+  }
+  const bool no_room_for_a_head = left_in_block(checked_) - done < fragment_head_bytes;
+  if (no_room_for_a_head) done = rest.size();
+  checked_ += done;
+  return done > 0;
+}
+
 // `rest` is at `checked_`, and does not begin with a fragment.
 Result<bool> LogChecker::is_unfinished(std::string_view rest) {
   if (rest.size() < fragment_head_bytes) return true;
   const std::size_t size = claimed_size(rest);
   const bool is_cut_off = size > rest.size() && size <= left_in_block(checked_);
   if (!is_cut_off && !lacks_a_sector(rest.substr(0, size), checked_)) return false;
+  // RocksDB's manifest knows the size of such a log, and so whether a cut has lost anything.
+  if (!is_cut_off && (inside_write_ || !is_zeros(rest)) && has_successor_()) return false;
   const Result<bool> goes_on = write_begins_from(checked_ + 1);
   if (!goes_on) return fail(goes_on.error());
   return !*goes_on;

@@ -4,6 +4,7 @@
 // bytes that are no fragment with a right checksum end the content, if both of these hold:
 //   - The file ends inside the fragment, or the fragment's part of some sector is still zeros.
 //   - No other write begins after it. That would prove that this one had been synced.
+// If a later log has been begun, the last write was synced, too, and only zeros may follow it.
 // Anything else is damage.
 //
 // Thread rule: one thread at a time. Another process may write the log meanwhile.
@@ -11,9 +12,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "core/result.h"
 
@@ -25,7 +28,7 @@ namespace armazem::rocks {
 class LogChecker {
  public:
   // The descriptor must stay open.
-  explicit LogChecker(int file) noexcept : file_(file) {}
+  LogChecker(int file, std::function<bool()> has_successor) : file_(file), has_successor_(std::move(has_successor)) {}
 
   // How many bytes are known to be content: at least `wanted`, unless the content ends before. Damage before `wanted`:
   // data_damaged.
@@ -34,11 +37,15 @@ class LogChecker {
  private:
   // Valid until the next call.
   [[nodiscard]] Result<std::string_view> rest_of_block(std::uint64_t offset);
+  // Goes past the fragments with which `rest`, at `checked_`, begins. False: there is none.
+  [[nodiscard]] bool pass_fragments(std::string_view rest) noexcept;
   [[nodiscard]] Result<bool> is_unfinished(std::string_view rest);
   [[nodiscard]] Result<bool> write_begins_from(std::uint64_t offset);
 
   const int file_;
+  const std::function<bool()> has_successor_;
   std::uint64_t checked_ = 0;
+  bool inside_write_ = false;  // at `checked_`
   std::string block_;
 };
 

@@ -8,11 +8,14 @@
 #include <cerrno>
 #include <cstdint>
 #include <cstring>
+#include <filesystem>
 #include <string>
+#include <system_error>
 #include <tuple>
 #include <utility>
 
 #include "adapters/rocksdb/log_checker.h"
+#include "core/text.h"
 #include "io/socket.h"
 
 namespace armazem::rocks {
@@ -29,6 +32,21 @@ constexpr std::size_t zeros_at_once = std::size_t{16} << 10;
 rocksdb::IOStatus log_error(const std::string& doing, const std::string& name) {
   if (errno == ENOENT) return rocksdb::IOStatus::PathNotFound(doing + " " + name, std::strerror(ENOENT));
   return rocksdb::IOStatus::IOError(doing + " " + name, std::strerror(errno));
+}
+
+std::uint64_t log_number(const std::filesystem::path& path) {
+  return path.extension() == ".log" ? parse_digits<std::uint64_t>(path.stem().string()).value_or(0) : 0;
+}
+
+// Whether a later log is not empty.
+bool has_successor(const std::filesystem::path& log) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(log.parent_path(), error), end; !error && entry != end;
+       entry.increment(error)) {
+    std::error_code gone;
+    if (log_number(entry->path()) > log_number(log) && entry->file_size(gone) > 0 && !gone) return true;
+  }
+  return false;
 }
 
 class PaddedLog final : public rocksdb::FSWritableFileOwnerWrapper {
@@ -82,20 +100,25 @@ class PaddedLog final : public rocksdb::FSWritableFileOwnerWrapper {
 // Ends where the content ends. If a server still writes the log, a later read goes on from there.
 class LogContent final : public rocksdb::FSSequentialFile {
  public:
-  LogContent(io::FileDescriptor file, std::string name) : file_(std::move(file)), name_(std::move(name)) {}
+  LogContent(io::FileDescriptor file, std::string name, std::atomic<bool>& failed)
+      : file_(std::move(file)), name_(std::move(name)), failed_(failed) {}
 
   rocksdb::IOStatus Read(std::size_t size, const rocksdb::IOOptions& /*options*/, rocksdb::Slice* result, char* buffer,
                          rocksdb::IODebugContext* /*debug*/) override {
     *result = rocksdb::Slice();
     const Result<std::uint64_t> end = checker_.check_until(position_ + size);
     if (!end) {
+      failed_ = true;
       const bool damaged = end.error().code == ErrorCode::data_damaged;
       return damaged ? rocksdb::IOStatus::Corruption(name_, end.error().message)
                      : rocksdb::IOStatus::IOError(name_, end.error().message);
     }
     const std::size_t wanted = std::min<std::uint64_t>(size, *end - std::min(*end, position_));
     const Result<std::size_t> count = read_at(file_.get(), position_, {buffer, wanted});
-    if (!count) return rocksdb::IOStatus::IOError(name_, count.error().message);
+    if (!count) {
+      failed_ = true;
+      return rocksdb::IOStatus::IOError(name_, count.error().message);
+    }
     position_ += *count;
     *result = rocksdb::Slice(buffer, *count);
     return rocksdb::IOStatus::OK();
@@ -108,13 +131,15 @@ class LogContent final : public rocksdb::FSSequentialFile {
  private:
   const io::FileDescriptor file_;
   const std::string name_;
-  LogChecker checker_{file_.get()};
+  std::atomic<bool>& failed_;
+  LogChecker checker_{file_.get(), [this] { return has_successor(name_); }};
   std::uint64_t position_ = 0;
 };
 
 class PaddedLogs final : public rocksdb::FileSystemWrapper {
  public:
-  using FileSystemWrapper::FileSystemWrapper;
+  PaddedLogs(const std::shared_ptr<rocksdb::FileSystem>& base, std::atomic<bool>& read_failed)
+      : FileSystemWrapper(base), read_failed_(read_failed) {}
   [[nodiscard]] const char* Name() const override { return "PaddedLogs"; }
 
   rocksdb::IOStatus NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
@@ -133,15 +158,19 @@ class PaddedLogs final : public rocksdb::FileSystemWrapper {
     if (!name.ends_with(".log")) return target()->NewSequentialFile(name, options, file, debug);
     io::FileDescriptor opened(::open(name.c_str(), O_RDONLY | O_CLOEXEC));
     if (!opened.is_open()) return log_error("opening", name);
-    *file = std::make_unique<LogContent>(std::move(opened), name);
+    *file = std::make_unique<LogContent>(std::move(opened), name, read_failed_);
     return rocksdb::IOStatus::OK();
   }
+
+ private:
+  std::atomic<bool>& read_failed_;
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> with_padded_logs(const std::shared_ptr<rocksdb::FileSystem>& base) {
-  return std::make_shared<PaddedLogs>(base);
+std::shared_ptr<rocksdb::FileSystem> with_padded_logs(const std::shared_ptr<rocksdb::FileSystem>& base,
+                                                      std::atomic<bool>& read_failed) {
+  return std::make_shared<PaddedLogs>(base, read_failed);
 }
 
 }  // namespace armazem::rocks

@@ -9,11 +9,13 @@
 
 #include <rocksdb/file_system.h>
 
+#include <atomic>
 #include <memory>
 
 namespace armazem::rocks {
 
-// `base` must keep its files on the real disk, under their names.
-[[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_padded_logs(const std::shared_ptr<rocksdb::FileSystem>& base);
+// `base` must keep its files on the real disk, under their names. `read_failed` must outlive the result. It is set when a log cannot be read: RocksDB drops that error while it follows a server.
+[[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_padded_logs(const std::shared_ptr<rocksdb::FileSystem>& base,
+                                                                    std::atomic<bool>& read_failed);
 
 }  // namespace armazem::rocks
