@@ -13,6 +13,8 @@ namespace {
 constexpr amqp_channel_t confirmed_channel = 1;
 constexpr amqp_channel_t plain_channel = 2;
 constexpr int nacks_in_a_row_max = 16;
+// A full queue refuses at once. A channel needs seconds for each nack while it tries to reach a lost machine.
+constexpr std::chrono::seconds nack_late_after{1};
 // Together well below the 5 s that a write waits for the queue or the store.
 constexpr std::chrono::milliseconds ping_after{400};
 constexpr std::chrono::milliseconds ping_timeout{1'400};
@@ -369,10 +371,12 @@ void RabbitPublisher::take_method(BrokerConnection& connection, const amqp_metho
 }
 
 void RabbitPublisher::settle(BrokerConnection& connection, std::uint64_t tag, bool multiple, bool confirmed) {
+  const auto oldest = confirmed ? std::nullopt : messages_.oldest();
   if (!messages_.settle(tag, multiple, confirmed)) return connection.lose("an unknown confirm");
   nacks_in_a_row_ = confirmed ? 0 : nacks_in_a_row_ + 1;
   // The channel may still be tied to a leader that is gone.
-  if (nacks_in_a_row_ >= nacks_in_a_row_max) connection.lose("too many nacks in a row");
+  if (nacks_in_a_row_ >= nacks_in_a_row_max) return connection.lose("too many nacks in a row");
+  if (oldest && MonotonicClock::now() - oldest->sent_at >= nack_late_after) connection.lose("a late nack");
 }
 
 void RabbitPublisher::send_waiting(BrokerConnection& connection) {
