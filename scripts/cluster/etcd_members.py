@@ -42,15 +42,21 @@ def log_in(port: int, password: str) -> str:
         raise
 
 
-def replace(port: int, password: str, peer_url: str) -> None:
-    """Asks the node at `port` to expect a new member at `peer_url`. Continues an interrupted attempt."""
+def replace(port: int, password: str, peer_url: str) -> bool:
+    """Asks the node at `port` to expect a new member at `peer_url`. Continues an interrupted attempt.
+
+    False for a founder that is only late. It cannot join as a new member while the others have no common version yet.
+    """
+    is_founder = False
 
     def problem() -> str | None:
+        nonlocal is_founder
         try:
             token = log_in(port, password)
             for member in ask(port, "cluster/member/list", {}, token)["members"]:
                 if peer_url in member["peerURLs"]:
                     if not member.get("clientURLs"):
+                        is_founder = bool(member.get("name"))  # An added member has none yet.
                         return None  # It has never run.
                     ask(port, "cluster/member/remove", {"ID": member["ID"]}, token)
             ask(port, "cluster/member/add", {"peerURLs": [peer_url]}, token)
@@ -59,3 +65,4 @@ def replace(port: int, password: str, peer_url: str) -> None:
         return None
 
     until_well(problem, REPLACE_SECONDS, every=0.5)
+    return not is_founder

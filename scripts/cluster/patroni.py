@@ -197,12 +197,12 @@ class PatroniTier(PostgresTier):
         empty = [node for node in self.etcd if not node.has_data()]
         lost = [node for node in empty if node in stopped] if len(empty) == 1 else []
         for node in self.etcd:
-            node.joins = node in lost
+            node.joins = False
         yield [part for part in stopped if part in self.etcd and part not in lost]
         for node in lost:
             other = next(each for each in self.etcd if each is not node)
             try:
-                etcd_members.replace(other.port, self.settings.secret("etcd"), node.peer_url)
+                node.joins = etcd_members.replace(other.port, self.settings.secret("etcd"), node.peer_url)
             except TimedOut as late:
                 raise ComponentFailed(node, str(late)) from None
             yield [node]
