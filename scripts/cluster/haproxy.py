@@ -37,15 +37,16 @@ class HAProxy(Component):
             require_free({self.redis_port: "--redis-port"}, self.settings.front.listen)
 
     def prepare(self):
-        ports = [self.settings.ports.of("rabbitmq", number) for number in range(1, rabbitmq.NODES + 1)]
         base = templates.text(
             "haproxy/haproxy.cfg.in", LISTEN=LOOPBACK, PRIVILEGES=privileges(),
             AMQP_PORT=self.amqp_port, SQL_PORT=self.sql_port, STATS_PORT=self.stats_port,
-            AMQP_SERVERS="\n".join(f"  server rabbitmq-{number} {LOOPBACK}:{port} check"
-                                   for number, port in enumerate(ports, 1)),
+            AMQP_SERVERS="\n".join(self.broker_server(number) for number in range(1, rabbitmq.NODES + 1)),
             SQL_CHECK=self.sql.haproxy_check(), SQL_SERVERS="\n".join(self.sql.haproxy_servers()),
         )
         write_private(self.home / "haproxy.cfg", base + (self._redis_protocol() if self.redis_port else ""))
+
+    def broker_server(self, number):
+        return f"  server rabbitmq-{number} {LOOPBACK}:{self.settings.ports.of('rabbitmq', number)} check"
 
     def _redis_protocol(self):
         front, pem = self.settings.front, self.home / "front.pem"

@@ -193,7 +193,9 @@ class Check:
         while True:
             sent = False
             try:
-                with resp.Connection(access.host, self.redis_port, user, access.api_key, self.seconds, access.wrap) as connection:
+                with resp.Connection(
+                    access.host, self.redis_port, user, access.api_key, self.seconds, access.wrap
+                ) as connection:
                     connection.call("PING")
                     sent = True
                     return connection.call(*words)

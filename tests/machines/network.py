@@ -121,8 +121,10 @@ class Host:
     def boot(self) -> None:
         """Call it on the main thread: the machine ends with the thread that has booted it."""
         own = ["--mount-proc", "--ipc", "--pid", "--fork", "--kill-child"]
-        self.process = subprocess.Popen([*APART, *own, "bash", "-c", BOOT, self.folder], stdout=subprocess.PIPE)
-        assert self.process.stdout.readline() == b"booted\n"
+        command = [*APART, *own, "bash", "-c", BOOT, self.folder]
+        self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        said = self.process.stdout.readline()
+        assert said == b"booted\n", said
         self.pid = int(Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children").read_text())
         for at, bridge in enumerate(self.BRIDGES):
             inside = f"eth{at} address 02:00:00:00:0{at}:{self.number:02x} netns {self.pid}"

@@ -1,5 +1,6 @@
 """The life of one cluster, by the commands of docs/machines.md. Each test continues where the one before has ended."""
 
+import mmap
 import re
 import subprocess
 import time
@@ -208,7 +209,7 @@ def test_backup_and_restore(operator):
     for host in operator.hosts:
         operator.type_in(host, "armazem-cluster start")
     for host in operator.hosts:
-        assert client(operator, host, "armazem get hello; armazem list --prefix only-") == "world"
+        assert client(operator, host, "armazem get hello; armazem list only-") == "world"
 
 
 def test_two_empty_machines_are_refused(operator):
@@ -227,12 +228,17 @@ def test_the_packets_between_the_machines_have_no_value_and_no_password(operator
     """The capture began before the first start. A marker in plain text shows that the search would find one."""
     file, marker = operator.network.folder / "between.pcap", "a marker in plain text"
     operator.hosts[0].succeeds(f"echo {marker} > /dev/udp/10.0.0.2/9")
-    until(lambda: marker.encode() in file.read_bytes(), 60, "the marker in the capture", every=1)
-    packets = file.read_bytes()
+
+    def captured():
+        with file.open("rb") as stream:
+            return mmap.mmap(stream.fileno(), 0, access=mmap.ACCESS_READ)
+
+    until(lambda: captured().rfind(marker.encode()) >= 0, 60, "the marker in the capture", every=1)
+    packets = captured()
     passwords = [file.read_text().strip() for file in (operator.bundles / "secrets").iterdir() if not file.suffix]
     assert len(passwords) > 10
     texts = [*passwords, operator.api_key(), VALUE, "." * 64, "probe-0-write", "armazem_records", "store-events"]
-    assert [text for text in texts if text.encode() in packets] == []
+    assert [text for text in texts if packets.find(text.encode()) >= 0] == []
     other_ports = [
         "tcpdump",
         "-Z",

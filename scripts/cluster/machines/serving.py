@@ -102,6 +102,11 @@ class Balancer(ReloadedHAProxy, HAProxy):
     def command(self) -> list[str]:
         return [*super().command(), "-W"]
 
+    def broker_server(self, number: int) -> str:
+        """A connection to the machine's own broker survives the loss of another machine."""
+        host = self.settings.host
+        return f"{super().broker_server(number)}{' backup' * (host.has_servers and number != host.number)}"
+
     def api_servers(self) -> list[str]:
         others = [f"{self.api_server(number)} backup inter 3s downinter 3s" for number in stand_ins(self.settings)]
         return [self.api_server(self.settings.host.number), *others]
