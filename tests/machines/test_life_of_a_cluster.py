@@ -127,7 +127,13 @@ def kill(operator, load, number, wait):
 def cut_off(operator, load, number, wait):
     host = operator.hosts[number]
     host.cut_off()
+    since = time.monotonic()
     wait()
+    last = {probe.kind: probe.served[-1][0] for probe in load.probes if probe.number == number}
+    assert max(last["write"], last["Redis SET"]) < since
+    # A primary may answer reads until it steps down, which must be before another one takes writes.
+    writers = [probe for probe in load.probes if probe.number != number and probe.kind == "Redis SET"]
+    assert max(last.values()) < min(end for probe in writers for begin, end in probe.served if begin > since)
     assert f"{host.name} at {host.address}, TCP port 26900" in operator.status(operator.hosts[number - 1])
     host.reconnect()
 
@@ -165,6 +171,17 @@ def test_each_machine_in_turn(operator, tmp_path, fault):
             what = f"{fault.__name__} {operator.hosts[number].name} ({role})"
             print(f"{what}: {rounded(load.pauses(others, begun))}; whole after {time.monotonic() - begun:.0f} s")
     assert client(operator, operator.hosts[2], "armazem get hello") == "world"
+
+
+def test_all_machines_lose_power_together(operator):
+    client(operator, operator.hosts[0], "armazem put last words")
+    for host in operator.hosts:
+        host.kill()
+    for host in operator.hosts:
+        host.boot()
+    operator.start_together()
+    assert client(operator, operator.hosts[1], "armazem get last") == "words"
+    assert_copies_are_apart(operator)
 
 
 def test_a_machine_for_apis_and_workers(operator):
