@@ -30,8 +30,11 @@ PEM, KEYS = "front.pem", "keys.jsonl"  # in a service's folder /etc/armazem
 # With TLS, NGINX's health check still needs plain HTTP. No other container reaches this address.
 PLAIN_HEALTH = """  server {
     listen 127.0.0.1:8000;
+    location = /health/ready {
+      proxy_pass http://api;
+    }
     location / {
-      proxy_pass http://api/health/ready;
+      return 404;
     }
   }
 """
