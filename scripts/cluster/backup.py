@@ -25,6 +25,7 @@ Say = Callable[[str], None]
 STAGING = f"{DATABASE}_restoring"
 DEAD_LETTERS = "store-events.dead"
 DRAIN_SECONDS = 300
+NO_WORKER = "no API and no worker runs, so the backup could lack writes that are still in the queue"
 PRIMARY_SECONDS = 60
 
 
@@ -58,13 +59,8 @@ def queued(cluster: Cluster) -> dict[str, int] | None:
     return None
 
 
-def wait_for_empty_queue(cluster: Cluster, say: Say) -> None:
+def wait_for_empty_queue(cluster: Cluster, say: Say, status_command: str = "./start.sh --cluster --status") -> None:
     """The broker counts every 5 s, so an empty queue must be seen for longer than that."""
-    if not any(part.running() for part in cluster.tiers["worker"].components):
-        raise RuntimeError(
-            "no API and no worker runs, so the backup could lack writes that are still in the queue; "
-            "start the workers with --only worker."
-        )
     say("No API runs. Waiting until the workers have emptied the queue …")
     last_seen_busy = time.monotonic()
 
@@ -78,7 +74,7 @@ def wait_for_empty_queue(cluster: Cluster, say: Say) -> None:
     try:
         until(stays_empty, DRAIN_SECONDS, "an empty queue", every=0.5)
     except TimedOut as late:
-        raise RuntimeError(f"no backup was written: {late}; see ./start.sh --cluster --status.") from None
+        raise RuntimeError(f"no backup was written: {late}; see {status_command}.") from None
     say("The queue is empty.")
 
 
@@ -87,6 +83,8 @@ def back_up(cluster: Cluster, file: Path, say: Say) -> None:
     dumps.require_new(file)
     server = primary(cluster)
     if not any(part.running() for part in cluster.tiers["api"].components):
+        if not any(part.running() for part in cluster.tiers["worker"].components):
+            raise RuntimeError(f"{NO_WORKER}; start the workers with --only worker.")
         wait_for_empty_queue(cluster, say)
     write_backup(cluster, server, file, say)
 

@@ -69,7 +69,7 @@ class Nginx(Component):
             write_private(pem, front.pem())
         templates.render(
             "nginx/nginx.conf.in", self.home / "nginx.conf", LISTEN=bracketed(front.listen), PORT=self.port, DIRECTORY=self.home,
-            HOSTS=self.settings.choices.hosts.replace(",", " "), WORKERS="auto",
+            HOSTS=self.settings.choices.hosts.replace(",", " "), WORKERS="auto", ALSO_IPV4=" ipv6only=off" * (front.listen == "::"),
             PRIVILEGES="user www-data www-data;" if os.geteuid() == 0 else "", **front.nginx_values(pem),
             SHUTDOWN_SECONDS=self.shutdown_seconds, FILES_MAX=min(65536, resource.getrlimit(resource.RLIMIT_NOFILE)[1]),
             ACCESS_LOG=self.settings.data / "logs" / "nginx-access.log", API_SERVERS="\n".join(servers), API_KEEPALIVE=API_KEEPALIVE,

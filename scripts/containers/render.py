@@ -124,7 +124,7 @@ def _nginx(deployment):
     of_front = front.nginx_values(_pem(deployment, "nginx"))
     of_front["TLS"] += PLAIN_HEALTH * front.tls
     templates.render("nginx/nginx.conf.in", home / "nginx.conf", LISTEN=EVERYWHERE, PORT=8000, DIRECTORY="/var/cache/nginx",
-                     HOSTS=deployment.choices.hosts.replace(",", " "), WORKERS=THREADS,
+                     HOSTS=deployment.choices.hosts.replace(",", " "), WORKERS=THREADS, ALSO_IPV4="",
                      PRIVILEGES=NOBODY_TO_BECOME, **of_front, SHUTDOWN_SECONDS=SHUTDOWN_SECONDS, FILES_MAX=16384,
                      ACCESS_LOG="/dev/stdout", METRICS_ALLOWED="      allow all;" if front.has_keys else PRIVATE_NETWORKS,
                      API_SERVERS=f"    server {deployment.address(5)}:8000 max_fails=0;", API_KEEPALIVE=API_KEEPALIVE)

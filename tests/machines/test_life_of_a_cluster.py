@@ -106,6 +106,23 @@ def test_new_settings_and_keys(operator):
     assert [file.read_text() for file in sorted(operator.hosts[0].data.glob("pids/*.pid"))] == pids
 
 
+def test_an_interrupted_start_still_revokes_a_key_and_an_older_bundle_is_refused(operator):
+    alfa = operator.hosts[0]
+    key = re.search(r"^\w+\.\w+$", operator.type_in(operator.desk, "keys create"), re.MULTILINE)[0]
+    operator.hand_out([alfa])
+    ask = f"{CURL} -H 'Authorization: Bearer {key}' https://{alfa.address}:8000/store/public/x"
+    until(lambda: operator.desk.succeeds(ask) == "404", 60, "the new key", every=1)
+    alfa.succeeds("cp -p alfa.bundle older.bundle")
+    operator.desk.succeeds(f"armazem keys revoke --keys bundles/keys.jsonl {key.partition('.')[0]}")
+    operator.make_bundles()
+    operator.type_in(operator.desk, "scp")
+    installed = "cmp -s alfa.bundle /var/lib/armazem-machine/bundle.json && [ -e /var/lib/armazem-machine/renewal ]"
+    alfa.succeeds(f"armazem-cluster start alfa.bundle & until {installed}; do sleep 0.01; done; kill -9 $!")
+    until(lambda: operator.desk.succeeds(ask) == "401", 120, "the revocation", every=1)
+    assert "could bring revoked keys back" in alfa.fails("armazem-cluster start older.bundle")
+    assert len(set(re.findall(r"bundle of (.*)", operator.wait_until_healthy()))) == 2
+
+
 def test_the_service_starts_what_has_ended(operator):
     bravo = operator.hosts[1]
     bravo.succeeds("cd /var/lib/armazem-machine/pids; kill -9 $(cut -d' ' -f1 api-2.pid redis-2.pid link.pid)")
@@ -199,6 +216,9 @@ def test_a_machine_for_apis_and_workers(operator):
         "nginx",
     ]
     assert operator.secret("postgres-operator") not in (delta.home / "delta.bundle").read_text()
+    etcd_peer = "curl -sSf -m 60 http://127.0.0.1:26471/version"
+    operator.hosts[1].succeeds(etcd_peer)
+    delta.fails(etcd_peer)
     assert "a machine with servers" in delta.fails(block("sh", "backup"))
 
 
@@ -218,7 +238,11 @@ def test_backup_and_restore(operator):
     bravo.succeeds("head -c $(($(stat -c %s monday.dump) / 2)) monday.dump > cut.dump")
     assert "No data was changed" in bravo.fails("sudo armazem-cluster restore cut.dump")
     for host in operator.hosts:
+        host.succeeds("sudo armazem-cluster stop api")
+    assert "The queue is empty" in bravo.succeeds("sudo armazem-cluster backup complete.dump")
+    for host in operator.hosts:
         operator.type_in(host, "stop api worker")
+    assert "no worker runs" in bravo.fails("sudo armazem-cluster backup incomplete.dump")
     login = f"REDISCLI_AUTH={operator.secret('redis-operator')} redis-cli -c --user operator -p 26101"
     alfa.succeeds(f"{login} set armazem:left-over 1")
     operator.type_in(bravo, "restore")

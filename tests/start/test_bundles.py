@@ -51,6 +51,7 @@ def made(bundle, tmp_path):
         (THREE + "redis-port = 6379", 5, "write [settings] above it"),
         (THREE.replace("10.0.0.2", "10.0.0.2:8000"), 3, "IP address without a port"),
         (THREE.replace("10.0.0.2", "127.0.0.1"), 3, "cannot reach"),
+        (THREE.replace("10.0.0.1", "fd00::1%any text"), 2, "cannot reach"),
         (THREE.replace("10.0.0.2", "fd00::2"), 3, "both IPv6"),
         (THREE.replace("bravo", "bravo.example"), 3, "no name for a machine"),
         (SETTINGS + "redisport = 6379", 6, "Did you mean 'redis-port'?"),

@@ -62,7 +62,7 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     actions.add_parser("service")
     job = actions.add_parser("job")
     job.add_argument("names", nargs="*")
-    job.add_argument("--renew", choices=("settings", "program"))
+    job.add_argument("--for-operator", action="store_true")
     for waits in start, restart, job:
         text = "how long to wait for the other machines (default %(default)s)"
         waits.add_argument("--wait", type=int, default=WAIT_SECONDS, metavar="SECONDS", help=text)
@@ -103,10 +103,10 @@ def start(options: argparse.Namespace) -> int:
     service.forget_an_earlier_boot()
     with service.turn():
         settings.install()
+        settings.ask_for_renewal("program" if options.action == "restart" else "settings")
         settings.hold(set())
         service.ensure_running()
-        renew = "program" if options.action == "restart" else "settings"
-        return service.request("--wait", str(options.wait), "--renew", renew)
+        return service.request("--wait", str(options.wait), "--for-operator")
 
 
 def run_job(options: argparse.Namespace) -> int:
@@ -117,12 +117,7 @@ def run_job(options: argparse.Namespace) -> int:
         with machine.locked():
             machine.connect(options.wait, tell)
             with Progress(progress_rows(machine, wanted - {"link"})) as progress:
-
-                def renew() -> None:
-                    if options.renew:
-                        machine.renew(progress, new_program=options.renew == "program")
-
-                machine.bring_up(wanted, progress, renew)
+                machine.bring_up(wanted, progress)
         if not settings.held():
             key = settings.secret(bundles.OWN_KEY)
             report.check_once(FirstStart(DATA), choices.port, choices.redis_port, settings.front, key)
@@ -130,7 +125,7 @@ def run_job(options: argparse.Namespace) -> int:
         return explain(failed.failures)
     except (ComponentFailed, CheckFailed, RuntimeError) as failure:
         return explain([failure])
-    if options.renew:
+    if options.for_operator:
         print(f"\n  {settings.host.name} is ready\n    API          {settings.front.url(choices.port)}/store")
         if choices.redis_port:
             print(f"    Redis port   {settings.front.url(choices.redis_port, 'redis')}")

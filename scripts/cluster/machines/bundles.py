@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import json
 import subprocess
+import time
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
@@ -46,6 +47,7 @@ class Bundle:
     values: dict[str, str]
     secrets: dict[str, str]
     files: dict[str, str]
+    made_at: str  # in UTC, so that later ones sort later
 
     @property
     def host(self) -> Host:
@@ -108,7 +110,7 @@ def make(file: Path, out: Path) -> list[tuple[Host, Path]]:
     write_private(out / AUTHORITY, authority.certificate())
     shared = {AUTHORITY: authority.certificate(), KEYS: api_keys(folder, plan)}
     values = {name: value for name, value in plan.values.items() if name not in operator_settings.FILES}
-    made = []
+    made, now = [], time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime())
     for host in plan.hosts:
         files = {**shared, LINK: authority.for_link(host)}
         if "tls-certificate" in plan.values:
@@ -117,7 +119,9 @@ def make(file: Path, out: Path) -> list[tuple[Host, Path]]:
             files[FRONT] = authority.for_clients(host, list(filter(None, plan.host_names.split(","))))
         names = (OWN_KEY, *OF_PROCESSES, *OF_SERVERS * host.has_servers)
         secrets = {name: folder.secret(name).strip() for name in names}
-        bundle = Bundle(host.name, plan.hosts, plan.ports, plan.host_names, plan.queue_when, values, secrets, files)
+        bundle = Bundle(
+            host.name, plan.hosts, plan.ports, plan.host_names, plan.queue_when, values, secrets, files, now
+        )
         made.append((host, out / f"{host.name}.bundle"))
         write_private(made[-1][1], bundle.text())
     for name in before.keys() - {host.name for host in plan.hosts}:

@@ -9,9 +9,13 @@ from cluster import backup, dumps, status
 from cluster.machines.hosts import Host
 from cluster.machines.link import why_not
 from cluster.machines.machine import Machine
-from cluster.machines.peers import FACTS_SECONDS, ask
+from cluster.machines.peers import FACTS_SECONDS, Facts, ask
 
 STATUS_SECONDS = 60
+
+
+def facts_of(machine: Machine, host: Host) -> Facts | None:
+    return machine.facts() if host == machine.settings.host else ask(host, "/facts", FACTS_SECONDS)
 
 
 def print_status(machine: Machine) -> bool:
@@ -28,7 +32,9 @@ def print_status(machine: Machine) -> bool:
     hosts, unwell = settings.bundle.hosts, []
     with ThreadPoolExecutor(len(hosts)) as pool:
         for host, table in zip(hosts, pool.map(table_of, hosts), strict=True):
-            print(f"{host.name} ({host.address}){', this machine' * (host == settings.host)}")
+            facts = None if isinstance(table, str) else facts_of(machine, host)
+            bundle = f", bundle of {facts['bundle_made_at']}" if facts else ""
+            print(f"{host.name} ({host.address}){', this machine' * (host == settings.host)}{bundle}")
             if isinstance(table, str):
                 print(table)
             if isinstance(table, str) or not status.print_table(table):
@@ -47,12 +53,18 @@ def require_servers(machine: Machine) -> None:
 def back_up(machine: Machine, file: Path) -> None:
     require_servers(machine)
     dumps.require_new(file)
+    reached = filter(None, (facts_of(machine, host) for host in machine.settings.bundle.hosts))
+    running = {name.partition("-")[0] for facts in reached for name in facts["processes"]}
+    if not running:
+        raise RuntimeError(f"{backup.NO_WORKER}; start this machine, and stop only its API.")
+    if "api" not in running:
+        backup.wait_for_empty_queue(machine, print, "armazem-cluster status")
     backup.write_backup(machine, machine.store.require_primary(), file, print)
 
 
 def require_no_processes(machine: Machine) -> None:
     for host in machine.settings.bundle.hosts:
-        facts = machine.facts() if host == machine.settings.host else ask(host, "/facts", FACTS_SECONDS)
+        facts = facts_of(machine, host)
         if facts is None:
             raise RuntimeError(f"a restore needs all machines, and cannot reach {why_not(machine.settings, host)}.")
         if facts["processes"]:

@@ -50,3 +50,8 @@ class Host:
         kinds = OF_EVERY_MACHINE + OF_SERVERS * self.has_servers
         cache = [PORTS.of(kind, number) for kind in ("redis", "redis-bus") for number in self.redis_numbers]
         return sorted([self.report_port, *(PORTS.of(kind, self.number) for kind in kinds), *cache])
+
+    def ports_without_password(self) -> list[int]:
+        """Of `ports`. Only the machines with servers may use them."""
+        buses = [PORTS.of("redis-bus", number) for number in self.redis_numbers]
+        return [PORTS.of("etcd-peer", self.number), *buses] if self.has_servers else []

@@ -46,10 +46,16 @@ class Link(ReloadedHAProxy):
             CERTIFICATE=self.home / LINK,
             AUTHORITY=self.home / AUTHORITY,
             OTHERS=" ".join(host.address for host in settings.others),
-            ROUTES="\n".join(f"  use_backend own-{port} if {{ ssl_fc_sni -m beg {port}. }}" for port in own),
+            ROUTES="\n".join(self._route_to(port) for port in own),
             OWN_PORTS="\n".join(f"backend own-{port}\n  server here {LOOPBACK}:{port}" for port in own),
             OTHER_PORTS="\n".join(self._way_to(host, port) for host in settings.others for port in host.ports()),
         )
+
+    def _route_to(self, port: int) -> str:
+        route = f"  use_backend own-{port} if {{ ssl_fc_sni -m beg {port}. }}"
+        if port not in self.settings.host.ports_without_password():
+            return route
+        return f"{route} {{ src {' '.join(host.address for host in self.settings.others if host.has_servers)} }}"
 
     def _way_to(self, host: Host, port: int) -> str:
         """HAProxy checks the other's certificate against the name that it asks for."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 from cluster.armazem import Process
@@ -66,15 +67,24 @@ class Machine(Cluster):
                 "the data of one of them, or start three empty machines and restore a backup."
             )
 
-    def bring_up(self, wanted: set[str], notify: Notify, renew: Callable[[], None] = lambda: None) -> None:
+    def bring_up(self, wanted: set[str], notify: Notify) -> None:
         """After its first start, a machine serves even if one of its servers fails. The error comes at the end."""
+
+        def start(tiers: tuple[str, ...]) -> None:
+            if names := [part.name for part in self.select(tiers) if part.name in wanted]:
+                self.start(*names, notify=notify)
+
+        def renew() -> None:
+            if what := self.settings.renewal():
+                self.renew(notify, new_program=what == "program")
+                self.settings.note_renewal()
+
         failures = []
-        for tiers in SERVER_TIERS, *AFTER_THE_SERVERS:
+        steps: list[Callable[[], None]] = [partial(start, tiers) for tiers in (SERVER_TIERS, *AFTER_THE_SERVERS)]
+        steps.insert(1, renew)
+        for step in steps:
             try:
-                if names := [part.name for part in self.select(tiers) if part.name in wanted]:
-                    self.start(*names, notify=notify)
-                if tiers == SERVER_TIERS:
-                    renew()
+                step()
             except StartFailed as failed:
                 failures += failed.failures
                 if not self.settings.is_complete():
@@ -118,6 +128,8 @@ class Machine(Cluster):
             names |= {node.name for node in self.cache.components if node.should_take_over()}
             if self.brokers.own.problem():
                 names.add(self.brokers.own.name)
+        if thoroughly and self.settings.renewal():
+            names.add(self.link.name)  # Every job renews.
         return names - self.settings.held()
 
     def facts(self) -> Facts:
@@ -133,4 +145,5 @@ class Machine(Cluster):
             broker=has_servers and self.brokers.own.disk.has_data(),
             free_bytes=free_bytes,
             processes=[part.name for part in (self.api, self.worker) if part.running()],
+            bundle_made_at=self.settings.bundle.made_at,
         )

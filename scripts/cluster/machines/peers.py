@@ -27,6 +27,7 @@ class Facts(TypedDict):
     broker: bool  # has data
     free_bytes: int  # on PostgreSQL's disk
     processes: list[str]  # its API and its worker, if they run
+    bundle_made_at: str
 
 
 def ask(host: Host, path: str, seconds: float) -> Any:

@@ -69,8 +69,14 @@ def checked_addresses(machines: list[Entry]) -> dict[str, str]:
             raise entry.refused(
                 f'{entry.name} needs an IP address without a port: {entry.name} = "10.0.0.1".'
             ) from None
-        if address.is_loopback or address.is_unspecified or address.is_multicast or address.is_link_local:
-            raise entry.refused(f"other machines cannot reach {entry.name} at {address}.")
+        if (
+            "%" in entry.value
+            or address.is_loopback
+            or address.is_unspecified
+            or address.is_multicast
+            or address.is_link_local
+        ):
+            raise entry.refused(f"other machines cannot reach {entry.name} at {entry.value!r}.")
         for known, other in seen.items():
             if other.name == entry.name:
                 raise entry.refused(f"'{entry.name}' is already in line {other.line}.")

@@ -3,6 +3,7 @@
 bundle.json      the bundle that was started last
 bundle/          its certificates and API keys
 held             the components that the operator has stopped
+renewal          exists until running components have the last bundle, or the installed program
 """
 
 from __future__ import annotations
@@ -73,6 +74,11 @@ class MachineSettings(Settings):
             )
         if before.host.number != host.number:
             raise ValueError(f"{self.data} has the data of {before.name}, and {host.name} has another place. {advice}")
+        if self.bundle.made_at < before.made_at:
+            raise ValueError(
+                f"this bundle is of {self.bundle.made_at}, and the machine has one of {before.made_at}. "
+                "An older one could bring revoked keys back; make the bundles again."
+            )
 
     def install(self) -> None:
         self.make_directories()
@@ -82,6 +88,18 @@ class MachineSettings(Settings):
             for name, text in files.items():
                 write_private(self.directory(folder) / Path(name).name, text)
         write_private(self.data / BUNDLE, self.bundle.text())
+
+    def renewal(self) -> str | None:
+        """What is still to be renewed: 'settings', or also the 'program'."""
+        file = self.data / "renewal"
+        return file.read_text() if file.exists() else None
+
+    def ask_for_renewal(self, what: str) -> None:
+        if self.renewal() != "program":
+            write_private(self.data / "renewal", what)
+
+    def note_renewal(self) -> None:
+        (self.data / "renewal").unlink(missing_ok=True)
 
     def held(self) -> set[str]:
         file = self.data / "held"
