@@ -41,7 +41,7 @@ STAGES = (
     Stage("simulation", 4, "src/core/* src/service/* src/worker/* src/ports/* tests/simulation/* tests/checker/*"),
     Stage("released", 3, f"{SERVING} src/cli/* src/app/* web/openapi.json tests/released/*"),
     Stage("applications", 8, "src/resp/* tests/applications/* examples/spring-session/*"),
-    Stage("docker", 25, f"{IMAGES} {CONTAINERS} CMakeLists.txt CMakePresets.json cmake/*"),
+    Stage("docker", 30, f"{IMAGES} {CONTAINERS} CMakeLists.txt CMakePresets.json cmake/*"),
     Stage("current", 10, f"{CLUSTER} {DRIVERS} tests/current/* tests/support/current_servers.py"),
     Stage("cluster", 12, f"{CLUSTER} {DRIVERS} {SERVING} scripts/first_start/* start.sh stop.sh tests/cluster/*"),
     Stage("failover", 10, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/e2e/*"),

@@ -76,10 +76,10 @@ def test_a_wrong_file(bundle, tmp_path, text, line, reason):
 
 def test_the_same_machines_get_the_same_bundles(made, tmp_path):
     first = made(THREE)
-    assert (
-        made(WAYS_TO_SAVE["utf-16le"]("[Machines]\ncharlie=10.0.0.3 # new\nalfa='10.0.0.1'\nbravo = 10.0.0.2\n"))
-        == first
-    )
+    second = made(WAYS_TO_SAVE["utf-16le"]("[Machines]\ncharlie=10.0.0.3 # new\nalfa='10.0.0.1'\nbravo = 10.0.0.2\n"))
+    for name, bundle in first.items():
+        assert bundle.pop("made_at") <= second[name].pop("made_at")
+    assert second == first
     assert all(path.stat().st_mode & 0o077 == 0 for path in [tmp_path / "bundles", *(tmp_path / "bundles").rglob("*")])
     key_of_authority = (tmp_path / "bundles/secrets/authority.pem").read_text().splitlines()[1]
     assert key_of_authority not in json.dumps(first)
