@@ -37,6 +37,8 @@ def test_no_write_is_superseded(cluster, key, tmp_path, when, minutes):
     ):
         clock.set(minutes)
         until(lambda: minutes_ahead(wrong) == minutes, 30, "the API's machine has the wrong time")
+        # Until it is connected to the broker, a new API writes directly.
+        until(lambda: wrong.put_json(key + "/other", 0, LATER).status == 202, 30, "the API uses the queue")
         after = {}  # orders writes that are closer together than any two clocks
         for number, client in enumerate([right, wrong] * 3):
             accepted = client.put_json(key, number, {**LATER, **after})
