@@ -62,7 +62,7 @@ class RocksdbOpen : public RocksdbTest {
     store = open(dir_.sub("running"));
     write_keys(*store, 50, 100);
     fs::copy(dir_.sub("running"), data());
-    // Without the zeros behind it, so that the tests find the log's content. rocksdb_log_test.cc keeps them.
+    // Remove the zeros at the log's end, so that the tests damage its content. rocksdb_log_test.cc keeps them.
     const fs::path log = file_like(".log");
     fs::resize_file(log, read_file(log).find_last_not_of('\0') + 1);
   }

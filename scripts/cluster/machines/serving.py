@@ -1,7 +1,7 @@
 """What every machine has: NGINX, HAProxy, an API and a worker.
 
 Both proxies use their own machine's API, so the loss of another machine costs their clients no request. The APIs of the
-other machines with servers stand in while it is away.
+other machines with servers are used while it is unavailable.
 """
 
 from __future__ import annotations
@@ -112,7 +112,7 @@ class Balancer(ReloadedHAProxy, HAProxy):
         return [self.api_server(self.settings.host.number), *others]
 
     def problem(self) -> str | None:
-        """The API must start even if the broker or the store is away."""
+        """The API must start even if the broker or the store is unavailable."""
         try:
             self.servers()
         except (OSError, http.client.HTTPException) as error:
@@ -121,7 +121,7 @@ class Balancer(ReloadedHAProxy, HAProxy):
 
 
 class MigrateOnce(Migrate):
-    """Only for a new program or new settings, so that an API can return while a tier is away. Machines without servers
+    """Only for a new program or new settings, so that an API can start while a tier is down. Machines without servers
     lack the passwords for it."""
 
     def __init__(self, settings: MachineSettings, store: Store, brokers: Brokers) -> None:
