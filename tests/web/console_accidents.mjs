@@ -174,6 +174,44 @@ const scenarios = {
     });
   },
 
+  async delete_all_waits_for_the_new_prefix() {
+    await put('old/first', 'stays');
+    await put('new/second', 'goes');
+    await visit('/#/keys?in=old/', {}, async (page) => {
+      await row(page, 'first').waitFor();
+      let answer;
+      const late = new Promise((resolve) => { answer = resolve; });
+      await page.route((url) => url.pathname === '/store', (route) => late.then(() => route.continue()));
+      await page.goto(`${base}/#/keys?in=new/`);
+      await until(async () => assert.equal(await page.getByLabel('Keys that begin with').inputValue(), 'new/'));
+      assert.ok(await button(page, 'Delete all…').isDisabled(), 'it still belongs to old/');
+      answer();
+      await confirmDeleteAll(page, 'new/', async () => {});
+      await stored('new/second', undefined);
+      await stored('old/first', 'stays');
+    });
+  },
+
+  async buttons_stay_while_keys_change() {
+    await put('p/a', 'seen');
+    await visit('/#/keys?in=p/', {}, async (page) => {
+      await button(page, 'Delete all…').hover();
+      await page.mouse.down();
+      await put('p/b', 'written during the click');
+      await page.locator('.count', { hasText: '2 keys' }).waitFor();
+      await page.mouse.up();
+      assert.ok(await page.locator('#ask').isVisible(), 'the click was lost');
+      await button(page, 'Cancel').click();
+
+      await folder(page, 'All keys').hover();
+      await page.mouse.down();
+      await put('p/new/c', 'written during the click');
+      await folder(page, 'new/').waitFor();
+      await page.mouse.up();
+      assert.equal(await page.getByLabel('Keys that begin with').inputValue(), '', 'the click on the folder was lost');
+    });
+  },
+
   async a_hung_server(pid) {
     await withRefusals('/#/cluster', async (page) => {
       await page.getByRole('heading', { name: 'The server is healthy' }).waitFor();

@@ -28,6 +28,8 @@ def play(run_node, screenshots):
         "delete_spares_a_newer_value",
         "delete_all_spares_newer_values",
         "delete_all_needs_a_count",
+        "delete_all_waits_for_the_new_prefix",
+        "buttons_stay_while_keys_change",
         "an_expiry_is_an_event",
         "many_windows",
         "folders_come_and_go",

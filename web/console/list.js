@@ -1,7 +1,7 @@
 // The keys that begin with a prefix. Only the rows in view are elements.
 import * as api from './api.js';
 import { deletePrefix } from './delete_all.js';
-import { button, code, el, icon, keyText, mark, measure } from './elements.js';
+import { button, code, el, icon, keyText, mark, measure, patch } from './elements.js';
 import { folderOf } from './folders.js';
 import { number, sizeOf, spanOf } from './format.js';
 import { Listing } from './listing.js';
@@ -59,6 +59,7 @@ export function keyList(page) {
     watching?.stop();
     applyChanges();
     opening = true;
+    drawFoot();
     if (!can('read', prefix)) { replace(prefix, { entries: [], next: null }); return; }
     const mine = api.watch(prefix, {
       onchange: (change) => { if (watching === mine) gather(change); },
@@ -238,16 +239,16 @@ export function keyList(page) {
     const n = counted?.count ?? listing.entries.length;
     const text = !known ? (counted ? 'counting: {n}' : 'first {n} keys') : n === 1 ? '{n} key' : '{n} keys';
     const { prefix } = listing;
-    foot.hidden = !can('read', prefix);
     const deleteAll = prefix && listing.entries.length > 0 && can('delete', prefix)
       && button('.plain.quiet.last', t('Delete all…'), () => deletePrefix(page, prefix),
-        { disabled: !session.connected });
+        { disabled: !session.connected || prefix !== page.place.prefix });
     const isLive = live && session.connected;
-    foot.replaceChildren(
+    // Each change draws this again. A new button would lose a click that has begun, and the focus.
+    patch(foot, el('footer', { hidden: !can('read', prefix) },
       el('span.live', mark(isLive ? 'good' : 'bad'), t(isLive ? 'Live' : 'Live updates interrupted; retrying')),
       el('span.count', t(text, { n: number(n) })),
       known || counted ? '' : button('.plain', t('Count all'), countAll),
-      deleteAll || '');
+      deleteAll || ''));
   }
 
   async function countAll() {

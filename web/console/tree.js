@@ -1,6 +1,6 @@
 // The folders of the store, for prefixes that end with '/' or ':'.
 import * as api from './api.js';
-import { el, icon, withSigns } from './elements.js';
+import { el, icon, patch, withSigns } from './elements.js';
 import { databaseOf, foldersBelow, foldersOf } from './folders.js';
 import { compareKeys } from './listing.js';
 import { t } from './words.js';
@@ -84,7 +84,9 @@ export function folderTree(page, roots) {
     rows = visible();
     const here = rows.findLast((row) => !row.more && prefix.startsWith(row.prefix));
     const focused = [...list.children].indexOf(document.activeElement);
-    list.replaceChildren(...rows.map((row) => drawRow(row, row === here)));
+    const fresh = list.cloneNode();
+    fresh.append(...rows.map((row) => drawRow(row, row === here)));
+    patch(list, fresh); // a new element would lose a click that has begun
     (list.querySelector('[aria-selected=true]') ?? list.firstChild)?.setAttribute('tabindex', 0);
     if (focused >= 0) (list.children[focused] ?? list.lastChild).focus();
   }
