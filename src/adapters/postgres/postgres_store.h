@@ -1,4 +1,4 @@
-// Store on PostgreSQL's wire protocol, by libpq: CockroachDB, or PostgreSQL. docs/sql.md has every statement.
+// Store on PostgreSQL's wire protocol, by libpq: CockroachDB, or PostgreSQL. statements.h has every statement.
 //
 // Threads: only one, which resolves names. Connections belong to the I/O loops of the given group. A get is answered on
 // the caller's loop, any other call on the loop with the least load. Callers on other threads use the first loop.

@@ -1,5 +1,5 @@
-// All statements of this store. docs/sql.md has the reason for each, and says what PostgreSQL and CockroachDB do with
-// it. A test keeps both equal.
+// All statements of this store, each with its reason. docs/sql.md has the schema and the order of a batch. The notes
+// about CockroachDB come from its documentation and its source.
 //
 // Parameters and results are binary. Integers are bigint on the wire, whatever the column is.
 #pragma once
@@ -19,6 +19,8 @@ namespace sql {
 // --- A session ---
 
 // It changes nothing, because the session may be a pooler's.
+// A pooler sends an invented process id when a client connects, so the two differ. The version of CockroachDB begins
+// with its name; its id is ignored.
 SQL(identify_server, "SELECT version(), pg_backend_pid()::bigint");
 
 // $1: milliseconds as text. A server that works longer than the client waits would hold its locks for nothing.
@@ -26,6 +28,9 @@ SQL(start_session,
     "SELECT set_config('statement_timeout', $1::text, false), "
     "set_config('idle_in_transaction_session_timeout', $1::text, false)");
 
+// Makes the planner use the indexes and plan only once. Otherwise the statistics of a new or fast-growing table could
+// lead to a sequential scan that stays in use. Enables warnings, whatever the role's setting, because only a warning
+// reports a commit that possibly no standby has.
 SQL(tune_postgresql,
     "SELECT set_config('enable_seqscan', 'off', false), set_config('enable_bitmapscan', 'off', false), "
     "set_config('plan_cache_mode', 'force_generic_plan', false), set_config('jit', 'off', false), "
@@ -46,25 +51,35 @@ SQL(tune_transaction,
     "ELSE current_setting('synchronous_commit') END, true)");
 
 // For connections that write. A row may be locked by a program that has nothing to do with this one.
+// The limit counts for each lock, so a long line of short transactions does not reach it. Not on CockroachDB, where
+// every transaction waits for the counter of changes.
 SQL(limit_lock_waits, "SELECT set_config('lock_timeout', '1s', false)");
 // For the rest of a transaction that already skips locked rows.
+// Only `insert_rows` can then wait, for a session that has inserted the same key and not committed. The batch is halved
+// until this key is alone.
 SQL(wait_briefly_for_locks, "SELECT set_config('lock_timeout', '50ms', true)");
 
+// From 25.2 on, CockroachDB may choose a generic plan after five executions, which reads the whole table for `key = ANY
+// (…)` (cockroachdb/cockroach#128916). Older versions answer with an error, which the store ignores.
 SQL(tune_cockroach, "SELECT set_config('plan_cache_mode', 'force_custom_plan', false)");
 
 // --- The schema ---
 
+// The schema's number, and the oldest one whose programs can use it. After error 42P01 the schema is created.
 SQL(read_schema,
     "SELECT s.number, COALESCE(c.number, s.number) FROM armazem_meta AS s LEFT JOIN armazem_meta AS c "
     "ON c.name = 'schema_compatible' WHERE s.name = 'schema'");
 
 // A restore that broke off leaves tables without their keys. Then two writers can both create the same record.
+// Not on CockroachDB, where every table has a primary key.
 SQL(find_missing_parts,
     "SELECT COALESCE(string_agg(c.relname, ', ' ORDER BY c.relname), ''), to_regclass('armazem_records_purge') IS NULL "
     "FROM pg_class AS c "
     "WHERE c.oid IN (to_regclass('armazem_meta'), to_regclass('armazem_records'), to_regclass('armazem_changes')) "
     "AND NOT EXISTS (SELECT FROM pg_index AS i WHERE i.indrelid = c.oid AND i.indisprimary AND i.indisvalid)");
 
+// Two sessions can collide in the catalogue in spite of IF NOT EXISTS (23505, 42P07, 42710). On CockroachDB, each
+// change of the schema is a job that may fail with 40001 or 55000. The store repeats the statement.
 SQL(create_meta,
     "CREATE TABLE IF NOT EXISTS armazem_meta ("
     "name text PRIMARY KEY, "
@@ -84,9 +99,11 @@ SQL(create_records,
     "history bytea NOT NULL, "
     "purge_at_ms bigint)");
 
+// Updates of other records stay HOT as long as `purge_at_ms` stays NULL.
 SQL(create_purge_index,
     "CREATE INDEX IF NOT EXISTS armazem_records_purge ON armazem_records (purge_at_ms) WHERE purge_at_ms IS NOT NULL");
 
+// Without a cache, so that positions come in the order of the calls. Not on CockroachDB.
 SQL(create_positions, "CREATE SEQUENCE IF NOT EXISTS armazem_positions");
 
 SQL(create_changes,
@@ -102,26 +119,39 @@ SQL(create_changes,
     "expires_at_ms bigint)");
 
 // $1: name; $2: number; $3: holder. Creates the row, or raises its number.
+// The rows are `purge`, `changes`, `schema_compatible` and `schema`, in this order: a session that sees the last one
+// sees all earlier steps. This also upgrades schema 1. CockroachDB gets the row `position`, too.
 SQL(raise_number,
     "INSERT INTO armazem_meta (name, number, holder, held_until) VALUES ($1::text, $2::bigint, $3::text, now()) "
     "ON CONFLICT (name) DO UPDATE SET number = excluded.number WHERE armazem_meta.number < excluded.number");
 
 // --- Transactions ---
 
+// For PostgreSQL. After waiting for a row lock, FOR UPDATE reads the row again. SERIALIZABLE would lock pages there,
+// and abort transactions that share no row.
 SQL(begin_read_committed, "BEGIN ISOLATION LEVEL READ COMMITTED");
+// For CockroachDB, where READ COMMITTED may be disabled. In a conflict, the store repeats the whole transaction. The
+// server does so itself only while it has sent less than 512 KiB (16 KiB before 24.2).
 SQL(begin_serializable, "BEGIN ISOLATION LEVEL SERIALIZABLE");
+// With synchronous replication, it waits until the standby has this commit and all earlier ones. So a batch that
+// repeats an outcome ends with it, too: the wait of the first attempt may have been interrupted. `lock_rows` has
+// written to the log, so the server waits even if no row was changed.
 SQL(commit, "COMMIT");
 SQL(rollback, "ROLLBACK");
 
 // --- Apply ---
 
 // $1: the row of a writer; $2: the number of its batch. Changes no row if that batch was committed before.
+// It comes first in a batch with transactions, and locks the row until the batch ends. So after a lost COMMIT, the same
+// statement waits for that end.
 SQL(claim_batch,
     "INSERT INTO armazem_meta (name, number, holder, held_until) VALUES ($1::text, $2::bigint, '', now()) "
     "ON CONFLICT (name) DO UPDATE SET number = excluded.number, held_until = excluded.held_until "
     "WHERE armazem_meta.number < excluded.number");
 
 // Without the value, which `apply` does not need to decide.
+// Sorted, so that two batches cannot deadlock. Missing rows are not locked. On CockroachDB, the locks only replace most
+// conflicts by waiting, and may be lost when a range moves; correctness comes from SERIALIZABLE.
 SQL(lock_rows,
     "SELECT key, version, tombstone, form, content_type, NULL::bytea, expires_at_ms, history FROM armazem_records "
     "WHERE key = ANY ($1::bytea[]) ORDER BY key FOR UPDATE");
@@ -133,8 +163,12 @@ SQL(lock_free_rows,
 SQL(find_keys, "SELECT key FROM armazem_records WHERE key = ANY ($1::bytea[]) ORDER BY key");
 
 // Unix milliseconds.
+// This clock, not that of the worker or server, decides whether a mutation is too old and whether a value has expired.
+// Each server also reads it once a second, to check its own clock.
 SQL(read_clock, "SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint");
 
+// `lock_rows` has locked all rows, so this never waits. The store checks that it changes all of them. Before 25.1,
+// CockroachDB reads the whole table for it.
 SQL(update_rows,
     "UPDATE armazem_records AS r SET version = d.version, tombstone = d.tombstone, form = d.form, "
     "content_type = d.content_type, value = d.value, expires_at_ms = d.expires_at_ms, history = d.history, "
@@ -145,20 +179,28 @@ SQL(update_rows,
     "WHERE r.key = d.key");
 
 // Without ON CONFLICT, because a row that was inserted meanwhile has not been read.
+// Error 23505 then aborts the transaction before the COMMIT that follows in the same pipeline. The rows are in key
+// order, so two inserting batches cannot deadlock.
 SQL(insert_rows,
     "INSERT INTO armazem_records "
     "(key, version, tombstone, form, content_type, value, expires_at_ms, history, purge_at_ms) "
     "SELECT * FROM unnest($1::bytea[], $2::bytea[], $3::boolean[], $4::bigint[], $5::bytea[], $6::bytea[], "
     "$7::bigint[], $8::bytea[], $9::bigint[])");
 
+// An absent key has no row to lock. So a batch in which a transaction has several keys inserts those that it read as
+// absent, and deletes them again. The sweep also uses this.
 SQL(delete_rows, "DELETE FROM armazem_records WHERE key = ANY ($1::bytea[])");
 
+// The last statement before COMMIT. `nextval` is called in the order of the arrays while all locks are held, so the
+// positions of one key have the order of its versions, and only a failed COMMIT leaves a gap.
 SQL(log_changes,
     "INSERT INTO armazem_changes "
     "(position, key, version, removed, form, content_type, size, value, expires_at_ms) "
     "SELECT nextval('armazem_positions'), d.* FROM unnest($1::bytea[], $2::bytea[], $3::boolean[], $4::bigint[], "
     "$5::bytea[], $6::bigint[], $7::bytea[], $8::bigint[]) AS d");
 
+// For CockroachDB, where each `nextval` is a replicated write. The counter's row is locked until the COMMIT, so
+// positions have the order of commits and no gaps. The price: from here on, transactions commit one after the other.
 SQL(log_counted_changes,
     "WITH taken AS (UPDATE armazem_meta SET number = number + array_length($1::bytea[], 1) WHERE name = 'position' "
     "RETURNING number - array_length($1::bytea[], 1) AS base) "
@@ -171,6 +213,8 @@ SQL(log_counted_changes,
 
 // --- Reads ---
 
+// One statement for several gets; its snapshot is taken after each of them began. Never AS OF SYSTEM TIME on
+// CockroachDB, because a follower's answer may be older than an acknowledged write.
 SQL(get_rows,
     "SELECT key, version, tombstone, form, content_type, value, expires_at_ms, history FROM armazem_records "
     "WHERE key = ANY ($1::bytea[])");
@@ -186,6 +230,7 @@ SQL(get_rows_within,
 // $1 <= key < $2; $3: rows to look at; $4: now; $5: entries wanted; $6: bytes wanted; $7: whether with values. The
 // server cuts the page, because rows may be large. Dead rows come without a value, so that the cursor can move past
 // them. `looked_at` distinguishes a cut page from the end of the range.
+// Without $7, PostgreSQL reads nothing from TOAST, not even for the sizes. CockroachDB always reads whole rows.
 SQL(scan_rows,
     "SELECT key, version, tombstone, form, content_type, CASE WHEN live THEN value END, expires_at_ms, history, live, "
     "looked_at, value_bytes::bigint FROM (SELECT looked.*, "
@@ -201,6 +246,7 @@ SQL(scan_rows,
     "WHERE entries_before < $5::bigint AND bytes_before < $6::bigint ORDER BY key");
 
 // For the health check, as text for people. Replication slots show the lag to users without special permissions.
+// A standby without a slot is shown without its lag. If this fails, the check passes without the text.
 SQL(describe_replication,
     "SELECT concat_ws('; ', 'primary: ' || host(inet_server_addr()) || ':' || inet_server_port(), "
     "'synchronous: ' || nullif(replace(current_setting('synchronous_standby_names'), '\"', ''), ''), "
@@ -230,12 +276,16 @@ SQL(read_changes,
     "(SELECT * FROM armazem_changes WHERE position > $1::bigint ORDER BY position LIMIT $2::bigint) AS c ON true "
     "WHERE m.name = 'changes' ORDER BY c.position");
 
+// On PostgreSQL, the store then sends `find_change_writers` until all writers of its first result have ended. Each step
+// of a purge sends this before its transaction, which a change would otherwise roll back on CockroachDB.
 SQL(read_change_log,
     "SELECT m.holder, m.number, COALESCE(c.position, m.number) AS newest, c.version "
     "FROM armazem_meta AS m LEFT JOIN "
     "(SELECT position, version FROM armazem_changes ORDER BY position DESC LIMIT 1) AS c ON true "
     "WHERE m.name = 'changes'");
 
+// Sent when a position is missing and when a watch begins. An INSERT takes this lock before it calls `nextval`, and the
+// server releases it after others can see the commit. Every user can read pg_locks.
 SQL(find_change_writers,
     "SELECT virtualtransaction FROM pg_locks WHERE relation = 'armazem_changes'::regclass "
     "AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) "
@@ -245,6 +295,7 @@ SQL(find_change_writers,
 
 // $1, $2, $3: where the lanes `expiry` and `release` begin, and where the latter ends. The database's clock, the trusted
 // time that was noted, the first place in each lane, and whether an earlier program left a value outside of them.
+// Sent five times a second. If nothing is due, no transaction follows.
 SQL(look_for_due_rows,
     "SELECT c.ms, (SELECT number FROM armazem_meta WHERE name = 'clock'), "
     "(SELECT min(purge_at_ms) FROM armazem_records WHERE purge_at_ms >= $1::bigint AND purge_at_ms < $2::bigint), "
@@ -253,6 +304,7 @@ SQL(look_for_due_rows,
     "AND NOT tombstone) FROM (SELECT (extract(epoch FROM now()) * 1000)::bigint AS ms) AS c");
 
 // $1 <= place <= $2; $3: rows; $4: whether tombstones, too.
+// Any number of processes can sweep, because each skips the rows of the others.
 SQL(lock_due_rows,
     "SELECT key, version, tombstone, form, content_type, NULL::bytea, expires_at_ms, history, purge_at_ms "
     "FROM armazem_records WHERE purge_at_ms >= $1::bigint AND purge_at_ms <= $2::bigint "
@@ -262,6 +314,7 @@ SQL(move_rows,
     "UPDATE armazem_records AS r SET purge_at_ms = d.place FROM unnest($1::bytea[], $2::bigint[]) AS d (key, place) "
     "WHERE r.key = d.key");
 
+// Once a minute: the trusted time, with which the next start compares the clock.
 SQL(note_clock,
     "INSERT INTO armazem_meta (name, number, holder, held_until) VALUES ('clock', $1::bigint, '', now()) "
     "ON CONFLICT (name) DO UPDATE SET number = excluded.number");
@@ -277,6 +330,7 @@ SQL(free_purge_lease,
     "WHERE name = 'purge' AND holder = $1::text");
 
 // $1: rows before this time are old, by the caller's clock; $3: the retention in milliseconds, by the database's.
+// It skips locked rows, so it never waits or deadlocks.
 SQL(find_old_rows,
     "SELECT key FROM armazem_records WHERE purge_at_ms < "
     "least($1::bigint, (extract(epoch FROM now()) * 1000)::bigint - $3::bigint) "
@@ -285,8 +339,10 @@ SQL(delete_old_rows,
     "DELETE FROM armazem_records WHERE key = ANY ($2::bytea[]) AND purge_at_ms < "
     "least($1::bigint, (extract(epoch FROM now()) * 1000)::bigint - $3::bigint)");
 
+// The rows of `claim_batch` whose processes have ended.
 SQL(forget_writers, "DELETE FROM armazem_meta WHERE name LIKE 'writer %' AND held_until < now() - INTERVAL '7 days'");
 
+// These two run in one transaction, so a reader sees both or neither.
 SQL(drop_changes, "DELETE FROM armazem_changes WHERE position > $1::bigint AND position <= $2::bigint");
 SQL(move_change_log_begin,
     "UPDATE armazem_meta SET number = $1::bigint WHERE name = 'changes' AND number < $1::bigint");

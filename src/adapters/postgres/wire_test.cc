@@ -1,4 +1,4 @@
-// What needs no server: the URL, binary arrays, SQLSTATEs, key ranges, and the document of the statements.
+// What needs no server: the URL, binary arrays, SQLSTATEs, key ranges, and the document of the schema.
 #include "adapters/postgres/wire.h"
 
 #include <fstream>
@@ -122,38 +122,25 @@ TEST(PostgresScanRange, IsExactOnBytes) {
   EXPECT_EQ(range("ab", "aa").first, "ab");
 }
 
-// docs/sql.md shows every statement in a block of its own, under its name.
-TEST(PostgresStatements, AreThoseOfTheDocument) {
+TEST(PostgresStatements, TheDocumentShowsTheSchema) {
   std::ifstream file(std::string(ARMAZEM_SOURCE_DIR) + "/docs/sql.md");
-  std::map<std::string, std::string> documented;
-  std::string name;
+  std::string documented;
   bool inside = false;
   for (std::string line; std::getline(file, line);) {
-    if (line.starts_with("### `")) name = line.substr(5, line.size() - 6);
-    if (line == "```sql") {
-      inside = true;
-    } else if (line == "```") {
-      inside = false;
+    if (line.starts_with("```")) {
+      inside = line == "```sql";
     } else if (inside) {
-      documented[name] += (documented[name].empty() ? "" : " ") + line;
+      documented += line;
     }
   }
-  std::map<std::string, std::string> sent;
-  for (const PgStatement& one : sql::prepared) sent[one.name] = one.text;
+  std::string sent;
   for (const PgStatement& one :
-       {sql::start_session, sql::tune_postgresql, sql::tune_cockroach, sql::read_schema, sql::create_meta,
-        sql::create_records, sql::create_purge_index, sql::create_positions, sql::create_changes, sql::raise_number,
-        sql::log_changes, sql::log_counted_changes, sql::find_change_writers, sql::describe_replication,
-        sql::find_missing_parts, sql::find_write_obstacle, sql::identify_server, sql::tune_transaction}) {
-    sent[one.name] = one.text;
+       {sql::create_meta, sql::create_records, sql::create_purge_index, sql::create_positions, sql::create_changes}) {
+    sent += std::string(one.text) + ";";
   }
+  std::erase(documented, ' ');
+  std::erase(sent, ' ');
   EXPECT_EQ(documented, sent);
-
-  // And none is missing in those lists.
-  std::ifstream header(std::string(ARMAZEM_SOURCE_DIR) + "/src/adapters/postgres/statements.h");
-  std::size_t defined = 0;
-  for (std::string line; std::getline(header, line);) defined += line.starts_with("SQL(") ? 1 : 0;
-  EXPECT_EQ(defined, sent.size());
 }
 
 }  // namespace
