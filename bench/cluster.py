@@ -235,6 +235,17 @@ def queue_when_ratios(rounds):
             f"{ratio(lambda one: sum(one['cpu'].values()))} times the CPU time.", ""]
 
 
+def rate_and_times(line):
+    """Of the last line that the benchmark of an adapter prints."""
+    rate = re.search(r"(\d+) ?[a-z]*/s", line)
+    times = re.findall(r"p\d\d ([\d.]+) (ms|us)", line)
+    return [f"{int(rate[1]):,}", *(f"{float(time) / (1000 if unit == 'us' else 1):.2f}" for time, unit in times)]
+
+
+def limits_table(limits):
+    return table(["measurement", "per second", "p50 (ms)", "p99 (ms)"], [(name, *rate_and_times(line)) for name, line in limits])
+
+
 def report(cluster, loads, by_queue_when, idle, limits):
     versions = {"nginx": run("nginx", "-v").strip().rpartition("/")[2], "redis": run("redis-server", "--version").split("v=")[1].split()[0],
                 "haproxy": run("haproxy", "-v").split()[2].partition("-")[0]}
@@ -251,8 +262,8 @@ def report(cluster, loads, by_queue_when, idle, limits):
         *tables(loads),
         *([*queue_when_ratios(by_queue_when), "### The idle cluster", "", *idle] if idle else []),
         "### Limits of each tier", "",
-        "These programs use Armazém's adapters without HTTP, on the same servers. The table has the last line of their output.", "",
-        *table(["measurement", "result"], limits)]
+        "These programs use Armazém's adapters without HTTP, on the same servers.", "",
+        *limits_table(limits)]
     return page.section("A cluster", page.command_line("bench/cluster.py", sys.argv[1:]), "\n".join(lines))
 
 

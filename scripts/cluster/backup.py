@@ -32,7 +32,7 @@ PRIMARY_SECONDS = 60
 def store_of(cluster: Cluster) -> PostgresTier:
     tier = cluster.tiers["sql"]
     if not isinstance(tier, PostgresTier):
-        raise ValueError("--backup and --restore need PostgreSQL; docs/operations.md has the commands for CockroachDB.")
+        raise ValueError("--backup and --restore need PostgreSQL; docs/backup.md has the commands for CockroachDB.")
     return tier
 
 

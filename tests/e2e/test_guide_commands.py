@@ -1,4 +1,4 @@
-"""Every command of docs/operations.md runs as it is written, with a good and a bad input.
+"""Every command of the operator's pages runs as it is written, with a good and a bad input.
 
 test_backup_commands.py has those for dumps, and tests/current/test_newer_servers.py those for newer servers.
 """

@@ -1,11 +1,13 @@
 """Scripts write their own section of docs/performance.md, and the README quotes only figures of that page."""
 
+import argparse
 import re
 import subprocess
 import sys
 
 import pytest
 
+from faults.report import Report
 from support.server import ROOT
 from support.wait import SCALE
 
@@ -37,6 +39,31 @@ def test_a_script_appends_a_section_that_is_missing(tmp_path):
     assert text.startswith(BEFORE + "\n## Export and import\n\nMeasured by `bench/transfer.py ")
     assert "| `import` |" in text
     assert not re.search(r"\d{4}-\d\d-\d\d|commit|[Tt]arget", text)
+
+
+def report_of_a_campaign(path, verdict):
+    report = Report(argparse.Namespace(report=path, minutes=20, seed=7))
+    report.lines.close()
+    report.faults = [{"kind": kind, "recovery": seconds, "whole": 30} for kind, seconds in (("quick", 1), ("slow", 9))]
+    report.outage("the primary is lost", 3)
+    report.verdict = verdict
+    report.write()
+    return path
+
+
+def test_recovery_times_come_only_from_a_good_campaign(tmp_path):
+    def convert(verdict):
+        report = report_of_a_campaign(tmp_path / "report.md", verdict)
+        command = [sys.executable, ROOT / "bench/recovery.py", report, "--out", page]
+        return subprocess.run(command, capture_output=True, text=True, timeout=60 * SCALE, check=False)
+
+    page = tmp_path / "page.md"
+    assert "has failed" in convert("8 files: 10 violations, 0 time-outs").stderr
+    assert not page.exists()
+    assert convert("8 files: 0 violations, 0 time-outs").returncode == 0
+    text = page.read_text("utf-8")
+    assert "| the primary is lost | 1 | 3.0 |" in text and "| slow | 1 | 9.0 |" in text
+    assert not re.search(r"quick|\d{4}-\d\d-\d\d", text)
 
 
 @pytest.mark.parametrize("readme", ["README.md", "README.pt.md"])

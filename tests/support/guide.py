@@ -1,4 +1,4 @@
-"""The commands of docs/operations.md, and a shell that runs them as they are written."""
+"""The commands of the operator's pages, and a shell that runs them as they are written."""
 
 import os
 import re
@@ -8,7 +8,7 @@ import subprocess
 from cluster.ports import DEFAULT_BASE
 from support.server import ROOT, binary, child_environment
 
-GUIDE = ROOT / "docs/operations.md"
+PAGES = [ROOT / f"docs/{name}.md" for name in ("operations", "sizing", "upgrading", "backup")]
 PROGRAMS = (
     r"armazem |\./|sudo |systemctl |journalctl|apt |cmake |curl |gdb |chronyc|certbot |dmesg|ulimit|git |docker "
     r"|redis-cli|rabbitmqctl|rabbitmq-[a-z]+ |patronictl|etcdctl|psql|pg_dump|pg_restore"
@@ -19,7 +19,7 @@ SOURCES = ("CMakeLists.txt", "CMakePresets.json", "cmake", "src", "web", "docs",
 
 def commands():
     """Lines of shell blocks, statements of SQL blocks, and commands within the text."""
-    text = GUIDE.read_text()
+    text = "\n".join(page.read_text() for page in PAGES)
     found = []
     for kind, block in re.findall(r"^```(\w*)\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):
         if kind == "sql":
@@ -34,7 +34,7 @@ def commands():
 def guide(start):
     """The command that is exactly this, or else the only one that begins with it."""
     matches = [start] if start in commands() else [command for command in commands() if command.startswith(start)]
-    assert len(matches) == 1, f"{GUIDE.name} has {len(matches)} commands that begin with '{start}'"
+    assert len(matches) == 1, f"the pages have {len(matches)} commands that begin with '{start}'"
     return matches[0]
 
 
