@@ -37,8 +37,8 @@ def section(report: str) -> str:
         raise ValueError("the campaign has failed")
     slow = [row for row in rows_below("fault", report) if float(row[3]) > SLOW_SECONDS]
     parts = [
-        f"The [fault campaign](testing.md#the-fault-campaign) had {counts[1]} faults of {counts[2]} kinds and no violation. "
-        "The figures\nare the time until every kind of request succeeds again.",
+        f"The [fault campaign](testing.md#the-fault-campaign) on one machine had {counts[1]} faults "
+        f"of {counts[2]} kinds and no violation.\nThe figures are the time until every kind of request succeeds again.",
         table_of("from this moment, without any repair", rows_below("from this moment", report)),
         f"After the end of most faults, clients are served within {SLOW_SECONDS} s. These took longer:",
         table_of("from the end of this fault", slow),
