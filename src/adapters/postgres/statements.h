@@ -322,6 +322,7 @@ SQL(note_clock,
 // --- Purge ---
 
 // One process purges at a time: $1 is its name. Uses the database's clock, which all processes share.
+// The row stays locked until the step commits, so steps run one after the other. The last step frees the lease.
 SQL(take_purge_lease,
     "UPDATE armazem_meta SET holder = $1::text, held_until = now() + INTERVAL '30 seconds' "
     "WHERE name = 'purge' AND (holder = $1::text OR held_until < now())");
