@@ -1,5 +1,4 @@
-"""`armazem migrate` works with the permissions that the documents name, outlasts a broken connection, and does not
-wait after a refusal."""
+"""`armazem migrate` works with the permissions that the documents name, and does not wait after a refusal."""
 
 import contextlib
 import re
@@ -8,10 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from cluster import Cluster, rabbitmq
+from cluster import Cluster
 from support import commands
 from support.client import Client
-from support.cutting_proxy import CuttingProxy
 from support.own_servers import Database, await_health
 from support.server import ROOT, Server, run_to_exit
 
@@ -56,25 +54,6 @@ def test_the_documented_permissions_are_enough(
         assert client.put("other", b"value", {"Prefer": "wait=30"}).status == 201
         assert client.get_raw("key").body == b"value"
         assert "armazem migrate" not in server.log()
-
-
-def test_it_goes_on_after_the_broker_has_dropped_its_connection(scratch: Path) -> None:
-    answers_of_a_login = 3
-    cluster = Cluster.make(scratch / "data", free_ports=True, sql="single")
-    with contextlib.ExitStack() as stack:
-        stack.callback(cluster.stop)
-        cluster.start("epmd", "rabbitmq-1")
-        broker = cluster.components["rabbitmq-1"]
-        proxy = stack.enter_context(contextlib.closing(CuttingProxy(("127.0.0.1", broker.port))))
-        url = rabbitmq.url(cluster.settings, "armazem-admin", through=proxy.address[1])
-        # The answer about the second queue is lost, then the one about the channel.
-        for later in (2, 0):
-            proxy.good_answers, proxy.lost_answers = answers_of_a_login + later, 1
-            code, printed = run_to_exit("migrate", "--queue", url)
-            assert code == 0 and "the queues exist" in printed, printed
-            assert proxy.lost_answers == 0
-            queues = broker.api("GET", "/queues/armazem?columns=name", seconds=30)
-            assert {queue["name"] for queue in queues} == {"store-events.0", "store-events.dead"}
 
 
 @pytest.mark.parametrize(

@@ -5,13 +5,11 @@ import threading
 
 
 class CuttingProxy:
-    """In front of the server at `upstream`. The answers of the next `lost_answers` requests get lost, after
-    `good_answers` have passed."""
+    """In front of the server at `upstream`. The answers of the next `lost_answers` requests get lost."""
 
     def __init__(self, upstream):
         self.upstream = upstream
         self.lost_answers = 0
-        self.good_answers = 0
         self.connections = []  # pairs of sockets: to the client, to the server
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.address = self.listener.getsockname()
@@ -40,9 +38,7 @@ class CuttingProxy:
     def _pass_on(self, source, target, is_answer):
         with contextlib.suppress(OSError):
             while data := source.recv(65536):
-                if is_answer and self.good_answers:
-                    self.good_answers -= 1
-                elif is_answer and self.lost_answers:
+                if is_answer and self.lost_answers:
                     self.lost_answers -= 1
                     break
                 target.sendall(data)

@@ -13,7 +13,6 @@
 #include "adapters/common/message_codec.h"
 #include "adapters/rabbitmq/publisher.h"
 #include "core/key.h"
-#include "io/log.h"
 
 namespace armazem {
 namespace {
@@ -25,8 +24,6 @@ constexpr amqp_channel_t channel = 1;
 // Practically none. Each listing delivers every dead letter, and RabbitMQ 4 would drop one after 20 deliveries. It
 // takes -1 for 'none', which 3.10 refuses.
 constexpr std::int32_t dead_delivery_limit = 1'000'000'000;
-// Declaring a queue twice changes nothing, and a start of the whole cluster fails if `migrate` does.
-constexpr int migrate_connections_max = 3;
 
 amqp_table_entry_t number_entry(const char* name, std::int32_t value) {
   return {amqp_cstring_bytes(name), {AMQP_FIELD_KIND_I32, {.i32 = value}}};
@@ -45,31 +42,18 @@ Result<void> declare(BrokerConnection& connection, const std::string& queue, std
 
 // `work(connection, queue)` for each queue, up to the first error.
 template <class Work>
-Result<void> for_each_queue(BrokerConnection& connection, Work work) {
-  connection.open_channel(channel);
-  std::vector<std::string> queues = connection.options().partition_queues();
-  queues.insert(queues.begin(), connection.options().dead_queue());  // first: the others name it as their target
-  for (const std::string& queue : queues) {
-    if (Result<void> done = work(connection, queue); !done) return done;
-  }
-  connection.close();
-  return {};
-}
-
-// The same on a connection of its own. If the broker drops that, it begins again, at another host if there is one.
-template <class Work>
-Result<void> for_each_queue(const RabbitmqOptions& options, const std::string& purpose, int connections_max,
-                            Work work) {
+Result<void> for_each_queue(const RabbitmqOptions& options, const std::string& purpose, Work work) {
   rabbit::Watchdog watchdog([](MonotonicTime) {});
-  std::string last_host;
-  for (int connections = 1;; ++connections) {
-    auto connection = BrokerConnection::open(options, purpose, watchdog, last_host);
-    if (!connection) return fail(std::move(connection.error()));
-    Result<void> done = for_each_queue(**connection, work);
-    if (done || !(*connection)->lost() || connections == connections_max) return done;
-    last_host = (*connection)->host();
-    log::warn("queue: connecting again", {{"purpose", purpose}, {"error", done.error().message}});
+  auto connection = BrokerConnection::open(options, purpose, watchdog);
+  if (!connection) return fail(std::move(connection.error()));
+  (*connection)->open_channel(channel);
+  std::vector<std::string> queues = options.partition_queues();
+  queues.insert(queues.begin(), options.dead_queue());  // first, because the others name it as their target
+  for (const std::string& queue : queues) {
+    if (Result<void> done = work(**connection, queue); !done) return done;
   }
+  (*connection)->close();
+  return {};
 }
 
 // ---- dead letters
@@ -241,20 +225,18 @@ Result<void> declare_topology(const RabbitmqOptions& options) {
                              text_entry("x-dead-letter-routing-key", dead),
                              text_entry("x-dead-letter-strategy", "at-least-once"),
                              number_entry("x-delivery-limit", options.delivery_limit)};
-  const auto declare_one = [&](BrokerConnection& connection, const std::string& queue) {
+  return for_each_queue(options, "migrate", [&](BrokerConnection& connection, const std::string& queue) {
     return queue == dead ? declare(connection, queue, of_dead) : declare(connection, queue, of_partition);
-  };
-  return for_each_queue(options, "migrate", migrate_connections_max, declare_one);
+  });
 }
 
 Result<void> check_topology(const RabbitmqOptions& options) {
-  const auto find_one = [](BrokerConnection& connection, const std::string& queue) -> Result<void> {
+  return for_each_queue(options, "check", [](BrokerConnection& connection, const std::string& queue) -> Result<void> {
     auto found = connection.find_queue(channel, queue);
     if (found || found.error().code != ErrorCode::precondition) return found;
     return fail(ErrorCode::precondition,
                 "queue " + queue + " does not exist; run `armazem migrate` (" + found.error().message + ")");
-  };
-  return for_each_queue(options, "check", 1, find_one);
+  });
 }
 
 }  // namespace armazem
