@@ -39,6 +39,14 @@ def program_folders():
     return found
 
 
+def erlang_path(programs):
+    """Each RabbitMQ needs the Erlang that it came with. On a newer one, Debian 12's starts and looks healthy, but drops
+    every connection that opens a channel."""
+    has_other = server_path.candidates("rabbitmq-server") and str(programs) not in server_path.folders()
+    path = base_environment()["PATH"] if has_other else server_path.search_path()
+    return f"/usr/bin:{path}" if programs.is_relative_to("/usr/lib/rabbitmq") else path
+
+
 def erlang_arguments(programs):
     arguments = f"-kernel inet_dist_use_interface {{127,0,0,1}} -start_epmd false +S {schedulers()}:{schedulers()}"
     # Every minute, RabbitMQ 3.10 boots a second Erlang VM, only to make sure that epmd runs. That keeps a core busy,
@@ -152,11 +160,9 @@ class RabbitMQ(Component):
         """Configures everything by environment variables, nothing from /etc/rabbitmq. rabbitmqctl and similar tools
         use the same."""
         programs = self.tier.programs()
-        # If the data needs Debian's RabbitMQ, that needs Debian's Erlang.
-        has_other = server_path.candidates("rabbitmq-server") and str(programs) not in server_path.folders()
         return {
             **erlang_environment(self.settings),
-            **({"PATH": base_environment()["PATH"]} if has_other else {}),
+            "PATH": erlang_path(programs),
             "RUNNING_UNDER_SYSTEMD": "1",  # the start script execs the Erlang VM, so that its pid is the daemon's
             "RABBITMQ_CONF_ENV_FILE": "/dev/null",
             "RABBITMQ_NODENAME": self.node,

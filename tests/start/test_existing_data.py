@@ -183,3 +183,14 @@ def test_the_command_of_a_container_restores_the_cookie_and_keeps_the_data(found
     assert said == "started\n" and len(founded.broker_disks().with_data()) == 3
     assert (home / ".erlang.cookie").read_text() == founded.secret("erlang-cookie")
     assert (home / ".erlang.cookie").stat().st_mode & 0o777 == 0o400
+
+
+@pytest.mark.skipif(not shutil.which("/usr/lib/rabbitmq/bin/rabbitmq-server"), reason="needs Debian's RabbitMQ")
+def test_debians_rabbitmq_gets_debians_erlang_whatever_the_path_has(tmp_path, monkeypatch):
+    newer = tmp_path / "erl"
+    newer.touch(mode=0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    monkeypatch.delenv(server_path.VARIABLE, raising=False)
+    with scratch_directory() as scratch:
+        node = Cluster.make(scratch / "data", free_ports=True).components["rabbitmq-1"]
+        assert shutil.which("erl", path=node.environment()["PATH"]) == "/usr/bin/erl"
