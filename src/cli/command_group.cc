@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <spawn.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -75,6 +74,27 @@ std::vector<char*> environment_with(std::string& variable) {
   return entries;
 }
 
+// Runs after a fork, too. The guard learns of the group before the command begins, because the parent can be killed or
+// stopped at any moment. If the command cannot be run, the error number goes to `failures`.
+[[noreturn]] void become_command(char* const* arguments, char* const* environment, int to_guard, int kill_after_ms,
+                                 int failures) {
+  const GuardOrder order{::getpid(), kill_after_ms};
+  if (::setpgid(0, 0) == 0 && ::send(to_guard, &order, sizeof order, MSG_NOSIGNAL) > 0) {
+    ::execvpe(arguments[0], arguments, environment);
+  }
+  const int error = errno;
+  (void)!::write(failures, &error, sizeof error);
+  ::_exit(1);
+}
+
+// 0 when the command has begun, which closes the pipe.
+int read_failure(int failures) {
+  int error = 0;
+  return TEMP_FAILURE_RETRY(::read(failures, &error, sizeof error)) > 0 ? error : 0;
+}
+
+int as_order_ms(std::chrono::milliseconds span) { return std::max(0, static_cast<int>(span.count())); }
+
 }  // namespace
 
 CommandGroup::~CommandGroup() {
@@ -96,17 +116,24 @@ int CommandGroup::start(std::vector<std::string> words, std::string variable, st
   arguments.reserve(words.size() + 1);
   for (std::string& word : words) arguments.push_back(word.data());
   arguments.push_back(nullptr);
-  posix_spawnattr_t how;
-  ::posix_spawnattr_init(&how);
-  ::posix_spawnattr_setflags(&how, POSIX_SPAWN_SETPGROUP);
-  pid_t started = 0;
-  const int error =
-      ::posix_spawnp(&started, arguments[0], nullptr, &how, arguments.data(), environment_with(variable).data());
-  ::posix_spawnattr_destroy(&how);
-  if (error != 0) return error;
+  const std::vector<char*> environment = environment_with(variable);
+  int ends[2];
+  if (::pipe2(ends, O_CLOEXEC) != 0) return errno;
+  const io::FileDescriptor failures(ends[0]);
+  const pid_t started = ::fork();
+  if (started == 0) {
+    become_command(arguments.data(), environment.data(), to_guard_.get(), as_order_ms(permitted), ends[1]);
+  }
+  const int fork_error = errno;
+  ::close(ends[1]);
+  if (started < 0) return fork_error;
+  if (const int error = read_failure(failures.get()); error != 0) {
+    permit({});  // for no group: after the wait, another process may get this id
+    ::waitpid(started, nullptr, 0);
+    return error;
+  }
   group_ = started;
   signalled_group = started;
-  permit(permitted);
   // Each would stop or end this process, which must go on. Only now, because the command would inherit it.
   for (const int signal : {SIGPIPE, SIGTSTP, SIGTTIN, SIGTTOU}) (void)std::signal(signal, SIG_IGN);
   return 0;
@@ -124,7 +151,7 @@ int CommandGroup::start_guard() {
 }
 
 void CommandGroup::permit(std::chrono::milliseconds span) const {
-  const GuardOrder order{group_, std::max(0, static_cast<int>(span.count()))};
+  const GuardOrder order{group_, as_order_ms(span)};
   ::send(to_guard_.get(), &order, sizeof order, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 

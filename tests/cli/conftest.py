@@ -43,4 +43,4 @@ def begin():
     for process in running:
         if process.poll() is None:
             process.kill()
-        process.communicate()
+        process.communicate(timeout=60)  # a process that it left behind may keep the pipes open

@@ -5,6 +5,7 @@ import json
 import os
 import pty
 import select
+import shutil
 import signal
 import subprocess
 from pathlib import Path
@@ -125,6 +126,19 @@ def test_a_hung_server_stops_the_group(hold, start_server):
     finally:
         server.process.send_signal(signal.SIGCONT)
     assert (done.code, has_ended(child)) == (7, True) and "could not be renewed" in done.err
+
+
+@pytest.mark.skipif(not shutil.which("strace"), reason="needs strace")
+def test_the_group_ends_if_armazem_is_killed_while_it_starts_the_command(server, begin, key):
+    slow_sends = "strace", "-f", "-b", "execve", "-o", "/dev/null", "-e", "inject=sendto:delay_enter=300ms"
+    script = "sleep 600 >/dev/null 2>&1 & echo $!; kill -KILL $PPID"
+    holder = begin("lock", "--url", url_of(server), "--ttl", 600, key, "--", "sh", "-c", script, prefix=slow_sends)
+    child = take(holder.stdout, 1)[0].strip()
+    try:
+        until(lambda: has_ended(child), 10, "the end of the command's group")
+    finally:
+        if not has_ended(child):
+            os.kill(int(child), signal.SIGKILL)
 
 
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP])
