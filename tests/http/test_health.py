@@ -41,6 +41,7 @@ def test_uptime_moves_on(own_server, client):
     assert client.request("GET", "/health/ready?verbose").json()["uptime_seconds"] >= first
 
 
+@pytest.mark.usefixtures("only_writer")
 @pytest.mark.parametrize("word", ["health", "health/live", "health/ready"])
 def test_keys_of_the_same_name_are_no_health_checks(client, word):
     client.delete(word)

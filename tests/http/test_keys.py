@@ -110,6 +110,7 @@ def test_half_a_surrogate_pair_in_a_json_key(server, client, bad):
         assert_problem(client.put_json_text(b'{"key":"' + bad + b'","value":1}'), 400, "json-invalid", "key-invalid")
 
 
+@pytest.mark.usefixtures("only_writer")
 def test_a_key_that_climbs_can_be_written_in_json(client):
     """Through a proxy too, where no path leads to it."""
     climbing = AWKWARD_KEYS["climbing"]
