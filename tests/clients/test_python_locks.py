@@ -14,7 +14,7 @@ from support.cutting_proxy import CuttingProxy
 from support.wait import SCALE, take, until
 
 TIMEOUT = 30 * SCALE
-TTL = 3 * SCALE
+TTL = 6 * SCALE
 
 
 @pytest.fixture

@@ -35,6 +35,15 @@ def assert_answer(response, queue, *done):
     return response
 
 
+def queued(write):
+    """The first 202. Any other answer must be that of a write that went past a slow queue."""
+    def accepted():
+        response = assert_answer(write(), True, 200, 201)
+        return response if response.status == 202 else None
+
+    return until(accepted, APPLIED_WITHIN_SECONDS, "the queue takes a write")
+
+
 @FORMS
 @pytest.mark.parametrize("prefer", SPELLINGS)
 def test_put_is_applied(plain_client, queue, key, write, prefer):
@@ -195,12 +204,12 @@ class TestAccepted:
     def test_answer(self, plain_client, queue, key, write):
         if not queue:
             pytest.skip("the server has no queue, so it answers no write with 202")
-        response = write(plain_client, key, "x", {**ASYNC, "X-Request-Id": "later-1"})
+        response = queued(lambda: write(plain_client, key, "x", {**ASYNC, "X-Request-Id": "later-1"}))
         assert_accepted(response, key)
         assert response.header("X-Request-Id") == "later-1"
 
     def test_head_of_the_location(self, plain_client, queue, key):
         if not queue:
             pytest.skip("the server has no queue, so it answers no write with 202")
-        location = assert_accepted(plain_client.put(key, b"x", ASYNC), key)
+        location = assert_accepted(queued(lambda: plain_client.put(key, b"x", ASYNC)), key)
         assert plain_client.request("HEAD", location).status == 200

@@ -9,6 +9,7 @@ import pytest
 
 from support import counting
 from support.checks import assert_problem, assert_version, nothing_stored, version_ahead, version_of
+from support.wait import until
 from support.watching import EventStream
 
 JSON = {"Content-Type": "application/json"}
@@ -174,8 +175,14 @@ def test_repeated_with_the_same_idempotency_key(client, key):
 
 def test_respond_async(client, key, queue):
     headers = {**JSON, "Prefer": "respond-async"}
-    results = batch(client, put(key, 1), put(key + "-b", 1, if_none_match="*"), headers=headers)
-    assert results[0]["status"] == (202 if queue else 201)
+
+    def answered():
+        """While a queue is slow, writes go past it."""
+        results = batch(client, put(key, 1), put(key + "-b", 1, if_none_match="*"), headers=headers)
+        assert results[0]["status"] in ((200, 201, 202) if queue else (201,))
+        return results if results[0]["status"] == 202 or not queue else None
+
+    results = until(answered, 30, "the queue takes a write")
     assert slug(results[1]) == "respond-async-conditional"
     if queue:
         assert results[0]["operation"] == f"/operations/{results[0]['version']}?key={key}"

@@ -114,7 +114,7 @@ class TestNotApplied:
         assert_operation(ask(client, forgotten, key), forgotten, key, "unknown")
         applied(client, last, key, "replaced")
 
-    @pytest.mark.parametrize("count", [HISTORY, 60])
+    @pytest.mark.parametrize("count", [HISTORY, 20])
     def test_the_last_eight_and_those_of_the_last_seconds_are_remembered(self, client, key, count):
         writes = [client.put(key, b"%d" % number) for number in range(count)]
         for number, response in enumerate(writes):

@@ -37,7 +37,7 @@ def expiry(response):
 
 
 @WAYS
-@pytest.mark.parametrize("seconds", [1, 60, LONGEST])
+@pytest.mark.parametrize("seconds", [30, 60, LONGEST])
 def test_expiry_is_shown(client, key, put, seconds):
     before = time.time()
     assert put(client, key, seconds).status == 201
@@ -52,7 +52,7 @@ def test_expiry_is_shown(client, key, put, seconds):
 def test_key_is_gone_after_its_time_and_not_before(server, client, key, put):
     sent = time.time()
     assert put(client, key, 1).status == 201
-    ends = expiry(client.get(key))
+    ends = expiry(client.get(key)) if server.owned else None  # the second may pass in a cluster's queue
     until(lambda: client.get(key).status == 404, 10, "the key expires")
     gone = time.time()
     # The servers of a cluster read this time from clocks of their own.

@@ -71,6 +71,8 @@ def request_of(method, target, headers=(), body=None):
     added = {}
     if target.startswith("/store"):
         added = CLUSTER_READ if method in ("GET", "HEAD") else CLUSTER_WRITE if method in ("PUT", "DELETE") else {}
+    elif (method, target) == ("POST", "/batch"):
+        added = CLUSTER_WRITE
     names = {name.lower() for name, _ in fields}
     fields += [(name, value) for name, value in added.items() if name.lower() not in names]
     return request_bytes(method, target, fields, body)

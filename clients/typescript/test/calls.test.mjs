@@ -8,7 +8,7 @@ import { answering, proxy } from './servers.mjs';
 
 const url = process.env.ARMAZEM_URL;
 const timeout = 60_000;  // for busy machines
-const ttl = 3;
+const ttl = 6;
 const store = new Store({ url, timeout });
 const newKey = () => `test/${randomUUID()}`;
 const upTo = (count) => Array.from({ length: count }, (_, place) => place + 1);
