@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <functional>
 #include <future>
 #include <ostream>
 #include <vector>
@@ -86,11 +85,30 @@ Result<Findings> examine_store(const Settings& settings, const TimeSource& time,
 // One tier, checked on a thread of its own.
 struct Examination {
   std::string tier;
+  std::string_view url;  // may be empty
   std::future<Result<Findings>> result;
 };
 
+// An '@' after the hosts may end a password that is not encoded. Then the hosts and options are parts of that password.
+bool may_have_raw_password(std::string_view url) {
+  const std::size_t scheme_end = url.find("://");
+  if (scheme_end == url.npos) return false;
+  return url.find('@', url.find_first_of("/?", scheme_end + 3)) != url.npos;
+}
+
+bool has_connected(const Result<Findings>& result) {
+  return result && std::ranges::any_of(result->all, [](const Finding& finding) {
+           return finding.check == "connection" && finding.severity == Severity::ok;
+         });
+}
+
 Findings findings_of(Examination& examination) {
   Result<Findings> result = examination.result.get();
+  if (may_have_raw_password(examination.url) && !has_connected(result)) {
+    result = fail(ErrorCode::invalid_argument,
+                  "no server was reached, and the cause may show the password: after the login, write '@' as %40; "
+                  "within it, write '@', '/' and '?' as %40, %2F and %3F");
+  }
   if (result) return std::move(*result);
   Findings findings;
   findings.problem("url", result.error().message, "Correct --" + examination.tier);
@@ -104,13 +122,15 @@ int run_doctor(const Settings& settings, const DoctorRequest& request, std::ostr
   const SystemTime time(settings.test_clock_offset);
   const std::chrono::milliseconds timeout = request.timeout;
   std::vector<Examination> examinations;
-  const auto begin = [&examinations](const char* tier, std::function<Result<Findings>()> examine) {
-    examinations.push_back({tier, std::async(std::launch::async, std::move(examine))});
+  const auto begin = [&examinations](const char* tier, std::string_view url, auto examine) {
+    examinations.push_back({tier, url, std::async(std::launch::async, std::move(examine))});
   };
-  begin("server", [&] { return examine_process(settings, request.of_worker, time); });
-  begin("store", [&] { return examine_store(settings, time, timeout); });
-  if (!settings.cache_url.empty()) begin("cache", [&] { return examine_redis(settings.cache_url, timeout); });
-  if (settings.has_queue()) begin("queue", [&] { return examine_rabbitmq(settings.rabbitmq, timeout); });
+  const std::string& cache = settings.cache_url;
+  const RabbitmqOptions& queue = settings.rabbitmq;
+  begin("server", "", [&]() -> Result<Findings> { return examine_process(settings, request.of_worker, time); });
+  begin("store", settings.postgres.url, [&] { return examine_store(settings, time, timeout); });
+  if (!cache.empty()) begin("cache", cache, [&] { return examine_redis(cache, timeout); });
+  if (settings.has_queue()) begin("queue", queue.url, [&] { return examine_rabbitmq(queue, timeout); });
 
   const std::chrono::milliseconds time_max = timeouts_per_tier * timeout;
   const MonotonicTime end = time.now() + time_max;

@@ -169,6 +169,8 @@ std::string SocketAddress::host_text() const {
   return host;
 }
 
+Result<std::vector<SocketAddress>> resolve_blocking(const HostPort& target) { return look_up(target, 0); }
+
 Task<Result<std::vector<SocketAddress>>> Resolver::resolve(HostPort target) {
   if (auto numeric = look_up(target, AI_NUMERICHOST)) co_return numeric;
   Executor& home = co_await this_executor();

@@ -84,6 +84,9 @@ struct SocketAddress {
   [[nodiscard]] std::string host_text() const;  // numeric
 };
 
+// Like Resolver::resolve, but it blocks.
+[[nodiscard]] Result<std::vector<SocketAddress>> resolve_blocking(const HostPort& target);
+
 // Names to addresses. The system's resolver blocks, so it has a thread of its own.
 //
 // Thread rule: any executor; resumes its awaiter on the awaiter's own.

@@ -197,9 +197,12 @@ def test_a_call_that_cannot_be_interrupted_ends_it_too(tmp_path: Path) -> None:
     assert report.wrong == {"problem server time", "warning store fsync"}
 
 
-@pytest.mark.parametrize("password", ["first@second", "first/second", "first%second"])
+@pytest.mark.parametrize(
+    "password", ["first@second", "first/second", "first%second", "first@second?third", "first@localhost:{port}/third"]
+)
 def test_a_password_that_is_not_encoded_is_not_shown(silent_port: int, password: str) -> None:
     address = f"127.0.0.1:{silent_port}"
+    password = password.format(port=silent_port)
     variables = {
         "ARMAZEM_STORE": f"postgres://user:{password}@{address}/db",
         "ARMAZEM_CACHE": f"redis://user:{password}@{address}",
@@ -207,4 +210,4 @@ def test_a_password_that_is_not_encoded_is_not_shown(silent_port: int, password:
     }
     report = doctor("--timeout", "1s", env=variables)
     assert "problem store url" in report.wrong and len(report.wrong) == 3
-    assert "first" not in report.printed and "second" not in report.printed
+    assert not any(part in report.printed for part in ("first", "second", "localhost", "third")), report.printed

@@ -1,6 +1,7 @@
 """`armazem doctor` finds what is planted in a real PostgreSQL."""
 
 import contextlib
+import os
 import signal
 import subprocess
 from collections.abc import Callable, Iterator
@@ -24,6 +25,9 @@ TABLES = "SELECT count(*) FROM pg_class WHERE relname LIKE 'armazem%'"
 def cluster(module_scratch: Path) -> Iterator[Cluster]:
     made = Cluster.make(module_scratch / "data", free_ports=True, sql="single")
     try:
+        made.start("sql")
+        made.components["postgres"].sql("ALTER SYSTEM SET wal_level = logical")
+        made.stop("postgres")
         made.start("sql")
         yield made
     finally:
@@ -57,19 +61,45 @@ def configure(migrated: Database) -> Iterator[Configure]:
         change(name, value)
 
 
-@contextlib.contextmanager
-def standby(cluster: Cluster, database: Database) -> Iterator[int]:
-    """Yields the port of a standby with the name "Spare One"."""
-    primary, port = cluster.components["postgres"], pick_base()
+def replication_source(cluster: Cluster, database: Database) -> str:
+    primary = cluster.components["postgres"]
     with (primary.database / "pg_hba.conf").open("a") as rules:
-        rules.write("host replication operator 127.0.0.1/32 scram-sha-256\n")
+        rules.write("host replication,armazem operator 127.0.0.1/32 scram-sha-256\n")
     database.sql("SELECT pg_reload_conf()")
-    password = cluster.settings.secret("postgres-operator")
-    source = f"host=127.0.0.1 port={primary.port} user=operator password={password} application_name='Spare One'"
+    return f"host=127.0.0.1 port={primary.port} user=operator password={cluster.settings.secret('postgres-operator')}"
+
+
+@contextlib.contextmanager
+def log_reader(cluster: Cluster, database: Database, program: str) -> Iterator[None]:
+    """pg_receivewal or pg_recvlogical. Both confirm commits like a standby, and cannot take over."""
+    primary = cluster.components["postgres"]
+    command = [primary.program(program), "-d", f"{replication_source(cluster, database)} dbname=armazem"]
+    if program == "pg_recvlogical":
+        command += ["--create-slot", "--slot=reader", "--plugin=test_decoding", "--start", "--file=/dev/null"]
+    else:
+        subprocess.run(primary.as_user(["mkdir", "-p", "archive"]), cwd=primary.home, check=True, timeout=60)
+        command += ["--synchronous", "--directory=archive"]
+    reading = f"SELECT 1 FROM pg_stat_replication WHERE application_name = '{program}' AND state = 'streaming'"
+    with subprocess.Popen(primary.as_user(command), cwd=primary.home, stdin=subprocess.DEVNULL) as process:
+        try:
+            until(lambda: database.sql(reading), 60, f"{program} to stream")
+            yield
+        finally:
+            process.kill()
+    until(lambda: not database.sql(reading), 60, f"{program} to leave")
+    database.sql("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots")
+
+
+@contextlib.contextmanager
+def standby(cluster: Cluster, database: Database, host: str = "127.0.0.1") -> Iterator[int]:
+    """Yields the port of a standby with the name "Spare One". At another address, it has the primary's port."""
+    primary = cluster.components["postgres"]
+    port = pick_base() if host == "127.0.0.1" else primary.port
+    source = f"{replication_source(cluster, database)} application_name='Spare One'"
     folder = str(primary.home / f"standby-{port}")
     copy = [primary.program("pg_basebackup"), "-d", source, "-D", folder, "-R", "--checkpoint=fast", "--no-sync"]
     subprocess.run(primary.as_user(copy), cwd=primary.home, check=True, timeout=120)
-    command = primary.as_user([primary.program("postgres"), "-D", folder, "-p", str(port)])
+    command = primary.as_user([primary.program("postgres"), "-D", folder, "-h", host, "-p", str(port), "-k", ""])
     with subprocess.Popen(command, cwd=primary.home, stdin=subprocess.DEVNULL) as process:
         try:
             streaming = "SELECT state FROM pg_stat_replication WHERE application_name = 'Spare One'"
@@ -202,3 +232,51 @@ def test_standbys_and_second_primaries(cluster: Cluster, migrated: Database) -> 
         subprocess.run(primary.as_user(promote), cwd=primary.home, check=True, timeout=120)
         doctor("--store", url).assert_only("problem store primary", "different primaries")
     doctor("--store", url).assert_only("warning store connection", f"127.0.0.1:{port}")
+
+
+@pytest.mark.parametrize("program", ["pg_receivewal", "pg_recvlogical"])
+def test_a_reader_of_the_log_is_no_standby(
+    cluster: Cluster, migrated: Database, configure: Configure, program: str
+) -> None:
+    with log_reader(cluster, migrated, program):
+        assert "no standby" in doctor("--store", migrated.url).text("note store replication")
+        with standby(cluster, migrated):
+            configure("synchronous_standby_names", "*")
+            doctor("--store", migrated.url).assert_only("problem store replication", program, "cannot take over")
+            for names in ('"Spare One"', "ANY 2 (*)"):
+                configure("synchronous_standby_names", names)
+                assert doctor("--store", migrated.url).wrong == set(), names
+        configure("synchronous_standby_names", program)
+        report = doctor("--store", migrated.url)
+        assert report.wrong == set() and program in report.text("note store replication")
+        configure("synchronous_standby_names", "")
+
+
+def test_a_standby_that_no_longer_follows(cluster: Cluster, migrated: Database) -> None:
+    with standby(cluster, migrated) as port:
+        folder = cluster.components["postgres"].home / f"standby-{port}"
+        with (folder / "postgresql.auto.conf").open("a") as settings:
+            settings.write("primary_conninfo = ''\n")
+        os.kill(int((folder / "postmaster.pid").read_text().split()[0]), signal.SIGHUP)
+        receivers = ["psql", "-XAtc", "SELECT pid FROM pg_stat_wal_receiver", at_ports(migrated, port)]
+        until(lambda: not subprocess.check_output(receivers, timeout=60).strip(), 60, "the standby to stop following")
+        report = doctor("--store", at_ports(migrated, urlsplit(migrated.url).port, port))
+    report.assert_only("warning store replication", f"127.0.0.1:{port}", "does not stream")
+
+
+def test_a_name_with_several_addresses(
+    cluster: Cluster, migrated: Database, configure: Configure, tmp_path: Path
+) -> None:
+    hosts = tmp_path / "hosts"
+    hosts.write_text("".join(f"127.0.0.{number} nodes.test\n" for number in (3, 2, 1)))
+    with_hosts = ["unshare", "-rm", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', str(hosts)]
+    if subprocess.run([*with_hosts, "true"], check=False, timeout=60).returncode != 0:
+        pytest.skip("a mount namespace for another /etc/hosts is not permitted here")
+    with standby(cluster, migrated, "127.0.0.2"):
+        configure("synchronous_standby_names", "*")
+        url = migrated.url.replace("127.0.0.1", "nodes.test")
+        report = doctor("--store", url, prefix=with_hosts, env={"RESOLV_MULTI": "on"})
+    assert report.wrong == set(), report.printed
+    assert "(127.0.0.1) accepts writes" in report.text("ok store primary")
+    assert "(127.0.0.2) has fsync" in report.text("ok store fsync")
+    assert "(127.0.0.3)" in report.text("note store connection")

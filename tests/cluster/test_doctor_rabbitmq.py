@@ -19,6 +19,7 @@ from support.wait import until
 
 EVERYTHING = {"configure": ".*", "write": ".*", "read": ".*"}
 OF_APPLICATION = {"configure": r"^amq\.gen", "write": r"^amq\.default$", "read": r"^(amq\.gen|store-events)"}
+OF_MIGRATE = {"configure": "^store-events", "write": r"^(amq\.default$|store-events)", "read": "^store-events"}
 NO_WORKER = "warning queue workers"
 
 
@@ -146,6 +147,13 @@ def test_a_missing_permission(broker: Broker, kind: str) -> None:
     broker.api("PUT", f"/permissions/{broker.name}/app", OF_APPLICATION | {kind: "^$"})
     report = broker.examine()
     assert report.wrong == {NO_WORKER, "problem queue permissions"}, report.printed
+
+
+def test_the_user_of_migrate_is_named_as_such(broker: Broker) -> None:
+    broker.api("PUT", f"/permissions/{broker.name}/admin", OF_MIGRATE)
+    report = broker.examine(user="admin")
+    assert report.wrong == {NO_WORKER, "problem queue permissions"} and report.text("ok queue queues")
+    assert "only for 'armazem migrate'" in report.text("problem queue permissions")
 
 
 def test_a_wrong_login_and_a_dead_host(broker: Broker) -> None:

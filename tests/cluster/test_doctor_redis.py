@@ -2,6 +2,7 @@
 
 import contextlib
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -33,6 +34,10 @@ def examine(module_database: Database) -> Examine:
 def tell(server: RedisServer, *words: object) -> object:
     with server.connect() as connection:
         return connection(*words)
+
+
+def is_up(node: RedisServer) -> bool:
+    return "cluster_state:ok" in str(tell(node, "CLUSTER", "INFO"))
 
 
 def test_a_healthy_server_gets_no_write(start_redis: StartRedis, examine: Examine) -> None:
@@ -69,6 +74,13 @@ def test_a_password_that_is_refused(start_redis: StartRedis, examine: Examine, o
     examine(url).assert_only("problem cache connection", "log-in refused")
 
 
+@pytest.mark.parametrize(("setting", "error"), [("maxmemory", "OOM"), ("min-replicas-to-write", "NOREPLICAS")])
+def test_a_server_that_refuses_writes(start_redis: StartRedis, examine: Examine, setting: str, error: str) -> None:
+    server = start_redis()
+    tell(server, "CONFIG", "SET", setting, 1)
+    examine(server.url).assert_only("problem cache commands", error)
+
+
 def test_a_replica_and_two_single_servers(start_redis: StartRedis, examine: Examine) -> None:
     first, second = start_redis(), start_redis()
     examine(f"{first.url},127.0.0.1:{second.address[1]}").assert_only("problem cache topology", "several addresses")
@@ -88,6 +100,8 @@ def test_a_cluster_without_all_slots_or_with_a_dead_node(start_redis: StartRedis
     tell(second, "CLUSTER", "ADDSLOTSRANGE", 16001, 16383)
     tell(first, "CLUSTER", "MEET", *second.address, bus + 1)
     until(lambda: "16001-16383" in str(tell(first, "CLUSTER", "NODES")), 60, "the nodes to meet")
+    for node in (first, second):
+        until(partial(is_up, node), 60, "the cluster to be up")
     assert examine(first.url).wrong == set()
     second.close()
     examine(first.url).assert_only("problem cache connection", f"127.0.0.1:{second.address[1]}", "announces")

@@ -6,6 +6,7 @@ armazem_layer(postgres
     pool.cc
     postgres_store.cc
     probe.cc
+    replication_check.cc
     row_writes.cc
     snapshots.cc
     standby_names.cc

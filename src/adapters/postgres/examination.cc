@@ -5,7 +5,7 @@
 
 #include "adapters/postgres/connection.h"
 #include "adapters/postgres/probe.h"
-#include "adapters/postgres/standby_names.h"
+#include "adapters/postgres/replication_check.h"
 #include "core/limits.h"
 #include "core/text.h"
 
@@ -18,7 +18,7 @@ constexpr std::uint64_t examined_schema = 2;  // the one that connection.cc crea
 constexpr const char* ask_role =
     "SELECT pg_is_in_recovery(), current_setting('transaction_read_only'), "
     "extract(epoch FROM pg_postmaster_start_time()), current_setting('server_version_num'), "
-    "current_setting('fsync'), current_setting('full_page_writes')";
+    "current_setting('fsync'), current_setting('full_page_writes'), EXISTS (SELECT FROM pg_stat_wal_receiver)";
 
 constexpr const char* ask_tables =
     "SELECT to_regclass('armazem_meta') IS NOT NULL, num_nulls(to_regclass('armazem_records'), "
@@ -36,14 +36,6 @@ constexpr const char* ask_missing_privileges =
     "UNION ALL SELECT 'USAGE ON armazem_positions' "
     "WHERE NOT has_sequence_privilege(to_regclass('armazem_positions'), 'USAGE, UPDATE')";
 
-constexpr const char* ask_commit_settings =
-    "SELECT current_setting('synchronous_standby_names'), current_setting('synchronous_commit')";
-
-// Without backups and logical replication, which never take over.
-constexpr const char* ask_standbys =
-    "SELECT application_name FROM pg_stat_replication WHERE application_name <> 'pg_basebackup' "
-    "AND pid NOT IN (SELECT active_pid FROM pg_replication_slots WHERE slot_type = 'logical' AND active) ORDER BY 1";
-
 // A host that has answered.
 struct PgServer {
   PgProbe probe;
@@ -55,6 +47,7 @@ struct PgServer {
   unsigned major = 0;
   bool syncs = true;
   bool writes_full_pages = true;
+  bool streams = false;  // from a primary or another standby
 
   [[nodiscard]] bool cockroach() const noexcept { return is_cockroach(product); }
 };
@@ -67,7 +60,7 @@ Result<void> identify(PgServer& server) {
   server.product = version.substr(0, std::min(version.find(" ("), version.find(" on ")));
   if (server.cockroach()) return {};
   server.pooled = (*identity)[1] != server.probe.greeted_by();
-  const auto role = server.probe.row(ask_role, 6);
+  const auto role = server.probe.row(ask_role, 7);
   if (!role) return fail(role.error());
   server.standby = (*role)[0] == "t";
   server.read_only = (*role)[1] == "on";
@@ -75,7 +68,18 @@ Result<void> identify(PgServer& server) {
   server.major = parse_digits<unsigned>((*role)[3]).value_or(0) / 10'000;
   server.syncs = (*role)[4] == "on";
   server.writes_full_pages = (*role)[5] == "on";
+  server.streams = (*role)[6] == "t";
   return {};
+}
+
+// One empty address unless the name has several. Connecting reports a name that has none.
+std::vector<std::string> addresses_to_probe(const io::HostPort& host) {
+  if (host.host.starts_with('/')) return {""};
+  const auto resolved = io::resolve_blocking(host);
+  if (!resolved || resolved->size() == 1) return {""};
+  std::vector<std::string> addresses;
+  for (const io::SocketAddress& address : *resolved) addresses.push_back(address.host_text());
+  return addresses;
 }
 
 class PgExamination {
@@ -94,19 +98,36 @@ class PgExamination {
   void connect_to_all() {
     std::vector<std::string> failures;
     for (const io::HostPort& host : target_.hosts) {
-      PgServer server{PgProbe(target_, host, timeout_)};
-      if (const Result<void> identified = identify(server); !identified) {
-        failures.push_back(host.text() + ": " + identified.error().message);
-        continue;
+      const std::size_t known = servers_.size();
+      for (std::string& failure : connect_to(host)) {
+        // Names often have an address that the server does not listen on, as "localhost" has.
+        if (servers_.size() > known) {
+          findings_.note("connection", std::move(failure), "Another address of this name answers");
+        } else {
+          failures.push_back(std::move(failure));
+        }
       }
-      findings_.ok("connection", host.text() + (server.standby ? ", a standby" : ""));
-      servers_.push_back(std::move(server));
     }
     for (std::string& failure : failures) {
       findings_.add(servers_.empty() ? Severity::problem : Severity::warning, "connection", std::move(failure),
                     "Check that the server runs, that pg_hba.conf admits this machine, and the address, user, "
                     "password and database in --store");
     }
+  }
+
+  // To each of its addresses, because the store looks for the primary at each. Returns the failures.
+  std::vector<std::string> connect_to(const io::HostPort& host) {
+    std::vector<std::string> failures;
+    for (std::string& address : addresses_to_probe(host)) {
+      PgServer server{PgProbe(target_, host, std::move(address), timeout_)};
+      if (const Result<void> identified = identify(server); !identified) {
+        failures.push_back(server.probe.name() + ": " + identified.error().message);
+        continue;
+      }
+      findings_.ok("connection", server.probe.name() + (server.standby ? ", a standby" : ""));
+      servers_.push_back(std::move(server));
+    }
+    return failures;
   }
 
   // A standby counts as much as the primary: it will take over.
@@ -130,6 +151,11 @@ class PgExamination {
                         "Set full_page_writes = on, unless the file system prevents them, as ZFS does");
     } else {
       findings_.ok("fsync", name + " has fsync and full_page_writes on");
+    }
+    if (server.standby && !server.streams) {
+      findings_.warning("replication",
+                        name + " is a standby that does not stream, so a failover to it loses acknowledged writes",
+                        "Look for the cause in its log, and at its primary_conninfo");
     }
   }
 
@@ -166,7 +192,7 @@ class PgExamination {
     PgProbe& probe = primary.probe;
     attempt("clock", check_clock(probe));
     if (primary.cockroach()) return;
-    attempt("replication", check_replication(probe));
+    attempt("replication", check_replication(probe, findings_));
     attempt("schema", check_tables(probe));
     attempt("pooler", check_pooler(primary));  // last, because a pooler may hang up
   }
@@ -196,51 +222,6 @@ class PgExamination {
                       std::to_string(limits::token_lead_max.count()) + " ms",
                   "Run a time service such as chrony on every machine");
     return {};
-  }
-
-  Result<void> check_replication(PgProbe& probe) {
-    const auto settings = probe.row(ask_commit_settings, 2);
-    if (!settings) return fail(settings.error());
-    const auto rows = probe.rows(ask_standbys, 1);
-    if (!rows) return fail(rows.error());
-    std::vector<std::string> standbys;
-    for (const PgProbe::Row& row : *rows) standbys.push_back(row.front());
-    judge_replication((*settings)[0], (*settings)[1], standbys);
-    return {};
-  }
-
-  // `commit`: synchronous_commit. The store raises `off` to `on`.
-  void judge_replication(const std::string& setting, const std::string& commit, std::vector<std::string> standbys) {
-    constexpr std::string_view check = "replication";
-    const StandbyNames wanted = StandbyNames::parse(setting);
-    if (wanted.needed == 0 && standbys.empty()) {
-      return findings_.note(check, "no standby is connected, so the data may have only one copy",
-                            "Back it up, or add a synchronous standby");
-    }
-    if (wanted.needed == 0) {
-      return findings_.warning(
-          check, "no commit waits for a standby (" + listed(standbys) + "), so a failover loses acknowledged writes",
-          "Name the standbys in synchronous_standby_names; with Patroni, set synchronous_mode");
-    }
-    if (commit == "local") {
-      return findings_.problem(
-          check,
-          "with synchronous_commit = local no commit waits for a standby, so a failover loses acknowledged writes",
-          "Set synchronous_commit = on for the server, the database and the user");
-    }
-    std::erase_if(standbys, [&](const std::string& standby) { return !wanted.includes(standby); });
-    if (standbys.size() < wanted.needed) {
-      return findings_.problem(check,
-                               "commits hang: they wait for " + std::to_string(wanted.needed) + " of the standbys '" +
-                                   setting + "', and " + std::to_string(standbys.size()) + " of these are connected",
-                               "Start the standbys, or correct synchronous_standby_names or their application_name");
-    }
-    if (commit == "remote_write") {
-      return findings_.warning(check,
-                               "with synchronous_commit = remote_write a commit is not yet on the standby's disk",
-                               "Set synchronous_commit = on");
-    }
-    findings_.ok(check, "commits wait for " + std::to_string(wanted.needed) + " of the standbys " + listed(standbys));
   }
 
   Result<void> check_tables(PgProbe& probe) {

@@ -27,6 +27,7 @@ Result<void> PgProbe::connect() {
   std::map<std::string, std::string> parameters = target_.parameters;
   parameters.insert({{"application_name", "armazem doctor"}, {"gssencmode", "disable"}});
   parameters["host"] = host_.host;
+  if (!address_.empty()) parameters["hostaddr"] = address_;
   parameters["port"] = std::to_string(host_.port);
   parameters["target_session_attrs"] = "any";
   std::vector<const char*> keywords;

@@ -19,8 +19,9 @@ class PgProbe {
   using Row = std::vector<std::string>;  // as text; NULL is empty
 
   // `target` must outlive it. No call waits longer than `timeout` for the server.
-  PgProbe(const PgTarget& target, io::HostPort host, std::chrono::milliseconds timeout)
-      : target_(target), host_(std::move(host)), timeout_(timeout) {}
+  // `address`: one of the host's addresses. Empty: the first that answers.
+  PgProbe(const PgTarget& target, io::HostPort host, std::string address, std::chrono::milliseconds timeout)
+      : target_(target), host_(std::move(host)), address_(std::move(address)), timeout_(timeout) {}
 
   // The messages of errors hold no password.
   [[nodiscard]] Result<void> connect();
@@ -29,7 +30,7 @@ class PgProbe {
   // The same for a statement that returns one row.
   [[nodiscard]] Result<Row> row(const std::string& text, std::size_t columns);
 
-  [[nodiscard]] std::string name() const { return host_.text(); }
+  [[nodiscard]] std::string name() const { return host_.text() + (address_.empty() ? "" : " (" + address_ + ")"); }
   // The process id that came with the greeting. A pooler invents one.
   [[nodiscard]] std::string greeted_by() const { return std::to_string(PQbackendPID(connection_.get())); }
 
@@ -39,6 +40,7 @@ class PgProbe {
 
   const PgTarget& target_;
   io::HostPort host_;
+  std::string address_;
   std::chrono::milliseconds timeout_;
   std::unique_ptr<PGconn, decltype(&PQfinish)> connection_{nullptr, &PQfinish};
 };

@@ -168,6 +168,7 @@ class QueueExamination {
   // Declaring queues that exist only compares them.
   void check_arguments() {
     const Result<void> declared = declare_topology(connection_.options());
+    may_declare_ = declared.has_value();
     if (declared) return findings_.ok("queues", "they have the arguments that 'armazem migrate' gives them");
     if (says(declared, "ACCESS_REFUSED")) {
       return findings_.note("queues", "this user may not compare their arguments", "'armazem migrate' does");
@@ -189,6 +190,11 @@ class QueueExamination {
       done = request("reading replies", [&](auto* state) {
         amqp_basic_consume(state, channel_, as_bytes(queue), amqp_empty_bytes, 0, 1, 1, amqp_empty_table);
       });
+    }
+    if (may_declare_ && says(done, "ACCESS_REFUSED")) {
+      return findings_.problem("permissions", "the user may declare the queues, but not receive replies",
+                               "Use it only for 'armazem migrate'. Servers and workers need the other user of "
+                               "docs/messages.md");
     }
     if (!done) return report_refusal("permissions", done);
     findings_.ok("permissions", "the user may receive replies");
@@ -237,6 +243,7 @@ class QueueExamination {
   Findings& findings_;
   amqp_channel_t channel_ = 0;
   bool channel_is_open_ = false;
+  bool may_declare_ = false;
 };
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "adapters/redis/examination.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <optional>
 
@@ -23,6 +24,7 @@ struct NodeReport {
   bool is_old = false;
   std::vector<ClusterNode> cluster;
   std::vector<std::string> denied;  // commands, as an ACL names them
+  std::string refusal;              // the last error for which the node cannot serve
 };
 
 std::string value_in_info(const std::string& info, const std::string& name) {
@@ -35,6 +37,14 @@ std::string value_in_info(const std::string& info, const std::string& name) {
 bool is_denial(const RedisReply& reply) {
   if (reply.type() != REDIS_REPLY_ERROR) return false;
   return reply.text().starts_with("NOPERM") || reply.text().starts_with("ERR unknown command");
+}
+
+// Missing slots and replicas have findings of their own.
+bool cannot_serve(const RedisReply& reply) {
+  constexpr std::array<std::string_view, 6> beginnings = {"OOM ",  "NOREPLICAS ", "MISCONF ",
+                                                          "BUSY ", "LOADING ",    "CLUSTERDOWN The cluster is down"};
+  return reply.type() == REDIS_REPLY_ERROR &&
+         std::ranges::any_of(beginnings, [&](std::string_view words) { return reply.text().starts_with(words); });
 }
 
 // Thread rule: `run` on the loop, then `judge` from any thread.
@@ -74,6 +84,7 @@ class CacheExamination {
                        : "Check that the node runs, and that this machine can reach the address that it announces");
     }
     if (any_answers) judge_topology(findings);
+    judge_refusals(findings);
     return findings;
   }
 
@@ -169,6 +180,7 @@ class CacheExamination {
   Task<void> try_command(RedisLink& link, NodeReport& report, const char* command, Words... words) {
     const std::optional<RedisReply> reply = co_await ask(link, report, command, words...);
     if (reply && is_denial(*reply)) report.denied.emplace_back(command);
+    if (reply && cannot_serve(*reply)) report.refusal = reply->text();
   }
 
   // A server that does not know AUTH repeats its arguments, or their beginning.
@@ -198,6 +210,17 @@ class CacheExamination {
     advice.append(" ~").append(options_.prefix).append("*");
     for (const std::string& command : report.denied) advice.append(" +").append(command);
     findings.problem("permissions", name + " refuses " + listed(report.denied), advice);
+  }
+
+  // Last, because every node of a cluster is down for a cause that another finding may have named.
+  void judge_refusals(Findings& findings) const {
+    const bool has_cause = std::ranges::count(findings.all, Severity::problem, &Finding::severity) > 0;
+    for (const auto& [node, report] : reports_) {
+      if (report.refusal.empty() || (has_cause && report.refusal.starts_with("CLUSTERDOWN"))) continue;
+      findings.problem("commands", node.text() + " answers: " + report.refusal,
+                       report.refusal.starts_with("OOM") ? "Set its maxmemory-policy to allkeys-lru"
+                                                         : "Look for the cause in its log");
+    }
   }
 
   void judge_topology(Findings& findings) const {
