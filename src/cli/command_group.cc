@@ -19,18 +19,24 @@ namespace {
 
 struct GuardOrder {
   pid_t group = 0;
-  int kill_after_ms = -1;
+  MonotonicTime end = {};  // not a span: the sender can be stopped before it sends
 };
+
+// For poll. Without a group there is nothing to end.
+int ms_left_of(const GuardOrder& order) {
+  if (order.group == 0) return -1;
+  const auto left = std::chrono::floor<std::chrono::milliseconds>(order.end - MonotonicClock::now());
+  return std::max(0, static_cast<int>(left.count()));
+}
 
 // Runs after a fork of a process with threads, so it makes only system calls.
 [[noreturn]] void guard_group(int orders) {
   sigset_t all;
   sigfillset(&all);
   ::sigprocmask(SIG_SETMASK, &all, nullptr);
-  ::setpgid(0, 0);
   GuardOrder order;
   pollfd waiting{orders, POLLIN, 0};
-  while (::poll(&waiting, 1, order.kill_after_ms) > 0) {
+  while (::poll(&waiting, 1, ms_left_of(order)) > 0) {
     if (::recv(orders, &order, sizeof order, 0) <= 0) break;
   }
   if (order.group > 0) ::kill(-order.group, SIGKILL);
@@ -76,10 +82,11 @@ std::vector<char*> environment_with(std::string& variable) {
 
 // Runs after a fork, too. The guard learns of the group before the command begins, because the parent can be killed or
 // stopped at any moment. If the command cannot be run, the error number goes to `failures`.
-[[noreturn]] void become_command(char* const* arguments, char* const* environment, int to_guard, int kill_after_ms,
+[[noreturn]] void become_command(char* const* arguments, char* const* environment, int to_guard, MonotonicTime end,
                                  int failures) {
-  const GuardOrder order{::getpid(), kill_after_ms};
-  if (::setpgid(0, 0) == 0 && ::send(to_guard, &order, sizeof order, MSG_NOSIGNAL) > 0) {
+  const GuardOrder order{::getpid(), end};
+  errno = ETIME;
+  if (ms_left_of(order) > 0 && ::setpgid(0, 0) == 0 && ::send(to_guard, &order, sizeof order, MSG_NOSIGNAL) > 0) {
     ::execvpe(arguments[0], arguments, environment);
   }
   const int error = errno;
@@ -93,8 +100,6 @@ int read_failure(int failures) {
   return TEMP_FAILURE_RETRY(::read(failures, &error, sizeof error)) > 0 ? error : 0;
 }
 
-int as_order_ms(std::chrono::milliseconds span) { return std::max(0, static_cast<int>(span.count())); }
-
 }  // namespace
 
 CommandGroup::~CommandGroup() {
@@ -107,7 +112,7 @@ CommandGroup::~CommandGroup() {
   if (lent_terminal_.is_open()) ::tcsetpgrp(lent_terminal_.get(), ::getpgrp());
 }
 
-int CommandGroup::start(std::vector<std::string> words, std::string variable, std::chrono::milliseconds permitted) {
+int CommandGroup::start(std::vector<std::string> words, std::string variable, MonotonicTime end) {
   (void)std::signal(SIGCHLD, SIG_DFL);  // if it is ignored, there are no exit codes
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);   // in a container, nobody else may collect the group's orphans
   if (const int error = start_guard(); error != 0) return error;
@@ -121,9 +126,7 @@ int CommandGroup::start(std::vector<std::string> words, std::string variable, st
   if (::pipe2(ends, O_CLOEXEC) != 0) return errno;
   const io::FileDescriptor failures(ends[0]);
   const pid_t started = ::fork();
-  if (started == 0) {
-    become_command(arguments.data(), environment.data(), to_guard_.get(), as_order_ms(permitted), ends[1]);
-  }
+  if (started == 0) become_command(arguments.data(), environment.data(), to_guard_.get(), end, ends[1]);
   const int fork_error = errno;
   ::close(ends[1]);
   if (started < 0) return fork_error;
@@ -145,13 +148,16 @@ int CommandGroup::start_guard() {
   to_guard_ = io::FileDescriptor(ends[0]);
   const io::FileDescriptor orders(ends[1]);
   guard_ = ::fork();
-  if (guard_ != 0) return guard_ < 0 ? errno : 0;
-  ::close(ends[0]);
-  guard_group(ends[1]);
+  if (guard_ == 0) {
+    ::close(ends[0]);
+    guard_group(ends[1]);
+  }
+  // Here and not in the guard, which may run late: a signal to this process's group must not end it, too.
+  return guard_ > 0 && ::setpgid(guard_, guard_) == 0 ? 0 : errno;
 }
 
-void CommandGroup::permit(std::chrono::milliseconds span) const {
-  const GuardOrder order{group_, as_order_ms(span)};
+void CommandGroup::permit(MonotonicTime end) const {
+  const GuardOrder order{group_, end};
   ::send(to_guard_.get(), &order, sizeof order, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 

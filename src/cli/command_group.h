@@ -9,11 +9,11 @@
 
 #include <sys/types.h>
 
-#include <chrono>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "core/time.h"
 #include "io/socket.h"
 
 namespace armazem::cli {
@@ -26,10 +26,11 @@ class CommandGroup {
   // Kills what is left of the group, and takes the terminal back.
   ~CommandGroup();
 
-  // `variable`: NAME=value, added to the environment. Returns 0, or the errno of the failure.
-  [[nodiscard]] int start(std::vector<std::string> words, std::string variable, std::chrono::milliseconds permitted);
-  // Replaces the time for which the group may run, counted from now.
-  void permit(std::chrono::milliseconds span) const;
+  // `variable`: NAME=value, added to the environment. `end`: the group may run until then.
+  // Returns 0, or the errno of the failure; ETIME: `end` came before the command could begin.
+  [[nodiscard]] int start(std::vector<std::string> words, std::string variable, MonotonicTime end);
+  // Replaces the time until which the group may run.
+  void permit(MonotonicTime end) const;
   // Takes note of processes that have ended or stopped. Never blocks.
   void look_after();
   void send(int signal) const;

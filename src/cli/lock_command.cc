@@ -22,11 +22,12 @@ constexpr int command_not_found = 127;
 // without the lock.
 Task<int> supervise_command(ClientSession& session, const LockLease& lease) {
   const ClientOptions& options = session.options;
-  const auto time_left = [&] {
-    return std::chrono::duration_cast<std::chrono::milliseconds>(lease.end() - session.time.now());
-  };
   CommandGroup group;
-  if (const int error = group.start(options.words, "FENCING_TOKEN=" + lease.token(), time_left()); error != 0) {
+  const int error = group.start(options.words, "FENCING_TOKEN=" + lease.token(), lease.end());
+  if (error == ETIME) {
+    co_return report({client_exit::lock_lost, "the lock's time ended before the command could begin"}, options.json);
+  }
+  if (error != 0) {
     const std::string why = "cannot run '" + printable(options.words[0]) + "': " + std::strerror(error);
     co_return report({error == ENOENT ? command_not_found : command_not_executable, why}, options.json);
   }
@@ -35,7 +36,7 @@ Task<int> supervise_command(ClientSession& session, const LockLease& lease) {
     co_await sleep_until(session.time.now() + LockLease::tick);
     group.look_after();
     loss = lease.loss();
-    if (!loss) group.permit(time_left());
+    if (!loss) group.permit(lease.end());
   }
   group.send(SIGTERM);
   group.send(SIGCONT);

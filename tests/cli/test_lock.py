@@ -68,6 +68,13 @@ def test_commands_that_cannot_run(ask, store, key, tmp_path):
     assert store.get(key) is None
 
 
+def test_a_script_without_a_first_line_runs_in_sh(ask, key, tmp_path):
+    script = tmp_path / "script"
+    script.write_text('echo "$1"')
+    script.chmod(0o755)
+    assert ask("lock", key, "--", script, "ran").out == b"ran\n"
+
+
 @pytest.mark.parametrize("words", [[], ["--"], ["true"], ["--ttl", "2d", "--", "true"], ["--wait", "", "--", "true"]])
 def test_wrong_command_lines(ask, key, words):
     assert ask("lock", key, *words).code == 2
@@ -129,16 +136,25 @@ def test_a_hung_server_stops_the_group(hold, start_server):
 
 
 @pytest.mark.skipif(not shutil.which("strace"), reason="needs strace")
-def test_the_group_ends_if_armazem_is_killed_while_it_starts_the_command(server, begin, key):
-    slow_sends = "strace", "-f", "-b", "execve", "-o", "/dev/null", "-e", "inject=sendto:delay_enter=300ms"
-    script = "sleep 600 >/dev/null 2>&1 & echo $!; kill -KILL $PPID"
-    holder = begin("lock", "--url", url_of(server), "--ttl", 600, key, "--", "sh", "-c", script, prefix=slow_sends)
+@pytest.mark.parametrize(("slow_call", "victim"), [("sendto", "$PPID"), ("rt_sigprocmask", "-$PPID")])
+def test_the_group_ends_if_armazem_is_killed_while_it_starts_the_command(server, begin, key, slow_call, victim):
+    """The second case kills the process group of armazem before the guard has done anything."""
+    slow = "setsid", "strace", "-DDf", "-b", "execve", "-o", "/dev/null", "-e", f"inject={slow_call}:delay_enter=300ms"
+    script = f"sleep 600 >/dev/null 2>&1 & echo $!; kill -KILL {victim}"
+    holder = begin("lock", "--url", url_of(server), "--ttl", 600, key, "--", "sh", "-c", script, prefix=slow)
     child = take(holder.stdout, 1)[0].strip()
     try:
         until(lambda: has_ended(child), 10, "the end of the command's group")
     finally:
         if not has_ended(child):
             os.kill(int(child), signal.SIGKILL)
+
+
+@pytest.mark.skipif(not shutil.which("strace"), reason="needs strace")
+def test_the_command_does_not_begin_if_the_lock_has_expired_meanwhile(ask, key):
+    slow_start = "strace", "-f", "-b", "execve", "-o", "/dev/null", "-e", "inject=pipe2:delay_enter=2s"
+    done = ask("lock", "--ttl", 1, key, "--", "echo", "ran", prefix=slow_start)
+    assert (done.code, done.out) == (7, b""), done
 
 
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP])
