@@ -212,6 +212,26 @@ const scenarios = {
     });
   },
 
+  async a_click_opens_what_was_pressed() {
+    await put('m/counter', 1);
+    await visit('/#/keys', {}, async (page) => {
+      await row(page, 'counter').hover();
+      const size = await row(page, 'counter').locator('.c-size').textContent();
+      await page.mouse.down();
+      await put('m/counter', 'written during the click');
+      await until(async () => assert.notEqual(await row(page, 'counter').locator('.c-size').textContent(), size));
+      await page.mouse.up();
+      await until(async () => assert.match(page.url(), /key=m(%2F|\/)counter/, 'the click on the key was lost'));
+
+      await folder(page, 'm/').hover();
+      await page.mouse.down();
+      await put('a/first', 'written during the click');
+      await folder(page, 'a/').waitFor();
+      await page.mouse.up();
+      await until(async () => assert.equal(await page.getByLabel('Keys that begin with').inputValue(), 'm/'));
+    });
+  },
+
   async a_hung_server(pid) {
     await withRefusals('/#/cluster', async (page) => {
       await page.getByRole('heading', { name: 'The server is healthy' }).waitFor();

@@ -30,6 +30,7 @@ def play(run_node, screenshots):
         "delete_all_needs_a_count",
         "delete_all_waits_for_the_new_prefix",
         "buttons_stay_while_keys_change",
+        "a_click_opens_what_was_pressed",
         "an_expiry_is_an_event",
         "many_windows",
         "folders_come_and_go",

@@ -199,14 +199,22 @@ export function keyList(page) {
     if (end >= rows.length - AHEAD) loadMore();
   }
 
-  /** The row that there is, or a new one if the key has changed. */
+  /** A key keeps its row when it changes: a new one would lose a click that has begun. */
   function rowOf(entry) {
     const old = shown.get(entry.key);
     if (old?.entry.version === entry.version) return old;
     const row = drawRow(entry);
-    if (old) old.replaceWith(row); else body.append(row);
-    shown.set(entry.key, row);
-    return row;
+    if (!old) {
+      body.append(row);
+      shown.set(entry.key, row);
+      return row;
+    }
+    old.classList.remove('fresh');
+    old.getAnimations(); // applies the styles, so that the highlight begins again
+    row.id = old.id;
+    patch(old, row);
+    old.entry = entry;
+    return old;
   }
 
   function drawRow(entry) {

@@ -25,6 +25,7 @@ export function folderTree(page, roots) {
   let renewed = performance.now();
   let renewing = false;
   let doubted = false;
+  let pressed = null; // the row where the pointer went down
 
   /** Asks for the folders of a prefix, or for more of them. */
   async function load(prefix) {
@@ -97,7 +98,6 @@ export function folderTree(page, roots) {
       ...(!row.leaf && { 'aria-expanded': String(row.open) }),
     }, el('span.twist', !row.leaf && icon('chevron')), el('span.name', withSigns(row.name)));
     made.style.setProperty('--level', row.level);
-    made.onclick = (event) => { if (event.target.closest('.twist')) toggle(row); else choose(row); };
     return made;
   }
 
@@ -121,6 +121,16 @@ export function folderTree(page, roots) {
     page.go({ prefix: row.prefix, key: null }, { step: true });
     draw();
   }
+
+  // A folder that appears during a click moves the rows. Clicks of assistive software have no pointer, and no count.
+  const rowAt = (event) => rows[[...list.children].indexOf(event.target.closest('li'))];
+  node.onpointerdown = (event) => { pressed = rowAt(event); };
+  node.onclick = (event) => {
+    const row = rowAt(event) && ((event.detail > 0 && pressed) || rowAt(event));
+    pressed = null;
+    if (!row) return;
+    if (event.target.closest('.twist')) toggle(row); else choose(row);
+  };
 
   list.onkeydown = (event) => {
     const at = [...list.children].indexOf(event.target.closest('li'));
