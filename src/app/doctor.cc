@@ -92,8 +92,9 @@ struct Examination {
 // An '@' after the hosts may end a password that is not encoded. Then the hosts and options are parts of that password.
 bool may_have_raw_password(std::string_view url) {
   const std::size_t scheme_end = url.find("://");
-  if (scheme_end == url.npos) return false;
-  return url.find('@', url.find_first_of("/?", scheme_end + 3)) != url.npos;
+  const std::size_t at = url.rfind('@');
+  if (scheme_end == url.npos || at == url.npos) return false;
+  return url.find(':', scheme_end + 1) < at && url.find_first_of("/?", scheme_end + 3) < at;
 }
 
 bool has_connected(const Result<Findings>& result) {

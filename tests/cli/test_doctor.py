@@ -211,3 +211,8 @@ def test_a_password_that_is_not_encoded_is_not_shown(silent_port: int, password:
     report = doctor("--timeout", "1s", env=variables)
     assert "problem store url" in report.wrong and len(report.wrong) == 3
     assert not any(part in report.printed for part in ("first", "second", "localhost", "third")), report.printed
+
+
+def test_an_at_sign_in_an_option_hides_nothing_if_there_is_no_password(tmp_path: Path) -> None:
+    report = doctor("--store", f"postgres:///db?host={tmp_path}&user=app@example")
+    report.assert_only("problem store connection", str(tmp_path))

@@ -5,6 +5,7 @@ import os
 import signal
 import subprocess
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -242,7 +243,7 @@ def test_a_reader_of_the_log_is_no_standby(
         assert "no standby" in doctor("--store", migrated.url).text("note store replication")
         with standby(cluster, migrated):
             configure("synchronous_standby_names", "*")
-            doctor("--store", migrated.url).assert_only("problem store replication", program, "cannot take over")
+            doctor("--store", migrated.url).assert_only("warning store replication", program, "cannot take over")
             for names in ('"Spare One"', "ANY 2 (*)"):
                 configure("synchronous_standby_names", names)
                 assert doctor("--store", migrated.url).wrong == set(), names
@@ -268,15 +269,28 @@ def test_a_name_with_several_addresses(
     cluster: Cluster, migrated: Database, configure: Configure, tmp_path: Path
 ) -> None:
     hosts = tmp_path / "hosts"
-    hosts.write_text("".join(f"127.0.0.{number} nodes.test\n" for number in (3, 2, 1)))
+    hosts.write_text("".join(f"127.0.0.{number} nodes.test\n" for number in (2, 1)) + "::1 nodes.test\n")
     with_hosts = ["unshare", "-rm", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', str(hosts)]
     if subprocess.run([*with_hosts, "true"], check=False, timeout=60).returncode != 0:
         pytest.skip("a mount namespace for another /etc/hosts is not permitted here")
+    url = migrated.url.replace("127.0.0.1", "nodes.test")
+    examine = partial(doctor, "--store", url, prefix=with_hosts, env={"RESOLV_MULTI": "on"})
+    examine().assert_only("warning store connection", "(127.0.0.2)")
     with standby(cluster, migrated, "127.0.0.2"):
         configure("synchronous_standby_names", "*")
-        url = migrated.url.replace("127.0.0.1", "nodes.test")
-        report = doctor("--store", url, prefix=with_hosts, env={"RESOLV_MULTI": "on"})
+        report = examine()
     assert report.wrong == set(), report.printed
     assert "(127.0.0.1) accepts writes" in report.text("ok store primary")
     assert "(127.0.0.2) has fsync" in report.text("ok store fsync")
-    assert "(127.0.0.3)" in report.text("note store connection")
+    assert "(::1)" in report.text("note store connection")
+
+
+def test_a_user_who_may_not_look_at_the_receiver_of_a_standby(cluster: Cluster, migrated: Database) -> None:
+    migrated.sql("REVOKE SELECT ON pg_stat_wal_receiver FROM PUBLIC")
+    try:
+        with standby(cluster, migrated) as port:
+            report = doctor("--store", at_ports(migrated, urlsplit(migrated.url).port, port))
+    finally:
+        migrated.sql("GRANT SELECT ON pg_stat_wal_receiver TO PUBLIC")
+    report.assert_only("warning store replication", "no commit waits")
+    assert "does not stream" not in report.printed

@@ -103,5 +103,9 @@ def test_a_cluster_without_all_slots_or_with_a_dead_node(start_redis: StartRedis
     for node in (first, second):
         until(partial(is_up, node), 60, "the cluster to be up")
     assert examine(first.url).wrong == set()
+    for node in (first, second):
+        tell(node, "CONFIG", "SET", "maxmemory", 1)
+        examine(first.url).assert_only("problem cache commands", f"127.0.0.1:{node.address[1]} answers: OOM")
+        tell(node, "CONFIG", "SET", "maxmemory", "256mb")
     second.close()
     examine(first.url).assert_only("problem cache connection", f"127.0.0.1:{second.address[1]}", "announces")

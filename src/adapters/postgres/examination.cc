@@ -1,6 +1,7 @@
 #include "adapters/postgres/examination.h"
 
 #include <algorithm>
+#include <array>
 #include <limits>
 
 #include "adapters/postgres/connection.h"
@@ -18,7 +19,9 @@ constexpr std::uint64_t examined_schema = 2;  // the one that connection.cc crea
 constexpr const char* ask_role =
     "SELECT pg_is_in_recovery(), current_setting('transaction_read_only'), "
     "extract(epoch FROM pg_postmaster_start_time()), current_setting('server_version_num'), "
-    "current_setting('fsync'), current_setting('full_page_writes'), EXISTS (SELECT FROM pg_stat_wal_receiver)";
+    "current_setting('fsync'), current_setting('full_page_writes')";
+
+constexpr const char* ask_receiver = "SELECT pid FROM pg_stat_wal_receiver";
 
 constexpr const char* ask_tables =
     "SELECT to_regclass('armazem_meta') IS NOT NULL, num_nulls(to_regclass('armazem_records'), "
@@ -47,7 +50,7 @@ struct PgServer {
   unsigned major = 0;
   bool syncs = true;
   bool writes_full_pages = true;
-  bool streams = false;  // from a primary or another standby
+  bool is_cut_off = false;  // a standby that streams from no server
 
   [[nodiscard]] bool cockroach() const noexcept { return is_cockroach(product); }
 };
@@ -60,7 +63,7 @@ Result<void> identify(PgServer& server) {
   server.product = version.substr(0, std::min(version.find(" ("), version.find(" on ")));
   if (server.cockroach()) return {};
   server.pooled = (*identity)[1] != server.probe.greeted_by();
-  const auto role = server.probe.row(ask_role, 7);
+  const auto role = server.probe.row(ask_role, 6);
   if (!role) return fail(role.error());
   server.standby = (*role)[0] == "t";
   server.read_only = (*role)[1] == "on";
@@ -68,7 +71,9 @@ Result<void> identify(PgServer& server) {
   server.major = parse_digits<unsigned>((*role)[3]).value_or(0) / 10'000;
   server.syncs = (*role)[4] == "on";
   server.writes_full_pages = (*role)[5] == "on";
-  server.streams = (*role)[6] == "t";
+  if (!server.standby) return {};
+  const auto receiver = server.probe.rows(ask_receiver, 1);  // some hosted databases refuse this
+  server.is_cut_off = receiver && receiver->empty();
   return {};
 }
 
@@ -97,17 +102,7 @@ class PgExamination {
  private:
   void connect_to_all() {
     std::vector<std::string> failures;
-    for (const io::HostPort& host : target_.hosts) {
-      const std::size_t known = servers_.size();
-      for (std::string& failure : connect_to(host)) {
-        // Names often have an address that the server does not listen on, as "localhost" has.
-        if (servers_.size() > known) {
-          findings_.note("connection", std::move(failure), "Another address of this name answers");
-        } else {
-          failures.push_back(std::move(failure));
-        }
-      }
-    }
+    for (const io::HostPort& host : target_.hosts) connect_to(host, failures);
     for (std::string& failure : failures) {
       findings_.add(servers_.empty() ? Severity::problem : Severity::warning, "connection", std::move(failure),
                     "Check that the server runs, that pg_hba.conf admits this machine, and the address, user, "
@@ -115,19 +110,35 @@ class PgExamination {
     }
   }
 
-  // To each of its addresses, because the store looks for the primary at each. Returns the failures.
-  std::vector<std::string> connect_to(const io::HostPort& host) {
-    std::vector<std::string> failures;
-    for (std::string& address : addresses_to_probe(host)) {
-      PgServer server{PgProbe(target_, host, std::move(address), timeout_)};
+  // To each of its addresses, because the store looks for the primary at each.
+  void connect_to(const io::HostPort& host, std::vector<std::string>& failures) {
+    struct IpVersion {
+      bool answers = false;
+      std::vector<std::string> failures;
+    };
+    std::array<IpVersion, 2> versions;
+    for (const std::string& address : addresses_to_probe(host)) {
+      IpVersion& version = versions[address.find(':') == address.npos ? 0 : 1];
+      PgServer server{PgProbe(target_, host, address, timeout_)};
       if (const Result<void> identified = identify(server); !identified) {
-        failures.push_back(server.probe.name() + ": " + identified.error().message);
+        version.failures.push_back(server.probe.name() + ": " + identified.error().message);
         continue;
       }
+      version.answers = true;
       findings_.ok("connection", server.probe.name() + (server.standby ? ", a standby" : ""));
       servers_.push_back(std::move(server));
     }
-    return failures;
+    const bool any_answers = std::ranges::any_of(versions, &IpVersion::answers);
+    for (IpVersion& version : versions) {
+      for (std::string& failure : version.failures) {
+        // Many servers listen only on IPv4 or only on IPv6, while their name has both, as "localhost" has.
+        if (any_answers && !version.answers) {
+          findings_.note("connection", std::move(failure), "The host answers with the other version of IP");
+        } else {
+          failures.push_back(std::move(failure));
+        }
+      }
+    }
   }
 
   // A standby counts as much as the primary: it will take over.
@@ -152,7 +163,7 @@ class PgExamination {
     } else {
       findings_.ok("fsync", name + " has fsync and full_page_writes on");
     }
-    if (server.standby && !server.streams) {
+    if (server.is_cut_off) {
       findings_.warning("replication",
                         name + " is a standby that does not stream, so a failover to it loses acknowledged writes",
                         "Look for the cause in its log, and at its primary_conninfo");

@@ -55,9 +55,9 @@ void judge_replication(Replication found, Findings& findings) {
                             "Start the standbys, or correct synchronous_standby_names or their application_name");
   }
   if (found.readers.size() >= wanted.needed) {
-    const std::string enough = "a commit needs only " + listed(found.readers) + ", which cannot take over";
+    const std::string enough = "a commit may wait only for " + listed(found.readers) + ", which cannot take over";
     if (!has_standbys) return findings.note(check, "no standby is connected; " + enough);
-    return findings.problem(check, enough + ", so a failover can lose acknowledged writes",
+    return findings.warning(check, enough + ", so a failover can lose acknowledged writes",
                             "Name only the standbys in synchronous_standby_names");
   }
   if (found.commit == "remote_write") {

@@ -162,9 +162,23 @@ class CacheExamination {
     report.is_old = parse_server_version(version) < redis_version_min;
   }
 
-  // On a key that cannot exist, because keys have no NUL. A node checks permissions before it redirects a command.
+  // It cannot exist, because keys have no NUL. If possible it is in a slot of this node: a node checks permissions
+  // before it redirects a command, but its memory and its replicas only afterwards.
+  [[nodiscard]] std::string key_for(const io::HostPort& node, const NodeReport& report) const {
+    std::string plain = options_.prefix + '\0';
+    const auto self = std::ranges::find(report.cluster, node, &ClusterNode::address);
+    if (self == report.cluster.end() || self->slots.empty()) return plain;
+    for (std::size_t number = 0; number < slot_count; ++number) {
+      std::string key = plain + std::to_string(number);
+      const std::uint16_t slot = slot_of(key);
+      const auto has_slot = [slot](const auto& range) { return range.first <= slot && slot <= range.second; };
+      if (std::ranges::any_of(self->slots, has_slot)) return key;
+    }
+    return plain;
+  }
+
   Task<void> try_commands(RedisLink& link, NodeReport& report) {
-    const std::string name = options_.prefix + '\0';
+    const std::string name = key_for(link.node(), report);
     const std::string_view key = name;
     const std::string_view unknown_script = "0000000000000000000000000000000000000000";
     co_await try_command(link, report, "get", key);
