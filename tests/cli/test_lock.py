@@ -18,7 +18,7 @@ from support.cutting_proxy import CuttingProxy
 from support.server import binary, child_environment
 from support.wait import SCALE, take, until
 
-TTL = 4 * SCALE
+TTL = 8 * SCALE
 # Prints the id of a process that it has started, and never ends by itself.
 FAMILY = "sleep 600 & echo $!; wait"
 
@@ -152,8 +152,8 @@ def test_the_group_ends_if_armazem_is_killed_while_it_starts_the_command(server,
 
 @pytest.mark.skipif(not shutil.which("strace"), reason="needs strace")
 def test_the_command_does_not_begin_if_the_lock_has_expired_meanwhile(ask, key):
-    slow_start = "strace", "-f", "-b", "execve", "-o", "/dev/null", "-e", "inject=pipe2:delay_enter=2s"
-    done = ask("lock", "--ttl", 1, key, "--", "echo", "ran", prefix=slow_start)
+    slow_start = "strace", "-f", "-b", "execve", "-o", "/dev/null", "-e", "inject=pipe2:delay_enter=6s"
+    done = ask("lock", "--ttl", 6, key, "--", "echo", "ran", prefix=slow_start)
     assert (done.code, done.out) == (7, b""), done
 
 

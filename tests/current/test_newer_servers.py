@@ -6,9 +6,11 @@ import os
 import pytest
 
 from cluster import Cluster, data_versions, postgres, rabbitmq, server_path
+from compatibility.make_fixtures import has_healthy_queue
 from support.client import Client
 from support.guide import Shell, guide
 from support.scratch import scratch_directory
+from support.wait import until
 
 pytestmark = pytest.mark.skipif(not os.environ.get(server_path.VARIABLE), reason="needs the current servers")
 
@@ -45,6 +47,7 @@ def test_old_data_starts_and_moves_to_the_new_servers(cluster, tmp_path, monkeyp
         old = installed()
         cluster.start("rabbitmq", "sql", "haproxy", "api", "nginx")
         with client_of(cluster) as client:
+            until(lambda: has_healthy_queue(client), 60, "the API to reach the queue")
             assert client.put("queued", b"1", {"Prefer": "respond-async"}).status == 202
         cluster.stop()
     if data_versions.opens(installed()[1], old[1]):

@@ -30,7 +30,9 @@ def test_one_tier_away(cluster, tier, how):
     # 202 while the workers still come back from what an earlier test did.
     until(lambda: warm.put(f"{prefix}-known", b"0").status in (200, 201), 60, "a write to be applied at once")
     assert warm.get(f"{prefix}-known", query="?raw").status == 200  # in the cache from now on
-    with Workload(cluster.front(), prefix=prefix) as load:
+    # One slow sync of the store gives 202s. Only a Redis that hangs could slow the workers, so only then do they count.
+    prefer = "wait=30" if (tier, how) == ("redis", "stopped") else None
+    with Workload(cluster.front(), prefix=prefix, prefer=prefer) as load:
         begun = time.monotonic()
         until(lambda: load.count("PUT", ACKNOWLEDGED) >= 200, 30, "the clients to be at work")
         broken = time.monotonic()
@@ -70,7 +72,7 @@ def test_queue_and_store_away_refuses_writes_and_says_so(cluster):
     names = [*servers(cluster, "rabbitmq"), *servers(cluster, "store")]
     client = Client(cluster.front())
     key = f"both-{time.time_ns()}"
-    assert client.put(key, b"before").status == 201
+    assert client.put(key, b"before", {"Prefer": "wait=30"}).status == 201
     assert client.get(key, query="?raw").body == b"before"
     cluster.away(names, "stopped")
 

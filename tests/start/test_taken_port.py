@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+from cluster.ports import pick_base
 from support.server import ROOT, child_environment
 
 BUILDS = "the build begins"
@@ -36,7 +37,7 @@ def listener(address, dual=False):
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     if family == socket.AF_INET6 and not socket.has_dualstack_ipv6():
         pytest.skip("this machine has no IPv6")
-    with socket.create_server((address, 0), family=family, dualstack_ipv6=dual) as server:
+    with socket.create_server((address, pick_base()), family=family, dualstack_ipv6=dual) as server:
         yield server.getsockname()[1]
 
 

@@ -1,7 +1,7 @@
 // One scenario in which the console meets other writers, a hung server, odd keys or a proxy. Its name is the first
 // argument after the address and the folder for pictures. Each has an empty server of its own.
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
+import { rename, writeFile } from 'node:fs/promises';
 import { assertAccessible, base, picture, until, visit } from './browser.mjs';
 import { cluster } from './cluster_answers.mjs';
 
@@ -338,9 +338,10 @@ const scenarios = {
     await withRefusals('/#/keys?in=flags/&key=flags/a', async (page) => {
       await signIn(page, first);
       await row(page, 'a').waitFor();
-      assert.match(page.url(), /in=flags\/&key=flags\/a$/);
+      await until(async () => assert.match(page.url(), /in=flags\/&key=flags\/a$/));
       await edit(page, 'typed');
-      await writeFile(file, withoutFirst);
+      await writeFile(`${file}.new`, withoutFirst, { mode: 0o600 });
+      await rename(`${file}.new`, file); // the server must never read half of it
       await page.getByText('Your text is not lost.').waitFor();
       await signIn(page, second);
       assert.equal(await field(page).inputValue(), 'typed');

@@ -55,6 +55,7 @@ for (const colorScheme of ['light', 'dark']) {
     await page.getByRole('treeitem', { name: 'console/' }).click();
     await rows(page).first().waitFor();
     await search(page, 'console/flags/');
+    await page.locator('.count', { hasText: /^2 keys$/ }).waitFor(); // the list before had this key, too
     await row(page, 'checkout').click();
     await value(page).getByText('8.90').waitFor(); // the number as it was stored
     await assertAccessible(page, `a value, ${colorScheme}`);
@@ -226,6 +227,7 @@ await visit('/#/keys?in=console/new/', {}, async (page) => {
   await assertAccessible(page, 'the question before a delete');
   await button(page, 'Delete key').click();
   await until(async () => assert.ok(!await exists('console/new/a.csv')));
+  await page.getByText('Select a key').waitFor();
 
   // All keys of a prefix, after they were counted and the prefix was typed.
   await page.goto(`${base}/#/keys?in=console/many/`);

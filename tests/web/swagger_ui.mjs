@@ -38,7 +38,7 @@ console.log('ok');
 async function open(page, tag, operation) {
   const block = page.locator(`#operations-${tag}-${operation}`);
   await block.locator('.opblock-summary-control').click();
-  await block.locator('.execute').or(block.locator('.try-out__btn', { hasText: 'Try it out' })).first().waitFor();
+  await block.locator('.try-out__btn').first().waitFor(); // Execute can be there before the operation is
   const start = block.locator('.try-out__btn', { hasText: 'Try it out' });
   if (await start.count()) await start.click();
   return block;
