@@ -1,4 +1,5 @@
 """Kubernetes objects as kustomize renders them, each read with the types of the program that will take it (schema/)."""
+import fcntl
 import os
 import re
 import shutil
@@ -40,10 +41,12 @@ def checker():
     """The program of schema/, built once; its modules come from the Go module proxy."""
     BUILD.mkdir(parents=True, exist_ok=True)
     program = BUILD / "schema"
-    # Without optimization: it runs for moments, and a new machine has to compile all of its modules.
-    done = subprocess.run([find_go(), "build", "-gcflags=all=-N -l", "-ldflags=-s -w", "-o", program, "."], cwd=SCHEMA,
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=BUILD_SECONDS,
-                          env={**os.environ, "GOFLAGS": "-mod=readonly", "CGO_ENABLED": "0"})
+    with open(BUILD / "schema.lock", "w") as shared:
+        fcntl.flock(shared, fcntl.LOCK_EX)  # one of the processes of pytest -n writes it, and the others find it up to date
+        # Without optimization: it runs for moments, and a new machine has to compile all of its modules.
+        done = subprocess.run([find_go(), "build", "-gcflags=all=-N -l", "-ldflags=-s -w", "-o", program, "."], cwd=SCHEMA,
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=BUILD_SECONDS,
+                              env={**os.environ, "GOFLAGS": "-mod=readonly", "CGO_ENABLED": "0"})
     assert done.returncode == 0, done.stdout
     return program
 
