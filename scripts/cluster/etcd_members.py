@@ -6,40 +6,23 @@ they remove the old member and add a new one, which then copies their data.
 
 from __future__ import annotations
 
-import http.client
-import json
 from typing import Any
 
+from cluster.guard.calls import ask_etcd, log_in_to_etcd
 from cluster.ports import LOOPBACK
 from cluster.waiting import until_well
 
 # etcd adds a member only when the others have been connected for 5 s.
 REPLACE_SECONDS = 60
+CALL_SECONDS = 10
 
 
 def ask(port: int, path: str, body: dict[str, Any], token: str = "") -> Any:
-    connection = http.client.HTTPConnection(LOOPBACK, port, timeout=10)
-    try:
-        connection.request("POST", f"/v3/{path}", json.dumps(body), {"Authorization": token} if token else {})
-        response = connection.getresponse()
-        answer = json.loads(response.read())
-    except (http.client.HTTPException, ValueError) as error:
-        raise OSError(f"etcd gives no valid answer: {error}") from None
-    finally:
-        connection.close()
-    if response.status != 200:
-        raise OSError(f"etcd: {answer.get('message', answer)}")
-    return answer
+    return ask_etcd(f"{LOOPBACK}:{port}", path, body, token, CALL_SECONDS)
 
 
 def log_in(port: int, password: str) -> str:
-    """The token for `ask`. Empty if an interrupted first start has not set the password yet."""
-    try:
-        return ask(port, "auth/authenticate", {"name": "root", "password": password})["token"]
-    except OSError as error:
-        if "authentication is not enabled" in str(error):
-            return ""
-        raise
+    return log_in_to_etcd(f"{LOOPBACK}:{port}", password, CALL_SECONDS)
 
 
 def replace(port: int, password: str, peer_url: str) -> bool:

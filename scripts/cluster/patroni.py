@@ -7,12 +7,13 @@ import http.client
 import json
 import os
 import signal
-import sys
 from pathlib import Path
 
-from cluster import etcd_members, templates
+from cluster import etcd_members, processes, templates
 from cluster.component import Component, ComponentFailed, Tier, base_environment, program
 from cluster.daemon import Daemon
+from cluster.guard import calls, etcd_upkeep
+from cluster.guard.settings import add_missing
 from cluster.ports import LOOPBACK
 from cluster.postgres import Postgres, PostgresTier
 from cluster.waiting import TimedOut
@@ -21,7 +22,9 @@ NODES = 3
 ROLES = {"leader": "primary", "sync_standby": "synchronous standby"}  # as Patroni calls them
 HAPROXY_CHECK = "  # Patroni answers 200 only on the primary.\n  option httpchk OPTIONS /primary\n" \
                 "  default-server on-marked-down shutdown-sessions"
+PYTHON = "/usr/bin/python3"  # the one that has Patroni's modules
 NODE_PROGRAM = Path(__file__).with_name("patroni_node.py")
+ETCD_IS_FULL = "it has reached its quota (alarm NOSPACE), so no failover works; a start compacts it"
 
 
 def passwords(deployment):
@@ -49,6 +52,8 @@ class Etcd(Component):
     user = "etcd"
     # It is made for this. After SIGTERM, nodes that stop together wait for each other.
     stop_signal = signal.SIGKILL
+    # The nodes share a machine that may be busy. With the default of 1 s, they would often elect a leader.
+    election_milliseconds = 2500
 
     def __init__(self, settings, number):
         super().__init__(settings, f"etcd-{number}")
@@ -71,17 +76,38 @@ class Etcd(Component):
                 f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
                 f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}", f"--initial-cluster={nodes}",
                 f"--initial-cluster-state={'existing' if self.joins else 'new'}",
-                # The nodes share a machine that may be busy. With the shorter defaults, they would often elect a leader.
-                "--heartbeat-interval=250", "--election-timeout=2500",
+                f"--heartbeat-interval={self.election_milliseconds // 10}", f"--election-timeout={self.election_milliseconds}",
+                "--pre-vote=true",  # a node that returns forces no election, which would start every lease anew
+                # The guards compact more often, but etcd must stay small without them.
+                "--auto-compaction-mode=revision", f"--auto-compaction-retention={etcd_upkeep.REVISIONS_KEPT}",
+                "--snapshot-count=5000",  # the entries since the last snapshot stay in memory
                 "--bcrypt-cost=4",  # the password is random, so a slow hash adds nothing
                 "--logger=zap", "--log-level=error"]
+
+    def client(self):
+        return calls.Etcd(f"{LOOPBACK}:{self.port}", self.settings.secret("etcd"))
+
+    def answers(self):
+        """Also with the alarm of a full quota, which the next step of the start clears."""
+        problem = self.problem()
+        return None if problem == ETCD_IS_FULL else problem
 
     def problem(self):
         try:
             status, answer = call(self.port, "GET", "/health")
-            return None if status == 200 else f"/health: {status} {answer}"
+            if status == 200:
+                return None
+            return ETCD_IS_FULL if etcd_upkeep.space_alarms(self.client()) else f"/health: {status} {answer}"
         except OSError as error:
             return f"port {self.port}: {error}"
+
+    def keep_up(self):
+        """None if it has compacted the history and cleared the alarm, otherwise the problem."""
+        try:
+            etcd_upkeep.keep_up(self.client())
+        except OSError as error:
+            return f"compaction: {error}"
+        return None
 
     def protect(self, password):
         """Requires a password, because Patroni runs what its settings in etcd say. Continues an interrupted start."""
@@ -126,17 +152,27 @@ class PatroniNode(Postgres):
         program("patroni", package="patroni")  # it must be there
         # As text, because PostgreSQL's user may not read this directory.
         code = NODE_PROGRAM.read_text("utf-8")
-        return ["/usr/bin/python3", "-P", "-c", code, str(self.home / "patroni.yml")]
+        return [PYTHON, "-P", "-c", code, str(self.home / "patroni.yml")]
 
     def launch(self):
         super().launch()
         self.launch_guard()
 
+    def guard_options(self):
+        return [f"--own-etcd={LOOPBACK}:{self.tier.etcd[self.number - 1].port}", *([f"--user={self.user}"] * self.drops_root())]
+
     def launch_guard(self):
-        """See node_guard.py."""
-        if self.running() and not self.guard.running():
-            environment = {**base_environment(), "PYTHONPATH": str(Path(__file__).parents[1]), "PYTHONDONTWRITEBYTECODE": "1"}
-            self.guard.start([sys.executable, "-m", "cluster.node_guard", str(self.settings.data), self.name], environment, "/")
+        """See guard/__init__.py. Also replaces the guard of an earlier version."""
+        patroni = self.daemon.running()
+        if not patroni:
+            return
+        command = [PYTHON, "-m", "cluster.guard", str(self.home / "patroni.yml"), f"--patroni-pid={patroni}", *self.guard_options()]
+        guard = self.guard.running()
+        if guard and processes.command_of(guard) == command:
+            return
+        self.guard.stop(signal.SIGKILL)
+        environment = {**base_environment(), "PYTHONPATH": str(Path(__file__).parents[1]), "PYTHONDONTWRITEBYTECODE": "1"}
+        self.guard.start(command, environment, "/")
 
     def clear(self):
         if not self.running():
@@ -151,6 +187,7 @@ class PatroniNode(Postgres):
         return self.problem()  # only a working primary can create users
 
     def problem(self):
+        """A standby is healthy only if it streams. Otherwise, it could not replace the synchronous standby."""
         try:
             state = call(self.patroni_port, "GET", "/patroni")[1]["state"]
             if state != "running":
@@ -160,9 +197,15 @@ class PatroniNode(Postgres):
                 return "no node is the primary"
             if primary is self and self.tier.synchronous_standby() is None:
                 return "no synchronous standby, so writes wait"
+            if primary is not self and not primary.streams_to(self):
+                return f"it has not caught up with {primary.name}; if that lasts, see the guard's lines in {self.daemon.log}"
         except OSError as error:
             return f"port {self.patroni_port}: {error}"
         return None
+
+    def streams_to(self, standby):
+        senders = call(self.patroni_port, "GET", "/patroni")[1].get("replication", [])
+        return any((each["application_name"], each["state"]) == (standby.name, "streaming") for each in senders)
 
     def note(self):
         try:
@@ -207,9 +250,12 @@ class PatroniTier(PostgresTier):
                 raise ComponentFailed(node, str(late)) from None
             yield [node]
         # The nodes of etcd answer now.
-        running = next((node for node in self.etcd if node.problem() is None), None)
+        running = next((node for node in self.etcd if node.answers() is None), None)
         if running:
             running.protect(self.settings.secret("etcd"))
+            for node in self.etcd:
+                if node in self.components and node.running() and not node.daemon.paused():
+                    node.wait(node.keep_up)
         yield [part for part in stopped if part in self.servers]
 
     def form(self):
@@ -217,11 +263,20 @@ class PatroniTier(PostgresTier):
         super().form()
         for node in self.servers:
             node.launch_guard()
-        primary = self.primary()
-        if primary and not {"primary_start_timeout", "master_start_timeout"} & set(call(primary.patroni_port, "GET", "/config")[1]):
-            status, answer = call(primary.patroni_port, "PATCH", "/config", {"primary_start_timeout": 0}, self.settings.secret("patroni"))
-            if status != 200:
-                raise RuntimeError(f"{primary.name}: {answer}")
+        self.add_new_settings()
+
+    def add_new_settings(self):
+        """The guards do this, too, but a start must not end before it is done."""
+        if primary := self.primary():
+            patroni = calls.Patroni(f"{LOOPBACK}:{primary.patroni_port}", self.settings.secret("patroni"))
+
+            def problem():
+                try:
+                    add_missing(patroni)
+                except OSError as error:  # also if a guard changes them at the same moment
+                    return str(error)
+                return None
+            primary.wait(problem)
 
     def primary(self):
         return next((node for node in self.servers if node.is_primary()), None)

@@ -1,8 +1,12 @@
 """Runs Patroni, with a fix that Debian 12 does not have. Before version 3.0.3, a primary that was paused for longer than its
-lease overwrote the leader's key of the new primary. Writes that the new one had acknowledged were then lost."""
+lease overwrote the leader's key of the new primary. Writes that the new one had acknowledged were then lost.
+
+It also adds the free space of the disk to the node's status, for guard/full_disk.py."""
+import os
 import time
 
 from patroni.__main__ import main
+from patroni.api import RestApiHandler
 from patroni.dcs import catch_return_false_exception
 from patroni.dcs.etcd3 import Etcd3, Etcd3Error, base64_encode
 from patroni.version import __version__
@@ -30,6 +34,16 @@ def renew_leader_key(self):
                 or ask(self._client.put, self.leader_path, self._name, self._lease, 0))
 
 
+def status_with_free_bytes(self, *arguments, patronis_own=RestApiHandler.get_postgresql_status, **named):
+    status = patronis_own(self, *arguments, **named)
+    try:
+        disk = os.statvfs(self.server.patroni.postgresql.data_dir)
+    except OSError:
+        return status  # the node has no data yet
+    return {**status, "free_bytes": disk.f_bavail * disk.f_frsize}
+
+
+RestApiHandler.get_postgresql_status = status_with_free_bytes
 if tuple(map(int, __version__.split(".")[:3])) < (3, 0, 3):
     Etcd3._update_leader = renew_leader_key
 

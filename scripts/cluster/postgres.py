@@ -94,7 +94,7 @@ class Postgres(Component):
         that their postmaster was killed."""
         def is_ours(entry):
             try:
-                return str((entry / "cwd").readlink()) == str(self.database) and (entry / "comm").read_text() == "postgres\n"
+                return str((entry / "cwd").readlink()) == str(self.database.resolve()) and (entry / "comm").read_text() == "postgres\n"
             except OSError:
                 return False
         return [int(entry.name) for entry in Path("/proc").iterdir() if entry.name.isdigit() and is_ours(entry)]

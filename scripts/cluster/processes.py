@@ -33,6 +33,14 @@ def stat_of(pid):
     return Stat(int(pid), fields[0], int(fields[1]), int(fields[3]), int(fields[19]), sum(map(int, fields[11:15])))
 
 
+def command_of(pid):
+    """Empty when there is no such process."""
+    try:
+        return os.fsdecode((PROC / str(pid) / "cmdline").read_bytes()).split("\0")[:-1]
+    except OSError:
+        return []
+
+
 def all_stats():
     found = (stat_of(entry.name) for entry in PROC.iterdir() if entry.name.isdigit())
     return [stat for stat in found if stat]

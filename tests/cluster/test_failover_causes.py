@@ -9,7 +9,7 @@ import pytest
 
 from cluster import Cluster
 from cluster.etcd_members import ask, log_in
-from cluster.node_guard import LEADER_KEY
+from cluster.guard.node import LEADER_KEY
 from cluster.patroni import call
 from support import disks
 from support.wait import until

@@ -1,89 +1,91 @@
-"""A process beside each PostgreSQL node. It starts a failover in two cases that only the node's machine can know.
+"""When Patroni has ended, the guard ends the rest of the node and gives up its lease in etcd. So the standby need not
+wait until the lease expires.
 
-- Patroni has ended. The guard ends the rest of the node and gives up its lease in etcd, so the standby need not wait
-  until it expires. Only the kernel's list of processes counts: a node that is slow, paused or cut off keeps its lease.
-- The primary's disk is full, and that of the synchronous standby is not. PostgreSQL would refuse writes, but run on as
-  long as it can reuse its log files. The guard stops it, and Patroni hands over as after any crash.
-
-Without a guard, as when the whole machine is lost, the lease expires.
+Only the kernel's list of processes counts: a node that is slow, paused or cut off keeps its lease. Without a guard, as
+when the whole machine is lost, the lease expires.
 """
 
 from __future__ import annotations
 
-import base64
 import contextlib
+import os
 import signal
-import sys
 import time
 from pathlib import Path
+from typing import NamedTuple
 
-from cluster import Cluster, processes
-from cluster.etcd_members import ask, log_in
-from cluster.machines.machine import Machine
-from cluster.patroni import PatroniNode
-from cluster.settings import BUNDLE
-from cluster.waiting import TimedOut, until
+from .duty import say
+from .node import LEADER_KEY, Node
 
-LEADER_KEY = "/service/armazem/leader"
 LEASE_SECONDS = 20  # 'ttl' in patroni.yml.in
 LOOK_SECONDS = 0.1
-DISK_LOOK_SECONDS = 0.5
-FULL_BYTES = 4 << 20  # two log files
-ROOMY_BYTES = 64 << 20
+ETCD_SECONDS = 2  # Then the next node of etcd is asked.
 
 
-def say(text: str) -> None:
-    with contextlib.suppress(OSError):  # The log may be on the full disk.
-        print(f"{time.strftime('%Y-%m-%d %H:%M:%S')} guard: {text}", flush=True)
+class Process(NamedTuple):
+    name: str
+    session: int
+    started: int
 
 
-def stop_if_full(node: PatroniNode) -> None:
-    if node.free_bytes() >= FULL_BYTES or not node.is_primary():
-        return
-    standby = node.tier.synchronous_standby()
-    if standby is None or standby.free_bytes() < ROOMY_BYTES:
-        return  # Nobody could do better, and reads still work.
-    postmaster = int((node.database / "postmaster.pid").read_text().partition("\n")[0])
-    if postmaster in node.backends():
-        processes.send(postmaster, signal.SIGQUIT)  # A clean stop would need room for a checkpoint.
-        say(f"the disk of {node.name} is full; stopped PostgreSQL, so that {standby.name} takes over")
+def process(pid: int) -> Process | None:
+    """None if it has ended, even if its parent has not reaped it. See proc(5)."""
+    try:
+        head, _, tail = Path(f"/proc/{pid}/stat").read_text(errors="replace").rpartition(")")
+    except (FileNotFoundError, ProcessLookupError):
+        return None
+    fields = tail.split()
+    return None if fields[0] in "ZX" else Process(head.partition("(")[2], int(fields[3]), int(fields[19]))
 
 
-def release_lease(node: PatroniNode) -> bool:
+def wait_for_end(pid: int) -> None:
+    first = process(pid)
+    while first and (now := process(pid)) and now.started == first.started:
+        time.sleep(LOOK_SECONDS)
+
+
+def is_postgres_of(node: Node, pid: int) -> bool:
+    """PostgreSQL leaves Patroni's session, but all its processes work in the data directory."""
+    try:
+        directory = os.readlink(f"/proc/{pid}/cwd").removesuffix(" (deleted)")
+    except OSError:
+        return False
+    found = process(pid)
+    return found is not None and found.name == "postgres" and directory == str(node.database.resolve())
+
+
+def remains(node: Node, patroni_pid: int) -> list[int]:
+    def is_of_patroni(pid: int) -> bool:
+        with contextlib.suppress(PermissionError):  # /proc may hide the processes of other users.
+            found = process(pid)
+            return found is not None and found.session == patroni_pid
+        return False
+
+    pids = (int(name) for name in os.listdir("/proc") if name.isdigit())
+    return [pid for pid in pids if pid != os.getpid() and (is_of_patroni(pid) or is_postgres_of(node, pid))]
+
+
+def release_lease(node: Node) -> bool:
     """False if no node of etcd could do it. A start ends this guard before it launches the node again, so a lease
     under the node's name is that of the dead process."""
-    key = base64.b64encode(LEADER_KEY.encode()).decode()
-    for etcd in node.tier.etcd:
-        if not etcd.running() or etcd.daemon.paused():
-            continue
+    for etcd in node.own_etcd, *node.other_etcd:
         with contextlib.suppress(OSError):
-            token = log_in(etcd.port, node.settings.secret("etcd"))
-            for leader in ask(etcd.port, "kv/range", {"key": key}, token).get("kvs", []):
-                if base64.b64decode(leader["value"]).decode() == node.name:
-                    ask(etcd.port, "lease/revoke", {"ID": leader["lease"]}, token)
-                    say(f"all processes of {node.name} have ended; gave up its lease as the primary")
+            leader = etcd.read(LEADER_KEY, ETCD_SECONDS)
+            if leader and leader[0] == node.name:
+                etcd.ask("lease/revoke", {"ID": leader[1]}, ETCD_SECONDS)
+                say(f"all processes of {node.name} have ended; gave up its lease as the primary")
             return True
     return False
 
 
-def guard(node: PatroniNode) -> None:
-    patroni = node.daemon.identity()
-    if patroni is None:
-        return
-    next_look = 0.0
-    while patroni.runs():
-        if time.monotonic() >= next_look:
-            with contextlib.suppress(OSError, ValueError):  # The node is being created, or has just stopped.
-                stop_if_full(node)
-            next_look = time.monotonic() + DISK_LOOK_SECONDS
-        time.sleep(LOOK_SECONDS)
-    if node.daemon.identity() != patroni:
-        return
-    node.daemon.kill()  # Raises if a process survives, and then the lease stays.
-    with contextlib.suppress(TimedOut):
-        until(lambda: release_lease(node), LEASE_SECONDS, "etcd to answer", every=0.5)
-
-
-if __name__ == "__main__":
-    data = Path(sys.argv[1])
-    guard((Machine.installed(data) if (data / BUNDLE).exists() else Cluster.load(data)).components[sys.argv[2]])
+def hand_over(node: Node, patroni_pid: int) -> None:
+    """If a process survives, the lease stays."""
+    end = time.monotonic() + LEASE_SECONDS
+    while time.monotonic() < end:
+        pids = remains(node, patroni_pid)
+        if not pids and release_lease(node):
+            return
+        for pid in pids:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        time.sleep(0.02 if pids else 0.5)

@@ -10,10 +10,10 @@ from collections.abc import Iterator
 
 from cluster import templates
 from cluster.component import base_environment
-from cluster.machines.peers import FACTS_SECONDS, Peers, ask, placed
+from cluster.machines.peers import Peers, placed
 from cluster.machines.reloading import POLL_SECONDS
 from cluster.machines.settings import MachineSettings
-from cluster.patroni import NODES, Etcd, PatroniNode, PatroniTier, call
+from cluster.patroni import NODES, Etcd, PatroniNode, PatroniTier
 from cluster.ports import LOOPBACK
 from cluster.waiting import until_well
 
@@ -25,6 +25,7 @@ TURN = "SELECT 'mine' FROM pg_advisory_lock(hashtext('armazem-cluster'));\n"
 class Voter(Etcd):
     poll_seconds = POLL_SECONDS
     start_seconds = 180
+    election_milliseconds = 1000  # The loss of the leader's machine delays a failover by up to three times this.
 
     def __init__(self, settings: MachineSettings, number: int, peers: Peers) -> None:
         super().__init__(settings, number)
@@ -51,25 +52,8 @@ class Database(PatroniNode):
     poll_seconds = POLL_SECONDS
     start_seconds = 300
 
-    def problem(self) -> str | None:
-        """A standby is healthy when it has caught up. Only then may the operator take another machine away."""
-        if complaint := super().problem():
-            return str(complaint)
-        primary = self.tier.primary()
-        if primary is None or primary is self:
-            return None if primary else "no node is the primary"
-        try:
-            standbys = call(primary.patroni_port, "GET", "/patroni")[1].get("replication", [])
-        except OSError as error:
-            return f"{primary.name}: {error}"
-        follows = any((one["application_name"], one["state"]) == (self.name, "streaming") for one in standbys)
-        return None if follows else f"it has not caught up with {primary.name}"
-
-    def free_bytes(self) -> int:
-        if self.number == self.settings.host.number:
-            return int(super().free_bytes())
-        facts = ask(self.settings.server(self.number), "/facts", FACTS_SECONDS)
-        return int(facts["free_bytes"]) if facts else 0
+    def guard_options(self) -> list[str]:
+        return [*super().guard_options(), "--move-etcd-leader"]
 
 
 class Store(PatroniTier):
@@ -99,6 +83,7 @@ class Store(PatroniTier):
 
     def form(self) -> None:
         self.own.launch_guard()
+        self.add_new_settings()
         if not self.settings.is_complete():
             roles = templates.text("postgres/roles.sql.in", PASSWORD=self.settings.secret("postgres-armazem"))
             self.require_primary().sql(TURN + roles)

@@ -1,0 +1,55 @@
+"""Runs each duty in its own thread for as long as Patroni runs."""
+
+from __future__ import annotations
+
+import argparse
+import os
+import pwd
+import threading
+from pathlib import Path
+
+from . import failover
+from .duty import Duty
+from .etcd_leader import EtcdLeader
+from .etcd_upkeep import EtcdUpkeep
+from .full_disk import FullDisk
+from .node import Node
+from .rebuild import Rebuild
+from .settings import NewSettings
+
+DUTIES: list[type[Duty]] = [FullDisk, Rebuild, NewSettings, EtcdUpkeep]
+
+
+def arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="guard", description="Looks after one node of Patroni.")
+    parser.add_argument("config", type=Path, help="the node's patroni.yml, which has the addresses and passwords")
+    parser.add_argument("--patroni-pid", type=int, required=True, metavar="PID")
+    parser.add_argument("--own-etcd", required=True, metavar="HOST:PORT", help="the node of etcd to look after")
+    parser.add_argument("--move-etcd-leader", action="store_true", help="only that node of etcd is on this machine")
+    parser.add_argument("--user", help="run as this user, who need not be able to read the guard's code")
+    return parser.parse_args()
+
+
+def become(user: str) -> None:
+    account = pwd.getpwnam(user)
+    os.setgroups([])
+    os.setgid(account.pw_gid)
+    os.setuid(account.pw_uid)
+
+
+def main() -> None:
+    given = arguments()
+    if given.user:
+        become(given.user)
+    node = Node(given.config, given.own_etcd)
+    ended = threading.Event()
+    for duty in [*DUTIES, EtcdLeader] if given.move_etcd_leader else DUTIES:
+        # The process does not wait for them at its end: a call under way must not delay a restart of the node.
+        threading.Thread(target=duty(node).repeat, args=(ended,), daemon=True).start()
+    failover.wait_for_end(given.patroni_pid)
+    ended.set()
+    failover.hand_over(node, given.patroni_pid)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,41 @@
+"""What the duties know of their node. All of it comes from patroni.yml."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from .calls import Etcd, Patroni
+from .session import Session
+
+LEADER_KEY = "/service/armazem/leader"
+
+
+class Node:
+    def __init__(self, config_file: Path, own_etcd: str) -> None:
+        # This loader keeps all values as text. A hexadecimal password may look like a number.
+        config = yaml.load(config_file.read_text("utf-8"), yaml.BaseLoader)
+        rest, etcd, postgres = config["restapi"], config["etcd3"], config["postgresql"]
+        self.name: str = config["name"]
+        self.patroni = Patroni(rest["connect_address"], rest["authentication"]["password"])
+        self.own_etcd = Etcd(own_etcd, etcd["password"])
+        self.other_etcd = [Etcd(host, etcd["password"]) for host in etcd["hosts"].split(",") if host != own_etcd]
+        self.database = Path(postgres["data_dir"])
+        self.programs = Path(postgres["bin_dir"])
+        self._address: str = postgres["connect_address"]
+        self._superuser = postgres["authentication"]["superuser"]
+
+    def session(self, address: str = "", database: str = "postgres") -> Session:
+        """As the superuser, by default with this node."""
+        return Session(address or self._address, self._superuser["username"], self._superuser["password"], database)
+
+    def member(self, role: str) -> dict[str, Any] | None:
+        """The 'leader' or the 'sync_standby', as etcd has it: {name, host, port, api_url, …}."""
+        return next((each for each in self.patroni.get("/cluster")["members"] if each["role"] == role), None)
+
+    def free_bytes(self) -> int:
+        disk = os.statvfs(self.database)
+        return disk.f_bavail * disk.f_frsize
