@@ -22,7 +22,7 @@ Installs missing packages (Debian), builds Armazém if needed, and serves the RE
   --docker          start the same system in containers, with Docker Compose. ./stop.sh --docker stops it.
   --help            this text
 
-All other options go to 'armazem serve'. docs/configuration.md lists them.
+All other options go to 'armazem serve'. docs/reference/configuration.md lists them.
 EOT
 }
 
@@ -82,8 +82,8 @@ for argument in "$@"; do
   [ "$argument" = --docker ] && start_docker "$@"
 done
 
-# The options of 'armazem serve', from the table in docs/configuration.md, which a test compares with the program.
-serve_options() { awk -F ' *[|] *' -v flags="$1" '/^[|] `--/ && ($4 == "flag") == flags { gsub("`", "", $2); printf "%s ", $2 }' docs/configuration.md; }
+# The options of 'armazem serve', from the table in docs/reference/configuration.md, which a test compares with the program.
+serve_options() { awk -F ' *[|] *' -v flags="$1" '/^[|] `--/ && ($4 == "flag") == flags { gsub("`", "", $2); printf "%s ", $2 }' docs/reference/configuration.md; }
 with_value=" --config $(serve_options 0)"
 without_value=" --rebuild --cluster --docker --help $(serve_options 1)"
 

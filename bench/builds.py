@@ -90,7 +90,7 @@ def main() -> None:
     parser.add_argument("programs", nargs="+", type=named_program, metavar="NAME=PROGRAM")
     parser.add_argument("--rounds", type=int, default=9)
     parser.add_argument("--seconds", type=int, default=2, help="of each measurement")
-    parser.add_argument("--document", action="store_true", help="write the section of docs/performance.md")
+    parser.add_argument("--document", action="store_true", help="write the section of bench/RESULTS.md")
     options = parser.parse_args()
     if min(options.rounds, options.seconds) < 1:
         parser.error("--rounds and --seconds must be at least 1")

@@ -3,7 +3,7 @@
 
     bench/cluster.py [--data DIR] [--against DIR] [--sql patroni|single] [--quick]
 
-Starts its own cluster and writes the section 'A cluster' of docs/performance.md. Takes about seven minutes.
+Starts its own cluster and writes the section 'A cluster' of bench/RESULTS.md. Takes about seven minutes.
 With --data, it uses a running cluster, does not restart any part of it, and only prints the results.
 To compare two versions, start a cluster in a checkout of the other one and name its data directory with --against.
 """

@@ -4,7 +4,7 @@
     bench/list.py [--keys N] [--out FILE]
 
 Fills a new store with POST /batch, restarts the server, and reads GET /store as lines. Takes about a minute for 10^6 keys.
-Writes the section 'Lists' of docs/performance.md. Exit code 3: the memory exceeded its target.
+Writes the section 'Lists' of bench/RESULTS.md. Exit code 3: the memory exceeded its target.
 """
 import argparse
 import json

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes the section 'Recovery after faults' of docs/performance.md from the report of a fault campaign.
+"""Writes the section 'Recovery after faults' of bench/RESULTS.md from the report of a fault campaign.
 
 ./test.sh faults --minutes 20 --report REPORT && bench/recovery.py REPORT
 """
@@ -37,7 +37,7 @@ def section(report: str) -> str:
         raise ValueError("the campaign has failed")
     slow = [row for row in rows_below("fault", report) if float(row[3]) > SLOW_SECONDS]
     parts = [
-        f"The [fault campaign](testing.md#the-fault-campaign) on one machine had {counts[1]} faults "
+        f"The [fault campaign](../docs/internals/testing.md#the-fault-campaign) on one machine had {counts[1]} faults "
         f"of {counts[2]} kinds and no violation.\nThe figures are the time until every kind of request succeeds again.",
         table_of("from this moment, without any repair", rows_below("from this moment", report)),
         f"After the end of most faults, clients are served within {SLOW_SECONDS} s. These took longer:",

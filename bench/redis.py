@@ -129,7 +129,7 @@ def parse_options() -> argparse.Namespace:
     subject.add_argument("--cluster-port", type=int, metavar="PORT")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=2, help="of each measurement")
-    parser.add_argument("--document", action="store_true", help="write the section of docs/performance.md")
+    parser.add_argument("--document", action="store_true", help="write the section of bench/RESULTS.md")
     options = parser.parse_args()
     if min(options.rounds, options.seconds) <= 0:
         parser.error("--rounds and --seconds must be more than 0")

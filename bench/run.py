@@ -105,7 +105,7 @@ def parse(arguments):
     parser.add_argument("--idle-seconds", type=at_least_one, default=10, metavar="S", help="idle connections are held (10)")
     parser.add_argument("--quick", action="store_true", help="1 round of 1 s, 100,000 keys: does it work at all?")
     parser.add_argument("--out", type=Path, metavar="FILE",
-                        help="the page that gets the section (docs/performance.md; with --quick or --only build/bench/performance.md)")
+                        help="the page that gets the section (bench/RESULTS.md; with --quick or --only build/bench/performance.md)")
     parser.add_argument("--armazem", type=Path, default=ROOT / "build/release/bin/armazem", metavar="FILE", help="the server")
     parser.add_argument("--store-bench", type=Path, default=ROOT / "build/release/bin/armazem_store_bench", metavar="FILE",
                         help="the store without HTTP")

@@ -4,7 +4,7 @@
     bench/several_machines.py [--delay MILLISECONDS] [--seconds N] [--rounds N] [--out FILE]
 
 The machines are namespaces, so it needs root. Each load runs with and without delay in turn, on the same cluster.
-Takes about three minutes. Writes the section 'Several machines' of docs/performance.md.
+Takes about three minutes. Writes the section 'Several machines' of bench/RESULTS.md.
 """
 
 import argparse
@@ -102,7 +102,8 @@ def compare(operator: Operator, options: argparse.Namespace) -> str:
         print(rows[-1], flush=True)
     return "\n".join(
         [
-            "Three [machines](machines.md) in namespaces, with TLS and an API key, and clients at each. All share",
+            "Three [machines](../docs/cluster/machines.md) in namespaces, with TLS and an API key, and clients at each."
+            " All share",
             f"the same cores, which limit the rates. Packets between the machines pass {means}, which adds nothing or",
             f"{options.delay:g} ms each way: a round trip takes {round_trips[0]:.1f} or {round_trips[1]:.1f} ms. "
             f"Values of 100 bytes. Medians of {options.rounds} rounds of {options.seconds} s.",

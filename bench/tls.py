@@ -5,7 +5,7 @@
 
 wrk reads one key of 100 bytes from the memory store, with 64 kept-alive connections, and with a new connection for each request.
 Each round measures all variants and starts with another one. Takes about two minutes.
-Writes the section 'TLS' of docs/performance.md.
+Writes the section 'TLS' of bench/RESULTS.md.
 """
 import argparse
 import os

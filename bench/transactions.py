@@ -5,7 +5,7 @@
     bench/transactions.py --cluster URL          a running cluster, through its NGINX
     bench/transactions.py --disk-minutes 10      ever new keys with 10 KB and a time to live of 5 s
 
-Prints tables in Markdown, and with --document writes them to docs/performance.md. A sum that differs from the answers
+Prints tables in Markdown, and with --document writes them to bench/RESULTS.md. A sum that differs from the answers
 ends the run.
 """
 
@@ -51,7 +51,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--disk-minutes", type=float, help="measure disk space for so long, instead of speed")
     parser.add_argument("--disk-rate", type=int, default=1000, help="new keys per second")
     parser.add_argument("--directory", type=Path, help="for the data; default: the temporary directory")
-    parser.add_argument("--document", action="store_true", help="write the section of docs/performance.md")
+    parser.add_argument("--document", action="store_true", help="write the section of bench/RESULTS.md")
     return parser.parse_args()
 
 

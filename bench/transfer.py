@@ -4,7 +4,7 @@
     bench/transfer.py [--keys N] [--out FILE]
 
 Fills a new store (every tenth key has an expiry), exports it, imports the file into a second store, exports that one, too, and
-compares the files. Takes about a minute for 10^6 keys. Writes the section 'Export and import' of docs/performance.md.
+compares the files. Takes about a minute for 10^6 keys. Writes the section 'Export and import' of bench/RESULTS.md.
 Exit code 3: the memory exceeded its target.
 """
 import argparse

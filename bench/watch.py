@@ -2,7 +2,7 @@
 """Measures watchers under load: the number of events, their delay, and the server's CPU and memory.
 
     bench/watch.py [--watchers N] [--rate N] [--seconds N] [--url URL…]
-    bench/watch.py --document      three runs on the embedded store, for the section 'Watches' of docs/performance.md
+    bench/watch.py --document      three runs on the embedded store, for the section 'Watches' of bench/RESULTS.md
 
 Starts its own server on the embedded store, or uses --url (several: a cluster's API servers). Every change must arrive once and in
 order; otherwise the run fails.

@@ -1,4 +1,4 @@
-# armazem_layer(NAME SOURCES … USES …): one static library per folder of src/. USES are the arrows of docs/architecture.md:
+# armazem_layer(NAME SOURCES … USES …): one static library per folder of src/. USES are the arrows of docs/internals/architecture.md:
 # what is not named there is not linked, and its libraries are not on the include path.
 function(armazem_layer name)
   cmake_parse_arguments(arg "" "" "SOURCES;USES;PRIVATE_USES" ${ARGN})

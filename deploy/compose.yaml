@@ -1,5 +1,5 @@
 # The whole system in containers. ./start.sh --docker writes the configuration and secrets that this file mounts, and
-# sets its variables. docs/containers.md explains how to call Compose by hand. Works with Compose v2 and 1.29.
+# sets its variables. docs/cluster/containers.md explains how to call Compose by hand. Works with Compose v2 and 1.29.
 #
 # Every container runs as the unprivileged user who owns the data directory. Some addresses are fixed: Redis Cluster
 # needs them to form again after a restart, and some clients of HAProxy resolve names only once.

@@ -1,4 +1,4 @@
-"""Measures for the section 'Load test' of docs/performance.md: the JMeter plan and `armazem bench` on a whole cluster,
+"""Measures for the section 'Load test' of bench/RESULTS.md: the JMeter plan and `armazem bench` on a whole cluster,
 and wrk for comparison."""
 import contextlib
 import os
@@ -101,7 +101,7 @@ def main(options):
         print(text)
         if not options.quick:
             page.write(text, out)
-            say("written: docs/performance.md, docs/load-tests/")
+            say("written: bench/RESULTS.md, bench/load-tests/")
     failed = results["jmeter"]["all"]["errors"] + sum(results[one]["all"]["errors"] for one in ("shape", *page.RATES))
     ratio = statistics.median(ours / theirs for ours, theirs in results["pairs"])
     say(f"{failed} errors; armazem bench {ratio:.2f} of wrk")

@@ -1,4 +1,4 @@
-"""Writes the section 'Load test' of docs/performance.md and its files."""
+"""Writes the section 'Load test' of bench/RESULTS.md and its files."""
 import shutil
 import statistics
 
@@ -7,7 +7,7 @@ import tools
 from lib import machine
 from lib import page as performance
 
-FOLDER = tools.ROOT / "docs/load-tests"
+FOLDER = tools.ROOT / "bench/load-tests"
 RATES = (500, 2000)  # requests per second, PUT and GET together
 FILES = {"jmeter/summary.csv": "jmeter.csv", "jmeter/series.svg": "jmeter.svg", "bench-shape.svg": "bench-shape.svg",
          **{f"bench-{rate}.svg": f"bench-{rate}.svg" for rate in RATES}}

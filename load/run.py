@@ -16,13 +16,13 @@ def parse():
         epilog="examples:\n"
                "  load/run.sh                                      300 users against http://127.0.0.1:8000\n"
                "  load/run.sh --users 10 --rampup 1 --loops 20 --port 9000 --out /tmp/run\n"
-               "  load/run.sh --document                           starts a cluster of its own, writes docs/performance.md\n"
-               "docs/load-tests.md says more.")
+               "  load/run.sh --document                           starts a cluster of its own, writes bench/RESULTS.md\n"
+               "docs/reference/load-tests.md says more.")
     for name, default in tools.PARAMETERS.items():
         kind = str if name == "host" else int
         parser.add_argument(f"--{name}", type=kind, default=default, metavar="NAME" if kind is str else "N", help="(default %(default)s)")
     parser.add_argument("--out", type=Path, metavar="DIR", help="where the results go (default: a new directory in the temporary one)")
-    parser.add_argument("--document", action="store_true", help="measures and writes the section 'Load test' of docs/performance.md")
+    parser.add_argument("--document", action="store_true", help="measures and writes the section 'Load test' of bench/RESULTS.md")
     parser.add_argument("--data", type=Path, metavar="DIR", help="with --document: a cluster that runs already, instead of an own one")
     parser.add_argument("--quick", action="store_true", help="with --document: does it work here at all? Nothing is written")
     return parser.parse_args()

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A load test with Apache JMeter. Installs what it needs, runs the plan, and writes the report. load/run.sh --help lists
-# the options; docs/load-tests.md has the details.
+# the options; docs/reference/load-tests.md has the details.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 cd "$here/.."

@@ -44,7 +44,10 @@ if(ARMAZEM_SWAGGER_UI)
 
   # The console links to the operations guide, and the guide to the other documents.
   find_program(ARMAZEM_NODE NAMES node nodejs REQUIRED)
-  file(GLOB documents CONFIGURE_DEPENDS "${assets_source}/../docs/*.md")
+  # The guide has no folders, so a page keeps its address when it moves to another one.
+  set(folders use operate cluster reference internals)
+  list(TRANSFORM folders REPLACE ".+" "${assets_source}/../docs/\\0/*.md" OUTPUT_VARIABLE patterns)
+  file(GLOB documents CONFIGURE_DEPENDS "${assets_source}/../docs/*.md" ${patterns})
   set(pages)
   foreach(document IN LISTS documents)
     cmake_path(GET document STEM name)
@@ -59,7 +62,7 @@ if(ARMAZEM_SWAGGER_UI)
   add_custom_command(
     OUTPUT ${pages}
     COMMAND "${ARMAZEM_NODE}" "${assets_source}/cmake/guide.mjs" "${marked}" "${assets_build}/guide" ${documents}
-    DEPENDS ${documents} "${marked}" "${assets_source}/cmake/guide.mjs"
+    DEPENDS ${documents} "${marked}" "${assets_source}/cmake/guide.mjs" "${assets_source}/cmake/moved_sections.json"
     COMMENT "Rendering the documentation" VERBATIM)
 else()
   list(APPEND assets "/swagger-ui/index.html|${assets_source}/swagger-ui/absent.html")

@@ -1,10 +1,10 @@
-"""Writes the sections of docs/performance.md. Each script owns one section and leaves the others as they are."""
+"""Writes the sections of bench/RESULTS.md. Each script owns one section and leaves the others as they are."""
 
 import os
 import re
 from pathlib import Path
 
-PAGE = Path(__file__).resolve().parents[2] / "docs/performance.md"
+PAGE = Path(__file__).resolve().parents[2] / "bench/RESULTS.md"
 
 
 def hardware() -> str:

@@ -1,4 +1,4 @@
-"""Writes the section 'One server' of docs/performance.md and its chart. All figures come from one run."""
+"""Writes the section 'One server' of bench/RESULTS.md and its chart. All figures come from one run."""
 from lib import chart, page, targets
 
 MIB = 2 ** 20
@@ -111,7 +111,7 @@ def _how(results):
     run = results["run"]
     versions = ", ".join(f"{name} {version}" for name, version in run["versions"].items() if name != "armazem")
     return (f"### Method\n\nwrk with {run['connections']} connections, threads: {run['threads']}. Medians of {run['rounds']} rounds of "
-            f"{run['seconds']} s; [bench/README.md](../bench/README.md) explains the rounds and the peers' settings. Armazém: "
+            f"{run['seconds']} s; [README.md](README.md) explains the rounds and the peers' settings. Armazém: "
             f"`{run['serve']}`. File system: {run['machine']['File system']}. Versions: {versions}.")
 
 

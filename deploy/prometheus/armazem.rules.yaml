@@ -1,4 +1,4 @@
-# Alerts with severity 'critical' need a person now; 'warning' can wait until the next day. docs/operations.md has a
+# Alerts with severity 'critical' need a person now; 'warning' can wait until the next day. docs/reference/operations.md has a
 # section with the same name for each alert. `runbook_url` is relative to the repository; replace it if you publish the
 # guide elsewhere.
 #
@@ -28,21 +28,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: API {{ $labels.instance }} does not answer
-          runbook_url: docs/operations.md#armazemapidown
+          runbook_url: docs/reference/operations.md#armazemapidown
       - alert: ArmazemNoApi
         expr: (sum(up{job="armazem-api"}) or vector(0)) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: No API answers; the service is down
-          runbook_url: docs/operations.md#armazemnoapi
+          runbook_url: docs/reference/operations.md#armazemnoapi
       - alert: ArmazemWorkerDown
         expr: up{job="armazem-worker"} == 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: Worker {{ $labels.instance }} does not answer
-          runbook_url: docs/operations.md#armazemworkerdown
+          runbook_url: docs/reference/operations.md#armazemworkerdown
       # Only for APIs with a queue. An API with its own RocksDB has no workers.
       - alert: ArmazemNoWorker
         expr: (sum(up{job="armazem-worker"}) or vector(0)) == 0 and on() count(armazem_enqueuer_messages_total) > 0
@@ -50,41 +50,41 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No worker answers; writes wait in the queue
-          runbook_url: docs/operations.md#armazemnoworker
+          runbook_url: docs/reference/operations.md#armazemnoworker
       - alert: ArmazemRestarting
         expr: changes(process_start_time_seconds{job=~"armazem-.*"}[15m]) > 2
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} {{ $labels.instance }} started {{ $value }} times within 15 minutes"
-          runbook_url: docs/operations.md#armazemrestarting
+          runbook_url: docs/reference/operations.md#armazemrestarting
       - alert: ArmazemFileDescriptors
         expr: process_open_fds{job=~"armazem-.*"} / process_max_fds > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of its file descriptors"
-          runbook_url: docs/operations.md#armazemfiledescriptors
+          runbook_url: docs/reference/operations.md#armazemfiledescriptors
       - alert: ArmazemVersionsDiffer
         expr: count(count by (version, commit) (armazem_build_info)) > 1
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} different versions have run for an hour"
-          runbook_url: docs/operations.md#armazemversionsdiffer
+          runbook_url: docs/reference/operations.md#armazemversionsdiffer
       - alert: ArmazemClockSkew
         expr: armazem_clock_skew_seconds > 0.25
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind the others
-          runbook_url: docs/operations.md#armazemclockskew
+          runbook_url: docs/reference/operations.md#armazemclockskew
       - alert: ArmazemClockWrong
         expr: armazem_clock_difference_seconds != 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: The clock of {{ $labels.instance }} differs from the store's by {{ $value | humanizeDuration }}
-          runbook_url: docs/operations.md#armazemclockwrong
+          runbook_url: docs/reference/operations.md#armazemclockwrong
       # Only for servers that use TLS themselves. ACME clients renew certificates thirty days before the end.
       - alert: ArmazemCertificateEnds
         expr: armazem_tls_certificate_expires_seconds - time() < 14 * 86400
@@ -92,14 +92,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}
-          runbook_url: docs/operations.md#armazemcertificateends
+          runbook_url: docs/reference/operations.md#armazemcertificateends
       - alert: ArmazemFileBroken
         expr: armazem_tls_file_broken == 1 or armazem_keys_file_broken == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has an invalid new file ({{ $labels.__name__ }}); the old one stays in use"
-          runbook_url: docs/operations.md#armazemfilebroken
+          runbook_url: docs/reference/operations.md#armazemfilebroken
 
   - name: armazem-requests
     rules:
@@ -112,7 +112,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests end with a server error"
-          runbook_url: docs/operations.md#armazemerrors
+          runbook_url: docs/reference/operations.md#armazemerrors
       - alert: ArmazemRefusals
         expr: >-
           sum(rate(armazem_http_requests_total{job="armazem-api",status="503",route=~"/store.*"}[5m]))
@@ -121,7 +121,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests are refused with 503"
-          runbook_url: docs/operations.md#armazemrefusals
+          runbook_url: docs/reference/operations.md#armazemrefusals
       - alert: ArmazemSlowReads
         expr: >-
           histogram_quantile(0.99, sum by (le) (
@@ -130,7 +130,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: One read in a hundred takes longer than {{ $value | humanizeDuration }}
-          runbook_url: docs/operations.md#armazemslowreads
+          runbook_url: docs/reference/operations.md#armazemslowreads
       - alert: ArmazemSlowWrites
         expr: >-
           histogram_quantile(0.99, sum by (le) (
@@ -139,7 +139,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: One write in a hundred takes longer than {{ $value | humanizeDuration }}
-          runbook_url: docs/operations.md#armazemslowwrites
+          runbook_url: docs/reference/operations.md#armazemslowwrites
 
   - name: armazem-queue
     rules:
@@ -149,40 +149,40 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} messages wait in the queue"
-          runbook_url: docs/operations.md#armazemqueuebacklog
+          runbook_url: docs/reference/operations.md#armazemqueuebacklog
       - alert: ArmazemApplyDelay
         expr: histogram_quantile(0.99, sum by (le) (rate(armazem_worker_delay_seconds_bucket[5m]))) > 5
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: One write in a hundred is applied later than {{ $value | humanizeDuration }}
-          runbook_url: docs/operations.md#armazemapplydelay
+          runbook_url: docs/reference/operations.md#armazemapplydelay
       - alert: ArmazemDeadLetters
         expr: sum(increase(armazem_queue_set_aside_total[15m])) > 0
         labels: {severity: critical}
         annotations:
           summary: Acknowledged writes were moved to the dead letters
-          runbook_url: docs/operations.md#armazemdeadletters
+          runbook_url: docs/reference/operations.md#armazemdeadletters
       - alert: ArmazemDeadLettersWait
         expr: max(armazem_queue_dead_letters) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} dead letters wait for a decision"
-          runbook_url: docs/operations.md#armazemdeadletterswait
+          runbook_url: docs/reference/operations.md#armazemdeadletterswait
       - alert: ArmazemQueueBypassed
         expr: sum(rate(armazem_enqueuer_turned_away_total[5m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The queue is unavailable or slow; {{ $value | humanize }} writes per second go directly to the store
-          runbook_url: docs/operations.md#armazemqueuebypassed
+          runbook_url: docs/reference/operations.md#armazemqueuebypassed
       - alert: ArmazemBrokerBlocked
         expr: sum(increase(armazem_queue_blocked_total[10m])) > 0
         labels: {severity: critical}
         annotations:
           summary: RabbitMQ blocks its publishers; it lacks memory or disk
-          runbook_url: docs/operations.md#armazembrokerblocked
+          runbook_url: docs/reference/operations.md#armazembrokerblocked
 
   - name: armazem-store
     rules:
@@ -192,28 +192,28 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Workers wait for the SQL store
-          runbook_url: docs/operations.md#armazemworkerssuspended
+          runbook_url: docs/reference/operations.md#armazemworkerssuspended
       - alert: ArmazemKeyLocked
         expr: max(armazem_worker_locked) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: Another program keeps a row of the SQL store locked
-          runbook_url: docs/operations.md#armazemkeylocked
+          runbook_url: docs/reference/operations.md#armazemkeylocked
       - alert: ArmazemSqlConnectFailures
         expr: sum by (instance) (rate(armazem_sql_connects_total{result="failed"}[5m])) > 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot connect to the SQL store"
-          runbook_url: docs/operations.md#armazemsqlconnectfailures
+          runbook_url: docs/reference/operations.md#armazemsqlconnectfailures
       - alert: ArmazemSqlSaturated
         expr: sum(rate(armazem_sql_refused_total[5m])) > 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: Too many calls wait for a connection to the SQL store, so new ones are refused
-          runbook_url: docs/operations.md#armazemsqlsaturated
+          runbook_url: docs/reference/operations.md#armazemsqlsaturated
       # The next three are for APIs with their own RocksDB.
       - alert: ArmazemStoreUnhealthy
         expr: armazem_store_healthy == 0
@@ -221,21 +221,21 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The store of {{ $labels.instance }} accepts no writes
-          runbook_url: docs/operations.md#armazemstoreunhealthy
+          runbook_url: docs/reference/operations.md#armazemstoreunhealthy
       - alert: ArmazemDiskFull
         expr: armazem_store_free_bytes < 1073741824
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk left"
-          runbook_url: docs/operations.md#armazemdiskfull
+          runbook_url: docs/reference/operations.md#armazemdiskfull
       - alert: ArmazemDiskFilling
         expr: predict_linear(armazem_store_free_bytes[6h], 86400) < 1073741824
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: The disk of {{ $labels.instance }} will be full within a day
-          runbook_url: docs/operations.md#armazemdiskfilling
+          runbook_url: docs/reference/operations.md#armazemdiskfilling
 
   - name: armazem-cache
     rules:
@@ -245,11 +245,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Redis nodes fail for {{ $labels.instance }}; it reads from the store instead"
-          runbook_url: docs/operations.md#armazemcacheaway
+          runbook_url: docs/reference/operations.md#armazemcacheaway
       - alert: ArmazemCacheWriteFailures
         expr: sum(rate(armazem_cache_write_failures_total[5m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: Cache entries cannot be replaced; cached reads may be outdated for up to --cache-ttl
-          runbook_url: docs/operations.md#armazemcachewritefailures
+          runbook_url: docs/reference/operations.md#armazemcachewritefailures

@@ -52,7 +52,7 @@ def parse(arguments):
                "  ./start.sh --cluster --only redis,rabbitmq    some tiers, or components by name (redis-3)\n"
                "  ./start.sh --cluster --backup monday.dump     while it runs; --restore monday.dump goes back to it\n"
                "  ./stop.sh                                     stops it; see ./stop.sh --help\n"
-               "docs/cluster.md has the details.")
+               "docs/cluster/cluster.md has the details.")
     start.add_argument("--data", **data)
     start.add_argument("--port", type=base, metavar="N", help=f"port of NGINX (default {DEFAULT_NGINX})")
     start.add_argument("--redis-port", type=or_none(base), metavar="N",

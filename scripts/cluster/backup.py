@@ -32,7 +32,10 @@ PRIMARY_SECONDS = 60
 def store_of(cluster: Cluster) -> PostgresTier:
     tier = cluster.tiers["sql"]
     if not isinstance(tier, PostgresTier):
-        raise ValueError("--backup and --restore need PostgreSQL; docs/backup.md has the commands for CockroachDB.")
+        raise ValueError(
+            "--backup and --restore need PostgreSQL; "
+            "docs/cluster/cluster-operations.md has the commands for CockroachDB."
+        )
     return tier
 
 
@@ -159,4 +162,7 @@ def swap_in(server: Postgres, say: Say) -> None:
     kept_as = time.strftime(f"{DATABASE}_before_%Y%m%d_%H%M%S", time.gmtime())
     swap(server, kept_as)
     say(f"Restored. Writes that wait in the queue are applied on top. The earlier data is in the database {kept_as}.")
-    say(f"When you no longer need it, run this as 'operator' (docs/cluster.md#users): DROP DATABASE {kept_as};")
+    say(
+        "When you no longer need it, run this as 'operator' (docs/reference/cluster-parts.md#users): "
+        f"DROP DATABASE {kept_as};"
+    )

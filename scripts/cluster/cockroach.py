@@ -1,7 +1,7 @@
 """CockroachDB: three nodes, secure mode. Chosen with --sql cockroach.
 
 Written from CockroachDB's documentation and not run by this project's tests, which have no `cockroach` binary
-(docs/cockroachdb.md). What it relies on: `cockroach cert`, `start --join`, `init`, `sql`, and /health?ready=1.
+(docs/cluster/cockroachdb.md). What it relies on: `cockroach cert`, `start --join`, `init`, `sql`, and /health?ready=1.
 """
 import http.client
 import os

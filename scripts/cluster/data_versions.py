@@ -9,7 +9,7 @@ from pathlib import Path
 from cluster.broker_disks import Disk, move_away
 
 Series = tuple[int, int]
-GUIDE = "docs/upgrading.md#newer-servers"
+GUIDE = "docs/cluster/cluster-operations.md#newer-servers"
 # RabbitMQ stores no version, but the feature flags that were enabled. From 4.0 on, a flag has the name of its series.
 FLAGS_OF_RABBITMQ_3 = {"message_containers": (3, 13), "restart_streams": (3, 12), "feature_flags_v2": (3, 11)}
 OLDEST_RABBITMQ = (3, 10)

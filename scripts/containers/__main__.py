@@ -58,7 +58,7 @@ def parse(arguments):
                "  ./start.sh --docker --api 5 --workers 5   scales a running system\n"
                "  ./start.sh --docker --redis-port 6379     also for Redis clients\n"
                "  ./stop.sh --docker                        stops it; --wipe also deletes the data\n"
-               "docs/containers.md has the details.")
+               "docs/cluster/containers.md has the details.")
     start.add_argument("--data", **data)
     start.add_argument("--store", choices=sorted(STORES),
                        help="the SQL store: CockroachDB on three nodes (the default), PostgreSQL on three nodes (patroni),\n"

@@ -5,7 +5,7 @@ from __future__ import annotations
 GIB = 2**30
 # deploy/compose.yaml gives some services two CPUs, and Docker refuses a limit above the number that it has.
 CPUS_MIN = 2
-# docs/containers.md explains these figures.
+# docs/cluster/containers.md explains these figures.
 MEMORY_GIB_MIN = {"postgres": 3, "patroni": 3, "cockroach": 6}
 # The kernel keeps some of a machine's memory and does not report it.
 REPORTED_SHARE_MIN = 0.9

@@ -295,9 +295,9 @@ TEST_F(CommandLineTest, ErrorsSuggestWhatWasMeant) {
   EXPECT_EQ(suggested("get one two"), "");
 }
 
-// docs/configuration.md contains the table that `armazem settings --markdown` prints.
+// docs/reference/configuration.md contains the table that `armazem settings --markdown` prints.
 TEST(ConfigurationDoc, HoldsExactlyTheTableOfTheProgram) {
-  std::ifstream file(ARMAZEM_SOURCE_DIR "/docs/configuration.md");
+  std::ifstream file(ARMAZEM_SOURCE_DIR "/docs/reference/configuration.md");
   ASSERT_TRUE(file.is_open());
   std::stringstream text;
   text << file.rdbuf();

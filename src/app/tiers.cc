@@ -152,7 +152,8 @@ Result<Tiers> open_for_worker(const Settings& settings, Runtime& runtime) {
 Result<void> back_up_data(const Settings& settings, const std::string& to) {
   if (settings.store != StoreKind::rocksdb) {
     return fail(ErrorCode::invalid_argument,
-                "'backup' copies only the embedded store; use the tools of your SQL database (docs/operations.md)");
+                "'backup' copies only the embedded store; use the tools of your SQL database "
+                "(docs/cluster/cluster-operations.md)");
   }
   const Result<BackupReport> report = back_up(settings.rocksdb, to);
   if (!report) return fail(report.error());

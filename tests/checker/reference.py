@@ -1,5 +1,5 @@
 """Another judge of the same histories, by brute force, for small ones: tries every order of the strong operations of a key,
-with every choice of which unknown writes happened. Written from docs/histories.md, knowing nothing of the checker's search;
+with every choice of which unknown writes happened. Written from docs/internals/histories.md, knowing nothing of the checker's search;
 versions are not looked at."""
 import itertools
 import json

@@ -47,7 +47,7 @@ def test_the_newest_change_comes_first(repository):
 
 
 def test_documents_need_no_further_stage(repository):
-    repository.change("docs/api.md", "deploy/kubernetes/README.md")
+    repository.change("docs/use/api.md", "deploy/kubernetes/README.md")
     assert repository.plan() == []
 
 

@@ -324,7 +324,7 @@ class TestRetries:
         assert field("Armazem-Min-Version", server.requests[1]) == VERSION
 
 
-@pytest.mark.parametrize("document", ["clients/python/README.md", "docs/clients.md"])
+@pytest.mark.parametrize("document", ["clients/python/README.md", "docs/use/clients.md"])
 def test_examples_print_what_their_comments_say(start_server, document):
     url = url_of(start_server())
     found = re.findall(r"^```python\n(.*?)^```$", (ROOT / document).read_text("utf-8"), re.MULTILINE | re.DOTALL)

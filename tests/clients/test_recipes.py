@@ -1,4 +1,4 @@
-"""docs/recipes.md: its examples, in order and against one server, print what their comments say."""
+"""docs/use/recipes.md: its examples, in order and against one server, print what their comments say."""
 
 import os
 import re
@@ -18,7 +18,7 @@ from support.wait import SCALE
 )
 def test_recipes(start_server, language, program, comment):
     url = url_of(start_server())
-    page = (ROOT / "docs/recipes.md").read_text("utf-8").replace("http://127.0.0.1:8000", url)
+    page = (ROOT / "docs/use/recipes.md").read_text("utf-8").replace("http://127.0.0.1:8000", url)
     code = "\n".join(re.findall(rf"^```{language}\n(.*?)^```$", page, re.MULTILINE | re.DOTALL))
     variables = {
         "ARMAZEM_URL": url,

@@ -16,7 +16,7 @@ from support.server import ROOT, Server
 from support.wait import SCALE, take
 
 LIBRARY = ROOT / "clients/typescript"
-DOCUMENTS = [LIBRARY / "README.md", ROOT / "docs/clients.md", ROOT / "README.md", ROOT / "README.pt.md"]
+DOCUMENTS = [LIBRARY / "README.md", ROOT / "docs/use/clients.md", ROOT / "README.md", ROOT / "README.pt.md"]
 pytestmark = pytest.mark.skipif(npm.MISSING is not None, reason=str(npm.MISSING))
 
 

@@ -15,8 +15,9 @@ from support.server import ROOT, Server, run_to_exit
 
 
 def documented_permissions(user: str) -> dict[str, str]:
-    """A row of the table in docs/messages.md, as RabbitMQ's patterns."""
-    [row] = [line for line in (ROOT / "docs/messages.md").read_text().splitlines() if line.startswith(f"| {user} |")]
+    """A row of the table in docs/cluster/own-servers.md, as RabbitMQ's patterns."""
+    page = (ROOT / "docs/cluster/own-servers.md").read_text()
+    [row] = [line for line in page.splitlines() if line.startswith(f"| {user} |")]
     cells = row.split("|")[2:5]
     patterns = ["^(" + "|".join(re.findall("`(.+?)`", cell)) + ")$" for cell in cells]
     return dict(zip(("configure", "write", "read"), patterns, strict=True))

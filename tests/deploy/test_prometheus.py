@@ -8,7 +8,7 @@ from promtool import RULES, ROOT, alerts, promtool
 
 # Every scalar is text: YAML would else read 0x10 as sixteen.
 CASES = yaml.load((ROOT / "tests/deploy/alert_cases.yaml").read_text(), yaml.BaseLoader)
-GUIDE = ROOT / "docs/operations.md"
+GUIDE = ROOT / "docs/reference/operations.md"
 
 
 def unit_test(name, case, fires):
@@ -59,6 +59,6 @@ def test_every_alert_has_its_section():
     sections = re.findall(r"^### (\w+)$", GUIDE.read_text(), re.MULTILINE)
     assert [name for name in sections if name.startswith("Armazem")] == list(alerts())
     for name, rule in alerts().items():
-        assert rule["annotations"]["runbook_url"] == f"docs/operations.md#{name.lower()}"
+        assert rule["annotations"]["runbook_url"] == f"docs/reference/operations.md#{name.lower()}"
         assert rule["labels"]["severity"] in ("critical", "warning")
         assert rule["annotations"]["summary"]

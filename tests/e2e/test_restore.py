@@ -1,4 +1,4 @@
-"""An older dump is restored, as docs/backup.md says, while clients watch: each is told every change since, or `reset`.
+"""An older dump is restored, as docs/cluster/cluster-operations.md says, while clients watch: each is told every change since, or `reset`.
 
 It is no fault of the campaign, because it undoes acknowledged writes. The checker could then no longer promise that none is lost.
 """

@@ -1,4 +1,4 @@
-"""The campaign's clients of transactions. They keep a ledger, which armazem-check judges (docs/histories.md)."""
+"""Clients of transactions. They keep a ledger, which armazem-check judges (docs/internals/histories.md)."""
 
 import collections
 import contextlib

@@ -1,4 +1,4 @@
-"""The recipes of docs/proxies.md, as they stand there, with the real proxies."""
+"""The recipes of docs/operate/proxies.md, as they stand there, with the real proxies."""
 
 import contextlib
 import gzip
@@ -25,7 +25,7 @@ RECIPES = {
     title: (program, text)
     for title, program, text in re.findall(
         r"^## ([^\n]+)\n(?:(?!^## ).)*?```(nginx|haproxy)\n(.*?)```",
-        (ROOT / "docs/proxies.md").read_text("utf-8"),
+        (ROOT / "docs/operate/proxies.md").read_text("utf-8"),
         re.MULTILINE | re.DOTALL,
     )
 }

@@ -1,4 +1,4 @@
-"""Scripts write their own section of docs/performance.md, and the README quotes only figures of that page."""
+"""Scripts write their own section of bench/RESULTS.md. The manual rounds those figures, and the README quotes it."""
 
 import argparse
 import re
@@ -66,9 +66,20 @@ def test_recovery_times_come_only_from_a_good_campaign(tmp_path):
     assert not re.search(r"quick|\d{4}-\d\d-\d\d", text)
 
 
+def test_the_rates_of_the_manual_are_rounded_results():
+    def rates_in_tables(page):
+        cells = re.findall(r"(?<=\| )\d{1,3}(?:,\d{3})+(?= [|(])", (ROOT / page).read_text("utf-8"))
+        return {int(cell.replace(",", "")) for cell in cells}
+
+    rounded = {round(rate, 2 - len(str(rate))) for rate in rates_in_tables("bench/RESULTS.md")}
+    shown = rates_in_tables("docs/reference/performance.md")
+    assert shown
+    assert shown - rounded == set()
+
+
 @pytest.mark.parametrize("readme", ["README.md", "README.pt.md"])
 def test_the_readme_quotes_the_page(readme):
     quoted = re.findall(r"\*\*(\d[\d, ]*\d) [^*]*/s\b", (ROOT / readme).read_text("utf-8"))
-    measured = re.findall(r"\d[\d,]*\d", (ROOT / "docs/performance.md").read_text("utf-8"))
+    measured = re.findall(r"\d[\d,]*\d", (ROOT / "docs/reference/performance.md").read_text("utf-8"))
     assert quoted
     assert {re.sub(r"\D", "", rate) for rate in quoted} <= {rate.replace(",", "") for rate in measured}

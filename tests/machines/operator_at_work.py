@@ -1,4 +1,4 @@
-"""An operator who follows docs/machines.md: its blocks of commands run as they are written.
+"""An operator who follows docs/cluster/machines.md: its blocks of commands run as they are written.
 
 Four programs are stand-ins, because the machines share one Debian. `apt install` unpacks what `cmake --install` puts
 into the package; `scp` copies to a machine's home; `sudo` runs its command; `systemctl` does nothing.
@@ -18,7 +18,7 @@ from support.scratch import scratch_directory
 from support.server import ROOT, binary, child_environment
 from support.wait import SCALE, until
 
-GUIDE = (ROOT / "docs/machines.md").read_text()
+GUIDE = (ROOT / "docs/cluster/machines.md").read_text()
 STAND_INS = {
     "sudo": 'exec "$@"',
     "systemctl": "",

@@ -1,4 +1,4 @@
-"""The life of one cluster, by the commands of docs/machines.md. Each test continues where the one before has ended."""
+"""The life of one cluster, by the commands of docs/cluster/machines.md. Each test continues the one before."""
 
 import mmap
 import re

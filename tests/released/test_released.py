@@ -15,8 +15,9 @@ from support.server import ROOT, binary
 from support.wait import SCALE
 
 RELEASE = "8fe25fe"
-# The tests read the release's README, and its test.sh works only with its own tests/support.
-OF_THE_RELEASE = ["tests", "test.sh", "README.md", "README.pt.md"]
+# The tests read the release's README and pages, and its test.sh works only with its own tests/support. Today's pages
+# are added to the release's, because today's start.sh reads one of them.
+OF_THE_RELEASE = ["tests", "test.sh", "README.md", "README.pt.md", "docs"]
 OF_TODAY = ["start.sh", "stop.sh", "scripts", "clients", "deploy", "docs"]
 
 # A test may be left out only if it demands a wrong result, or depends on the speed of the machine.
@@ -87,7 +88,8 @@ def tree(tmp_path_factory):
     subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True, timeout=60 * SCALE)
     for name in OF_TODAY:
         if (ROOT / name).is_dir():
-            shutil.copytree(ROOT / name, folder / name, ignore=shutil.ignore_patterns("node_modules", "__pycache__"))
+            built = shutil.ignore_patterns("node_modules", "__pycache__")
+            shutil.copytree(ROOT / name, folder / name, ignore=built, dirs_exist_ok=True)
         else:
             shutil.copy(ROOT / name, folder / name)
     return folder

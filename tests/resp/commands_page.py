@@ -1,4 +1,4 @@
-"""Makes the list of commands in docs/redis.md from what a server answers to COMMAND. Run this file to write it."""
+"""Makes the list in docs/reference/redis-commands.md from a server's answer to COMMAND. Run this file to write it."""
 
 import contextlib
 import sys
@@ -9,17 +9,20 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from support.resp import RespConnection
 from support.server import ROOT, Server
 
-PAGE = ROOT / "docs/redis.md"
+PAGE = ROOT / "docs/reference/redis-commands.md"
 TABLE_HEAD = "| kind | commands |\n| --- | --- |\n"
 KINDS_OF_FLAGS = {"readonly": "read the keys that they name", "write": "write the keys that they name"}
 OTHER_KIND = "others"
+# COMMAND gives no flag for a command whose keys follow a count.
+FLAGS_OF_COUNTED_KEYS = {b"sintercard": ["readonly"]}
 
 
 def current_page(redis):
     """The table is the end of the page."""
     kinds = {kind: [] for kind in (*KINDS_OF_FLAGS.values(), OTHER_KIND)}
     for name, _arity, flags, *_ in redis("COMMAND"):
-        kind = next((KINDS_OF_FLAGS[flag] for flag in flags if flag in KINDS_OF_FLAGS), OTHER_KIND)
+        known = FLAGS_OF_COUNTED_KEYS.get(name.lower(), flags)
+        kind = next((KINDS_OF_FLAGS[flag] for flag in known if flag in KINDS_OF_FLAGS), OTHER_KIND)
         kinds[kind].append(name.decode().upper())
     rows = [f"| {kind} | {', '.join(sorted(names))} |\n" for kind, names in kinds.items()]
     return PAGE.read_text("utf-8").partition(TABLE_HEAD)[0] + TABLE_HEAD + "".join(rows)

@@ -1,4 +1,4 @@
-"""Answers that test_differential.py cannot judge, because they are random or differ on purpose (docs/redis.md)."""
+"""Answers that test_differential.py cannot judge, because they are random or differ on purpose."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""docs/redis.md says what the server does."""
+"""The pages on the Redis protocol say what the server does."""
 
 from urllib.parse import quote
 

@@ -16,8 +16,8 @@ from support.server import ROOT, binary, child_environment
 @pytest.fixture
 def checkout(tmp_path: Path) -> Path:
     """Its program is newer than its sources, so nothing is built."""
-    for name in "start.sh", "docs/configuration.md", "scripts/options.sh", "scripts/address.sh":
-        (tmp_path / name).parent.mkdir(exist_ok=True)
+    for name in "start.sh", "docs/reference/configuration.md", "scripts/options.sh", "scripts/address.sh":
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, tmp_path / name)
     program = tmp_path / "build/release/bin/armazem"
     program.parent.mkdir(parents=True)

@@ -17,8 +17,9 @@ BUILDS = "the build begins"
 @pytest.fixture
 def start(tmp_path):
     """In a checkout that has no program, and whose installation of packages only says that it was reached."""
-    for name in "start.sh", "docs/configuration.md", "scripts/options.sh", "scripts/address.sh", "scripts/build.sh":
-        (tmp_path / name).parent.mkdir(exist_ok=True)
+    scripts = "scripts/options.sh", "scripts/address.sh", "scripts/build.sh"
+    for name in "start.sh", "docs/reference/configuration.md", *scripts:
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, tmp_path / name)
     (tmp_path / "scripts/packages.sh").write_text(f"need_packages() {{ echo '{BUILDS}'; exit 1; }}\n")
 

@@ -8,7 +8,14 @@ import subprocess
 from cluster.ports import DEFAULT_BASE
 from support.server import ROOT, binary, child_environment
 
-PAGES = [ROOT / f"docs/{name}.md" for name in ("operations", "sizing", "upgrading", "backup")]
+PAGES = [
+    *(
+        ROOT / f"docs/operate/{name}.md"
+        for name in ("server", "backup", "monitoring", "failures", "upgrading", "sizing")
+    ),
+    *(ROOT / f"docs/cluster/{name}.md" for name in ("cluster-operations", "scaling")),
+    ROOT / "docs/reference/operations.md",
+]
 PROGRAMS = (
     r"armazem |\./|sudo |systemctl |journalctl|apt |cmake |curl |gdb |chronyc|certbot |dmesg|ulimit|git |docker "
     r"|redis-cli|rabbitmqctl|rabbitmq-[a-z]+ |patronictl|etcdctl|psql|pg_dump|pg_restore"

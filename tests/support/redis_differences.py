@@ -103,7 +103,7 @@ def has_other_wording(exchange):
     return exchange.both_refuse() and exchange.ours.text.split()[:1] == exchange.theirs.text.split()[:1]
 
 
-# docs/redis.md tells users of each.
+# docs/reference/redis-commands.md tells users of each.
 INTENDED = [
     Difference("SPOP picks at random", lambda it: it.name == "spop" and picks_others(it), changes_data=True),
     Difference("members are picked at random", picks_others),

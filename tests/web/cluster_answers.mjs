@@ -1,4 +1,4 @@
-// What a cluster answers, in the form of docs/api.md: all is well, or a worker was lost four minutes ago.
+// What a cluster answers, in the form of docs/use/api.md: all is well, or a worker was lost four minutes ago.
 
 const now = Date.now();
 const LOST_AT = new Date(now - 4 * 60_000 - 12_000).toISOString();

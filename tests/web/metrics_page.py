@@ -1,4 +1,4 @@
-"""Makes the tables of docs/metrics.md from what the program serves at /metrics. Run this file to write them."""
+"""Makes the tables of docs/reference/metrics.md from the program's /metrics. Run this file to write them."""
 
 import contextlib
 import re
@@ -18,7 +18,7 @@ from support.metrics import parse
 from support.server import ROOT, START_SECONDS, Server, binary, child_environment
 from support.wait import until
 
-PAGE = ROOT / "docs/metrics.md"
+PAGE = ROOT / "docs/reference/metrics.md"
 # The heading of each table, and how the names of its metrics begin.
 SUBJECTS = {
     "Requests": ("armazem_http_",),

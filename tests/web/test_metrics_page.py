@@ -1,4 +1,4 @@
-"""docs/metrics.md lists the metrics that the program has."""
+"""docs/reference/metrics.md lists the metrics that the program has."""
 
 import re
 

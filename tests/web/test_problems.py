@@ -1,4 +1,4 @@
-"""docs/problems.md, openapi.json, the examples in it and the server's own table tell the same story. Needs no server."""
+"""docs/reference/problems.md, openapi.json, the examples in it and the server's own table tell the same story. Needs no server."""
 import re
 
 import pytest
@@ -7,7 +7,7 @@ from description import PROBLEM_PREFIX, Description
 from support.server import ROOT
 
 SERVER_TABLE = next((ROOT / "src" / "http").rglob("problem.h"))
-PAGE = ROOT / "docs" / "problems.md"
+PAGE = ROOT / "docs/reference/problems.md"
 BASE_MEMBERS = {"type", "title", "status", "detail", "retryable", "request_id"}
 
 

@@ -1,4 +1,4 @@
-// All requests of the console. docs/api.md describes them.
+// All requests of the console. docs/use/api.md describes them.
 import { shapeOf } from './collection.js';
 import { events } from './events.js';
 import { SEPARATORS, foldersBelow } from './folders.js';

@@ -1,4 +1,4 @@
-// A lock in the store, with the same keys as in Python and `armazem lock` (docs/clients.md, "Locks").
+// A lock in the store, with the same keys as in Python and `armazem lock` (docs/reference/libraries.md).
 
 import { type ArmazemError, Conflict, LockLost } from './errors.js';
 import { sleep } from './http.js';

@@ -1,4 +1,4 @@
-# Settings of API and workers that are not secret; docs/configuration.md lists all settings. The URLs of the tiers are in
+# Settings of API and workers that are not secret; docs/reference/configuration.md lists all settings. The URLs of the tiers are in
 # the file armazem.toml of the Secret `armazem-tiers`, and those with an administrator's password in `armazem-migrate`.
 # README.md shows how to create them.
 apiVersion: v1

@@ -4,5 +4,5 @@ Each machine runs its share of the components of the cluster on one machine, on 
 offers the ports of the other machines there, too (docs/adr/0021-one-link-between-machines.md).
 
 Reading order: hosts, plan and bundles (from the operator's file to each machine), link and peers (the other machines),
-machine (the start), one file for each tier, service (what keeps it running). docs/machines.md is for users.
+machine (the start), one file for each tier, service (what keeps it running). docs/cluster/machines.md is for users.
 """

@@ -25,7 +25,7 @@ from first_start import report
 from first_start.check import CheckFailed
 from first_start.state import FirstStart
 
-DESCRIPTION = "Runs Armazém on three or more machines. docs/machines.md in the source has the guide."
+DESCRIPTION = "Runs Armazém on three or more machines. docs/cluster/machines.md in the source has the guide."
 EXAMPLES = """examples:
   armazem-cluster bundle cluster.toml        once, anywhere: a bundle for each machine in the file
   sudo armazem-cluster start alfa.bundle     on each machine, with its own bundle

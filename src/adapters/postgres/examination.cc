@@ -146,7 +146,7 @@ class PgExamination {
     const std::string name = server.probe.name();
     if (server.cockroach()) {
       return findings_.note("version", name + " is " + server.product + ", of which only the clock is checked",
-                            "See docs/cockroachdb.md");
+                            "See docs/cluster/cockroachdb.md");
     }
     if (server.major < postgres_major_min) {
       findings_.warning("version", name + " is " + server.product + ", which is not supported",

@@ -123,7 +123,7 @@ TEST(PostgresScanRange, IsExactOnBytes) {
 }
 
 TEST(PostgresStatements, TheDocumentShowsTheSchema) {
-  std::ifstream file(std::string(ARMAZEM_SOURCE_DIR) + "/docs/sql.md");
+  std::ifstream file(std::string(ARMAZEM_SOURCE_DIR) + "/docs/internals/sql.md");
   std::string documented;
   bool inside = false;
   for (std::string line; std::getline(file, line);) {

@@ -10,7 +10,7 @@ namespace {
 
 constexpr ServerVersion broker_version_min{3, 10, 0};
 constexpr ServerVersion broker_version_advised{4, 3, 3};
-constexpr const char* permissions_advice = "Give the user the permissions of docs/messages.md";
+constexpr const char* permissions_advice = "Give the user the permissions of docs/cluster/own-servers.md";
 
 std::string encoded_url_part(std::string_view text) {
   std::string encoded;
@@ -194,7 +194,7 @@ class QueueExamination {
     if (may_declare_ && says(done, "ACCESS_REFUSED")) {
       return findings_.problem("permissions", "the user may declare the queues, but not receive replies",
                                "Use it only for 'armazem migrate'. Servers and workers need the other user of "
-                               "docs/messages.md");
+                               "docs/cluster/own-servers.md");
     }
     if (!done) return report_refusal("permissions", done);
     findings_.ok("permissions", "the user may receive replies");

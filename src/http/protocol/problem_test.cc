@@ -130,7 +130,7 @@ TEST(Problem, ErrorsAndProblemsAgreeOnRetries) {
 }
 
 TEST(Problem, TheUsersPageListsEveryType) {
-  std::ifstream page(ARMAZEM_SOURCE_DIR "/docs/problems.md");
+  std::ifstream page(ARMAZEM_SOURCE_DIR "/docs/reference/problems.md");
   std::stringstream text;
   text << page.rdbuf();
   for (const ProblemType type : all_types()) {

@@ -1,4 +1,4 @@
-"""A lock in the store, with the same keys as in TypeScript and `armazem lock` (docs/clients.md, "Locks")."""
+"""A lock in the store, with the same keys as in TypeScript and `armazem lock` (docs/reference/libraries.md)."""
 
 from __future__ import annotations
 
