@@ -20,11 +20,12 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts"))
 
-from compatibility import sample
-from compatibility.recorded import FIXTURES, WRITTEN_AT, expected_file
+from compatibility import redis_sample, sample
+from compatibility.recorded import FIXTURES, WRITTEN_AT, clock, expected_file
 from compatibility.servers import Schema, Unavailable, VirtualHost, armazem, worker
 from support.client import Client
 from support.commands import url_of
+from support.resp import RespConnection
 from support.server import Server
 from support.wait import until
 
@@ -112,6 +113,10 @@ class Maker:
                     expected = sample.write_transactions(client, expected)
             yield server, expected
 
+    def _clock_beside_sql(self):
+        """From 0.2.0 on, a server takes its time from the database, which is not disguised."""
+        return [] if self.folder.name in (*BEFORE_TRANSACTIONS, "92ee061") else clock(hours=0)
+
     def data_directories(self):
         for name, end in (("data-stopped", Server.stop), ("data-killed", Server.kill)):
             with self._filled_server() as (server, expected):
@@ -132,9 +137,34 @@ class Maker:
         with Schema() as schema:
             self._run("migrate", "--store", schema.url)
             schema.trust_time(WRITTEN_AT)
-            with self._filled_server("--store", schema.url) as (server, expected):
+            with self._filled_server("--store", schema.url, *self._clock_beside_sql()) as (server, expected):
                 server.stop()
             self._save("dump.sql", schema.dump().encode(), expected)
+
+    def redis_data(self):
+        """It is in a folder of its own, because HTTP alone cannot check it."""
+        (self.folder / "redis").mkdir()
+        with self._server("--redis-port", "0") as server:
+            redis_sample.write(server)
+            expected = redis_sample.observe(server)
+            self._save("redis/export.ndjson", self._run("export", "--url", url_of(server)).encode(), expected)
+            server.kill()
+            self._save("redis/data-killed.tar.gz", archive_of(server.data), expected)
+            server.restart().stop()
+            self._save("redis/data-stopped.tar.gz", archive_of(server.data), expected)
+
+    def redis_sql_dump(self):
+        """The database's clock decides when values expire, and is not disguised. So no value has a time to live."""
+        with Schema() as schema:
+            self._run("migrate", "--store", schema.url)
+            schema.trust_time(WRITTEN_AT)
+            with self._server("--store", schema.url, "--redis-port", "0", *self._clock_beside_sql()) as server:
+                redis_sample.write(server)
+                with RespConnection(server.redis_address) as redis:
+                    assert redis("PERSIST", "expires") == 1
+                expected = redis_sample.observe(server)
+                server.stop()
+            self._save("redis/dump.sql", schema.dump().encode(), expected)
 
     def queued_messages(self):
         """The writes are accepted while no worker runs. The old worker then shows what they must lead to."""
@@ -204,6 +234,15 @@ KINDS = {
     ],  # data directory 2, SQL schema 2, exports without an end line
     "8fe25fe": [Maker.export],  # exports with an end line
     "92ee061": [Maker.data_directories, Maker.backup, Maker.sql_dump],  # data directory 3, lanes, receipts
+    "a593ab0": [
+        Maker.data_directories,
+        Maker.backup,
+        Maker.sql_dump,
+        Maker.export,
+        Maker.configuration,
+        Maker.redis_data,
+        Maker.redis_sql_dump,
+    ],  # Version 0.2.0 has Redis key names, scripts, and hashes and sets of one record.
 }
 
 
