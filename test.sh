@@ -12,8 +12,9 @@ Without STAGE it runs what you want to know before every commit, in about 5 minu
 resp, web, cli, clients, scripts and compatibility, a few rounds of kill -9, and a short look at a whole cluster.
 
   all           every stage below except fuzz and soak. Run it before a release or after a large change.
-  ci            the run without STAGE, the unit tests and the corpora of the fuzz targets under AddressSanitizer, and
-                the stages whose paths the last commits changed, as many as fit into ARMAZEM_CI_MINUTES (default 45)
+  ci            the run without STAGE, a short simulation, the unit tests and the corpora of the fuzz targets under
+                AddressSanitizer, and the stages whose paths the last commits changed, as many as fit into
+                ARMAZEM_CI_MINUTES (default 45)
 
   linters       linters and type checkers on new files
   unit          unit, property and contract tests; the contract tests also use real servers
@@ -188,6 +189,12 @@ stage_hygiene() {
   run "clang-tidy" step /usr/bin/python3 tests/hygiene/tidy.py build/asan
 }
 
+# This is the part of 'simulation' that needs no second build. Other commits get other seeds.
+short_simulation() {
+  local first=$((1 + ${ARMAZEM_TEST_SEED:-0}))
+  build_release
+  run "simulation of 10000 seeds" step build/release/bin/simulation --first "$first" --seeds 10000 --jobs 2 --no-progress
+}
 stage_simulation() {
   local seeds=100000
   case ${1:-} in
@@ -302,6 +309,7 @@ stage_ci() {
   export ARMAZEM_TEST_SEED=${ARMAZEM_TEST_SEED:-$((16#$(git rev-parse HEAD | cut -c1-7)))}
   stage_quick
   stop_cluster
+  short_simulation
   sanitized_units
   slowness=$((100 * SECONDS / (always_minutes * 60)))
   while read -r -u 3 name minutes verdict; do

@@ -96,10 +96,20 @@ def go() -> list[str | Path]:
     return [built(PROGRAMS / "go", lambda folder: step(folder, "go", "build", "-o", "checks", ".")) / "checks"]
 
 
+def download_or_skip(folder: Path, *modules: str) -> None:
+    """For old modules, which not every proxy serves. A module that differs from go.sum fails the test."""
+    command = ["go", "mod", "download", *modules]
+    done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False, timeout=BUILD_SECONDS)
+    assert "checksum mismatch" not in done.stderr, done.stderr
+    if done.returncode != 0:
+        pytest.skip(f"a Go module cannot be downloaded: {done.stderr.strip()}")
+
+
 def go_ycsb() -> Path:
     """A folder with go-ycsb and its workloads. Its drivers for other databases would take minutes to compile."""
 
     def build(folder: Path) -> None:
+        download_or_skip(folder, "github.com/pingcap/go-ycsb", "github.com/go-redis/redis/v9")
         module = Path(json.loads(step(folder, "go", "mod", "download", "-json", "github.com/pingcap/go-ycsb"))["Dir"])
         for source in (module / "cmd/go-ycsb").glob("*.go"):
             (folder / source.name).write_text(re.sub(r'_ "\S+/db/(?!redis")\w+"', "", source.read_text()))
