@@ -37,7 +37,7 @@ resp, web, cli, clients, scripts and compatibility, a few rounds of kill -9, and
   failover      a cluster under load loses a tier or a node, or is restarted
   machines      three machines in namespaces: the guide's commands, and the loss of each machine under load
   current       contract tests, HTTP contract and the loss of each tier on RabbitMQ 4, Valkey and PostgreSQL 18
-  released      the HTTP and CLI tests of the last release against today's program
+  released      the HTTP, Redis and CLI tests of earlier releases against today's program
   deploy        Kubernetes manifests, alert rules and dashboards
   docker        the system in containers
   distributions ./start.sh in a newly installed Debian 12 and 13, and a build with current libraries; not part of ci
@@ -142,7 +142,7 @@ stage_compatibility() {
   build_release; wait_for_cluster
   pytests "data and names of released versions" release tests/compatibility "${side_by_side[@]}"
 }
-stage_released() { build_release; wait_for_cluster; pytests "tests of the last release" release tests/released; }
+stage_released() { build_release; wait_for_cluster; pytests "tests of earlier releases" release tests/released; }
 # clang-tidy reads the commands of a build by Clang.
 stage_linters() { configure asan; run "linters and type checkers" step /usr/bin/python3 tests/hygiene/lint.py --build build/asan; }
 stage_crash() { build_release; ctests release -L crash; pytests "kill -9" release tests/crash; }

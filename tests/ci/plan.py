@@ -39,7 +39,7 @@ CONTAINERS = "deploy/compose*.yaml deploy/cockroach/* scripts/containers/* scrip
 STAGES = (
     Stage("hygiene", 6, "src/* .clang-tidy tests/hygiene/tidy.py"),
     Stage("simulation", 4, "src/core/* src/service/* src/worker/* src/ports/* tests/simulation/* tests/checker/*"),
-    Stage("released", 3, f"{SERVING} src/cli/* src/app/* web/openapi.json tests/released/*"),
+    Stage("released", 7, f"{SERVING} src/cli/* src/app/* web/openapi.json tests/released/*"),
     Stage("applications", 8, "src/resp/* tests/applications/* examples/spring-session/*"),
     Stage("docker", 30, f"{IMAGES} {CONTAINERS} CMakeLists.txt CMakePresets.json cmake/*"),
     Stage("current", 10, f"{CLUSTER} {DRIVERS} tests/current/* tests/support/current_servers.py"),

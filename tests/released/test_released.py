@@ -1,4 +1,4 @@
-"""The HTTP and command-line tests of a release pass, unchanged, with today's program, scripts and client libraries.
+"""The tests of each release's interfaces pass, unchanged, with today's program, scripts and client libraries.
 
 They come from the git history, and stand for programs that users wrote for that release. So a failure is a broken
 promise: repair the program.
@@ -14,14 +14,14 @@ import pytest
 from support.server import ROOT, binary
 from support.wait import SCALE
 
-RELEASE = "8fe25fe"
+SUITES = {"8fe25fe": ["http", "cli"], "a593ab0": ["http", "cli", "resp"]}
 # The tests read the release's README and pages, and its test.sh works only with its own tests/support. Today's pages
 # are added to the release's, because today's start.sh reads one of them.
 OF_THE_RELEASE = ["tests", "test.sh", "README.md", "README.pt.md", "docs"]
 OF_TODAY = ["start.sh", "stop.sh", "scripts", "clients", "deploy", "docs"]
 
 # A test may be left out only if it demands a wrong result, or depends on the speed of the machine.
-EXCEPTIONS = {
+OF_8FE25FE = {
     "cli/test_key_commands.py::test_time_to_live": "demands that `--ttl 10` is refused; it means seconds, as in HTTP",
     "http/test_fairness.py::test_others_are_served_in_time": "demands a p99 of 50 ms, which a busy machine misses",
     "http/test_delete_prefix.py::test_others_are_served_meanwhile": "demands a p99 of 100 ms, likewise",
@@ -70,20 +70,26 @@ ACCEPTED_NOW = [
     ("test_other_protocols.py::test_keep_alive_does_not_save_another_version", ["HTTP/1.0"], "HTTP/1.0"),
     ("test_smuggling.py::test_smuggling", ["te_http10"], "HTTP/1.0 with 505; its chunks now get 400"),
 ]
-EXCEPTIONS |= {
+OF_8FE25FE |= {
     f"http/{test}[{case}]": f"demands the refusal of {what}" for test, cases, what in ACCEPTED_NOW for case in cases
 }
+OF_A593AB0 = {
+    "resp/test_both_protocols.py::test_dead_records_of_a_cache_go_after_a_minute": (
+        "demands that a DEL is forgotten after a minute, so that an import brings its key back"
+    ),
+}
+EXCEPTIONS = {"8fe25fe": OF_8FE25FE, "a593ab0": OF_A593AB0}
 
 
-@pytest.fixture(scope="module")
-def tree(tmp_path_factory):
+@pytest.fixture
+def tree(release, tmp_path_factory):
     if not shutil.which("git"):
         pytest.skip("git is not installed")
     archive = subprocess.run(
-        ["git", "-C", ROOT, "archive", RELEASE, *OF_THE_RELEASE], capture_output=True, check=False, timeout=60 * SCALE
+        ["git", "-C", ROOT, "archive", release, *OF_THE_RELEASE], capture_output=True, check=False, timeout=60 * SCALE
     )
     if archive.returncode != 0:
-        pytest.skip(f"the commit {RELEASE} cannot be read; use a full clone. git says: {archive.stderr.decode()}")
+        pytest.skip(f"the commit {release} cannot be read; use a full clone. git says: {archive.stderr.decode()}")
     folder = tmp_path_factory.mktemp("release")
     subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True, timeout=60 * SCALE)
     for name in OF_TODAY:
@@ -108,9 +114,9 @@ def run_pytest(tree, *arguments):
     )
 
 
-@pytest.mark.parametrize("suite", ["http", "cli"])
-def test_the_tests_of_the_release_pass(suite, tree, capsys):
-    left_out = {test: reason for test, reason in EXCEPTIONS.items() if test.startswith(f"{suite}/")}
+@pytest.mark.parametrize(("release", "suite"), [(release, suite) for release in SUITES for suite in SUITES[release]])
+def test_the_tests_of_the_release_pass(release, suite, tree, capsys):
+    left_out = {test: reason for test, reason in EXCEPTIONS[release].items() if test.startswith(f"{suite}/")}
     done = run_pytest(
         tree,
         f"tests/{suite}",
@@ -126,13 +132,14 @@ def test_the_tests_of_the_release_pass(suite, tree, capsys):
     lines = done.stdout.splitlines()
     with capsys.disabled():
         print(
-            f"\ntests/{suite} of {RELEASE}: {lines[-1]}",
+            f"\ntests/{suite} of {release}: {lines[-1]}",
             *(line for line in lines if line.startswith("SKIPPED")),
             *(f"left out: {test}: {reason}" for test, reason in left_out.items()),
             sep="\n  ",
         )
 
 
-def test_every_exception_is_a_test_of_the_release(tree):
-    done = run_pytest(tree, "--collect-only", *(f"tests/{test}" for test in EXCEPTIONS))
+@pytest.mark.parametrize("release", EXCEPTIONS)
+def test_every_exception_is_a_test_of_the_release(release, tree):
+    done = run_pytest(tree, "--collect-only", *(f"tests/{test}" for test in EXCEPTIONS[release]))
     assert done.returncode == 0, done.stdout
