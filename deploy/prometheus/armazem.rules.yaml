@@ -76,7 +76,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind the others
+          summary: The versions of {{ $labels.instance }} are {{ $value | humanizeDuration }} ahead of its time
           runbook_url: docs/reference/operations.md#armazemclockskew
       - alert: ArmazemClockWrong
         expr: armazem_clock_difference_seconds != 0

@@ -3,16 +3,16 @@
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
-#include <optional>
 
 #include "io/log.h"
+#include "service/store_clock.h"
 
 namespace armazem {
 namespace {
 
-constexpr std::chrono::seconds clock_check_interval{1};
+// This is less than the time between two ticks. The bounds widen between two readings.
+constexpr std::chrono::milliseconds clock_check_interval{100};
 constexpr std::chrono::seconds clock_check_timeout{1};
-constexpr int clock_readings_max = 2;  // the first may have waited for a connection
 
 }  // namespace
 
@@ -23,16 +23,16 @@ void ClockCheck::tick(TaskScope& scope, MonotonicTime now) {
 }
 
 Task<void> ClockCheck::run() {
-  for (int readings = 0; readings < clock_readings_max; ++readings) {
-    const MonotonicTime asked = time_.now();
-    const Result<std::optional<std::uint64_t>> read =
-        co_await store_.clock(Deadline::after(asked, clock_check_timeout));
-    if (!read) continue;
-    const std::optional<std::uint64_t> store_ms = *read;
-    if (!store_ms || time_.observe(*store_ms, asked)) break;
-  }
+  co_await read_store_clock(store_, time_, bounds_, clock_check_timeout);
   log_change();
   next_ = time_.now() + clock_check_interval;
+}
+
+// It is 0 without a reading, because an embedded store never gives one.
+double ClockCheck::uncertainty_seconds() const {
+  if (bounds_.readings() == 0) return 0;
+  const TimeBounds::Interval now = bounds_.now();
+  return static_cast<double>(now.latest - now.earliest) / 1e6;
 }
 
 void ClockCheck::log_change() {

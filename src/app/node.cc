@@ -65,7 +65,7 @@ struct ServerNode {
       enqueuer ? std::make_unique<QueueBarrier>(*enqueuer, runtime.clock, ops) : nullptr;
   Operations operations{*tiers.store, runtime.time, settings.operations};
   Housekeeping housekeeping{*tiers.store, runtime.time, settings};
-  ClockCheck clock_check{*tiers.store, runtime.time};
+  ClockCheck clock_check{*tiers.store, runtime.time, runtime.bounds};
   ChangeHub changes{*tiers.changes, runtime.loops[0], runtime.time, http::change_event, settings.changes};
 
   // Shared by all listeners for values, so that one client has one share of every limit.

@@ -310,6 +310,9 @@ constexpr Setting table[] = {
      "How long to wait for the cache before reading from the store."},
     {"store-connections", "4", "number", for_both, PUT { return put_number(s.postgres.write_connections, v, 1, 256); },
      "Connections to a SQL store for transactions. For reads there is one more per thread."},
+    {"store-confirm-reads", "false", "flag", for_serve, PUT { return put_flag(s.postgres.confirms_reads, v); },
+     "Let a standby of PostgreSQL confirm every read of the store. Only for virtual machines whose clocks stand still "
+     "while they are paused. A read then takes as long as a write, and fails without a standby."},
     {"lanes", "4", "number", for_worker, PUT { return put_number(s.worker.lanes_max, v, 1, 64); },
      "Batches that a worker may apply at the same time when its queue is long."},
     {"data", "./data", "directory", commands(Command::serve, Command::backup),

@@ -12,6 +12,7 @@
 #include "core/hybrid_clock.h"
 #include "core/mutex.h"
 #include "core/time.h"
+#include "core/time_bounds.h"
 #include "io/io_loop.h"
 #include "monitoring/health.h"
 #include "ports/cache.h"
@@ -47,10 +48,14 @@ class ReplyRelay final : public ReplySink {
 // Needed to open the tiers, and outlives them.
 struct Runtime {
   Runtime(const Settings& settings, const std::string& thread_name)
-      : time(machine, settings.test_clock_offset), loops(thread_name, settings.server.threads) {}
+      : time(machine, settings.test_clock_offset),
+        bounds(machine, settings.test_clock_offset),
+        clock(time, settings.store == StoreKind::sql ? &bounds : nullptr),
+        loops(thread_name, settings.server.threads) {}
   const SystemTime machine;
   AgreedTime time;
-  HybridClock clock{time};
+  TimeBounds bounds;
+  HybridClock clock;
   io::LoopGroup loops;
   ReplyRelay replies;
 };

@@ -1,6 +1,6 @@
 armazem_layer(core
   SOURCES agreed_time.cc apply.cc clock_guard.cc collection.cc hybrid_clock.cc key.cc list_cursor.cc metrics.cc record.cc
-          redis_names.cc result.cc sweep.cc text.cc transaction.cc units.cc version.cc write_step.cc
+          redis_names.cc result.cc sweep.cc text.cc time_bounds.cc transaction.cc units.cc version.cc write_step.cc
   USES armazem_expected Boost::container)
 
 armazem_test(core_test
@@ -12,7 +12,8 @@ armazem_test(core_test
 
 armazem_test(core_transaction_test
   LABEL unit
-  SOURCES agreed_time_test.cc clock_guard_test.cc edits_property_test.cc sweep_test.cc write_step_test.cc
+  SOURCES agreed_time_test.cc clock_guard_test.cc edits_property_test.cc sweep_test.cc time_bounds_test.cc
+          write_step_test.cc
   USES armazem_core)
 
 # Seeded; ARMAZEM_PROPERTY_SEQUENCES, ARMAZEM_LINEARIZABILITY_RUNS and ARMAZEM_SEED choose how many and which.

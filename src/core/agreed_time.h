@@ -1,9 +1,8 @@
 // The time of a server that shares its store with others: the machine's clock, as long as that agrees with the store's.
 //
-// Versions decide the order of queued writes. A server whose clock is ahead would leave versions on keys that no queued
-// write can follow, and one whose clock is behind would accept writes that are older than what they should replace.
-// So a machine's clock that is off by more than `tolerance` is not used. The time then goes on by the monotonic clock,
-// which also covers a jump between two readings of the store's clock.
+// It decides when values expire and how old a write is; versions have the finer core/time_bounds.h. A machine's clock
+// that is off by more than `tolerance` is not used. The time then goes on by the monotonic clock, which also covers a
+// jump between two readings of the store's clock.
 //
 // A jump of the store's clock is followed only if the machine's clock confirms it. At the first reading nothing tells
 // which of the two is right, and the store's counts, because all servers share it.

@@ -1,14 +1,16 @@
 // Hybrid logical clock (Kulkarni, Demirbas et al., "Logical Physical Clocks", 2014) that stamps versions.
 //
-// Thread rule: every method may be called from any thread; one atomic word is the whole state.
-// It never goes back. A version from another server moves it at most `clock_lead_max` ahead of the wall clock, one
-// from a client at most `token_lead_max`. So one wrong clock or one forged token can neither make keys unwritable nor
-// make other servers refuse this server's versions.
+// It never goes back, and no client moves it. Servers that share a store stamp with the latest time that the store's
+// clock can show, and answer a write when the earliest has passed its version. So a write that begins after an answer
+// gets a higher version on every server (docs/adr/0023).
+//
+// Thread rule: every method may be called from any thread.
 #pragma once
 
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <optional>
 
 #include "core/limits.h"
 #include "core/result.h"
@@ -17,34 +19,44 @@
 
 namespace armazem {
 
+class TimeBounds;
+
 class HybridClock {
  public:
-  // `time` must outlive the clock.
-  explicit HybridClock(const TimeSource& time) noexcept : time_(time) {}
+  // Both must outlive the clock. `shared` is null if no other server stamps versions for this store.
+  explicit HybridClock(const TimeSource& time, const TimeBounds* shared = nullptr) noexcept
+      : time_(time), shared_(shared) {}
 
-  // Newer than every version stamped or observed here before.
+  // Newer than every version stamped here before.
   [[nodiscard]] Version stamp(OpId op) noexcept;
 
   // A version at the tick after `current`, with that op id. Does not move the clock: a key whose version is ahead
   // does not advance this server's clock.
   [[nodiscard]] static Version stamp_above(const Version& current, OpId op) noexcept;
 
-  // Merges a record's version. More than `clock_lead_max` ahead of the wall clock and newer than all that was
-  // stamped here: invalid_argument, and the clock stays.
-  [[nodiscard]] Result<void> observe(const Version& seen) noexcept { return follow(seen, limits::clock_lead_max); }
-  // The same for a version from a client. It is accepted equally far ahead, but moves the clock `token_lead_max` at
-  // most.
-  [[nodiscard]] Result<void> observe_token(const Version& seen) noexcept {
-    return follow(seen, limits::token_lead_max);
-  }
+  // invalid_argument: the version is more than `clock_lead_max` ahead of the time, and newer than all that was stamped
+  // here.
+  [[nodiscard]] Result<void> check(const Version& seen) const noexcept;
+  // `check` for a record's version. Without a shared time, later stamps are also newer than a version that passes.
+  [[nodiscard]] Result<void> observe(const Version& seen) noexcept;
 
-  // How far the clock leads the wall clock: 0 normally, large after the wall clock was set back.
+  // These two return when to ask again, or nullopt if there is nothing to wait for. They do not wait for a tick that is
+  // more than `version_wait_max` ahead, because only a wrong clock gives one.
+  //
+  // Until this server's stamps are above the tick.
+  [[nodiscard]] std::optional<MonotonicTime> wait_to_stamp_above(Tick tick) const noexcept;
+  // Until the stamps of every server are above it.
+  [[nodiscard]] std::optional<MonotonicTime> wait_to_answer(Tick tick) const noexcept;
+
+  // How far the clock leads the time: 0 normally, large after the wall clock was set back.
   [[nodiscard]] std::int64_t lead_ms() const noexcept;
 
  private:
-  Result<void> follow(const Version& seen, std::chrono::milliseconds lead_max) noexcept;
+  // No stamp is below it.
+  [[nodiscard]] Tick present() const noexcept;
 
   const TimeSource& time_;
+  const TimeBounds* const shared_;
   std::atomic<std::uint64_t> last_{0};  // Tick bits
 };
 

@@ -107,19 +107,15 @@ TEST_F(HybridClockTest, AVersionExactlyAtTheBoundIsAccepted) {
   EXPECT_EQ(stamp().tick(), Tick::from_ms(start_ms + lead_max_ms + 1));
 }
 
-// A client that names versions as far ahead as it may must not make other servers refuse what this one stamps.
-TEST_F(HybridClockTest, ATokenLeavesRoomForServersWhoseClocksAreBehind) {
-  ASSERT_TRUE(clock_.observe_token(seen(start_ms + lead_max_ms)).has_value());
-  const Version ours = stamp();
-  for (const std::uint64_t behind : {0U, 10U, 240U}) {
-    HandClock time;
-    time.set(start_ms - behind);
-    HybridClock other(time);
-    EXPECT_TRUE(other.observe_token(ours).has_value()) << behind;
-  }
-  EXPECT_FALSE(clock_.observe_token(seen(start_ms + lead_max_ms + 1)).has_value());
-  ASSERT_TRUE(clock_.observe_token(seen(start_ms + 100)).has_value());
-  EXPECT_GT(stamp(), ours);
+TEST_F(HybridClockTest, ATokenIsWaitedForAndMovesNothing) {
+  const Version token = seen(start_ms + lead_max_ms);
+  ASSERT_TRUE(clock_.check(token).has_value());
+  EXPECT_FALSE(clock_.check(seen(start_ms + lead_max_ms + 1)).has_value());
+  EXPECT_EQ(stamp().tick(), Tick::from_ms(start_ms));
+  EXPECT_EQ(clock_.wait_to_stamp_above(token.tick()), time_.now() + std::chrono::milliseconds(lead_max_ms + 1));
+  time_.set(start_ms + lead_max_ms + 1);
+  EXPECT_EQ(clock_.wait_to_stamp_above(token.tick()), std::nullopt);
+  EXPECT_GT(stamp(), token);
 }
 
 TEST_F(HybridClockTest, AVersionBeyondTheBoundIsRefusedAndTheClockStays) {

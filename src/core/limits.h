@@ -70,9 +70,9 @@ inline constexpr std::size_t pending_bytes_max = std::size_t{64} << 20;
 
 // How far a version seen from outside may lead our wall clock: the usual bound for hybrid logical clocks.
 inline constexpr std::chrono::milliseconds clock_lead_max{500};
-// How far a version from a client may move the clock. The rest allows for the difference between the servers' clocks:
-// a server whose clock is behind must still accept this server's versions.
-inline constexpr std::chrono::milliseconds token_lead_max = clock_lead_max / 2;
+// A write waits for the time to pass its version, unless that is further ahead than this. A server that has not reached
+// the store stamps up to two seconds ahead (core/time_bounds.h).
+inline constexpr std::chrono::milliseconds version_wait_max{2'000};
 
 inline constexpr std::int64_t ttl_seconds_max = 315'360'000;  // ten years of 365 days
 

@@ -17,6 +17,7 @@ std::size_t Transaction::size_bytes() const noexcept {
 
 std::size_t TransactionView::run(Transaction& transaction, std::span<Slot* const> slots) {
   transaction_ = &transaction;
+  transaction.newest = {};
   slots_ = slots;
   committed_bytes_ = 0;
   transaction.run(*this);
@@ -92,6 +93,7 @@ void TransactionView::commit(Staged& staged) {
   Record& written = slot.record ? *slot.record : slot.record.emplace();
   const Tick tick = std::max(transaction_->not_before, written.version.tick().next());
   written.version = Version::make(tick, stamps::op_for(transaction_->op, staged.replaces, tick));
+  transaction_->newest = std::max(transaction_->newest, tick);
   written.history.push({written.version, effect});
   written.tombstone = staged.removes;
   written.expires_at_ms = staged.expires_at_ms;

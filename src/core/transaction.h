@@ -43,6 +43,7 @@ class Transaction {
   std::size_t argument_bytes = 0;  // of values that it brings along
   std::optional<OpId> op;  // nullopt: its writes are anonymous (core/stamps.h)
   Tick not_before;  // for its versions: the clock of its server, so that they are newer than that server's earlier ones
+  Tick newest;  // No version that it has committed is higher.
 };
 
 // What became of a transaction in a batch. Unless it is `done`, it has had no effect.
@@ -151,7 +152,7 @@ class TransactionView {
   const std::uint64_t now_ms_;
   ChangeSink* const changes_;
   const std::size_t bytes_max_;
-  const Transaction* transaction_ = nullptr;
+  Transaction* transaction_ = nullptr;
   std::span<Slot* const> slots_;
   std::vector<Staged> staged_;
   std::size_t staged_bytes_ = 0;

@@ -129,8 +129,8 @@ class Store {
   // old: one process whose clock is ahead must not delete what proves that a write was applied.
   virtual Task<Result<PurgeReport>> purge(PurgeRequest request, Deadline deadline) = 0;
 
-  // The wall clock of the store's own machine, in Unix milliseconds. nullopt: the store runs in this process.
-  virtual Task<Result<std::optional<std::uint64_t>>> clock(Deadline) { co_return std::optional<std::uint64_t>(); }
+  // The wall clock of the store's own machine, in Unix microseconds. nullopt: the store runs in this process.
+  virtual Task<Result<std::optional<std::uint64_t>>> clock_us(Deadline) { co_return std::optional<std::uint64_t>(); }
 
   // Whether writes would be accepted now. Cheap; for readiness.
   virtual Task<TierHealth> health(Deadline deadline) = 0;

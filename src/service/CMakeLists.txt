@@ -13,6 +13,7 @@ armazem_layer(service
     queue_barrier.cc
     reader.cc
     receipt.cc
+    store_clock.cc
     transactor.cc
     writer.cc
   USES armazem_ports

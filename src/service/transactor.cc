@@ -27,6 +27,9 @@ Task<TransactionDone> Transactor::write(std::shared_ptr<Transaction> transaction
     transaction->not_before = clock_.stamp(OpId()).tick();
     const Result<Ending> ending = co_await group_commit_.submit(transaction, deadline);
     if (!ending) co_return fail(ending.error());
+    if (*ending == Ending::done) {
+      while (const auto until = clock_.wait_to_answer(transaction->newest)) co_await sleep_until(*until);
+    }
     switch (*ending) {
       case Ending::done: co_return Done::yes;
       case Ending::reads_too_much: co_return Done::reads_too_much;

@@ -54,6 +54,7 @@ Result<WriteAnswer> final_answer(const Outcome& outcome) {
 }  // namespace
 
 Task<WriteResult> Writer::write(WriteRequest request) {
+  while (const auto until = clock_.wait_to_stamp_above(request.after.tick())) co_await sleep_until(*until);
   // From the wall clock: the version can be hours ahead of it when a clock was set back.
   if (request.ttl_seconds > 0) {
     request.expires_at_ms = time_.wall_ms() + static_cast<std::uint64_t>(request.ttl_seconds) * 1000;
@@ -73,10 +74,14 @@ Task<WriteResult> Writer::write(WriteRequest request) {
     Mutation mutation{request.kind, request.key, request.value, version, request.condition, request.expires_at_ms};
     const Attempt attempt = co_await send(std::move(mutation), request, wait, overtaken);
     if (attempt.accepted) {
+      while (const auto until = clock_.wait_to_answer(version.tick())) co_await sleep_until(*until);
       co_return WriteResult{version, WriteAnswer{WriteAnswer::Kind::accepted, version, false}, true};
     }
     if (!attempt.outcome) co_return WriteResult{version, fail(attempt.outcome.error()), attempt.may_be_queued};
     const Outcome& outcome = *attempt.outcome;
+    if (outcome.verdict == Verdict::applied) {
+      while (const auto until = clock_.wait_to_answer(outcome.version.tick())) co_await sleep_until(*until);
+    }
     if (outcome.verdict == Verdict::superseded || outcome.verdict == Verdict::indeterminate) {
       observe(request.key, outcome.current);
     }
@@ -96,7 +101,14 @@ Task<WriteResult> Writer::write(WriteRequest request) {
 }
 
 Task<std::vector<Result<Outcome>>> Writer::restore(std::vector<Mutation> mutations) {
-  for (Mutation& mutation : mutations) mutation.restores = true;
+  Tick newest;
+  for (Mutation& mutation : mutations) {
+    mutation.restores = true;
+    newest = std::max(newest, mutation.version.tick());
+  }
+  // A client chooses these versions. While one lay in the future, it would hold up or supersede other writes.
+  while (const auto until = clock_.wait_to_stamp_above(newest)) co_await sleep_until(*until);
+  while (const auto until = clock_.wait_to_answer(newest)) co_await sleep_until(*until);
   const Deadline deadline = Deadline::after(time_.now(), options_.store_timeout);
   std::vector<Result<Outcome>> outcomes = co_await store_.submit_all(std::move(mutations), deadline);
   for (Result<Outcome>& outcome : outcomes) {
@@ -214,8 +226,8 @@ Deadline Writer::direct_deadline(const WriteRequest& request) const {
   return Deadline::after(time_.now(), timeout);
 }
 
-// Moves the clock, so that the next write of this server does not lose a round trip, too. A version that is too far
-// ahead does not move it; instead, writes of this key go directly for a while.
+// If the version is far ahead of the clock, writes of this key go directly for a while, so that they do not lose a
+// round trip, too.
 void Writer::observe(const Key& key, const Version& current) {
   if (clock_.observe(current)) return;
   const std::uint64_t hash = key_hash(key.text());

@@ -16,6 +16,9 @@
 // `store_slow_after` also enters the queue, with the same version. Later writes enter only the queue, except one per
 // `store_tried_every`. When the store answers that one in time, all writes go directly again.
 //
+// Order of effects: the write is durable, then the time has passed its version (core/hybrid_clock.h), then it is
+// answered.
+//
 // Thread rule: any thread.
 #pragma once
 
@@ -40,6 +43,7 @@ struct WriteRequest {
   std::optional<OpId> op = {};  // of a request with an Idempotency-Key; else a random one is drawn
   bool respond_async = false;  // Prefer: respond-async: do not wait for the decision
   std::optional<std::chrono::seconds> wait = {};  // Prefer: wait=N
+  Version after = {};  // Armazem-Min-Version: the write waits until it gets a higher version
 };
 
 struct WriteAnswer {

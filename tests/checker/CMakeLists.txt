@@ -1,5 +1,6 @@
 # The judge of histories (check.h), and a program that judges files of them.
-add_library(armazem_checker STATIC check.cc explain.cc key_history.cc ledger.cc meetings.cc search.cc version_check.cc)
+add_library(armazem_checker STATIC
+  accepted_order.cc check.cc explain.cc key_history.cc ledger.cc meetings.cc search.cc version_check.cc)
 target_include_directories(armazem_checker PUBLIC "${CMAKE_SOURCE_DIR}/tests")
 target_link_libraries(armazem_checker PUBLIC armazem_core PRIVATE armazem_flags)
 armazem_precompiled(armazem_checker)

@@ -4,6 +4,7 @@
 #include <array>
 #include <optional>
 
+#include "checker/accepted_order.h"
 #include "checker/explain.h"
 #include "checker/key_history.h"
 #include "checker/search.h"
@@ -12,10 +13,10 @@
 namespace armazem::checker {
 namespace {
 
-constexpr std::array<std::string_view, 15> names{
+constexpr std::array<std::string_view, 16> names{
     "none",          "malformed",        "invented-value", "failed-write-seen", "read-from-future", "version-mismatch",
     "version-order", "not-linearizable", "session-stale",  "cache-stale",       "lost-write",       "applied-twice",
-    "unresolved",    "diverged",         "timed-out"};
+    "unresolved",    "diverged",         "accepted-order", "timed-out"};
 static_assert(names.size() == static_cast<std::size_t>(Violation::timed_out) + 1);
 
 // The working memory of one thread.
@@ -58,6 +59,7 @@ class Checker {
                                    const FinalState* final_state, const CheckOptions& options) {
     if (auto found = key_.load(history, events, final_state, options)) return found;
     if (auto found = versions_(key_, options)) return found;
+    if (auto found = options.accepted_order ? check_accepted_order(key_) : std::nullopt) return found;
     switch (search_(key_, {options.search_steps_max, options.versions_order})) {
       case LinearizabilitySearch::Answer::linearizable: break;
       case LinearizabilitySearch::Answer::not_linearizable: return explain(key_, search_, options);

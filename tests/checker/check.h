@@ -6,6 +6,7 @@
 //                     that carry it along
 //   staleness         a cached read sees nothing that was replaced longer ago than the time to live
 //   validity          every value that is read was written, by a write that did not fail, and under its version
+//   accepted writes   one that gets a 202 is newer than all that were answered before it began (accepted_order.h)
 //   the end           every acknowledged write is in the store or under a newer one; every accepted one was decided;
 //                     cache and store agree
 //
@@ -34,6 +35,8 @@ struct CheckOptions {
   // Strong operations are judged by the promise, too, that versions of a key increase in the order of application. Off:
   // by values and conditions alone.
   bool versions_order = true;
+  // Whether accepted_order.h applies. It does not for servers of version 0.2.0 and earlier.
+  bool accepted_order = false;
   // Whether a failing search is narrowed down to few events. Costs some hundred times the search.
   bool explain = true;
 };
@@ -53,6 +56,7 @@ enum class Violation : std::uint8_t {
   applied_twice,  // one write, two applications
   unresolved,  // accepted, and still pending when all was drained
   diverged,  // in the end the cache holds something else than the store
+  accepted_order,  // a write with 202 is older than one that was answered before it began
   timed_out,  // the search was given up: not a pass
 };
 

@@ -89,6 +89,8 @@ int main(int argc, char** argv) {
   app.add_option("--margin", margin_seconds, "seconds beside them that reading and filling may take");
   app.add_option("--steps", options.search_steps_max, "bound of the search, per key");
   app.add_flag("--drained,!--no-drained", options.drained, "whether the final states are those of a drained system");
+  app.add_flag("--accepted-order", options.accepted_order,
+               "a write with 202 must be newer than all that were answered before it began");
   app.add_flag("--edn", edn, "print the strong operations as EDN, for Knossos and Porcupine, instead of judging");
   app.add_flag("--ledger", ledgers, "the files are ledgers of transactions");
   CLI11_PARSE(app, argc, argv);

@@ -17,6 +17,24 @@ CheckOptions in_seconds() {
 
 Violation promise_of(const HistoryBuilder& made) { return check(made.history, in_seconds()).violation; }
 
+// Accepted writes.
+
+TEST(Accepted, IsNewerThanWhatWasAnsweredBeforeItBegan) {
+  CheckOptions options = in_seconds();
+  options.accepted_order = true;
+  for (const bool first_is_accepted : {false, true}) {
+    const auto violation_of = [&](std::uint64_t invoked, std::uint64_t tick) {
+      HistoryBuilder made;
+      (void)(first_is_accepted ? made.accepted(0, 10, 1, 5) : made.put(0, 10, 1, 5));
+      made.accepted(invoked, 30, 2, tick);
+      return check(made.history, options).violation;
+    };
+    EXPECT_EQ(violation_of(20, 6), Violation::none);
+    EXPECT_EQ(violation_of(9, 4), Violation::none) << "they overlap";
+    EXPECT_EQ(violation_of(20, 4), Violation::accepted_order);
+  }
+}
+
 // Sessions.
 
 TEST(Session, SeesItsOwnWrite) {

@@ -151,10 +151,9 @@ class TestSession:
     def test_a_version_that_never_comes(self, client, plain_client, server, key):
         """Answered by what is there, or after a moment by a 503; never by waiting for ever."""
         written = version_of(client.put(key, b"x"))
-        # A version of the future would move one clock of a cluster ahead, and supersede the queued writes of other tests.
-        until(lambda: version_ahead(0) > written, 10, "the version's time has passed")
+        assert version_ahead(0.2) > written
         begun = time.monotonic()
-        response = plain_client.get(key, at_least(version_ahead(0.2 if server.owned else 0)))
+        response = plain_client.get(key, at_least(version_ahead(0.2)))
         if server.owned:
             assert response.status == 200
         elif response.status != 200:

@@ -119,6 +119,10 @@ Task<Outcome> Clients::perform(const Operation& operation) {
   add_condition(operation, seen, request, event);
   if (operation.level == checker::Level::session && operation.kind == checker::Kind::get) request.token = event.min_version = seen;
   if (operation.with_token) request.token = seen;
+  if (operation.token_ahead_ms != 0) {
+    world_.count(Seen::future_token);
+    request.token = Version::make(Tick::from_ms(deployment_.tiers.store.wall_ms() + operation.token_ahead_ms), OpId());
+  }
   if (operation.tries > 1) request.idempotency_key = "op-" + std::to_string(operation.value);
   count(operation);
   bool any_unknown = false;

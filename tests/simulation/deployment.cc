@@ -7,7 +7,7 @@ namespace armazem::sim {
 Deployment::Deployment(const Plan& plan, Coverage& coverage, bool trace)
     : settings(plan.settings),
       world(plan.seed, coverage, trace),
-      tiers{StoreServer(world, settings.store_clock_ms, settings.store_refuses_every), CacheServer(world, settings.cache), Broker(world, settings.partitions)} {
+      tiers{StoreServer(world, settings.store_clock, settings.store_refuses_every), CacheServer(world, settings.cache), Broker(world, settings.partitions)} {
   world.on_crash = [](void* self, Process& process) { static_cast<Deployment*>(self)->crash(process); };
   world.on_crash_context = this;
   for (std::uint32_t key = 0; key < settings.keys; ++key) keys.push_back(Key::parse("k" + std::to_string(key)).value());

@@ -55,7 +55,7 @@ Settings make_settings(Random random, unsigned size) {
   for (std::size_t i = 0; i < s.workers; ++i) s.worker_clock_ms.push_back(offset());
   // The store's clock decides what is old, so a worker's may be wrong by anything.
   if (random.chance(10)) s.worker_clock_ms[0] = one_of<std::int64_t>(random, {-86'400'000, -10'000, 10'000, 200'000'000});
-  s.store_clock_ms = offset();
+  s.store_clock.ahead_ms = offset();
   if (random.chance(10)) s.store_refuses_every = random.between(3, 9);
   s.prefetch = one_of<std::size_t>(random, {1, 2, 8, 64});
 
@@ -112,6 +112,16 @@ Settings make_settings(Random random, unsigned size) {
   return s;
 }
 
+void share_time(Random random, Settings& s) {
+  if (s.worker.retention < std::chrono::hours(1) || !random.chance(35)) return;
+  s.shares_time = true;
+  s.client_patience = std::max<Microseconds>(s.client_patience, 1'500'000);  // A write may wait for the time.
+  s.store_clock.drift_per_million = one_of<std::int64_t>(random, {0, 0, -150, 150});
+  if (!random.chance(40)) return;
+  s.store_clock.step_at = random.between(10'000, 600'000);
+  s.store_clock.step_ms = one_of<std::int64_t>(random, {-300, -20, 20, 300});
+}
+
 Operation make_operation(Random random, const Settings& settings, std::uint32_t number) {
   Operation o;
   o.client = static_cast<std::uint32_t>(random.below(settings.clients));
@@ -141,6 +151,9 @@ Operation make_operation(Random random, const Settings& settings, std::uint32_t 
   o.with_token = random.chance(25);
   o.respond_async = o.condition == Operation::Wish::none && random.chance(12);
   o.patient = random.chance(15);
+  if (!settings.shares_time) return o;
+  o.respond_async = o.condition == Operation::Wish::none && random.chance(50);
+  if (random.chance(8)) o.token_ahead_ms = random.between(1, 500);
   return o;
 }
 
@@ -172,6 +185,7 @@ Plan make_plan(std::uint64_t seed, unsigned size) {
   Plan plan;
   plan.seed = seed;
   plan.settings = make_settings(root.stream(10), size);
+  share_time(root.stream(9), plan.settings);
   Random counts = root.stream(11);
   const std::uint64_t operations = plan.settings.crowd ? 3 * plan.settings.clients : counts.between(8, 20) * size;
   // Some keys are hot: more writes than a record remembers.
@@ -197,6 +211,7 @@ std::string describe(const Operation& o) {
   text += wishes[static_cast<std::size_t>(o.condition)];
   if (o.tries > 1) text += ", up to " + std::to_string(o.tries) + " tries";
   if (o.with_token) text += ", with token";
+  if (o.token_ahead_ms != 0) text += ", with a token " + std::to_string(o.token_ahead_ms) + " ms ahead";
   if (o.respond_async) text += ", respond-async";
   if (o.patient) text += ", waits";
   return text;
@@ -219,7 +234,11 @@ std::string describe(const Settings& s) {
   for (const std::int64_t ahead : s.api_clock_ms) text += " " + std::to_string(ahead);
   text += " |";
   for (const std::int64_t ahead : s.worker_clock_ms) text += " " + std::to_string(ahead);
-  text += " | store " + std::to_string(s.store_clock_ms);
+  text += " | store " + std::to_string(s.store_clock.ahead_ms);
+  if (s.store_clock.step_ms != 0) {
+    text += ", which steps by " + std::to_string(s.store_clock.step_ms) + " at " + std::to_string(s.store_clock.step_at) + " us";
+  }
+  if (s.shares_time) text += "; the APIs read the store's clock";
   if (s.store_refuses_every != 0) text += "; the store refuses each value that " + std::to_string(s.store_refuses_every) + " divides";
   return text;
 }

@@ -15,6 +15,7 @@
 #include "service/writer.h"
 #include "simulation/cache_server.h"
 #include "simulation/errands.h"
+#include "simulation/store_clock.h"
 #include "simulation/world.h"
 #include "worker/worker.h"
 
@@ -33,6 +34,7 @@ struct Operation {
   std::size_t api = 0;      // the first one that is asked
   unsigned tries = 1;       // more than one: with an idempotency key
   bool with_token = false;  // a write that names what its client has seen
+  std::uint64_t token_ahead_ms = 0;  // not 0: a write that names a version from the future
   bool respond_async = false;
   bool patient = false;     // Prefer: wait
 };
@@ -68,7 +70,10 @@ struct Settings {
   bool with_queue = true;
   std::vector<std::int64_t> api_clock_ms;
   std::vector<std::int64_t> worker_clock_ms;
-  std::int64_t store_clock_ms = 0;
+  StoreClock store_clock;
+  // Whether the APIs read the store's clock. Otherwise each trusts its own, which must never do more harm than to
+  // supersede a write with 202.
+  bool shares_time = false;
   std::uint64_t store_refuses_every = 0;  // see StoreServer
   bool crowd = false;  // many clients write one key at the same time
   std::size_t prefetch = 8;

@@ -40,8 +40,9 @@ Api::Api(World& world, Tiers& tiers, const Settings& settings, std::string name,
       cache(tiers.cache, world, process),
       publisher(tiers.broker, world, process),
       clients{world},
-      clock(process),
+      clock(time, settings.shares_time ? &bounds : nullptr),
       world_(world),
+      tiers_(tiers),
       settings_(settings),
       ops_(world),
       applier_(store, settings.with_cache ? &cache : nullptr, process, settings.applier),
@@ -54,6 +55,26 @@ Api::Api(World& world, Tiers& tiers, const Settings& settings, std::string name,
   process.set_clock(clock_ahead_ms);
   if (enqueuer_) publisher.set_sink(*enqueuer_);
   start_root(process, chores());
+  if (settings.shares_time) start_root(process, follow_store_clock());
+}
+
+Task<void> Api::follow_store_clock() {
+  constexpr std::chrono::milliseconds interval{200};
+  while (true) {
+    const bool starts = bounds.readings() < TimeBounds::first_readings;
+    co_await read_store_clock(store, time, bounds, interval);
+    // The others may know the time from before the step, or may not have seen the step yet.
+    if (starts && settings_.store_clock.has_stepped(world_.now())) tiers_.order_excused = true;
+    if (!std::exchange(listens_, true) && bounds.readings() == 0) world_.count(Seen::started_without_store);
+    co_await sleep_until(process.now() + interval);
+  }
+}
+
+void Api::excuse_wrong_machine() {
+  if (bounds.readings() > 0) return;
+  const std::int64_t error_ms = process.clock_ahead_ms() - settings_.store_clock.ahead_ms;
+  const std::int64_t with_step_ms = std::abs(error_ms) + std::abs(settings_.store_clock.step_ms);
+  if (std::chrono::milliseconds(with_step_ms + 2) >= TimeBounds::step_max) tiers_.order_excused = true;
 }
 
 Task<void> Api::chores() {
@@ -72,6 +93,8 @@ void Api::serve(Request request, Rpc<Response>& to) {
 }
 
 Task<void> Api::answer(Request request, Rpc<Response>& to) {
+  while (!listens_) co_await sleep_until(process.now() + std::chrono::milliseconds(2));
+  excuse_wrong_machine();
   Response response;
   if (!request.operations.empty()) {
     response = co_await transact(request);
@@ -80,6 +103,7 @@ Task<void> Api::answer(Request request, Rpc<Response>& to) {
   } else {
     response = co_await write(request);
   }
+  excuse_wrong_machine();
   std::erase(open_, &to);
   if (Link::spend(clients.lose_answers)) {
     world_.count(Seen::client_answer_lost);
@@ -90,7 +114,7 @@ Task<void> Api::answer(Request request, Rpc<Response>& to) {
 
 Task<Response> Api::read(const Request& request) {
   Response response;
-  if (request.level == checker::Level::session && !clock.observe(request.token)) {
+  if (request.level == checker::Level::session && !clock.check(request.token)) {
     world_.count(Seen::too_far_ahead);
     response.status = 400;
     co_return response;
@@ -117,9 +141,7 @@ Task<Response> Api::read(const Request& request) {
 
 Task<Response> Api::write(const Request& request) {
   Response response;
-  const Version& named = request.condition.version;
-  const bool too_far = (!request.token.is_nil() && !clock.observe(request.token)) || (!named.is_nil() && !clock.observe(named));
-  if (too_far) {
+  if (!clock.check(request.token)) {
     world_.count(Seen::too_far_ahead);
     response.status = 400;
     co_return response;
@@ -127,6 +149,7 @@ Task<Response> Api::write(const Request& request) {
   WriteRequest wanted{request.kind == checker::Kind::put ? Mutation::Kind::put : Mutation::Kind::remove, request.key};
   if (request.kind == checker::Kind::put) wanted.value = {std::to_string(request.value), "text/plain", ValueForm::text};
   wanted.condition = request.condition;
+  wanted.after = request.token;
   wanted.respond_async = request.respond_async;
   if (request.patient) wanted.wait = std::chrono::seconds(1);
   if (!request.idempotency_key.empty()) {

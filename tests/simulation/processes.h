@@ -16,6 +16,7 @@
 #include "service/operations.h"
 #include "service/purger.h"
 #include "service/reader.h"
+#include "service/store_clock.h"
 #include "service/transactor.h"
 #include "service/writer.h"
 #include "simulation/broker.h"
@@ -31,6 +32,8 @@ struct Tiers {
   StoreServer store;
   CacheServer cache;
   Broker broker;
+  // An API has met one of the cases in which the guarantees do not promise the order of accepted writes.
+  bool order_excused = false;
 };
 
 // One HTTP request and its answer, as far as they matter here.
@@ -72,6 +75,8 @@ class Api {
   SimCache cache;
   SimPublisher publisher;
   Link clients;
+  AgreedTime time{process};
+  TimeBounds bounds{process};
   HybridClock clock;
 
  private:
@@ -89,8 +94,11 @@ class Api {
   Task<Response> write(const Request& request);
   Task<Response> transact(const Request& request);
   Task<void> chores();
+  Task<void> follow_store_clock();
+  void excuse_wrong_machine();
 
   World& world_;
+  Tiers& tiers_;
   const Settings& settings_;
   OpIds ops_;
   Applier applier_;
@@ -102,6 +110,7 @@ class Api {
   Operations operations_;
   Purger purger_;
   std::vector<Rpc<Response>*> open_;
+  bool listens_ = !settings_.shares_time;  // It first tries to read the store's clock.
 };
 
 class WorkerProcess {

@@ -51,6 +51,8 @@ class Run {
     return judge();
   }
 
+  [[nodiscard]] bool promises_order() const noexcept { return settings_.shares_time && !tiers_.order_excused; }
+
  private:
   // Only what the store refuses for its data, or what is old by the store's clock.
   bool letters_are_hopeless() const {
@@ -212,15 +214,19 @@ RunResult run_operations(const Plan& plan, Coverage& coverage, bool trace) {
   forget_metrics();
   Arena::reset();
   RunResult result;
+  checker::CheckOptions options = check_options(plan.settings);
   {
     const Arena::Scope inside;
     // Never destroyed: whatever still waits in it is forgotten with its memory.
     Run& one = *new Run(plan, coverage, trace, history);
     result = one();
+    options.accepted_order = one.promises_order();
   }
+  if (options.accepted_order) coverage.add(Seen::order_judged);
+  if (options.accepted_order && plan.settings.store_clock.step_ms != 0) coverage.add(Seen::store_clock_step);
   result.memory = Arena::used();
   if (!result.ok) return result;
-  const checker::Verdict verdict = checker::check(history, check_options(plan.settings));
+  const checker::Verdict verdict = checker::check(history, options);
   if (verdict.ok) return result;
   result.ok = false;
   result.violation = checker::name_of(verdict.violation);

@@ -45,10 +45,6 @@ StoreServer::Row& StoreServer::row(const Key& key) {
   return found != rows_.end() ? *found : rows_.emplace_back(Row{key, std::nullopt, {}, {}, {}});
 }
 
-std::uint64_t StoreServer::wall_ms() const noexcept {
-  return wall_begin_ms + world_.now() / 1000 + static_cast<std::uint64_t>(clock_ahead_ms_);
-}
-
 bool StoreServer::refuses(std::uint64_t value) const noexcept {
   return refuses_every_ != 0 && value != 0 && value < recovery_values && value % refuses_every_ == 0;
 }
@@ -275,6 +271,11 @@ Task<Result<ScanPage>> SimStore::scan(ScanRequest, Deadline) {
 Task<Result<PurgeReport>> SimStore::purge(PurgeRequest request, Deadline deadline) {
   StoreServer* const server = &server_;
   return call<PurgeReport>([server, request] { return server->purge(request); }, deadline, true);
+}
+
+Task<Result<std::optional<std::uint64_t>>> SimStore::clock_us(Deadline deadline) {
+  StoreServer* const server = &server_;
+  return call<std::optional<std::uint64_t>>([server] { return std::optional(server->wall_us()); }, deadline, false);
 }
 
 Task<TierHealth> SimStore::health(Deadline deadline) {

@@ -10,6 +10,7 @@
 #include "checker/history.h"
 #include "ports/store.h"
 #include "simulation/link.h"
+#include "simulation/store_clock.h"
 
 namespace armazem::sim {
 
@@ -18,10 +19,10 @@ inline constexpr std::uint64_t recovery_values = 100'000;
 
 class StoreServer {
  public:
-  // `clock_ahead_ms`: of its own clock, which decides what is old. Of a value that `refuses_every` divides it takes no put,
+  // Its own clock decides what is old. Of a value that `refuses_every` divides it takes no put,
   // for ever, as a database does whose rules a row breaks; 0: it takes all.
-  StoreServer(World& world, std::int64_t clock_ahead_ms, std::uint64_t refuses_every)
-      : world_(world), clock_ahead_ms_(clock_ahead_ms), refuses_every_(refuses_every) {}
+  StoreServer(World& world, StoreClock clock, std::uint64_t refuses_every)
+      : world_(world), clock_(clock), refuses_every_(refuses_every) {}
 
   // What one key holds and all that was ever applied to it.
   struct Row {
@@ -39,7 +40,8 @@ class StoreServer {
   [[nodiscard]] std::vector<Key> absent_keys(const Batch& batch);
   [[nodiscard]] Snapshot snapshot(std::span<const DeclaredKey> keys);
   [[nodiscard]] PurgeReport purge(PurgeRequest request);
-  [[nodiscard]] std::uint64_t wall_ms() const noexcept;
+  [[nodiscard]] std::uint64_t wall_us() const noexcept { return clock_.shows_us(world_.now()); }
+  [[nodiscard]] std::uint64_t wall_ms() const noexcept { return wall_us() / 1000; }
   [[nodiscard]] bool refuses(std::uint64_t value) const noexcept;
 
   // The power of the server fails. What is committed stays, but for what a planted bug has answered too early.
@@ -60,7 +62,7 @@ class StoreServer {
     std::size_t applied;
   };
   World& world_;
-  const std::int64_t clock_ahead_ms_;
+  const StoreClock clock_;
   const std::uint64_t refuses_every_;
   std::vector<Row> rows_;
   std::vector<Undo> not_durable_;  // only with a planted bug
@@ -76,6 +78,7 @@ class SimStore final : public Store {
   Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) override;
   Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) override;
   Task<Result<PurgeReport>> purge(PurgeRequest request, Deadline deadline) override;
+  Task<Result<std::optional<std::uint64_t>>> clock_us(Deadline deadline) override;
   Task<TierHealth> health(Deadline deadline) override;
 
   Link link;

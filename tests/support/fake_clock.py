@@ -25,6 +25,6 @@ class FakeClock:
     def set(self, minutes_ahead):
         """A process notices it when more than one whole second has passed."""
         new = self.file.with_suffix(".new")
-        new.write_text(f"{minutes_ahead * 60:+}\n")
+        new.write_text(f"{round(minutes_ahead * 60, 3):+}\n")
         new.chmod(0o644)
         new.replace(self.file)

@@ -14,10 +14,11 @@ from .etcd_leader import EtcdLeader
 from .etcd_upkeep import EtcdUpkeep
 from .full_disk import FullDisk
 from .node import Node
+from .read_lease import ReadLease
 from .rebuild import Rebuild
 from .settings import NewSettings
 
-DUTIES: list[type[Duty]] = [FullDisk, Rebuild, NewSettings, EtcdUpkeep]
+DUTIES: list[type[Duty]] = [FullDisk, ReadLease, Rebuild, NewSettings, EtcdUpkeep]
 
 
 def arguments() -> argparse.Namespace:

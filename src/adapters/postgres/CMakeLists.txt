@@ -5,6 +5,7 @@ armazem_layer(postgres
     examination.cc
     pool.cc
     postgres_store.cc
+    primary_check.cc
     probe.cc
     replication_check.cc
     row_writes.cc

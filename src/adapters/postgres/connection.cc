@@ -66,6 +66,7 @@ void PgConnection::close() noexcept {
   limits_lock_waits_ = false;
   transaction_tuned_ = false;
   is_tuning_.clear();
+  standing = {.opened_at = MonotonicClock::now()};
 }
 
 Task<Result<void>> PgConnection::connect(std::string address, MonotonicTime due) {
@@ -325,7 +326,7 @@ Task<Result<void>> PgConnection::start_session(Deadline deadline) {
     statements.push_back(sql::log_counted_changes);
   } else {
     statements.insert(statements.end(), {sql::log_changes, sql::find_change_writers, sql::describe_replication,
-                                         sql::find_write_obstacle});
+                                         sql::find_write_obstacle, sql::ask_standing, sql::commit_nothing});
   }
   for (const PgStatement& one : statements) {
     if (PQsendPrepare(connection_.get(), one.name, one.text, 0, nullptr) != 1) broken_ = true;

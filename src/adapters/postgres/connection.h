@@ -36,6 +36,13 @@ struct PgReply {
   std::optional<PgFailure> failure;
 };
 
+// What primary_check.h knows of the server of one connection.
+struct PgStanding {
+  MonotonicTime opened_at;
+  std::chrono::nanoseconds lease_end{0};  // by the clock that counts a suspension
+  bool commits_end = false;  // No commit hung on this server when it was asked.
+};
+
 class PgConnection {
  public:
   // Both must outlive the connection.
@@ -68,6 +75,8 @@ class PgConnection {
   bool wake();
   // Ends whatever waits for the server now; `finish` then has timed out.
   void interrupt();
+  // It is not `ready` from now on, so that its owner opens another one.
+  void abandon() noexcept { broken_ = true; }
   // When the current wait should end. Its owner calls `interrupt` then.
   [[nodiscard]] MonotonicTime due() const noexcept { return due_; }
 
@@ -81,6 +90,8 @@ class PgConnection {
   [[nodiscard]] const std::string& server() const noexcept { return server_; }
   [[nodiscard]] bool pooled() const noexcept { return pooled_; }
   [[nodiscard]] bool cockroach() const noexcept { return is_cockroach(server_); }
+
+  PgStanding standing;  // `close` forgets it.
 
  private:
   enum class PgProgress : std::uint8_t { wait, done, broken };

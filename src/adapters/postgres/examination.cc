@@ -222,15 +222,15 @@ class PgExamination {
     if (!row) return fail(row.error());
     const std::uint64_t theirs = parse_digits<std::uint64_t>(row->front()).value_or(0);
     const std::chrono::milliseconds difference(theirs > after ? theirs - after : before - std::min(before, theirs));
-    if (difference <= limits::token_lead_max) {
+    constexpr std::chrono::milliseconds harmless{250};
+    if (difference <= harmless) {
       findings_.ok("clock", "differs from the database's by " + std::to_string(difference.count()) + " ms");
       return {};
     }
     findings_.add(difference > limits::clock_lead_max ? Severity::problem : Severity::warning, "clock",
                   "this machine is " + std::to_string(difference.count()) + " ms " +
-                      (theirs > after ? "behind" : "ahead of") +
-                      " the database; versions and expiry need clocks within " +
-                      std::to_string(limits::token_lead_max.count()) + " ms",
+                      (theirs > after ? "behind" : "ahead of") + " the database; expiry needs clocks within " +
+                      std::to_string(harmless.count()) + " ms",
                   "Run a time service such as chrony on every machine");
     return {};
   }

@@ -36,7 +36,7 @@ bool may_read_again(PgErrorKind kind) noexcept {
 
 PgPool::PgPool(io::IoLoop& own_loop, std::size_t write_connections, const PostgresOptions& options,
                const PgTarget& target, io::Resolver& resolver)
-    : loop(own_loop), options_(options), target_(target), resolver_(resolver) {
+    : loop(own_loop), primary_check(options.confirms_reads), options_(options), target_(target), resolver_(resolver) {
   for (std::size_t i = 0; i < options.read_connections_per_loop; ++i) readers_.emplace_back(loop, target);
   for (std::size_t i = 0; i < write_connections; ++i) writers_.emplace_back(loop, target);
 }
@@ -183,11 +183,20 @@ Task<void> PgPool::answer_gets(PgConnection& connection, MonotonicTime replace_a
       if (!woken) break;
       continue;
     }
+    std::optional<PgFailure> doubt;
+    const auto health_checks = static_cast<std::size_t>(std::ranges::count(gets.items, health_key, &Get::key));
+    if (health_checks < gets.items.size() && !primary_check.holds_lease(connection)) {
+      doubt = co_await primary_check.before_read(connection, Deadline::none());
+    }
+    if (doubt && !connection.ready()) {
+      fail_or_repeat(gets, connection, *doubt);
+      continue;
+    }
     PgArray keys;
     for (const Get& get : gets.items) keys.add(get.key);
     connection.send(sql::get_rows, {keys.whole()});
     // It uses a read connection, because write connections block while there is no standby.
-    const bool describes = !connection.cockroach() && std::ranges::count(gets.items, health_key, &Get::key) > 0;
+    const bool describes = !connection.cockroach() && health_checks > 0;
     if (describes) {
       connection.send(sql::find_write_obstacle);
       connection.send(sql::describe_replication);
@@ -203,11 +212,11 @@ Task<void> PgPool::answer_gets(PgConnection& connection, MonotonicTime replace_a
       fail_or_repeat(gets, connection, *reply.failure);
       continue;
     }
-    row_bytes = std::max(row_bytes - row_bytes / 8, answer(gets, reply.results.front()));
+    row_bytes = std::max(row_bytes - row_bytes / 8, answer(gets, reply.results.front(), doubt));
   }
 }
 
-std::size_t PgPool::answer(GetRequests::Batch& gets, const PgResult& rows) {
+std::size_t PgPool::answer(GetRequests::Batch& gets, const PgResult& rows, const std::optional<PgFailure>& doubt) {
   std::unordered_map<std::string_view, int> row_of(static_cast<std::size_t>(rows.rows()));
   std::size_t bytes = 0;
   for (int row = 0; row < rows.rows(); ++row) {
@@ -215,6 +224,7 @@ std::size_t PgPool::answer(GetRequests::Batch& gets, const PgResult& rows) {
     bytes += rows.bytes(row, RecordColumn::value).size();
   }
   gets.answer([&](std::size_t i) -> Result<std::optional<Record>> {
+    if (doubt && gets.items[i].key != health_key) return fail(doubt->error("reading"));
     gets_answered_.add();
     const auto found = row_of.find(gets.items[i].key);
     if (found == row_of.end()) {
@@ -242,9 +252,24 @@ void PgPool::fail_or_repeat(GetRequests::Batch& gets, const PgConnection& connec
   gets.answer([&](std::size_t) { return Result<std::optional<Record>>(fail(error)); });
 }
 
-Task<Result<PgLease>> PgPool::borrow(Deadline deadline) {
-  if (const Error* const why = refusal(writers_)) co_return fail(*why);
-  co_return co_await lease_requests_.submit({}, 0, deadline);
+Task<Result<PgLease>> PgPool::borrow(Deadline deadline, PgUse use) {
+  for (int attempts = 1;; ++attempts) {
+    if (const Error* const why = refusal(writers_)) co_return fail(*why);
+    Result<PgLease> lease = co_await lease_requests_.submit({}, 0, deadline);
+    if (!lease) co_return lease;
+    PgConnection& connection = **lease;
+    std::optional<PgFailure> doubt;
+    if (use == PgUse::commit && !connection.standing.commits_end) {
+      doubt = co_await PrimaryCheck::before_commit(connection, deadline);
+    } else if (use == PgUse::current_data && !primary_check.holds_lease(connection)) {
+      doubt = co_await primary_check.before_read(connection, deadline);
+    }
+    if (!doubt) co_return lease;
+    Error error;
+    const bool again = may_repeat(connection, *doubt, attempts, error) && !connection.ready();
+    if (deadline.expired(MonotonicClock::now())) co_return fail(timed_out());
+    if (!again) co_return fail(use == PgUse::commit ? doubt->error("writing") : std::move(error));
+  }
 }
 
 Task<void> PgPool::lend(PgConnection& connection, MonotonicTime replace_at) {
@@ -267,10 +292,10 @@ Task<void> PgPool::lend(PgConnection& connection, MonotonicTime replace_at) {
 }
 
 Task<Result<PgResult>> PgPool::read(const PgStatement& statement, std::vector<std::string> parameters,
-                                    Deadline deadline, PgErrorKind* failure) {
+                                    Deadline deadline, PgErrorKind* failure, PgUse use) {
   const std::vector<std::string_view> views(parameters.begin(), parameters.end());
   for (int attempts = 1;; ++attempts) {
-    const Result<PgLease> lease = co_await borrow(deadline);
+    const Result<PgLease> lease = co_await borrow(deadline, use);
     if (!lease) co_return fail(lease.error());
     PgConnection& connection = **lease;
     connection.send(statement, views);

@@ -1,8 +1,9 @@
 // The connections of one I/O loop to the database.
 //
 // Some answer gets: all gets that arrive during a round trip share the next one, as one statement. So a get alone costs
-// one round trip, and reads are linearizable, because a round trip begins after every get that it answers. The other
-// connections are lent to one call at a time, for a transaction or a scan.
+// one round trip, and reads are linearizable, because a round trip begins after every get that it answers, and goes to
+// a server that is known to be the primary (primary_check.h). The other connections are lent to one call at a time,
+// for a transaction or a scan.
 //
 // All connections are opened at the start, and replaced when they break or grow old. Under load calls wait, up to a
 // bound. While no connection of a kind is open and the last attempt failed, calls fail at once, with the reason.
@@ -16,6 +17,7 @@
 #include <variant>
 
 #include "adapters/postgres/connection.h"
+#include "adapters/postgres/primary_check.h"
 #include "async/gatherer.h"
 #include "async/scope.h"
 
@@ -27,6 +29,13 @@ struct PgGiveBack {
   void operator()(PgConnection* /*connection*/) const { returned->signal(); }
 };
 using PgLease = std::unique_ptr<PgConnection, PgGiveBack>;
+
+// What a borrowed connection is for.
+enum class PgUse : std::uint8_t {
+  any_data,  // An old answer does no harm.
+  current_data,
+  commit,
+};
 
 class PgPool {
  public:
@@ -50,11 +59,11 @@ class PgPool {
   };
   // Like gets, these share round trips.
   Task<Result<Snapshot>> get_many(SnapshotRequest request, Deadline deadline);
-  Task<Result<PgLease>> borrow(Deadline deadline);
+  Task<Result<PgLease>> borrow(Deadline deadline, PgUse use = PgUse::any_data);
   // One statement that only reads, on a borrowed connection; repeated on another one if that fails.
   // `failure` gets the kind of the last failure of the statement, if there was one.
   Task<Result<PgResult>> read(const PgStatement& statement, std::vector<std::string> parameters, Deadline deadline,
-                              PgErrorKind* failure = nullptr);
+                              PgErrorKind* failure = nullptr, PgUse use = PgUse::any_data);
 
   // Counts it. If the server is shutting down or does not accept writes, other hosts are tried first for a while.
   PgErrorKind note_failure(const PgConnection& connection, const PgFailure& failure);
@@ -64,6 +73,7 @@ class PgPool {
   [[nodiscard]] std::size_t write_connections() const noexcept { return writers_.size(); }
 
   io::IoLoop& loop;
+  const PrimaryCheck primary_check;
   std::atomic<std::size_t> load{0};  // calls that are inside, or on their way here
   Gate borrowers;  // calls that use borrowed connections run inside; `close` waits for them
   std::string server;  // of the last connection that was opened
@@ -97,9 +107,10 @@ class PgPool {
   static void wake_one(Connections& connections);
   Task<void> keep_open(PgConnection& connection, Use use);
   Task<Result<void>> open(PgConnection& connection);
-  // Returns the average size of the values.
-  std::size_t answer(GetRequests::Batch& gets, const PgResult& rows);
+  // Returns the average size of the values. `doubt`: why the rows may be old; then only the health check is answered.
+  std::size_t answer(GetRequests::Batch& gets, const PgResult& rows, const std::optional<PgFailure>& doubt);
   Task<void> answer(SnapshotRequests::Batch& requests, PgConnection& connection);  // in snapshots.cc
+  void fail_or_repeat(SnapshotRequests::Batch& requests, const PgConnection& connection, const PgFailure& failure);
   // Whether the calls of a failed round trip may be repeated; otherwise `error` is their answer.
   [[nodiscard]] bool may_repeat(const PgConnection& connection, const PgFailure& failure, int attempts, Error& error);
   void fail_or_repeat(GetRequests::Batch& gets, const PgConnection& connection, const PgFailure& failure);

@@ -107,12 +107,15 @@ Task<Result<ScanPage>> read_page(PgPool& pool, ScanRequest request, Deadline dea
   constexpr std::size_t extra_rows = 100;  // so that a few deletes do not make a page short
   std::size_t rows_max = request.limit + extra_rows;
   PgErrorKind failure = PgErrorKind::unknown;
-  Result<PgResult> rows = co_await pool.read(sql::scan_rows, scan_parameters(request, rows_max), deadline, &failure);
+  const auto scan = [&] {
+    return pool.read(sql::scan_rows, scan_parameters(request, rows_max), deadline, &failure, PgUse::current_data);
+  };
+  Result<PgResult> rows = co_await scan();
   // CockroachDB reads whole rows, so large values can exceed its memory for statements.
   while (!rows && failure == PgErrorKind::no_memory && rows_max > 1) {
     rows_max = std::max<std::size_t>(rows_max / 8, 1);
     failure = PgErrorKind::unknown;
-    rows = co_await pool.read(sql::scan_rows, scan_parameters(request, rows_max), deadline, &failure);
+    rows = co_await scan();
   }
   if (!rows) co_return fail(rows.error());
   ScanPage page;
@@ -246,9 +249,9 @@ Task<Result<ChangeLogState>> PostgresStore::change_log_state(Deadline deadline) 
   return run_on_pool("the read", deadline, [=](PgPool& pool) { return read_change_log_state(pool, deadline); });
 }
 
-Task<Result<std::optional<std::uint64_t>>> PostgresStore::clock(Deadline deadline) {
+Task<Result<std::optional<std::uint64_t>>> PostgresStore::clock_us(Deadline deadline) {
   static constexpr auto ask = [](PgPool& pool, Deadline until) -> Task<Result<std::optional<std::uint64_t>>> {
-    const Result<PgResult> read = co_await pool.read(sql::read_clock, {}, until);
+    const Result<PgResult> read = co_await pool.read(sql::read_clock_us, {}, until);
     if (!read) co_return fail(read.error());
     co_return std::optional(read->integer(0, 0));
   };
@@ -279,7 +282,7 @@ Task<TierHealth> PostgresStore::health(Deadline deadline) {
 Task<Result<PurgeReport>> PostgresStore::purge_step(PgPool& pool, PurgeRequest request, Deadline deadline) {
   const Result<PgResult> log = co_await pool.read(sql::read_change_log, {}, deadline);
   if (!log) co_return fail(log.error());
-  const Result<PgLease> lease = co_await pool.borrow(deadline);
+  const Result<PgLease> lease = co_await pool.borrow(deadline, PgUse::commit);
   if (!lease) co_return fail(lease.error());
   PgConnection& connection = **lease;
   const std::string before = pg_bigint(place_in(Lane::retention, request.before_ms));

@@ -10,6 +10,8 @@
 // noticed up to 50 ms late. After an unanswered COMMIT the store finds out what became of it (write_batch.cc); if the
 // deadline comes first, the answer is outcome_unknown. Before any COMMIT was sent it is deadline_exceeded.
 //
+// Reads come only from a server that has proved to be the primary still (primary_check.h).
+//
 // No server: the store opens all the same and keeps trying. Until a server answers, calls fail at once as unavailable,
 // with the reason. The first connection creates the tables.
 //
@@ -45,6 +47,7 @@ struct PostgresOptions {
   // Calls that wait for a connection, per loop, reads and writes apart. Further calls are refused as overloaded.
   std::size_t waiters_max = 4096;
   std::chrono::milliseconds connect_timeout{3000};
+  bool confirms_reads = false;  // A standby confirms every round of reads; see primary_check.h.
 };
 
 // The URL, parsed.
@@ -94,7 +97,7 @@ class PostgresStore final : public Store, public ChangeLog {
   // Asks for a key that cannot exist. Also not ok while writes would fail or hang, and for some seconds after a write
   // found the disk full.
   Task<TierHealth> health(Deadline deadline) override;
-  Task<Result<std::optional<std::uint64_t>>> clock(Deadline deadline) override;
+  Task<Result<std::optional<std::uint64_t>>> clock_us(Deadline deadline) override;
 
  private:
   PostgresStore(const PostgresOptions& options, PgTarget target, io::LoopGroup& loops);

@@ -74,6 +74,10 @@ Task<Result<Snapshot>> PgPool::get_many(SnapshotRequest request, Deadline deadli
 }
 
 Task<void> PgPool::answer(SnapshotRequests::Batch& requests, PgConnection& connection) {
+  if (!primary_check.holds_lease(connection)) {
+    const std::optional<PgFailure> doubt = co_await primary_check.before_read(connection, Deadline::none());
+    if (doubt) co_return fail_or_repeat(requests, connection, *doubt);
+  }
   const SnapshotRequestSpan all = requests.items;
   ask_for_snapshots(connection, all);
   get_rounds_.add();
@@ -94,14 +98,16 @@ Task<void> PgPool::answer(SnapshotRequests::Batch& requests, PgConnection& conne
       bytes += reply.results.front().bytes(row, RecordColumn::value).size();
     }
   }
-  if (!reply.failure) {
-    requests.answer([&](std::size_t i) { return std::move(answers[i].snapshot); });
-    co_return;
-  }
+  if (reply.failure) co_return fail_or_repeat(requests, connection, *reply.failure);
+  requests.answer([&](std::size_t i) { return std::move(answers[i].snapshot); });
+}
+
+void PgPool::fail_or_repeat(SnapshotRequests::Batch& requests, const PgConnection& connection,
+                            const PgFailure& failure) {
   int attempts = 0;
   for (SnapshotRequest& request : requests.items) attempts = std::max(attempts, ++request.attempts);
   Error error;
-  if (may_repeat(connection, *reply.failure, attempts, error)) {
+  if (may_repeat(connection, failure, attempts, error)) {
     requests.put_back();
   } else {
     requests.answer([&](std::size_t) { return Result<Snapshot>(fail(error)); });

@@ -164,8 +164,9 @@ SQL(find_keys, "SELECT key FROM armazem_records WHERE key = ANY ($1::bytea[]) OR
 
 // Unix milliseconds.
 // This clock, not that of the worker or server, decides whether a mutation is too old and whether a value has expired.
-// Each server also reads it once a second, to check its own clock.
 SQL(read_clock, "SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint");
+// Unix microseconds. Each server reads it five times a second, for its versions.
+SQL(read_clock_us, "SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint");
 
 // `lock_rows` has locked all rows, so this never waits. The store checks that it changes all of them. Before 25.1,
 // CockroachDB reads the whole table for it.
@@ -265,6 +266,23 @@ SQL(find_write_obstacle,
     "WHEN current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') <> 'local' "
     "AND NOT EXISTS (SELECT FROM pg_stat_replication) THEN 'commits wait for a standby, and none is connected' END");
 
+// --- Whether the server is still the primary (primary_check.h); not on CockroachDB ---
+
+// The columns are those of StandingColumn in primary_check.cc. Every user sees the names of all sessions, and what the
+// sessions of the same user wait for. A name counts only if its session is a superuser's.
+SQL(ask_standing,
+    "SELECT NOT pg_is_in_recovery() AND current_setting('synchronous_standby_names') <> '' "
+    "AND current_setting('synchronous_commit') <> 'local', "
+    "EXISTS (SELECT FROM pg_stat_replication), "
+    "EXISTS (SELECT FROM pg_stat_activity WHERE usename = current_user AND wait_event = 'SyncRep' "
+    "AND state_change < clock_timestamp() - INTERVAL '1 second'), "
+    "(SELECT max(a.application_name) FROM pg_stat_activity AS a JOIN pg_roles AS r ON r.oid = a.usesysid "
+    "WHERE r.rolsuper AND a.application_name LIKE 'armazem lease %'), "
+    "(extract(epoch FROM clock_timestamp()) * 1000)::bigint");
+
+// The smallest transaction whose commit waits for a standby. It changes and locks no row.
+SQL(commit_nothing, "SELECT pg_logical_emit_message(true, 'armazem', ''::text)::text");
+
 // --- Reads of the change log ---
 
 // $1 < position; $2: rows. One row without a position if there is no change. `known`: the version of the change at $1.
@@ -351,13 +369,15 @@ SQL(move_change_log_begin,
 #undef SQL
 
 // Prepared by every connection, once the tables exist; besides these, `log_changes`, `find_change_writers`,
-// `describe_replication` and `find_write_obstacle`, or for CockroachDB `log_counted_changes`.
+// `describe_replication`, `find_write_obstacle`, `ask_standing` and `commit_nothing`, or for CockroachDB
+// `log_counted_changes`.
 inline constexpr PgStatement prepared[] = {begin_read_committed,
                                            begin_serializable,
                                            commit,
                                            rollback,
                                            lock_rows,
                                            read_clock,
+                                           read_clock_us,
                                            update_rows,
                                            insert_rows,
                                            get_rows,

@@ -65,7 +65,7 @@ Task<Result<ExpireReport>> PostgresStore::sweep_step(PgPool& pool, ExpireRequest
   const bool notes = note_is_due(report.trusted_ms, noted_ms);
   if (lanes.empty() && !notes) co_return report;
 
-  const Result<PgLease> lease = co_await pool.borrow(deadline);
+  const Result<PgLease> lease = co_await pool.borrow(deadline, PgUse::commit);
   if (!lease) co_return fail(lease.error());
   PgConnection& connection = **lease;
   const auto failed = [&](const PgFailure& failure) -> Result<ExpireReport> {

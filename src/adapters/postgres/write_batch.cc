@@ -138,7 +138,7 @@ class PostgresStore::BatchWriter {
   }
 
   Task<NextStep> attempt(BatchPart part) {
-    const Result<PgLease> lease = co_await pool_.borrow(deadline_);
+    const Result<PgLease> lease = co_await pool_.borrow(deadline_, PgUse::commit);
     if (!lease) {
       error_ = lease.error();
       // Only a later attempt can tell what became of an unanswered COMMIT, and the connection may come back.
@@ -177,6 +177,12 @@ class PostgresStore::BatchWriter {
     step.decide(guard, writes, result_);
     gather_rows(step, *has_row, writes);
     if (!writes.empty() || rests_on_earlier_writes(part)) co_return co_await write_and_commit(connection, writes, part);
+    // Without a commit, no standby vouches for what was read.
+    if (!pool_.primary_check.holds_lease(connection)) {
+      const std::optional<PgFailure> doubt = co_await pool_.primary_check.before_read(connection, deadline_);
+      if (doubt && connection.ready()) co_return give_up(doubt->error("reading"));
+      if (doubt) co_return after_failure(connection, *doubt, part);
+    }
     store_.transactions_[TransactionEnd::unchanged].add();
     co_return take_outcomes(part);
   }

@@ -90,7 +90,6 @@ Task<std::optional<Problem>> run_atomically(const Services& services, const Requ
   if (request.write.respond_async) co_return respond_async_conditional();
   for (std::size_t i = 0; i < operations.size(); ++i) {
     if (auto problem = check_right(request, operations[i])) co_return at_operation(*problem, i, operations[i]);
-    (void)services.clock->observe_token(operations[i].condition.version);  // a condition only compares
   }
   BatchResults results(request, operations.size());
   if (operations.empty()) {
@@ -106,6 +105,8 @@ Task<std::optional<Problem>> run_atomically(const Services& services, const Requ
     const Result<void> arrived =
         co_await services.reader->wait_for(keys, request.write.after, deadline, services.barrier);
     if (!arrived) co_return problem_of(arrived.error());
+    const Tick token = request.write.after.tick();
+    while (const auto until = services.clock->wait_to_stamp_above(token)) co_await sleep_until(*until);
   }
   const std::shared_ptr<OperationList> list = make_atomic_list(services, request, std::move(operations));
   if (auto problem = co_await decide_atomic_list(services, request, list, deadline)) co_return problem;

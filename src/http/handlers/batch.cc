@@ -81,6 +81,8 @@ class BatchRun {
     const Result<void> arrived =
         co_await services_.reader->wait_for(keys, request_.write.after, deadline_, services_.barrier);
     if (!arrived) not_arrived_ = problem_of(arrived.error());
+    const Tick token = request_.write.after.tick();
+    while (const auto until = services_.clock->wait_to_stamp_above(token)) co_await sleep_until(*until);
   }
 
   // Each waits for the one before it, so that no new stamp can change their order. Where there is an edit, all up to
@@ -192,11 +194,10 @@ class BatchRun {
     if (auto problem = check_right(request_, operation)) return problem;
     if (depends_on_store(operation) && request_.write.respond_async) return respond_async_conditional();
     if (depends_on_store(operation) && not_arrived_) return not_arrived_;
-    const bool restores = operation.kind == OperationKind::restore;
-    const Result<void> observed =
-        services_.clock->observe_token(restores ? operation.version : operation.condition.version);
     // A condition only compares, so its version may be far ahead.
-    if (observed || !restores) return std::nullopt;
+    if (operation.kind != OperationKind::restore) return std::nullopt;
+    const Result<void> observed = services_.clock->check(operation.version);
+    if (observed) return std::nullopt;
     // With such a version, the key would supersede every write that was answered with 202 until that time.
     return Problem{
         "version-too-far-ahead",

@@ -268,6 +268,7 @@ WriteRequest make_write(const Request& request, StoreOperation& operation, std::
                      .ttl_seconds = operation.ttl_seconds,
                      .expires_at_ms = operation.expires_at_ms,
                      .respond_async = request.write.respond_async};
+  write.after = request.write.after;
   if (request.write.wait_seconds) write.wait = std::chrono::seconds(*request.write.wait_seconds);
   if (!idempotency_key.empty()) {
     write.op = digest_op_id({idempotency_key, write.kind, write.key.text(), write.value.content_type, write.value.bytes,

@@ -73,13 +73,13 @@ std::optional<Problem> check_idempotency_key(Request& request) {
   return std::nullopt;
 }
 
-// A write that comes with a version its client has seen is stamped above it, unless this server's clock is far behind.
+// A write that comes with a version its client has seen is stamped above it. It waits for that; the clock stays.
 std::optional<Problem> check_token(const RequestHead& head, HybridClock& clock, Version& into) {
   const auto token = head.header(Header::armazem_min_version);
   if (!token) return std::nullopt;
   const Result<Version> version = Version::parse(version_in_tag(*token));
   if (!version) return Problem{"version-invalid", version.error().message};
-  if (auto seen = clock.observe_token(*version); !seen) {
+  if (auto seen = clock.check(*version); !seen) {
     return Problem{"version-too-far-ahead", seen.error().message};
   }
   into = *version;
@@ -106,7 +106,7 @@ std::optional<Problem> check_read(Request& request, HybridClock& clock) {
   return check_token(request.head, clock, request.read.at_least);
 }
 
-std::optional<Problem> check_condition(Request& request, HybridClock& clock) {
+std::optional<Problem> check_condition(Request& request) {
   const auto if_match = request.head.header(Header::if_match);
   const auto if_none_match = request.head.header(Header::if_none_match);
   if (!if_match && !if_none_match) return std::nullopt;
@@ -125,14 +125,12 @@ std::optional<Problem> check_condition(Request& request, HybridClock& clock) {
   if (tags->any) return std::nullopt;
   const Result<Version> version = Version::parse(version_in_tag(tags->tags.front().opaque));
   if (!version) return std::nullopt;  // no version of ours: cannot match
-  // A condition only compares. A version that is far ahead, of a time when a clock was, does not move this clock.
-  (void)clock.observe_token(*version);
   condition.version = *version;
   return std::nullopt;
 }
 
 std::optional<Problem> check_write(Request& request, HybridClock& clock) {
-  if (auto problem = check_condition(request, clock)) return problem;
+  if (auto problem = check_condition(request)) return problem;
   if (auto problem = check_token(request.head, clock, request.write.after)) return problem;
   if (const auto ttl = request.head.header(Header::armazem_ttl)) {
     const auto seconds = parse_ttl(*ttl);

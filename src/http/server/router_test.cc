@@ -242,7 +242,7 @@ TEST_F(RouterTest, LevelsOfReads) {
   EXPECT_TRUE(both.strong);
 }
 
-TEST_F(RouterTest, AMinimumVersionMovesTheClockButNotFar) {
+TEST_F(RouterTest, AMinimumVersionDoesNotMoveTheClock) {
   const auto token = [&](std::uint64_t ahead_ms) {
     const Version seen = Version::make(Tick::from_ms(time_.wall_ms() + ahead_ms), OpId(7));
     return "Armazem-Min-Version: " + seen.text() + "\r\n";
@@ -250,7 +250,7 @@ TEST_F(RouterTest, AMinimumVersionMovesTheClockButNotFar) {
   EXPECT_EQ(slug("GET", "/store/k", token(501)), "version-too-far-ahead");
   EXPECT_EQ(clock_.lead_ms(), 0);
   EXPECT_EQ(slug("GET", "/store/k", token(500)), "admitted");
-  EXPECT_EQ(clock_.lead_ms(), limits::token_lead_max.count());
+  EXPECT_EQ(clock_.lead_ms(), 0);
   EXPECT_EQ(slug("GET", "/store/k", "Armazem-Min-Version: 17\r\n"), "version-invalid");
 }
 
