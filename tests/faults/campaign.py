@@ -26,7 +26,7 @@ from arguments import Parser  # noqa: E402 (the path comes first)
 from cluster import Cluster, StartFailed  # noqa: E402
 from cluster.ports import FROM_BASE  # noqa: E402
 from faults.clients import Clients  # noqa: E402
-from faults import clock_kinds, disk_kinds, operator_kinds, postgres_kinds  # noqa: E402, F401 (add their kinds)
+from faults import clock_kinds, disk_kinds, operator_kinds, order_kinds, postgres_kinds  # noqa: E402, F401 (add their kinds)
 from faults.kinds import KINDS  # noqa: E402
 from faults.ledger_clients import LedgerClients  # noqa: E402
 from faults.programs import program  # noqa: E402
@@ -277,7 +277,8 @@ def judge(histories, report):
     # A paused Redis counts an entry's time to live from when it goes on. After 3 s its replica takes over, and what the old
     # primary still executes is dropped.
     margin_seconds = 2 + 3
-    done = subprocess.run([program("armazem-check"), "--ttl", str(CACHE_TTL_SECONDS), "--margin", str(margin_seconds), *files],
+    done = subprocess.run([program("armazem-check"), "--accepted-order", "--ttl", str(CACHE_TTL_SECONDS),
+                           "--margin", str(margin_seconds), *files],
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     report.meetings, report.verdict = done.stdout.splitlines()[-2:]
     if done.returncode:
