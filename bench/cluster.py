@@ -183,6 +183,8 @@ def measure(clusters, quick):
         fill(cluster)
     rounds("PUT", ["PUT"])
     rounds("GET", ["GET"])
+    if len(clusters) > 1:
+        rounds("strong GET", ["STRONG"])
     rounds("both", ["PUT", "GET"])
     # All clusters get half the rate of the first one. A request takes about 15 ms, and its connection pauses for the rest.
     rate = statistics.median(one["per_second"] for one in results[0]["both"]) / 2
@@ -223,6 +225,15 @@ def tables(loads):
                     *(f"{statistics.median(one['cpu'][tier] for one in rounds):.0f}" for tier in tiers)])
     return [*table(["load", "requests/s", "range", "errors", "answer, p50", "answer, p99", "delay, p50", "delay, p99", "stolen"], speed),
             *table(["µs of CPU per request", "all", *tiers], cpu)]
+
+
+def paired_ratios(ours, theirs):
+    """Each round is compared with the other cluster's round beside it."""
+    rows = []
+    for load in ours:
+        ratios = sorted(one["per_second"] / other["per_second"] for one, other in zip(ours[load], theirs[load]))
+        rows.append([load, f"{statistics.median(ratios):.2f}", f"{ratios[0]:.2f} to {ratios[-1]:.2f}"])
+    return table(["load", "rate, relative to the other cluster", "range"], rows)
 
 
 def queue_when_ratios(rounds):
@@ -293,7 +304,8 @@ def main():
         idle = footprint(cluster, options.quick) if own else None
         results = measure([cluster, *others], options.quick)
         if others:
-            text = "\n".join(["", *tables(results[0]), f"The cluster in {options.against}:", "", *tables(results[1])])
+            text = "\n".join(["", *tables(results[0]), f"The cluster in {options.against}:", "", *tables(results[1]),
+                              *paired_ratios(*results)])
         else:
             by_queue_when = compare_queue_when(cluster, options.quick) if own else {}
             text = report(cluster, results[0], by_queue_when, idle, tier_limits(cluster, options.quick))

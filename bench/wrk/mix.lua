@@ -2,7 +2,7 @@
 --   KEYS     how many different keys; all exist before
 --   VALUE    bytes of a value
 --   PAUSE    milliseconds before each request of a connection; 0: none
---   METHOD…  PUT, GET or both, which then take turns
+--   METHOD…  PUT, GET or STRONG (a GET past the cache). Several take turns
 dofile(debug.getinfo(1, "S").source:match("@(.*/)") .. "result.lua")
 
 -- The requests are made in advance, because wrk shares the cores with the servers.
@@ -17,6 +17,7 @@ function init(args)
     for key = 1, keys do
       local path = "/store/mix-" .. key
       requests[key] = args[at] == "GET" and wrk.format("GET", path, {})
+        or args[at] == "STRONG" and wrk.format("GET", path, {["Cache-Control"] = "no-cache"})
         or wrk.format("PUT", path, {["Content-Type"] = "text/plain"}, value)
     end
     by_method[#by_method + 1] = requests
