@@ -15,6 +15,7 @@ namespace armazem::resp {
 namespace {
 
 constexpr RequestLimits stranger_limits{10, std::size_t{16} << 10, true};  // enough for HELLO
+constexpr std::string_view too_many_clients = "ERR max number of clients reached";
 constexpr std::size_t request_arguments_max = std::size_t{1} << 17;
 constexpr std::size_t request_bytes_min = std::size_t{8} << 20;
 
@@ -50,17 +51,18 @@ void tune_socket(int descriptor) noexcept {
 
 std::unique_ptr<ClientConnection> Server::connect(io::FileDescriptor socket, const PeerAddress& peer,
                                                   const ListenerLoop& on) {
-  return std::make_unique<Connection>(std::move(socket), peer, on, services_, options_, metrics_[on.index]);
+  return std::make_unique<Connection>(std::move(socket), peer, on, services_, options_, metrics_[on.index], proxied_);
 }
 
 Connection::Connection(io::FileDescriptor socket, const PeerAddress& peer, const ListenerLoop& on,
-                       const Services& services, const ServerOptions& options, LoopMetrics& metrics)
+                       const Services& services, const ServerOptions& options, LoopMetrics& metrics, Budget& proxied)
     : on_(on),
       options_(options),
       metrics_(metrics),
       socket_(std::move(socket), on.loop),
       session_(services, peer, on.index, ending_),
       may_come_by_proxy_(options.certificate == nullptr && options.trusted_proxies.contains(peer)),
+      named_place_(proxied),
       writer_(on.loop) {
   tune_socket(socket_.descriptor());
 }
@@ -76,7 +78,7 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
     lost_ = lost_ || handshake == Handshake::lost;
     if (handshake != Handshake::secure) Reply(out_, Dialect::resp2).error("ERR this port speaks TLS; use rediss://");
   }
-  if (refusal && out_.empty()) Reply(out_, Dialect::resp2).error("ERR max number of clients reached");
+  if (refusal && out_.empty()) Reply(out_, Dialect::resp2).error(too_many_clients);
   if (out_.empty() && !lost_) co_await serve();
   send();
   co_await writer_.join();
@@ -142,7 +144,13 @@ Connection::Gathered Connection::gather() {
       return Gathered::last;
     }
     in_.consume(step.used);
-    if (step.kind == Kind::nothing || takes_proxy_line(alone_.arguments())) continue;
+    if (step.kind == Kind::nothing) continue;
+    if (takes_proxy_line(alone_.arguments())) {
+      if (!is_refused_) continue;
+      metrics_.refused.add();
+      Reply(run_->steps.emplace_back().answer, session_.dialect).error(too_many_clients);
+      return Gathered::last;
+    }
     if (!planner_.plan(alone_, *run_)) return Gathered::alone;
     if (session_.quits) return Gathered::last;
   }
@@ -153,8 +161,18 @@ Connection::Gathered Connection::gather() {
 bool Connection::takes_proxy_line(Arguments arguments) {
   if (!std::exchange(may_come_by_proxy_, false) || arguments.front() != "PROXY") return false;
   const auto client = arguments.size() > 2 ? parse_address(arguments[2]) : std::nullopt;
-  if (client) session_.come_from(*client);
+  if (!client) return true;
+  session_.come_from(*client);
+  is_refused_ = !admits(*client);
   return true;
+}
+
+// The listener could not count this connection for its client, because it saw only the proxy's address.
+bool Connection::admits(const PeerAddress& client) {
+  if (options_.trusted_proxies.contains(client)) return true;  // Another proxy, which has many clients.
+  named_client_ = session_.services.clients.find(network_of(client));
+  named_place_.belong_to(&named_client_->connections);
+  return named_place_.grow_to(1);
 }
 
 Task<void> Connection::finish_run(MonotonicTime begun) {

@@ -24,7 +24,7 @@ class Connection final : public ClientConnection {
  public:
   // The references must outlive the connection.
   Connection(io::FileDescriptor socket, const PeerAddress& peer, const ListenerLoop& on, const Services& services,
-             const ServerOptions& options, LoopMetrics& metrics);
+             const ServerOptions& options, LoopMetrics& metrics, Budget& proxied);
 
   Task<void> run(std::optional<NoRoom> refusal) override;
   void sweep(MonotonicTime now) override;
@@ -41,6 +41,7 @@ class Connection final : public ClientConnection {
   Task<void> serve();
   [[nodiscard]] Gathered gather();
   [[nodiscard]] bool takes_proxy_line(Arguments arguments);
+  [[nodiscard]] bool admits(const PeerAddress& client);
   [[nodiscard]] RequestLimits request_limits() const noexcept;
   Task<void> finish_run(MonotonicTime begun);
   void note(const Run& done, MonotonicTime begun, const Runner::Progress& progress);
@@ -71,6 +72,9 @@ class Connection final : public ClientConnection {
   std::shared_ptr<Run> run_ = std::make_shared<Run>();
   Request alone_;
   bool may_come_by_proxy_;
+  std::shared_ptr<Client> named_client_;  // the address that a proxy has named; it has the account of `named_place_`
+  BudgetShare named_place_;
+  bool is_refused_ = false;  // that address has too many connections
 
   std::string out_;  // gathers while `sending_` is sent
   std::string sending_;

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
+#include <limits>
 #include <memory>
 
 #include "io/tls.h"
@@ -24,6 +26,8 @@ struct ServerOptions {
   std::chrono::milliseconds stranger_timeout{
       75'000};  // until AUTH. After it there is none: pools keep their connections
   std::chrono::milliseconds write_timeout{30'000};  // for a client that neither sends nor reads
+  // For a client that a proxy names. The listener counts all others.
+  std::size_t connections_per_address_max = std::numeric_limits<std::size_t>::max();
 };
 
 class Server final : public Protocol {
@@ -40,6 +44,8 @@ class Server final : public Protocol {
   const Services services_;
   const ServerOptions options_;
   ServerMetrics& metrics_;
+  // The total is the listener's concern.
+  Budget proxied_{std::numeric_limits<std::size_t>::max(), options_.connections_per_address_max};
 };
 
 }  // namespace armazem::resp

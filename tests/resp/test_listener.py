@@ -49,6 +49,25 @@ def test_both_protocols_share_the_connections(start_server: Start, connect_redis
         assert_error(connect_redis(server)("PING"), "ERR max number of clients reached")
 
 
+def test_the_limit_of_an_address_holds_behind_a_proxy(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT, "--trusted-proxies", "127.0.0.1", "--connections-per-address", "2")
+
+    def coming_from(address: str) -> RespConnection:
+        redis = connect_redis(server)
+        redis.send(f"PROXY TCP{6 if ':' in address else 4} {address} {address} 4000 6379\r\n".encode())
+        return redis
+
+    first, second = coming_from("2001:db8::1"), coming_from("2001:db8::2")
+    assert [first("PING"), second("PING")] == ["PONG", "PONG"]
+    assert_error(coming_from("2001:db8::3")("SET", "k", "v"), "ERR max number of clients reached")
+    assert coming_from("192.0.2.7")("EXISTS", "k") == 0
+    assert fetch_metrics(server.address).value("armazem_resp_refused_total") == 1
+    # A proxy in front of the proxy has many clients, and so has one that names none.
+    assert {redis("PING") for _ in range(3) for redis in (coming_from("127.0.0.1"), connect_redis(server))} == {"PONG"}
+    first.close()
+    until(lambda: coming_from("2001:db8::3")("PING") == "PONG", 10, "the place of a closed connection", every=0.2)
+
+
 def test_metrics_count_each_command_once(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT)
     redis, broken = connect_redis(server), connect_redis(server)
