@@ -15,6 +15,8 @@ from cluster.ports import LOOPBACK
 
 # The same as the program's own: forward secrecy and authenticated encryption.
 CIPHERS = "ECDHE+AESGCM:ECDHE+CHACHA20"
+NGINX_CONNECTIONS_MAX = 8192  # For each worker.
+REDIS_CONNECTIONS_PER_ADDRESS = 2000  # Half of those in redis-protocol.cfg.in.
 
 
 def bracketed(address: str) -> str:
@@ -103,8 +105,12 @@ class Front:
         parts = (Path(self.values[name]).read_bytes().decode("utf-8-sig") for name in ("tls-certificate", "tls-key"))
         return "".join(f"{part.strip()}\n" for part in parts)
 
-    def nginx_values(self, pem: Path | str) -> dict[str, str]:
+    def connections_per_address(self, default: int) -> int:
+        return operator_settings.connections_per_address(self.values) or default
+
+    def nginx_values(self, pem: Path | str, files_max: int) -> dict[str, str]:
         """For nginx.conf.in. In JSON, a byte of a value can need six; the rest is room for a batch."""
+        connections = min(NGINX_CONNECTIONS_MAX, files_max // 2)
         mebibytes = -(-operator_settings.value_bytes(self.values) >> 20)
         lines = [
             f"ssl_certificate {pem};",
@@ -115,13 +121,19 @@ class Front:
         ]
         return {
             "BODY_MAX": f"{6 * mebibytes + 10}m",
+            "FILES_MAX": str(files_max),
+            "CONNECTIONS": str(connections),
+            "PER_ADDRESS": str(self.connections_per_address(connections // 2)),
             "SSL": " ssl" * self.tls,
             "TLS": "".join(f"  {line}\n" for line in lines) * self.tls,
         }
 
-    def haproxy_tls(self, pem: Path | str) -> str:
+    def haproxy_values(self, pem: Path | str) -> dict[str, str]:
         """For redis-protocol.cfg.in."""
-        return f" ssl crt {pem} ssl-min-ver TLSv1.2 ciphers {CIPHERS}" * self.tls
+        return {
+            "TLS": f" ssl crt {pem} ssl-min-ver TLSv1.2 ciphers {CIPHERS}" * self.tls,
+            "PER_ADDRESS": str(self.connections_per_address(REDIS_CONNECTIONS_PER_ADDRESS)),
+        }
 
 
 def is_own_address(address: str) -> bool:

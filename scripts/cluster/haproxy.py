@@ -53,7 +53,7 @@ class HAProxy(Component):
         if front.tls:
             write_private(pem, front.pem())
         return templates.text("haproxy/redis-protocol.cfg.in", LISTEN=bracketed(front.listen), PORT=self.redis_port,
-                              TLS=front.haproxy_tls(pem), SERVERS="\n".join(self.api_servers()))
+                              **front.haproxy_values(pem), SERVERS="\n".join(self.api_servers()))
 
     def api_servers(self):
         return [self.api_server(number) for number in range(1, self.settings.choices.apis + 1)]

@@ -70,8 +70,8 @@ class Nginx(Component):
         templates.render(
             "nginx/nginx.conf.in", self.home / "nginx.conf", LISTEN=bracketed(front.listen), PORT=self.port, DIRECTORY=self.home,
             HOSTS=self.settings.choices.hosts.replace(",", " "), WORKERS="auto", ALSO_IPV4=" ipv6only=off" * (front.listen == "::"),
-            PRIVILEGES="user www-data www-data;" if os.geteuid() == 0 else "", **front.nginx_values(pem),
-            SHUTDOWN_SECONDS=self.shutdown_seconds, FILES_MAX=min(65536, resource.getrlimit(resource.RLIMIT_NOFILE)[1]),
+            PRIVILEGES="user www-data www-data;" if os.geteuid() == 0 else "",
+            SHUTDOWN_SECONDS=self.shutdown_seconds, **front.nginx_values(pem, min(65536, resource.getrlimit(resource.RLIMIT_NOFILE)[1])),
             ACCESS_LOG=self.settings.data / "logs" / "nginx-access.log", API_SERVERS="\n".join(servers), API_KEEPALIVE=API_KEEPALIVE,
             # With keys, the API asks for the permission.
             METRICS_ALLOWED="      allow all;" if front.has_keys else "      allow 127.0.0.1;\n      allow ::1;",

@@ -19,7 +19,8 @@ from cluster.settings_file import Entry
 
 Values = dict[str, str]
 
-OF_FRONT = ("listen", "tls-certificate", "tls-key", "without-keys")  # NGINX and HAProxy apply them
+# NGINX and HAProxy apply them.
+OF_FRONT = ("listen", "tls-certificate", "tls-key", "without-keys", "connections-per-address")
 OF_MIGRATE = ("queue-partitions",)
 OF_BOTH = (
     *OF_MIGRATE,
@@ -39,9 +40,10 @@ WITHOUT_EFFECT = {
     name: reason
     for names, reason in (
         ("store cache queue socket admin-listen peers balancer-stats drain grace", "the cluster sets it itself"),
+        ("patroni etcd queue-management queue-management-user", "the cluster sets it itself"),
         ("block-cache write-buffer store-reserve", "only the embedded store has it"),
         ("header-timeout body-timeout idle-timeout send-timeout", "NGINX has the connections of the clients"),
-        ("connections-per-address trusted-proxies", "NGINX has the connections of the clients"),
+        ("trusted-proxies", "NGINX has the connections of the clients"),
         ("test-clock-offset", "it is for tests of one process"),
     )
     for name in names.split()
@@ -54,6 +56,7 @@ OPTIONS = ("listen", "keys", "without-keys", "tls-certificate", "tls-key", "valu
 UNITS = {"": 1, "b": 1, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "kb": 10**3, "mb": 10**6, "gb": 10**9}
 VALUE_BYTES_DEFAULT = 1 << 20
 VALUE_BYTES_MAX = 64 << 20
+CONNECTIONS_PER_ADDRESS_MAX = 65535  # NGINX accepts no more.
 
 
 def value_bytes(values: Mapping[str, str]) -> int:
@@ -62,6 +65,14 @@ def value_bytes(values: Mapping[str, str]) -> int:
     if not size or size[2] not in UNITS or not 0 < int(size[1]) * UNITS[size[2]] <= VALUE_BYTES_MAX:
         raise ValueError(f"value-max: '{text}' is not a size of up to 64MiB; write for example 4MiB.")
     return int(size[1]) * UNITS[size[2]]
+
+
+def connections_per_address(values: Mapping[str, str]) -> int:
+    """0 stands for the default of each proxy."""
+    text = values.get("connections-per-address", "0")
+    if not re.fullmatch(r"[0-9]{1,5}", text) or int(text) > CONNECTIONS_PER_ADDRESS_MAX:
+        raise ValueError(f"connections-per-address: '{text}' is not a number from 0 to {CONNECTIONS_PER_ADDRESS_MAX}.")
+    return int(text)
 
 
 def checked(name: str, value: str, folder: Path) -> str:
@@ -78,6 +89,8 @@ def checked(name: str, value: str, folder: Path) -> str:
         return "none"
     if name == "value-max":
         value_bytes({name: value})
+    if name == "connections-per-address":
+        connections_per_address({name: value})
     if name == "listen":
         try:
             return str(ipaddress.ip_address(value))

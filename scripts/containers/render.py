@@ -121,11 +121,11 @@ def _pem(deployment, service):
 def _nginx(deployment):
     deployment.directory("nginx")
     home, front = _config(deployment, "nginx"), deployment.front
-    of_front = front.nginx_values(_pem(deployment, "nginx"))
+    of_front = front.nginx_values(_pem(deployment, "nginx"), files_max=16384)
     of_front["TLS"] += PLAIN_HEALTH * front.tls
     templates.render("nginx/nginx.conf.in", home / "nginx.conf", LISTEN=EVERYWHERE, PORT=8000, DIRECTORY="/var/cache/nginx",
                      HOSTS=deployment.choices.hosts.replace(",", " "), WORKERS=THREADS, ALSO_IPV4="",
-                     PRIVILEGES=NOBODY_TO_BECOME, **of_front, SHUTDOWN_SECONDS=SHUTDOWN_SECONDS, FILES_MAX=16384,
+                     PRIVILEGES=NOBODY_TO_BECOME, **of_front, SHUTDOWN_SECONDS=SHUTDOWN_SECONDS,
                      ACCESS_LOG="/dev/stdout", METRICS_ALLOWED="      allow all;" if front.has_keys else PRIVATE_NETWORKS,
                      API_SERVERS=f"    server {deployment.address(5)}:8000 max_fails=0;", API_KEEPALIVE=API_KEEPALIVE)
     templates.render("nginx/problems.conf.in", home / "problems.conf")
@@ -157,7 +157,7 @@ def _haproxy(deployment):
         # Docker publishes this port, from a network whose addresses are not fixed.
         apis = f"  server-template api- 1-24 api:{REDIS_PROTOCOL_PORT} check port 8000 resolvers docker init-addr none"
         more += templates.text("haproxy/redis-protocol.cfg.in", LISTEN=EVERYWHERE, PORT=REDIS_PROTOCOL_PORT, SERVERS=apis,
-                               TLS=deployment.front.haproxy_tls(_pem(deployment, "haproxy")))
+                               **deployment.front.haproxy_values(_pem(deployment, "haproxy")))
     write_private(_config(deployment, "haproxy") / "haproxy.cfg", base + more)
 
 

@@ -58,9 +58,11 @@ class Link(ReloadedHAProxy):
         return f"{route} {{ src {' '.join(host.address for host in self.settings.others if host.has_servers)} }}"
 
     def _way_to(self, host: Host, port: int) -> str:
-        """HAProxy checks the other's certificate against the name that it asks for."""
+        """HAProxy checks the other's certificate against the name that it asks for. In all protocols the client speaks
+        first, so a silent connection stays on this machine, and ends."""
         return (
             f"listen {host.name}-{port}\n  bind {LOOPBACK}:{port}\n"
+            "  tcp-request inspect-delay 10s\n  tcp-request content reject unless { req.len gt 0 }\n"
             f"  server {host.name} {host.endpoint(self.settings.link_port)} source {self.settings.host.endpoint(0)} "
             f"ssl crt {self.home / LINK} ca-file {self.home / AUTHORITY} verify required "
             f"sni str({port}.{host.domain}) tcp-ut 10s"
