@@ -237,6 +237,29 @@ groups:
           summary: The disk of {{ $labels.instance }} will be full within a day
           runbook_url: docs/reference/operations.md#armazemdiskfilling
 
+  # Every API runs these checks, so they are joined.
+  - name: armazem-redundancy
+    rules:
+      - alert: ArmazemDegraded
+        expr: max by (check) (armazem_redundancy_degraded) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            Degraded: the loss of one more node would stop writes or lose data.
+            {{ if eq $labels.check "standbys" }}The store has no spare standby that streams; start or repair it.
+            {{- else if eq $labels.check "patroni" }}Patroni is paused, or a node cannot take over; resume or start it.
+            {{- else if eq $labels.check "etcd" }}etcd has an alarm or no spare member; clear the alarm, or start the member.
+            {{- else }}A quorum queue has no spare member; start the node of RabbitMQ.{{ end }}
+          runbook_url: docs/reference/operations.md#armazemdegraded
+      - alert: ArmazemRedundancyUnknown
+        expr: min by (check) (armazem_redundancy_unknown) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The check '{{ $labels.check }}' gets no answer, so the cluster may be degraded
+          runbook_url: docs/reference/operations.md#armazemredundancyunknown
+
   - name: armazem-cache
     rules:
       - alert: ArmazemCacheAway

@@ -80,7 +80,8 @@ def parse(arguments):
                        help="restart the workers and API processes of a running cluster one by one, with the new program\n"
                             "and without a failed request")
     other.add_argument("--status", action="store_true",
-                       help="show the state and start nothing; exit code 1 if a component is not healthy")
+                       help="show the state and start nothing; exit code 1 if a component is not healthy, 3 if all are\n"
+                            "but the loss of one more node may stop writes or lose data")
 
     stop = actions.add_parser(
         "stop", prog="./stop.sh", formatter_class=argparse.RawDescriptionHelpFormatter,
@@ -110,9 +111,9 @@ def start(options):
         cluster = Cluster.load(options.data)
         if cluster is None:
             return fail(f"no cluster was ever started in {options.data}")
-        healthy = print_status(cluster.select(names))
+        code = print_status(cluster, names)
         print_redis_port(cluster)
-        return 0 if healthy else 1
+        return code
     if options.rolling_restart:
         return restart(options)
     if options.only and (options.backup or options.restore):

@@ -5,7 +5,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from cluster import operator_settings, rabbitmq, redis
+from cluster import operator_settings, rabbitmq, redis, redundancy, redundancy_checks
 from cluster.component import Component, Tier, base_environment
 from cluster.ports import LOOPBACK
 from cluster.settings import ROOT, write_private
@@ -54,6 +54,8 @@ class Process(Component):
         if self.verb == "serve":
             # For the console, which shows all processes.
             of_api = {"peers": ",".join(self.peers()), "balancer_stats": f"http://{LOOPBACK}:{ports.of('haproxy-stats')}/"}
+            if not redundancy.predates_checks([binary()]):
+                of_api |= redundancy_checks.failover_settings(self.settings)
             if socket := self.socket():
                 of_api["socket"] = socket
             if self.settings.choices.queue_when:
@@ -139,3 +141,4 @@ class Migrate:
         if done.returncode:
             tail = "\n".join(self.log.read_text(errors="replace").splitlines()[-10:])
             raise RuntimeError(f"armazem migrate failed with exit code {done.returncode}:\n{tail}")
+        redundancy_checks.add_monitor(self.settings)

@@ -1,7 +1,8 @@
 """The table of `./start.sh --cluster --status`, and the text after a start."""
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import processes
+from cluster import processes, redundancy, redundancy_checks
+from cluster.armazem import binary
 
 
 def rows_of(parts):
@@ -22,8 +23,23 @@ def table_of(parts):
     return [(*row, ",".join(map(str, part.listens()))) for part, row in zip(parts, rows_of(parts))]
 
 
-def print_status(parts):
-    return print_table(table_of(parts))
+def health_in(rows):
+    """{component: whether it is healthy}"""
+    return {row[0]: not row[4] for row in rows}
+
+
+def print_redundancy(cluster, store_url, health):
+    """Returns the exit code of the status."""
+    return redundancy.report(lambda: redundancy_checks.ask_doctor(binary, cluster.settings, store_url), health)
+
+
+def print_status(cluster, names):
+    """Returns the exit code. With names, it says nothing about the cluster as a whole."""
+    rows = table_of(cluster.select(names))
+    healthy = print_table(rows)
+    if names:
+        return 0 if healthy else 1
+    return print_redundancy(cluster, cluster.tiers["sql"].url(), health_in(rows))
 
 
 def print_table(rows):

@@ -35,6 +35,13 @@ Result<Findings> examine_postgres(const PostgresOptions&, const TimeSource&, std
   return without_drivers("PostgreSQL");
 }
 
+Result<Findings> examine_postgres_standbys(const PostgresOptions&, bool, std::chrono::milliseconds,
+                                           const std::stop_token&) {
+  return without_drivers("PostgreSQL");
+}
+
+Result<BrokerLogin> rabbitmq_login(const RabbitmqOptions&) { return without_drivers("RabbitMQ"); }
+
 Result<Findings> examine_redis(const std::string&, std::chrono::milliseconds) { return without_drivers("Redis"); }
 
 Result<Findings> examine_rabbitmq(const RabbitmqOptions&, std::chrono::milliseconds) {

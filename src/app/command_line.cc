@@ -64,10 +64,12 @@ Examples:
 
 constexpr std::string_view doctor_examples = R"(
 Exit code: 0 nothing is wrong, 1 a problem, 2 wrong settings, 3 only warnings.
+With --redundancy, a warning means degraded, and a problem means that a check got no answer.
 
 Examples:
   armazem doctor --data /srv/armazem             the server may be running
   armazem doctor --config cluster.toml
+  armazem doctor --config cluster.toml --redundancy
   armazem doctor --config worker.toml --worker --json
 )";
 
@@ -113,6 +115,8 @@ std::vector<FlagSpec> doctor_flags(DoctorRequest& request) {
   return {{"--timeout", "duration", "How long to wait for each answer of a tier [5s].",
            into(request.timeout, parse_timeout)},
           {"--worker", "", "The settings are those of a worker, which needs no API keys.", into(request.of_worker)},
+          {"--redundancy", "", "Only check whether store and queue survive the loss of one more node.",
+           into(request.redundancy)},
           {"--json", "", "One JSON object a line.", into(request.json)}};
 }
 

@@ -12,6 +12,7 @@
 #include "adapters/rocksdb/examination.h"
 #include "app/credentials.h"
 #include "app/doctor_report.h"
+#include "app/redundancy.h"
 #include "cli/server_commands.h"
 #include "io/log.h"
 
@@ -123,15 +124,21 @@ int run_doctor(const Settings& settings, const DoctorRequest& request, std::ostr
   const SystemTime time(settings.test_clock_offset);
   const std::chrono::milliseconds timeout = request.timeout;
   std::vector<Examination> examinations;
-  const auto begin = [&examinations](const char* tier, std::string_view url, auto examine) {
-    examinations.push_back({tier, url, std::async(std::launch::async, std::move(examine))});
+  const auto begin = [&examinations](std::string_view tier, std::string_view url, auto examine) {
+    examinations.push_back({std::string(tier), url, std::async(std::launch::async, std::move(examine))});
   };
   const std::string& cache = settings.cache_url;
   const RabbitmqOptions& queue = settings.rabbitmq;
-  begin("server", "", [&]() -> Result<Findings> { return examine_process(settings, request.of_worker, time); });
-  begin("store", settings.postgres.url, [&] { return examine_store(settings, time, timeout); });
-  if (!cache.empty()) begin("cache", cache, [&] { return examine_redis(cache, timeout); });
-  if (settings.has_queue()) begin("queue", queue.url, [&] { return examine_rabbitmq(queue, timeout); });
+  if (request.redundancy) {
+    for (const RedundancyCheck& check : redundancy_checks(settings, timeout)) {
+      begin(check.tier, "", [run = check.run]() -> Result<Findings> { return run(std::stop_token()); });
+    }
+  } else {
+    begin("server", "", [&]() -> Result<Findings> { return examine_process(settings, request.of_worker, time); });
+    begin("store", settings.postgres.url, [&] { return examine_store(settings, time, timeout); });
+    if (!cache.empty()) begin("cache", cache, [&] { return examine_redis(cache, timeout); });
+    if (settings.has_queue()) begin("queue", queue.url, [&] { return examine_rabbitmq(queue, timeout); });
+  }
 
   const std::chrono::milliseconds time_max = timeouts_per_tier * timeout;
   const MonotonicTime end = time.now() + time_max;

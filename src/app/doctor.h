@@ -14,6 +14,7 @@ struct DoctorRequest {
   std::chrono::milliseconds timeout{5'000};  // of each call to a tier
   bool of_worker = false;                    // the settings are those of `armazem worker`
   bool json = false;
+  bool redundancy = false;                   // only the checks of app/redundancy.h
 };
 
 // Prints a line for each check. Returns 0, exit_failure if there is a problem, or exit_only_warnings. Ends the process

@@ -14,6 +14,7 @@
 #include "app/clock_check.h"
 #include "app/credentials.h"
 #include "app/housekeeping.h"
+#include "app/redundancy_watch.h"
 #include "app/ticker.h"
 #include "app/tiers.h"
 #include "async/scope.h"
@@ -80,13 +81,15 @@ struct ServerNode {
   http::ServerMetrics admin_metrics{settings.server.threads};  // separate: admin requests are not load of the service
   SlowRequests slow_requests{settings.slow_log};
   resp::ServerMetrics redis_metrics{settings.server.threads};
+  RedundancyWatch redundancy{settings};
   const Exposition exposition{{[this](std::vector<LabelledMetric>& to) {
     http::report_requests(metrics, to);
     if (settings.redis_port) resp::report_commands(redis_metrics, to);
+    redundancy.report(to);
   }}};
   Health health{health_checks(tiers)};
-  Overview overview{settings.overview, command_kinds(),  health,      exposition,
-                    slow_requests,     runtime.loops[0], runtime.time};
+  Overview overview{overview_options(), command_kinds(),  health,      exposition,
+                    slow_requests,      runtime.loops[0], runtime.time};
   http::AdminHandlers admin_handlers{health, exposition, &overview};
   Reading clock_lead{"armazem_clock_skew_seconds", "How far the hybrid clock is ahead of the wall clock.",
                      [this] { return static_cast<double>(runtime.clock.lead_ms()) / 1000; }};
@@ -140,6 +143,12 @@ struct ServerNode {
     if (!enqueuer) housekeeping.tick(scope, now);  // with a queue, the workers do it
   }
 
+  OverviewOptions overview_options() {
+    OverviewOptions options = settings.overview;
+    options.risks = [this] { return redundancy.risks(); };
+    return options;
+  }
+
   resp::Services redis_services() {
     resp::Services services{transactor, lister,  scripts,      access,
                             clients,    budgets, runtime.time, settings.value_bytes_max};
@@ -156,7 +165,7 @@ struct ServerNode {
     return {certificate,          settings.slow_log.count() > 0 ? &slow_requests : nullptr,
             same.trusted_proxies, same.header_timeout,
             same.body_timeout,    same.idle_timeout,
-            same.write_timeout};
+            same.write_timeout,   connections.places.client_max()};
   }
 
   Result<void> listen_for_redis(std::uint16_t port) {

@@ -267,6 +267,16 @@ constexpr Setting table[] = {
      "Key with the permission `metrics` for `--peers` that need one."},
     {"balancer-stats", "none", "URL", for_serve, PUT { return put_url(s.overview.balancer, v, "http"); },
      "Statistics page of the HAProxy in front of queue and store, for the console: `http://10.0.0.3:8404/`."},
+    {"patroni", "none", "URLs", for_serve, PUT { return put_peers(s.failover.patroni, v); },
+     "REST APIs of all nodes of Patroni: `db-1=http://10.0.0.1:8008,…`. Names are optional. With it, the console, the "
+     "metrics and `doctor --redundancy` report a failover that would not work."},
+    {"etcd", "none", "URLs", for_serve, PUT { return put_peers(s.failover.etcd, v); },
+     "Client addresses of all members of Patroni's etcd, like `--patroni`."},
+    {"queue-management", "none", "URLs", for_serve, PUT { return put_peers(s.failover.queue_management, v); },
+     "Management APIs of all nodes of RabbitMQ, like `--patroni`. They show a queue without a spare member."},
+    {"queue-management-user", "none", "name", for_serve, PUT { return put_text(s.failover.queue_management_user, v); },
+     "User for `--queue-management`, with the tag `management` and the password of `--queue`. Without it, the user of "
+     "`--queue`."},
     {"slow-log", "100ms", "duration", for_serve, PUT { return put_duration(s.slow_log, v); },
      "Requests that take longer are shown in the console and in the log, with what they waited for. 0: none."},
     {"cors-origins", "none", "origins", for_serve, PUT { return put_origins(s.server.cors_origins, v); },

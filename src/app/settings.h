@@ -33,6 +33,14 @@ namespace armazem {
 
 enum class StoreKind { rocksdb, memory, sql };
 
+// The services that replace a lost node, for app/redundancy.h. Each list has all nodes, as "URL" or "name=URL".
+struct FailoverSettings {
+  std::vector<std::string> patroni;
+  std::vector<std::string> etcd;
+  std::vector<std::string> queue_management;
+  std::string queue_management_user;  // empty: that of the queue's URL
+};
+
 struct Settings {
   http::ServerOptions server;
   AccessOptions access;
@@ -64,6 +72,7 @@ struct Settings {
   std::string admin_address;  // empty: no separate listener
   std::uint16_t admin_port = 0;
   OverviewOptions overview;
+  FailoverSettings failover;
   std::chrono::milliseconds slow_log{0};
   std::chrono::milliseconds drain{0};
   std::chrono::milliseconds grace{0};

@@ -103,6 +103,7 @@ Task<void> Overview::look() {
   sweeper.finish();
   co_await sweeping.join();
   add_point();
+  if (options_.risks) state_.risks = options_.risks();
   state_.now_ms = time_.wall_ms();
   std::string now = cluster_text(state_);
   std::string slow = slow_requests_text(state_, slow_.limit());

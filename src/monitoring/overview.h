@@ -119,12 +119,22 @@ struct Process : ServiceMember {
 enum class CommandKind : std::uint8_t { read, write };
 using CommandKinds = std::map<std::string, CommandKind, std::less<>>;
 
+// Why the loss of one more node would stop writes or lose data, or why this is not known.
+struct Risk {
+  std::string_view tier;   // a literal
+  std::string_view check;  // a literal
+  bool is_known = true;
+  std::string cause;
+  std::string remedy;
+};
+
 struct ServiceState {
   CommandKinds commands;
   std::uint64_t now_ms = 0;
   std::list<Process> processes;
   std::vector<TierNode> nodes;
   std::vector<CheckResult> parts;  // the tiers, as this process sees them
+  std::vector<Risk> risks;
   std::optional<double> usual_delay;  // of queued writes, in seconds
 
   [[nodiscard]] Activity activity(bool with_workers = true) const;
@@ -154,6 +164,7 @@ struct OverviewOptions {
   std::vector<std::string> peers;  // URLs of all processes, this one included; empty: only this one
   std::string peer_key;            // an API key that may read their metrics
   std::string balancer;            // URL of HAProxy's statistics page; empty: none
+  std::function<std::vector<Risk>()> risks = nullptr;  // must not block
 };
 
 class Overview {

@@ -64,6 +64,14 @@ void append_problems(std::string& out, const ServiceState& state) {
     append_json_member(all, "detail", part.detail);
     all.append("}");
   }
+  for (const Risk& risk : state.risks) {
+    add(risk.is_known ? "degraded" : "redundancy-unknown", risk.tier,
+        risk.is_known ? "armazemdegraded" : "armazemredundancyunknown");
+    append_json_member(all, "check", risk.check);
+    append_json_member(all, "detail", risk.cause);
+    append_json_member(all, "remedy", risk.remedy);
+    all.append("}");
+  }
   const auto add_unavailable = [&](const ServiceMember& member, std::string_view tier, std::string_view guide) {
     if (member.responds) return;
     add("process-unavailable", tier, guide);

@@ -13,9 +13,10 @@ import pytest
 
 from cluster import Cluster
 from cluster.ports import pick_base
+from support.client import Client
 from support.doctor import doctor
 from support.own_servers import Database, pgbouncer
-from support.server import run_to_exit
+from support.server import Server, run_to_exit
 from support.wait import until
 
 Configure = Callable[[str, str], None]
@@ -294,3 +295,30 @@ def test_a_user_who_may_not_look_at_the_receiver_of_a_standby(cluster: Cluster, 
         migrated.sql("GRANT SELECT ON pg_stat_wal_receiver TO PUBLIC")
     report.assert_only("warning store replication", "no commit waits")
     assert "does not stream" not in report.printed
+
+
+def test_whether_a_standby_is_spare(cluster: Cluster, migrated: Database, configure: Configure) -> None:
+    examine = partial(doctor, "--redundancy", "--store", migrated.url)
+    assert "only one copy" in examine().text("note store standbys")
+    with standby(cluster, migrated):
+        examine().assert_only("warning store standbys", "loses acknowledged writes")
+        configure("synchronous_standby_names", "*")
+        examine().assert_only("warning store standbys", "no standby is spare", "Spare One")
+    examine().assert_only("warning store standbys", "commits hang")
+
+
+def test_a_store_that_does_not_show_its_standbys_is_ready(migrated: Database) -> None:
+    migrated.sql("REVOKE SELECT ON pg_stat_replication FROM PUBLIC")
+    try:
+        report = doctor("--redundancy", "--store", migrated.url)
+        assert report.wrong == set() and "may not see" in report.text("note store standbys")
+        with contextlib.closing(Server("--store", migrated.url)) as server:
+            with contextlib.closing(Client(server.start().address)) as client:
+                until(lambda: client.request("GET", "/health/ready").status == 200, 30, "the server is ready")
+    finally:
+        migrated.sql("GRANT SELECT ON pg_stat_replication TO PUBLIC")
+
+
+def test_a_store_that_refuses_the_check_is_unknown(database: Database) -> None:
+    url = database.url.replace("@", "-wrong@")
+    doctor("--redundancy", "--store", url).assert_only("problem store standbys", "armazem doctor")

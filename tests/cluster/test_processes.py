@@ -72,6 +72,8 @@ def test_what_the_processes_are_told(cluster):
     assert told == {
         "socket": str(cluster.settings.data / "nginx" / f"{ports.of('api', 1)}.sock"),
         "balancer-stats": f"http://127.0.0.1:{ports.of('haproxy-stats')}/",
+        "queue-management": ",".join(f"rabbitmq-{n}=http://127.0.0.1:{ports.of('rabbitmq-management', n)}" for n in (1, 2, 3)),
+        "queue-management-user": "armazem-monitor",
         "store": f"postgres://armazem:{secret('postgres-armazem')}@127.0.0.1:{ports.of('haproxy-sql')}/armazem",
         "cache": f"redis://armazem:{secret('redis-armazem')}@{redis}",
         "queue": f"amqp://armazem:{secret('rabbitmq-armazem')}@127.0.0.1:{ports.of('haproxy-amqp')}/armazem",

@@ -115,6 +115,14 @@ ArmazemDiskFilling:
   at: 8h
   fires: {'armazem_store_free_bytes{instance="a"}': 60000000000-60000000x600}
   quiet: {'armazem_store_free_bytes{instance="a"}': 60000000000-6000000x600}
+ArmazemDegraded:
+  at: 10m
+  fires: {'armazem_redundancy_degraded{instance="a",check="etcd"}': 0 1x15, 'armazem_redundancy_degraded{instance="a",check="quorum"}': 0x15}
+  quiet: {'armazem_redundancy_degraded{instance="a",check="standbys"}': 0x7 1x7}   # a restart of a node
+ArmazemRedundancyUnknown:
+  at: 10m
+  fires: {'armazem_redundancy_unknown{instance="a",check="etcd"}': 0 1x15}
+  quiet: {'armazem_redundancy_unknown{instance="a",check="etcd"}': 1x15, 'armazem_redundancy_unknown{instance="b",check="etcd"}': 0x15}
 ArmazemCacheAway:
   at: 5m
   fires: {'armazem_redis_breakers_open{instance="a"}': 0 2x10}

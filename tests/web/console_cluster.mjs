@@ -85,6 +85,20 @@ await visit('/#/cluster', WIDE, async (page) => {
   await page.locator('#health', { hasText: '1 unavailable' }).waitFor();
 });
 
+// Every process responds, and the next failure would not be survived.
+await visit('/#/cluster', WIDE, async (page) => {
+  const problems = [
+    { problem: 'degraded', tier: 'store', check: 'patroni', detail: 'Patroni is <b>paused</b>', remedy: 'Resume it' },
+    { problem: 'redundancy-unknown', tier: 'queue', check: 'quorum', detail: 'no answer', remedy: 'Start it' },
+  ];
+  await standIn(page, { ...CLUSTER, '/cluster': () => ({ json: { ...cluster({ lost: false }), problems } }) });
+  await page.reload();
+  await heading(page, 'The store is degraded').waitFor();
+  await page.getByText('Patroni is <b>paused</b>. Resume it.').waitFor();
+  await page.locator('.others', { hasText: /queue is unknown.*no answer\. Start it\./ }).waitFor();
+  await page.locator('#health', { hasText: 'Degraded' }).waitFor();
+});
+
 // All is well again while one looks, in Portuguese.
 await visit('/#/cluster', { ...WIDE, locale: 'pt-PT' }, async (page) => {
   let lost = true;

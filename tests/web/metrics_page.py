@@ -30,10 +30,11 @@ SUBJECTS = {
     "Cache": ("armazem_cache_", "armazem_reader_", "armazem_redis_"),
     "Queue": ("armazem_enqueuer_", "armazem_queue_"),
     "Workers": ("armazem_worker_",),
+    "Redundancy": ("armazem_redundancy_",),
     "Process": ("armazem_build_", "armazem_clock_", "process_"),
 }
 # The values of these labels depend on the requests or on the build.
-OPEN_LABELS = ("route", "method", "status", "version", "commit", "command")
+OPEN_LABELS = ("route", "method", "status", "version", "commit", "command", "check")
 # Instead of help texts that are clear only beside their neighbour in the source.
 MEANINGS = {
     "armazem_enqueuer_mutations_total": "Mutations in the messages given to the queue.",

@@ -55,7 +55,7 @@ function drawTop({ problems, totals, tiers, version }, one) {
   return el('header.state', { 'data-state': state }, mark(state),
     el('div', el('h1', worst.title), el('p', worst.text, guide(worst)), worst.detail && el('p', code(worst.detail)),
       others.length > 0 && el('ul.others', others.map((each) =>
-        el('li', el('strong', each.title), ' ', each.text, guide(each))))),
+        el('li', el('strong', each.title), ' ', each.text, guide(each), each.detail && [' ', code(each.detail)])))),
     el('dl.totals',
       total('Requests', totals.requests_per_second, perSecond),
       total('p99', totals.p99_seconds, tookOf),

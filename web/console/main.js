@@ -137,6 +137,7 @@ function healthText() {
   const failed = () => health.checks.filter(({ status }) => status !== 'ok');
   const problems = seesOverview() ? overview.cluster?.problems ?? [] : failed();
   if (!problems.length) return ['good', t(seesOverview() ? 'All healthy' : 'Server ready')];
+  if (problems.some(({ problem }) => problem === 'degraded')) return ['warn', t('Degraded')];
   const unavailable = problems.filter(({ problem = 'unavailable' }) => problem.endsWith('unavailable')).length;
   if (unavailable) return ['warn', t('{n} unavailable', { n: unavailable })];
   return ['warn', t(problems.length === 1 ? '{n} problem' : '{n} problems', { n: problems.length })];

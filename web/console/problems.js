@@ -21,9 +21,14 @@ const WITHOUT_PROCESS = {
   store: 'The other nodes have its data.',
 };
 
+// The tiers that keep acknowledged writes: one that has no spare node, and one that could not be asked.
+const DEGRADED = { store: 'The store is degraded', queue: 'The queue is degraded' };
+const UNCHECKED = { store: 'The redundancy of the store is unknown', queue: 'The redundancy of the queue is unknown' };
+
 /** {title, text, detail, link} of an entry of `problems` in /cluster. `detail` is what the server said. */
 export function problemTexts(problem) {
-  return { ...sentences(problem), detail: problem.detail, link: problem.guide };
+  const detail = problem.remedy ? `${problem.detail}. ${problem.remedy}.` : problem.detail;
+  return { ...sentences(problem), detail, link: problem.guide };
 }
 
 function sentences({ problem, tier, process, since, messages, free_bytes, errors_per_second: errors }) {
@@ -35,6 +40,10 @@ function sentences({ problem, tier, process, since, messages, free_bytes, errors
     case 'process-unavailable':
       return sentence(t('{name} has not responded since {time}', { name: process, time: clock(since, false) }),
         t(WITHOUT_PROCESS[tier]), tier === 'workers' && slower());
+    case 'degraded':
+      return sentence(t(DEGRADED[tier]), t('The loss of one more node would stop writes or lose data.'));
+    case 'redundancy-unknown':
+      return sentence(t(UNCHECKED[tier]), t('A check has had no answer for 30 seconds.'));
     case 'store-full':
       return sentence(t('The disk is full'), t('Writes are refused; reads work.'), free());
     case 'store-unhealthy':

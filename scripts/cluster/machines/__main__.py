@@ -52,7 +52,7 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     start.add_argument("bundle", type=path, nargs="?", help="default: the last one")
     restart = action("restart", "restart this machine's API and worker with the installed program")
     restart.set_defaults(bundle=None)
-    action("status", "show all machines; exit code 1 if a component is not healthy")
+    action("status", "show all machines; exit code 1 if a component is not healthy, 3 if degraded or unknown")
     stop = action(
         "stop", "stop this machine's part until the next start or boot, or some components until the next start"
     )
@@ -171,7 +171,7 @@ def on_this_machine(options: argparse.Namespace) -> int:
         return stop(options)
     machine = Machine.installed(DATA)
     if options.action == "status":
-        return 0 if day_two.print_status(machine) else 1
+        return day_two.print_status(machine)
     if options.action == "service":
         service.run()
     elif options.action == "backup":

@@ -18,8 +18,8 @@ def facts_of(machine: Machine, host: Host) -> Facts | None:
     return machine.facts() if host == machine.settings.host else ask(host, "/facts", FACTS_SECONDS)
 
 
-def print_status(machine: Machine) -> bool:
-    """True if all is healthy."""
+def print_status(machine: Machine) -> int:
+    """Returns the exit code."""
     settings = machine.settings
 
     def table_of(host: Host) -> list[list[object]] | str:
@@ -30,6 +30,7 @@ def print_status(machine: Machine) -> bool:
         return ask(host, "/status", STATUS_SECONDS) or f"cannot reach {why_not(settings, host)}"
 
     hosts, unwell = settings.bundle.hosts, []
+    health: dict[str, bool] = {}
     with ThreadPoolExecutor(len(hosts)) as pool:
         for host, table in zip(hosts, pool.map(table_of, hosts), strict=True):
             facts = None if isinstance(table, str) else facts_of(machine, host)
@@ -37,12 +38,16 @@ def print_status(machine: Machine) -> bool:
             print(f"{host.name} ({host.address}){', this machine' * (host == settings.host)}{bundle}")
             if isinstance(table, str):
                 print(table)
+                health |= {f"api-{host.number}": False, f"worker-{host.number}": False}
+            else:
+                health |= status.health_in(table)
             if isinstance(table, str) or not status.print_table(table):
                 unwell.append(host.name)
             print()
     names = f"; not: {', '.join(unwell)}" * bool(unwell)
     print(f"{len(hosts) - len(unwell)} of {len(hosts)} machines are healthy{names}")
-    return not unwell
+    health["machines"] = not unwell  # Each machine has its own "haproxy", "nginx" and "link".
+    return int(status.print_redundancy(machine, machine.store.url(settings.ports.of("haproxy-sql")), health))
 
 
 def require_servers(machine: Machine) -> None:

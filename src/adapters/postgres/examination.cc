@@ -89,14 +89,31 @@ std::vector<std::string> addresses_to_probe(const io::HostPort& host) {
 
 class PgExamination {
  public:
-  PgExamination(const PgTarget& target, const TimeSource& time, std::chrono::milliseconds timeout)
-      : target_(target), time_(time), timeout_(timeout) {}
+  PgExamination(const PgTarget& target, const TimeSource& time, std::chrono::milliseconds timeout,
+                std::stop_token stop = {})
+      : target_(target), time_(time), timeout_(timeout), stop_(std::move(stop)) {}
 
   Findings run() && {
     connect_to_all();
     for (const PgServer& server : servers_) check_server(server);
     if (PgServer* const primary = find_primary()) check_primary(*primary);
     return std::move(findings_);
+  }
+
+  // The errors of connections are left to `run`, whose caller makes sure that they show no password.
+  Findings run_for_standbys(bool has_patroni) && {
+    constexpr std::string_view check = "standbys";
+    connect_to_all();
+    Findings findings;
+    const auto primary = std::ranges::find(servers_, false, &PgServer::standby);
+    if (primary == servers_.end()) {
+      findings.problem(check, "no primary of the store answers", "Run 'armazem doctor' for the cause");
+    } else if (primary->cockroach()) {
+      findings.note(check, "the replication of CockroachDB is not checked", "See docs/cockroachdb.md");
+    } else if (const Result<void> done = check_spare_standby(primary->probe, has_patroni, findings); !done) {
+      findings.problem(check, "the check failed: " + done.error().message, "Look for the cause in the database's log");
+    }
+    return findings;
   }
 
  private:
@@ -119,7 +136,7 @@ class PgExamination {
     std::array<IpVersion, 2> versions;
     for (const std::string& address : addresses_to_probe(host)) {
       IpVersion& version = versions[address.find(':') == address.npos ? 0 : 1];
-      PgServer server{PgProbe(target_, host, address, timeout_)};
+      PgServer server{PgProbe(target_, host, address, timeout_, stop_)};
       if (const Result<void> identified = identify(server); !identified) {
         version.failures.push_back(server.probe.name() + ": " + identified.error().message);
         continue;
@@ -317,6 +334,7 @@ class PgExamination {
   const PgTarget& target_;
   const TimeSource& time_;
   const std::chrono::milliseconds timeout_;
+  const std::stop_token stop_;
   std::vector<PgServer> servers_;
   Findings findings_;
 };
@@ -332,6 +350,14 @@ Result<Findings> examine_postgres(const PostgresOptions& options, const TimeSour
     return fail(ErrorCode::invalid_argument, "an '@' in the user or password of the URL must be written as %40");
   }
   return PgExamination(*target, time, timeout).run();
+}
+
+Result<Findings> examine_postgres_standbys(const PostgresOptions& options, bool has_patroni,
+                                           std::chrono::milliseconds timeout, const std::stop_token& stop) {
+  const Result<PgTarget> target = parse_postgres_url(options.url);
+  if (!target) return fail(target.error());
+  const SystemTime time;
+  return PgExamination(*target, time, timeout, stop).run_for_standbys(has_patroni);
 }
 
 }  // namespace armazem

@@ -3,7 +3,6 @@
 #include <poll.h>
 
 #include <algorithm>
-#include <climits>
 #include <map>
 
 #include "adapters/postgres/wire.h"
@@ -86,10 +85,11 @@ Result<PgProbe::Row> PgProbe::row(const std::string& text, std::size_t columns) 
 
 // Closes the connection if the time runs out, because a late answer would be taken for that of the next question.
 Result<void> PgProbe::wait(short events, Deadline deadline) {
-  while (!deadline.expired(MonotonicClock::now())) {
+  constexpr std::int64_t stop_noticed_ms = 50;
+  while (!deadline.expired(MonotonicClock::now()) && !stop_.stop_requested()) {
     pollfd one{PQsocket(connection_.get()), events, 0};
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline.remaining(MonotonicClock::now()));
-    if (::poll(&one, 1, static_cast<int>(std::min<std::int64_t>(left.count(), INT_MAX))) == 1) return {};
+    if (::poll(&one, 1, static_cast<int>(std::min<std::int64_t>(left.count(), stop_noticed_ms))) == 1) return {};
   }
   connection_.reset();
   return failure("no answer within " + std::to_string(timeout_.count()) + " ms");

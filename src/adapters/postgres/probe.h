@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -20,8 +21,14 @@ class PgProbe {
 
   // `target` must outlive it. No call waits longer than `timeout` for the server.
   // `address`: one of the host's addresses. Empty: the first that answers.
-  PgProbe(const PgTarget& target, io::HostPort host, std::string address, std::chrono::milliseconds timeout)
-      : target_(target), host_(std::move(host)), address_(std::move(address)), timeout_(timeout) {}
+  // After a request to `stop`, every call fails soon.
+  PgProbe(const PgTarget& target, io::HostPort host, std::string address, std::chrono::milliseconds timeout,
+          std::stop_token stop = {})
+      : target_(target),
+        host_(std::move(host)),
+        address_(std::move(address)),
+        timeout_(timeout),
+        stop_(std::move(stop)) {}
 
   // The messages of errors hold no password.
   [[nodiscard]] Result<void> connect();
@@ -42,6 +49,7 @@ class PgProbe {
   io::HostPort host_;
   std::string address_;
   std::chrono::milliseconds timeout_;
+  std::stop_token stop_;
   std::unique_ptr<PGconn, decltype(&PQfinish)> connection_{nullptr, &PQfinish};
 };
 

@@ -1,7 +1,10 @@
 #include "adapters/postgres/replication_check.h"
 
+#include <algorithm>
+#include <chrono>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <vector>
 
 #include "adapters/postgres/standby_names.h"
@@ -17,6 +20,17 @@ constexpr const char* ask_followers =
     "SELECT application_name, application_name IN ('pg_receivewal', 'barman_receive_wal') "
     "OR pid IN (SELECT active_pid FROM pg_replication_slots WHERE slot_type = 'logical' AND active) "
     "FROM pg_stat_replication WHERE application_name NOT IN ('pg_basebackup', 'barman_streaming_backup') ORDER BY 1";
+
+constexpr const char* ask_may_see_followers =
+    "SELECT has_table_privilege('pg_stat_replication', 'SELECT') AND "
+    "has_table_privilege('pg_replication_slots', 'SELECT')";
+
+// Only a member of pg_read_all_stats sees the state.
+constexpr const char* ask_senders =
+    "SELECT application_name, pid FROM pg_stat_replication WHERE COALESCE(state, 'streaming') = 'streaming' ORDER BY 1";
+
+// A standby whose part of the log is gone connects again and again, for some milliseconds each time.
+constexpr std::chrono::milliseconds sender_age_min{200};
 
 struct Replication {
   std::string setting;  // synchronous_standby_names
@@ -68,16 +82,77 @@ void judge_replication(Replication found, Findings& findings) {
   findings.ok(check, "commits wait for " + needed + " of the standbys " + listed(found.standbys) + readers);
 }
 
-}  // namespace
-
-Result<void> check_replication(PgProbe& primary, Findings& findings) {
+Result<Replication> read_replication(PgProbe& primary) {
   const auto settings = primary.row(ask_commit_settings, 2);
   if (!settings) return fail(settings.error());
   const auto followers = primary.rows(ask_followers, 2);
   if (!followers) return fail(followers.error());
   Replication found{.setting = (*settings)[0], .commit = (*settings)[1]};
   for (const PgProbe::Row& row : *followers) (row[1] == "t" ? found.readers : found.standbys).push_back(row[0]);
-  judge_replication(std::move(found), findings);
+  return found;
+}
+
+// Those of `standbys` that stream, and keep their connection.
+Result<std::vector<std::string>> streaming_among(const std::vector<std::string>& standbys, PgProbe& primary) {
+  const auto before = primary.rows(ask_senders, 2);
+  if (!before) return fail(before.error());
+  std::this_thread::sleep_for(sender_age_min);
+  const auto after = primary.rows(ask_senders, 2);
+  if (!after) return fail(after.error());
+  std::vector<std::string> streaming;
+  for (const PgProbe::Row& sender : *after) {
+    const bool has_stayed = std::ranges::count(*before, sender) > 0;
+    if (has_stayed && std::ranges::count(standbys, sender[0]) > 0) streaming.push_back(sender[0]);
+  }
+  return streaming;
+}
+
+void judge_spare(const std::vector<std::string>& streaming, const StandbyNames& wanted, bool has_patroni,
+                 Findings& findings) {
+  constexpr std::string_view check = "standbys";
+  const std::string found = "commits wait for " + std::to_string(wanted.needed) +
+                            " of the standbys, and these stream: " + (streaming.empty() ? "none" : listed(streaming));
+  if (streaming.size() <= wanted.needed) {
+    return findings.warning(check, "no standby is spare, so writes stop with one more node; " + found,
+                            "Start the missing standby. If it runs, its log says why it does not stream");
+  }
+  const auto named = std::ranges::count_if(streaming, [&wanted](const auto& name) { return wanted.includes(name); });
+  if (!has_patroni && static_cast<std::size_t>(named) <= wanted.needed) {
+    return findings.note(check, found + "; but synchronous_standby_names names no spare one",
+                         "Name them all there. If Patroni manages this setting, give --patroni");
+  }
+  findings.ok(check, found);
+}
+
+}  // namespace
+
+Result<void> check_replication(PgProbe& primary, Findings& findings) {
+  Result<Replication> found = read_replication(primary);
+  if (!found) return fail(found.error());
+  judge_replication(std::move(*found), findings);
+  return {};
+}
+
+Result<void> check_spare_standby(PgProbe& primary, bool has_patroni, Findings& findings) {
+  constexpr std::string_view check = "standbys";
+  const auto may_see = primary.row(ask_may_see_followers, 1);
+  if (!may_see) return fail(may_see.error());
+  if (may_see->front() != "t") {
+    findings.note(check, "the user may not see the standbys",
+                  "Grant it SELECT on pg_stat_replication and pg_replication_slots");
+    return {};
+  }
+  const Result<Replication> found = read_replication(primary);
+  if (!found) return fail(found.error());
+  Findings of_commits;
+  judge_replication(*found, of_commits);
+  if (const Finding& finding = of_commits.all.front(); finding.severity != Severity::ok) {
+    findings.add(std::min(finding.severity, Severity::warning), check, finding.found, finding.advice);
+    return {};
+  }
+  const auto streaming = streaming_among(found->standbys, primary);
+  if (!streaming) return fail(streaming.error());
+  judge_spare(*streaming, StandbyNames::parse(found->setting), has_patroni, findings);
   return {};
 }
 

@@ -9,4 +9,8 @@ namespace armazem {
 // Adds one finding, unless the primary does not answer.
 [[nodiscard]] Result<void> check_replication(PgProbe& primary, Findings& findings);
 
+// Whether this still holds, and writes go on, after the loss of one more node. Adds one finding, unless the primary
+// does not answer; see `examine_postgres_standbys`.
+[[nodiscard]] Result<void> check_spare_standby(PgProbe& primary, bool has_patroni, Findings& findings);
+
 }  // namespace armazem

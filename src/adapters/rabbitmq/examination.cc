@@ -279,4 +279,10 @@ Result<Findings> examine_rabbitmq(const RabbitmqOptions& options, std::chrono::m
   return findings;
 }
 
+Result<BrokerLogin> rabbitmq_login(const RabbitmqOptions& options) {
+  const Result<rabbit::BrokerUrl> url = rabbit::parse_url(options.url);
+  if (!url) return fail(url.error());
+  return BrokerLogin{url->user, url->password};
+}
+
 }  // namespace armazem
