@@ -78,6 +78,8 @@ std::optional<MonotonicTime> HybridClock::wait_to_answer(Tick tick) const noexce
   return time_.now() + left;
 }
 
+bool HybridClock::orders_writes() const noexcept { return shared_ == nullptr || !shared_->is_disputed(); }
+
 std::int64_t HybridClock::lead_ms() const noexcept {
   const auto last = static_cast<std::int64_t>(Tick(last_.load(std::memory_order_relaxed)).ms());
   return std::max<std::int64_t>(0, last - static_cast<std::int64_t>(present().ms()));

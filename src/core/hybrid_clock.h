@@ -48,6 +48,9 @@ class HybridClock {
   // Until the stamps of every server are above it.
   [[nodiscard]] std::optional<MonotonicTime> wait_to_answer(Tick tick) const noexcept;
 
+  // False while this server and the store disagree on the time. Only the store can order a write then.
+  [[nodiscard]] bool orders_writes() const noexcept;
+
   // How far the clock leads the time: 0 normally, large after the wall clock was set back.
   [[nodiscard]] std::int64_t lead_ms() const noexcept;
 

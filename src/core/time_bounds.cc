@@ -7,6 +7,9 @@ namespace {
 
 using Interval = TimeBounds::Interval;
 
+// If the store stops answering, writes must be able to enter the queue again.
+constexpr std::chrono::seconds dispute_lasts{2};
+
 std::int64_t whole_microseconds(MonotonicClock::duration span) noexcept {
   return std::chrono::floor<std::chrono::microseconds>(span).count();
 }
@@ -48,8 +51,13 @@ void TimeBounds::observe(std::uint64_t store_us, MonotonicTime asked) {
   const Interval before = with_drift(now);
   const std::int64_t gap = gap_between(before, read);
   const bool begins_anew = readings_ == 0 || gap > step_max.count();
-  if (begins_anew && readings_ > 0 && gap_between(by_machine(now), read) > 0) return;
+  if (begins_anew && readings_ > 0 && gap_between(by_machine(now), read) > 0) {
+    disputed_until_ = now + dispute_lasts;
+    read_at_ = now;  // The bounds order no write meanwhile, so wider ones would only slow writes down.
+    return;
+  }
 
+  disputed_until_ = MonotonicTime::min();
   origin_ = begins_anew || gap > 0 ? read : common_part(before, read);
   read_at_ = now;
   if (begins_anew) readings_ = 0;
@@ -65,6 +73,11 @@ void TimeBounds::observe(std::uint64_t store_us, MonotonicTime asked) {
 int TimeBounds::readings() const noexcept {
   const MutexLock lock(mutex_);
   return readings_;
+}
+
+bool TimeBounds::is_disputed() const noexcept {
+  const MutexLock lock(mutex_);
+  return machine_.now() < disputed_until_;
 }
 
 Interval TimeBounds::by_machine(MonotonicTime now) const noexcept {

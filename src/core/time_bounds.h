@@ -5,7 +5,8 @@
 //
 // The store's clock can step, as it does in a failover, and servers notice that at different moments. So the bounds
 // also include every interval of the last `hold`. A larger step than `step_max` is followed only if the machine's clock
-// confirms it, as in core/agreed_time.h.
+// confirms it, as in core/agreed_time.h. Otherwise the time is disputed: either the store's clock has jumped, or both
+// clocks of this machine have stood still.
 //
 // Thread rule: any thread.
 #pragma once
@@ -46,6 +47,8 @@ class TimeBounds {
   void observe(std::uint64_t store_us, MonotonicTime asked);
   // It counts no further than `first_readings`.
   [[nodiscard]] int readings() const noexcept;
+  // Whether the store has just shown a time that is not followed.
+  [[nodiscard]] bool is_disputed() const noexcept;
 
  private:
   // All intervals below are origins: the store's time at which the monotonic clock showed 0.
@@ -64,6 +67,7 @@ class TimeBounds {
   int readings_ GUARDED_BY(mutex_) = 0;
   Interval origin_ GUARDED_BY(mutex_);
   MonotonicTime read_at_ GUARDED_BY(mutex_);
+  MonotonicTime disputed_until_ GUARDED_BY(mutex_) = MonotonicTime::min();
   std::deque<Held> held_ GUARDED_BY(mutex_);  // One for each second, the oldest first.
   Interval all_held_ GUARDED_BY(mutex_);
 };

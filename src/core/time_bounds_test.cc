@@ -130,11 +130,12 @@ TEST_F(TimeBoundsTest, AStepThatOnlyOneServerHasSeenKeepsTheOrder) {
 TEST_F(TimeBoundsTest, AJumpIsFollowedOnlyIfTheMachineConfirmsIt) {
   one_.start();
   time_.store_ahead = std::chrono::hours(1);
-  one_.read_store();
-  EXPECT_TRUE(one_.includes(time_.us({})));
+  one_.run_for(seconds(600));
+  EXPECT_TRUE(one_.includes(time_.us({})) && one_.bounds.is_disputed());
   EXPECT_LT(one_.width(), milliseconds(1));
   one_.ahead = std::chrono::hours(1);
   one_.read_store();
+  EXPECT_FALSE(one_.bounds.is_disputed());
   EXPECT_TRUE(one_.includes(time_.store_us()));
   EXPECT_LT(one_.width(), milliseconds(1));
 }

@@ -1,5 +1,6 @@
 #include "service/transactor.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace armazem {
@@ -28,7 +29,9 @@ Task<TransactionDone> Transactor::write(std::shared_ptr<Transaction> transaction
     const Result<Ending> ending = co_await group_commit_.submit(transaction, deadline);
     if (!ending) co_return fail(ending.error());
     if (*ending == Ending::done) {
-      while (const auto until = clock_.wait_to_answer(transaction->newest)) co_await sleep_until(*until);
+      // A repetition commits nothing, and its first attempt may still be waiting.
+      const Tick newest = std::max(transaction->newest, transaction->not_before);
+      while (const auto until = clock_.wait_to_answer(newest)) co_await sleep_until(*until);
     }
     switch (*ending) {
       case Ending::done: co_return Done::yes;

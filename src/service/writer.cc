@@ -73,15 +73,18 @@ Task<WriteResult> Writer::write(WriteRequest request) {
   for (bool overtaken = false;; overtaken = true) {
     Mutation mutation{request.kind, request.key, request.value, version, request.condition, request.expires_at_ms};
     const Attempt attempt = co_await send(std::move(mutation), request, wait, overtaken);
+    const bool applied = !attempt.accepted && attempt.outcome && attempt.outcome->verdict == Verdict::applied;
+    const Version answered = applied ? attempt.outcome->version : version;
+    // The next stamp of this server is above its own, but not above one that follows a record's.
+    const bool caller_waits = request.caller_waits_for_time && !overtaken && answered == version;
+    if ((attempt.accepted || applied) && !caller_waits) {
+      while (const auto until = clock_.wait_to_answer(answered.tick())) co_await sleep_until(*until);
+    }
     if (attempt.accepted) {
-      while (const auto until = clock_.wait_to_answer(version.tick())) co_await sleep_until(*until);
       co_return WriteResult{version, WriteAnswer{WriteAnswer::Kind::accepted, version, false}, true};
     }
     if (!attempt.outcome) co_return WriteResult{version, fail(attempt.outcome.error()), attempt.may_be_queued};
     const Outcome& outcome = *attempt.outcome;
-    if (outcome.verdict == Verdict::applied) {
-      while (const auto until = clock_.wait_to_answer(outcome.version.tick())) co_await sleep_until(*until);
-    }
     if (outcome.verdict == Verdict::superseded || outcome.verdict == Verdict::indeterminate) {
       observe(request.key, outcome.current);
     }
@@ -133,7 +136,7 @@ Task<Result<Outcome>> Writer::wait_for_lock(const Mutation& mutation, Deadline u
 Task<Writer::Attempt> Writer::send(Mutation mutation, const WriteRequest& request, DecisionWait wait, bool overtaken) {
   const bool conditional = mutation.condition.kind != Condition::Kind::none;
   const bool too_large = mutation.value.bytes.size() > limits::queued_value_bytes_max;
-  const bool ahead = is_ahead(mutation.key);
+  const bool ahead = is_ahead(mutation.key) || !clock_.orders_writes();
   // An overtaken write already has a version above the record's.
   const bool by_queue = queue_ != nullptr && !conditional && !too_large && (!ahead || overtaken);
   if (!by_queue || overtaken) {

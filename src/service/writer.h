@@ -10,7 +10,7 @@
 // Conditional writes always go directly, because a condition is decided once, while the client waits. So do, for a
 // while, writes of keys whose records are far ahead of this server's clock. Such a write is always older than the
 // record, and once newer writes have filled the record's history, nothing proves any more that a queued copy was not
-// applied.
+// applied. All writes go directly while this server and the store disagree on the time.
 //
 // With `queue_when_slow`, all writes go directly while the store is fast. A write that gets no answer within
 // `store_slow_after` also enters the queue, with the same version. Later writes enter only the queue, except one per
@@ -44,6 +44,7 @@ struct WriteRequest {
   bool respond_async = false;  // Prefer: respond-async: do not wait for the decision
   std::optional<std::chrono::seconds> wait = {};  // Prefer: wait=N
   Version after = {};  // Armazem-Min-Version: the write waits until it gets a higher version
+  bool caller_waits_for_time = false;  // It calls HybridClock::wait_to_answer once, for several writes in a row.
 };
 
 struct WriteAnswer {

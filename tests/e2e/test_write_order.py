@@ -1,6 +1,7 @@
 """A write that gets a 202 never loses to one that was answered before it began, and no client moves a clock."""
 
 import contextlib
+import json
 import time
 
 import pytest
@@ -55,6 +56,15 @@ def test_a_token_from_the_future_moves_no_clock(cluster, key):
             condition = {"If-Match": f'"{version_ahead(0.45)}"'}
             assert first.put_json(key + "/other", 0, condition).status == 412
             assert_the_second_write_wins(first, second, f"{key}/{number}", {})
+
+
+def test_the_writes_of_a_batch_are_older_than_a_later_write(cluster, key):
+    operations = [{"op": "put", "key": key, "value": number} for number in range(20)]
+    body = json.dumps({"operations": operations}).encode()
+    with two_apis(cluster, key) as (first, second):
+        results = first.request("POST", "/batch", {"Content-Type": "application/json", **LATER}, body).json()["results"]
+        versions = [result["version"] for result in results] + [version_of(second.put_json(key, "later", LATER))]
+        assert versions == sorted(set(versions))
 
 
 def test_a_write_waits_for_its_token(cluster, key):

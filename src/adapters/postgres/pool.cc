@@ -184,8 +184,7 @@ Task<void> PgPool::answer_gets(PgConnection& connection, MonotonicTime replace_a
       continue;
     }
     std::optional<PgFailure> doubt;
-    const auto health_checks = static_cast<std::size_t>(std::ranges::count(gets.items, health_key, &Get::key));
-    if (health_checks < gets.items.size() && !primary_check.holds_lease(connection)) {
+    if (!primary_check.holds_lease(connection)) {
       doubt = co_await primary_check.before_read(connection, Deadline::none());
     }
     if (doubt && !connection.ready()) {
@@ -196,7 +195,7 @@ Task<void> PgPool::answer_gets(PgConnection& connection, MonotonicTime replace_a
     for (const Get& get : gets.items) keys.add(get.key);
     connection.send(sql::get_rows, {keys.whole()});
     // It uses a read connection, because write connections block while there is no standby.
-    const bool describes = !connection.cockroach() && health_checks > 0;
+    const bool describes = !connection.cockroach() && std::ranges::count(gets.items, health_key, &Get::key) > 0;
     if (describes) {
       connection.send(sql::find_write_obstacle);
       connection.send(sql::describe_replication);
@@ -206,6 +205,7 @@ Task<void> PgPool::answer_gets(PgConnection& connection, MonotonicTime replace_a
     get_round_seconds_.add(MonotonicClock::now() - begin);
     if (describes) {
       write_obstacle = reply.results.size() > 1 ? reply.results[1].bytes(0, 0) : "";
+      if (write_obstacle.empty() && doubt) write_obstacle = doubt->message;
       replication = reply.failure ? "" : reply.results.back().bytes(0, 0);
     }
     if (reply.failure && (!describes || reply.failure->lost || reply.results.empty())) {  // the description may fail
@@ -266,9 +266,17 @@ Task<Result<PgLease>> PgPool::borrow(Deadline deadline, PgUse use) {
     }
     if (!doubt) co_return lease;
     Error error;
-    const bool again = may_repeat(connection, *doubt, attempts, error) && !connection.ready();
+    const bool reads_again = may_repeat(connection, *doubt, attempts, error) && !connection.ready();
+    lease->reset();
     if (deadline.expired(MonotonicClock::now())) co_return fail(timed_out());
-    if (!again) co_return fail(use == PgUse::commit ? doubt->error("writing") : std::move(error));
+    if (use != PgUse::commit) {
+      if (!reads_again) co_return fail(std::move(error));
+      continue;
+    }
+    // A standby usually follows within seconds, and the write would have waited for that in its commit, too.
+    const MonotonicTime next = MonotonicClock::now() + pause_min;
+    if (closing || deadline.expired(next)) co_return fail(doubt->error("writing"));
+    co_await sleep_until(next);
   }
 }
 

@@ -78,7 +78,7 @@ class PgPool {
   Gate borrowers;  // calls that use borrowed connections run inside; `close` waits for them
   std::string server;  // of the last connection that was opened
   std::string replication;  // the primary and its standbys; empty if the server does not say
-  std::string write_obstacle;  // why writes cannot work; empty if none is known
+  std::string write_obstacle;  // why writes cannot work, or reads; empty if none is known
   // A row of armazem_meta by which one batch at a time learns whether it has committed (write_batch.cc).
   struct Claim {
     std::string row;

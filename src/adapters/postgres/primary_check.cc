@@ -20,7 +20,7 @@ constexpr std::chrono::milliseconds guard_lease_max{5'000};
 constexpr std::chrono::seconds refused_connection_kept{5};
 
 struct StandingColumn {  // of sql::ask_standing
-  enum Index : int { needs_standby, has_standby, commits_hang, guard_session, clock_ms };
+  enum Index : int { has_standby, commits_hang, guard_session, clock_ms };
 };
 
 // Unlike the monotonic clock, this one counts the time for which the machine was suspended.
@@ -48,6 +48,35 @@ std::optional<GuardStatement> statement_of_guard(const PgResult& standing) {
   return GuardStatement{words[2] == "held", std::chrono::milliseconds(until_ms - now_ms)};
 }
 
+struct Standing {
+  std::optional<PgFailure> failure;
+  bool needs_standby = false;
+  // These keep their values if the user may not read the server's statistics. A commit then decides.
+  bool has_standby = true;
+  bool commits_hang = false;
+  std::optional<GuardStatement> stated;
+};
+
+Task<Standing> ask_for_standing(PgConnection& connection, Deadline deadline) {
+  Standing standing;
+  if (connection.in_transaction()) connection.send(sql::rollback);
+  connection.send(sql::ask_need_for_standby);
+  const PgReply need = co_await connection.finish(deadline);
+  standing.failure = need.failure;
+  standing.needs_standby = !need.failure && need.results.back().boolean(0, 0);
+  if (!standing.needs_standby) co_return standing;
+
+  connection.send(sql::ask_standing);
+  const PgReply reply = co_await connection.finish(deadline);
+  if (reply.failure && reply.failure->lost) standing.failure = reply.failure;
+  if (reply.failure) co_return standing;
+  const PgResult& row = reply.results.back();
+  standing.has_standby = row.boolean(0, StandingColumn::has_standby);
+  standing.commits_hang = row.boolean(0, StandingColumn::commits_hang);
+  standing.stated = statement_of_guard(row);
+  co_return standing;
+}
+
 PgFailure refuse_connection(PgConnection& connection, std::string why) {
   PgFailure failure;
   failure.message = std::move(why);
@@ -70,20 +99,17 @@ Task<std::optional<PgFailure>> PrimaryCheck::before_read(PgConnection& connectio
     if (!confirms_reads_) connection.standing.lease_end = asked + lease;
     return std::optional<PgFailure>();
   };
-  if (connection.in_transaction()) connection.send(sql::rollback);
-  connection.send(sql::ask_standing);
-  const PgReply reply = co_await connection.finish(deadline);
-  if (reply.failure) co_return reply.failure;
-  const PgResult& standing = reply.results.back();
-  if (!standing.boolean(0, StandingColumn::needs_standby)) co_return grant(commit_lease);
+  const Standing standing = co_await ask_for_standing(connection, deadline);
+  if (standing.failure) co_return standing.failure;
+  if (!standing.needs_standby) co_return grant(commit_lease);
 
-  const std::optional<GuardStatement> stated = statement_of_guard(standing);
+  const std::optional<GuardStatement>& stated = standing.stated;
   if (stated && !stated->is_primary) {
     co_return refuse_connection(connection, "the server no longer holds the leader key, so its data may be old");
   }
   if (stated && !confirms_reads_) co_return grant(stated->holds_for);
 
-  if (!standing.boolean(0, StandingColumn::has_standby) || standing.boolean(0, StandingColumn::commits_hang)) {
+  if (!standing.has_standby || standing.commits_hang) {
     co_return refuse_connection(connection, "no standby confirms that the server is still the primary");
   }
   connection.send(sql::commit_nothing);
@@ -94,12 +120,9 @@ Task<std::optional<PgFailure>> PrimaryCheck::before_read(PgConnection& connectio
 // A commit that is given up breaks its connection, so it is enough to ask once for each new one.
 Task<std::optional<PgFailure>> PrimaryCheck::before_commit(PgConnection& connection, Deadline deadline) {
   if (!connection.cockroach()) {
-    connection.send(sql::ask_standing);
-    const PgReply reply = co_await connection.finish(deadline);
-    if (reply.failure) co_return reply.failure;
-    if (reply.results.back().boolean(0, StandingColumn::commits_hang)) {
-      co_return refuse_connection(connection, "earlier commits still wait for a standby");
-    }
+    const Standing standing = co_await ask_for_standing(connection, deadline);
+    if (standing.failure) co_return standing.failure;
+    if (standing.commits_hang) co_return refuse_connection(connection, "earlier commits still wait for a standby");
   }
   connection.standing.commits_end = true;
   co_return std::nullopt;

@@ -268,12 +268,15 @@ SQL(find_write_obstacle,
 
 // --- Whether the server is still the primary (primary_check.h); not on CockroachDB ---
 
+// Only if it is true, `ask_standing` follows.
+SQL(ask_need_for_standby,
+    "SELECT NOT pg_is_in_recovery() AND current_setting('synchronous_standby_names') <> '' "
+    "AND current_setting('synchronous_commit') <> 'local'");
+
 // The columns are those of StandingColumn in primary_check.cc. Every user sees the names of all sessions, and what the
 // sessions of the same user wait for. A name counts only if its session is a superuser's.
 SQL(ask_standing,
-    "SELECT NOT pg_is_in_recovery() AND current_setting('synchronous_standby_names') <> '' "
-    "AND current_setting('synchronous_commit') <> 'local', "
-    "EXISTS (SELECT FROM pg_stat_replication), "
+    "SELECT EXISTS (SELECT FROM pg_stat_replication), "
     "EXISTS (SELECT FROM pg_stat_activity WHERE usename = current_user AND wait_event = 'SyncRep' "
     "AND state_change < clock_timestamp() - INTERVAL '1 second'), "
     "(SELECT max(a.application_name) FROM pg_stat_activity AS a JOIN pg_roles AS r ON r.oid = a.usesysid "
@@ -369,7 +372,7 @@ SQL(move_change_log_begin,
 #undef SQL
 
 // Prepared by every connection, once the tables exist; besides these, `log_changes`, `find_change_writers`,
-// `describe_replication`, `find_write_obstacle`, `ask_standing` and `commit_nothing`, or for CockroachDB
+// `describe_replication`, `find_write_obstacle` and those of primary_check.h, or for CockroachDB
 // `log_counted_changes`.
 inline constexpr PgStatement prepared[] = {begin_read_committed,
                                            begin_serializable,

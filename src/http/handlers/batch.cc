@@ -99,6 +99,7 @@ class BatchRun {
     bool pending = false;
     auto run_end = allowed.begin();  // of the operations between two restores
     bool run_edits = false;
+    Tick newest;
     for (auto next = allowed.begin(); next != allowed.end();) {
       if (next >= run_end) {
         run_end = std::find_if(next, allowed.end(), restores);
@@ -119,12 +120,15 @@ class BatchRun {
         WriteRequest write = make_write(request_, operation, idempotency_key(place));
         // After one that is still in the queue, the next need not be waited for: the queue keeps their order.
         if (pending && operation.condition.kind == Condition::Kind::none) write.respond_async = true;
+        write.caller_waits_for_time = true;
         const WriteResult result = co_await services_.writer->write(std::move(write));
+        if (result.answer) newest = std::max(newest, result.operation.tick());
         failed = !result.answer;
         pending = pending || (result.answer && result.answer->kind == WriteAnswer::Kind::accepted);
         answer_write(place, result);
       }
     }
+    while (const auto until = services_.clock->wait_to_answer(newest)) co_await sleep_until(*until);
   }
 
   // Returns whether they have an outcome.

@@ -279,6 +279,7 @@ TEST_F(BatchTest, RestoresThatGoTogetherEndEachOnItsOwn) {
   services_.writer = &writer;
   store_.fail_next(1, {ErrorCode::outcome_unknown, "no answer"});
   const Version old = test::version(1, 1);
+  time_.set_wall_ms(old.ms() + 1'000);
   const std::string no_room = restore("b", std::string(1'000, 'x'), old);
   EXPECT_EQ(statuses(results(restore("c", "z", old) + "," + restore("a", "x", old) + "," + no_room)), "201 504 503 ");
   EXPECT_EQ(stored("a") + stored("b") + stored("c"), "(none)(none)z");
@@ -286,6 +287,7 @@ TEST_F(BatchTest, RestoresThatGoTogetherEndEachOnItsOwn) {
 
 TEST_F(BatchTest, AFailedRestoreStopsTheLaterWritesOfItsKey) {
   store_.fail_next(1, {ErrorCode::outcome_unknown, "no answer"});
+  time_.set_wall_ms(test::version(1, 1).ms() + 1'000);
   const json::array all = results(restore("a", "x", test::version(1, 1)) + R"(,{"op":"put","key":"a","value":"y"})");
   EXPECT_EQ(statuses(all), "504 503 ");
   EXPECT_EQ(stored("a"), "(none)");
