@@ -132,7 +132,7 @@ def test_it_has_every_flag_of_serve(run: Any) -> None:
     def flags(command: str) -> set[str]:
         return {line.split()[0] for line in run(command, "--help").out.splitlines() if line.startswith("  --")}
 
-    assert flags("serve") == flags("doctor") - {"--timeout", "--worker", "--json"}
+    assert flags("serve") == flags("doctor") - {"--timeout", "--worker", "--json", "--redundancy"}
 
 
 @pytest.mark.parametrize("wrong", [("--port", "x"), ("--timeout", "0s"), ("--tls-key", "key.pem")])

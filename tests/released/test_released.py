@@ -74,6 +74,7 @@ OF_8FE25FE |= {
     f"http/{test}[{case}]": f"demands the refusal of {what}" for test, cases, what in ACCEPTED_NOW for case in cases
 }
 OF_A593AB0 = {
+    "cli/test_doctor.py::test_it_has_every_flag_of_serve": "demands that the doctor never gets a flag of its own",
     "resp/test_both_protocols.py::test_dead_records_of_a_cache_go_after_a_minute": (
         "demands that a DEL is forgotten after a minute, so that an import brings its key back"
     ),
