@@ -93,7 +93,7 @@ inline constexpr int json_depth_max = 32;
 
 // Tombstones stay this long, so that a late copy of an older write cannot resurrect a key.
 inline constexpr std::chrono::hours retention_default{24};
-// Or only this long, if the key has no write that could be repeated or could be waiting in a queue.
+// Or only this long, if the key has expired, and has no write that could be repeated or could be waiting in a queue.
 inline constexpr std::chrono::minutes short_retention{1};
 // A clock that has jumped ahead must keep its new time for this long before values are destroyed by it.
 inline constexpr std::chrono::minutes clock_trusted_after{15};

@@ -11,13 +11,20 @@ namespace {
 constexpr auto short_retention_ms =
     static_cast<std::uint64_t>(std::chrono::milliseconds(limits::short_retention).count());
 
+// Otherwise the tombstone is what is left of an expired value.
+bool was_deleted(const Record& tombstone) noexcept {
+  const Effect last = tombstone.history.entries().back().effect;
+  return last == Effect::deleted || last == Effect::nothing_to_delete;
+}
+
 Swept sweep_tombstone(std::string_view key, const Record& record, SweepTime time, Swept swept) {
   if (Key::is_internal(key)) return {Swept::Action::remove};
   swept.place = place_of(key, record);
   const bool short_retention_over =
       record.history.is_anonymous() && record.version.ms() + short_retention_ms <= time.trusted_ms;
   if (!short_retention_over) return swept;
-  if (!time.has_queue) return {Swept::Action::remove, swept.announced_at_ms};
+  // An import may bring an older copy of a deleted key, just as a queue may.
+  if (!time.has_queue && !was_deleted(record)) return {Swept::Action::remove, swept.announced_at_ms};
   swept.place = place_in(Lane::retention, record.version.ms());
   return swept;
 }

@@ -71,6 +71,15 @@ TEST(Sweep, AnAnonymousKeyGoesAfterAMinuteUnlessThereIsAQueue) {
   EXPECT_EQ(swept_at({minute_later_ms, minute_later_ms, true}).place, place_in(Lane::retention, written_ms));
 }
 
+TEST(Sweep, AnAnonymousDeleteStaysForTheRetention) {
+  Record record{{}, true, Version::make(Tick::from_ms(written_ms), stamps::op_for(std::nullopt, true)), {}, {}};
+  record.history.push({record.version, Effect::deleted});
+  const std::uint64_t place = place_in(Lane::release, minute_later_ms);
+  const Swept swept = sweep("k", record, place, {minute_later_ms, minute_later_ms, false});
+  EXPECT_EQ(swept.action, Swept::Action::keep);
+  EXPECT_EQ(swept.place, place_in(Lane::retention, written_ms));
+}
+
 TEST(Sweep, AnInternalKeyGoesWithoutAnEvent) {
   const std::string name = Key::internal("receipt").text();
   Record record = expiring_record();

@@ -64,21 +64,27 @@ TEST_P(StoreContract, ExpireGoesInStepsAndFindsWhatCameInBehindThem) {
   EXPECT_FALSE(last.more);
 }
 
-TEST_P(StoreContract, ExpireRemovesInternalKeysAndAnonymousTombstones) {
+TEST_P(StoreContract, ExpireRemovesInternalKeysAndAnonymousValuesButNoDeletes) {
   time_.set_wall_ms(epoch_ms + 120'000);
   const Script short_lived = script({"anonymous", "replaced below"}, [](TransactionView& view) {
-    view.remove(0);
+    view.put(0, text_value("v"), view.now_ms() - 1, TransactionView::Write::replacement);
     view.put(1, text_value("v"), view.now_ms() - 1, TransactionView::Write::replacement);
     view.commit();
     return "";
   });
   short_lived->keys[1].key = Key::internal("note");
-  write({{remove("named", 1)}, {short_lived}});
+  const Script deletion = script({"deleted"}, [](TransactionView& view) {
+    view.remove(0);
+    view.commit();
+    return "";
+  });
+  write({{remove("named", 1)}, {short_lived, deletion}});
   const ExpireReport report = expire({.has_queue = false});
   EXPECT_EQ(report.removed, 2U);
-  EXPECT_EQ(report.announced, 0U);
+  EXPECT_EQ(report.announced, 1U);
   EXPECT_EQ(get_many(short_lived->keys, 100).records, std::vector<std::optional<Record>>(2));
   EXPECT_TRUE(get("named").has_value());
+  EXPECT_TRUE(get("deleted").has_value());
 }
 
 }  // namespace
