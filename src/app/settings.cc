@@ -449,6 +449,7 @@ void complete_settings(Settings& settings) {
   commit.pending_bytes_max =
       std::max({commit.pending_bytes_max, 4 * commit.batch_bytes_max, settings.server.inflight_body_bytes_max});
   commit.transaction_bytes_max = std::max(commit.transaction_bytes_max, 2 * settings.value_bytes_max);
+  settings.rocksdb.value_bytes_max = settings.value_bytes_max;
   // Other servers of a SQL store may have a queue.
   settings.expirer.has_queue = settings.store == StoreKind::sql;
   settings.worker.retention_margin =

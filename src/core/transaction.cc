@@ -44,6 +44,12 @@ const Record* TransactionView::record(std::size_t key) const noexcept {
   return found ? &*found : nullptr;
 }
 
+std::size_t TransactionView::take_unwanted_bytes() noexcept {
+  std::size_t bytes = 0;
+  for (Slot* const slot : slots_) bytes += std::exchange(slot->unwanted_bytes, 0);
+  return bytes;
+}
+
 void TransactionView::put(std::size_t key, Value value, std::optional<std::uint64_t> expires_at_ms, Write write) {
   Staged& staged = stage(key, write, value.bytes.size());
   staged.removes = false;
@@ -63,6 +69,12 @@ void TransactionView::remove(std::size_t key, Write write) {
   staged.removes = true;
   staged.value = Value();
   staged.expires_at_ms.reset();
+}
+
+void TransactionView::remove_if_stored(std::size_t key) {
+  const Slot& slot = *slots_[key];
+  const bool is_stored = slot.staged != 0 ? !staged_[slot.staged - 1].removes : slot.record && !slot.record->tombstone;
+  if (is_stored) remove(key);
 }
 
 TransactionView::Staged& TransactionView::stage(std::size_t key, Write write, std::size_t bytes) {

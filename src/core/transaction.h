@@ -70,6 +70,7 @@ struct Slot {
   State state = State::not_loaded;
   bool has_value = false;  // otherwise the bytes of a record's value are left out
   std::optional<Record> record;
+  std::size_t unwanted_bytes = 0;  // of a value that the store had to read with its record, although nobody wants it
 
   // After the decision. The value's bytes are `bytes()`, because those of a mutation stay where they are.
   bool changed = false;
@@ -123,11 +124,18 @@ class TransactionView {
   // As committed, also if it is deleted or expired; not for its value. Null: there is none.
   [[nodiscard]] const Record* record(std::size_t key) const noexcept;
   [[nodiscard]] bool is_uncommitted(std::size_t key) const noexcept { return slots_[key]->staged != 0; }
+  [[nodiscard]] bool is_same_key(std::size_t a, std::size_t b) const noexcept {
+    return *slots_[a]->key == *slots_[b]->key;
+  }
+  // Returns the sum of Slot::unwanted_bytes. Each slot counts once, for the first transaction that asks.
+  [[nodiscard]] std::size_t take_unwanted_bytes() noexcept;
 
   void put(std::size_t key, Value value, std::optional<std::uint64_t> expires_at_ms, Write write);
   // An edit of a live key that was declared with its value.
   void set_expiry(std::size_t key, std::optional<std::uint64_t> expires_at_ms);
   void remove(std::size_t key, Write write = Write::replacement);
+  // An absent key gets no tombstone. An expired value does: a clock that is ahead may only hide it for a while.
+  void remove_if_stored(std::size_t key);
 
   // Whether the transaction has written more than it may. Then it must not commit.
   [[nodiscard]] bool writes_too_much() const noexcept { return committed_bytes_ + staged_bytes_ > bytes_max_; }

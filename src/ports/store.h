@@ -102,7 +102,7 @@ class Store {
   virtual Task<Result<std::optional<Record>>> get(const Key& key, Deadline deadline) = 0;
 
   // The same for several keys, from one moment. Beyond `bytes_max` of values, the snapshot is `too_large`. `keys` is
-  // not empty.
+  // not empty. A record that is expired at the snapshot's time is not being renewed: the call waits for such a write.
   virtual Task<Result<Snapshot>> get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max,
                                           Deadline deadline) = 0;
 

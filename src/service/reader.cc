@@ -31,11 +31,34 @@ Task<Result<ReadAnswer>> Reader::read(const Key& key, ReadRequest request, Deadl
   }
   if (options_.writes_may_be_pending && !request.at_least.is_nil()) return read_strong(key, request, deadline);
   Task<Found> found = store_.get(key, deadline);
-  if (found.ready()) return Task<Result<ReadAnswer>>(live_only(found.take_ready()));
-  return finish(std::move(found));
+  if (found.ready()) return strong_answer(key, found.take_ready(), deadline);
+  return finish(key, std::move(found), deadline);
 }
 
-Task<Result<ReadAnswer>> Reader::finish(Task<Found> pending) { co_return live_only(co_await std::move(pending)); }
+Task<Result<ReadAnswer>> Reader::finish(const Key& key, Task<Found> pending, Deadline deadline) {
+  Found found = co_await std::move(pending);
+  co_return co_await strong_answer(key, std::move(found), deadline);
+}
+
+Task<Result<ReadAnswer>> Reader::strong_answer(const Key& key, Found&& found, Deadline deadline) {
+  if (!found || !*found || (*found)->tombstone) return Task<Result<ReadAnswer>>(live_only(std::move(found)));
+  if (!is_live(**found)) return confirm_expiry(key, deadline);
+  Result<ReadAnswer> answer;
+  answer->record = std::move(*found);
+  return Task<Result<ReadAnswer>>(std::move(answer));
+}
+
+// A write in progress may renew the record. Only a snapshot has the store's time, and waits for such a write.
+Task<Result<ReadAnswer>> Reader::confirm_expiry(const Key& key, Deadline deadline) {
+  const std::vector<DeclaredKey> keys(1, DeclaredKey{key});
+  Result<Snapshot> found = co_await store_.get_many(keys, limits::value_bytes_max, deadline);
+  if (!found) co_return fail(std::move(found.error()));
+  if (found->too_large) co_return fail(ErrorCode::data_damaged, "the stored value is larger than any value may be");
+  std::optional<Record>& record = found->records.front();
+  ReadAnswer answer;
+  if (record && record->live_at(found->now_ms)) answer.record = std::move(record);
+  co_return answer;
+}
 
 Task<Result<ReadAnswer>> Reader::read_cached(const Key& key, ReadRequest request, Deadline deadline) {
   Result<CacheLookup> looked_up = co_await cache_->get(key, cache_deadline(deadline));
@@ -88,7 +111,7 @@ std::optional<ReadAnswer> Reader::answer_from(Result<CacheLookup>& looked_up, co
 
 Task<Result<ReadAnswer>> Reader::read_strong(const Key& key, ReadRequest request, Deadline deadline) {
   Found found = co_await read_at_least(key, request.at_least, deadline);
-  co_return live_only(std::move(found));
+  co_return co_await strong_answer(key, std::move(found), deadline);
 }
 
 Task<Reader::Found> Reader::read_at_least(const Key& key, Version at_least, Deadline deadline) {

@@ -114,7 +114,9 @@ class Reader {
  private:
   using Found = Result<std::optional<Record>>;
 
-  Task<Result<ReadAnswer>> finish(Task<Found> pending);
+  Task<Result<ReadAnswer>> finish(const Key& key, Task<Found> pending, Deadline deadline);
+  Task<Result<ReadAnswer>> strong_answer(const Key& key, Found&& found, Deadline deadline);
+  Task<Result<ReadAnswer>> confirm_expiry(const Key& key, Deadline deadline);
   Task<Result<ReadAnswer>> read_cached(const Key& key, ReadRequest request, Deadline deadline);
   // Only if the cache has an entry that is new enough.
   std::optional<ReadAnswer> answer_from(Result<CacheLookup>& looked_up, const Version& at_least);

@@ -7,6 +7,7 @@ armazem_layer(postgres
     postgres_store.cc
     primary_check.cc
     probe.cc
+    renewals.cc
     replication_check.cc
     row_writes.cc
     snapshots.cc

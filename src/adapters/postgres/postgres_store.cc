@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "adapters/postgres/pool.h"
+#include "adapters/postgres/renewals.h"
 #include "core/text.h"
 
 namespace armazem {
@@ -87,6 +88,11 @@ Result<PgTarget> parse_postgres_url(std::string_view url) {
 // ---- reads and purges
 
 namespace {
+
+// It is a coroutine so that the pool is called on its own loop.
+Task<Result<Snapshot>> read_snapshot(PgPool& pool, PgPool::SnapshotRequest request, Deadline deadline) {
+  co_return co_await pool.get_many(std::move(request), deadline);
+}
 
 std::vector<std::string> scan_parameters(const ScanRequest& request, std::size_t rows_max) {
   KeyRange range = key_range(request);
@@ -215,12 +221,23 @@ Task<Result<std::optional<Record>>> PostgresStore::get(const Key& key, Deadline 
 
 Task<Result<Snapshot>> PostgresStore::get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max,
                                                Deadline deadline) {
-  if (deadline.expired(MonotonicClock::now())) return Task<Result<Snapshot>>(too_late("the read"));
-  const auto get = [](PgPool& there, PgPool::SnapshotRequest request, Deadline until) -> Task<Result<Snapshot>> {
-    co_return co_await there.get_many(std::move(request), until);
+  if (deadline.expired(MonotonicClock::now())) co_return too_late("the read");
+  PgPool& here = pool_here();
+  const auto read = [&] {
+    return run_at(here.loop, read_snapshot(here, {{keys.begin(), keys.end()}, bytes_max}, deadline));
   };
-  PgPool& pool = pool_here();
-  return run_at(pool.loop, get(pool, {{keys.begin(), keys.end()}, bytes_max}, deadline));
+  Result<Snapshot> found = co_await read();
+  if (!found) co_return found;
+  const std::vector<const Key*> expired = expired_keys(keys, *found);
+  if (expired.empty()) co_return found;
+  const auto wait = [&](PgPool& pool) { return wait_for_writers(pool, expired, deadline); };
+  const Result<void> waited = co_await run_on_pool("the read", deadline, wait);
+  if (!waited) co_return fail(waited.error());
+  // It keeps the first time, because rows that have expired since then were not waited for.
+  const std::uint64_t now_ms = found->now_ms;
+  found = co_await read();
+  if (found) found->now_ms = now_ms;
+  co_return found;
 }
 
 Task<Result<BatchResult>> PostgresStore::write(Batch batch, ApplyGuard guard, Deadline deadline) {

@@ -1,6 +1,7 @@
 armazem_layer(rocksdb
   SOURCES
     backup.cc
+    batch_clock.cc
     change_log.cc
     data_directory.cc
     database.cc

@@ -11,8 +11,10 @@ namespace armazem::rocks {
 namespace {
 
 constexpr std::size_t batch_bytes_kept = std::size_t{8} << 20;
-// RocksDB reads whole records, so this many of the largest are in memory while a transaction's keys are loaded.
-constexpr std::size_t keys_loaded_at_once = 32;
+// RocksDB reads whole records, and their sizes are not known before. So the keys of a batch are loaded in pieces that
+// have at most this many bytes if all values are of the largest size.
+constexpr std::size_t loaded_bytes_max = std::size_t{32} << 20;
+constexpr std::size_t loaded_keys_max = 32;  // RocksDB looks up no more than this at a time.
 constexpr std::size_t sweep_bytes_max = std::size_t{16} << 20;  // of the records of one step: writes wait for it
 constexpr const char* clock_key = "clock";
 
@@ -28,7 +30,12 @@ Result<IndexEntry> parse_index_entry(std::string_view entry) {
 
 }  // namespace
 
-RecordWriter::RecordWriter(Database& database, const TimeSource& time) : database_(database), time_(time) {}
+RecordWriter::RecordWriter(Database& database, BatchClock& batch_clock, const TimeSource& time,
+                           std::size_t value_bytes_max)
+    : database_(database),
+      batch_clock_(batch_clock),
+      time_(time),
+      keys_loaded_at_once_(std::clamp<std::size_t>(loaded_bytes_max / value_bytes_max, 1, loaded_keys_max)) {}
 
 // ---- batches
 
@@ -42,7 +49,8 @@ Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Dea
   if (auto loaded = load(step, batch.bytes_max); !loaded) co_return fail(std::move(loaded.error()));
 
   BatchResult result(batch);
-  step.decide(guard.at(time_.wall_ms()), *this, result);
+  const BatchClock::InProgress in_progress = batch_clock_.begin();
+  step.decide(guard.at(batch_clock_.batch_ms()), *this, result);
   for (std::size_t i = 0; i < step.slots().size(); ++i) {
     const Slot& slot = step.slots()[i];
     if (!slot.changed) continue;
@@ -64,7 +72,7 @@ Result<void> RecordWriter::load(WriteStep& step, std::size_t bytes_max) {
   before_.assign(step.slots().size(), {});
   std::size_t room = bytes_max + 1;  // 0: a value did not fit
   for (auto rest = step.loads(); !rest.empty() && room > 0;) {
-    const auto some = rest.first(std::min(rest.size(), keys_loaded_at_once));
+    const auto some = rest.first(std::min(rest.size(), keys_loaded_at_once_));
     if (auto loaded = load(step, some, room, false); !loaded) return loaded;
     rest = rest.subspan(some.size());
   }
@@ -73,7 +81,12 @@ Result<void> RecordWriter::load(WriteStep& step, std::size_t bytes_max) {
   for (Slot& slot : step.slots()) {
     if (slot.of_mutation && slot.state == Slot::State::not_loaded) others.push_back({&slot, false});
   }
-  return others.empty() ? Result<void>() : load(step, others, room, true);
+  for (std::span<const WriteStep::Load> rest = others; !rest.empty();) {
+    const auto some = rest.first(std::min(rest.size(), keys_loaded_at_once_));
+    if (auto loaded = load(step, some, room, true); !loaded) return loaded;
+    rest = rest.subspan(some.size());
+  }
+  return {};
 }
 
 Result<void> RecordWriter::load(WriteStep& step, std::span<const WriteStep::Load> loads, std::size_t& room,
@@ -116,6 +129,7 @@ void RecordWriter::take(WriteStep& step, WriteStep::Load load, std::string_view 
   const auto index = static_cast<std::size_t>(&slot - step.slots().data());
   before_[index] = {place_of(slot.key->text(), head->record), head->value.size()};
   slot.record = std::move(head->record);
+  if (!slot.wants_value) slot.unwanted_bytes = head->value.size();
   if (!load.with_value) return;
   room -= std::min(room, head->value.size());
   slot.has_value = room > 0;

@@ -10,14 +10,15 @@
 #include <vector>
 
 #include "adapters/common/store_rules.h"
+#include "adapters/rocksdb/batch_clock.h"
 #include "adapters/rocksdb/database.h"
 
 namespace armazem::rocks {
 
 class RecordWriter final : private ChangeSink {
  public:
-  // Both must outlive the writer.
-  RecordWriter(Database& database, const TimeSource& time);
+  // The references must outlive the writer.
+  RecordWriter(Database& database, BatchClock& batch_clock, const TimeSource& time, std::size_t value_bytes_max);
 
   // As in ports/store.h.
   Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline);
@@ -54,7 +55,9 @@ class RecordWriter final : private ChangeSink {
   [[nodiscard]] Result<void> commit();
 
   Database& database_;
+  BatchClock& batch_clock_;
   const TimeSource& time_;
+  const std::size_t keys_loaded_at_once_;
   rocksdb::WriteBatch batch_;  // kept between batches for its memory
   std::vector<Before> before_;  // of the slots of a step
   std::string purge_from_;  // where the next purge step continues; empty: at the front

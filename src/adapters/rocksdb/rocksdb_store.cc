@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "adapters/common/store_rules.h"
+#include "adapters/rocksdb/batch_clock.h"
 #include "adapters/rocksdb/database.h"
 #include "adapters/rocksdb/record_codec.h"
 #include "adapters/rocksdb/record_writer.h"
@@ -110,7 +111,13 @@ std::optional<Result<Snapshot>> find_records(const Engine& engine, std::span<con
   return find_records_at(engine, keys, bytes_max, tier, now_ms, moment.snapshot());
 }
 
-Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request) {
+bool may_be_renewed(const Result<Snapshot>& found, ReadTime time) noexcept {
+  const auto in_doubt = [time](const std::optional<Record>& record) { return record && time.may_be_renewed(*record); };
+  return found && std::ranges::any_of(found->records, in_doubt);
+}
+
+// Sets `in_doubt` if it leaves out a record that the batch of the time `batch_ms` may renew.
+Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request, std::uint64_t batch_ms, bool& in_doubt) {
   if (auto checked = check_page(request.limit, limits::scan_entries_max); !checked) return fail(checked.error());
   const KeyRange range = key_range(request);
   const rocksdb::Slice end = range.end;
@@ -128,6 +135,7 @@ Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request) {
     page.next_after = at->key().ToString();
     auto stored = decode_head(at->value().ToStringView());
     if (!stored) return fail(std::move(stored.error()));
+    in_doubt = in_doubt || ReadTime{request.now_ms, batch_ms}.may_be_renewed(stored->record);
     if (!stored->record.live_at(request.now_ms)) continue;
     auto key = Key::parse(*page.next_after);
     if (!key) return fail(ErrorCode::data_damaged, "stored key: " + key.error().message);
@@ -167,19 +175,25 @@ class EmbeddedStore final : public RocksdbStore {
                                   Deadline deadline) override {
     if (deadline.expired(time_.now())) return Task<Result<Snapshot>>(too_late("the read"));
     gets_.add(keys.size());
-    if (const auto access = database_.try_read();
-        access && database_.engine() != nullptr && keys.size() <= inline_max) {
-      auto found = find_records(*database_.engine(), keys, bytes_max, rocksdb::kBlockCacheTier, time_.wall_ms());
-      if (found) return Task<Result<Snapshot>>(std::move(*found));
-    }
-    return on_reader(deadline, [=, this](const Engine& engine) {
-      auto found = find_records(engine, keys, bytes_max, rocksdb::kReadAllTier, time_.wall_ms());
-      return found ? std::move(*found) : Result<Snapshot>(fail(ErrorCode::internal, "a full read was incomplete"));
-    });
+    const ReadTime time{time_.wall_ms(), batch_clock_.batch_ms()};
+    Task<Result<Snapshot>> reading = read_snapshot(keys, bytes_max, time.now_ms, deadline);
+    if (!time.is_after_batch()) return reading;
+    if (!reading.ready()) return confirm(std::move(reading), keys, bytes_max, time, deadline);
+    Result<Snapshot> found = reading.take_ready();
+    if (!may_be_renewed(found, time)) return Task<Result<Snapshot>>(std::move(found));
+    return confirm(Task<Result<Snapshot>>(std::move(found)), keys, bytes_max, time, deadline);
   }
 
   Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) override {
-    return on_reader(deadline, [asked = std::move(request)](const Engine& engine) { return scan_page(engine, asked); });
+    const std::uint64_t batch_ms = batch_clock_.batch_ms();
+    bool in_doubt = false;
+    const auto read = [&](const Engine& engine) { return scan_page(engine, request, batch_ms, in_doubt); };
+    Result<ScanPage> page = co_await on_reader(deadline, read);
+    if (!page || !in_doubt) co_return page;
+    page = ScanPage();
+    const Result<void> waited = co_await batch_clock_.wait_for_batch_before(request.now_ms, deadline);
+    if (!waited) co_return fail(waited.error());
+    co_return co_await on_reader(deadline, read);
   }
   Task<Result<ChangePage>> read_changes(ChangesRequest request, Deadline deadline) override {
     return on_reader(deadline, [request](const Engine& engine) { return read_log(engine, request); });
@@ -207,6 +221,30 @@ class EmbeddedStore final : public RocksdbStore {
 
  private:
   Task<Result<void>> recover() { co_return database_.admit_write(); }
+
+  Task<Result<Snapshot>> read_snapshot(std::span<const DeclaredKey> keys, std::size_t bytes_max, std::uint64_t now_ms,
+                                       Deadline deadline) {
+    if (const auto access = database_.try_read();
+        access && database_.engine() != nullptr && keys.size() <= inline_max) {
+      auto found = find_records(*database_.engine(), keys, bytes_max, rocksdb::kBlockCacheTier, now_ms);
+      if (found) return Task<Result<Snapshot>>(std::move(*found));
+    }
+    return on_reader(deadline, [=](const Engine& engine) {
+      auto found = find_records(engine, keys, bytes_max, rocksdb::kReadAllTier, now_ms);
+      return found ? std::move(*found) : Result<Snapshot>(fail(ErrorCode::internal, "a full read was incomplete"));
+    });
+  }
+
+  // Reads again after the batch in progress, if that may renew a record that `reading` finds expired.
+  Task<Result<Snapshot>> confirm(Task<Result<Snapshot>> reading, std::span<const DeclaredKey> keys,
+                                 std::size_t bytes_max, ReadTime time, Deadline deadline) {
+    Result<Snapshot> found = co_await std::move(reading);
+    if (!may_be_renewed(found, time)) co_return found;
+    found->records.clear();
+    const Result<void> waited = co_await batch_clock_.wait_for_batch_before(time.now_ms, deadline);
+    if (!waited) co_return fail(waited.error());
+    co_return co_await read_snapshot(keys, bytes_max, time.now_ms, deadline);
+  }
 
   // Runs `work(engine)` on a reader thread, unless too many reads wait for one or the deadline passes before its turn.
   template <class Work, class Answer = std::invoke_result_t<Work, const Engine&>>
@@ -251,7 +289,8 @@ class EmbeddedStore final : public RocksdbStore {
   const TimeSource& time_;
   const RocksdbOptions options_;
   Database database_{options_, time_};
-  RecordWriter writer_{database_, time_};
+  BatchClock batch_clock_{time_};
+  RecordWriter writer_{database_, batch_clock_, time_, options_.value_bytes_max};
 
   using Property = rocksdb::DB::Properties;
   Counter gets_{"armazem_store_gets_total", "Reads by key."};
