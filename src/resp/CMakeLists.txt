@@ -33,5 +33,6 @@ armazem_layer(resp
     scripts/shebang.cc
     scripts/string_search.cc
     session.cc
+    spare_cursors.cc
   USES armazem_service armazem_server armazem_monitoring Boost::headers
   PRIVATE_USES PkgConfig::ARMAZEM_LUA OpenSSL::Crypto)

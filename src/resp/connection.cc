@@ -133,7 +133,7 @@ Connection::Gathered Connection::gather() {
   while (!in_.unread().empty()) {
     const bool is_enough = run_->steps.size() >= steps_max || run_->keys.size() >= run_keys_max ||
                            session_.planned_answer_bytes > uncounted_bytes_max;
-    if (is_enough) return Gathered::enough;
+    if (is_enough || run_->is_closed) return Gathered::enough;
     const RequestParser::Step step = parser_.next(in_.unread(), request_limits(), alone_);
     if (step.kind == Kind::incomplete) break;
     read_due_ = MonotonicTime::max();

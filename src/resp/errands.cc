@@ -3,6 +3,8 @@
 #include <memory>
 #include <utility>
 
+#include "service/deletion.h"
+
 namespace armazem::resp {
 namespace {
 
@@ -27,15 +29,6 @@ struct Note final : Transaction {
   void run(TransactionView& view) override {
     view.put(0, {bytes, "application/octet-stream", ValueForm::bytes}, view.now_ms() + life_ms,
              TransactionView::Write::replacement);
-    view.commit();
-  }
-};
-
-struct Deletion final : Transaction {
-  void run(TransactionView& view) override {
-    for (std::size_t i = 0; i < keys.size(); ++i) {
-      if (view.get(i).live) view.remove(i);
-    }
     view.commit();
   }
 };

@@ -111,9 +111,9 @@ bool Planner::is_queued(const Command& command) const noexcept {
 }
 
 std::optional<std::string> Planner::refusal_in_multi(const Command& command, const Request& request) {
-  // What concerns the connection is done before the store says whether a watched key has changed.
-  const bool cannot_be_undone = !session_.watched.empty() && changes_connection(command, request.arguments());
-  if (command.alone != nullptr || command.role == Command::Role::before_auth || cannot_be_undone) {
+  const bool changes_watching_connection =
+      !session_.watched.empty() && changes_connection(command, request.arguments());
+  if (command.alone != nullptr || command.role == Command::Role::before_auth || changes_watching_connection) {
     return "ERR Command not allowed inside a transaction";
   }
   return session_.make_room_in_multi(command, request);
@@ -183,7 +183,22 @@ void Planner::add_exec(const Command& exec, Run& run) {
   run.steps.push_back(
       {Step::Kind::exec, &exec, session_.dialect, session_.database, watched.size(), multi.commands.size()});
   run.steps.back().watched = std::move(watched);
-  for (QueuedCommand& queued : multi.commands) add_step(std::move(queued), run);
+  add_members(std::move(multi.commands), run);
+}
+
+// Commands such as SELECT take effect at once, because later members depend on them. The connection then gets its old
+// choices back until the EXEC has succeeded.
+void Planner::add_members(std::vector<QueuedCommand> members, Run& run) {
+  const std::size_t exec = run.steps.size() - 1;
+  std::optional<ConnectionChoices> before;
+  for (QueuedCommand& member : members) {
+    if (!before && changes_connection(*member.command, member.request.arguments())) before = session_.choices();
+    add_step(std::move(member), run);
+  }
+  if (!before) return;
+  run.steps[exec].choices = std::make_unique<ConnectionChoices>(session_.choices());
+  session_.choose(std::move(*before));
+  run.is_closed = true;
 }
 
 }  // namespace armazem::resp

@@ -28,6 +28,7 @@ class Planner {
   void accept(QueuedCommand checked, Run& run);
   void add_step(QueuedCommand checked, Run& run);
   void add_exec(const Command& exec, Run& run);
+  void add_members(std::vector<QueuedCommand> members, Run& run);
   // For the answer of a command that needs no more.
   Reply answer(const Command* command, Run& run) const;
 

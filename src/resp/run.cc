@@ -15,6 +15,7 @@ constexpr std::size_t turn_work = std::size_t{4} << 20;
 constexpr std::size_t unit_work_min = std::size_t{64} << 20;
 // With more bytes of arguments, values or answers, a unit can hold up the writes of others as a script can.
 constexpr std::size_t costly_bytes = std::size_t{256} << 10;
+constexpr std::chrono::nanoseconds byte_read_time{1};  // A fast disk reads a gigabyte in a second.
 constexpr std::size_t answers_kept_bytes = std::size_t{16} << 10;
 constexpr std::size_t steps_kept = 32;
 
@@ -32,10 +33,25 @@ void Run::run(TransactionView& view) {
   steps_done = 0;
   stop = Stop::none;
   is_in_write_step_ = writes();
+  perform_units(view);
+  charge_unwanted_values(view);
+}
+
+// DEL or EXISTS needs only the head of a record, but the embedded store reads its value, too. That has happened by now,
+// so refusing the run would only repeat it. The connection's next write waits instead.
+void Run::charge_unwanted_values(TransactionView& view) {
+  const std::size_t bytes = view.take_unwanted_bytes();
+  has_unwanted_values = bytes > costly_bytes;
+  if (!has_unwanted_values) return;
+  const MonotonicTime now = MonotonicClock::now();
+  ScriptTime(*limits.scripts_paid_at).charge(now - static_cast<std::int64_t>(bytes) * byte_read_time, now, true);
+}
+
+void Run::perform_units(TransactionView& view) {
   const std::size_t work_max = std::max(unit_work_min, 8 * limits.value_bytes_max);
   Allowance allowance{limits.value_bytes_max, limits.answer_bytes_max, work_max};
   for (std::size_t first_key = 0; steps_done < steps.size() && allowance.work < turn_work;) {
-    const Step& step = steps[steps_done];
+    Step& step = steps[steps_done];
     is_timed_ = is_costly(view, steps_done, first_key);
     if (is_timed_ && MonotonicClock::now() < ScriptTime(*limits.scripts_paid_at).next_turn()) {
       stop = Stop::scripts_must_wait;
@@ -43,13 +59,14 @@ void Run::run(TransactionView& view) {
     }
     const std::size_t begin = answers.size();
     if (step.kind == Step::Kind::exec) {
-      perform_exec(view, steps_done, first_key, allowance);
+      step.has_succeeded = perform_exec(view, steps_done, first_key, allowance);
     } else {
       perform(view, step, first_key, allowance);
     }
     const bool lacks_room = answers.size() > limits.answer_bytes_max;
     if (lacks_room || allowance.work > work_max || view.writes_too_much() || !allowance.refusal.empty()) {
       const bool is_final = !allowance.refusal.empty() || (steps_done == 0 && !lacks_room);
+      step.has_succeeded = false;
       view.roll_back();
       answers.resize(begin);
       if (!is_final) {  // it begins the next run, which is all its own
@@ -84,25 +101,29 @@ void Run::perform(TransactionView& view, const Step& step, std::size_t first_key
   ScriptTime(*limits.scripts_paid_at).charge(begun, MonotonicClock::now(), was_heavy);
 }
 
-void Run::perform_exec(TransactionView& view, std::size_t step, std::size_t first_key, Allowance& allowance) {
+bool Run::perform_exec(TransactionView& view, std::size_t step, std::size_t first_key, Allowance& allowance) {
   const Step& exec = steps[step];
   Reply reply(answers, exec.dialect);
   for (const Watched& watched : exec.watched) {
-    if (has_changed(view, first_key++, watched)) return reply.null_array();
+    if (!has_changed(view, first_key++, watched)) continue;
+    reply.null_array();
+    return false;
   }
   reply.array(exec.members);
-  std::optional<MonotonicTime> scripts_end;  // they share their time, because nothing can come between them
+  std::optional<std::chrono::nanoseconds> scripts_end;  // they share their time, because nothing can come between them
   for (const Step& member : std::span(steps).subspan(step + 1, exec.members)) {
-    if (member.script && !scripts_end) scripts_end = MonotonicClock::now() + 10 * script_limits::processor_time_max;
-    if (member.script && MonotonicClock::now() > scripts_end) {
-      allowance.refusal = "ERR the scripts of one transaction exceeded their limit of 100 ms";
+    if (member.script && !scripts_end) {
+      scripts_end = processor_time() + 10 * script_limits::processor_time_max;
+    } else if (member.script && processor_time() > scripts_end) {
+      allowance.refusal = "ERR the scripts of one transaction exceeded their limit of 100 ms of processor time";
     }
     if (allowance.refusal.empty()) perform(view, member, first_key, allowance);
     first_key += member.key_count;
     if (!allowance.refusal.empty()) allowance.refusal.replace(0, 3, "EXECABORT Transaction discarded because");
     const bool exceeded = answers.size() > allowance.answer_bytes_max || allowance.work > allowance.work_max;
-    if (exceeded || view.writes_too_much() || !allowance.refusal.empty()) return;
+    if (exceeded || view.writes_too_much() || !allowance.refusal.empty()) break;
   }
+  return true;
 }
 
 bool Run::is_costly(const TransactionView& view, std::size_t step, std::size_t first_key) const noexcept {
@@ -156,6 +177,7 @@ void Run::clear() {
   keys.clear();
   steps.clear();
   argument_bytes = 0;
+  is_closed = false;
   if (answers.capacity() > answers_kept_bytes) free_buffer(answers);
   if (steps.capacity() > steps_kept) steps.shrink_to_fit();
   if (keys.capacity() > steps_kept) keys.shrink_to_fit();

@@ -24,6 +24,14 @@ struct Watched {
   MonotonicTime since;
 };
 
+// What commands inside MULTI can change of their connection.
+struct ConnectionChoices {
+  int database = 0;
+  std::string name;
+  std::string library_name;
+  std::string library_version;
+};
+
 struct Step {
   enum class Kind : std::uint8_t {
     answered,  // it needs nothing of the store
@@ -40,6 +48,8 @@ struct Step {
   std::string answer = {};
   std::unique_ptr<ScriptContext> script = {};
   std::vector<Watched> watched = {};
+  std::unique_ptr<ConnectionChoices> choices = {};  // Of an EXEC: the connection gets them if it succeeds.
+  bool has_succeeded = false;  // Of an EXEC, after `Run::run`.
   bool is_counted = true;  // in the metrics. A queued command counts when it runs
 };
 
@@ -52,6 +62,7 @@ class Run final : public Transaction {
   };
   Limits limits;
   std::vector<Step> steps;
+  bool is_closed = false;  // Later commands depend on whether its last EXEC succeeds, so they cannot be planned yet.
 
   void run(TransactionView& view) override;
 
@@ -75,10 +86,14 @@ class Run final : public Transaction {
   std::string answers;
   std::size_t steps_done = 0;
   Stop stop = Stop::none;
+  bool has_unwanted_values = false;  // The store had to read large ones. They were charged to the client's ScriptTime.
 
  private:
+  void charge_unwanted_values(TransactionView& view);
+  void perform_units(TransactionView& view);
   void perform(TransactionView& view, const Step& step, std::size_t first_key, Allowance& allowance);
-  void perform_exec(TransactionView& view, std::size_t step, std::size_t first_key, Allowance& allowance);
+  // Returns false if a watched key has changed.
+  bool perform_exec(TransactionView& view, std::size_t step, std::size_t first_key, Allowance& allowance);
   // Whether the unit that begins at this step counts against its client's ScriptTime.
   [[nodiscard]] bool is_costly(const TransactionView& view, std::size_t step, std::size_t first_key) const noexcept;
   [[nodiscard]] std::size_t keys_of(std::size_t first_step, std::size_t end_step) const noexcept;

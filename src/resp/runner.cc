@@ -40,6 +40,12 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
   const auto keep_first = [&](std::size_t steps) {
     if (steps < run->steps.size()) progress.rest = joined(run->split_off(steps), progress.rest);
   };
+  if (owes_time_ && run->writes()) {
+    owes_time_ = false;
+    const MonotonicTime turn = ScriptTime(session_.client->scripts_paid_at).next_turn();
+    progress.waited = MonotonicClock::now() < turn;
+    if (progress.waited) co_await sleep_until(turn);
+  }
   while (true) {
     const RunDone done = co_await execute(run, progress);
     if (!done) {
@@ -51,6 +57,8 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     if (has_run && run->steps_done > 0) {
       out.append(run->answers);
       keep_first(run->steps_done);
+      owes_time_ = owes_time_ || run->has_unwanted_values;
+      take_choices(*run);
       log_denials_of_scripts(*run);
       break;
     }
@@ -106,6 +114,12 @@ Task<RunDone> Runner::write_in_line(std::shared_ptr<Run> run) {
   Line::Places places(session_.client->batch_writes, std::min(run->keys.size(), limits::batch_operations_max));
   co_await places.free();
   co_return co_await session_.services.transactor.write(std::move(run), deadline);
+}
+
+void Runner::take_choices(Run& run) {
+  for (Step& step : run.steps) {
+    if (step.choices && step.has_succeeded) session_.choose(std::move(*step.choices));
+  }
 }
 
 void Runner::log_denials_of_scripts(const Run& run) {

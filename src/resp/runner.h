@@ -37,11 +37,13 @@ class Runner {
 
   Task<Result<Transactor::Done>> execute(const std::shared_ptr<Run>& run, Progress& progress);
   Task<Result<Transactor::Done>> write_in_line(std::shared_ptr<Run> run);
+  void take_choices(Run& run);
   void log_denials_of_scripts(const Run& run);
   [[nodiscard]] bool grow_room(std::size_t limit, std::size_t unsent);
 
   Session& session_;
   std::size_t room_ = uncounted_room;  // for the values that a run reads, and for its answers
+  bool owes_time_ = false;  // See Run::has_unwanted_values.
 };
 
 }  // namespace armazem::resp

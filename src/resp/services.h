@@ -5,10 +5,12 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string_view>
 
 #include "access/access.h"
 #include "resp/scripts/script_store.h"
+#include "resp/spare_cursors.h"
 #include "server/clients.h"
 #include "service/lister.h"
 #include "service/transactor.h"
@@ -32,6 +34,7 @@ struct Services {
   bool may_flush_database_0 = false;
   std::function<std::uint64_t()> estimate_keys = nullptr;  // null: the store has no estimate
   MonotonicTime started = MonotonicClock::now();
+  std::shared_ptr<SpareCursors> spare_cursors = std::make_shared<SpareCursors>();
 };
 
 }  // namespace armazem::resp

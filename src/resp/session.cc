@@ -49,6 +49,13 @@ Session::Session(const Services& used, const PeerAddress& peer, std::size_t loop
   find_client();
 }
 
+void Session::choose(ConnectionChoices chosen) noexcept {
+  database = chosen.database;
+  name = std::move(chosen.name);
+  library_name = std::move(chosen.library_name);
+  library_version = std::move(chosen.library_version);
+}
+
 void Session::unwatch() noexcept {
   watched = std::vector<Watched>();
   watches_.release();

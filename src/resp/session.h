@@ -61,6 +61,8 @@ class Session {
   bool quits = false;
   std::size_t planned_answer_bytes = 0;  // since the last run: of answers that the planner has made, and of scripts
 
+  [[nodiscard]] ConnectionChoices choices() const { return {database, name, library_name, library_version}; }
+  void choose(ConnectionChoices chosen) noexcept;
   void unwatch() noexcept;
   // As a new connection.
   void reset();

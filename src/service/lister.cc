@@ -49,8 +49,9 @@ Task<Result<ListPage>> Lister::page(ListRequest request, Deadline deadline) {
   if (!place) co_return fail(ErrorCode::overloaded, "too many lists are being made");
   if (!request.delimiter.empty()) co_return co_await grouped_page(std::move(request), deadline);
   const MonotonicTime stop = time_.now() + std::min(request.time_max, options_.page_time);
+  const std::uint64_t now_ms = request.with_expired ? 0 : time_.wall_ms();
   ScanRequest scan{std::move(request.prefix), std::move(request.after), request.entries_max,
-                   request.bytes_max,         request.keys_only,        time_.wall_ms()};
+                   request.bytes_max,         request.keys_only,        now_ms};
   ListPage page;
   // A store looks at a bounded number of records at a time, dead ones included; so its pages may be short.
   while (true) {

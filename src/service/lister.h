@@ -29,6 +29,7 @@ struct ListRequest {
   std::string delimiter;
   bool prefixes_only = false;  // with a delimiter: leaves out the entries
   std::chrono::milliseconds time_max = std::chrono::milliseconds::max();  // if less than ListerOptions::page_time
+  bool with_expired = false;  // For deletes, without a delimiter: a clock that is ahead may only hide these values.
 };
 
 struct ListPage : ScanPage {

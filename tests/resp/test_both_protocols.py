@@ -140,6 +140,19 @@ def test_a_flush_spares_the_data_of_http(start_server: Start, connect_redis: Con
     assert redis.pipeline([("FLUSHALL",), ("DBSIZE",)]) == ["OK", 0]
 
 
+def test_scan_goes_on_while_the_disk_is_full(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    names = [b"%04d" % number for number in range(2500)]
+    fill(connect_redis(server), names)
+    server.stop()
+    server.args += ["--store-reserve", "1024GiB"]
+    redis = connect_redis(server.restart())
+    assert_error(redis("SET", "a", "1"), "TRYAGAIN", "no room")
+    for _ in range(2):
+        assert scan_pages(redis) == [names[:1000], names[1000:2000], names[2000:]]
+    assert_error(redis("SCAN", 1), "ERR invalid cursor")
+
+
 def test_a_cursor_outlives_its_process(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT)
     redis, names = connect_redis(server), [b"%04d" % number for number in range(2500)]
@@ -194,7 +207,7 @@ def test_exports_and_backups_keep_everything(start_server: Start, connect_redis:
     assert contents(start_server(*REDIS_PORT, data=tmp_path / "backup")) == expected
 
 
-def test_dead_records_of_a_cache_go_after_a_minute(start_server: Start, connect_redis: Connect) -> None:
+def test_expired_records_of_a_cache_go_after_a_minute(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT, "--clock-trusted-after", "0")
     writes = [("SET", "expired", "1", "PX", 1), ("SET", "deleted", "1"), ("DEL", "deleted", "absent")]
     assert connect_redis(server).pipeline([*writes, ("SET", "live", "1")]) == ["OK", "OK", 1, "OK"]
@@ -207,5 +220,5 @@ def test_dead_records_of_a_cache_go_after_a_minute(start_server: Start, connect_
             http.get(name)
             return fetch_metrics(server.address).value("armazem_store_get_misses_total") > before
 
-        until(lambda: has_no_record("expired") and has_no_record("deleted"), 20, "both are purged")
-        assert has_no_record("absent") and not has_no_record("live")
+        until(lambda: has_no_record("expired"), 20, "the expired key is purged")
+        assert has_no_record("absent") and not has_no_record("live") and not has_no_record("deleted")

@@ -10,6 +10,7 @@
 #include "http/protocol/field_values.h"
 #include "http/server/access.h"
 #include "http/server/no_room.h"
+#include "service/deletion.h"
 
 namespace armazem::http {
 namespace {
@@ -188,19 +189,31 @@ constexpr std::size_t deletes_at_once = 128;
 struct Step {
   std::size_t keys = 0;  // counted or deleted
   std::size_t value_bytes = 0;
+  std::vector<DeclaredKey> expired;  // of the current page
   std::optional<Error> failure;
 };
 
 // Only a key that exists, so that a repeated step counts nothing twice. A condition is also never left in the queue.
-Task<void> delete_key(Writer& writer, const Key& key, std::string_view idempotency_key, Step& step) {
+Task<void> delete_key(const Services& services, const ScanEntry& entry, std::string_view idempotency_key, Step& step) {
+  const Key& key = entry.key;
   WriteRequest write{.kind = Mutation::Kind::remove, .key = key, .condition = {Condition::Kind::if_present, {}}};
   if (!idempotency_key.empty()) write.op = digest_op_id({idempotency_key, write.kind, key.text(), {}, {}, 0});
-  const WriteResult result = co_await writer.write(std::move(write));
+  const WriteResult result = co_await services.writer->write(std::move(write));
   if (!result.answer) {
     step.failure = result.answer.error();
   } else if (result.answer->kind == WriteAnswer::Kind::deleted && !result.answer->replayed) {
     ++step.keys;
+  } else if (result.answer->kind == WriteAnswer::Kind::condition_failed && entry.record.expires_at_ms) {
+    step.expired.push_back({key, false});
   }
+}
+
+// These are not counted. But a clock that is ahead may only hide them, and they must not return when it is corrected.
+Task<void> delete_expired(Transactor& transactor, Step& step, Deadline deadline) {
+  const auto deletion = std::make_shared<Deletion>();
+  deletion->keys = std::exchange(step.expired, {});
+  const Result<Transactor::Done> done = co_await transactor.write(deletion, deadline);
+  if (!done) step.failure = done.error();
 }
 
 }  // namespace
@@ -243,6 +256,7 @@ Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Requ
   ListRequest rest = list_request(request.list);
   rest.entries_max = deletes ? deletes_at_once : limits::scan_entries_max;
   rest.keys_only = true;
+  rest.with_expired = deletes;
   Step step;
   TaskScope deleting(co_await this_executor());
   do {
@@ -258,10 +272,11 @@ Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Requ
     }
     for (const ScanEntry& entry : page->entries) {
       step.value_bytes += entry.value_bytes;
-      if (deletes) deleting.spawn(delete_key(*services.writer, entry.key, request.write.idempotency_key, step));
+      if (deletes) deleting.spawn(delete_key(services, entry, request.write.idempotency_key, step));
       else ++step.keys;
     }
     co_await deleting.join();
+    if (!step.failure && !step.expired.empty()) co_await delete_expired(*services.transactor, step, deadline);
     if (step.failure) break;
     rest.after = page->next_after;
     co_await others_first(request.turn);

@@ -1,5 +1,6 @@
 #include "resp/commands/call.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/counter_text.h"
@@ -13,6 +14,7 @@ namespace {
 
 constexpr std::int64_t end_of_year_9999_ms = 253'402'300'799'999;  // HTTP writes times with four digits for the year
 constexpr std::size_t member_work = 32;
+constexpr std::size_t compared_bytes_per_work = 4;  // Comparing is faster than copying.
 
 }  // namespace
 
@@ -34,7 +36,7 @@ std::optional<Collection> Call::collection(Shape shape, std::size_t i) {
   if (!found || !spend()) return std::nullopt;
   if (!found->live) return Collection();
   std::optional<Collection> members = decode_collection(found->bytes, shape);
-  allowance.work += members ? members->size() * member_work : found->bytes.size();
+  allowance.work += members ? work_of(*members) : found->bytes.size();
   if (!members) reply.error("WRONGTYPE The value was stored through HTTP with the type of a collection, but is none");
   return members;
 }
@@ -73,6 +75,12 @@ std::optional<std::int64_t> Call::expiry(std::size_t argument, TimeUnit unit, bo
 bool Call::has_passed(std::int64_t time_ms) const noexcept { return std::cmp_less_equal(time_ms, view.now_ms()); }
 
 void Call::reply_value(const Entry& found) { found.live ? reply.bulk(found.bytes) : reply.null(); }
+
+std::size_t work_of(const Collection& members) noexcept {
+  std::size_t name_bytes = 0;
+  for (const CollectionMember& member : members) name_bytes += member.name.size();
+  return std::max(members.size() * member_work, name_bytes / compared_bytes_per_work);
+}
 
 Value string_value(std::string bytes) {
   if (is_utf8(bytes)) return {std::move(bytes), "text/plain; charset=utf-8", ValueForm::text};

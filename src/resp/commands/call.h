@@ -54,6 +54,8 @@ class Call {
   [[nodiscard]] std::size_t key_count() const noexcept { return keys_.size(); }
   [[nodiscard]] std::size_t key(std::size_t i) const noexcept { return keys_[i]; }
   [[nodiscard]] Entry entry(std::size_t i = 0) const noexcept { return view.get(keys_[i]); }
+  // For a command with two keys. Their names do not tell, because a long key has two (core/redis_names.h).
+  [[nodiscard]] bool names_one_key_twice() const noexcept { return view.is_same_key(keys_[0], keys_[1]); }
 
   // Counts work. False: the allowance is exceeded.
   [[nodiscard]] bool spend(std::size_t work = 0) noexcept {
@@ -93,6 +95,9 @@ inline constexpr Call::TimeUnit in_seconds{1000, true};
 inline constexpr Call::TimeUnit in_milliseconds{1, true};
 inline constexpr Call::TimeUnit at_second{1000, false};
 inline constexpr Call::TimeUnit at_millisecond{1, false};
+
+// What it costs to go through the members once, and to compare their names.
+[[nodiscard]] std::size_t work_of(const Collection& members) noexcept;
 
 // A string as HTTP will show it: text if it is UTF-8.
 [[nodiscard]] Value string_value(std::string bytes);

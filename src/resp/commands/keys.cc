@@ -17,9 +17,8 @@ constexpr std::string_view same_object = "ERR source and destination objects are
 void del(Call& call) {
   std::size_t deleted = 0;
   for (std::size_t i = 0; i < call.key_count(); ++i) {
-    if (!call.entry(i).live) continue;
-    call.view.remove(call.key(i));
-    ++deleted;
+    deleted += call.entry(i).live ? 1 : 0;
+    call.view.remove_if_stored(call.key(i));
   }
   call.reply.integer(deleted);
 }
@@ -50,7 +49,7 @@ void move_value(Call& call) {
 
 void rename(Call& call) {
   if (!call.entry(0).live) return call.reply.error("ERR no such key");
-  if (call.arguments[1] != call.arguments[2]) move_value(call);
+  if (!call.names_one_key_twice()) move_value(call);
   call.reply.ok();
 }
 
@@ -74,18 +73,16 @@ void keys_of_copy(Arguments arguments, KeyUses& uses) {
 
 void copy(Call& call) {
   bool replaces = false;
-  std::optional<int> database = call.database;
   for (std::size_t i = 3; i < call.arguments.size(); ++i) {
     if (is_word(call.arguments[i], "replace")) {
       replaces = true;
     } else if (is_word(call.arguments[i], "db") && i + 1 < call.arguments.size()) {
-      database = parse_database(call.arguments[++i], call.reply);
-      if (!database) return;
+      if (!parse_database(call.arguments[++i], call.reply)) return;
     } else {
       return call.reply.error(syntax_error);
     }
   }
-  if (database == call.database && call.arguments[1] == call.arguments[2]) return call.reply.error(same_object);
+  if (call.names_one_key_twice()) return call.reply.error(same_object);
   const bool copies = call.entry(0).live && (replaces || !call.entry(1).live);
   if (copies) copy_value(call);
   call.reply.integer(copies);

@@ -31,6 +31,7 @@ class KeyPages {
         prefixes_(permitted_prefixes(session.api_key(), wanted, database, beginning)) {
     request_.entries_max = limits::scan_entries_max;
     request_.keys_only = true;
+    request_.with_expired = wanted == needs::removal;
     go_on_after(std::move(position));
   }
 
@@ -38,6 +39,7 @@ class KeyPages {
     Key key;
     std::string name;
     Shape shape = Shape::string;
+    std::size_t value_bytes = 0;
   };
   // Those of the next page that match.
   Task<Result<std::vector<Found>>> next(std::string_view pattern, Deadline deadline) {
@@ -58,7 +60,8 @@ class KeyPages {
         work = 0;
       }
       if (missing_right(session_.api_key(), wanted_, name) || !matches_pattern(pattern, name)) continue;
-      found.push_back({std::move(entry.key), std::move(name), shape_of(entry.record.value.content_type)});
+      const Shape shape = shape_of(entry.record.value.content_type);
+      found.push_back({std::move(entry.key), std::move(name), shape, entry.value_bytes});
     }
     co_return found;
   }
@@ -103,31 +106,44 @@ std::uint64_t cursor_at(std::string_view position) {
   return first | (bits & (first - 1));
 }
 
+// nullopt: the server did not give this cursor, or it has expired.
+Task<Result<std::optional<std::string>>> position_of(Session& session, std::uint64_t cursor, Deadline deadline) {
+  std::vector<DeclaredKey> key{{cursor_key(session, cursor), true}};
+  std::optional<std::string> position = session.services.spare_cursors->find(key.front().key);
+  if (position) co_return position;
+  Result<std::vector<Sighting>> seen = co_await look_at(session.services.transactor, std::move(key), deadline);
+  if (!seen) co_return fail(std::move(seen.error()));
+  if (seen->front().live) position = std::move(seen->front().bytes);
+  co_return position;
+}
+
+// SCAN only reads, so it must go on while the store refuses writes.
+Task<void> keep_cursor(Session& session, std::uint64_t cursor, std::string position, Deadline deadline) {
+  const Key key = cursor_key(session, cursor);
+  const Result<void> kept = co_await keep_note(session.services.transactor, key, position, cursor_life, deadline);
+  if (!kept) session.services.spare_cursors->keep(key, std::move(position));
+}
+
 Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   const std::optional<std::uint64_t> given = parse_cursor(arguments[1], reply);
   if (!given) co_return;
   const std::optional<ScanOptions> options = parse_scan_options(arguments.subspan(2), true, reply);
   if (!options) co_return;
   if (!session.may_somewhere(Right::read, "scan")) co_return reply.error(no_permission_for_key);
-  Transactor& transactor = session.services.transactor;
   const Deadline deadline = session.deadline();
   std::string after;
   if (*given != 0) {
-    std::vector<DeclaredKey> key{{cursor_key(session, *given), true}};
-    const Result<std::vector<Sighting>> seen = co_await look_at(transactor, std::move(key), deadline);
-    if (!seen) co_return reply.error(store_error(seen.error()));
-    if (!seen->front().live) co_return reply.error("ERR invalid cursor");
-    after = seen->front().bytes;
+    const Result<std::optional<std::string>> known = co_await position_of(session, *given, deadline);
+    if (!known) co_return reply.error(store_error(known.error()));
+    const std::optional<std::string>& position = *known;
+    if (!position) co_return reply.error("ERR invalid cursor");
+    after = *position;
   }
   KeyPages pages(session, session.database, needs::sight, literal_beginning(options->pattern), std::move(after));
   auto found = co_await pages.next(options->pattern, deadline);
   if (!found) co_return reply.error(store_error(found.error()));
   const std::uint64_t cursor = pages.ended() ? 0 : cursor_at(pages.position());
-  if (cursor != 0) {
-    const Result<void> kept =
-        co_await keep_note(transactor, cursor_key(session, cursor), pages.position(), cursor_life, deadline);
-    if (!kept) co_return reply.error("TRYAGAIN " + kept.error().message);
-  }
+  if (cursor != 0) co_await keep_cursor(session, cursor, pages.position(), deadline);
   std::erase_if(*found,
                 [&](const KeyPages::Found& one) { return options->type && options->type != type_name(one.shape); });
   reply.array(2);
@@ -181,17 +197,27 @@ Task<void> dbsize(Session& session, Arguments /*arguments*/, Reply& reply) {
 
 // ---- FLUSHDB and FLUSHALL
 
+// Takes the keys of one transaction from the front. The store may have to read their values while other writes wait.
+std::vector<DeclaredKey> take_doomed_keys(std::span<KeyPages::Found>& found) {
+  std::vector<DeclaredKey> doomed;
+  for (std::size_t bytes = 0; !found.empty() && bytes < limits::batch_bytes_max; found = found.subspan(1)) {
+    bytes += found.front().value_bytes;
+    doomed.push_back({std::move(found.front().key), false});
+  }
+  return doomed;
+}
+
 Task<Result<void>> empty_database(Session& session, int database) {
   for (KeyPages pages(session, database, needs::removal, ""); !pages.ended();) {
     auto found = co_await pages.next("*", session.deadline());
     if (!found) co_return fail(std::move(found.error()));
-    std::vector<DeclaredKey> doomed;
-    for (KeyPages::Found& one : *found) doomed.push_back({std::move(one.key), false});
-    if (doomed.empty()) continue;
-    co_await session.pay_for(doomed.size());
-    const Result<void> deleted =
-        co_await delete_keys(session.services.transactor, std::move(doomed), session.deadline());
-    if (!deleted) co_return deleted;
+    for (std::span<KeyPages::Found> rest = *found; !rest.empty();) {
+      std::vector<DeclaredKey> doomed = take_doomed_keys(rest);
+      co_await session.pay_for(doomed.size());
+      const Result<void> deleted =
+          co_await delete_keys(session.services.transactor, std::move(doomed), session.deadline());
+      if (!deleted) co_return deleted;
+    }
   }
   co_return Result<void>();
 }

@@ -45,7 +45,7 @@ void smove(Call& call) {
   auto target = source ? call.collection(Shape::set, 1) : std::nullopt;
   if (!source || !target) return;
   const bool found = erase_members(*source, call.arguments.subspan(3)) > 0;
-  if (found && call.arguments[1] != call.arguments[2]) {
+  if (found && !call.names_one_key_twice()) {
     const bool is_new = merge_members(*target, {{call.arguments[3]}}) > 0;
     // The target first: it may become too large, and then nothing has changed.
     if ((is_new && !call.store(*target, Shape::set, 1)) || !call.store(*source, Shape::set, 0)) return;
@@ -96,7 +96,7 @@ std::optional<Collection> combine(Call& call, Combination how, std::size_t first
   std::optional<Collection> result = call.collection(Shape::set, first);
   for (std::size_t i = first + 1; i < call.key_count() && result; ++i) {
     const auto other = call.collection(Shape::set, i);
-    if (!other || !call.spend(result->size() * sizeof(CollectionMember))) return std::nullopt;
+    if (!other || !call.spend(work_of(*result))) return std::nullopt;
     Collection next;
     const auto into = std::back_inserter(next);
     if (how == Combination::intersection) std::ranges::set_intersection(*result, *other, into, {}, name, name);
@@ -120,8 +120,8 @@ void store_combined(Call& call) {
     Value value = encode_collection(*members, Shape::set);
     if (!call.fits(value.bytes.size())) return;
     call.view.put(call.key(0), std::move(value), std::nullopt, Call::Write::replacement);
-  } else if (call.entry().live) {
-    call.view.remove(call.key(0));
+  } else {
+    call.view.remove_if_stored(call.key(0));
   }
   call.reply.integer(members->size());
 }

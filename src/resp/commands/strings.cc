@@ -115,7 +115,7 @@ void set_with(Call& call, const SetOptions& options, std::string_view bytes) {
   if (!applies) return;
   if (!time_ms) return replace(call, 0, bytes, options.keeps_expiry ? old->expires_at_ms : std::nullopt);
   if (!call.has_passed(*time_ms)) return replace(call, 0, bytes, static_cast<std::uint64_t>(*time_ms));
-  if (old->live) call.view.remove(call.key(0));
+  call.view.remove_if_stored(call.key(0));
 }
 
 void set(Call& call) {
@@ -158,7 +158,7 @@ void getdel(Call& call) {
   const auto found = call.entry_of(Shape::string);
   if (!found) return;
   call.reply_value(*found);
-  if (found->live) call.view.remove(call.key(0));
+  call.view.remove_if_stored(call.key(0));
 }
 
 // ---- editing

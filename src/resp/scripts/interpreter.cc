@@ -25,12 +25,6 @@ constexpr std::string_view instruction_limit = "1000000 instructions";
 constexpr std::string_view memory_limit = "16 MiB of memory";
 constexpr std::string_view block_limit = "4 MiB of memory for one string or table";
 
-std::chrono::nanoseconds processor_time() noexcept {
-  timespec time{};
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
-}
-
 bool is_out_of_time(ScriptUsage& usage, bool look_now = false) noexcept {
   const MonotonicTime now = MonotonicClock::now();
   const bool is_due = now >= usage.next_look_at_processor;
@@ -260,6 +254,12 @@ void with_interpreter(std::string_view owner, Work work) {
 }
 
 }  // namespace
+
+std::chrono::nanoseconds processor_time() noexcept {
+  timespec time{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+}
 
 ScriptUsage& usage_of(lua_State* lua) noexcept {
   void* usage = nullptr;

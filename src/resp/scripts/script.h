@@ -47,6 +47,9 @@ inline constexpr std::size_t block_bytes_max = std::size_t{4} << 20;
 inline constexpr std::size_t commands_max = 10'000;
 }  // namespace script_limits
 
+// What this thread has used so far. Limits count this time, so a throttled process does not exceed them.
+[[nodiscard]] std::chrono::nanoseconds processor_time() noexcept;
+
 // The scripts and large writes of one client may take half of the time. Thread rule: any thread.
 class ScriptTime {
  public:

@@ -1,0 +1,55 @@
+"""An EXEC that fails changes nothing, not even its connection. And it fails only for what it has used."""
+
+import os
+import select
+import signal
+
+from support.resp import NULL, RespConnection, encode
+from support.resp_checks import REDIS_PORT, Connect, Start, assert_error
+
+CHOICES = [("SELECT", 3), ("CLIENT", "SETNAME", "chosen"), ("CLIENT", "SETINFO", "LIB-NAME", "library")]
+
+
+def test_a_discarded_exec_leaves_the_connection_as_it_was(redis: RespConnection, key: str) -> None:
+    endless = ("EVAL", "while true do end", 0)
+    before = redis("CLIENT", "INFO")
+    *_, discarded, written = redis.pipeline([("MULTI",), *CHOICES, endless, ("EXEC",), ("SET", key, "1")])
+    assert_error(discarded, "EXECABORT")
+    assert (written, redis("CLIENT", "INFO")) == ("OK", before)
+    assert redis.pipeline([("SELECT", 0), ("GET", key)]) == ["OK", b"1"]
+
+
+def test_an_exec_that_the_store_refuses_leaves_it_too(start_server: Start, connect_redis: Connect) -> None:
+    redis = connect_redis(start_server(*REDIS_PORT, "--store-reserve", "1024GiB"))
+    before = redis("CLIENT", "INFO")
+    *_, refused, after = redis.pipeline([("MULTI",), *CHOICES, ("SET", "a", "1"), ("EXEC",), ("CLIENT", "INFO")])
+    assert_error(refused, "TRYAGAIN")
+    assert after == before
+
+
+def test_the_choices_of_an_exec_hold_for_the_rest_of_its_pipeline(redis: RespConnection, key: str) -> None:
+    transaction = [("MULTI",), ("SET", key, "0"), *CHOICES, ("GET", key), ("EXEC",)]
+    *_, done, _, name = redis.pipeline([*transaction, ("SET", key, "3"), ("CLIENT", "GETNAME")])
+    assert (done, name) == (["OK", "OK", "OK", "OK", NULL], b"chosen")
+    assert redis.pipeline([("GET", key), ("SELECT", 0), ("GET", key)]) == [b"3", "OK", b"0"]
+
+
+def test_a_throttled_server_runs_the_scripts_of_an_exec(start_server: Start, connect_redis: Connect) -> None:
+    def is_answered_within(seconds: float) -> bool:
+        return bool(select.select([redis.socket], [], [], seconds)[0])
+
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    scripts = [("EVAL", "for i = 1, 10000 do end return 1", 0)] * 40
+    assert redis.pipeline([("MULTI",), *scripts])[-1] == "QUEUED"
+    redis.send(encode("EXEC"))
+    # A container that has used up its share of the processor is stopped in the same way.
+    for _ in range(10):
+        if is_answered_within(0.0005):
+            break
+        os.kill(server.pid, signal.SIGSTOP)
+        try:
+            is_answered_within(0.15)
+        finally:
+            os.kill(server.pid, signal.SIGCONT)
+    assert redis.read() == [1] * len(scripts)

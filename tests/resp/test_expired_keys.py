@@ -1,0 +1,89 @@
+"""A key that was read as expired, or that was deleted, does not come back."""
+
+import contextlib
+import shutil
+import signal
+import subprocess
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from support.client import Client
+from support.commands import finish, start, url_of
+from support.renewals import LISTS, READS_BY_KEY, RENEWAL_LEAD_MS, reads_that_miss
+from support.resp import NULL
+from support.resp_checks import REDIS_PORT, Connect, Start, fill
+from support.server import Server
+from support.watching import wait_for_a_sweep
+
+MakeClient = Callable[[Server], Client]
+
+
+@contextlib.contextmanager
+def slow_syncs(server: Server, milliseconds: int) -> Iterator[None]:
+    if not shutil.which("strace"):
+        pytest.skip("strace is not installed")
+    threads = Path(f"/proc/{server.pid}/task").iterdir()
+    writer = next(thread.name for thread in threads if (thread / "comm").read_text().strip() == "armazem-write")
+    delay = f"inject=fdatasync:delay_enter={milliseconds}ms"
+    command = ["strace", "-o", "/dev/null", "-e", "trace=fdatasync", "-e", delay, "-p", writer]
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as strace:
+        try:
+            assert strace.stderr is not None
+            said = strace.stderr.readline()
+            if "attached" not in said:
+                pytest.skip(f"strace may not attach here: {said.strip()}")
+            yield
+        finally:
+            strace.send_signal(signal.SIGINT)
+
+
+def test_no_read_misses_a_key_that_is_being_renewed(
+    start_server: Start, connect_redis: Connect, make_client: MakeClient
+) -> None:
+    server = start_server(*REDIS_PORT)
+    wait_for_a_sweep(server, make_client(server))  # The first sweep has a sync of its own.
+    assert connect_redis(server)("SET", "session", "1", "PX", 4000) == "OK"
+    with slow_syncs(server, RENEWAL_LEAD_MS + 500):
+        assert reads_that_miss(server, "session", READS_BY_KEY | LISTS) == []
+
+
+def test_an_import_does_not_undo_a_delete(
+    start_server: Start, connect_redis: Connect, make_client: MakeClient, tmp_path: Path
+) -> None:
+    server = start_server(*REDIS_PORT, "--clock-trusted-after", "0")
+    redis = connect_redis(server)
+    fill(redis, ["del", "getdel", "renamed", "expire"])
+    assert redis("SADD", "srem", "a") == 1
+    assert finish(start("export", "--url", url_of(server), "--to", tmp_path / "export")).code == 0
+    deletes = [("DEL", "del"), ("GETDEL", "getdel"), ("RENAME", "renamed", "new"), ("EXPIRE", "expire", 0)]
+    assert redis.pipeline([*deletes, ("SREM", "srem", "a")]) == [1, b"1", "OK", 1, 1]
+    server.stop()
+    server.args += ["--test-clock-offset", "10m"]
+    wait_for_a_sweep(server.restart(), make_client(server))
+    imported = finish(start("import", "--url", url_of(server), tmp_path / "export"))
+    assert imported.code == 0, imported
+    assert connect_redis(server)("KEYS", "*") == [b"new"]
+
+
+def test_a_key_that_a_wrong_clock_hides_can_be_deleted(
+    start_server: Start, connect_redis: Connect, make_client: MakeClient
+) -> None:
+    server = start_server(*REDIS_PORT)
+    names = ("del", "unlink", "getdel", "set", "sinterstore", "prefix/a", "kept")
+    writes = [("SET", name, "1", "EX", 3600) for name in names]
+    assert set(connect_redis(server).pipeline([*writes, ("SELECT", 1), *writes])) == {"OK"}
+    wait_for_a_sweep(server, make_client(server))
+    server.stop()
+
+    ahead = start_server(*REDIS_PORT, "--test-clock-offset", "2h", data=server.data)
+    redis = connect_redis(ahead)
+    assert redis.pipeline([("DEL", "del"), ("UNLINK", "unlink"), ("GETDEL", "getdel")]) == [0, 0, NULL]
+    assert redis.pipeline([("SET", "set", "2", "EXAT", 1), ("SINTERSTORE", "sinterstore", "absent")]) == ["OK", 0]
+    assert redis.pipeline([("SELECT", 1), ("FLUSHDB",)]) == ["OK", "OK"]
+    assert make_client(ahead).request("DELETE", "/store?prefix=prefix/").json()["deleted"] == 0
+    ahead.stop()
+
+    redis = connect_redis(server.restart())
+    assert redis.pipeline([("KEYS", "*"), ("SELECT", 1), ("KEYS", "*")]) == [[b"kept"], "OK", []]
