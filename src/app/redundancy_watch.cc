@@ -12,8 +12,8 @@ namespace armazem {
 namespace {
 
 constexpr std::chrono::seconds redundancy_timeout{3};
+// Not shorter while degraded: late answers may come from an overload, and each question adds to it.
 constexpr std::chrono::seconds redundancy_interval{10};
-constexpr std::chrono::seconds degraded_interval{3};  // An operator who repairs a node sees the effect soon.
 // One late answer on a busy machine is no news. After this time without any, the state is unknown.
 constexpr std::chrono::seconds answer_age_max{30};
 
@@ -38,11 +38,9 @@ RedundancyWatch::RedundancyWatch(const Settings& settings)
 
 void RedundancyWatch::run(const std::stop_token& stop) {
   while (!stop.stop_requested()) {
-    bool is_degraded = false;
     for (std::size_t i = 0; i < checks_.size(); ++i) {
       Findings findings = checks_[i].run(stop);
       if (stop.stop_requested()) return;
-      is_degraded = is_degraded || has_severity(findings, Severity::warning);
       const MutexLock lock(mutex_);
       if (has_severity(findings, Severity::problem)) {
         results_[i].failed = std::move(findings);
@@ -50,7 +48,7 @@ void RedundancyWatch::run(const std::stop_token& stop) {
         results_[i] = {std::move(findings), MonotonicClock::now(), {}};
       }
     }
-    pause_unless_stopped(stop, is_degraded ? degraded_interval : redundancy_interval);
+    pause_unless_stopped(stop, redundancy_interval);
   }
 }
 
