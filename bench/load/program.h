@@ -1,5 +1,5 @@
-// armazem-bench, which `armazem bench` starts: a load test of one server or cluster. docs/load-tests.md shows how to
-// use it.
+// armazem-bench, which `armazem bench` starts: a load test of one server or cluster. docs/reference/load-tests.md shows
+// how to use it.
 #pragma once
 
 namespace armazem::bench {

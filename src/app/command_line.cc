@@ -212,7 +212,7 @@ CommandSpec describe_program(Invocation& invocation, Texts& given, std::string& 
        command(
            Command::print_settings, "settings",
            "List all settings with default and meaning. With --config: check the file, and show the values in force.",
-           {{"--markdown", "", "As the table of docs/configuration.md.", into(invocation.markdown)},
+           {{"--markdown", "", "As the table of docs/reference/configuration.md.", into(invocation.markdown)},
             {"--memory", "", "Print how much memory a server may use with the current environment and --config.",
              into(invocation.memory)}})});
   const auto choose_shell = [&script](const std::string& shell) -> Result<void> {

@@ -1,5 +1,5 @@
 // All settings, once: name, default, meaning and parser. The command line, the environment (ARMAZEM_ + upper case), the
-// configuration file and docs/configuration.md come from this one table.
+// configuration file and docs/reference/configuration.md come from this one table.
 //
 // A setting writes directly into the options of the layers that use it.
 #pragma once
@@ -124,7 +124,7 @@ void complete_settings(Settings& settings);
 // Other machines need an API key, unless the operator has explicitly said otherwise.
 [[nodiscard]] Result<void> check_access_settings(const Settings& settings);
 
-// The table of docs/configuration.md.
+// The table of docs/reference/configuration.md.
 [[nodiscard]] std::string settings_as_markdown();
 
 }  // namespace armazem

@@ -18,7 +18,7 @@ namespace armazem::cli {
 struct ClientSession;
 using ClientCommand = Task<int> (*)(ClientSession& session);  // returns the exit code
 
-// Exit codes that scripts can tell apart; docs/command-line.md and every --help list them.
+// Exit codes that scripts can tell apart; docs/use/command-line.md and every --help list them.
 namespace client_exit {
 inline constexpr int done = 0;
 inline constexpr int not_found = 1;

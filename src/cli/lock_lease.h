@@ -1,4 +1,4 @@
-// A lock in the store, with the same keys as in the client libraries (docs/clients.md, "Locks").
+// A lock in the store, with the same keys as in the client libraries (docs/reference/libraries.md).
 //
 // Thread rule: the session's loop. One call at a time, except for `stop_renewing` and those that are const.
 #pragma once

@@ -1,4 +1,5 @@
-// Redis names its keys with any bytes, in sixteen databases. This maps such names to keys and back (docs/redis.md).
+// Redis names its keys with any bytes, in sixteen databases. This maps such names to keys and back
+// (docs/reference/redis-commands.md).
 //
 // An ordinary name in database 0 is its own key. NUL and each byte that is not UTF-8 become a private-use character, so
 // prefixes keep working. A name that is too long becomes its beginning and a digest. The other databases are prefixes

@@ -1,4 +1,4 @@
-// Reads, at three levels (docs/api.md, 'Read'):
+// Reads, at three levels (docs/cluster/applications.md):
 //
 //   cached   a cache hit, else the store; no older than the cache's time to live
 //   session  never older than a version that the client has seen

@@ -1,4 +1,4 @@
-// The answer of a transaction, as it is kept in the store for a repetition of its request (docs/formats.md).
+// The answer of a transaction, as it is kept in the store for a repetition of its request (docs/internals/formats.md).
 //
 // A key's history cannot do that: a busy counter fills it within milliseconds, and it has neither sums nor reads.
 #pragma once

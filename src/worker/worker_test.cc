@@ -384,8 +384,8 @@ TEST_F(WorkerTest, WritesOfALockedKeyWaitWithoutTheOthers) {
   EXPECT_EQ(metric_value("armazem_worker_releases_total"), 0U);
 }
 
-// A client repeats a write with its Idempotency-Key after its 202, as docs/api.md recommends. Somebody else has written
-// the key in between, and has a 202, too.
+// A client repeats a write with its Idempotency-Key after its 202, as docs/use/api.md recommends. Somebody else has
+// written the key in between, and has a 202, too.
 TEST_F(WorkerTest, ARepetitionReplacesNoNewerWriteOfALockedKey) {
   start({});
   for (const std::string name : {"free", "locked"}) {

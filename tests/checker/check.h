@@ -1,4 +1,4 @@
-// The judge of histories: says whether what clients saw keeps what docs/api.md promises.
+// The judge of histories: says whether what clients saw keeps what docs/use/api.md promises.
 //
 //   linearizability   strong reads and writes, conditional ones included, per key: exhaustive search (search.h) and a
 //                     comparison of versions with real time (version_check.h)
@@ -10,8 +10,9 @@
 //   the end           every acknowledged write is in the store or under a newer one; every accepted one was decided;
 //                     cache and store agree
 //
-// Sound: what it refuses is a violation, given that the history is what docs/histories.md asks for. An unknown write
-// may have happened at any time after its begin, or never. Not being able to tell within the budget is no pass.
+// Sound: what it refuses is a violation, given that the history is what docs/internals/histories.md asks for. An
+// unknown write may have happened at any time after its begin, or never. Not being able to tell within the budget is no
+// pass.
 //
 // Thread rule: `check` may be called from any thread; each keeps its working memory for the next call.
 #pragma once

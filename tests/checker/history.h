@@ -1,5 +1,5 @@
 // What clients saw of a store: the input of the checker. Recorded by the simulation and by the fault campaign; as a
-// file: docs/histories.md.
+// file: docs/internals/histories.md.
 //
 // All times are microseconds of one monotonic clock. Every key is absent when its history begins, and no write has a
 // time to live.

@@ -1,4 +1,4 @@
-// Histories as files: JSON lines, described in docs/histories.md.
+// Histories as files: JSON lines, described in docs/internals/histories.md.
 #pragma once
 
 #include <iosfwd>

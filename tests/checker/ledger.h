@@ -1,4 +1,4 @@
-// Judges what clients of transactions saw, by rules that span keys (docs/histories.md, 'Ledgers').
+// Judges what clients of transactions saw, by rules that span keys (docs/internals/histories.md, 'Ledgers').
 //
 // Times are microseconds of one monotonic clock. Every key is absent at the begin, and none is purged. Several attempts
 // with one Idempotency-Key are one entry, as in history.h.

@@ -1,4 +1,4 @@
-// A ledger as a file (docs/histories.md, 'Ledgers').
+// A ledger as a file (docs/internals/histories.md, 'Ledgers').
 #pragma once
 
 #include <string_view>

@@ -1,5 +1,5 @@
-// armazem-check: judges histories of clients, one file each (docs/histories.md). Prints a line per file; exit code 0
-// when all are good, 1 when one is not, 2 when one cannot be read.
+// armazem-check: judges histories of clients, one file each (docs/internals/histories.md). Prints a line per file; exit
+// code 0 when all are good, 1 when one is not, 2 when one cannot be read.
 #include <CLI/CLI.hpp>
 #include <fstream>
 #include <iostream>

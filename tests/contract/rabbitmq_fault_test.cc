@@ -489,7 +489,7 @@ TEST_F(RabbitmqFault, TheTopologyIsCheckedAndDifferencesAreNamed) {
   EXPECT_EQ(check_topology(nowhere).error().code, ErrorCode::unavailable);
 }
 
-// docs/messages.md says which rights a server and a worker need.
+// docs/cluster/own-servers.md says which rights a server and a worker need.
 TEST_F(RabbitmqFault, TheRightsOfTheDocumentAreEnough) {
   const char* const url = std::getenv("ARMAZEM_TEST_AMQP_APP");
   if (url == nullptr) GTEST_SKIP() << "ARMAZEM_TEST_AMQP_APP names no user with few rights";

@@ -1,4 +1,4 @@
-// armazem-fault-clients: clients at work on a cluster, who write down what they see (docs/histories.md).
+// armazem-fault-clients: clients at work on a cluster, who write down what they see (docs/internals/histories.md).
 //
 //   armazem-fault-clients --ports 8000,8000,26011 --redis-ports 6379,26301 --out DIR --seed 7 --clients 24 --rate 600
 //

@@ -3,7 +3,7 @@
 //   hot     two keys, all clients at once: most faults of ordering need operations that meet
 //   slow    many keys that live for minutes, longer than an entry of the cache
 //   retry   at most eight writes, each repeated with its Idempotency-Key until it is answered: within the bounds in
-//           which docs/api.md promises that a repetition is recognised, however late a copy arrives
+//           which docs/reference/http.md promises that a repetition is recognised, however late a copy arrives
 //
 // Thread rule: any thread.
 #pragma once

@@ -1,5 +1,5 @@
 // A recording client that speaks the Redis protocol, on the keys of those that speak HTTP. It learns no versions. Its
-// answers are recorded with the HTTP status that says the same (docs/histories.md).
+// answers are recorded with the HTTP status that says the same (docs/internals/histories.md).
 //
 // Thread rule: one thread each; pool and files are shared.
 #pragma once

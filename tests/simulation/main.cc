@@ -1,5 +1,5 @@
-// The simulation: runs seeds, says what they have been through, and makes a failing one small (docs/testing.md,
-// 'Simulation').
+// The simulation: runs seeds, says what they have been through, and makes a failing one small
+// (docs/internals/testing.md, 'Simulation').
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdio>

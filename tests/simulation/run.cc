@@ -63,7 +63,8 @@ class Run {
     });
   }
 
-  // docs/api.md: writers of one key never make each other fail. Without faults and with room for all there is no other reason.
+  // docs/use/api.md: writers of one key never make each other fail. Without faults and with room for all there is no
+  // other reason.
   bool refused_for_others() const {
     if (!settings_.crowd || !plan_.faults.empty()) return false;
     return std::ranges::any_of(history_.events, [](const Event& event) {

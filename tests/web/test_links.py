@@ -33,6 +33,14 @@ def test_links_lead_somewhere(document):
     assert not wrong
 
 
+def test_pages_that_programs_and_comments_name_exist():
+    command = ["git", "grep", "-oE", r"\bdocs/[a-z/-]+\.md(#[a-z-]+)?", "--", ".", ":!tests/compatibility/fixtures"]
+    found = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.splitlines()
+    named = [(line, *line.partition(":")[2].partition("#")[::2]) for line in found]
+    assert [line for line, page, anchor in named if not (ROOT / page).exists()
+            or (anchor and anchor not in anchors((ROOT / page).read_text()))] == []
+
+
 def test_every_document_and_picture_can_be_reached():
     found, new = set(), {ROOT / "docs/README.md"}
     while new:

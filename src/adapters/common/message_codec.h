@@ -1,4 +1,5 @@
-// What travels through the queue: messages of mutations, and messages of replies. docs/messages.md shows every byte.
+// What travels through the queue: messages of mutations, and messages of replies. docs/internals/messages.md shows
+// every byte.
 //
 // There is one form for one content, so encode(decode(x)) == x. Conditions have no place here: a conditional write is
 // decided by the store while its client waits, never later. Whatever is wrong with a body is data_damaged; it never

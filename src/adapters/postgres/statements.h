@@ -1,5 +1,5 @@
-// All statements of this store, each with its reason. docs/sql.md has the schema and the order of a batch. The notes
-// about CockroachDB come from its documentation and its source.
+// All statements of this store, each with its reason. docs/internals/sql.md has the schema and the order of a batch.
+// The notes about CockroachDB come from its documentation and its source.
 //
 // Parameters and results are binary. Integers are bigint on the wire, whatever the column is.
 #pragma once

@@ -1,4 +1,4 @@
-// Writing a batch: one transaction, in two round trips (docs/sql.md).
+// Writing a batch: one transaction, in two round trips (docs/internals/sql.md).
 //
 // Rows that exist are locked from the read to the commit, so nothing can change between deciding and writing. If a row
 // that did not exist is inserted meanwhile, the plain INSERT hits the primary key and everything is rolled back.

@@ -1,5 +1,6 @@
 // Apart from the makers this is for operators: it declares and checks the queues, and lists, replays and drops dead
-// letters. All of that blocks, on a connection of its own. docs/messages.md has the reasons for the queues' arguments.
+// letters. All of that blocks, on a connection of its own. docs/internals/messages.md has the reasons for the queues'
+// arguments.
 #include "adapters/rabbitmq/rabbitmq_queue.h"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// The Queue port on RabbitMQ quorum queues. docs/messages.md describes queues, messages and connections.
+// The Queue port on RabbitMQ quorum queues. docs/internals/messages.md describes queues, messages and connections.
 //
 // The makers check the URL and nothing else. While the broker is unavailable they succeed, keep trying to connect,
 // and `health` says so. librabbitmq blocks, so each connection has a thread of its own:

@@ -1,4 +1,4 @@
-// Problem details (RFC 9457): the one form of every error answer. docs/problems.md lists them for users.
+// Problem details (RFC 9457): the one form of every error answer. docs/reference/problems.md lists them for users.
 //
 // Everything in http/ that can refuse a request returns std::optional<Problem>: nullopt means that it may go on.
 // Results are written to the last parameter.

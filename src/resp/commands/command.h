@@ -1,5 +1,5 @@
 // The table of commands. A row has all that is to know about a command: the planner, scripts, COMMAND and the list in
-// docs/redis.md read it. Each family of commands has its rows in its own file.
+// docs/reference/redis-commands.md read it. Each family of commands has its rows in its own file.
 #pragma once
 
 #include <boost/container/small_vector.hpp>
