@@ -104,7 +104,7 @@ class Etcd(Component):
     def keep_up(self):
         """None if it has compacted the history and cleared the alarm, otherwise the problem."""
         try:
-            etcd_upkeep.keep_up(self.client())
+            etcd_upkeep.keep_up(self.client(), always_shrink=True)
         except OSError as error:
             return f"compaction: {error}"
         return None

@@ -30,14 +30,14 @@ def compact(etcd: Etcd, revision: int) -> None:
             raise
 
 
-def keep_up(etcd: Etcd) -> bool:
+def keep_up(etcd: Etcd, always_shrink: bool = False) -> bool:
     """Compacts the history, shrinks this node's file, and clears the alarm. True if there was one."""
     alarms = space_alarms(etcd)
     revision = int(etcd.ask("maintenance/status", {})["header"]["revision"]) - (0 if alarms else REVISIONS_KEPT)
     if revision > 0:
         compact(etcd, revision)
     status = etcd.ask("maintenance/status", {})
-    if alarms or int(status["dbSize"]) - int(status["dbSizeInUse"]) > UNUSED_BYTES_MAX:
+    if always_shrink or alarms or int(status["dbSize"]) - int(status["dbSizeInUse"]) > UNUSED_BYTES_MAX:
         etcd.ask("maintenance/defragment", {}, UPKEEP_SECONDS)
     for alarm in alarms:  # A node that is still too large raises its alarm again.
         etcd.ask("maintenance/alarm", {**alarm, "action": "DEACTIVATE"})

@@ -85,7 +85,7 @@ class Rebuild(Duty):
             raise RuntimeError(f"{node.name} cannot catch up, and is not rebuilt: {obstacle}")
         if not any(name != node.name and state == "sync" for name, state in primary.rows(STREAMING)):
             self.keep_files(primary.rows(DATA_BYTES)[0][0])
-        node.patroni.change("POST", "/reinitialize", {})
+        node.patroni.change("POST", "/reinitialize", {"force": True})  # It may be waiting for the node to start.
         self.awaited = None
         say(f"the primary no longer has the log that {node.name} needs; copying the primary's data")
 
