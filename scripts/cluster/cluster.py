@@ -2,12 +2,15 @@
 import contextlib
 import fcntl
 import shutil
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
+from cluster import log_rotation
 from cluster.armazem import ArmazemTier, Migrate
 from cluster.cockroach import CockroachTier
-from cluster.component import ComponentFailed
+from cluster.component import ComponentFailed, base_environment
+from cluster.daemon import Daemon
 from cluster.haproxy import HAProxyTier
 from cluster.nginx import NginxTier
 from cluster.patroni import PatroniTier
@@ -148,8 +151,23 @@ class Cluster:
             thread.start()
         for thread in threads:
             thread.join()  # each thread has its own deadline
+        self._rotate_logs()
         if failures:
             raise StartFailed(failures)
+
+    @property
+    def rotation(self):
+        data = self.settings.data
+        return Daemon("the rotation of logs", data / "pids/rotation.pid", data / "logs/rotation.log")
+
+    def _rotate_logs(self):
+        """That daemon runs for as long as a component does."""
+        rotation = self.rotation
+        if not any(part.running() for part in self.components.values()):
+            rotation.stop()
+        elif not rotation.running():
+            arguments = rotation.log.parent, log_rotation.LOG_BYTES_MAX, rotation.pid_file
+            rotation.start([sys.executable, "-I", log_rotation.__file__, *map(str, arguments)], base_environment(), "/")
 
     def _refuse_changed_ports(self):
         before = Settings.load(self.settings.data)
@@ -166,6 +184,7 @@ class Cluster:
             for wave in stop_order(wanted):
                 with ThreadPoolExecutor(max_workers=len(wave)) as pool:
                     list(pool.map(lambda part: self._stop_one(part, notify, say), wave))  # raises what one raised
+            self._rotate_logs()
 
     def restart_rolling(self, notify=lambda name, state, detail="": None, say=print):
         """Restarts the workers, then the API processes, one at a time, with the new program and without a failed

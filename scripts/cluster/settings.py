@@ -5,7 +5,7 @@ Everything of a cluster lies under one directory:
     unchecked           exists until the check of the first start has passed
     secrets/NAME        one password a file, random, mode 0600
     pids/NAME.pid       pid and start time of what runs
-    logs/NAME.log       what the program says
+    logs/NAME.log       what the program says; NAME.log.1 has the part before
     NAME/               configuration and data of one component
 """
 import json

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
 from functools import partial
 from pathlib import Path
 
@@ -23,6 +24,16 @@ Notify = Callable[..., None]
 SERVER_TIERS = ("rabbitmq", "redis", "sql")
 # An API serves without one of the tiers, but a worker is only ready with broker and store. So it comes last.
 AFTER_THE_SERVERS = (("haproxy", "api", "nginx"), ("worker",))
+# After this time, the others start even if a server is not healthy yet. A standby may need minutes to catch up.
+HEAD_START_SECONDS = 20
+
+
+def failures_of(step: Callable[[], None]) -> list[Exception]:
+    try:
+        step()
+    except StartFailed as failed:
+        return list(failed.failures)
+    return []
 
 
 class Machine(Cluster):
@@ -68,7 +79,8 @@ class Machine(Cluster):
             )
 
     def bring_up(self, wanted: set[str], notify: Notify) -> None:
-        """After its first start, a machine serves even if one of its servers fails. The error comes at the end."""
+        """After its first start, a machine serves even if one of its servers is slow or fails. The error comes at the
+        end."""
 
         def start(tiers: tuple[str, ...]) -> None:
             if names := [part.name for part in self.select(tiers) if part.name in wanted]:
@@ -79,18 +91,30 @@ class Machine(Cluster):
                 self.renew(notify, new_program=what == "program")
                 self.settings.note_renewal()
 
-        failures = []
-        steps: list[Callable[[], None]] = [partial(start, tiers) for tiers in (SERVER_TIERS, *AFTER_THE_SERVERS)]
-        steps.insert(1, renew)
-        for step in steps:
-            try:
+        steps: list[Callable[[], None]] = [renew, *(partial(start, tiers) for tiers in AFTER_THE_SERVERS)]
+        if not self.settings.is_complete():
+            start(SERVER_TIERS)
+            for step in steps:
                 step()
-            except StartFailed as failed:
-                failures += failed.failures
-                if not self.settings.is_complete():
-                    break
+            return
+        with self.locked(), ThreadPoolExecutor(1) as pool:
+            servers = pool.submit(failures_of, partial(start, SERVER_TIERS))
+            if wait([servers], HEAD_START_SECONDS).not_done:
+                steps = [step for step in steps if failures_of(step)]  # These may need this machine's servers.
+            failures = servers.result()
+        for step in steps:
+            failures += failures_of(step)
         if failures:
             raise StartFailed(failures)
+
+    @contextlib.contextmanager
+    def locked(self) -> Iterator[None]:
+        """The threads of `bring_up` share the lock."""
+        with super().locked() if self._lock_holder is None else contextlib.nullcontext():
+            yield
+
+    def _rotate_logs(self) -> None:
+        """The service does that."""
 
     def renew(self, notify: Notify, new_program: bool) -> None:
         """Gives running components the settings of a new bundle, and the installed program."""
@@ -128,6 +152,8 @@ class Machine(Cluster):
             names |= {node.name for node in self.cache.components if node.should_take_over()}
             if self.brokers.own.problem():
                 names.add(self.brokers.own.name)
+            if not self.store.own.guard.running():
+                names.add(self.store.own.name)
         if thoroughly and self.settings.renewal():
             names.add(self.link.name)  # Every job renews.
         return names - self.settings.held()

@@ -12,17 +12,17 @@ import http.server
 import json
 import os
 import select
-import shutil
 import signal
 import socket
 import subprocess
 import sys
 import threading
 import time
+import traceback
 from collections.abc import Iterator
 from pathlib import Path
 
-from cluster import processes, status
+from cluster import log_rotation, processes, status
 from cluster.component import base_environment
 from cluster.daemon import Daemon
 from cluster.machines.machine import Machine
@@ -40,7 +40,8 @@ THOROUGH_LOOK_SECONDS = 15
 AFTER_A_JOB_SECONDS = 3
 TURN_SECONDS = 1200  # longer than the waits of one job
 STOP_SECONDS = 300
-LOG_BYTES_MAX = 64 << 20
+# A job restarts some components itself, which takes less time than this.
+LOOKS_UNTIL_ENDED = 5
 
 
 def has_systemd() -> bool:
@@ -130,16 +131,6 @@ class Reports(http.server.BaseHTTPRequestHandler):
         pass
 
 
-def trim_logs() -> None:
-    """The programs append, so they continue at the beginning. Lines between the copy and the cut are lost."""
-    for log in (DATA / "logs").glob("*.log"):
-        with contextlib.suppress(OSError):
-            if log.stat().st_size > LOG_BYTES_MAX:
-                with contextlib.suppress(OSError):  # The disk may be full.
-                    shutil.copy(log, log.with_suffix(".log.1"))
-                os.truncate(log, 0)
-
-
 @contextlib.contextmanager
 def job(words: list[str], out: int | None = None, errors: int | None = None) -> Iterator[subprocess.Popen[bytes]]:
     """An interrupted job leaves what the next one continues."""
@@ -165,31 +156,59 @@ def serve_operator(connection: socket.socket) -> None:
             os.close(output)
 
 
+def ended_during(process: subprocess.Popen[bytes], names: set[str]) -> set[str]:
+    """Waits for the job that starts `names`. Returns early with components that have ended meanwhile, because the job
+    may wait minutes for a server."""
+    starting = set(names)
+    looks: dict[str, int] = {}
+    while True:
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            process.wait(LOOK_SECONDS)
+            return set()
+        in_need = Machine.installed(DATA).in_need(thoroughly=False)
+        starting &= in_need
+        looks = {name: looks.get(name, 0) + 1 for name in in_need - starting}
+        if ended := {name for name, count in looks.items() if count >= LOOKS_UNTIL_ENDED}:
+            return ended
+
+
 def look_after(thoroughly: bool) -> bool:
     """True if it has run a job."""
     names = Machine.installed(DATA).in_need(thoroughly)
     if not names:
         return False
     with contextlib.suppress(TimedOut), turn(seconds=0):
-        print(f"{time.strftime('%Y-%m-%d %H:%M:%S')} looking after {', '.join(sorted(names))}", flush=True)
-        with job(["--wait", "10", *names]) as process:
-            process.wait()
-        return True
+        give_up = time.monotonic() + TURN_SECONDS / 2  # The operator's commands wait for the turn.
+        while True:
+            say(f"looking after {', '.join(sorted(names))}")
+            with job(["--wait", "10", *names]) as process:
+                ended = ended_during(process, names)
+            if not ended or time.monotonic() > give_up:
+                return True
+            names |= ended
     return False
 
 
+def say(text: str) -> None:
+    with contextlib.suppress(OSError):  # The log may be on a full disk.
+        print(f"{time.strftime('%Y-%m-%d %H:%M:%S')} {text}", flush=True)
+
+
 def watch(listener: socket.socket) -> None:
+    """No error may end this loop: systemd would then kill all servers of the machine."""
     pause, next_thorough_look = LOOK_SECONDS, 0.0
     while True:
-        with contextlib.suppress(OSError):  # An operator has left, or the log is on a full disk.
+        try:
             if select.select([listener], [], [], pause)[0]:
-                with listener.accept()[0] as connection:
+                with contextlib.suppress(ConnectionError), listener.accept()[0] as connection:  # An operator may leave.
                     serve_operator(connection)
                 continue
             if thoroughly := time.monotonic() >= next_thorough_look:
                 next_thorough_look = time.monotonic() + THOROUGH_LOOK_SECONDS
-                trim_logs()
             pause = AFTER_A_JOB_SECONDS if look_after(thoroughly) else LOOK_SECONDS
+        except Exception:
+            say(f"the service goes on after this error:\n{traceback.format_exc()}")
+            pause = AFTER_A_JOB_SECONDS
 
 
 def run() -> None:
@@ -198,6 +217,8 @@ def run() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     reports = http.server.ThreadingHTTPServer((LOOPBACK, Machine.installed(DATA).settings.host.report_port), Reports)
     threading.Thread(target=reports.serve_forever, daemon=True).start()
+    rotation = DATA / "logs", log_rotation.LOG_BYTES_MAX, DATA.exists
+    threading.Thread(target=log_rotation.keep_rotating, args=rotation, daemon=True).start()
     SOCKET.unlink(missing_ok=True)
     try:
         with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
