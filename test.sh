@@ -11,7 +11,7 @@ Usage: ./test.sh [STAGE] [OPTIONS]
 Without STAGE it runs what you want to know before every commit, in about 5 minutes once built: linters, unit, http,
 resp, web, cli, clients, scripts and compatibility, a few rounds of kill -9, and a short look at a whole cluster.
 
-  all           every stage below except fuzz and soak. Run it before a release or after a large change.
+  all           every stage below except fuzz, ageing and soak. Run it before a release or after a large change.
   ci            the run without STAGE, a short simulation, the unit tests and the corpora of the fuzz targets under
                 AddressSanitizer, and the stages whose paths the last commits changed, as many as fit into
                 ARMAZEM_CI_MINUTES (default 45)
@@ -47,6 +47,8 @@ resp, web, cli, clients, scripts and compatibility, a few rounds of kill -9, and
   extras        http over TLS, the examples, the JMeter plan, tests that install packages, and the benchmarks compile
 
   fuzz          each libFuzzer target. --minutes N (default 1)
+  ageing        a cluster under a steady load, with short retention times; fails if disk use, memory, sessions or open
+                files of a process do not level off. --minutes N (default 15)
   soak          200 rounds of kill -9 with 32 writers
 
 ARMAZEM_SKIP_INSTALL=1 installs no packages.
@@ -58,14 +60,14 @@ deep=(asan failover simulation docker hygiene faults tsan cluster machines appli
 stage=${1:-quick}
 [ $# -eq 0 ] || shift
 [ "${1:-}" != --help ] || [ "$stage" = faults ] || { usage; exit 0; }
-stages=(all ci linters unit http resp web cli clients scripts compatibility crash "${deep[@]}" distributions packages fuzz soak)
+stages=(all ci linters unit http resp web cli clients scripts compatibility crash "${deep[@]}" distributions packages fuzz ageing soak)
 case $stage in
   -h|--help) usage; exit 0 ;;
   quick) ;;
   *) [[ " ${stages[*]} " == *" $stage "* ]] || unknown_option ./test.sh "$stage" "${stages[@]}" ;;
 esac
 case $stage in
-  simulation|fuzz|faults) ;;
+  simulation|fuzz|faults|ageing) ;;
   *) [ $# -eq 0 ] || unknown_option "./test.sh $stage" "$1" ;;
 esac
 trap 'exit 130' INT  # otherwise Ctrl-C would end one stage and start the next
@@ -290,6 +292,17 @@ stage_fuzz() {
     *) unknown_option "./test.sh fuzz" "$1" --minutes ;;
   esac
   run "fuzzing, $minutes min each" step env ARMAZEM_FUZZ_SECONDS=$((minutes * 60)) tests/fuzz/run.sh
+}
+stage_ageing() {
+  local minutes=15
+  case ${1:-} in
+    "") ;;
+    --minutes) minutes=${2:-}; whole_number "$1" "$minutes" ;;
+    *) unknown_option "./test.sh ageing" "$1" --minutes ;;
+  esac
+  build_release
+  run "ageing, $minutes min" step env ARMAZEM_BIN="$PWD/build/release/bin/armazem" PYTHONDONTWRITEBYTECODE=1 \
+    PYTHONPATH=tests:scripts /usr/bin/python3 -m ageing.run --minutes "$minutes"
 }
 stage_soak() { build_release; run "kill -9, 200 rounds" step /usr/bin/python3 tests/crash/test_kill9.py --rounds 200 --writers 32; }
 
