@@ -14,7 +14,7 @@ import sys
 import time
 
 from machines.network import Host, why_not_here
-from machines.operator_at_work import Operator, operator_at_work
+from machines.operator_at_work import Operator, block, operator_at_work
 from machines.traffic import HTTP_PROBES, REDIS_PROBES, SERVED_SECONDS, Probe
 from support.wait import until
 
@@ -101,6 +101,7 @@ def main() -> None:
     if reason := why_not_here():
         sys.exit(f"not run: {reason}")
     with operator_at_work() as operator:
+        operator.add_to_file(block("toml", "[settings]"))  # It has the Redis port.
         operator.prepare()
         operator.start_together()
         longest = max(lose_once(operator, kind) for kind in rounds)
