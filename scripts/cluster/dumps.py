@@ -85,8 +85,11 @@ def write(server: Postgres, file: Path) -> None:
     try:
         done = run(server, "pg_dump", "--format=custom", f"--file={partial}", f"--dbname={DATABASE}")
         if fault := complaint_of(done) if done.returncode else fault_of(server, partial):
-            raise RuntimeError(f"no backup was written: {fault}")
-        os.fsync(descriptor)
+            raise RuntimeError(f"no backup was written to {file}: {fault}")
+        try:
+            os.fsync(descriptor)
+        except OSError as error:  # Some file systems report a full disk only now.
+            raise RuntimeError(f"no backup was written to {file}: {error.strerror}") from None
         require_new(file)
         partial.rename(file)
     finally:

@@ -37,12 +37,25 @@ class RocksdbLog : public RocksdbTest {
   static std::size_t content_bytes(const std::string& log) { return log.find_last_not_of('\0') + 1; }
 
   // Opens a copy of the running database that has this log.
-  auto open_with(const std::string& log) {
+  Result<std::unique_ptr<RocksdbStore>> open_with(const std::string& log) {
     const std::string copy = dir_.sub("copy");
     std::filesystem::remove_all(copy);
     std::filesystem::copy(dir_.sub("running"), copy);
     std::ofstream(log_in(copy), std::ios::binary) << log;
-    return RocksdbStore::open(options_at(copy), time_);
+    return open_after_backup(copy);
+  }
+
+  // A backup must come to the same verdict as the start, and have the same values.
+  Result<std::unique_ptr<RocksdbStore>> open_after_backup(const std::string& path) {
+    const std::string backup = dir_.sub("backup");
+    std::filesystem::remove_all(backup);
+    const auto report = back_up(options_at(path), backup);
+    auto store = RocksdbStore::open(options_at(path), time_);
+    EXPECT_EQ(report ? "" : report.error().message, store ? "" : store.error().message);
+    if (!report || !store) return store;
+    const auto restored = open(backup);
+    for (std::size_t i = 0; i < values_.size(); ++i) EXPECT_EQ(bytes(*restored, key_of(i)), bytes(**store, key_of(i)));
+    return store;
   }
 
   void expect_all_but_the_last(const std::string& log, bool has_last) {
@@ -109,7 +122,7 @@ TEST_F(RocksdbLog, AnOlderLogHasNoUnfinishedWrite) {
   std::ofstream(copy + "/000999.log") << std::string(disk_sector_bytes, '\0');  // its first write is unfinished
   for (const std::size_t zeros_from : {4'096U, 32'768U}) {  // inside a fragment, and between two of one write
     std::ofstream(older, std::ios::binary) << log.substr(0, zeros_from) << std::string(log.size() - zeros_from, '\0');
-    const auto store = RocksdbStore::open(options_at(copy), time_);
+    const auto store = open_after_backup(copy);
     ASSERT_FALSE(store.has_value()) << zeros_from;
     EXPECT_EQ(store.error().code, ErrorCode::data_damaged) << store.error().message;
   }

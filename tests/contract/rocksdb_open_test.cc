@@ -1,4 +1,4 @@
-// What RocksdbStore::open takes and what it refuses. Refusing changes no byte of any file.
+// What RocksdbStore::open and back_up take and what they refuse. Refusing changes no byte of any file.
 #include <fcntl.h>
 #include <rocksdb/db.h>
 #include <sys/wait.h>
@@ -74,9 +74,28 @@ class RocksdbOpen : public RocksdbTest {
     }
   }
 
+  // By a start and by a backup, which leaves nothing behind.
   void expect_refused(ErrorCode code, const std::string& words) {
+    expect_refusal(code, words, [this] { return RocksdbStore::open(options_at(data()), time_); });
+    SCOPED_TRACE("backup");
+    expect_refusal(code, words, [this] { return back_up(options_at(data()), dir_.sub("backup")); });
+  }
+
+  // A backup takes a directory that is in use.
+  void expect_in_use() {
+    expect_refusal(ErrorCode::precondition, "in use", [this] { return RocksdbStore::open(options_at(data()), time_); });
+  }
+
+  std::unique_ptr<RocksdbStore> open_a_backup() {
+    const auto report = back_up(options_at(data()), dir_.sub("backup"));
+    EXPECT_TRUE(report.has_value()) << report.error().message;
+    return open(dir_.sub("backup"));
+  }
+
+  template <class Attempt>
+  void expect_refusal(ErrorCode code, const std::string& words, Attempt attempt) {
     const auto before = snapshot(dir_.path());
-    const auto refused = RocksdbStore::open(options_at(data()), time_);
+    const auto refused = attempt();
     ASSERT_FALSE(refused.has_value());
     EXPECT_EQ(refused.error().code, code) << refused.error().message;
     EXPECT_NE(refused.error().message.find(words), std::string::npos) << refused.error().message;
@@ -203,6 +222,7 @@ TEST_F(RocksdbOpen, RefusesANewerFormat) {
 TEST_F(RocksdbOpen, ADatabaseOfFormat1GetsAChangeLog) {
   make_database();
   make_format_1();
+  EXPECT_EQ(bytes(*open_a_backup(), "key-7"), "value of key-7");
   auto store = open(data());
   EXPECT_EQ(bytes(*store, "key-7"), "value of key-7");
   const auto begun = executor_.run(store->change_log_state(soon())).value();
@@ -261,7 +281,7 @@ TEST_F(RocksdbOpen, RefusesADirectoryThatCannotBeWritten) {
 
 TEST_F(RocksdbOpen, RefusesWhatThisProcessHasOpen) {
   const auto store = open(data());
-  expect_refused(ErrorCode::precondition, "in use");
+  expect_in_use();
   EXPECT_TRUE(apply(*store, {put("k", "still works", 1)}).has_value());
 }
 
@@ -305,7 +325,7 @@ TEST_F(RocksdbOpen, RefusesWhatAnotherProcessHasOpen) {
   {
     const LockHolder other(data() + "/LOCK");
     ASSERT_TRUE(other.holds());
-    expect_refused(ErrorCode::precondition, "in use");
+    expect_in_use();
   }
   EXPECT_EQ(bytes(*open(data()), "key-7"), "value of key-7");
 }
@@ -366,9 +386,10 @@ TEST_F(RocksdbOpen, TakesALogWhoseEndWasTornOff) {
   make_database();
   const fs::path log = file_like(".log");
   fs::resize_file(log, fs::file_size(log) - 5);
-  const auto store = open(data());
-  EXPECT_EQ(bytes(*store, "key-98"), "value of key-98");
-  EXPECT_EQ(get(*store, "key-99").value(), std::nullopt);
+  for (const auto& store : {open_a_backup(), open(data())}) {
+    EXPECT_EQ(bytes(*store, "key-98"), "value of key-98");
+    EXPECT_EQ(get(*store, "key-99").value(), std::nullopt);
+  }
 }
 
 TEST_F(RocksdbOpen, RefusesATableThatIsCutOrMissing) {
@@ -390,9 +411,17 @@ TEST_F(RocksdbOpen, ADamagedTableIsNeverReadAsIfItWereWhole) {
   int damaged = 0;
   for (double where = 0.0; where < 1.0; where += 0.07) {
     flip_byte(table, where);
+    const auto report = back_up(options_at(data()), dir_.sub("backup"));
+    fs::remove_all(dir_.sub("backup"));
+    if (report) {
+      EXPECT_EQ(report->records, 100U);
+    } else {
+      EXPECT_EQ(report.error().code, ErrorCode::data_damaged) << report.error().message;
+    }
     const auto store = RocksdbStore::open(options_at(data()), time_);
     if (!store) {
       EXPECT_EQ(store.error().code, ErrorCode::data_damaged) << store.error().message;
+      EXPECT_FALSE(report.has_value()) << where;
       ++damaged;
     } else {
       for (int i = 0; i < 50; ++i) {

@@ -148,7 +148,8 @@ def test_a_backup_that_cannot_be_made_leaves_no_file(cluster, shell):
     file.unlink()
     assert "does not exist" in shell.fails(command.replace("monday", "nowhere/monday"))
     assert "the value is empty" in shell.fails(command.replace("monday.dump", '""'))
-    assert "no backup was written" in shell.fails(f"ulimit -f 1; {shell.line(command)}")
+    too_large = shell.fails(f"ulimit -f 1; {shell.line(command)}")
+    assert "no backup was written" in too_large and file.name in too_large
     cluster.cluster.stop("sql", say=lambda text: None)
     assert "PostgreSQL is not running" in shell.fails(command)
     assert not list(shell.folder.glob("monday*"))

@@ -4,7 +4,7 @@ import threading
 import pytest
 
 from support.server import run_to_exit
-from support.wait import SCALE, until
+from support.wait import until
 from support.watching import EventStream
 
 # Small, so that tables are flushed and merged while the copy is read.
@@ -28,7 +28,6 @@ class Writers:
         self.keys = keys
         self.acknowledged = {}
         self.failures = []
-        self.most = None  # they pause after this many writes
         self.stop = threading.Event()
 
     def __enter__(self):
@@ -47,9 +46,6 @@ class Writers:
     def run(self, name, client):
         number = 0
         while not self.stop.is_set():
-            if self.most is not None and sum(self.acknowledged.copy().values()) >= self.most:
-                self.stop.wait(0.05)
-                continue
             number += 1
             for k in range(self.keys):
                 key = f"w{name}-{k}"
@@ -71,8 +67,6 @@ def test_copies_while_the_server_writes(start_server, make_client, tmp_path):
     with Writers(make_client, server) as writers:
         for round_number in range(4):
             least = (round_number + 1) * 2000  # about 8 MB more each time: some flushes of 0.5 MiB buffers
-            if SCALE > 1:  # under a sanitizer, the copy may be too slow to catch up while they write
-                writers.most = least + 1000
             until(lambda: sum(writers.acknowledged.copy().values()) >= least or writers.failures, 120, "the writers to come on")
             promised.append(writers.acknowledged.copy())
             back_up(server.data, tmp_path / f"copy-{round_number}")

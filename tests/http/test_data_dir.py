@@ -1,6 +1,8 @@
 """The data directory: one process at a time, and a damaged one is refused and left exactly as it was."""
 import hashlib
+import os
 import re
+import tempfile
 
 import pytest
 
@@ -47,6 +49,15 @@ def refused(data, *words):
     assert re.search("|".join(words), printed, re.IGNORECASE), f"none of {words} in:\n{printed}"
     assert "terminate called" not in printed and "Assertion" not in printed, printed
     return printed
+
+
+def refused_by_backup(data, *words):
+    """The same verdict as that of a start, and nothing that looks like a backup."""
+    with tempfile.TemporaryDirectory() as folder:
+        code, printed = run_to_exit("backup", "--data", data, "--to", f"{folder}/copy")
+        assert code == 1 and str(data) in printed, f"exit code {code}:\n{printed}"
+        assert re.search("|".join(words), printed, re.IGNORECASE), f"none of {words} in:\n{printed}"
+        assert os.listdir(folder) == []
 
 
 def mode(path):
@@ -106,6 +117,7 @@ def test_damaged_database_is_refused_and_left_alone(stopped, damage):
     before = snapshot(stopped.data)
     for _ in range(2):  # the second start must not find it 'repaired' by the first
         refused(stopped.data, "corrupt", "damage", "manifest", "current")
+        refused_by_backup(stopped.data, "manifest", "current")
         assert snapshot(stopped.data) == before
 
 
@@ -130,6 +142,7 @@ def test_garbage_directory(stopped, owns_process, tmp_path, seeded):
     (folder / "letter.txt").write_text("Dear aunt")
     before = snapshot(tmp_path)
     refused(tmp_path, "corrupt", "damage", "manifest", "current")
+    refused_by_backup(tmp_path, "manifest", "current")
     assert snapshot(tmp_path) == before
 
 
@@ -137,6 +150,7 @@ def test_data_path_that_is_a_file(owns_process, tmp_path):
     path = tmp_path / "file"
     path.write_text("not a directory")
     refused(path, "directory", "not a", "exists")
+    refused_by_backup(path, "not a directory")
     assert path.read_text() == "not a directory"
 
 

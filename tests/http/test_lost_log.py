@@ -7,7 +7,7 @@ from support.server import run_to_exit
 
 @pytest.mark.parametrize("damage", [lambda log: log.unlink(), lambda log: log.write_bytes(b"")], ids=["gone", "empty"])
 @pytest.mark.parametrize("restarted", [False, True], ids=["new", "restarted"])
-def test_the_server_refuses_to_start_until_it_is_back(start_server, make_client, damage, restarted):
+def test_the_server_refuses_to_start_until_it_is_back(start_server, make_client, tmp_path, damage, restarted):
     server = start_server()
     if restarted:
         assert make_client(server).put("earlier", b"v").status == 201
@@ -18,9 +18,12 @@ def test_the_server_refuses_to_start_until_it_is_back(start_server, make_client,
     log = max(server.data.glob("*.log"))
     content = log.read_bytes()
     damage(log)
-    for _ in range(2):
-        code, printed = run_to_exit("serve", "--port", "0", "--data", server.data)
+    serve = ("serve", "--port", "0")
+    for command in (serve, ("backup", "--to", tmp_path / "copy"), serve):
+        code, printed = run_to_exit(*command, "--data", server.data)
         assert code != 0 and "log file" in printed and str(server.data) in printed, printed
+        assert not log.exists() or log.name in printed, printed
+    assert list(tmp_path.iterdir()) == []
     log.write_bytes(content)
     assert make_client(server.restart()).get("acknowledged").status == 200
 

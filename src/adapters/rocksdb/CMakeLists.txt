@@ -7,9 +7,11 @@ armazem_layer(rocksdb
     database.cc
     engine.cc
     examination.cc
+    held_files.cc
     hot_records.cc
     log_checker.cc
     log_files.cc
+    noted_time.cc
     record_codec.cc
     record_writer.cc
     rocksdb_store.cc

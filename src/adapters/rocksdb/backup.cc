@@ -1,15 +1,20 @@
 // Copies a data directory, also while a server uses it.
 //
-// The directory is opened as a RocksDB secondary, which takes no lock and changes nothing in it. Tables that the server
-// deletes meanwhile stay readable, because they are held open. All records, as they are at one moment after the call,
-// are written into a new database. The change log is not copied, because a restored database gives the same positions
-// to other changes. So the copy begins a log of its own, and watchers learn that theirs is gone.
+// The files of one moment are held open (held_files.h) and opened for reading with the checks of a start. That takes no
+// lock and changes nothing. All records are then written into a new database. The change log is not copied, because a
+// restored database gives the same positions to other changes. So the copy begins a log of its own, and watchers learn
+// that theirs is gone.
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include <algorithm>
+#include <cerrno>
 #include <filesystem>
-#include <set>
 #include <system_error>
 
 #include "adapters/rocksdb/engine.h"
-#include "adapters/rocksdb/opened_into.h"
+#include "adapters/rocksdb/held_files.h"
+#include "io/socket.h"
 
 namespace armazem {
 namespace {
@@ -17,52 +22,44 @@ namespace {
 namespace fs = std::filesystem;
 using namespace rocks;
 
-// ---- reading
-
-// A try fails if the server deletes a file before it is opened here, or flushes in between.
-constexpr int tries_max = 100;
-
-// Changes with every flush and every new log. While it stays the same, no log was deleted.
-std::set<std::string> logs_and_manifests(const std::string& path) {
-  std::set<std::string> files;
-  std::error_code error;
-  for (fs::directory_iterator entry(path, error), end; !error && entry != end; entry.increment(error)) {
-    std::string name = entry->path().filename().string();
-    std::error_code gone;
-    if (name.starts_with("MANIFEST-")) name += " of " + std::to_string(entry->file_size(gone)) + " bytes";
-    if (name.starts_with("MANIFEST-") || name.ends_with(".log")) files.insert(std::move(name));
-  }
-  return files;
+tl::unexpected<Error> unfit_for_backup(const std::string& path, const std::string& why) {
+  return fail(ErrorCode::precondition, "'" + path + "' " + why);
 }
 
-// The records of one moment: each reading sees the same. RocksDB writes its log file into `scratch`, which must exist.
-Result<std::unique_ptr<Engine>> try_to_open(const RocksdbOptions& options, const std::string& scratch) {
-  auto source = std::make_unique<Engine>(options);
-  source->settings.max_open_files = -1;  // opens every table at once and keeps it open, whatever the server deletes
-  // The server may have deleted a log since the manifest was read.
-  source->settings.track_and_verify_wals_in_manifest = false;
-  source->wanted.erase(source->wanted.begin() + changes_at);  // format 1 has no change log
-  auto status = rocksdb::DB::OpenAsSecondary(source->settings, options.path, scratch, source->wanted, &source->families,
-                                             OpenedInto(source->db));
-  // A secondary reads the manifest, then the logs. A log that was flushed to a table in between would be missing in
-  // both: the reading counts only if no file changed during it.
-  for (int tried = 0; status.ok() && tried < tries_max; ++tried) {
-    const auto before = logs_and_manifests(options.path);
-    status = source->db->TryCatchUpWithPrimary();
-    if (status.ok() && source->log_unreadable) status = rocksdb::Status::Corruption("a log cannot be read");
-    if (status.ok() && logs_and_manifests(options.path) == before) return source;
+// ---- the two databases
+
+// Its files stay as they are, whatever the server does.
+Result<std::unique_ptr<Engine>> open_source(const RocksdbOptions& options) {
+  const auto files = hold_files(options.path);
+  if (!files) return fail(files.error());
+  auto source = std::make_unique<Engine>(options, *files);
+  const Result<bool> unfinished = open_and_check(options.path, *source);
+  if (!unfinished) return fail(unfinished.error());
+  if (*unfinished) return unfit_for_backup(options.path, "holds no Armazém database");
+  return source;
+}
+
+// A backup fails when its disk is full. RocksDB would wait for room.
+struct NoRecovery final : rocksdb::EventListener {
+  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason /*reason*/, rocksdb::Status /*error*/,
+                            bool* auto_recovery) override {
+    *auto_recovery = false;
   }
-  if (!status.ok()) return fail(open_error(options.path, status));
-  return fail(ErrorCode::unavailable, "data directory '" + options.path + "' changes too fast to be copied");
+};
+
+Result<std::unique_ptr<Engine>> create_target(RocksdbOptions options, const fs::path& path) {
+  std::error_code unknown;
+  if (const std::uintmax_t free = fs::space(path.parent_path(), unknown).available; free < opening_bytes) {
+    return fail(ErrorCode::storage_full, "no room for '" + path.string() + "': " + std::to_string(free >> 10) +
+                                             " KiB are free. Make room on that disk");
+  }
+  options.path = path;
+  return Engine::open(options, OpenMode::backup, std::make_shared<NoRecovery>());
 }
 
 // ---- copying
 
 constexpr std::size_t batch_bytes = std::size_t{1} << 20;
-
-tl::unexpected<Error> unfit_for_backup(const std::string& path, const std::string& why) {
-  return fail(ErrorCode::precondition, "'" + path + "' " + why);
-}
 
 Result<BackupReport> copy_family(const Engine& source, const Engine& target, FamilyIndex family) {
   rocksdb::ReadOptions all;
@@ -92,23 +89,63 @@ Result<BackupReport> copy_family(const Engine& source, const Engine& target, Fam
   return report;
 }
 
-Result<BackupReport> copy(const RocksdbOptions& from, const std::string& into) {
-  const std::string scratch = into + "/reader";  // inside, so that it is removed with the rest
-  if (auto made = create_directory(scratch); !made) return fail(std::move(made.error()));
-  auto source = try_to_open(from, scratch);
-  for (int tried = 1; !source && tried < tries_max; ++tried) source = try_to_open(from, scratch);
-  if (!source) return fail(std::move(source.error()));
-  if (auto ours = check_format(from.path, **source); !ours) return fail(std::move(ours.error()));
-  RocksdbOptions options = from;
-  options.path = into + "/data";
-  const auto target = Engine::open(options, OpenMode::first, nullptr);
+// Without the trusted time, a clock that is ahead at the first start would destroy values.
+rocksdb::Status copy_noted_time(const Engine& source, const Engine& target) {
+  std::string text;
+  rocksdb::Status status = source.db->Get(rocksdb::ReadOptions(), source.meta(), clock_key, &text);
+  if (status.IsNotFound()) return rocksdb::Status::OK();
+  if (!status.ok()) return status;
+  rocksdb::WriteOptions unlogged;
+  unlogged.disableWAL = true;
+  return target.db->Put(unlogged, target.meta(), clock_key, text);
+}
+
+Result<BackupReport> copy(const RocksdbOptions& from, const fs::path& into) {
+  const auto source = open_source(from);
+  if (!source) return fail(source.error());
+  const auto target = create_target(from, into);
   if (!target) return fail(target.error());
   auto report = copy_family(**source, **target, records_at);
   if (!report) return report;
   if (auto purge_entries = copy_family(**source, **target, purge_at); !purge_entries) return purge_entries;
-  const auto status = (*target)->db->Flush(rocksdb::FlushOptions(), (*target)->families);
+  rocksdb::Status status = copy_noted_time(**source, **target);
+  if (status.ok()) status = finish_backup(**target);
   if (!status.ok()) return fail(to_error(status, "writing the backup out"));
   return report;
+}
+
+// ---- the directories
+
+bool lies_in(const fs::path& inner, const fs::path& outer) {
+  std::error_code error;
+  const fs::path path = fs::weakly_canonical(inner, error);
+  const fs::path around = fs::canonical(outer, error);
+  return !error && std::ranges::mismatch(around, path).in1 == around.end();
+}
+
+// Creates the directory, or empties what an earlier try left. No other backup uses it while the result is open.
+Result<io::FileDescriptor> claim_partial(const std::string& partial) {
+  if (auto made = create_directory(partial); !made) return fail(std::move(made.error()));
+  io::FileDescriptor lock(::open(partial.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+  if (!lock.is_open()) return unfit_for_backup(partial, "cannot be opened as a directory. Remove it");
+  // Some file systems cannot lock a directory, and must still take backups.
+  if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+    return unfit_for_backup(partial, "is being written by another backup. Wait for it, or choose another name");
+  }
+  std::error_code error;
+  fs::remove_all(partial + "/data", error);
+  if (error) return unfit_for_backup(partial, "is of an earlier try and cannot be removed: " + error.message());
+  return lock;
+}
+
+// RocksDB has synced the files.
+Result<void> give_name(const fs::path& finished, const fs::path& name) {
+  std::error_code error;
+  fs::rename(finished, name, error);
+  if (error) return unfit_for_backup(name, "cannot be made: " + error.message());
+  Result<void> synced = sync_directory(name.parent_path());
+  if (!synced) fs::remove_all(name, error);
+  return synced;
 }
 
 }  // namespace
@@ -126,14 +163,16 @@ Result<BackupReport> back_up(const RocksdbOptions& from, const std::string& to) 
   fs::path named = fs::absolute(to).lexically_normal();
   if (!named.has_filename()) named = named.parent_path();
   const std::string partial = named.string() + ".partial";
+  if (lies_in(from.path, partial)) {
+    return unfit_for_backup(partial, "holds the data directory, and the backup needs that name. Choose another one");
+  }
+  const Result<io::FileDescriptor> claimed = claim_partial(partial);
+  if (!claimed) return fail(claimed.error());
+  Result<BackupReport> report = copy(from, partial + "/data");
+  if (report) {
+    if (auto done = give_name(partial + "/data", named); !done) report = fail(std::move(done.error()));
+  }
   fs::remove_all(partial, error);
-  if (error) return unfit_for_backup(partial, "is of an earlier try and cannot be removed: " + error.message());
-  auto report = copy(from, partial);
-  if (report) fs::rename(partial + "/data", named, error);  // RocksDB has synced the files
-  if (error) report = unfit_for_backup(to, "cannot be made: " + error.message());
-  fs::remove_all(partial, error);
-  if (!report) return report;
-  if (auto synced = sync_directory(named.parent_path()); !synced) return fail(std::move(synced.error()));
   return report;
 }
 

@@ -19,6 +19,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* format_key = "format";
+constexpr const char* backup_mark_key = "unfinished_backup";
 // Raised with every change that older programs could not read; see record_codec.h and change_log.cc.
 //   1   records, purge index
 //   2   the change log; a database of format 1 gets one when it is opened
@@ -75,6 +76,49 @@ bool holds_no_key(const Engine& engine) {
   });
 }
 
+Result<void> check_format(const std::string& path, const Engine& engine) {
+  std::string text;
+  const auto status = engine.db->Get(rocksdb::ReadOptions(), engine.meta(), format_key, &text);
+  if (status.IsNotFound()) return not_ours(path);
+  if (!status.ok()) return fail(open_error(path, status));
+  const auto format = parse_digits<std::uint64_t>(text);
+  if (!format || *format == 0) return damaged_directory(path, ": the format number is unreadable");
+  if (*format <= database_format) return {};
+  return unfit(path, "has format " + text + ", this program knows up to " + std::to_string(database_format) +
+                         ". Nothing was changed. Use the newer program that wrote it");
+}
+
+Result<void> check_no_backup_mark(const std::string& path, const Engine& engine) {
+  std::string text;
+  const auto status = engine.db->Get(rocksdb::ReadOptions(), engine.meta(), backup_mark_key, &text);
+  if (status.IsNotFound()) return {};
+  if (!status.ok()) return fail(open_error(path, status));
+  return damaged_directory(path, " is damaged: it is a backup that was interrupted, or its file " +
+                                     current_manifest(*engine.env, path) + " was cut off");
+}
+
+bool has_file_like(const std::string& path, const Engine& engine, std::string_view suffix) {
+  std::vector<std::string> names;
+  engine.env->GetChildren(path, &names).PermitUncheckedError();  // RocksDB has just listed it
+  return std::ranges::any_of(names, [suffix](const std::string& name) { return name.ends_with(suffix); });
+}
+
+// Of an open database that has `meta`.
+Result<void> check_finished_database(const std::string& path, const Engine& found) {
+  if (auto ours = check_format(path, found); !ours) return ours;
+  if (auto finished = check_no_backup_mark(path, found); !finished) return finished;
+  // Every finished database has a log, even if it is empty. RocksDB would take a missing one for nothing written.
+  if (!has_file_like(path, found, ".log")) {
+    return damaged_directory(path, ": the database is damaged, its log file is missing (*.log)");
+  }
+  if (auto whole = check_synced_mark(path, found); !whole) return whole;
+  if (found.families.size() <= meta_at) return {};  // format 1 has no change log
+  // The start reads the beginning of the change log, so damage there must be found here.
+  rocksdb::WriteBatch unwritten;
+  if (const auto status = stage_log_begin(found, unwritten); !status.ok()) return fail(open_error(path, status));
+  return {};
+}
+
 }  // namespace
 
 Result<void> sync_directory(const fs::path& path) {
@@ -127,18 +171,6 @@ Result<void> create_directory(const std::string& path) {
   return {};
 }
 
-Result<void> check_format(const std::string& path, const Engine& engine) {
-  std::string text;
-  const auto status = engine.db->Get(rocksdb::ReadOptions(), engine.meta(), format_key, &text);
-  if (status.IsNotFound()) return not_ours(path);
-  if (!status.ok()) return fail(open_error(path, status));
-  const auto format = parse_digits<std::uint64_t>(text);
-  if (!format || *format == 0) return damaged_directory(path, ": the format number is unreadable");
-  if (*format <= database_format) return {};
-  return unfit(path, "has format " + text + ", this program knows up to " + std::to_string(database_format) +
-                         ". Nothing was changed. Use the newer program that wrote it");
-}
-
 rocksdb::Status stage_format(const Engine& engine, rocksdb::WriteBatch& batch) {
   const std::string ours = std::to_string(database_format);
   std::string text;
@@ -156,32 +188,55 @@ Result<bool> prepare_directory(const RocksdbOptions& options) {
     return true;
   }
 
-  // Read only, without a log file of its own and without the lock: that changes no byte. It reads all of the log and
-  // looks for every table, so damage is found before anything is touched. After a clean stop the log is nearly empty.
   Engine found(options);
-  found.settings.info_log = std::make_shared<SilentLogger>();
   if (auto unused = check_not_in_use(path, *found.env); !unused) return fail(std::move(unused.error()));
+  return open_and_check(path, found);
+}
+
+// Read only, without a log file of its own and without the lock: that changes no byte. It reads all of the log and
+// looks for every table, so damage is found before anything is touched. After a clean stop the log is nearly empty.
+Result<bool> open_and_check(const std::string& path, Engine& found) {
+  found.settings.info_log = std::make_shared<SilentLogger>();
   std::vector<std::string> existing;
   auto status = rocksdb::DB::ListColumnFamilies(found.settings, path, &existing);
-  if (!status.ok()) return fail(open_error(path, status));
+  if (!status.ok())
+    return fail(open_error(path, status).with_context("reading CURRENT and the MANIFEST that it names"));
   const std::string meta = found.wanted.back().name;
   std::erase_if(found.wanted, [&](const auto& family) { return std::ranges::count(existing, family.name) == 0; });
-  const bool has_meta = !found.wanted.empty() && found.wanted.back().name == meta;
+  const bool has_meta = found.wanted.size() > changes_at && found.wanted.back().name == meta;
   const bool has_others = found.wanted.size() < existing.size();
   if (has_others && !has_meta) return not_ours(path);
   status = rocksdb::DB::OpenForReadOnly(found.settings, path, found.wanted, &found.families, OpenedInto(found.db));
   if (!status.ok()) return fail(open_error(path, status));
-  // Without a format number and without a key it is a creation of ours that was interrupted.
-  if (!has_others && holds_no_key(found)) return true;
-  if (!has_meta) return not_ours(path);
-  if (auto ours = check_format(path, found); !ours) return fail(std::move(ours.error()));
-  // Every finished database has a log, even if it is empty. RocksDB would take a missing one for nothing written.
-  const auto is_log = [](const fs::directory_entry& entry) { return entry.path().extension() == ".log"; };
-  if (std::ranges::none_of(fs::directory_iterator(path), is_log)) {
-    return damaged_directory(path, ": the database is damaged, its log file is missing");
+  // Without a format number and without a key it is a creation of ours that was interrupted. But that has no tables.
+  if (!has_others && holds_no_key(found)) {
+    if (!has_file_like(path, found, ".sst")) return true;
+    return damaged_directory(
+        path, " is damaged: it has table files, but its file " + current_manifest(*found.env, path) + " names no data");
   }
-  if (auto whole = check_synced_mark(path, found); !whole) return fail(std::move(whole.error()));
+  if (!has_meta) return not_ours(path);
+  if (auto whole = check_finished_database(path, found); !whole) return fail(std::move(whole.error()));
   return false;
+}
+
+std::string current_manifest(rocksdb::Env& env, const std::string& path) {
+  std::string text;
+  if (!rocksdb::ReadFileToString(&env, path + "/CURRENT", &text).ok()) return {};
+  return text.substr(0, text.find('\n'));
+}
+
+rocksdb::Status stage_backup_mark(const Engine& engine, rocksdb::WriteBatch& batch) {
+  return batch.Put(engine.meta(), backup_mark_key, rocksdb::Slice());
+}
+
+rocksdb::Status finish_backup(const Engine& engine) {
+  // Not logged: a log with the removal would hide that the manifest was cut off.
+  rocksdb::WriteOptions unlogged;
+  unlogged.disableWAL = true;
+  rocksdb::Status status = engine.db->Flush(rocksdb::FlushOptions(), engine.families);
+  if (status.ok()) status = engine.db->Delete(unlogged, engine.meta(), backup_mark_key);
+  if (status.ok()) status = engine.db->Flush(rocksdb::FlushOptions(), engine.meta());
+  return status;
 }
 
 }  // namespace armazem::rocks

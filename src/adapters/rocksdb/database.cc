@@ -12,8 +12,7 @@ namespace {
 
 constexpr std::chrono::milliseconds recovery_pause_min{100};
 constexpr std::chrono::milliseconds recovery_pause_max{5000};
-constexpr std::uint64_t opening_bytes = std::uint64_t{2} << 20;  // a manifest, a log, a flush of what is replayed
-constexpr std::uint64_t slack_bytes = std::uint64_t{8} << 20;    // a new log, manifest, table indexes
+constexpr std::uint64_t slack_bytes = std::uint64_t{8} << 20;  // a new log, manifest, table indexes
 
 constexpr std::chrono::milliseconds look_interval{100};
 constexpr std::uint64_t plenty_bytes = std::uint64_t{1} << 30;  // more than the fastest disk takes in that time
@@ -47,7 +46,6 @@ class Database::FaultListener final : public rocksdb::EventListener {
 };
 
 Result<void> Database::open() {
-  // RocksDB (7.8, with Debian's assertions) aborts when opening runs out of space halfway.
   if (free_bytes() < opening_bytes) {
     return fail(ErrorCode::storage_full, "the data disk is full: " + std::to_string(free_bytes() >> 10) +
                                              " KiB free, opening " + options_.path + " needs " +

@@ -62,8 +62,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
 
 class TableFiles final : public rocksdb::FileSystemWrapper {
  public:
-  explicit TableFiles(std::atomic<bool>& log_unreadable)
-      : FileSystemWrapper(with_padded_logs(rocksdb::FileSystem::Default(), log_unreadable)) {}
+  TableFiles() : FileSystemWrapper(with_padded_logs(rocksdb::FileSystem::Default())) {}
   [[nodiscard]] const char* Name() const override { return "TableFiles"; }
 
   IOStatus NewRandomAccessFile(const std::string& name, const rocksdb::FileOptions&,
@@ -197,9 +196,10 @@ ErrorCode code_of(const rocksdb::Status& status) noexcept {
 
 }  // namespace
 
-Engine::Engine(const RocksdbOptions& options)
-    : has_table_files(!options.test_file_system),
-      env(rocksdb::NewCompositeEnv(has_table_files ? std::make_shared<TableFiles>(log_unreadable)
+Engine::Engine(const RocksdbOptions& options, const std::shared_ptr<rocksdb::FileSystem>& files)
+    : has_table_files(!files && !options.test_file_system),
+      env(rocksdb::NewCompositeEnv(has_table_files ? std::make_shared<TableFiles>()
+                                   : files         ? files
                                                    : options.test_file_system)),
       hot(std::make_unique<HotRecords>(hot_bytes(options))) {
   const auto cache = rocksdb::NewLRUCache(options.block_cache_bytes - hot->bytes_max());
@@ -233,7 +233,7 @@ Result<std::unique_ptr<Engine>> Engine::open(const RocksdbOptions& options, Open
                                              std::shared_ptr<rocksdb::EventListener> listener) {
   auto engine = std::make_unique<Engine>(options);
   rocksdb::DBOptions& settings = engine->settings;
-  if (mode == OpenMode::first) {
+  if (mode == OpenMode::first || mode == OpenMode::backup) {
     const auto create = prepare_directory(options);
     if (!create) return fail(create.error());
     settings.create_if_missing = *create;
@@ -249,6 +249,8 @@ Result<std::unique_ptr<Engine>> Engine::open(const RocksdbOptions& options, Open
   rocksdb::WriteBatch batch;
   if (status.ok() && !read_only) status = stage_format(*engine, batch);
   if (status.ok() && !read_only) status = stage_log_begin(*engine, batch);
+  if (status.ok() && mode == OpenMode::first) status = stage_first_noted_time(*engine, batch);
+  if (status.ok() && mode == OpenMode::backup) status = stage_backup_mark(*engine, batch);
   if (status.ok() && batch.Count() > 0) {
     rocksdb::WriteOptions synced;
     synced.sync = true;

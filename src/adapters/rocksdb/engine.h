@@ -29,16 +29,24 @@ namespace armazem::rocks {
 // that has it was created by us.
 enum FamilyIndex : std::size_t { default_at, records_at, purge_at, changes_at, meta_at };
 
+// The key in `meta` of the trusted time that was noted last (core/clock_guard.h).
+inline constexpr const char* clock_key = "clock";
+
+// RocksDB (7.8, with Debian's assertions) aborts when opening runs out of space halfway.
+inline constexpr std::uint64_t opening_bytes = std::uint64_t{2}
+                                               << 20;  // a manifest, a log, a flush of what is replayed
+
 enum class OpenMode : std::uint8_t {
   first,  // checks everything, and creates the database where there is none; see RocksdbStore::open
+  backup,  // as `first`, but no start accepts the new database until `finish_backup`
   again,  // what `first` has opened before
   read_only,  // while `again` fails: the log is replayed in memory only
 };
 
 // A database: how it is set up, and, once it is open, its handles.
 struct Engine {
-  // Only the setup.
-  explicit Engine(const RocksdbOptions& options);
+  // Only the setup. `files` replaces the file system, unless it is null.
+  explicit Engine(const RocksdbOptions& options, const std::shared_ptr<rocksdb::FileSystem>& files = nullptr);
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
   ~Engine();
@@ -57,8 +65,7 @@ struct Engine {
   // The only way to change records while there are readers: it keeps `hot` right. It syncs.
   [[nodiscard]] rocksdb::Status write(rocksdb::WriteBatch& batch) const;
 
-  std::atomic<bool> log_unreadable{false};  // see log_files.h
-  const bool has_table_files;  // its reads obey `no_waiting`; false with the file system of a test
+  const bool has_table_files;  // its reads obey `no_waiting`; false with a file system that was replaced
   const std::unique_ptr<rocksdb::Env> env;
   const std::unique_ptr<HotRecords> hot;
   rocksdb::DBOptions settings;
@@ -97,10 +104,24 @@ inline void stop_counting() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable
 // True: the database has to be created, because there is none, or only an interrupted creation. Fails, without changing
 // a file, when the directory is in use, not ours, of a newer format, or damaged.
 [[nodiscard]] Result<bool> prepare_directory(const RocksdbOptions& options);
-// Of an open database: fails when it is not ours, newer, or unreadable.
-[[nodiscard]] Result<void> check_format(const std::string& path, const Engine& engine);
+// Opens the database for reading, with the column families that it has. These are all the checks of its content that a
+// start makes. True: it is an interrupted creation, which may lack any family.
+[[nodiscard]] Result<bool> open_and_check(const std::string& path, Engine& found);
+// The name that the file CURRENT has; empty if it cannot be read.
+[[nodiscard]] std::string current_manifest(rocksdb::Env& env, const std::string& path);
 // Stages the format's number where there is another or none: once it is written, the database is ours.
 [[nodiscard]] rocksdb::Status stage_format(const Engine& engine, rocksdb::WriteBatch& batch);
+
+// A backup has a mark from its first write to its last, and `open_and_check` refuses a database with the mark. So it
+// refuses a backup that was interrupted, and a copy whose manifest was cut off, which RocksDB takes for an earlier state.
+[[nodiscard]] rocksdb::Status stage_backup_mark(const Engine& engine, rocksdb::WriteBatch& batch);
+// Flushes all that was written, and then removes the mark durably.
+[[nodiscard]] rocksdb::Status finish_backup(const Engine& engine);
+
+// ---- the trusted time (noted_time.cc)
+
+// Stages the time of the newest version that it finds, if there are records and no time was noted.
+[[nodiscard]] rocksdb::Status stage_first_noted_time(const Engine& engine, rocksdb::WriteBatch& batch);
 
 // ---- the change log (change_log.cc)
 

@@ -10,13 +10,12 @@
 #include <cstring>
 #include <filesystem>
 #include <string>
-#include <system_error>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include "adapters/rocksdb/log_checker.h"
 #include "core/text.h"
-#include "io/socket.h"
 
 namespace armazem::rocks {
 namespace {
@@ -34,19 +33,16 @@ rocksdb::IOStatus log_error(const std::string& doing, const std::string& name) {
   return rocksdb::IOStatus::IOError(doing + " " + name, std::strerror(errno));
 }
 
-std::uint64_t log_number(const std::filesystem::path& path) {
-  return path.extension() == ".log" ? parse_digits<std::uint64_t>(path.stem().string()).value_or(0) : 0;
-}
-
 // Whether a later log is not empty.
-bool has_successor(const std::filesystem::path& log) {
-  std::error_code error;
-  for (std::filesystem::directory_iterator entry(log.parent_path(), error), end; !error && entry != end;
-       entry.increment(error)) {
-    std::error_code gone;
-    if (log_number(entry->path()) > log_number(log) && entry->file_size(gone) > 0 && !gone) return true;
-  }
-  return false;
+bool has_successor(rocksdb::FileSystem& files, const std::string& log) {
+  const std::filesystem::path directory = std::filesystem::path(log).parent_path();
+  std::vector<std::string> names;
+  if (!files.GetChildren(directory, {}, &names, nullptr).ok()) return false;
+  return std::ranges::any_of(names, [&](const std::string& name) {
+    std::uint64_t bytes = 0;
+    return log_number(name) > log_number(log) && files.GetFileSize(directory / name, {}, &bytes, nullptr).ok() &&
+           bytes > 0;
+  });
 }
 
 class PaddedLog final : public rocksdb::FSWritableFileOwnerWrapper {
@@ -100,25 +96,21 @@ class PaddedLog final : public rocksdb::FSWritableFileOwnerWrapper {
 // Ends where the content ends. If a server still writes the log, a later read goes on from there.
 class LogContent final : public rocksdb::FSSequentialFile {
  public:
-  LogContent(io::FileDescriptor file, std::string name, std::atomic<bool>& failed)
-      : file_(std::move(file)), name_(std::move(name)), failed_(failed) {}
+  LogContent(rocksdb::FileSystem& files, io::FileDescriptor file, std::string name)
+      : files_(files), file_(std::move(file)), name_(std::move(name)) {}
 
   rocksdb::IOStatus Read(std::size_t size, const rocksdb::IOOptions& /*options*/, rocksdb::Slice* result, char* buffer,
                          rocksdb::IODebugContext* /*debug*/) override {
     *result = rocksdb::Slice();
     const Result<std::uint64_t> end = checker_.check_until(position_ + size);
     if (!end) {
-      failed_ = true;
       const bool damaged = end.error().code == ErrorCode::data_damaged;
       return damaged ? rocksdb::IOStatus::Corruption(name_, end.error().message)
                      : rocksdb::IOStatus::IOError(name_, end.error().message);
     }
     const std::size_t wanted = std::min<std::uint64_t>(size, *end - std::min(*end, position_));
     const Result<std::size_t> count = read_at(file_.get(), position_, {buffer, wanted});
-    if (!count) {
-      failed_ = true;
-      return rocksdb::IOStatus::IOError(name_, count.error().message);
-    }
+    if (!count) return rocksdb::IOStatus::IOError(name_, count.error().message);
     position_ += *count;
     *result = rocksdb::Slice(buffer, *count);
     return rocksdb::IOStatus::OK();
@@ -129,17 +121,16 @@ class LogContent final : public rocksdb::FSSequentialFile {
   }
 
  private:
+  rocksdb::FileSystem& files_;
   const io::FileDescriptor file_;
   const std::string name_;
-  std::atomic<bool>& failed_;
-  LogChecker checker_{file_.get(), [this] { return has_successor(name_); }};
+  LogChecker checker_{file_.get(), [this] { return has_successor(files_, name_); }};
   std::uint64_t position_ = 0;
 };
 
 class PaddedLogs final : public rocksdb::FileSystemWrapper {
  public:
-  PaddedLogs(const std::shared_ptr<rocksdb::FileSystem>& base, std::atomic<bool>& read_failed)
-      : FileSystemWrapper(base), read_failed_(read_failed) {}
+  explicit PaddedLogs(const std::shared_ptr<rocksdb::FileSystem>& base) : FileSystemWrapper(base) {}
   [[nodiscard]] const char* Name() const override { return "PaddedLogs"; }
 
   rocksdb::IOStatus NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
@@ -158,19 +149,25 @@ class PaddedLogs final : public rocksdb::FileSystemWrapper {
     if (!name.ends_with(".log")) return target()->NewSequentialFile(name, options, file, debug);
     io::FileDescriptor opened(::open(name.c_str(), O_RDONLY | O_CLOEXEC));
     if (!opened.is_open()) return log_error("opening", name);
-    *file = std::make_unique<LogContent>(std::move(opened), name, read_failed_);
+    *file = log_content(*this, std::move(opened), name);
     return rocksdb::IOStatus::OK();
   }
-
- private:
-  std::atomic<bool>& read_failed_;
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> with_padded_logs(const std::shared_ptr<rocksdb::FileSystem>& base,
-                                                      std::atomic<bool>& read_failed) {
-  return std::make_shared<PaddedLogs>(base, read_failed);
+std::shared_ptr<rocksdb::FileSystem> with_padded_logs(const std::shared_ptr<rocksdb::FileSystem>& base) {
+  return std::make_shared<PaddedLogs>(base);
+}
+
+std::unique_ptr<rocksdb::FSSequentialFile> log_content(rocksdb::FileSystem& files, io::FileDescriptor log,
+                                                       std::string path) {
+  return std::make_unique<LogContent>(files, std::move(log), std::move(path));
+}
+
+std::uint64_t log_number(const std::string& path) {
+  const std::filesystem::path file(path);
+  return file.extension() == ".log" ? parse_digits<std::uint64_t>(file.stem().string()).value_or(0) : 0;
 }
 
 }  // namespace armazem::rocks

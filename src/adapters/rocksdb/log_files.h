@@ -9,13 +9,23 @@
 
 #include <rocksdb/file_system.h>
 
-#include <atomic>
+#include <cstdint>
 #include <memory>
+#include <string>
+
+#include "io/socket.h"
 
 namespace armazem::rocks {
 
-// `base` must keep its files on the real disk, under their names. `read_failed` must outlive the result. It is set when a log cannot be read: RocksDB drops that error while it follows a server.
-[[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_padded_logs(const std::shared_ptr<rocksdb::FileSystem>& base,
-                                                                    std::atomic<bool>& read_failed);
+// `base` must keep its files on the real disk, under their names.
+[[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_padded_logs(const std::shared_ptr<rocksdb::FileSystem>& base);
+
+// Reads the open log `path` up to the end of its content, and fails at damage. `files` tells whether a later log has
+// been begun, and must outlive the result.
+[[nodiscard]] std::unique_ptr<rocksdb::FSSequentialFile> log_content(rocksdb::FileSystem& files, io::FileDescriptor log,
+                                                                     std::string path);
+
+// 0: the file is no log.
+[[nodiscard]] std::uint64_t log_number(const std::string& path);
 
 }  // namespace armazem::rocks

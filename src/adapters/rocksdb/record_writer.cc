@@ -16,7 +16,6 @@ constexpr std::size_t batch_bytes_kept = std::size_t{8} << 20;
 constexpr std::size_t loaded_bytes_max = std::size_t{32} << 20;
 constexpr std::size_t loaded_keys_max = 32;  // RocksDB looks up no more than this at a time.
 constexpr std::size_t sweep_bytes_max = std::size_t{16} << 20;  // of the records of one step: writes wait for it
-constexpr const char* clock_key = "clock";
 
 struct IndexEntry {
   std::uint64_t place;

@@ -61,8 +61,8 @@ struct BackupReport {
 
 // Copies a data directory, also while a server works in it. The copy has every write that was acknowledged before the
 // call. `to` must not exist, or be empty. It appears, complete and synced, only when all is well; until then the copy
-// is called `to`.partial, and one that an earlier try left over is replaced. Every block's checksum is checked. Fails
-// with the errors of RocksdbStore::open, and as storage_full. Blocks.
+// is called `to`.partial, and one that an earlier try left over is replaced. It has the checks of RocksdbStore::open,
+// and verifies the checksum of every block that it copies. Fails with their errors, and as storage_full. Blocks.
 [[nodiscard]] Result<BackupReport> back_up(const RocksdbOptions& from, const std::string& to);
 
 }  // namespace armazem

@@ -3,15 +3,25 @@
 // is never ahead of what is durable. Declared in engine.h.
 #include <rocksdb/env.h>
 
+#include <algorithm>
 #include <string>
+#include <vector>
 
 #include "adapters/rocksdb/engine.h"
+#include "adapters/rocksdb/log_files.h"
 #include "core/text.h"
 
 namespace armazem::rocks {
 namespace {
 
 std::string mark_path(const std::string& directory) { return directory + "/SYNCED"; }
+
+// The database has at least one.
+std::string newest_log(const std::string& directory, const Engine& engine) {
+  std::vector<std::string> names;
+  if (!engine.env->GetChildren(directory, &names).ok() || names.empty()) return "*.log";
+  return std::ranges::max(names, {}, log_number);
+}
 
 }  // namespace
 
@@ -29,9 +39,10 @@ Result<void> check_synced_mark(const std::string& path, const Engine& engine) {
   if (parse_digits<std::uint64_t>(text).value_or(0) <= engine.db->GetLatestSequenceNumber()) return {};
   return fail(ErrorCode::data_damaged,
               "data directory '" + path +
-                  "': the database is damaged, its newest log file (*.log) is missing or was emptied, and acknowledged "
-                  "writes with it. Nothing was changed. Put the file back, or restore the whole directory from a copy. "
-                  "To start without these writes, delete " +
+                  "': the database is damaged, and acknowledged writes are lost: the log file " +
+                  newest_log(path, engine) +
+                  " was emptied, or a newer one is missing. Nothing was changed. Put the file back, or restore the "
+                  "whole directory from a copy. To start without these writes, delete " +
                   mark_path(path));
 }
 
