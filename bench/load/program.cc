@@ -5,6 +5,7 @@
 #include <exception>
 #include <fstream>
 
+#include "io/passwords.h"
 #include "load/load_run.h"
 #include "load/options.h"
 #include "load/report.h"
@@ -42,7 +43,8 @@ Result<Endpoint> reach(const BenchOptions& options, const TimeSource& time) {
     co_return co_await client.exchange(request, Deadline::after(time.now(), options.timeout), answer);
   };
   if (Result<void> answered = run_with_server(*endpoint, time, probe); !answered) {
-    return fail(std::move(answered).error().with_context(options.url));
+    const Error error = std::move(answered).error().with_context(options.url);
+    return fail(error.code, io::without_password(error.message, options.url));
   }
   return endpoint;
 }

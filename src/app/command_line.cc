@@ -16,6 +16,7 @@
 #include "cli/config_file.h"
 #include "cli/help_pages.h"
 #include "io/build_info.h"
+#include "io/passwords.h"
 #include "io/saved_text.h"
 
 namespace armazem {
@@ -279,7 +280,7 @@ Result<void> read_settings(Invocation& invocation, Texts texts, char** environme
   texts.merge(*variables);
   if (const auto path = texts.find("config"); path != texts.end()) {
     Result<Texts> file = read_file(path->second);
-    if (!file) return fail(std::move(file.error()));
+    if (!file) return fail(file.error().code, io::without_password(file.error().message, path->second));
     texts.merge(*file);
   }
   if (command == Command::worker) texts.emplace("port", worker_port);

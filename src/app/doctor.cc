@@ -15,6 +15,7 @@
 #include "app/redundancy.h"
 #include "cli/server_commands.h"
 #include "io/log.h"
+#include "io/passwords.h"
 
 namespace armazem {
 namespace {
@@ -90,14 +91,6 @@ struct Examination {
   std::future<Result<Findings>> result;
 };
 
-// An '@' after the hosts may end a password that is not encoded. Then the hosts and options are parts of that password.
-bool may_have_raw_password(std::string_view url) {
-  const std::size_t scheme_end = url.find("://");
-  const std::size_t at = url.rfind('@');
-  if (scheme_end == url.npos || at == url.npos) return false;
-  return url.find(':', scheme_end + 1) < at && url.find_first_of("/?", scheme_end + 3) < at;
-}
-
 bool has_connected(const Result<Findings>& result) {
   return result && std::ranges::any_of(result->all, [](const Finding& finding) {
            return finding.check == "connection" && finding.severity == Severity::ok;
@@ -106,7 +99,7 @@ bool has_connected(const Result<Findings>& result) {
 
 Findings findings_of(Examination& examination) {
   Result<Findings> result = examination.result.get();
-  if (may_have_raw_password(examination.url) && !has_connected(result)) {
+  if (io::may_have_raw_password(examination.url) && !has_connected(result)) {
     result = fail(ErrorCode::invalid_argument,
                   "no server was reached, and the cause may show the password: after the login, write '@' as %40; "
                   "within it, write '@', '/' and '?' as %40, %2F and %3F");

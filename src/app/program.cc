@@ -28,6 +28,7 @@
 #include "cli/client.h"
 #include "cli/server_commands.h"
 #include "io/log.h"
+#include "io/passwords.h"
 
 namespace armazem {
 namespace {
@@ -154,7 +155,8 @@ std::string_view value_to_show(const Setting& setting, const SettingTexts& given
   const auto found = given.find(setting.name);
   if (found == given.end()) return setting.default_value;
   const std::string& value = found->second;
-  const bool may_have_password = value.find("://") != value.npos && value.find_first_of("@?") != value.npos;
+  const bool may_have_password =
+      io::may_hold_password(value) || (value.find("://") != value.npos && value.find_first_of("@?") != value.npos);
   return may_have_password || setting.kind == "API key" ? std::string_view("(secret)") : value;
 }
 

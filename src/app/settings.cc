@@ -14,6 +14,7 @@
 #include "access/addresses.h"
 #include "core/text.h"
 #include "core/units.h"
+#include "io/passwords.h"
 #include "io/saved_text.h"
 #include "io/socket.h"
 
@@ -119,6 +120,12 @@ Result<void> put_store(Settings& settings, std::string_view value) {
     if (value.starts_with(scheme)) return {};
   }
   return fail(ErrorCode::invalid_argument, "must be rocksdb, memory, or a URL that begins with postgres://");
+}
+
+// A server would create a directory of that name, and show it in the log.
+Result<void> put_data(std::string& to, std::string_view value) {
+  if (value.find("://") == value.npos || !io::may_hold_password(value)) return put_text(to, value);
+  return fail(ErrorCode::invalid_argument, "must be a directory; give the URL of a database with --store");
 }
 
 // With TLS, the scheme has one more letter: an s.
@@ -326,7 +333,7 @@ constexpr Setting table[] = {
     {"lanes", "4", "number", for_worker, PUT { return put_number(s.worker.lanes_max, v, 1, 64); },
      "Batches that a worker may apply at the same time when its queue is long."},
     {"data", "./data", "directory", commands(Command::serve, Command::backup),
-     PUT { return put_text(s.rocksdb.path, v); },
+     PUT { return put_data(s.rocksdb.path, v); },
      "Data directory of RocksDB. `serve` creates it if it does not exist. Only one server can use it."},
     {"threads", "0", "number", for_both, PUT { return put_number(s.server.threads, v, 0, 256); },
      "I/O threads; 0: one per available core."},
@@ -482,8 +489,9 @@ Result<void> apply_setting(const Setting& setting, std::string_view value, Setti
   if (value == "none" && setting.default_value == "none") return {};
   Result<void> done =
       value.empty() ? fail(ErrorCode::invalid_argument, "must not be empty") : setting.apply(settings, value);
-  if (!done) return fail(std::move(done.error()).with_context("--" + std::string(setting.name)));
-  return done;
+  if (done) return done;
+  done.error().message = io::without_password(std::move(done.error().message), value);
+  return fail(std::move(done.error()).with_context("--" + std::string(setting.name)));
 }
 
 std::string settings_as_markdown() {

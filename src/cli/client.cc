@@ -13,6 +13,7 @@
 #include "core/text.h"
 #include "core/time.h"
 #include "io/build_info.h"
+#include "io/passwords.h"
 #include "io/saved_text.h"
 
 namespace armazem::cli {
@@ -151,7 +152,7 @@ Failure failure_of(const HttpAnswer& answer) {
 Failure failure_of(const Error& error, std::string_view url) {
   Failure failure;
   failure.exit_code = error.code == ErrorCode::invalid_argument ? client_exit::usage : client_exit::unavailable;
-  failure.message = std::string(url) + ": " + error.message;
+  failure.message = io::without_password(std::string(url) + ": " + error.message, url);
   if (error.code == ErrorCode::unavailable) {
     failure.message += "; is it running? Set its address with --url or ARMAZEM_URL";
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cli/help_pages.h"
+#include "io/passwords.h"
 
 namespace armazem::cli {
 namespace {
@@ -147,7 +148,9 @@ std::optional<ExitRequest> parse(const CommandSpec& program, const std::string& 
     const int code = app.exit(error, out, err);
     if (code == 0) return ExitRequest{0, out.str(), err.str()};
     const std::string unknown = unknown_word(app);
-    return ExitRequest{usage, "", unknown.empty() ? err.str() : unknown};
+    std::string message = unknown.empty() ? err.str() : unknown;
+    for (int i = 1; i < argc; ++i) message = io::without_password(std::move(message), argv[i]);
+    return ExitRequest{usage, "", std::move(message)};
   }
   if (!program.commands.empty() && app.get_subcommands().empty()) return ExitRequest{usage, "", app.help()};
   return std::nullopt;

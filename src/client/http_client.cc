@@ -12,6 +12,7 @@
 #include "http/protocol/field_values.h"
 #include "http/protocol/request_parser.h"
 #include "io/io_loop.h"
+#include "io/passwords.h"
 
 namespace armazem {
 namespace {
@@ -61,20 +62,20 @@ Result<Endpoint> endpoint_of(std::string_view url, const std::string& ca_file) {
     place.remove_suffix(path.size());
     while (path.ends_with('/')) path.remove_suffix(1);
   }
+  const std::string shown = io::without_password(std::string(url), url);
   const bool plain_path = std::ranges::all_of(path, [](char c) { return c > ' ' && c <= '~' && c != '?' && c != '#'; });
   if (place.find_first_of("/?#@ ") != place.npos || !plain_path) {
-    return fail(ErrorCode::invalid_argument, "'" + std::string(url) +
+    return fail(ErrorCode::invalid_argument, "'" + shown +
                                                  "' must be http://HOST:PORT or https://HOST:PORT, perhaps with a "
                                                  "path, but without query or user");
   }
   // The server would take the rest of the target for a part of the key.
   if (path.ends_with("/store") || path.find("/store/") != path.npos) {
-    return fail(
-        ErrorCode::invalid_argument,
-        "'" + std::string(url) + "' must end before /store: give it without path, or with only that of a proxy");
+    return fail(ErrorCode::invalid_argument,
+                "'" + shown + "' must end before /store: give it without path, or with only that of a proxy");
   }
   Result<io::HostPort> name = io::parse_host_port(place, secure ? 443 : 80);
-  if (!name) return fail(std::move(name.error()));
+  if (!name) return fail(name.error().code, io::without_password(name.error().message, url));
   Endpoint endpoint{std::move(*name), nullptr, {}, std::string(path)};
   if (!secure) return endpoint;
   auto context = io::TlsContext::for_client(ca_file);

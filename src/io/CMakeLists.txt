@@ -10,13 +10,14 @@ armazem_layer(io
     io_handle.cc
     io_loop.cc
     log.cc
+    passwords.cc
     reloadable.cc
     socket.cc
     thread_pool.cc
     tls.cc
     "${CMAKE_BINARY_DIR}/build_info.cc"
   USES armazem_async Threads::Threads
-  PRIVATE_USES OpenSSL::Crypto OpenSSL::SSL spdlog::spdlog)
+  PRIVATE_USES armazem_saved_text OpenSSL::Crypto OpenSSL::SSL spdlog::spdlog)
 add_dependencies(armazem_io armazem_commit)
 
 armazem_layer(saved_text SOURCES saved_text.cc USES armazem_core)

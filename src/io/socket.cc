@@ -152,7 +152,8 @@ Result<ServerUrl> parse_server_url(std::string_view url, std::string_view scheme
   if (!decoded) return malformed("a '%' is not followed by two hexadecimal digits");
   for (const std::string_view text : hosts) {
     auto host = parse_host_port(text, parsed.tls ? default_tls_port : default_port);
-    if (!host) return malformed("a host is missing or malformed");
+    // Other clients take "host,password=…", and the log would show that as a host.
+    if (!host || text.find('=') != text.npos) return malformed("a host is missing or malformed");
     parsed.hosts.push_back(std::move(*host));
   }
   return parsed;

@@ -7,6 +7,7 @@
 #include "core/calendar.h"
 #include "core/text.h"
 #include "io/log.h"
+#include "io/passwords.h"
 
 namespace armazem {
 namespace {
@@ -217,7 +218,8 @@ Task<void> Overview::ask_balancer(Sweeper& sweeper) {
   const Result<void> done = co_await client.exchange({.target = target}, deadline, answer);
   if (!done || answer.status != 200 || !answer.body.starts_with("# ")) {
     if (!std::exchange(balancer_fails_, true)) {
-      log::warn("--balancer-stats: no statistics", {{"status", answer.status}, {"url", options_.balancer}});
+      const std::string url = io::without_password(options_.balancer, options_.balancer);
+      log::warn("--balancer-stats: no statistics", {{"status", answer.status}, {"url", url}});
     }
     co_return;
   }

@@ -43,8 +43,10 @@ def test_an_api_key_as_files_hold_it(start_server, tmp_path):
         lambda url: Store(url, api_key=[SECRET]).get("k"),
         lambda url: Store(f"id.{SECRET}"),
         lambda url: Store(url.replace("//", f"//id:{SECRET}@") + "/elsewhere").get("k"),
+        lambda url: Store(url.replace("//", f"//id:{SECRET}/rest@")),
+        lambda url: Store(f"{url}/{SECRET}@host").get("k"),
     ],
-    ids=["two lines", "quotes", "a list", "as the address", "in the address"],
+    ids=["two lines", "quotes", "a list", "as the address", "in the address", "as the port", "in the path"],
 )
 def test_no_error_shows_a_secret(server, call):
     with pytest.raises((ValueError, TypeError, armazem.TooOld)) as raised:

@@ -345,10 +345,6 @@ Result<Findings> examine_postgres(const PostgresOptions& options, const TimeSour
                                   std::chrono::milliseconds timeout) {
   const Result<PgTarget> target = parse_postgres_url(options.url);
   if (!target) return fail(target.error());
-  // libpq ends the password at its first '@', and takes the rest of it for a host, which findings would show.
-  if (target->host_names().find('@') != std::string::npos) {
-    return fail(ErrorCode::invalid_argument, "an '@' in the user or password of the URL must be written as %40");
-  }
   return PgExamination(*target, time, timeout).run();
 }
 

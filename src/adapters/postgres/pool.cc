@@ -4,6 +4,8 @@
 #include <numeric>
 #include <unordered_map>
 
+#include "io/passwords.h"
+
 namespace armazem {
 namespace {
 
@@ -124,7 +126,9 @@ Task<Result<void>> PgPool::open(PgConnection& connection) {
     if (opened) co_return Result<void>();
     // A server that was reached and must not be used tells more than one that does not answer.
     if (opened.error().code == ErrorCode::precondition) error.code = ErrorCode::precondition;
-    error.message += (error.message.empty() ? "" : "; ") + target_.hosts[host].text() + ": " + opened.error().message;
+    error.message +=
+        (error.message.empty() ? "" : "; ") +
+        io::without_password(target_.hosts[host].text() + ": " + opened.error().message, target_.doubtful_url);
   }
   co_return fail(std::move(error));
 }

@@ -5,6 +5,7 @@
 #include "adapters/postgres/pool.h"
 #include "adapters/postgres/renewals.h"
 #include "core/text.h"
+#include "io/passwords.h"
 
 namespace armazem {
 
@@ -17,6 +18,14 @@ tl::unexpected<Error> malformed(const std::string& why) {
               "the store's URL is not postgres://USER:PASSWORD@HOST:PORT[,HOST:PORT…]/DATABASE[?sslmode=…]" + why);
 }
 
+// Whether libpq may take a part of the password for something else.
+bool may_misplace_password(std::string_view url) {
+  // Without the login, only a parameter can hold a password.
+  const std::size_t at = url.find('@');
+  const std::size_t hosts = at < url.find('/', url.find("://") + 3) ? at + 1 : url.find("://") + 3;
+  return io::may_have_raw_password(url) || io::may_hold_password(url.substr(hosts));
+}
+
 // libpq knows the grammar, so it reads the URL. Its messages repeat the URL, except the one on a wrong parameter.
 using Options = std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)>;
 Result<Options> read_by_libpq(const std::string& url) {
@@ -26,6 +35,10 @@ Result<Options> read_by_libpq(const std::string& url) {
   if (options) return options;
   const std::string_view text = message == nullptr ? "" : message;
   if (!text.starts_with("invalid URI query parameter")) return malformed("");
+  // The name of that parameter may be a part of a password.
+  if (may_misplace_password(url)) {
+    return malformed(": a parameter is unknown; in a password, write '@', '?' and '&' as %40, %3F and %26");
+  }
   return malformed(": " + std::string(text.substr(0, text.find_last_not_of('\n') + 1)));
 }
 
@@ -40,6 +53,10 @@ Result<std::vector<io::HostPort>> read_hosts(const std::string& hosts, const std
     const std::uint16_t port = text.empty() ? default_port : parse_digits<std::uint16_t>(text).value_or(0);
     if (port == 0) return malformed(": wrong port");
     if (names[i].empty()) return malformed(": a host is missing");
+    // libpq ends the password at its first '@', and takes the rest of it for a host.
+    if (!names[i].starts_with('/') && names[i].find_first_of("@=") != std::string_view::npos) {
+      return malformed(": a host has '@' or '='; an '@' in the user or password must be written as %40");
+    }
     all.push_back({std::string(names[i]), port});
   }
   return all;
@@ -50,10 +67,11 @@ Result<std::vector<io::HostPort>> read_hosts(const std::string& hosts, const std
 std::string PgTarget::host_names() const {
   std::string names;
   for (const io::HostPort& host : hosts) names += (names.empty() ? "" : ", ") + host.text();
-  return names;
+  return io::without_password(std::move(names), doubtful_url);
 }
 
 std::string PgTarget::without_secrets(std::string text) const {
+  text = io::without_password(std::move(text), doubtful_url);
   for (const char* const name : {"password", "sslpassword"}) {
     const auto found = parameters.find(name);
     const std::string_view secret = found == parameters.end() ? "" : std::string_view(found->second);
@@ -82,6 +100,11 @@ Result<PgTarget> parse_postgres_url(std::string_view url) {
   target.hosts = std::move(*hosts);
   target.parameters.erase("host");
   target.parameters.erase("port");
+  // With a wrong separator, as in /database&password=…, the password is the end of another parameter.
+  const auto has_password = [](const auto& parameter) {
+    return !parameter.first.ends_with("password") && io::may_hold_password(parameter.second);
+  };
+  if (io::may_have_raw_password(url) || std::ranges::any_of(target.parameters, has_password)) target.doubtful_url = url;
   return target;
 }
 

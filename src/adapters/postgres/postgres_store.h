@@ -54,6 +54,7 @@ struct PostgresOptions {
 struct PgTarget {
   std::vector<io::HostPort> hosts;  // a host that begins with '/' is the directory of a Unix socket
   std::map<std::string, std::string> parameters;  // for libpq, without host and port
+  std::string doubtful_url;  // the URL, if hosts or other parameters may be parts of its password; else empty
 
   [[nodiscard]] std::string host_names() const;  // "h1:5432, h2:5432"
   // For texts of libpq, which may repeat what it was given.

@@ -10,6 +10,7 @@
 
 #include "core/time.h"
 #include "io/log.h"
+#include "io/passwords.h"
 
 namespace armazem::rabbit {
 namespace {
@@ -51,8 +52,9 @@ Result<BrokerUrl> parse_url(std::string_view text) {
   if (url.path.empty()) url.path = "/";
   for (auto& [name, value] : url.options) {
     if (name != "cacert" || value.empty() || !url.tls) {
-      return fail(ErrorCode::invalid_argument,
-                  "URL: wrong option '" + name + "'; there is 'cacert', the name of a file, with amqps://");
+      return fail(ErrorCode::invalid_argument, "URL: wrong option '" +
+                                                   (io::may_have_raw_password(text) ? "***" : name) +
+                                                   "'; there is 'cacert', the name of a file, with amqps://");
     }
     url.cacert = std::move(value);
   }
@@ -131,6 +133,9 @@ Result<std::unique_ptr<BrokerConnection>> BrokerConnection::open(const RabbitmqO
     connection->log_in(*url, purpose);
     if (!connection->lost()) return connection;
     why += (why.empty() ? "" : "; ") + connection->result_.error().message;
+  }
+  if (io::may_have_raw_password(options.url) || io::may_hold_password(url->path)) {
+    why = io::without_password(std::move(why), options.url);
   }
   return fail(ErrorCode::unavailable, why);
 }

@@ -116,7 +116,7 @@ class CacheExamination {
     const std::array<std::string_view, sizeof...(Words)> command{words...};
     Result<RedisReply> reply = co_await link.ask(command, Deadline::none(), RequestKind::probe);
     if (reply) co_return std::move(*reply);
-    report.failure = without_password(std::move(reply.error().message));
+    report.failure = std::move(reply.error().message);
     co_return std::nullopt;
   }
 
@@ -195,16 +195,6 @@ class CacheExamination {
     const std::optional<RedisReply> reply = co_await ask(link, report, command, words...);
     if (reply && is_denial(*reply)) report.denied.emplace_back(command);
     if (reply && cannot_serve(*reply)) report.refusal = reply->text();
-  }
-
-  // A server that does not know AUTH repeats its arguments, or their beginning.
-  [[nodiscard]] std::string without_password(std::string text) const {
-    text.resize(std::min(text.size(), text.find(", with args beginning with")));
-    const std::string& secret = options_.password;
-    for (auto at = text.find(secret); !secret.empty() && at != text.npos; at = text.find(secret, at + 3)) {
-      text.replace(at, secret.size(), "***");
-    }
-    return text;
   }
 
   // ---- judging

@@ -53,6 +53,15 @@ std::string reason(int error) {
   return error == io::end_of_stream ? "the node closed the connection" : std::string(std::strerror(error));
 }
 
+// A server that does not know AUTH repeats its arguments, or their beginning.
+std::string without_login(std::string_view refusal, const std::string& password) {
+  std::string text(refusal.substr(0, refusal.find(", with args beginning with")));
+  for (auto at = text.find(password); !password.empty() && at != text.npos; at = text.find(password, at + 3)) {
+    text.replace(at, password.size(), "***");
+  }
+  return text;
+}
+
 }  // namespace
 
 RedisLink::RedisLink(LinkContext& context, io::HostPort node)
@@ -197,7 +206,7 @@ Task<Result<void>> RedisLink::log_in() {
   for (int missing = options.password.empty() ? 1 : 2; missing > 0;) {
     if (const auto reply = parser_->next()) {
       if (reply->type() == REDIS_REPLY_ERROR) {
-        co_return fail(ErrorCode::unavailable, "log-in refused: " + std::string(reply->text()));
+        co_return fail(ErrorCode::unavailable, "log-in refused: " + without_login(reply->text(), options.password));
       }
       --missing;
       continue;

@@ -276,8 +276,10 @@ Result<RedisOptions> parse_redis_url(std::string_view text) {
     } else if (name == "ca" && url->tls) {
       options.ca_file = std::move(value);
     } else {
-      return fail(ErrorCode::invalid_argument,
-                  "URL: wrong parameter '" + name + "'; there are 'prefix' (up to 64 bytes) and, with rediss://, 'ca'");
+      // An '@' in the query may end a password that has a '?'.
+      const bool is_secret = text.find('@', text.find('?')) != std::string_view::npos;
+      return fail(ErrorCode::invalid_argument, "URL: wrong parameter '" + (is_secret ? "***" : name) +
+                                                   "'; there are 'prefix' (up to 64 bytes) and, with rediss://, 'ca'");
     }
   }
   return options;

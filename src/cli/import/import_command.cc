@@ -16,6 +16,7 @@
 #include "cli/import/redis_source.h"
 #include "cli/transfer_progress.h"
 #include "core/text.h"
+#include "io/passwords.h"
 
 namespace armazem::cli {
 namespace {
@@ -430,7 +431,11 @@ Task<int> import_entries(ClientSession& session) {
   const ClientOptions& options = session.options;
   if (is_redis_url(options.path)) co_return co_await import_from_redis(session);
   const Result<std::unique_ptr<TextInput>> opened = TextInput::open(options.path, options.encoding);
-  if (!opened) co_return report(unreadable(options, opened.error()), options.json);
+  if (!opened) {
+    Failure failure = unreadable(options, opened.error());
+    failure.message = io::without_password(std::move(failure.message), options.path);  // it may be a database's URL
+    co_return report(failure, options.json);
+  }
   TextInput& input = **opened;
   const Result<const ImportFormat*> found = format_of(options, input);
   if (!found) co_return report(unreadable(options, found.error()), options.json);

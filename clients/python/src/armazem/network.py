@@ -23,9 +23,14 @@ class Address:
             raise ValueError("url is not an address like http://127.0.0.1:8000.")  # not shown: it may be the API key
         self.authority = parts.netloc.rpartition("@")[2]
         self.url = f"{parts.scheme}://{self.authority}{parts.path}"  # for messages: no password
+        if ":" in parts.netloc and "@" in parts.path + parts.query + parts.fragment:
+            self.url = f"{parts.scheme}://***"  # the host may be a part of a password that has a "/", "?" or "#"
         self.is_secure = parts.scheme == "https"
         self.host = parts.hostname
-        self.port = parts.port or (443 if self.is_secure else 80)
+        try:
+            self.port = parts.port or (443 if self.is_secure else 80)
+        except ValueError:  # its message shows the port, which may be the beginning of a password
+            raise ValueError("url has a port that is not a number from 0 to 65535.") from None
         self.path = parts.path.rstrip("/")
         if self.path.endswith("/store"):
             raise ValueError(f"{self.url!r}: leave out /store, which every request adds.")
