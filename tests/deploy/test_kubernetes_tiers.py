@@ -58,3 +58,10 @@ def test_redis_starts_with_the_secret_that_the_readme_makes(tmp_path):
             assert "PONG" not in ask("armazem", "wrong", "ping").stdout
         finally:
             redis.kill()
+
+
+def test_the_slot_of_an_absent_standby_cannot_fill_the_volume_of_the_log():
+    spec = of_kind(objects(OPERATORS), "Cluster")["armazem-postgres"]["spec"]
+    kept = spec["postgresql"]["parameters"]["max_slot_wal_keep_size"]
+    assert 0 < int(kept.removesuffix("GB")) <= int(spec["walStorage"]["size"].removesuffix("Gi")) / 2
+    assert f"{kept.removesuffix('GB')} GiB of log" in README

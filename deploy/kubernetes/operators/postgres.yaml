@@ -31,6 +31,8 @@ spec:
       shared_buffers: 1GB
       idle_in_transaction_session_timeout: 60s
       log_min_error_statement: panic
+      # Half of walStorage. Without a limit, the slot of an absent standby would fill that volume and stop the primary.
+      max_slot_wal_keep_size: 10GB
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
