@@ -1,4 +1,4 @@
-"""./start.sh --cluster --backup and --restore.
+"""./start.sh --cluster --backup and --restore, and the steps that several machines and the containers share with it.
 
 A restore fills a second database while the service runs. Only when that one has proved whole do the two swap their
 names, in one transaction. So an error or an interruption at any moment leaves either the old data or the new.
@@ -11,6 +11,7 @@ import http.client
 import subprocess
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 from cluster import dumps
@@ -22,20 +23,24 @@ from cluster.rabbitmq import RabbitMQ
 from cluster.waiting import TimedOut, until
 
 Say = Callable[[str], None]
+# Messages in each queue, or None if no broker can tell.
+Queued = Callable[[], "dict[str, int] | None"]
+# Command and environment of `armazem migrate` on the staging database.
+Migration = tuple[list[str], dict[str, str]]
 STAGING = f"{DATABASE}_restoring"
 DEAD_LETTERS = "store-events.dead"
 DRAIN_SECONDS = 300
 NO_WORKER = "no API and no worker runs, so the backup could lack writes that are still in the queue"
 PRIMARY_SECONDS = 60
+ONLY_POSTGRES = (
+    "--backup and --restore need PostgreSQL; docs/cluster/cluster-operations.md has the commands for CockroachDB."
+)
 
 
 def store_of(cluster: Cluster) -> PostgresTier:
     tier = cluster.tiers["sql"]
     if not isinstance(tier, PostgresTier):
-        raise ValueError(
-            "--backup and --restore need PostgreSQL; "
-            "docs/cluster/cluster-operations.md has the commands for CockroachDB."
-        )
+        raise ValueError(ONLY_POSTGRES)
     return tier
 
 
@@ -62,14 +67,14 @@ def queued(cluster: Cluster) -> dict[str, int] | None:
     return None
 
 
-def wait_for_empty_queue(cluster: Cluster, say: Say, status_command: str = "./start.sh --cluster --status") -> None:
+def wait_for_empty_queue(count_messages: Queued, say: Say, status_command: str) -> None:
     """The broker counts every 5 s, so an empty queue must be seen for longer than that."""
     say("No API runs. Waiting until the workers have emptied the queue …")
     last_seen_busy = time.monotonic()
 
     def stays_empty() -> bool:
         nonlocal last_seen_busy
-        counts = queued(cluster)
+        counts = count_messages()
         if counts is None or any(count for name, count in counts.items() if name != DEAD_LETTERS):
             last_seen_busy = time.monotonic()
         return time.monotonic() - last_seen_busy > 11
@@ -88,21 +93,26 @@ def back_up(cluster: Cluster, file: Path, say: Say) -> None:
     if not any(part.running() for part in cluster.tiers["api"].components):
         if not any(part.running() for part in cluster.tiers["worker"].components):
             raise RuntimeError(f"{NO_WORKER}; start the workers with --only worker.")
-        wait_for_empty_queue(cluster, say)
-    write_backup(cluster, server, file, say)
+        wait_for_empty_queue(partial(queued, cluster), say, "./start.sh --cluster --status")
+    write_backup(partial(queued, cluster), server, file, say)
 
 
-def write_backup(cluster: Cluster, server: Postgres, file: Path, say: Say) -> None:
+def write_backup(count_messages: Queued, server: dumps.Server, file: Path, say: Say) -> None:
     dumps.write(server, file)
     say(f"Wrote and checked {file} ({file.stat().st_size:,} bytes).")
-    counts = queued(cluster) or {}
+    counts = count_messages() or {}
     if dead := counts.pop(DEAD_LETTERS, 0):
         say(f"It does not have the dead letters ({dead}); 'armazem deadletters' shows and replays them.")
     if waiting := sum(counts.values()):
         say(f"It does not have the writes that wait in the queue (about {waiting} messages).")
 
 
-def fault_of_staging(cluster: Cluster, server: Postgres) -> str | None:
+def migration_of(cluster: Cluster, server: Postgres) -> Migration:
+    store = store_of(cluster).url(through=server.port).removesuffix(DATABASE) + STAGING
+    return [binary(), "migrate"], {**base_environment(), "ARMAZEM_STORE": store}
+
+
+def fault_of_staging(server: dumps.Server, migration: Migration) -> str | None:
     """`armazem migrate` upgrades an older schema, and refuses a newer one."""
     for table in dumps.TABLES:
         keys = server.sql(f"SELECT 1 FROM pg_index WHERE indisprimary AND indrelid = to_regclass('{table}')", STAGING)
@@ -110,11 +120,11 @@ def fault_of_staging(cluster: Cluster, server: Postgres) -> str | None:
             return f"its table {table} has no primary key"
     if not server.sql("SELECT 1 FROM armazem_meta WHERE name = 'schema'", STAGING).strip():
         return "it does not name its schema"
-    store = store_of(cluster).url(through=server.port).removesuffix(DATABASE) + STAGING
+    command, environment = migration
     try:
         done = subprocess.run(
-            [binary(), "migrate", "--log-format", "text", "--log-level", "error"],
-            env={**base_environment(), "ARMAZEM_STORE": store},
+            [*command, "--log-format", "text", "--log-level", "error"],
+            env=environment,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
@@ -127,18 +137,18 @@ def fault_of_staging(cluster: Cluster, server: Postgres) -> str | None:
     return f"armazem migrate refuses it: {done.stdout.strip()}" if done.returncode else None
 
 
-def fill_staging(cluster: Cluster, server: Postgres, file: Path) -> None:
+def fill_staging(server: dumps.Server, migration: Migration, file: Path) -> None:
     drop = f"DROP DATABASE IF EXISTS {STAGING} WITH (FORCE);"
     server.sql(f"{drop} CREATE DATABASE {STAGING} OWNER armazem; REVOKE CONNECT ON DATABASE {STAGING} FROM PUBLIC;")
     options = ["--single-transaction", "--no-owner", "--no-privileges", "--no-comments", "--no-tablespaces"]
-    done = dumps.run(server, "pg_restore", *options, f"--dbname={STAGING}", str(file))
-    if fault := dumps.complaint_of(done) if done.returncode else fault_of_staging(cluster, server):
+    done = dumps.run(server, "pg_restore", *options, f"--dbname={STAGING}", source=file)
+    if fault := dumps.complaint_of(done) if done.returncode else fault_of_staging(server, migration):
         with contextlib.suppress(RuntimeError):  # The server may be the cause. The next restore drops it, too.
             server.sql(drop)
         raise dumps.BadDump(file, fault)
 
 
-def swap(server: Postgres, kept_as: str) -> None:
+def swap(server: dumps.Server, kept_as: str) -> None:
     server.sql(
         f"SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname IN ('{DATABASE}', '{STAGING}');"
         f"BEGIN; ALTER DATABASE {DATABASE} RENAME TO {kept_as}; ALTER DATABASE {STAGING} RENAME TO {DATABASE}; COMMIT;"
@@ -150,7 +160,8 @@ def restore(cluster: Cluster, file: Path, say: Say) -> None:
     with cluster.locked():
         cluster.start("sql")
         say(f"Loading {file} into a second database …")
-        fill_staging(cluster, primary(cluster), file)
+        server = primary(cluster)
+        fill_staging(server, migration_of(cluster, server), file)
         say("It is whole. Stopping the APIs, the workers and the cache …")
         # Redis keeps nothing on disk, so it returns without the values that the store no longer has. Watches end with
         # their API. When they resume, the change log tells whether they have seen changes that are now undone.
@@ -158,7 +169,7 @@ def restore(cluster: Cluster, file: Path, say: Say) -> None:
         swap_in(primary(cluster), say)
 
 
-def swap_in(server: Postgres, say: Say) -> None:
+def swap_in(server: dumps.Server, say: Say) -> None:
     kept_as = time.strftime(f"{DATABASE}_before_%Y%m%d_%H%M%S", time.gmtime())
     swap(server, kept_as)
     say(f"Restored. Writes that wait in the queue are applied on top. The earlier data is in the database {kept_as}.")

@@ -7,10 +7,9 @@ import re
 import subprocess
 import tempfile
 from pathlib import Path
+from typing import Protocol
 
-from cluster.component import base_environment
-from cluster.ports import LOOPBACK
-from cluster.postgres import DATABASE, Postgres
+from cluster.postgres import DATABASE
 
 DUMP_SECONDS_MAX = 24 * 3600
 # Every schema has these. The server knows the rest of its own.
@@ -24,36 +23,52 @@ class BadDump(RuntimeError):
         super().__init__(f"{file} cannot be restored: {reason}\nNo data was changed. Use another backup.")
 
 
-def run(server: Postgres, program: str, *arguments: str) -> subprocess.CompletedProcess[str]:
-    """As the owner of the database, so that a dump can do no more than Armazém itself."""
-    login = {"PGHOST": LOOPBACK, "PGPORT": str(server.port), "PGUSER": "armazem", "PGCONNECT_TIMEOUT": "10"}
-    if any(argument.startswith("--dbname=") for argument in arguments):
-        login["PGPASSWORD"] = server.settings.secret("postgres-armazem")
+class Server(Protocol):
+    """PostgreSQL and its client programs, native or in containers."""
+
+    def sql(self, text: str, database: str = "postgres") -> str:
+        """Runs a script as the operator and returns its unaligned output. Raises RuntimeError."""
+
+    def client(self, name: str, logs_in: bool) -> tuple[list[str], dict[str, str]]:
+        """Command and environment of a program. It logs in as the owner of the database, so that a dump can do no more
+        than Armazém itself. Without `logs_in`, the server need not run."""
+
+
+def run(
+    server: Server, program: str, *arguments: str, source: Path | None = None, target: int = subprocess.PIPE
+) -> subprocess.CompletedProcess[str]:
+    """The dump passes through standard input or output, because a program in a container cannot open the file."""
+    command, environment = server.client(program, any(argument.startswith("--dbname=") for argument in arguments))
     try:
-        return subprocess.run(
-            [server.program(program), *arguments],
-            env={**base_environment(), **login},
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            errors="replace",
-            timeout=DUMP_SECONDS_MAX,
-            check=False,
-        )
+        with open(source or os.devnull, "rb") as given:
+            done = subprocess.run(
+                [*command, *arguments],
+                env=environment,
+                stdin=given,
+                stdout=target,
+                stderr=subprocess.PIPE,
+                text=True,
+                errors="replace",
+                timeout=DUMP_SECONDS_MAX,
+                check=False,
+            )
+        return subprocess.CompletedProcess([program, *arguments], done.returncode, done.stdout, done.stderr)
     except subprocess.TimeoutExpired:
         raise RuntimeError(f"{program} did not end within {DUMP_SECONDS_MAX // 3600} hours") from None
 
 
 def complaint_of(done: subprocess.CompletedProcess[str]) -> str:
     """Only the first line: the next ones may quote a stored value."""
-    return done.stderr.strip().partition("\n")[0] or f"{Path(done.args[0]).name} ended with code {done.returncode}"
+    return done.stderr.strip().partition("\n")[0] or f"{done.args[0]} ended with code {done.returncode}"
 
 
-def fault_of(server: Postgres, file: Path) -> str | None:
+def fault_of(server: Server, file: Path) -> str | None:
     """Reads the whole file. The rows are compressed, and so have checksums."""
     if not file.is_file():
         return "it is not a file" if file.exists() else "it does not exist"
-    listed = run(server, "pg_restore", "--list", str(file))
+    if not os.access(file, os.R_OK):
+        return "this user may not read it"
+    listed = run(server, "pg_restore", "--list", source=file)
     if listed.returncode:
         return complaint_of(listed)
     defined = set(re.findall(r"^\d+; \d+ \d+ TABLE (?!DATA )\S+ (\S+)", listed.stdout, re.MULTILINE))
@@ -62,11 +77,11 @@ def fault_of(server: Postgres, file: Path) -> str | None:
         return f"it does not define the table {missing[0]}, so it is no whole dump of Armazém"
     if empty := sorted(defined - filled):
         return f"it was made without the rows of {empty[0]}"
-    read = run(server, "pg_restore", f"--file={os.devnull}", str(file))
+    read = run(server, "pg_restore", f"--file={os.devnull}", source=file)
     return complaint_of(read) if read.returncode else None
 
 
-def check(server: Postgres, file: Path) -> None:
+def check(server: Server, file: Path) -> None:
     if fault := fault_of(server, file):
         raise BadDump(file, fault)
 
@@ -78,12 +93,12 @@ def require_new(file: Path) -> None:
         raise FileNotFoundError(f"the folder {file.parent} does not exist; create it, or choose another one.")
 
 
-def write(server: Postgres, file: Path) -> None:
+def write(server: Server, file: Path) -> None:
     """The file gets its name when it is complete, checked and synced. Only its owner can read it."""
     descriptor, name = tempfile.mkstemp(dir=file.parent, prefix=f"{file.name}.", suffix=".partial")
     partial = Path(name)
     try:
-        done = run(server, "pg_dump", "--format=custom", f"--file={partial}", f"--dbname={DATABASE}")
+        done = run(server, "pg_dump", "--format=custom", f"--dbname={DATABASE}", target=descriptor)
         if fault := complaint_of(done) if done.returncode else fault_of(server, partial):
             raise RuntimeError(f"no backup was written to {file}: {fault}")
         try:

@@ -128,6 +128,13 @@ class Postgres(Component):
             raise RuntimeError(f"psql: {done.stderr.strip()}")
         return done.stdout
 
+    def client(self, name, logs_in):
+        """See dumps.Server."""
+        login = {"PGHOST": LOOPBACK, "PGPORT": str(self.port), "PGUSER": "armazem", "PGCONNECT_TIMEOUT": "10"}
+        if logs_in:
+            login["PGPASSWORD"] = self.settings.secret("postgres-armazem")
+        return [self.program(name)], {**base_environment(), **login}
+
 
 class PostgresTier(Tier):
     name = "postgres"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 from cluster import backup, dumps, status
@@ -63,8 +64,8 @@ def back_up(machine: Machine, file: Path) -> None:
     if not running:
         raise RuntimeError(f"{backup.NO_WORKER}; start this machine, and stop only its API.")
     if "api" not in running:
-        backup.wait_for_empty_queue(machine, print, "armazem-cluster status")
-    backup.write_backup(machine, machine.store.require_primary(), file, print)
+        backup.wait_for_empty_queue(partial(backup.queued, machine), print, "armazem-cluster status")
+    backup.write_backup(partial(backup.queued, machine), machine.store.require_primary(), file, print)
 
 
 def require_no_processes(machine: Machine) -> None:
@@ -84,7 +85,8 @@ def restore(machine: Machine, file: Path) -> None:
     dumps.check(machine.store.own, file)
     require_no_processes(machine)
     print(f"Loading {file} into a second database …", flush=True)
-    backup.fill_staging(machine, machine.store.require_primary(), file)
+    server = machine.store.require_primary()
+    backup.fill_staging(server, backup.migration_of(machine, server), file)
     require_no_processes(machine)
     machine.cache.empty()
     backup.swap_in(machine.store.require_primary(), print)
