@@ -79,19 +79,21 @@ x-etcd: &etcd
     # scripts/cluster/patroni.py has the reasons.
     ETCD_HEARTBEAT_INTERVAL: "250"
     ETCD_ELECTION_TIMEOUT: "2500"
+    ETCD_PRE_VOTE: "true"
+    ETCD_AUTO_COMPACTION_MODE: revision
+    ETCD_AUTO_COMPACTION_RETENTION: "1000"
+    ETCD_SNAPSHOT_COUNT: "5000"
     ETCD_BCRYPT_COST: "4"
     ETCD_LOGGER: zap
     ETCD_LOG_LEVEL: error
   healthcheck: {test: [CMD, health.sh, "2379", /health], interval: 5s, timeout: 20s, retries: 6}
   cpus: 1
-  mem_limit: 256M
+  mem_limit: 512M  # A node of an earlier version must load its whole history before it can be compacted.
 
 x-patroni: &patroni
   <<: *service
   image: "${PATRONI_IMAGE}"
   profiles: [patroni]
-  # After a crash, another process may have the number that is in PostgreSQL's lock file.
-  command: [sh, -c, "rm -f /data/data/postmaster.pid; exec python3 /etc/armazem/patroni_node.py /etc/armazem/patroni.yml"]
   stop_grace_period: 60s
   tmpfs: ["/tmp:mode=1777"]
   healthcheck: {test: [CMD, health.sh, "8008", /health], interval: 5s, timeout: 20s, retries: 12, start_period: 60s}
@@ -286,21 +288,24 @@ services:
     environment: {ETCDCTL_ENDPOINTS: "${ARMAZEM_NET}.181:2379,${ARMAZEM_NET}.182:2379,${ARMAZEM_NET}.183:2379"}
     secrets: [etcd]
     networks: {data: {}}
-    volumes: ["./postgres/prepare.sh:/prepare.sh:ro"]
+    volumes: ["${ARMAZEM_DATA}/config/postgres-1/guard:/etc/armazem/guard:ro", "./postgres/prepare.sh:/prepare.sh:ro"]
     depends_on: [etcd-1, etcd-2, etcd-3]
 
   postgres-1:
     <<: *patroni
+    command: [sh, /etc/armazem/start-node.sh, postgres-1, "${ARMAZEM_NET}.181:2379"]
     networks: {data: {ipv4_address: "${ARMAZEM_NET}.161"}}
-    volumes: ["${ARMAZEM_DATA}/config/postgres-1:/etc/armazem:ro", "${ARMAZEM_DATA}/config/postgres/passwd:/etc/passwd:ro", "${ARMAZEM_DATA}/postgres-1:/data", "./health.sh:/usr/local/bin/health.sh:ro"]
+    volumes: ["${ARMAZEM_DATA}/config/postgres-1:/etc/armazem:ro", "${ARMAZEM_DATA}/config/postgres/passwd:/etc/passwd:ro", "${ARMAZEM_DATA}/postgres-1:/data", "${ARMAZEM_DATA}/postgres-locks:/locks", "./health.sh:/usr/local/bin/health.sh:ro"]
   postgres-2:
     <<: *patroni
+    command: [sh, /etc/armazem/start-node.sh, postgres-2, "${ARMAZEM_NET}.182:2379"]
     networks: {data: {ipv4_address: "${ARMAZEM_NET}.162"}}
-    volumes: ["${ARMAZEM_DATA}/config/postgres-2:/etc/armazem:ro", "${ARMAZEM_DATA}/config/postgres/passwd:/etc/passwd:ro", "${ARMAZEM_DATA}/postgres-2:/data", "./health.sh:/usr/local/bin/health.sh:ro"]
+    volumes: ["${ARMAZEM_DATA}/config/postgres-2:/etc/armazem:ro", "${ARMAZEM_DATA}/config/postgres/passwd:/etc/passwd:ro", "${ARMAZEM_DATA}/postgres-2:/data", "${ARMAZEM_DATA}/postgres-locks:/locks", "./health.sh:/usr/local/bin/health.sh:ro"]
   postgres-3:
     <<: *patroni
+    command: [sh, /etc/armazem/start-node.sh, postgres-3, "${ARMAZEM_NET}.183:2379"]
     networks: {data: {ipv4_address: "${ARMAZEM_NET}.163"}}
-    volumes: ["${ARMAZEM_DATA}/config/postgres-3:/etc/armazem:ro", "${ARMAZEM_DATA}/config/postgres/passwd:/etc/passwd:ro", "${ARMAZEM_DATA}/postgres-3:/data", "./health.sh:/usr/local/bin/health.sh:ro"]
+    volumes: ["${ARMAZEM_DATA}/config/postgres-3:/etc/armazem:ro", "${ARMAZEM_DATA}/config/postgres/passwd:/etc/passwd:ro", "${ARMAZEM_DATA}/postgres-3:/data", "${ARMAZEM_DATA}/postgres-locks:/locks", "./health.sh:/usr/local/bin/health.sh:ro"]
 
   patroni-roles:
     <<: *one-shot

@@ -1,6 +1,7 @@
 #!/bin/sh
 # The steps before and after the start of Patroni in containers. Both can run again.
-#   prepare.sh etcd    makes etcd require a password, because settings in etcd can make Patroni run commands
+#   prepare.sh etcd    makes etcd require a password, because settings in etcd can make Patroni run commands,
+#                      and compacts it
 #   prepare.sh roles   waits for a synchronous standby, then creates missing roles and the missing database
 set -eu
 
@@ -14,6 +15,16 @@ wait_for() {
 
 has_standby() { [ "$(psql -XAtc "SELECT count(*) > 0 FROM pg_stat_replication WHERE sync_state = 'sync'")" = t ]; }
 
+# An earlier version may have filled etcd's quota, and Patroni cannot start then. A node that fails here must not keep
+# the other two from working; its guard tries again.
+keep_etcd_small() {
+  for address in $(echo "$ETCDCTL_ENDPOINTS" | tr , ' '); do
+    PYTHONPATH=/etc/armazem python3 -B -c 'import sys; from guard import calls, etcd_upkeep
+etcd_upkeep.keep_up(calls.Etcd(sys.argv[1], sys.stdin.read()))' "$address" </run/secrets/etcd ||
+      echo "etcd at $address was not compacted." >&2
+  done
+}
+
 case $1 in
   etcd)
     ETCDCTL_USER="root:$(cat /run/secrets/etcd)"
@@ -21,12 +32,7 @@ case $1 in
     wait_for etcd etcdctl user list
     etcdctl user get root >/dev/null 2>&1 || { cat /run/secrets/etcd; echo; } | etcdctl user add root --interactive=false
     etcdctl auth enable
-    # A cluster of an earlier version lacks this setting of patroni.yml.in.
-    settings=$(etcdctl get --print-value-only /service/armazem/config)
-    case $settings in
-      *_start_timeout*) ;;
-      '{"'*) etcdctl put /service/armazem/config "{\"primary_start_timeout\":0,${settings#?}" ;;
-    esac ;;
+    keep_etcd_small ;;
   roles)
     PGPASSWORD=$(cat /run/secrets/postgres-operator)
     export PGPASSWORD PGUSER=operator PGDATABASE=postgres PGTARGETSESSIONATTRS=read-write PGCONNECT_TIMEOUT=5

@@ -78,11 +78,11 @@ def ask_doctor(
     return risks
 
 
-def predates_checks(armazem: Sequence[str]) -> bool:
+def predates_checks(armazem: Sequence[str], environment: Mapping[str, str] | None = None) -> bool:
     """True for a release before 0.3.0. It refuses the settings of these checks, and may run after a downgrade."""
     done = subprocess.run(
         [*armazem, "settings"],
-        env=base_environment(),
+        env=environment or base_environment(),
         stdin=subprocess.DEVNULL,
         capture_output=True,
         timeout=DOCTOR_SECONDS,

@@ -13,10 +13,10 @@ import time
 from pathlib import Path
 
 from arguments import Parser, host_names, or_none, path
-from cluster import operator_settings
+from cluster import dumps, operator_settings
 from cluster.progress import Progress
 from cluster.settings import ROOT, write_private
-from containers import compose, diagnosis, needs, render
+from containers import backup, compose, diagnosis, needs, render, status
 from containers.layout import ETCD, ONE_SHOTS, RABBITMQ, REDIS, STORES, Deployment, default_data, free_net
 from first_start import report
 from first_start.check import CheckFailed
@@ -57,6 +57,8 @@ def parse(arguments):
                "  ./start.sh --docker --store patroni       PostgreSQL on three nodes instead of CockroachDB\n"
                "  ./start.sh --docker --api 5 --workers 5   scales a running system\n"
                "  ./start.sh --docker --redis-port 6379     also for Redis clients\n"
+               "  ./start.sh --docker --status              health, and whether the next failure is survived\n"
+               "  ./start.sh --docker --backup monday.dump  while it runs; --restore monday.dump goes back to it\n"
                "  ./stop.sh --docker                        stops it; --wipe also deletes the data\n"
                "docs/cluster/containers.md has the details.")
     start.add_argument("--data", **data)
@@ -75,6 +77,13 @@ def parse(arguments):
     start.add_argument("--images", metavar="FILE", help="other images than those of deploy/images.env")
     start.add_argument("--image", metavar="NAME", help="an existing image of Armazém (default: build one)")
     operator_settings.add_options(start)
+    other = start.add_mutually_exclusive_group()
+    other.add_argument("--backup", type=path, metavar="FILE", help="write the data of a running system to a new file, and check it")
+    other.add_argument("--restore", type=path, metavar="FILE",
+                       help="check this backup, replace the data with it, and start the system. The earlier data is kept")
+    other.add_argument("--status", action="store_true",
+                       help="show the state and start nothing; exit code 1 if a container is not healthy, 3 if all are\n"
+                            "but the loss of one more node may stop writes or lose data")
     stop = actions.add_parser("stop", prog="./stop.sh --docker", description="Stops the containers; their data stays.")
     stop.add_argument("--data", **data)
     stop.add_argument("--wipe", action="store_true", help="also remove the data, the secrets and the images that were built")
@@ -141,10 +150,13 @@ def build(deployment, what, variable, *arguments):
         raise compose.Unusable(f"the image of {what} could not be built: see above")
 
 
-def build_images(deployment, ready):
+def build_store_image(deployment):
     # Only once, because a new image would make Compose restart all nodes of the store together.
     if deployment.choices.store == "patroni" and not compose.has_image(deployment.variables()["PATRONI_IMAGE"]):
         build(deployment, "PostgreSQL with Patroni", "PATRONI_IMAGE", ROOT / "deploy/postgres")
+
+
+def build_server_image(deployment, ready):
     if ready:
         subprocess.run(["docker", "tag", ready, deployment.variables()["ARMAZEM_IMAGE"]], check=True, timeout=60)
         return
@@ -318,7 +330,32 @@ def take_down(deployment):
     compose.Compose(deployment.variables()).run("down", "--remove-orphans", "--timeout", "60")
 
 
+def existing(options):
+    """The deployment, for an action that starts nothing."""
+    given = [name for name, value in vars(options).items() if value is not None and name not in ("action", "data", "backup", "status")]
+    if given:
+        name = "api" if given[0] == "apis" else given[0].replace("_", "-")
+        raise compose.Unusable(f"--{name} would have no effect here; leave it out.")
+    deployment = Deployment.load(options.data)
+    if deployment is None or deployment.is_new():
+        raise compose.Unusable(f"nothing was ever started in {options.data}; run ./start.sh --docker first, or name another --data.")
+    compose.engine()
+    return deployment
+
+
+def restore(deployment, composer, file):
+    """Starts only the store, because the data that is replaced may keep the other parts from starting."""
+    services = [*STORES[deployment.choices.store], "haproxy"]
+    bring_up(deployment, composer, services, services)
+    backup.restore(deployment, composer, file)
+
+
 def start(options):
+    if options.status:
+        return status.print_status(existing(options))
+    if options.backup:
+        backup.back_up(existing(options), options.backup.absolute())
+        return 0
     cpus, memory_bytes = compose.engine()
     before = Deployment.load(options.data)
     operator_settings.refuse_variables("use an option of ./start.sh --docker, or its --config FILE", before and before.variables())
@@ -326,6 +363,8 @@ def start(options):
                                  rabbitmq_console=options.rabbitmq_console, cockroach_console=options.cockroach_console, redis_port=options.redis_port,
                                  images=options.images and str(Path(options.images).absolute()))
     deployment.front.require_address()
+    if options.restore:
+        backup.require_postgres(deployment)
     if shortage := needs.shortage(cpus, memory_bytes, deployment.choices.store):
         if deployment.is_new():
             raise compose.Unusable(shortage)
@@ -347,9 +386,14 @@ def start(options):
     first.attempt()
     try:
         get_images(deployment)
-        build_images(deployment, options.image)
-        render.render(deployment)
+        build_store_image(deployment)
+        if options.restore:
+            dumps.check(backup.Store(deployment), options.restore.absolute())
+        build_server_image(deployment, options.image)
+        render.render(deployment, status.has_checks(deployment))
         write_private(deployment.data / "compose.env", "".join(f"{name}={value}\n" for name, value in sorted(deployment.variables().items())))
+        if options.restore:
+            restore(deployment, composer, options.restore.absolute())
         start_before_the_others(deployment, composer)
         start_all(deployment, composer)
         render.render_brokers(deployment)

@@ -9,7 +9,8 @@ from cluster.cockroach import roles
 from cluster.nginx import SHUTDOWN_SECONDS
 from cluster.rabbitmq import VHOST, password_hash
 from cluster.redis import sha256
-from cluster.settings import write_private
+from cluster.redundancy_checks import MONITOR
+from cluster.settings import ROOT, write_private
 from containers.layout import COCKROACH, ETCD, PATRONI, RABBITMQ, REDIS
 
 EVERYWHERE = "0.0.0.0"
@@ -27,6 +28,8 @@ DRAIN, API_KEEPALIVE = "6s", "    keepalive_timeout 2s;\n    keepalive_time 10s;
 # Requests from this machine arrive from Docker's gateway.
 PRIVATE_NETWORKS = "\n".join(f"      allow {net};" for net in ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"))
 PEM, KEYS = "front.pem", "keys.jsonl"  # in a service's folder /etc/armazem
+GUARD = ROOT / "scripts/cluster/guard"
+LOCKS = "postgres-locks"  # see guard/ended_container.py
 # With TLS, NGINX's health check still needs plain HTTP. No other container reaches this address.
 PLAIN_HEALTH = """  server {
     listen 127.0.0.1:8000;
@@ -40,8 +43,9 @@ PLAIN_HEALTH = """  server {
 """
 
 
-def render(deployment):
-    _armazem(deployment)
+def render(deployment, has_checks=True):
+    """has_checks: the program knows the settings of 'doctor --redundancy'."""
+    _armazem(deployment, has_checks)
     _nginx(deployment)
     _haproxy(deployment)
     for name in REDIS:
@@ -71,14 +75,14 @@ def _rabbitmq_addresses(deployment):
     return [deployment.address(151 + at) for at in range(len(RABBITMQ))]
 
 
-def _balancer(deployment):
+def balancer(deployment):
     """HAProxy by its address. If it is down, Docker's resolver would delay every lookup of its name."""
     return deployment.address(133)
 
 
-def _store_url(deployment):
+def store_url(deployment, database="armazem"):
     name = "cockroach" if deployment.choices.store == "cockroach" else "postgres"
-    url = f"postgres://armazem:{deployment.secret(f'{name}-armazem')}@{_balancer(deployment)}:{SQL_PORT}/armazem"
+    url = f"postgres://armazem:{deployment.secret(f'{name}-armazem')}@{balancer(deployment)}:{SQL_PORT}/{database}"
     return url + ("?sslmode=verify-full&sslrootcert=/etc/cockroach/ca.crt" if name == "cockroach" else "")
 
 
@@ -86,20 +90,32 @@ def _amqp(deployment, user, hosts):
     return f"amqp://{user}:{deployment.secret('rabbitmq-' + user.removeprefix('armazem-'))}@{hosts}/{VHOST}"
 
 
-def _armazem(deployment):
+def _failover_settings(deployment):
+    """Where the APIs and the status ask whether the loss of one more node is survived."""
+    def nodes(names, first, port):
+        return ",".join(f"{name}=http://{deployment.address(first + at)}:{port}" for at, name in enumerate(names))
+    settings = dict(queue_management=nodes(RABBITMQ, 151, 15672), queue_management_user=MONITOR)
+    if deployment.choices.store == "patroni":
+        settings.update(patroni=nodes(PATRONI, 161, PATRONI_PORT), etcd=nodes(ETCD, 181, 2379))
+    return settings
+
+
+def _armazem(deployment, has_checks):
     deployment.directory("cockroach/ca")
     hosts = ",".join(f"{address}:6379" for address in _redis_addresses(deployment))
     cache = f"redis://armazem:{deployment.secret('redis-armazem')}@{hosts}"
-    common = dict(store=_store_url(deployment), cache=cache, queue=_amqp(deployment, "armazem", f"{_balancer(deployment)}:{AMQP_PORT}"),
+    common = dict(store=store_url(deployment), cache=cache, queue=_amqp(deployment, "armazem", f"{balancer(deployment)}:{AMQP_PORT}"),
                   listen=EVERYWHERE, port=8000, threads=THREADS)
     # Only NGINX can reach the APIs, in the network between them. Bodies and answers together fit into the container's
     # memory. HAProxy is trusted in both of its networks: an API would take an untrusted PROXY line for a command.
-    own = dict(common, drain=DRAIN, peers=PEERS, answer_bytes="96MiB", trusted_proxies=f"{deployment.choices.net}.0/25,{_balancer(deployment)}")
+    own = dict(common, drain=DRAIN, peers=PEERS, answer_bytes="96MiB", trusted_proxies=f"{deployment.choices.net}.0/25,{balancer(deployment)}")
+    if has_checks:
+        own |= _failover_settings(deployment)
     values, share = deployment.choices.values, operator_settings.share
     write_config(_config(deployment, "api") / "armazem.toml", **(own | share(values, operator_settings.OF_APIS) | _keys(deployment)))
     write_config(_config(deployment, "worker") / "armazem.toml", **(common | share(values, operator_settings.OF_WORKERS)))
     brokers = ",".join(f"{address}:{AMQP_PORT}" for address in _rabbitmq_addresses(deployment))
-    write_config(_config(deployment, "migrate") / "armazem.toml", store=_store_url(deployment),
+    write_config(_config(deployment, "migrate") / "armazem.toml", store=store_url(deployment),
                  queue=_amqp(deployment, "armazem-admin", brokers), **share(values, operator_settings.OF_MIGRATE))
 
 
@@ -147,7 +163,7 @@ def _haproxy(deployment):
         servers = [f"  server {name} {deployment.address(171 + at)}:26257 check port 8080 check-ssl verify required "
                    "ca-file /etc/cockroach/ca.crt" for at, name in enumerate(COCKROACH)]
     base = templates.text(
-        "haproxy/haproxy.cfg.in", LISTEN=_balancer(deployment), PRIVILEGES=f"  {NOBODY_TO_BECOME}", AMQP_PORT=AMQP_PORT, SQL_PORT=SQL_PORT,
+        "haproxy/haproxy.cfg.in", LISTEN=balancer(deployment), PRIVILEGES=f"  {NOBODY_TO_BECOME}", AMQP_PORT=AMQP_PORT, SQL_PORT=SQL_PORT,
         STATS_PORT=STATS_PORT, SQL_CHECK=check, SQL_SERVERS="\n".join(servers),
         AMQP_SERVERS="\n".join(f"  server {name} {address}:5672 check" for name, address in zip(RABBITMQ, brokers)))
     more = templates.text(
@@ -209,11 +225,14 @@ def _patroni(deployment):
     common = _config(deployment, "postgres")
     templates.render("postgres/roles.sql.in", common / "roles.sql", PASSWORD=deployment.secret("postgres-armazem"))
     write_private(common / "passwd", "postgres:x:{}:{}::/tmp:/bin/false\n".format(*deployment.user()))  # initdb needs a name
-    for name in ETCD:
+    for name in (*ETCD, LOCKS):
         deployment.directory(name)
     for at, name in enumerate(PATRONI):
         config = _config(deployment, name)
         write_private(config / "patroni_node.py", patroni.NODE_PROGRAM.read_text("utf-8"))
+        write_private(config / "start-node.sh", (ROOT / "deploy/postgres/start-node.sh").read_bytes())
+        for module in GUARD.glob("*.py"):
+            write_private(_config(deployment, f"{name}/guard") / module.name, module.read_bytes())
         templates.render("postgres/postgresql.conf.in", deployment.directory(name) / "postgresql.conf", LISTEN="*", PORT=SQL_PORT)
         templates.render(
             "postgres/patroni.yml.in", config / "patroni.yml", NAME=name, LISTEN=EVERYWHERE, ADDRESS=deployment.address(161 + at),
@@ -232,7 +251,7 @@ def _own(deployment):
     if os.geteuid() != 0:
         return
     user, group = deployment.user()
-    for name in ("config", "secrets", "cockroach", *deployment.services()):
+    for name in ("config", "secrets", "cockroach", LOCKS, *deployment.services()):
         top = deployment.data / name
         if not top.exists():
             continue

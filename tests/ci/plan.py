@@ -34,6 +34,7 @@ SERVING = "src/http/* src/resp/* src/access/* src/server/* src/monitoring/* src/
 CLUSTER = "scripts/cluster/* deploy/nginx/* deploy/haproxy/* deploy/postgres/* deploy/rabbitmq/* deploy/redis/*"
 IMAGES = ".dockerignore deploy/Dockerfile deploy/postgres/Dockerfile deploy/*.sh deploy/images.env scripts/packages.sh"
 CONTAINERS = "deploy/compose*.yaml deploy/cockroach/* scripts/containers/* scripts/first_start/* tests/docker/*"
+IN_CONTAINERS = "deploy/postgres/*.sh scripts/cluster/guard/*"
 
 # Of the stages that one commit concerns, the earlier ones run first.
 STAGES = (
@@ -41,7 +42,7 @@ STAGES = (
     Stage("simulation", 4, "src/core/* src/service/* src/worker/* src/ports/* tests/simulation/* tests/checker/*"),
     Stage("released", 7, f"{SERVING} src/cli/* src/app/* web/openapi.json tests/released/*"),
     Stage("applications", 8, "src/resp/* tests/applications/* examples/spring-session/*"),
-    Stage("docker", 30, f"{IMAGES} {CONTAINERS} CMakeLists.txt CMakePresets.json cmake/*"),
+    Stage("docker", 30, f"{IMAGES} {CONTAINERS} {IN_CONTAINERS} CMakeLists.txt CMakePresets.json cmake/*"),
     Stage("current", 10, f"{CLUSTER} {DRIVERS} tests/current/* tests/support/current_servers.py"),
     Stage("cluster", 12, f"{CLUSTER} {DRIVERS} {SERVING} scripts/first_start/* start.sh stop.sh tests/cluster/*"),
     Stage("failover", 10, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/e2e/*"),

@@ -5,6 +5,7 @@ import socket
 import subprocess
 
 from containers import compose
+from containers.backup import Store
 from containers.layout import ONE_SHOTS, Deployment
 from docker_engine import docker
 from support.wait import until
@@ -41,7 +42,7 @@ class Stack:
         self.images_file.write_text("".join(f"{variable}={image}\n" for variable, image in images.items()))
         self.port, self.console, self.cockroach, self.redis_port = free_ports(4)
 
-    def _script(self, name, *options):
+    def script(self, name, *options):
         code, text = run_script(name, "--data", self.data, *options)
         assert code == 0, f"{text[-3000:]}\n{self.last_words()}"
         return text
@@ -51,14 +52,14 @@ class Stack:
                 "--cockroach-console", self.cockroach, "--redis-port", self.redis_port, "--images", self.images_file]
 
     def start(self, *options):
-        return self._script("start.sh", *self.options(), *options)
+        return self.script("start.sh", *self.options(), *options)
 
     @property
     def image(self):
         return self.deployment.variables()["ARMAZEM_IMAGE"]
 
     def stop(self, *options):
-        return self._script("stop.sh", *options)
+        return self.script("stop.sh", *options)
 
     @property
     def deployment(self):
@@ -66,6 +67,9 @@ class Stack:
 
     def secret(self, name):
         return (self.data / "secrets" / name).read_text()
+
+    def sql(self, text, database="postgres"):
+        return Store(self.deployment).sql(text, database)
 
     def front(self):
         return "127.0.0.1", self.port
@@ -88,6 +92,11 @@ class Stack:
         variables = [part for name in env for part in ("-e", name)]
         done = docker("exec", *variables, self.running(service)[0]["id"], *command, check=False)
         return done.returncode, done.stdout + done.stderr
+
+    def logged(self, services, text):
+        """How often the logs of these services have the text."""
+        logs = [docker("logs", one["id"]) for one in self.containers() if one["service"] in services]
+        return sum((log.stdout + log.stderr).count(text) for log in logs)
 
     def take_away(self, service):
         """Killed, and away until `bring_back`: what a person has killed Docker does not start again."""

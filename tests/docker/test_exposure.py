@@ -29,6 +29,7 @@ def test_nobody_is_root_and_nothing_can_be_changed(stack):
         assert host["ReadonlyRootfs"] and host["CapDrop"] == ["ALL"] and not host["CapAdd"] and not host["Privileged"], name
         assert "no-new-privileges:true" in host["SecurityOpt"], name
         assert host["PidsLimit"] and host["Memory"], name
+        assert host["LogConfig"]["Config"].keys() >= {"max-size", "max-file"}, name
         service = one["Config"]["Labels"]["com.docker.compose.service"]
         assert service in ONE_SHOTS or host["RestartPolicy"]["Name"] == "unless-stopped", name
 

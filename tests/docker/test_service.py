@@ -100,6 +100,7 @@ def test_no_write_fails_while_the_primary_is_replaced(stack):
     before = until(lambda: primary_of(stack), 120, "a primary", every=0.5)
     until(lambda: any(stack.inside(name, "health.sh", "8008", "/synchronous")[0] == 0 for name in PATRONI), 120,
           "a synchronous standby", every=0.5)
+    released = stack.logged(PATRONI, f"the container of {before} has ended; gave up its lease")
     with clients(stack, "failover") as load:
         wait_for_writes(load, 400, statuses=(200, 201))
         broken = time.monotonic()
@@ -113,12 +114,24 @@ def test_no_write_fails_while_the_primary_is_replaced(stack):
         stack.wait_until_healthy()
     judge(stack, load, f"{before} lost", broken, applied)
     assert set(load.statuses("PUT", broken)) <= set(ACKNOWLEDGED)
+    assert stack.logged(PATRONI, f"the container of {before} has ended; gave up its lease") > released
 
 
-def test_a_single_postgresql_server_is_enough(stack):
+def test_a_single_postgresql_server_is_enough(stack, tmp_path):
+    """The new system begins with a backup of the other one, if that has PostgreSQL too."""
+    restore = []
+    with clients(stack, "moved", writers=1) as moved:
+        wait_for_writes(moved, 20, statuses=(200, 201))
+    converged(moved, stack.front(), CONVERGED_SECONDS)
+    if stack.store != "cockroach":
+        stack.script("start.sh", "--backup", tmp_path / "moved.dump")
+        restore = ["--restore", tmp_path / "moved.dump"]
     single = Stack(stack.data.with_name(stack.data.name + "-single"), stack.images, "postgres")
     try:
-        single.start("--image", stack.image, "--api", 1, "--workers", 1)
+        single.start("--image", stack.image, "--api", 1, "--workers", 1, *restore)
+        if restore:
+            converged(moved, single.front(), CONVERGED_SECONDS)
+        assert "degraded: store: it is a single server" in single.script("start.sh", "--status")
         with clients(single, "single") as load:
             wait_for_writes(load, 100, statuses=(200, 201))
         converged(load, single.front(), CONVERGED_SECONDS)

@@ -92,6 +92,19 @@ def test_a_port_is_taken(start, tmp_path, free_ports, option):
     assert_one_sentence(text, f"port {free_ports[option]} cannot be used", f"{option} N", tmp_path)
 
 
+@pytest.mark.parametrize(
+    ("options", "cause", "remedy"),
+    [
+        (["--status"], "nothing was ever started", "./start.sh --docker"),
+        (["--backup", "monday.dump"], "nothing was ever started", "./start.sh --docker"),
+        (["--backup", "monday.dump", "--api", 2], "--api would have no effect", "leave it out"),
+        (["--restore", "monday.dump"], "--restore needs PostgreSQL", "--store patroni"),
+    ],
+)
+def test_status_backup_and_restore_need_a_fitting_system(start, tmp_path, options, cause, remedy):
+    assert_one_sentence(start("--docker", *options, info=machine()), cause, remedy, tmp_path)
+
+
 def test_one_port_is_given_twice(start, tmp_path, free_ports):
     text = start("--docker", *words({**free_ports, "--rabbitmq-console": free_ports["--port"]}), info=machine())
     assert_one_sentence(text, "--port and --rabbitmq-console are both", "another port", tmp_path)

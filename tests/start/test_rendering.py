@@ -8,6 +8,8 @@ import tomllib
 import pytest
 
 from cluster.component import program
+from cluster.patroni import Etcd
+from cluster.settings import Settings
 from containers import render
 from containers.layout import STORES, Choices, Deployment
 from support.server import ROOT
@@ -51,3 +53,16 @@ def test_compose_and_haproxy_agree_on_the_redis_port(tmp_path):
 def test_every_version_of_rabbitmq_gets_the_same_size_of_its_log(config):
     [size] = re.findall(r"raft.wal_max_size_bytes = (\d+)", (config / "rabbitmq-1/rabbitmq.conf").read_text())
     assert f"{{quorum_wal_max_size_bytes, {size}}}" in (config / "rabbitmq-1/advanced.config").read_text()
+
+
+def test_etcd_has_the_limits_and_timeouts_of_the_native_cluster(tmp_path):
+    compose = (ROOT / "deploy/compose.yaml").read_text()
+    of_compose = {
+        f"--{name.lower().replace('_', '-')}={value}" for name, value in re.findall(r'ETCD_(\w+): "?([^"\n]+)', compose)
+    }
+    native = {
+        flag
+        for flag in Etcd(Settings.make(tmp_path), 1).command()[1:]
+        if not re.match("--(name|data-dir|listen|advertise|initial)", flag)
+    }
+    assert any("auto-compaction" in flag for flag in native) and native <= of_compose

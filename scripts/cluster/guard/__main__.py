@@ -10,6 +10,7 @@ from pathlib import Path
 
 from . import failover
 from .duty import Duty
+from .ended_container import EndedContainer
 from .etcd_leader import EtcdLeader
 from .etcd_upkeep import EtcdUpkeep
 from .full_disk import FullDisk
@@ -27,6 +28,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--patroni-pid", type=int, required=True, metavar="PID")
     parser.add_argument("--own-etcd", required=True, metavar="HOST:PORT", help="the node of etcd to look after")
     parser.add_argument("--move-etcd-leader", action="store_true", help="only that node of etcd is on this machine")
+    parser.add_argument("--locks", type=Path, metavar="DIR", help="the containers of all nodes hold their locks there")
     parser.add_argument("--user", help="run as this user, who need not be able to read the guard's code")
     return parser.parse_args()
 
@@ -44,9 +46,14 @@ def main() -> None:
         become(given.user)
     node = Node(given.config, given.own_etcd)
     ended = threading.Event()
-    for duty in [*DUTIES, EtcdLeader] if given.move_etcd_leader else DUTIES:
+    duties = [duty(node) for duty in DUTIES]
+    if given.move_etcd_leader:
+        duties.append(EtcdLeader(node))
+    if given.locks:
+        duties.append(EndedContainer(node, given.locks))
+    for duty in duties:
         # The process does not wait for them at its end: a call under way must not delay a restart of the node.
-        threading.Thread(target=duty(node).repeat, args=(ended,), daemon=True).start()
+        threading.Thread(target=duty.repeat, args=(ended,), daemon=True).start()
     failover.wait_for_end(given.patroni_pid)
     ended.set()
     failover.hand_over(node, given.patroni_pid)
