@@ -23,7 +23,7 @@ Task<Result<void>> wait_for_writers(PgPool& pool, std::span<const Key* const> ke
     if (!lease) co_return fail(lease.error());
     PgConnection& connection = **lease;
     connection.begin();
-    connection.send(sql::lock_rows, {all_names});
+    connection.send(sql::wait_for_rows, {all_names});
     const PgReply reply = co_await connection.finish(deadline);
     // A database that is read-only has no writers, and no sweep that would release the row.
     if (!reply.failure || reply.failure->sqlstate == database_is_read_only) co_return Result<void>();

@@ -156,6 +156,9 @@ SQL(lock_rows,
     "SELECT key, version, tombstone, form, content_type, NULL::bytea, expires_at_ms, history FROM armazem_records "
     "WHERE key = ANY ($1::bytea[]) ORDER BY key FOR UPDATE");
 
+// For a read that must wait for batches (renewals.h). It waits neither for other such reads nor for the sweep.
+SQL(wait_for_rows, "SELECT 1 FROM armazem_records WHERE key = ANY ($1::bytea[]) ORDER BY key FOR KEY SHARE");
+
 // These two in place of `lock_rows` after a row stayed locked: the rows that are not locked, and all keys that exist.
 SQL(lock_free_rows,
     "SELECT key, version, tombstone, form, content_type, NULL::bytea, expires_at_ms, history FROM armazem_records "
@@ -325,11 +328,12 @@ SQL(look_for_due_rows,
     "AND NOT tombstone) FROM (SELECT (extract(epoch FROM now()) * 1000)::bigint AS ms) AS c");
 
 // $1 <= place <= $2; $3: rows; $4: whether tombstones, too.
-// Any number of processes can sweep, because each skips the rows of the others.
+// Any number of processes can sweep, because each skips the rows of the others. The weaker lock lets `wait_for_rows`
+// pass, also while the sweep's commit waits for a standby.
 SQL(lock_due_rows,
     "SELECT key, version, tombstone, form, content_type, NULL::bytea, expires_at_ms, history, purge_at_ms "
     "FROM armazem_records WHERE purge_at_ms >= $1::bigint AND purge_at_ms <= $2::bigint "
-    "AND ($4::boolean OR NOT tombstone) ORDER BY purge_at_ms LIMIT $3::bigint FOR UPDATE SKIP LOCKED");
+    "AND ($4::boolean OR NOT tombstone) ORDER BY purge_at_ms LIMIT $3::bigint FOR NO KEY UPDATE SKIP LOCKED");
 
 SQL(move_rows,
     "UPDATE armazem_records AS r SET purge_at_ms = d.place FROM unnest($1::bytea[], $2::bigint[]) AS d (key, place) "
@@ -379,6 +383,7 @@ inline constexpr PgStatement prepared[] = {begin_read_committed,
                                            commit,
                                            rollback,
                                            lock_rows,
+                                           wait_for_rows,
                                            read_clock,
                                            read_clock_us,
                                            update_rows,
