@@ -19,7 +19,7 @@ from cluster.settings_file import Entry
 
 Values = dict[str, str]
 
-# NGINX and HAProxy apply them.
+# NGINX and HAProxy apply them. The APIs also count the connections of each Redis client's address.
 OF_FRONT = ("listen", "tls-certificate", "tls-key", "without-keys", "connections-per-address")
 OF_MIGRATE = ("queue-partitions",)
 OF_BOTH = (
@@ -32,7 +32,7 @@ OF_APIS = (
     *OF_BOTH,
     *"keys peer-key value-max redis-allow-flush slow-log cors-origins rate-per-address rate-per-key".split(),
     *"bad-keys-per-minute queue-in-flight queue-wait confirm-timeout session-wait".split(),
-    *"inflight-bytes answer-bytes watch-heartbeat".split(),
+    *"inflight-bytes answer-bytes watch-heartbeat connections-per-address".split(),
 )
 ACCEPTED = {*OF_FRONT, *OF_APIS, *OF_WORKERS}
 OWN_OPTIONS = ("port", "redis-port", "hosts", "queue-when", "data")

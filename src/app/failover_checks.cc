@@ -95,8 +95,10 @@ void judge_patroni_node(const NodeAnswer& node, Findings& findings) {
                             "If this lasts, look for the cause in its log");
   }
   const boost::json::value* const tags = member_in(node.body, "tags");
-  if (tags != nullptr && is_set_in(*tags, "nofailover")) {
-    findings.warning(check, node.name + " has the tag nofailover, so it cannot take over", "Remove the tag");
+  // Only a synchronous standby can take over.
+  for (const char* const tag : {"nofailover", "nosync"}) {
+    if (tags == nullptr || !is_set_in(*tags, tag)) continue;
+    findings.warning(check, node.name + " has the tag " + tag + ", so it cannot take over", "Remove the tag");
   }
   // Unlike the user of the store, Patroni may see the state of each standby.
   for (const boost::json::value& standby : items_in(node.body, "replication")) {

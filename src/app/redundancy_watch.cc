@@ -71,6 +71,12 @@ std::vector<Risk> RedundancyWatch::risks() const {
   return risks;
 }
 
+bool RedundancyWatch::has_only_notes(std::size_t check) const {
+  const MutexLock lock(mutex_);
+  const Findings& findings = results_[check].answered;
+  return has_severity(findings, Severity::note) && !has_severity(findings, Severity::ok);
+}
+
 void RedundancyWatch::report(std::vector<LabelledMetric>& to) const {
   if (checks_.empty()) return;
   LabelledMetric degraded{Metric::Kind::gauge, "armazem_redundancy_degraded",
@@ -78,8 +84,11 @@ void RedundancyWatch::report(std::vector<LabelledMetric>& to) const {
   LabelledMetric unknown{Metric::Kind::gauge, "armazem_redundancy_unknown",
                          "1 if this check has had no answer for 30 s."};
   const std::vector<Risk> all = risks();
-  for (const RedundancyCheck& check : checks_) {
+  for (std::size_t i = 0; i < checks_.size(); ++i) {
+    const RedundancyCheck& check = checks_[i];
     const auto risk = std::ranges::find(all, check.name, &Risk::check);
+    // A 0 would claim a safety that was not checked.
+    if (risk == all.end() && has_only_notes(i)) continue;
     const LabelledMetric::Labels labels{{"check", std::string(check.name)}};
     degraded.samples.push_back({labels, risk != all.end() && risk->is_known ? 1.0 : 0.0});
     unknown.samples.push_back({labels, risk != all.end() && !risk->is_known ? 1.0 : 0.0});

@@ -35,6 +35,7 @@ class RedundancyWatch {
   };
 
   void run(const std::stop_token& stop);
+  [[nodiscard]] bool has_only_notes(std::size_t check) const;
 
   const std::vector<RedundancyCheck> checks_;
   mutable Mutex mutex_;

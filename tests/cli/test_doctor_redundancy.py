@@ -49,6 +49,7 @@ def test_a_spare_node_is_ok(check: str, bodies: list[object]) -> None:
         (RUNNING | {"pause": True}, "patronictl resume"),
         ({"state": "creating replica"}, "its state is 'creating replica'"),
         (RUNNING | {"tags": {"nofailover": True}}, "node-3 has the tag nofailover"),
+        (RUNNING | {"tags": {"nosync": True}}, "node-3 has the tag nosync"),
         (RUNNING | {"replication": [7, {"application_name": "late", "state": "catchup"}]}, "late has not caught up"),
     ],
 )
