@@ -14,6 +14,7 @@
 #include "client/http_client.h"
 #include "core/text.h"
 #include "core/time.h"
+#include "io/passwords.h"
 
 namespace armazem {
 namespace {
@@ -37,7 +38,7 @@ Task<Result<void>> exchange_once(io::IoLoop& loop, Sweeper& sweeper, const Endpo
 
 NodeAnswer ask_node(const ServiceNodes& nodes, const std::string& entry, const HttpRequest& request) {
   const std::size_t url_at = entry.find('=') + 1;  // 0: it has no name.
-  NodeAnswer said{.name = url_at > 0 ? entry.substr(0, url_at - 1) : entry};
+  NodeAnswer said{.name = url_at > 0 ? entry.substr(0, url_at - 1) : io::without_password(entry, entry)};
   Result<Endpoint> endpoint = endpoint_of(std::string_view(entry).substr(url_at), "");
   if (!endpoint || nodes.stop.stop_requested()) return said;
   const SystemTime time;

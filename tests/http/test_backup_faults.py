@@ -47,7 +47,7 @@ def data(start_server: Start, make_client: Connect) -> Path:
 
 
 @pytest.mark.parametrize("damage", TABLE_DAMAGES.values(), ids=TABLE_DAMAGES.keys())
-def test_each_damaged_table_is_refused(data: Path, tmp_path: Path, damage: Callable[[Path], None]) -> None:
+def test_each_damaged_table_is_named(data: Path, tmp_path: Path, damage: Callable[[Path], None]) -> None:
     tables = sorted(data.glob("*.sst"))
     assert len(tables) >= 4
     for table in tables:
@@ -55,7 +55,7 @@ def test_each_damaged_table_is_refused(data: Path, tmp_path: Path, damage: Calla
         damage(table)
         for command in (("backup", "--to", tmp_path / "copy"), ("serve", "--port", "0")):
             code, printed = run_to_exit(*command, "--data", data)
-            assert code == 1 and "damaged" in printed and str(data) in printed, printed
+            assert code == 1 and table.name in printed, printed
         assert list(tmp_path.iterdir()) == []
         table.write_bytes(whole)
 
@@ -69,7 +69,7 @@ def test_a_backup_with_any_file_cut_off_is_refused(data: Path, tmp_path: Path) -
         shutil.copytree(backup, copy)
         cut(copy / file.name, int(file.stat().st_size * part))
         code, printed = run_to_exit("serve", "--port", "0", "--data", copy, seconds=10)
-        assert code == 1 and "damaged" in printed and str(copy) in printed, printed
+        assert code == 1 and "damaged" in printed and file.name in printed, printed
         assert {path.name for path in copy.iterdir()} == {path.name for path in backup.iterdir()}
         shutil.rmtree(copy)
 

@@ -3,6 +3,7 @@ armazem_layer(rocksdb
     backup.cc
     batch_clock.cc
     change_log.cc
+    damaged_files.cc
     data_directory.cc
     database.cc
     engine.cc

@@ -207,7 +207,7 @@ Result<bool> open_and_check(const std::string& path, Engine& found) {
   const bool has_others = found.wanted.size() < existing.size();
   if (has_others && !has_meta) return not_ours(path);
   status = rocksdb::DB::OpenForReadOnly(found.settings, path, found.wanted, &found.families, OpenedInto(found.db));
-  if (!status.ok()) return fail(open_error(path, status));
+  if (!status.ok()) return fail(open_error(path, with_damaged_files(status, path, found)));
   // Without a format number and without a key it is a creation of ours that was interrupted. But that has no tables.
   if (!has_others && holds_no_key(found)) {
     if (!has_file_like(path, found, ".sst")) return true;

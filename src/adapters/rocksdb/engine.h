@@ -118,6 +118,12 @@ inline void stop_counting() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable
 // Flushes all that was written, and then removes the mark durably.
 [[nodiscard]] rocksdb::Status finish_backup(const Engine& engine);
 
+// ---- damage (damaged_files.cc)
+
+// `status`, with which opening `engine` has failed, and the names of the files that caused it.
+[[nodiscard]] rocksdb::Status with_damaged_files(const rocksdb::Status& status, const std::string& path,
+                                                 const Engine& engine);
+
 // ---- the trusted time (noted_time.cc)
 
 // Stages the time of the newest version that it finds, if there are records and no time was noted.
