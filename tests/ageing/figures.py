@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import statistics
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
-from cluster import Cluster, processes
+from cluster import Cluster
 
 MIB = 1 << 20
 # {kind: growth from the second third to the last that counts as noise}. Disk, log and memory are in MiB.
@@ -39,6 +40,15 @@ def descriptors(pids: Iterable[int]) -> list[str]:
     return found
 
 
+def heap_bytes(pids: Iterable[int]) -> int:
+    """Anonymous memory. The kernel has this sum ready, while it walks all pages for the figure of the status."""
+    total = 0
+    for pid in pids:
+        with contextlib.suppress(OSError):
+            total += sum(map(int, re.findall(rb"RssAnon:\s*(\d+)", Path(f"/proc/{pid}/status").read_bytes())))
+    return total << 10
+
+
 def sample(cluster: Cluster) -> Sample:
     """A session is an open socket. A component counts with all its children."""
     daemons = {name: part.daemon for name, part in cluster.components.items()}
@@ -53,7 +63,7 @@ def sample(cluster: Cluster) -> Sample:
         sockets = sum(target.startswith("socket:") for target in opened)
         found[name, "disk"] = disk_bytes(files_below(cluster.settings.data / name)) / MIB
         found[name, "log"] = disk_bytes(daemon.log.parent.glob(f"{name}[.-]*")) / MIB
-        found[name, "memory"] = processes.memory_of(pids) / MIB
+        found[name, "memory"] = heap_bytes(pids) / MIB
         found[name, "sessions"] = sockets
         found[name, "files"] = len(opened) - sockets
     return found
