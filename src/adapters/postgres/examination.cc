@@ -109,7 +109,7 @@ class PgExamination {
     if (primary == servers_.end()) {
       findings.problem(check, "no primary of the store answers", "Run 'armazem doctor' for the cause");
     } else if (primary->cockroach()) {
-      findings.note(check, "the replication of CockroachDB is not checked", "See docs/cockroachdb.md");
+      findings.note(check, "the replication of CockroachDB is not checked", "See docs/cluster/cockroachdb.md");
     } else if (const Result<void> done = check_spare_standby(primary->probe, has_patroni, findings); !done) {
       findings.problem(check, "the check failed: " + done.error().message, "Look for the cause in the database's log");
     }
