@@ -48,7 +48,8 @@ class Load(threading.Thread):
             client.put(f"deleted/{number}", value),
             client.delete(f"deleted/{number}"),
         ]
-        replies = redis.pipeline([("INCR", "counter"), ("RPUSH", "jobs", value), ("LPOP", "jobs")])
+        session = f"session/{number}"
+        replies = redis.pipeline([("INCR", "counter"), ("HSET", session, "data", value), ("DEL", session)])
         refused = [answer for answer in answers if answer.status >= 300 and answer.status != 404]
         if refused := refused + [reply for reply in replies if isinstance(reply, Error)]:
             raise RuntimeError(repr(refused[0]))

@@ -23,7 +23,7 @@ NOT_RUN = {
     "./start.sh --redis-port 6379": "takes a fixed port; tests/start runs it with a free one",
     "./test.sh": "is what runs this test",
     "docker build -f deploy/Dockerfile -t armazem .": "builds for minutes; tests/docker runs it",
-    "docker run -d --name armazem -p 127.0.0.1:8000:8000 -v armazem-data:/var/lib/armazem --entrypoint armazem-single armazem":
+    "docker run -d --name armazem --log-driver local -p 127.0.0.1:8000:8000 -v armazem-data:/var/lib/armazem --entrypoint armazem-single armazem":
         "needs that image; tests/docker runs it",
     "docker exec armazem cat /var/lib/armazem/api-key": "needs that container; tests/docker runs it",
     "./start.sh --docker": "starts a whole cluster; tests/docker runs it",
