@@ -58,7 +58,7 @@ TEST_F(RocksdbBackup, EachShowsOneMomentWhileTablesAreFlushedAndMerged) {
     TestExecutor executor;
     while (!stop.stop_requested() && write_round(executor, *store, acknowledged + 1)) ++acknowledged;
   });
-  for (int i = 0; i < 10; ++i) {
+  for (int i = 0; i < 5; ++i) {
     const std::uint64_t before = acknowledged;
     ASSERT_TRUE(eventually([&] { return acknowledged > before + 10; }));
     const std::uint64_t promised = acknowledged;

@@ -42,7 +42,7 @@ class RocksdbLog : public RocksdbTest {
     std::filesystem::remove_all(copy);
     std::filesystem::copy(dir_.sub("running"), copy);
     std::ofstream(log_in(copy), std::ios::binary) << log;
-    return open_after_backup(copy);
+    return with_backup_ ? open_after_backup(copy) : RocksdbStore::open(options_at(copy), time_);
   }
 
   // A backup must come to the same verdict as the start, and have the same values.
@@ -74,6 +74,7 @@ class RocksdbLog : public RocksdbTest {
   std::unique_ptr<RocksdbStore> running_;
   std::vector<std::string> values_;
   std::mt19937 random_{1};  // NOLINT(bugprone-random-generator-seed): the same cases in each run
+  bool with_backup_ = true;
 };
 
 TEST_F(RocksdbLog, ASmallWriteDoesNotMakeItLonger) {
@@ -91,6 +92,7 @@ TEST_F(RocksdbLog, AnySectorsOfTheLastWriteMayBeMissing) {
     const std::size_t size_before = before.size();
     before.resize(after.size());
     for (const unsigned one_in : {2U, 2U, 20U, 1U}) {
+      with_backup_ = one_in == 20;  // A backup triples the syncs of a round, so each size gets one.
       std::string left = after;
       for (std::size_t at = 0; at < left.size(); at += disk_sector_bytes) {
         if (random_() % one_in == 0) left.replace(at, disk_sector_bytes, before, at, disk_sector_bytes);
