@@ -44,7 +44,7 @@ STAGES = (
     Stage("applications", 8, "src/resp/* tests/applications/* examples/spring-session/*"),
     Stage("docker", 30, f"{IMAGES} {CONTAINERS} {IN_CONTAINERS} CMakeLists.txt CMakePresets.json cmake/*"),
     Stage("current", 10, f"{CLUSTER} {DRIVERS} tests/current/* tests/support/current_servers.py"),
-    Stage("cluster", 12, f"{CLUSTER} {DRIVERS} {SERVING} scripts/first_start/* start.sh stop.sh tests/cluster/*"),
+    Stage("cluster", 22, f"{CLUSTER} {DRIVERS} {SERVING} scripts/first_start/* start.sh stop.sh tests/cluster/*"),
     Stage("failover", 10, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/e2e/*"),
     Stage("machines", 14, f"{CLUSTER} deploy/package/armazem-cluster* cmake/install.cmake tests/machines/*"),
     Stage("asan", 10, f"{SERVING} src/io/* src/adapters/* src/async/* tests/contract/*"),
