@@ -367,6 +367,12 @@ TEST_F(BatchTest, NoRestoreUnderAVersionFromTheFuture) {
   EXPECT_EQ(stored("a"), "(none)");
 }
 
+TEST_F(BatchTest, AConditionFromTheFutureDoesNotMoveTheClock) {
+  const Version ahead = Version::make(Tick::from_ms(time_.wall_ms() + 400), OpId(7));
+  EXPECT_EQ(statuses(results(R"({"op":"put","key":"c","value":1,"if_match":")" + ahead.text() + "\"}")), "412 ");
+  EXPECT_EQ(clock_.lead_ms(), 0);
+}
+
 TEST_F(BatchTest, LargeAnswersEnd) {
   const std::string large(1'000'000, 'x');
   for (int i = 0; i < 40; ++i) {
