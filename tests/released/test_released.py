@@ -18,7 +18,7 @@ SUITES = {"8fe25fe": ["http", "cli"], "a593ab0": ["http", "cli", "resp"]}
 # The tests read the release's README and pages, and its test.sh works only with its own tests/support. Today's pages
 # are added to the release's, because today's start.sh reads one of them.
 OF_THE_RELEASE = ["tests", "test.sh", "README.md", "README.pt.md", "docs"]
-OF_TODAY = ["start.sh", "stop.sh", "scripts", "clients", "deploy", "docs"]
+OF_TODAY = ["start.sh", "stop.sh", "scripts", "clients", "deploy", "docs", "src", "web"]
 
 # A test may be left out only if it demands a wrong result, or depends on the speed of the machine.
 OF_8FE25FE = {
@@ -74,6 +74,9 @@ OF_8FE25FE |= {
     f"http/{test}[{case}]": f"demands the refusal of {what}" for test, cases, what in ACCEPTED_NOW for case in cases
 }
 OF_A593AB0 = {
+    "http/test_readme.py::test_programs_print_what_their_comments_say[ts]": (
+        "demands that the client's package still has the version 0.2.0 in its file name"
+    ),
     "cli/test_doctor.py::test_it_has_every_flag_of_serve": "demands that the doctor never gets a flag of its own",
     "resp/test_both_protocols.py::test_dead_records_of_a_cache_go_after_a_minute": (
         "demands that a DEL is forgotten after a minute, so that an import brings its key back"
