@@ -21,6 +21,11 @@ OF_THE_RELEASE = ["tests", "test.sh", "README.md", "README.pt.md", "docs"]
 OF_TODAY = ["start.sh", "stop.sh", "scripts", "clients", "deploy", "docs", "src", "web"]
 
 # A test may be left out only if it demands a wrong result, or depends on the speed of the machine.
+OF_BOTH = {
+    "http/test_readme.py::test_programs_print_what_their_comments_say[ts]": (
+        "demands that the client's package still has the version 0.2.0 in its file name"
+    ),
+}
 OF_8FE25FE = {
     "cli/test_key_commands.py::test_time_to_live": "demands that `--ttl 10` is refused; it means seconds, as in HTTP",
     "http/test_fairness.py::test_others_are_served_in_time": "demands a p99 of 50 ms, which a busy machine misses",
@@ -74,15 +79,12 @@ OF_8FE25FE |= {
     f"http/{test}[{case}]": f"demands the refusal of {what}" for test, cases, what in ACCEPTED_NOW for case in cases
 }
 OF_A593AB0 = {
-    "http/test_readme.py::test_programs_print_what_their_comments_say[ts]": (
-        "demands that the client's package still has the version 0.2.0 in its file name"
-    ),
     "cli/test_doctor.py::test_it_has_every_flag_of_serve": "demands that the doctor never gets a flag of its own",
     "resp/test_both_protocols.py::test_dead_records_of_a_cache_go_after_a_minute": (
         "demands that a DEL is forgotten after a minute, so that an import brings its key back"
     ),
 }
-EXCEPTIONS = {"8fe25fe": OF_8FE25FE, "a593ab0": OF_A593AB0}
+EXCEPTIONS = {"8fe25fe": OF_BOTH | OF_8FE25FE, "a593ab0": OF_BOTH | OF_A593AB0}
 
 
 @pytest.fixture
