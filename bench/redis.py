@@ -2,7 +2,10 @@
 
     python3 bench/redis.py --document                    strings, hashes and a script
     python3 bench/redis.py --only set-16 get --peers valkey
-    python3 bench/redis.py --memory 10000000             memory and GET with that many keys
+    python3 bench/redis.py --before OTHER/armazem        another build of Armazém as a further peer
+    python3 bench/redis.py --memory 10000000             memory, GET and a minute of SET with that many keys
+    python3 bench/redis.py --costs                       readers, lists, other clients and a restart beside writes
+    python3 bench/redis.py --sweep 10                    the sweep and the disk during 10 minutes of expiring keys
     python3 bench/redis.py --ycsb PATH/go-ycsb           YCSB's workloads A, B, C and F
     python3 bench/redis.py --cluster-port PORT           a cluster on this machine, without peers; writes to it
 
@@ -14,19 +17,22 @@ import hashlib
 import sys
 import tempfile
 from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
 
-from lib import page, redis_loads, redis_servers, rounds
+from lib import page, redis_costs, redis_loads, redis_servers, rounds
 from lib.processes import Failed, Processes
-from lib.redis_loads import CONNECTIONS, GET, KEYS, LOADS, Load, Sample
+from lib.redis_loads import CONNECTIONS, GET, KEYS, LOADS, SET_VARIED, Load, Sample
 from lib.redis_servers import RedisServer
 from lib.rounds import Contestant
 
 ROOT = Path(__file__).resolve().parents[1]
 PEERS = {"valkey": redis_servers.start_valkey, "kvrocks": redis_servers.start_kvrocks}
 WARM_UP_REQUESTS_PER_CONNECTION = 200
+WARM_UP_SHARE = 0.15
 SMALL_CACHE = "128MiB"
 YCSB_RECORDS = 20_000
 YCSB_WORKLOADS: dict[str, dict[str, float]] = {
@@ -40,28 +46,30 @@ Results = dict[str, dict[str, Any]]
 
 
 def contestant(server: RedisServer, label: str, run: Callable[[int], Sample], first: int, seconds: float) -> Contestant:
-    """The tools take a number of requests. A warm-up of `first` requests shows how many last `seconds`."""
-    requests = max(first, int(run(first)["per_second"] * seconds))
+    """The tools take a number of requests. Two warm-ups, from `first` requests on, show how many last `seconds`."""
+    requests = first
+    for share in (WARM_UP_SHARE, 1):
+        requests = max(first, int(run(requests)["per_second"] * seconds * share))
     return Contestant(server.name, f"{label}, {server.name}", server.groups, measure=lambda _: run(requests))
 
 
-def compare(processes: Processes, servers: list[RedisServer], load: Load, options: argparse.Namespace) -> Results:
+def compare(processes: Processes, servers: list[RedisServer], load: Load, count: int, seconds: float) -> Results:
     first = WARM_UP_REQUESTS_PER_CONNECTION * max(load.connections, 5)
     runs = [(server, partial(redis_loads.run_benchmark, processes, server, load)) for server in servers]
-    return rounds.run([contestant(one, load.label, run, first, options.seconds) for one, run in runs], options.rounds)
+    return rounds.run([contestant(one, load.label, run, first, seconds) for one, run in runs], count)
 
 
 def table(rows: dict[str, Results]) -> str:
     names = list(next(iter(rows.values())))
-    ours, peers = names[0], names[1:]
-    head = ["per second (server's CPU each)", *names, *(f"relative to {peer} (range)" for peer in peers[:1])]
+    ours, peers = names[0], [name for name in names[1:] if name != "Kvrocks"]
+    head = ["per second (server's CPU each)", *names, *(f"relative to {peer} (range)" for peer in peers)]
     lines = [head, ["---"] * len(head)]
     for label, results in rows.items():
         cells = [label]
         for one in results.values():
             cpu = f" ({one['server_cpu_us']['median']:.1f} µs)" if "server_cpu_us" in one else ""
             cells.append(f"{one['per_second']['median']:,.0f}{cpu}")
-        ratios = (rounds.ratio(results, ours, peer) for peer in peers[:1])
+        ratios = (rounds.ratio(results, ours, peer) for peer in peers)
         lines.append(cells + ["{median:.2f} ({min:.2f} to {max:.2f})".format(**ratio) for ratio in ratios])
     return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
@@ -69,21 +77,49 @@ def table(rows: dict[str, Results]) -> str:
 def measure_commands(processes: Processes, servers: list[RedisServer], options: argparse.Namespace) -> str:
     for server in servers:
         redis_loads.fill(server)
-    rows = {LOADS[name].label: compare(processes, servers, LOADS[name], options) for name in options.only}
+    loads = [LOADS[name] for name in options.only]
+    rows = {load.label: compare(processes, servers, load, options.rounds, options.seconds) for load in loads}
     return f"redis-benchmark with {CONNECTIONS} connections, {KEYS:,} keys and values of 100 bytes.\n\n{table(rows)}"
+
+
+def read_into_page_cache(directory: Path) -> None:
+    """Some systems drop pages that were only written, although they have memory to spare."""
+    for table in directory.rglob("*.sst"):
+        with suppress(FileNotFoundError):  # A compaction has replaced it.
+            table.read_bytes()
 
 
 def measure_memory(processes: Processes, servers: list[RedisServer], options: argparse.Namespace) -> str:
     for server in servers:  # with values that differ, or compression would make them vanish
         value_of = lambda number: hashlib.sha512(b"%d" % number).hexdigest()[:100]  # noqa: E731
         redis_loads.send_all(server, redis_loads.strings(options.memory, value_of))
-    results = compare(processes, servers, Load("GET", GET, keys=options.memory), options)
+    read_into_page_cache(processes.scratch)
+    rows = {"GET": compare(processes, servers, Load("GET", GET, keys=options.memory), options.rounds, options.seconds)}
     resident = ", ".join(f"{server.name} {server.resident_bytes() / 2**20:,.0f} MiB" for server in servers)
+    for label, pipeline in (("SET", 1), ("SET in pipelines of 16", 16)) if options.write_rounds else ():
+        load = Load(label, SET_VARIED, pipeline, keys=options.memory)
+        rows[label] = compare(processes, servers, load, options.write_rounds, options.write_seconds)
     return (
         f"{options.memory:,} keys with values of 100 bytes. Armazém has `--block-cache {SMALL_CACHE}`; its files stay "
-        f"in the system's page cache,\nwhich is not counted. Resident memory after the reads: {resident}.\n\n"
-        + table({"GET": results})
+        f"in the system's page cache,\nwhich is not counted. Resident memory after the reads: {resident}.\n"
+        f"SET has {options.write_rounds} rounds of about {options.write_seconds:g} s, so it includes compaction.\n\n"
+        + table(rows)
     )
+
+
+def measure_costs(processes: Processes, servers: list[RedisServer], options: argparse.Namespace) -> str:
+    for server in servers:
+        redis_loads.fill(server)
+    lines = [
+        redis_costs.reader_beside_writers(processes, servers, options.rounds),
+        *redis_costs.under_full_load(processes, options.program, options.rounds, options.seconds),
+        redis_costs.light_client_beside_heavy(servers[0], options.seconds),
+    ]
+    return "\n" + "\n".join(f"- {line}" for line in lines)
+
+
+def measure_sweep(processes: Processes, _: list[RedisServer], options: argparse.Namespace) -> str:
+    return redis_costs.sweep_under_load(processes, options.program, options.sweep)
 
 
 def measure_ycsb(processes: Processes, servers: list[RedisServer], options: argparse.Namespace) -> str:
@@ -103,12 +139,20 @@ def measure_ycsb(processes: Processes, servers: list[RedisServer], options: argp
 def start_servers(processes: Processes, options: argparse.Namespace) -> list[RedisServer]:
     if options.cluster_port:
         return [RedisServer("Armazém", options.cluster_port, None)]
+    if options.sweep:
+        return []
     settings = ("--block-cache", SMALL_CACHE) if options.memory else ()
     ours = redis_servers.start_armazem(processes, options.program, processes.scratch / "armazem", *settings)
-    return [ours, *(PEERS[name](processes, processes.scratch / name) for name in options.peers)]
+    servers = [ours, *(PEERS[name](processes, processes.scratch / name) for name in options.peers)]
+    if options.before:
+        before = redis_servers.start_armazem(processes, options.before, processes.scratch / "before", *settings)
+        servers.append(replace(before, name="the other build"))
+    return servers
 
 
 def method(options: argparse.Namespace) -> str:
+    if options.sweep:
+        return "One run."
     peers = {
         "valkey": ("Valkey {} has `appendfsync always`. ", "valkey-server"),
         "kvrocks": (f"Kvrocks {{}} syncs each write, with {redis_servers.KVROCKS_WORKERS} workers. ", "kvrocks"),
@@ -123,12 +167,17 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--program", type=Path, default=ROOT / "build/release/bin/armazem")
     parser.add_argument("--only", nargs="+", choices=LOADS, default=list(LOADS))
     parser.add_argument("--peers", nargs="*", choices=PEERS, default=list(PEERS))
+    parser.add_argument("--before", type=Path, metavar="PROGRAM", help="another build of Armazém, as a peer")
     subject = parser.add_mutually_exclusive_group()
     subject.add_argument("--memory", type=int, metavar="KEYS")
+    subject.add_argument("--costs", action="store_true")
+    subject.add_argument("--sweep", type=float, metavar="MINUTES")
     subject.add_argument("--ycsb", metavar="PROGRAM")
     subject.add_argument("--cluster-port", type=int, metavar="PORT")
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=2, help="of each measurement")
+    parser.add_argument("--seconds", type=float, default=5, help="of each measurement")
+    parser.add_argument("--write-rounds", type=int, default=5, help="of SET with --memory; 0: only GET")
+    parser.add_argument("--write-seconds", type=float, default=60, help="of each of these rounds")
     parser.add_argument("--document", action="store_true", help="write the section of bench/RESULTS.md")
     options = parser.parse_args()
     if min(options.rounds, options.seconds) <= 0:
@@ -138,9 +187,14 @@ def parse_options() -> argparse.Namespace:
 
 def main() -> None:
     options = parse_options()
-    title, measure = "The Redis protocol", measure_commands
+    title = "The Redis protocol"
+    measure: Callable[[Processes, list[RedisServer], argparse.Namespace], str] = measure_commands
     if options.memory:
         title, measure = "Memory beside Valkey", measure_memory
+    elif options.costs:
+        title, measure = "Beside full write load", measure_costs
+    elif options.sweep:
+        title, measure = "The sweep at full speed", measure_sweep
     elif options.ycsb:
         title, measure = "YCSB", measure_ycsb
     elif options.cluster_port:

@@ -17,6 +17,7 @@ KEYS = 100_000
 HASHES = 10_000
 VALUE = "v" * 100
 RUN_SECONDS_MAX = 600
+BACKGROUND_SECONDS_MAX = 3600
 # A fixed window, as rate limiters for Redis have it.
 LIMITER = (
     "local n = redis.call('incrby', KEYS[1], 1) if n == 1 then redis.call('expire', KEYS[1], ARGV[1]) end return n"
@@ -38,10 +39,17 @@ class Load:
 
 
 SET = ("SET", "key:__rand_int__", VALUE)
+SET_EX = ("SET", "session:__rand_int__", VALUE, "EX", "3600")
+SET_NEW = ("SET", "new:__rand_int__", VALUE, "EX", "1")
+# Values that differ, because compression would make equal ones vanish from the disk.
+SET_VARIED = ("SET", "key:__rand_int__", "__rand_int__" * 8 + "vvvv")
 GET = ("GET", "key:__rand_int__")
 LOADS = {
     "set": Load("SET", SET),
     "set-16": Load("SET in pipelines of 16", SET, pipeline=16),
+    "set-ex": Load("SET with EX", SET_EX),
+    "set-ex-16": Load("SET with EX in pipelines of 16", SET_EX, pipeline=16),
+    "set-ex-new-16": Load("SET with EX 1 of new keys in pipelines of 16", SET_NEW, pipeline=16, keys=2_000_000_000),
     "incr": Load("INCR of one key", ("INCR", "counter")),
     "incr-16": Load("INCR of one key in pipelines of 16", ("INCR", "counter"), pipeline=16),
     "get": Load("GET", GET),
@@ -84,11 +92,14 @@ def fill(server: RedisServer) -> None:
     send_all(server, [("SCRIPT", "LOAD", LIMITER)])
 
 
+def benchmark_command(server: RedisServer, load: Load, requests: int) -> list[object]:
+    command = ["redis-benchmark", "-h", "127.0.0.1", "-p", server.port, "--csv", "-n", requests]
+    return [*command, "-c", load.connections, "-P", load.pipeline, "-r", load.keys, *load.command]
+
+
 def run_benchmark(processes: Processes, server: RedisServer, load: Load, requests: int) -> Sample:
     """redis-benchmark ends with an error at the first error that the server answers."""
-    command = ["redis-benchmark", "-h", "127.0.0.1", "-p", server.port, "--csv", "-n", requests]
-    command += ["-c", load.connections, "-P", load.pipeline, "-r", load.keys, *load.command]
-    said = processes.run("redis-benchmark", command, RUN_SECONDS_MAX)
+    said = processes.run("redis-benchmark", benchmark_command(server, load, requests), RUN_SECONDS_MAX)
     row = next(csv.DictReader(line for line in said.splitlines() if line.startswith('"')))
     p99_us = 1000 * float(row["p99_latency_ms"])
     return {"per_second": float(row["rps"]), "p99_us": p99_us, "requests": requests, "invalid": None}

@@ -66,10 +66,13 @@ def answers_ping(port: int) -> bool:
         return False
 
 
-def start_armazem(processes: Processes, program: Path, directory: Path, *options: str) -> RedisServer:
-    server = Armazem(processes, program, directory, ("--redis-port", "0", *options))
+def port_of(server: Armazem) -> RedisServer:
     line = next(line for line in server.process.log().splitlines() if '"Redis protocol"' in line)
     return RedisServer("Armazém", json.loads(line)["port"], server.process)
+
+
+def start_armazem(processes: Processes, program: Path, directory: Path, *options: str) -> RedisServer:
+    return port_of(Armazem(processes, program, directory, ("--redis-port", "0", *options)))
 
 
 def start_peer(processes: Processes, name: str, command: list[str], port: int) -> RedisServer:
