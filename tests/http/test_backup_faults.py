@@ -110,6 +110,28 @@ def test_a_store_with_the_name_of_an_unfinished_backup_stays(data: Path, tmp_pat
     assert sorted(os.listdir(store)) == sorted(os.listdir(data))
 
 
+def test_other_files_with_the_name_of_an_unfinished_backup_stay(data: Path, tmp_path: Path) -> None:
+    other = shutil.copytree(data, tmp_path / "copy.partial")
+    code, printed = run_to_exit("backup", "--data", data, "--to", tmp_path / "copy")
+    assert code == 1 and "holds other files" in printed, printed
+    assert sorted(os.listdir(other)) == sorted(os.listdir(data))
+
+
+def test_a_link_to_an_empty_directory_gets_the_backup(data: Path, tmp_path: Path) -> None:
+    (tmp_path / "real").mkdir()
+    (tmp_path / "link").symlink_to("real")
+    code, printed = run_to_exit("backup", "--data", data, "--to", tmp_path / "link")
+    assert code == 0 and (tmp_path / "real/CURRENT").exists(), printed
+
+
+def test_a_mount_point_is_refused_before_anything_is_copied(start_server: Start, tmp_path: Path) -> None:
+    server = start_server()
+    (volume := tmp_path / "volume").mkdir()
+    with small_disk(volume, 4096) as disk:
+        code, printed = run_to_exit("backup", "--data", server.data, "--to", volume, prefix=disk.enter)
+    assert code == 1 and "is a mount point" in printed, printed
+
+
 def test_a_clock_that_is_ahead_destroys_nothing_of_a_backup(
     start_server: Start, make_client: Connect, tmp_path: Path
 ) -> None:

@@ -6,6 +6,7 @@
 // that theirs is gone.
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -133,9 +134,23 @@ Result<io::FileDescriptor> claim_partial(const std::string& partial) {
     return unfit_for_backup(partial, "is being written by another backup. Wait for it, or choose another name");
   }
   std::error_code error;
-  fs::remove_all(partial + "/data", error);
+  for (const fs::directory_entry& entry : fs::directory_iterator(partial, error)) {
+    if (entry.path().filename() == "data") continue;
+    return unfit_for_backup(partial, "holds other files, and the backup needs that name. Choose another one");
+  }
+  if (!error) fs::remove_all(partial + "/data", error);
   if (error) return unfit_for_backup(partial, "is of an earlier try and cannot be removed: " + error.message());
+  // A server would accept the directory while it is empty.
+  if (auto made = create_directory(partial + "/data"); !made) return fail(std::move(made.error()));
   return lock;
+}
+
+// The finished copy could not be renamed to it.
+bool is_mount_point(const fs::path& directory) {
+  struct stat own{};
+  struct stat parent{};
+  return ::stat(directory.c_str(), &own) == 0 && ::stat(directory.parent_path().c_str(), &parent) == 0 &&
+         own.st_dev != parent.st_dev;
 }
 
 // RocksDB has synced the files.
@@ -162,6 +177,9 @@ Result<BackupReport> back_up(const RocksdbOptions& from, const std::string& to) 
   }
   fs::path named = fs::absolute(to).lexically_normal();
   if (!named.has_filename()) named = named.parent_path();
+  if (fs::is_symlink(named, error)) named = fs::canonical(named, error);
+  if (named.empty()) return unfit_for_backup(to, "is a link that leads nowhere. Choose another name");
+  if (is_mount_point(named)) return unfit_for_backup(to, "is a mount point. Name a new directory inside it");
   const std::string partial = named.string() + ".partial";
   if (lies_in(from.path, partial)) {
     return unfit_for_backup(partial, "holds the data directory, and the backup needs that name. Choose another one");
