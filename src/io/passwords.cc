@@ -66,6 +66,18 @@ void mask_password_part(std::string& message, const std::string& part) {
   }
 }
 
+// A server may cut a long name before it repeats it, as PostgreSQL does after 63 bytes.
+void mask_password_beginning(std::string& message, std::string_view part) {
+  constexpr std::size_t beginning_bytes_min = 6;
+  if (part.size() <= beginning_bytes_min) return;
+  const std::string_view beginning = part.substr(0, beginning_bytes_min);
+  for (std::size_t at = message.find(beginning); at != std::string::npos; at = message.find(beginning, at + 1)) {
+    const std::string_view rest = std::string_view(message).substr(at);
+    const auto shown = static_cast<std::size_t>(std::ranges::mismatch(rest, part).in1 - rest.begin());
+    if (!is_inside_word(message, at) && !is_inside_word(message, at + shown)) message.replace(at, shown, password_mask);
+  }
+}
+
 }  // namespace
 
 bool may_hold_password(std::string_view given) {
@@ -89,6 +101,7 @@ std::string without_password(std::string message, std::string_view given) {
   // The longest first, so that a whole password leaves none of its separators behind.
   std::ranges::sort(parts, std::greater(), &std::string::size);
   for (const std::string& part : parts) mask_password_part(message, part);
+  for (const std::string& part : parts) mask_password_beginning(message, part);
   return message;
 }
 

@@ -81,6 +81,11 @@ def broker(cluster: Cluster, tmp_path: Path) -> Broker:
     return made
 
 
+def test_a_password_after_a_wrong_separator_is_not_shown(broker: Broker) -> None:
+    report = doctor(*broker.store, "--queue", broker.url() + "&password=Secret9x")
+    assert "problem queue connection" in report.wrong and "Secret9x" not in report.printed, report.printed
+
+
 def test_a_healthy_system_has_no_finding_and_keeps_its_data(
     cluster: Cluster, broker: Broker, start_server: Callable[..., Server]
 ) -> None:

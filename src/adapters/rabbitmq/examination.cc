@@ -3,6 +3,7 @@
 #include "adapters/common/server_version.h"
 #include "adapters/rabbitmq/connection.h"
 #include "core/text.h"
+#include "io/passwords.h"
 
 namespace armazem {
 namespace rabbit {
@@ -264,7 +265,8 @@ Result<Findings> examine_rabbitmq(const RabbitmqOptions& options, std::chrono::m
     of_host.url = rabbit::url_of_host(*url, host);
     const auto connection = rabbit::BrokerConnection::open(of_host, "doctor", watchdog);
     if (!connection) {
-      failures.push_back(connection.error().message);
+      const std::string& why = connection.error().message;
+      failures.push_back(io::may_hold_password(url->path) ? io::without_password(why, options.url) : why);
       continue;
     }
     findings.ok("connection", host.text());
