@@ -3,6 +3,7 @@
 // Source: Hutchins, Ballman, Sutherland, "C/C++ Thread Safety Analysis", SCAM 2014; Clang's "Thread Safety Analysis".
 #pragma once
 
+#include <chrono>
 #include <condition_variable>
 #include <mutex>
 
@@ -67,6 +68,11 @@ class ConditionVariable {
   void wait(Mutex& mutex) REQUIRES(mutex) {
     std::unique_lock lock(mutex.mutex_, std::adopt_lock);
     condition_.wait(lock);
+    lock.release();
+  }
+  void wait_until(Mutex& mutex, std::chrono::steady_clock::time_point time) REQUIRES(mutex) {
+    std::unique_lock lock(mutex.mutex_, std::adopt_lock);
+    condition_.wait_until(lock, time);
     lock.release();
   }
 

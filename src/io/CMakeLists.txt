@@ -13,6 +13,7 @@ armazem_layer(io
     passwords.cc
     reloadable.cc
     socket.cc
+    strand.cc
     thread_pool.cc
     tls.cc
     "${CMAKE_BINARY_DIR}/build_info.cc"
@@ -24,5 +25,5 @@ armazem_layer(saved_text SOURCES saved_text.cc USES armazem_core)
 
 armazem_test(io_test
   LABEL unit
-  SOURCES io_handle_test.cc io_loop_test.cc net_test.cc passwords_test.cc reloadable_test.cc thread_pool_test.cc tls_test.cc
+  SOURCES io_handle_test.cc io_loop_test.cc net_test.cc passwords_test.cc reloadable_test.cc strand_test.cc thread_pool_test.cc tls_test.cc
   USES armazem_io)

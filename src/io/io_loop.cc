@@ -4,11 +4,17 @@
 #include <sys/eventfd.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "async/scope.h"
 #include "core/assert.h"
 
 namespace armazem::io {
+namespace {
+
+thread_local IoLoop* loop_of_this_thread = nullptr;
+
+}  // namespace
 
 IoLoop::IoLoop() : epoll_(::epoll_create1(EPOLL_CLOEXEC)), wake_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   ARMAZEM_ASSERT(epoll_.is_open() && wake_.is_open());
@@ -18,23 +24,58 @@ IoLoop::IoLoop() : epoll_(::epoll_create1(EPOLL_CLOEXEC)), wake_(::eventfd(0, EF
 }
 
 void IoLoop::run() {
+  loop_of_this_thread = this;
   thread_.store(std::this_thread::get_id());
-  std::array<epoll_event, 256> events;
   run_posted();
   while (!finishing_.load(std::memory_order_acquire) || has_posted_.load(std::memory_order_acquire) ||
-         !turns_.empty()) {
-    const int count = ::epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()), wait_ms());
-    // A watcher is only ever destroyed by its own coroutine, so none of this batch can be gone when its turn comes:
-    // what resumes other coroutines (posts, turns, timers) runs after the batch.
-    for (int i = 0; i < count; ++i) {
-      if (auto* watcher = static_cast<IoWatcher*>(events[static_cast<std::size_t>(i)].data.ptr)) {
-        watcher->on_events(events[static_cast<std::size_t>(i)].events);
-      }
-    }
-    run_posted();
-    turns_.run();
-    run_due_timers();
+         !turns_.empty() || after_round_ != nullptr) {
+    run_round(after_round_ == nullptr);
+    if (after_round_ != nullptr) run_blocking_work();
   }
+  thread_.store({});
+  loop_of_this_thread = nullptr;
+}
+
+void IoLoop::run_round(bool may_sleep) {
+  // Either `wait_ms` sees a post, or the post sees `sleeping_`: both sides first write, then read, in one total order.
+  sleeping_.store(may_sleep);
+  const int timeout_ms = may_sleep ? wait_ms() : 0;
+  const int count = ::epoll_wait(epoll_.get(), events_.data(), static_cast<int>(events_.size()), timeout_ms);
+  sleeping_.store(false, std::memory_order_relaxed);
+  // A watcher is only ever destroyed by its own coroutine, so none of this batch can be gone when its turn comes:
+  // what resumes other coroutines (posts, turns, timers) runs after the batch.
+  for (int i = 0; i < count; ++i) {
+    events_left_ = count - i - 1;
+    if (auto* watcher = static_cast<IoWatcher*>(events_[static_cast<std::size_t>(i)].data.ptr)) {
+      watcher->on_events(events_[static_cast<std::size_t>(i)].events);
+    }
+  }
+  run_posted();
+  turns_.run();
+  run_due_timers();
+}
+
+void IoLoop::run_blocking_work() {
+  thread_.store({}, std::memory_order_relaxed);
+  std::exchange(after_round_, nullptr)->run_instead_of(*this);
+  thread_.store(std::this_thread::get_id(), std::memory_order_relaxed);
+  run_posted();  // The work has usually ended some requests.
+}
+
+IoLoop* IoLoop::of_this_thread() noexcept {
+  IoLoop* const loop = loop_of_this_thread;
+  return loop != nullptr && loop->running_here() ? loop : nullptr;
+}
+
+bool IoLoop::after_round(BlockingWork& work) noexcept {
+  if (after_round_ != nullptr) return false;
+  after_round_ = &work;
+  return true;
+}
+
+void IoLoop::stand_in_until(const std::atomic<bool>& ended) {
+  thread_.store(std::this_thread::get_id());
+  while (!ended) run_round(true);
   thread_.store({});
 }
 
@@ -47,10 +88,10 @@ void IoLoop::post_all(std::span<const std::coroutine_handle<>> resume) {
   const MutexLock lock(mutex_);
   const bool first = posted_.empty();
   posted_.insert(posted_.end(), resume.begin(), resume.end());
-  has_posted_.store(true, std::memory_order_release);
+  has_posted_.store(true);
   // The first to post wakes the loop, which checks the queue before it sleeps. Under the lock: when the loop has taken
   // its last coroutine, it may be destroyed.
-  if (first && !running_here()) wake();
+  if (first && sleeping_.load()) wake();
 }
 
 void IoLoop::post_at(MonotonicTime time, std::coroutine_handle<> resume) { timers_.emplace(time, resume); }
@@ -96,7 +137,7 @@ void IoLoop::run_due_timers() {
 }
 
 int IoLoop::wait_ms() const {
-  if (has_posted_.load(std::memory_order_acquire) || !turns_.empty()) return 0;
+  if (has_posted_.load() || !turns_.empty()) return 0;
   if (timers_.empty()) return -1;
   const auto left = timers_.begin()->first - MonotonicClock::now();
   const auto ms = std::chrono::ceil<std::chrono::milliseconds>(left).count();

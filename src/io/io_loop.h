@@ -2,7 +2,7 @@
 //
 // Readiness is edge-triggered and remembered, so a request costs one receive and one send (docs/adr/0004).
 //
-// Thread rule: `post`, `post_all` and `finish` from any thread; the rest on the loop's own thread or before `run`.
+// Thread rule: `post`, `post_all`, `wake` and `finish` from any thread; the rest on the loop's own thread or before `run`.
 #pragma once
 
 #include <sys/epoll.h>
@@ -35,6 +35,18 @@ class IoWatcher {
   ~IoWatcher() = default;
 };
 
+class IoLoop;
+
+// Work that a loop's thread does between two rounds, and that may keep it for long (io/strand.h).
+class BlockingWork {
+ public:
+  // No thread runs `loop` during this call, so another one may stand in. That must have ended when the call returns.
+  virtual void run_instead_of(IoLoop& loop) = 0;
+
+ protected:
+  ~BlockingWork() = default;
+};
+
 class IoLoop final : public Executor {
  public:
   IoLoop();
@@ -56,8 +68,22 @@ class IoLoop final : public Executor {
              int operation = EPOLL_CTL_ADD);
   void unwatch(int descriptor) noexcept;
 
- private:
+  // Whether other sockets are ready and have not had their turn in this round. An answer then waits for the round's end
+  // (`yield_now`). Each send that finds its client asleep must wake it, which costs as much as a whole request, whereas
+  // answers that are sent together find it awake.
+  [[nodiscard]] bool has_more_events() const noexcept { return events_left_ > 0; }
+
+  // The loop whose `run` the calling thread is in; null if there is none.
+  [[nodiscard]] static IoLoop* of_this_thread() noexcept;
+  // Calls the work once, at the end of this round. False: the loop has other such work. Only from that thread.
+  [[nodiscard]] bool after_round(BlockingWork& work) noexcept;
+  // Runs the loop on another thread during BlockingWork. Set `ended`, and then call `wake`.
+  void stand_in_until(const std::atomic<bool>& ended);
   void wake() noexcept;
+
+ private:
+  void run_round(bool may_sleep);
+  void run_blocking_work();
   void run_posted();
   void run_due_timers();
   [[nodiscard]] int wait_ms() const;
@@ -67,7 +93,11 @@ class IoLoop final : public Executor {
   Mutex mutex_;
   std::vector<std::coroutine_handle<>> posted_ GUARDED_BY(mutex_);
   std::atomic<bool> has_posted_{false};
+  std::atomic<bool> sleeping_{false};
   std::atomic<bool> finishing_{false};
+  BlockingWork* after_round_ = nullptr;
+  std::array<epoll_event, 256> events_{};
+  int events_left_ = 0;
   std::vector<std::coroutine_handle<>> running_;  // what run_posted took
   std::multimap<MonotonicTime, std::coroutine_handle<>> timers_;
   Turns turns_;
