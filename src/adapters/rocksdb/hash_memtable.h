@@ -1,0 +1,16 @@
+// A write buffer for RocksDB that finds keys by a hash, and sorts them only for a scan or a flush (docs/adr/0027).
+//
+// It changes nothing that is stored: the log, the tables, recovery and snapshots are RocksDB's own. It uses only
+// RocksDB's public headers. The family must have the bytewise comparator and no prefix extractor, and the database must
+// have `allow_concurrent_memtable_write` off.
+#pragma once
+
+#include <rocksdb/memtablerep.h>
+
+#include <memory>
+
+namespace armazem::rocks {
+
+[[nodiscard]] std::shared_ptr<rocksdb::MemTableRepFactory> hash_memtables();
+
+}  // namespace armazem::rocks
