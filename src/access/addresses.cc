@@ -74,6 +74,11 @@ std::optional<PeerAddress> parse_address(std::string_view text) {
   return address;
 }
 
+bool is_loopback(const PeerAddress& address) noexcept {
+  static const NetworkList loopback = NetworkList::parse("127.0.0.0/8,::1").value();
+  return loopback.contains(address);
+}
+
 PeerAddress network_of(PeerAddress address) noexcept {
   if (!is_ipv4(address)) std::fill(address.begin() + 8, address.end(), std::uint8_t{0});
   return address;

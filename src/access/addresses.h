@@ -21,6 +21,8 @@ using PeerAddress = std::array<std::uint8_t, 16>;
 // "192.0.2.7" or "2001:db8::7"; no port, no brackets.
 [[nodiscard]] std::optional<PeerAddress> parse_address(std::string_view text);
 
+[[nodiscard]] bool is_loopback(const PeerAddress& address) noexcept;
+
 // What limits are counted by: an IPv4 address, or the /64 network of an IPv6 address, because one subscriber has all of
 // that (RFC 6177).
 [[nodiscard]] PeerAddress network_of(PeerAddress address) noexcept;

@@ -12,6 +12,7 @@ Housekeeping::Housekeeping(Store& store, const TimeSource& time, const Settings&
       purger_(store, time, settings.purger, &expirer_.guard()) {}
 
 void Housekeeping::tick(TaskScope& scope, MonotonicTime now) {
+  expirer_.extend_turn(now);
   if (expirer_.due(now)) scope.spawn(expirer_.run());
   if (purger_.due(now)) scope.spawn(purger_.run());
 }

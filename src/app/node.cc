@@ -169,7 +169,8 @@ struct ServerNode {
   }
 
   Result<void> listen_for_redis(std::uint16_t port) {
-    auto started = Listener::start({settings.server.address, port, {}}, runtime.loops, connections, redis);
+    const ListenerOptions options{settings.server.address, port, {}, settings.leaves_core_to_local_clients};
+    auto started = Listener::start(options, runtime.loops, connections, redis);
     if (!started) return fail(std::move(started.error()).with_context("--redis-port"));
     redis_listener = std::move(*started);
     log::info("Redis protocol", {{"address", settings.server.address}, {"port", redis_listener->port()}});

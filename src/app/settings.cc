@@ -1,17 +1,13 @@
 #include "app/settings.h"
 
-#include <sched.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <fstream>
 #include <initializer_list>
-#include <limits>
 #include <ranges>
 #include <sstream>
 #include <utility>
 
 #include "access/addresses.h"
+#include "app/machine_sizes.h"
 #include "core/text.h"
 #include "core/units.h"
 #include "io/passwords.h"
@@ -58,34 +54,15 @@ Result<void> put_size(std::size_t& to, std::string_view value, std::size_t least
   return wrong(value, "is out of range; from " + std::to_string(least) + " to " + std::to_string(most) + " bytes");
 }
 
-// What cgroups allow, of the process's own group and all above it. A container sees its own as the root.
-std::uint64_t memory_limit() {
-  std::uint64_t least = std::numeric_limits<std::uint64_t>::max();
-  std::ifstream groups("/proc/self/cgroup");
-  for (std::string line; std::getline(groups, line);) {  // "0::/system.slice/x.service", or "5:memory:/x" in version 1
-    const std::vector<std::string_view> parts = split(line, ':');
-    if (parts.size() != 3 || (!parts[1].empty() && parts[1] != "memory")) continue;
-    const std::string root = parts[1].empty() ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory";
-    const char* const file = parts[1].empty() ? "/memory.max" : "/memory.limit_in_bytes";
-    for (std::string group(parts[2]);; group.resize(group.find_last_of('/'))) {
-      std::uint64_t limit = 0;
-      if (std::ifstream(root + group + file) >> limit) least = std::min(least, limit);
-      if (group.find('/') == group.npos) break;
-    }
-  }
-  return least;
-}
-
-// An eighth of the memory that this process may use, so that a large store needs no setting.
-std::size_t automatic_block_cache() {
-  const auto installed = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
-  return std::max<std::uint64_t>(std::min(installed, memory_limit()) / 8, std::size_t{256} << 20);
-}
-
 Result<void> put_block_cache(std::size_t& to, std::string_view value) {
   if (value != "0") return put_size(to, value, std::size_t{8} << 20, std::size_t{1} << 40);
   to = automatic_block_cache();
   return {};
+}
+
+Result<void> put_write_buffer(std::size_t& to, std::string_view value) {
+  to = 0;
+  return value == "0" ? Result<void>() : put_size(to, value, std::size_t{1} << 20, std::size_t{1} << 40);
 }
 
 template <class T>
@@ -205,14 +182,6 @@ Result<void> put_admin_listen(Settings& settings, std::string_view value) {
   }
   settings.admin_address = std::move(address);
   return put_number(settings.admin_port, value.substr(colon + 1), 0, 65535);
-}
-
-// A container or taskset may give this process fewer cores than the machine has.
-std::size_t usable_cores() {
-  cpu_set_t set;
-  CPU_ZERO(&set);
-  if (sched_getaffinity(0, sizeof set, &set) != 0) return 1;
-  return static_cast<std::size_t>(std::max(1, CPU_COUNT(&set)));
 }
 
 constexpr std::size_t KiB = 1024;
@@ -336,14 +305,16 @@ constexpr Setting table[] = {
      PUT { return put_data(s.rocksdb.path, v); },
      "Data directory of RocksDB. `serve` creates it if it does not exist. Only one server can use it."},
     {"threads", "0", "number", for_both, PUT { return put_number(s.server.threads, v, 0, 256); },
-     "I/O threads; 0: one per available core."},
+     "I/O threads; 0: one per available core. With 0 and the embedded store, Redis clients on the same machine use all "
+     "but one of them."},
     {"value-max", "1MiB", "size", for_serve, PUT { return put_size(s.value_bytes_max, v, 1, limits::value_bytes_max); },
      "Largest value. Values above 1 MiB do not fit into the queue and are written directly to the store."},
     {"block-cache", "0", "size", for_serve, PUT { return put_block_cache(s.rocksdb.block_cache_bytes, v); },
      "Memory for the store's data, index and filter blocks, including write buffers. 0: an eighth of the memory of the "
      "machine or container, but at least 256MiB."},
-    {"write-buffer", "32MiB", "size", for_serve, PUT { return put_size(s.rocksdb.write_buffer_bytes, v, MiB, TiB); },
-     "Memory for writes that are in the log but not yet in a table file."},
+    {"write-buffer", "0", "size", for_serve, PUT { return put_write_buffer(s.rocksdb.write_buffer_bytes, v); },
+     "Memory for writes that are in the log but not yet in a table file. 0: a quarter of `--block-cache`, from 32MiB to "
+     "128MiB."},
     {"store-reserve", "128MiB", "size", for_serve, PUT { return put_size(s.rocksdb.reserve_bytes, v, 0, TiB); },
      "With less free disk space than this, writes get 503 store-full."},
     {"max-connections", "16384", "number", for_both,
@@ -443,7 +414,13 @@ Result<void> check_access_settings(const Settings& settings) {
 }
 
 void complete_settings(Settings& settings) {
-  if (settings.server.threads == 0) settings.server.threads = usable_cores();
+  if (settings.server.threads == 0) {
+    settings.server.threads = usable_cores();
+    settings.leaves_core_to_local_clients = settings.store == StoreKind::rocksdb;
+  }
+  if (settings.rocksdb.write_buffer_bytes == 0) {
+    settings.rocksdb.write_buffer_bytes = automatic_write_buffer(settings.rocksdb.block_cache_bytes);
+  }
   settings.writer.store_timeout = settings.store_timeout;
   settings.group_commit.store_timeout = settings.store_timeout;
   settings.worker.store_timeout = settings.store_timeout;
@@ -457,6 +434,7 @@ void complete_settings(Settings& settings) {
       std::max({commit.pending_bytes_max, 4 * commit.batch_bytes_max, settings.server.inflight_body_bytes_max});
   commit.transaction_bytes_max = std::max(commit.transaction_bytes_max, 2 * settings.value_bytes_max);
   settings.rocksdb.value_bytes_max = settings.value_bytes_max;
+  if (settings.store == StoreKind::rocksdb) settings.expirer.step_max = 64 * settings.expirer.step;
   // Other servers of a SQL store may have a queue.
   settings.expirer.has_queue = settings.store == StoreKind::sql;
   settings.worker.retention_margin =

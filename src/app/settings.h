@@ -50,6 +50,7 @@ struct Settings {
   EnqueuerOptions enqueuer;
   OperationsOptions operations;
   std::optional<std::uint16_t> redis_port;
+  bool leaves_core_to_local_clients = false;  // See ListenerOptions.
   bool redis_allow_flush = false;
   ExpirerOptions expirer;
   PurgeOptions purger;

@@ -11,6 +11,7 @@
 #include <sstream>
 
 #include "app/command_line.h"
+#include "app/machine_sizes.h"
 #include "support/temp_dir.h"
 
 namespace armazem {
@@ -54,6 +55,7 @@ TEST(Settings, TheBlockCacheGrowsWithTheMemory) {
       apply_setting(*std::ranges::find(all_settings(), "block-cache", &Setting::name), "0", settings).has_value());
   const auto memory = static_cast<std::size_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
   EXPECT_GE(settings.rocksdb.block_cache_bytes, std::size_t{256} << 20);
+  EXPECT_EQ(automatic_write_buffer(std::size_t{256} << 20), std::size_t{64} << 20);
   EXPECT_LE(settings.rocksdb.block_cache_bytes, std::max(memory / 8, std::size_t{256} << 20));
 }
 

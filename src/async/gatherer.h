@@ -4,6 +4,9 @@
 // gathered, sends it as one unit and answers its calls. There is no artificial delay: when nothing is in progress, a
 // single call is taken at once; the longer a round trip takes, the more calls share the next one.
 //
+// Calls that name their client are taken in a fair order (async/fair_queue.h), by the time that `Batch::charge` reports.
+// The calls of one client keep their order.
+//
 // Order of effects: a call that is refused, or whose deadline passes before it is taken, had no effect. One that has
 // been taken ends with `no_answer` at its deadline, and its effect is unknown.
 //
@@ -11,13 +14,14 @@
 #pragma once
 
 #include <algorithm>
-#include <deque>
+#include <chrono>
 #include <functional>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "async/event.h"
+#include "async/fair_queue.h"
 #include "core/metrics.h"
 #include "core/mutex.h"
 #include "core/result.h"
@@ -41,6 +45,7 @@ class Gatherer {
     Item item;
     std::size_t bytes;
     Deadline deadline;
+    ClientTag client;
     OneShot<Result<Answer>> answer{};
   };
 
@@ -50,10 +55,10 @@ class Gatherer {
       : options_(std::move(options)), work_came_(std::move(work_came)) {}
   Gatherer(const Gatherer&) = delete;
   Gatherer& operator=(const Gatherer&) = delete;
-  ~Gatherer() { ARMAZEM_ASSERT(waiting_.empty() && taken_.empty()); }
+  ~Gatherer() { ARMAZEM_ASSERT(waiting_.size() == 0 && taken_.empty()); }
 
-  Task<Result<Answer>> submit(Item item, std::size_t bytes, Deadline deadline) {
-    Call call{std::move(item), bytes, deadline};
+  Task<Result<Answer>> submit(Item item, std::size_t bytes, Deadline deadline, ClientTag client = ClientTag::none) {
+    Call call{std::move(item), bytes, deadline, client};
     if (const Error* const refused = add(call)) co_return fail(*refused);
     work_came_();
     co_return co_await call.answer.value();
@@ -63,7 +68,8 @@ class Gatherer {
     std::vector<std::optional<Call>> calls(items.size());  // a call cannot be moved
     for (std::size_t i = 0; i < items.size(); ++i) {
       const std::size_t bytes = items[i].size_bytes();
-      Call& call = calls[i].emplace(std::move(items[i]), bytes, deadline);
+      const ClientTag client = items[i].client;
+      Call& call = calls[i].emplace(std::move(items[i]), bytes, deadline, client);
       if (const Error* const refused = add(call)) call.answer.deliver(fail(*refused));
     }
     work_came_();
@@ -88,32 +94,59 @@ class Gatherer {
       std::erase(gatherer_.taken_, this);
     }
 
-    // Takes the calls that have waited longest, within these bounds, but at least one. False: none waits.
-    [[nodiscard]] bool take(std::size_t calls_max, std::size_t bytes_max, MonotonicTime now) {
+    // Takes the next calls within these bounds, but at least one. False: none waits. Their time is estimated from what
+    // their clients were charged last.
+    [[nodiscard]] bool take(std::size_t calls_max, std::size_t bytes_max, MonotonicTime now,
+                            std::chrono::nanoseconds time_max = std::chrono::nanoseconds::max()) {
       items.clear();
+      sizes.clear();
+      clients_.clear();
       Wakeups woken;
       const MutexLock lock(gatherer_.mutex_);
       ARMAZEM_ASSERT(calls_.empty());
       std::size_t bytes = 0;
-      while (!gatherer_.waiting_.empty() && calls_.size() < calls_max) {
-        Call& call = *gatherer_.waiting_.front();
-        const bool late = call.deadline.expired(now);
-        if (!late && !calls_.empty() && bytes + call.bytes > bytes_max) break;
-        gatherer_.waiting_.pop_front();
-        gatherer_.waiting_bytes_ -= call.bytes;
+      auto time_left_ns = static_cast<double>(time_max.count());
+      gatherer_.waiting_.take_while([&](Call* call, double byte_cost_ns) {
+        gatherer_.mutex_.assert_held();
+        const bool late = call->deadline.expired(now);
+        const bool fits = calls_.empty() || (bytes + call->bytes <= bytes_max && time_left_ns > 0);
+        if (calls_.size() == calls_max || (!late && !fits)) return false;
+        gatherer_.waiting_bytes_ -= call->bytes;
         if (late) {
-          gatherer_.end_late(call, gatherer_.options_.too_late, woken);
-          continue;
+          gatherer_.end_late(*call, gatherer_.options_.too_late, woken);
+          return true;
         }
-        bytes += call.bytes;
-        calls_.push_back(&call);
-        items.push_back(std::move(call.item));
-      }
+        bytes += call->bytes;
+        time_left_ns -= byte_cost_ns * static_cast<double>(call->bytes);
+        calls_.push_back(call);
+        items.push_back(std::move(call->item));
+        sizes.push_back(call->bytes);
+        clients_.push_back(call->client);
+        return true;
+      });
       return !calls_.empty();
     }
 
     // In the order of the calls; may be moved from. Those of callers that have given up stay.
     std::vector<Item> items;
+    std::vector<std::size_t> sizes;  // These are the bytes that each call was submitted with.
+
+    // `time_of(i)` returns the time that items[i] has taken, or nullopt if it was not worked on.
+    template <class TimeOf>
+    void charge(TimeOf time_of) {
+      const MutexLock lock(gatherer_.mutex_);
+      for (std::size_t i = 0; i < clients_.size();) {
+        const ClientTag client = clients_[i];
+        std::chrono::nanoseconds time{0};
+        std::size_t bytes = 0;
+        for (; i < clients_.size() && clients_[i] == client; ++i) {
+          const std::optional<std::chrono::nanoseconds> used = time_of(i);
+          time += used.value_or(std::chrono::nanoseconds(0));
+          bytes += used ? sizes[i] : 0;
+        }
+        if (bytes > 0) gatherer_.waiting_.charge(client, time, bytes);
+      }
+    }
 
     // Answers all: `answer_of(i)` returns the Result for items[i], and is only asked if its caller still waits.
     template <class AnswerOf>
@@ -128,13 +161,13 @@ class Gatherer {
         if (calls[i] != nullptr) calls[i]->answer.deliver(answer_of(i), woken);
       }
     }
-    // The calls wait again, before all others, with what is in `items` now.
+    // The calls wait again, before the others of their client, with what is in `items` now.
     void put_back() {
       const MutexLock lock(gatherer_.mutex_);
       for (std::size_t i = calls_.size(); i-- > 0;) {
         if (calls_[i] == nullptr) continue;
         calls_[i]->item = std::move(items[i]);
-        gatherer_.waiting_.push_front(calls_[i]);
+        gatherer_.waiting_.push_front(calls_[i]->client, calls_[i]);
         gatherer_.waiting_bytes_ += calls_[i]->bytes;
       }
       calls_.clear();
@@ -144,13 +177,15 @@ class Gatherer {
     friend class Gatherer;
     Gatherer& gatherer_;
     std::vector<Call*> calls_;  // guarded by the gatherer's mutex; null: the caller has given up
+    std::vector<ClientTag> clients_;
   };
 
   // Ends the calls whose deadline has passed. To be called a few times per second.
   void expire(MonotonicTime now) {
     Wakeups woken;
     const MutexLock lock(mutex_);
-    std::erase_if(waiting_, [&](Call* call) {
+    waiting_.forget_idle_clients();
+    waiting_.erase_if([&](Call* call) {
       mutex_.assert_held();
       if (!call->deadline.expired(now)) return false;
       waiting_bytes_ -= call->bytes;
@@ -175,8 +210,10 @@ class Gatherer {
   void fail_waiting(const Error& why) {
     Wakeups woken;
     const MutexLock lock(mutex_);
-    for (Call* call : waiting_) call->answer.deliver(fail(why), woken);
-    waiting_.clear();
+    waiting_.erase_if([&](Call* call) {
+      call->answer.deliver(fail(why), woken);
+      return true;
+    });
     waiting_bytes_ = 0;
   }
 
@@ -194,7 +231,7 @@ class Gatherer {
       if (options_.refused != nullptr) options_.refused->add();
       return closed_ ? &*closed_ : &options_.full;
     }
-    waiting_.push_back(&call);
+    waiting_.push_back(call.client, &call);
     waiting_bytes_ += call.bytes;
     return nullptr;
   }
@@ -206,7 +243,7 @@ class Gatherer {
   const GathererOptions options_;
   const std::function<void()> work_came_;
   mutable Mutex mutex_;
-  std::deque<Call*> waiting_ GUARDED_BY(mutex_);
+  FairQueue<Call*> waiting_ GUARDED_BY(mutex_);
   std::size_t waiting_bytes_ GUARDED_BY(mutex_) = 0;
   std::vector<Batch*> taken_ GUARDED_BY(mutex_);
   std::optional<Error> closed_ GUARDED_BY(mutex_);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "core/client_tag.h"
 #include "core/key.h"
 #include "core/version.h"
 
@@ -58,6 +59,7 @@ struct Mutation {
   std::shared_ptr<const std::atomic<bool>> abandoned = {};
   // It brings a record back under its old version. So it yields to every newer version, also to that of an edit.
   bool restores = false;
+  ClientTag client = ClientTag::none;  // It is charged with the store's time.
 
   // Bytes that count against batch and queue limits.
   [[nodiscard]] std::size_t size_bytes() const noexcept {

@@ -146,7 +146,7 @@ std::optional<History> History::from_bytes(std::string_view bytes, bool has_drop
     const std::string_view version = bytes.substr(at, sizeof(Version));
     const auto effect = static_cast<std::uint8_t>(bytes[at + sizeof(Version)]);
     if (!Version::is_well_formed(version)) return std::nullopt;
-    if (effect > static_cast<std::uint8_t>(Effect::nothing_to_delete)) return std::nullopt;
+    if (effect > static_cast<std::uint8_t>(Effect::created_or_replaced)) return std::nullopt;
     if (at > 0 && bytes.substr(at - sizeof(HistoryEntry), sizeof(Version)) >= version) return std::nullopt;
   }
   if (count <= history->few_.size()) {

@@ -21,7 +21,13 @@
 namespace armazem {
 
 // How an applied mutation changed the key. Kept, so that a redelivery gets the same answer as the first delivery.
-enum class Effect : std::uint8_t { created = 0, replaced = 1, deleted = 2, nothing_to_delete = 3 };
+enum class Effect : std::uint8_t {
+  created = 0,
+  replaced = 1,
+  deleted = 2,
+  nothing_to_delete = 3,
+  created_or_replaced = 4,  // The store did not read the old record (DeclaredKey::is_overwritten).
+};
 
 struct HistoryEntry {
   Version version;

@@ -144,8 +144,8 @@ TEST(History, OfWrongBytesIsNone) {
   };
   EXPECT_EQ(wrong(17 * 5 + 6, '\x40'), std::nullopt) << "no version 7 UUID";
   EXPECT_EQ(wrong(17 * 5 + 8, '\x40'), std::nullopt) << "another variant";
-  EXPECT_EQ(wrong(17 * 5 + 16, '\4'), std::nullopt) << "unknown effect";
-  EXPECT_EQ(wrong(17 * 19 + 16, '\4'), std::nullopt) << "unknown effect";
+  EXPECT_EQ(wrong(17 * 5 + 16, '\5'), std::nullopt) << "unknown effect";
+  EXPECT_EQ(wrong(17 * 19 + 16, '\5'), std::nullopt) << "unknown effect";
   EXPECT_EQ(wrong(17 * 5, '\1'), std::nullopt) << "newer than the next";
   EXPECT_EQ(History::from_bytes(bytes.substr(0, 17) + bytes.substr(0, 17), false), std::nullopt) << "twice the same";
   EXPECT_EQ(History::from_bytes(bytes.substr(1), true), std::nullopt);

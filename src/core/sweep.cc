@@ -46,7 +46,7 @@ std::optional<std::uint64_t> retention_start_ms(const Record& record) noexcept {
 }
 
 Swept sweep(std::string_view key, Record& record, std::uint64_t place, SweepTime time) {
-  const auto lane = static_cast<Lane>(place >> lane_shift);
+  const Lane lane = lane_of(place);
   if (lane == Lane::retention) return {.place = record.tombstone ? place : place_of(key, record)};
   if (record.tombstone) return place_of(key, record) == place ? sweep_tombstone(key, record, time, {}) : Swept();
   if (!record.expires_at_ms || place_in(lane, *record.expires_at_ms) != place) return {};

@@ -27,6 +27,8 @@ inline constexpr std::uint64_t lane_time_max = (std::uint64_t{1} << lane_shift) 
   return static_cast<std::uint64_t>(lane) << lane_shift | std::min(ms, lane_time_max);
 }
 
+[[nodiscard]] constexpr Lane lane_of(std::uint64_t place) noexcept { return static_cast<Lane>(place >> lane_shift); }
+
 // Where a write puts the record; nullopt: it stays for ever.
 [[nodiscard]] std::optional<std::uint64_t> place_of(std::string_view key, const Record& record) noexcept;
 
@@ -50,6 +52,11 @@ struct PlaceRange {
   // In the first lane, only what an earlier program wrote lies in the future. The sweep moves it to its place.
   if (lane == Lane::retention) return {place_in(lane, time.now_ms + 1), place_in(lane, lane_time_max)};
   return {place_in(lane, 0), place_in(lane, lane == Lane::expiry ? time.now_ms : time.trusted_ms)};
+}
+
+// How long a place of `due_in` has been due.
+[[nodiscard]] constexpr std::uint64_t lag_of(std::uint64_t place, SweepTime time) noexcept {
+  return lane_of(place) == Lane::retention ? 0 : due_in(lane_of(place), time).last - place;
 }
 
 struct Swept {

@@ -101,9 +101,11 @@ void TransactionView::commit(Staged& staged) {
   Slot& slot = *staged.slot;
   const bool was_live = slot.record && slot.record->live_at(now_ms_);
   const std::optional<Expiry> before = expiry_of(slot.record);
-  const Effect effect = effect_of(staged.removes ? Mutation::Kind::remove : Mutation::Kind::put, was_live);
+  const std::optional<Tick> unread = std::exchange(slot.unread_up_to, std::nullopt);
+  const Effect effect = unread ? Effect::created_or_replaced
+                               : effect_of(staged.removes ? Mutation::Kind::remove : Mutation::Kind::put, was_live);
   Record& written = slot.record ? *slot.record : slot.record.emplace();
-  const Tick tick = std::max(transaction_->not_before, written.version.tick().next());
+  const Tick tick = std::max(transaction_->not_before, unread.value_or(written.version.tick()).next());
   written.version = Version::make(tick, stamps::op_for(transaction_->op, staged.replaces, tick));
   transaction_->newest = std::max(transaction_->newest, tick);
   written.history.push({written.version, effect});

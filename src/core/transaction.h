@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/client_tag.h"
 #include "core/key.h"
 #include "core/record.h"
 
@@ -20,6 +21,9 @@ namespace armazem {
 struct DeclaredKey {
   Key key;
   bool with_value = true;  // false: the function neither looks at the value's bytes nor keeps them
+  // The function does the same whatever the key holds, and writes it only by an anonymous replacement without an expiry.
+  // So a store may show it no record.
+  bool is_overwritten = false;
 };
 
 class TransactionView;
@@ -44,12 +48,13 @@ class Transaction {
   std::optional<OpId> op;  // nullopt: its writes are anonymous (core/stamps.h)
   Tick not_before;  // for its versions: the clock of its server, so that they are newer than that server's earlier ones
   Tick newest;  // No version that it has committed is higher.
+  ClientTag client = ClientTag::none;  // It is charged with the store's time.
 };
 
 // What became of a transaction in a batch. Unless it is `done`, it has had no effect.
 enum class Ending : std::uint8_t {
   done,
-  postponed,  // earlier transactions of the batch used up its memory: send it again
+  postponed,  // earlier transactions of the batch used up its memory or its time: send it again
   reads_too_much,  // its values do not fit even alone
   refused,  // these three as in Verdict
   damaged,
@@ -65,12 +70,15 @@ struct Slot {
   bool of_mutation = false;  // it must be loaded
   bool of_transaction = false;
   bool wants_value = false;
+  bool wants_record = false;  // It is false if all that use the key only overwrite it.
 
   // For the store to fill in.
   State state = State::not_loaded;
   bool has_value = false;  // otherwise the bytes of a record's value are left out
   std::optional<Record> record;
   std::size_t unwanted_bytes = 0;  // of a value that the store had to read with its record, although nobody wants it
+  // A store may leave out a record that is not wanted, if its history is anonymous. Its version is then not above this.
+  std::optional<Tick> unread_up_to;
 
   // After the decision. The value's bytes are `bytes()`, because those of a mutation stay where they are.
   bool changed = false;

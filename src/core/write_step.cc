@@ -1,6 +1,7 @@
 #include "core/write_step.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "core/assert.h"
@@ -35,31 +36,62 @@ std::vector<std::uint32_t> step_order(const Batch& batch) {
   return order;
 }
 
-WriteStep::WriteStep(const Batch& batch, std::span<const std::uint32_t> items) : batch_(batch), items_(items) {
-  std::vector<KeyUse> by_key;
-  by_key.reserve(items.size());
+WriteStep::WriteStep(const Batch& batch, std::span<const std::uint32_t> items, const SeededHash* hash)
+    : batch_(batch), items_(items) {
+  std::vector<const Key*> keys;
+  keys.reserve(items.size());
   for (const std::uint32_t item : items) {
     if (item < batch.mutations.size()) {
-      by_key.push_back({&batch.mutations[item].key, mutations_++});
+      keys.push_back(&batch.mutations[item].key);
+      ++mutations_;
       continue;
     }
     spans_keys_ = spans_keys_ || transaction_of(item).keys.size() > 1;
-    for (const DeclaredKey& declared : transaction_of(item).keys) by_key.push_back({&declared.key, by_key.size()});
+    for (const DeclaredKey& declared : transaction_of(item).keys) {
+      __builtin_prefetch(declared.key.text().data());  // Another core has written it.
+      keys.push_back(&declared.key);
+    }
   }
+  slots_.reserve(keys.size());  // so that pointers stay valid
+  uses_.resize(keys.size());
+  hash != nullptr&& has_transactions() ? make_hashed_slots(keys, *hash) : make_sorted_slots(keys);
+  for (Slot* const slot : std::span(uses_).first(mutations_)) slot->of_mutation = slot->wants_record = true;
+  plan_loads();
+}
+
+void WriteStep::make_sorted_slots(std::span<const Key* const> keys) {
+  std::vector<KeyUse> by_key;
+  by_key.reserve(keys.size());
+  for (const Key* const key : keys) by_key.push_back({key, by_key.size()});
   // Mutations alone are in key order already.
   if (has_transactions()) std::ranges::sort(by_key, [](const KeyUse& a, const KeyUse& b) { return *a.key < *b.key; });
-
-  slots_.reserve(by_key.size());  // so that pointers stay valid
-  uses_.resize(by_key.size());
   for (const KeyUse& use : by_key) {
     if (slots_.empty() || *slots_.back().key != *use.key) slots_.emplace_back().key = use.key;
     uses_[use.index] = &slots_.back();
-    if (use.index < mutations_) slots_.back().of_mutation = true;
   }
+}
+
+void WriteStep::make_hashed_slots(std::span<const Key* const> keys, const SeededHash& hash) {
+  std::vector<Slot*> table(std::bit_ceil(4 * keys.size()));
+  const std::size_t mask = table.size() - 1;
+  for (std::size_t use = 0; use < keys.size(); ++use) {
+    std::size_t at = hash(keys[use]->text()) & mask;
+    while (table[at] != nullptr && *table[at]->key != *keys[use]) at = (at + 1) & mask;
+    if (table[at] == nullptr) {
+      table[at] = &slots_.emplace_back();
+      table[at]->key = keys[use];
+    }
+    uses_[use] = table[at];
+  }
+}
+
+void WriteStep::plan_loads() {
+  loads_.reserve(uses_.size() - mutations_);
   std::size_t use = mutations_;
-  for (const std::uint32_t item : items.subspan(mutations_)) {
+  for (const std::uint32_t item : items_.subspan(mutations_)) {
     for (const DeclaredKey& declared : transaction_of(item).keys) {
       Slot* const slot = uses_[use++];
+      slot->wants_record = slot->wants_record || !declared.is_overwritten;
       const bool first_use = !std::exchange(slot->of_transaction, true);
       const bool first_want = declared.with_value && !std::exchange(slot->wants_value, true);
       if (first_use || first_want) loads_.push_back({slot, first_want});
@@ -98,15 +130,22 @@ void WriteStep::decide_transactions(ApplyGuard guard, ChangeSink& changes, Batch
   const std::uint64_t now_ms = guard.now_ms != 0 ? guard.now_ms : transaction_of(first).not_before.ms();
   TransactionView view(now_ms, &changes, batch_.bytes_max);
   std::size_t written = 0;
+  const auto read_clock = [this] { return batch_.time != nullptr ? batch_.time->now() : MonotonicTime(); };
+  const MonotonicTime begun = read_clock();
+  MonotonicTime now = begun;
   std::span<Slot* const> uses = std::span(uses_).subspan(mutations_);
   for (const std::uint32_t item : items_.subspan(mutations_)) {
     Transaction& transaction = transaction_of(item);
     const std::span<Slot* const> own = uses.first(transaction.keys.size());
     uses = uses.subspan(own.size());
-    Ending ending = written >= batch_.bytes_max ? Ending::postponed : obstacle_of(transaction, own);
+    const bool is_full = written >= batch_.bytes_max || now - begun > batch_.time_max;
+    Ending ending = is_full ? Ending::postponed : obstacle_of(transaction, own);
     if (ending == Ending::postponed && item == first) ending = Ending::reads_too_much;
-    if (ending == Ending::done) written += view.run(transaction, own);
     result.endings[item - batch_.mutations.size()] = ending;
+    if (ending != Ending::done) continue;
+    written += view.run(transaction, own);
+    const MonotonicTime run_begun = std::exchange(now, read_clock());
+    result.run_times[item - batch_.mutations.size()] = now - run_begun;
   }
 }
 

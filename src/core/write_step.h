@@ -2,6 +2,7 @@
 // changed. First come the mutations, per key in version order, then the transactions in their order of arrival.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -10,6 +11,8 @@
 #include <vector>
 
 #include "core/apply.h"
+#include "core/seeded_hash.h"
+#include "core/time.h"
 #include "core/transaction.h"
 
 namespace armazem {
@@ -20,15 +23,21 @@ struct Batch {
   std::vector<std::shared_ptr<Transaction>> transactions = {};
   std::size_t bytes_max = limits::transaction_bytes_max;  // of the values that they read, and of those that they write
   bool returns_records = false;  // see BatchResult::changed
+  // With a clock, transactions are timed. When they have used `time_max` together, the remaining ones are postponed.
+  const TimeSource* time = nullptr;
+  std::chrono::nanoseconds time_max{0};
 };
 
 struct BatchResult {
   BatchResult() = default;
-  explicit BatchResult(const Batch& batch) : outcomes(batch.mutations.size()), endings(batch.transactions.size()) {}
+  explicit BatchResult(const Batch& batch)
+      : outcomes(batch.mutations.size()), endings(batch.transactions.size()), run_times(endings.size()) {}
 
   std::vector<Outcome> outcomes;  // of the mutations
   std::vector<Ending> endings;  // of the transactions
   std::vector<std::pair<Key, Record>> changed;  // by transactions, as the batch left them; only if it asks for them
+  std::vector<std::chrono::nanoseconds> run_times;  // Each transaction has run for this long.
+  std::chrono::nanoseconds load_time{0};  // A store that reads on the caller's thread has read for this long.
 };
 
 // The items of a batch in the order of their decision. An item is the index of a mutation, or the number of mutations
@@ -39,9 +48,9 @@ class WriteStep {
  public:
   // `items`: all of `step_order`, or some in that order. Both must outlive the step. Mutations stay as they are, so a
   // store can decide them again after a rollback, in a new step.
-  WriteStep(const Batch& batch, std::span<const std::uint32_t> items);
+  WriteStep(const Batch& batch, std::span<const std::uint32_t> items, const SeededHash* hash = nullptr);
 
-  // One for each key, in key order.
+  // One for each key, in key order. With a `hash`, which is faster, only those of mutations are in that order.
   [[nodiscard]] std::span<Slot> slots() noexcept { return slots_; }
   // What the transactions need, in the order in which they need it; a slot may come again for its value. A store
   // loads in this order, until the next value would make more than Batch::bytes_max. Of the remaining slots, it need
@@ -61,6 +70,9 @@ class WriteStep {
   void return_records(BatchResult& result);
 
  private:
+  void make_sorted_slots(std::span<const Key* const> keys);
+  void make_hashed_slots(std::span<const Key* const> keys, const SeededHash& hash);
+  void plan_loads();
   void decide_mutations(ApplyGuard guard, ChangeSink& changes, BatchResult& result);
   void decide_transactions(ApplyGuard guard, ChangeSink& changes, BatchResult& result);
   [[nodiscard]] Transaction& transaction_of(std::uint32_t item) const noexcept {

@@ -79,6 +79,7 @@ struct ExpireReport {
   std::size_t announced = 0;
   std::size_t removed = 0;
   bool more = false;  // call again
+  std::uint64_t lag_ms = 0;  // When the step began, the oldest record had been due for this long.
 };
 
 // Ready if `writing` is.

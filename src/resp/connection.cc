@@ -110,6 +110,8 @@ Task<void> Connection::serve() {
       co_await finish_run(alone_begun);
     }
     session_.release_multi();
+    if (gathered == Gathered::all && unsent() <= uncounted_bytes_max && on_.loop.has_more_events())
+      co_await yield_now();
     if (gathered == Gathered::all || unsent() > output_kept_bytes) send();
     if (!session_.hold_answer(unsent())) co_await writer_.join();
     if (unsent() == 0) session_.release_answers();

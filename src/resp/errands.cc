@@ -60,9 +60,11 @@ Task<Result<void>> keep_note(Transactor& transactor, Key key, std::string bytes,
   return run_errand(transactor, std::move(note), deadline);
 }
 
-Task<Result<void>> delete_keys(Transactor& transactor, std::vector<DeclaredKey> keys, Deadline deadline) {
+Task<Result<void>> delete_keys(Transactor& transactor, std::vector<DeclaredKey> keys, ClientTag client,
+                               Deadline deadline) {
   auto deletion = std::make_shared<Deletion>();
   deletion->keys = std::move(keys);
+  deletion->client = client;
   return run_errand(transactor, std::move(deletion), deadline);
 }
 

@@ -22,7 +22,8 @@ Task<Result<std::vector<Sighting>>> look_at(Transactor& transactor, std::vector<
 // Stores one of the server's own records.
 Task<Result<void>> keep_note(Transactor& transactor, Key key, std::string bytes, std::chrono::milliseconds life,
                              Deadline deadline);
-Task<Result<void>> delete_keys(Transactor& transactor, std::vector<DeclaredKey> keys, Deadline deadline);
+Task<Result<void>> delete_keys(Transactor& transactor, std::vector<DeclaredKey> keys, ClientTag client,
+                               Deadline deadline);
 
 // TRYAGAIN if the command has certainly had no effect and may pass later. Never a reason to close the connection:
 // clients would send the command again, and an INCR would count twice.

@@ -160,7 +160,8 @@ void Planner::add_step(QueuedCommand checked, Run& run) {
     return answer(&command, run).error("ERR a command may have " + std::to_string(command_keys_max) + " keys");
   }
   for (const KeyUse& use : uses) {
-    run.keys.push_back({session_.key_of(arguments[use.argument], use.database), (use.needs & needs::value) != 0});
+    run.keys.push_back({session_.key_of(arguments[use.argument], use.database), (use.needs & needs::value) != 0,
+                        use.needs == needs::overwrite});
   }
   run.argument_bytes += checked.request.size_bytes();
   Step& step =

@@ -33,6 +33,7 @@ void Run::run(TransactionView& view) {
   steps_done = 0;
   stop = Stop::none;
   is_in_write_step_ = writes();
+  for (std::size_t i = 0; is_in_write_step_ && i < std::min(steps.size(), steps_kept); ++i) steps[i].request.prefetch();
   perform_units(view);
   charge_unwanted_values(view);
 }

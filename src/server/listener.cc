@@ -83,7 +83,7 @@ class Listener::OnLoop {
         co_await sleep_until(now + accept_pause);
         continue;
       }
-      OnLoop& taker = &listener == shared_listener_.get() ? owner_.next_loop() : *this;
+      OnLoop& taker = taker_of(listener, accept.socket);
       if (&taker == this) {
         scope_.spawn(serve(std::move(accept.socket)));
       } else {
@@ -91,6 +91,13 @@ class Listener::OnLoop {
       }
     }
     listener.close();
+  }
+
+  OnLoop& taker_of(const io::IoHandle& listener, const io::FileDescriptor& socket) {
+    const auto& loops = owner_.on_loops_;
+    if (&listener == shared_listener_.get()) return *loops[passed_on_++ % loops.size()];
+    const bool is_spared = owner_.leaves_core_to_local_clients_ && loops.size() > 1 && loops.back().get() == this;
+    return is_spared && is_loopback(peer_of(socket.get())) ? *loops[passed_on_++ % (loops.size() - 1)] : *this;
   }
 
   Task<void> take(io::FileDescriptor socket) {
@@ -149,6 +156,7 @@ class Listener::OnLoop {
   boost::intrusive::list<ClientConnection, boost::intrusive::constant_time_size<false>> connections_;
   MonotonicTime grace_end_ = MonotonicTime::max();
   std::size_t cut_ = 0;
+  std::size_t passed_on_ = 0;  // The other loops take such connections in turn.
   BackgroundTasks running_;
 };
 
@@ -167,6 +175,7 @@ Result<std::unique_ptr<Listener>> Listener::start(const ListenerOptions& options
     listener->on_loops_.push_back(std::move(one));
   }
   listener->port_ = port;
+  listener->leaves_core_to_local_clients_ = options.leaves_core_to_local_clients;
   if (const std::string& path = options.socket_path; !path.empty()) {
     if (const Result<void> listening = listener->on_loops_.front()->listen_at(path); !listening) {
       return fail(listening.error());

@@ -29,15 +29,18 @@ struct ListenerOptions {
   std::string address = "127.0.0.1";
   std::uint16_t port = 8000;  // 0: any free one
   std::string socket_path;    // if set: also listens on this Unix socket
+  // The last loop passes the connections of this machine's own clients to the other loops. Such a client needs a core,
+  // too. When it has to share one with a loop, batches get smaller and each of them wakes more threads.
+  bool leaves_core_to_local_clients = false;
 };
 
 // What a listener tells its connections on one loop. Outlives them.
 struct ListenerLoop {
   io::IoLoop& loop;
   std::size_t index;
-  const std::atomic<bool>& draining;                 // clients should move to another server
+  const std::atomic<bool>& draining;  // clients should move to another server
   MonotonicTime coarse_now = MonotonicClock::now();  // as of the last sweep: exact enough for timeouts
-  bool stopping = false;                             // no new request is waited for
+  bool stopping = false;  // no new request is waited for
 };
 
 // Thread rule: the loop that owns the socket.
@@ -92,13 +95,12 @@ class Listener {
  private:
   class OnLoop;
   Listener(ConnectionBudget& budget, Protocol& protocol);
-  OnLoop& next_loop() noexcept { return *on_loops_[next_loop_++ % on_loops_.size()]; }
 
   ConnectionBudget& budget_;
   Protocol& protocol_;
   std::atomic<bool> draining_{false};
   std::vector<std::unique_ptr<OnLoop>> on_loops_;
-  std::size_t next_loop_ = 0;  // that gets a connection of the Unix socket
+  bool leaves_core_to_local_clients_ = false;
   std::uint16_t port_ = 0;
 };
 

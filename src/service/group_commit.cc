@@ -1,8 +1,16 @@
 #include "service/group_commit.h"
 
+#include <algorithm>
+#include <numeric>
 #include <utility>
 
 namespace armazem {
+namespace {
+
+// Writing is not measured apart from the wait for the disk, so it is estimated. A fast disk takes a gigabyte a second.
+constexpr double byte_write_time_ns = 1;
+
+}  // namespace
 
 GroupCommit::GroupCommit(Applier& applier, Executor& executor, const TimeSource& time, GroupCommitOptions options)
     : applier_(applier), time_(time), options_(options) {
@@ -20,22 +28,26 @@ GathererOptions GroupCommit::waiting_calls() {
 
 Task<Result<Ending>> GroupCommit::submit(std::shared_ptr<Transaction> transaction, Deadline deadline) {
   const std::size_t bytes = transaction->size_bytes();
-  return transactions_.submit(std::move(transaction), bytes, deadline);
+  const ClientTag client = transaction->client;
+  return transactions_.submit(std::move(transaction), bytes, deadline, client);
 }
 
 Task<Result<Outcome>> GroupCommit::submit(Mutation mutation, Deadline deadline) {
   const std::size_t bytes = mutation.size_bytes();
-  return writes_.submit(std::move(mutation), bytes, deadline);
+  const ClientTag client = mutation.client;
+  return writes_.submit(std::move(mutation), bytes, deadline, client);
 }
 
 Task<void> GroupCommit::run() {
-  Gatherer<Mutation, Outcome>::Batch writes(writes_);
-  Gatherer<std::shared_ptr<Transaction>, Ending>::Batch transactions(transactions_);
+  Writes::Batch writes(writes_);
+  Transactions::Batch transactions(transactions_);
+  std::chrono::nanoseconds work_time = options_.work_time_min;
   while (true) {
     const bool closing = closing_;  // asked first: nothing is submitted after it was set
     const MonotonicTime now = time_.now();
-    const bool has_writes = writes.take(options_.batch_mutations_max, options_.batch_bytes_max, now);
-    const bool has_transactions = transactions.take(options_.batch_mutations_max, options_.batch_bytes_max, now);
+    const bool has_writes = writes.take(options_.batch_mutations_max, options_.batch_bytes_max, now, work_time);
+    const bool has_transactions =
+        transactions.take(options_.batch_mutations_max, options_.batch_bytes_max, now, work_time);
     if (!has_writes && !has_transactions) {
       if (closing) break;
       co_await work_.wait();
@@ -48,12 +60,37 @@ Task<void> GroupCommit::run() {
     // brings older ones, on purpose.
     constexpr ApplyGuard guard{.retention_ms = ApplyGuard::for_ever};
     Batch batch{std::move(writes.items), std::move(transactions.items), options_.transaction_bytes_max};
+    batch.time = &time_;
+    batch.time_max = work_time;
     const Result<BatchResult> decided = co_await applier_.write(std::move(batch), guard, deadline);
+    if (decided) {
+      const std::chrono::nanoseconds waited = time_.now() - now - charge(writes, transactions, *decided);
+      work_time = std::clamp<std::chrono::nanoseconds>(waited, options_.work_time_min, options_.work_time_max);
+    }
     writes.answer(
         [&](std::size_t i) { return decided ? Result<Outcome>(decided->outcomes[i]) : fail(decided.error()); });
     transactions.answer(
         [&](std::size_t i) { return decided ? Result<Ending>(decided->endings[i]) : fail(decided.error()); });
+    co_await yield_now();
   }
+}
+
+// The items share the time of loading by their sizes.
+std::chrono::nanoseconds GroupCommit::charge(Writes::Batch& writes, Transactions::Batch& transactions,
+                                             const BatchResult& result) {
+  const std::size_t bytes = std::reduce(writes.sizes.begin(), writes.sizes.end()) +
+                            std::reduce(transactions.sizes.begin(), transactions.sizes.end());
+  const double byte_time_ns =
+      byte_write_time_ns + static_cast<double>(result.load_time.count()) / static_cast<double>(bytes + 1);
+  const auto time_of = [byte_time_ns](std::size_t size) {
+    return std::chrono::nanoseconds(static_cast<std::int64_t>(byte_time_ns * static_cast<double>(size)));
+  };
+  writes.charge([&](std::size_t i) { return std::optional(time_of(writes.sizes[i])); });
+  transactions.charge([&](std::size_t i) {
+    const bool has_run = result.endings[i] != Ending::postponed;
+    return has_run ? std::optional(time_of(transactions.sizes[i]) + result.run_times[i]) : std::nullopt;
+  });
+  return std::reduce(result.run_times.begin(), result.run_times.end(), time_of(bytes));
 }
 
 void GroupCommit::close() {

@@ -4,8 +4,12 @@
 // nothing is in progress. A batch is only an envelope: every mutation and transaction is decided and answered on its
 // own. The two wait in separate lines, so that heavy transactions never keep a mutation out of the next batch.
 //
+// Fairness: the time of each batch is charged to the clients of its items, and the client that has used the least goes
+// first (async/fair_queue.h). A batch ends after a few milliseconds of work. Then other users of the executor, such as
+// the sweep, have their turn.
+//
 // Thread rule: `submit` and `expire` from any thread. The loop that feeds the store runs on the executor given at
-// construction (for a blocking store the store's own write thread, which saves a hand-over per batch).
+// construction (for a blocking store the store's own executor, which saves a hand-over per batch).
 //
 // Order of effects: the applier has returned, so the change is durable and the cache knows it, before any caller of its
 // batch resumes.
@@ -25,6 +29,9 @@ struct GroupCommitOptions {
   std::size_t pending_mutations_max = limits::pending_mutations_max;
   std::size_t pending_bytes_max = limits::pending_bytes_max;
   std::size_t transaction_bytes_max = limits::transaction_bytes_max;
+  // A batch works for as long as the last one waited for its commit, within these bounds. A slow disk gets larger ones.
+  std::chrono::milliseconds work_time_min{4};
+  std::chrono::milliseconds work_time_max{20};
   // How long one store call may take. A request's own deadline may be shorter, and ends only that request.
   std::chrono::milliseconds store_timeout{10'000};
 };
@@ -58,7 +65,13 @@ class GroupCommit {
   void close();
 
  private:
+  using Writes = Gatherer<Mutation, Outcome>;
+  using Transactions = Gatherer<std::shared_ptr<Transaction>, Ending>;
+
   Task<void> run();
+  // Returns the time that the batch has worked.
+  static std::chrono::nanoseconds charge(Writes::Batch& writes, Transactions::Batch& transactions,
+                                         const BatchResult& result);
   [[nodiscard]] GathererOptions waiting_calls();
 
   Applier& applier_;
@@ -69,8 +82,8 @@ class GroupCommit {
   Counter mutations_{"armazem_batcher_mutations_total", "Mutations handed to the store."};
   Counter refused_{"armazem_batcher_refused_total", "Writes refused because too many were waiting."};
   Event work_;  // or `closing_`
-  Gatherer<Mutation, Outcome> writes_{waiting_calls(), [this] { work_.signal(); }};
-  Gatherer<std::shared_ptr<Transaction>, Ending> transactions_{waiting_calls(), [this] { work_.signal(); }};
+  Writes writes_{waiting_calls(), [this] { work_.signal(); }};
+  Transactions transactions_{waiting_calls(), [this] { work_.signal(); }};
   Reading pending_{"armazem_batcher_pending", "Writes waiting for a batch.",
                    [this] { return static_cast<double>(writes_.waiting() + transactions_.waiting()); }};
   std::atomic<bool> closing_{false};

@@ -13,6 +13,7 @@ namespace {
 WriteAnswer::Kind answer_kind(Effect effect) noexcept {
   switch (effect) {
     case Effect::created: return WriteAnswer::Kind::created;
+    case Effect::created_or_replaced:
     case Effect::replaced: return WriteAnswer::Kind::replaced;
     case Effect::deleted: return WriteAnswer::Kind::deleted;
     case Effect::nothing_to_delete: return WriteAnswer::Kind::nothing_to_delete;
@@ -72,6 +73,7 @@ Task<WriteResult> Writer::write(WriteRequest request) {
   const Deadline retry_until = Deadline::after(time_.now(), 2 * options_.store_timeout);
   for (bool overtaken = false;; overtaken = true) {
     Mutation mutation{request.kind, request.key, request.value, version, request.condition, request.expires_at_ms};
+    mutation.client = request.client;
     const Attempt attempt = co_await send(std::move(mutation), request, wait, overtaken);
     const bool applied = !attempt.accepted && attempt.outcome && attempt.outcome->verdict == Verdict::applied;
     const Version answered = applied ? attempt.outcome->version : version;

@@ -45,6 +45,7 @@ struct WriteRequest {
   std::optional<std::chrono::seconds> wait = {};  // Prefer: wait=N
   Version after = {};  // Armazem-Min-Version: the write waits until it gets a higher version
   bool caller_waits_for_time = false;  // It calls HybridClock::wait_to_answer once, for several writes in a row.
+  ClientTag client = ClientTag::none;
 };
 
 struct WriteAnswer {

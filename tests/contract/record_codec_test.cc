@@ -143,14 +143,15 @@ TEST(RecordCodec, FormsThatWeNeverWriteAreRefused) {
     bytes[at] = static_cast<char>(value);
     return bytes;
   };
-  EXPECT_FALSE(decode(with_byte(stored, 0, 2)).has_value()) << "format 2";
+  EXPECT_FALSE(decode(with_byte(stored, 0, 2)).has_value()) << "a lead without an expiry";
+  EXPECT_FALSE(decode(with_byte(stored, 0, 3)).has_value()) << "format 3";
   EXPECT_FALSE(decode(with_byte(stored, 1, 0x04)).has_value()) << "no history";
   EXPECT_FALSE(decode(with_byte(stored, 1, 0x94)).has_value()) << "a length that is not there";
   EXPECT_FALSE(decode(with_byte(stored, 1, 0xB4)).has_value()) << "no such length";
   EXPECT_FALSE(decode(with_byte(stored, 1, 0x1C)).has_value()) << "value form 3";
   EXPECT_FALSE(decode(with_byte(stored, 2, 0x7F)).has_value()) << "unknown content type";
   EXPECT_FALSE(decode(with_byte(stored, 3 + 6, 0x40)).has_value()) << "no version 7 UUID";
-  EXPECT_FALSE(decode(with_byte(stored, 3 + 16, 4)).has_value()) << "unknown effect";
+  EXPECT_FALSE(decode(with_byte(stored, 3 + 16, 5)).has_value()) << "unknown effect";
   const std::string all = encode(record_with_history(9, 1));
   EXPECT_TRUE(decode(all).has_value());
   EXPECT_FALSE(decode(with_byte(all, 3, 7)).has_value()) << "a length that needs no varint";

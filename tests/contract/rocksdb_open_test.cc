@@ -215,8 +215,8 @@ TEST_F(RocksdbOpen, FinishesACreationThatWasCutShort) {
 
 TEST_F(RocksdbOpen, RefusesANewerFormat) {
   make_database();
-  set_format("4");
-  expect_refused(ErrorCode::precondition, "has format 4");
+  set_format("5");
+  expect_refused(ErrorCode::precondition, "has format 5");
 }
 
 TEST_F(RocksdbOpen, ADatabaseOfFormat1GetsAChangeLog) {

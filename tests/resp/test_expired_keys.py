@@ -1,13 +1,7 @@
 """A key that was read as expired, or that was deleted, does not come back."""
 
-import contextlib
-import shutil
-import signal
-import subprocess
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
-
-import pytest
 
 from support.client import Client
 from support.commands import finish, start, url_of
@@ -15,28 +9,10 @@ from support.renewals import LISTS, READS_BY_KEY, RENEWAL_LEAD_MS, reads_that_mi
 from support.resp import NULL
 from support.resp_checks import REDIS_PORT, Connect, Start, fill
 from support.server import Server
+from support.slow_disk import slow_syncs
 from support.watching import wait_for_a_sweep
 
 MakeClient = Callable[[Server], Client]
-
-
-@contextlib.contextmanager
-def slow_syncs(server: Server, milliseconds: int) -> Iterator[None]:
-    if not shutil.which("strace"):
-        pytest.skip("strace is not installed")
-    threads = Path(f"/proc/{server.pid}/task").iterdir()
-    writer = next(thread.name for thread in threads if (thread / "comm").read_text().strip() == "armazem-write")
-    delay = f"inject=fdatasync:delay_enter={milliseconds}ms"
-    command = ["strace", "-o", "/dev/null", "-e", "trace=fdatasync", "-e", delay, "-p", writer]
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as strace:
-        try:
-            assert strace.stderr is not None
-            said = strace.stderr.readline()
-            if "attached" not in said:
-                pytest.skip(f"strace may not attach here: {said.strip()}")
-            yield
-        finally:
-            strace.send_signal(signal.SIGINT)
 
 
 def test_no_read_misses_a_key_that_is_being_renewed(

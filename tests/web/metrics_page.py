@@ -24,7 +24,7 @@ SUBJECTS = {
     "Requests": ("armazem_http_",),
     "Redis protocol": ("armazem_resp_",),
     "API keys and TLS": ("armazem_access_", "armazem_keys", "armazem_tls_"),
-    "Store": ("armazem_store_", "armazem_batcher_", "armazem_purged_", "armazem_expired_"),
+    "Store": ("armazem_store_", "armazem_batcher_", "armazem_purged_", "armazem_expired_", "armazem_sweep_"),
     "Watches": ("armazem_watch",),
     "SQL store": ("armazem_sql_",),
     "Cache": ("armazem_cache_", "armazem_reader_", "armazem_redis_"),

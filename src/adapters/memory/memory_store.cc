@@ -23,7 +23,7 @@ Task<Result<Snapshot>> MemoryStore::get_many(std::span<const DeclaredKey> keys, 
   const MutexLock lock(mutex_);
   Snapshot snapshot{time_.wall_ms(), {}};
   std::size_t bytes = 0;
-  for (const auto& [key, with_value] : keys) {
+  for (const auto& [key, with_value, is_overwritten] : keys) {
     const auto found = records_.find(key.text());
     std::optional<Record>& record = snapshot.records.emplace_back();
     if (found == records_.end()) continue;
@@ -122,6 +122,7 @@ Task<Result<ExpireReport>> MemoryStore::expire(ExpireRequest request, Deadline d
     const PlaceRange due = due_in(lane, time);
     for (auto at = places_.lower_bound({due.first, ""}); at != places_.end() && at->first <= due.last;
          at = places_.lower_bound({due.first, ""})) {
+      report.lag_ms = std::max(report.lag_ms, lag_of(at->first, time));
       report.more = looked_at == request.limit;
       if (report.more) break;
       ++looked_at;

@@ -1,5 +1,6 @@
 // One step of the sweep (core/sweep.h). Any number of processes may sweep: each skips the rows that another has locked.
 // Nearly every step finds nothing due, and is then one query without a transaction.
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -34,7 +35,9 @@ void sweep_rows(const PgResult& rows, SweepTime time, RowWrites& writes, ExpireR
       writes.move(key, std::nullopt);
       continue;
     }
-    const Swept swept = sweep(key, *record, rows.integer(row, RecordColumn::others), time);
+    const std::uint64_t place = rows.integer(row, RecordColumn::others);
+    report.lag_ms = std::max(report.lag_ms, lag_of(place, time));
+    const Swept swept = sweep(key, *record, place, time);
     if (swept.announced_at_ms) {
       writes.add_expiry(key, record->version, *swept.announced_at_ms);
       ++report.announced;

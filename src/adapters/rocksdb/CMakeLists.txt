@@ -2,20 +2,29 @@ armazem_layer(rocksdb
   SOURCES
     backup.cc
     batch_clock.cc
+    blind_writes.cc
     change_log.cc
     damaged_files.cc
     data_directory.cc
     database.cc
     engine.cc
+    entry_index.cc
     examination.cc
+    hash_memtable.cc
     held_files.cc
     hot_records.cc
     log_checker.cc
     log_files.cc
     noted_time.cc
     record_codec.cc
+    record_sweep.cc
     record_writer.cc
     rocksdb_store.cc
     synced_mark.cc
   USES armazem_ports armazem_io
   PRIVATE_USES armazem_message_codec armazem_rocksdb_driver)
+
+armazem_test(hash_memtable_test
+  LABEL unit
+  SOURCES hash_memtable_test.cc
+  USES armazem_rocksdb armazem_rocksdb_driver)

@@ -6,7 +6,7 @@
 namespace armazem::rocks {
 namespace {
 
-// Few reads wait, and most of them for one sync. So they poll, which costs the write thread nothing.
+// Few reads wait, and most of them for one sync. So they poll, which costs the writer nothing.
 constexpr std::chrono::milliseconds batch_poll_min{1};
 constexpr std::chrono::milliseconds batch_poll_max{32};
 

@@ -5,7 +5,7 @@
 // takes its own time, then `batch_ms`, then the records. If one of them expires between the two times, it waits for the
 // batch and reads again. Later batches cannot renew that record, because their time is not before the reader's.
 //
-// Thread rule: `begin` on the write thread, the rest on any thread.
+// Thread rule: `begin` on the writer, the rest on any thread.
 #pragma once
 
 #include <atomic>

@@ -24,7 +24,8 @@ constexpr const char* backup_mark_key = "unfinished_backup";
 //   1   records, purge index
 //   2   the change log; a database of format 1 gets one when it is opened
 //   3   expiries in the change log, lanes in the purge index, internal keys; what format 2 has is read as it is
-constexpr std::uint64_t database_format = 3;
+//   4   records whose entry in the purge index lies before their expiry; a history may have a fifth effect
+constexpr std::uint64_t database_format = 4;
 
 tl::unexpected<Error> unfit(const fs::path& path, const std::string& why) {
   return fail(ErrorCode::precondition, "data directory '" + path.string() + "' " + why);

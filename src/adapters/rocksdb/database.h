@@ -6,8 +6,8 @@
 // RocksDB 7.8 was seen to wait in it for ever, and to abort when it met the log that had failed
 // (tests/contract/rocksdb_disk_full_test.cc, a few runs in a hundred).
 //
-// Thread rule: what readers, health and metrics use, from any thread; the rest on the write thread. Only that thread
-// replaces the engine, so it may use it without asking.
+// Thread rule: what readers, health and metrics use, from any thread; the rest on the writer's strand. Only
+// that replaces the engine, so it may use it without asking.
 #pragma once
 
 #include <array>
@@ -45,7 +45,7 @@ class Database {
   [[nodiscard]] ReadAccess try_read() noexcept;
   // Waits for that.
   [[nodiscard]] ReadAccess read() noexcept;
-  // For readers that have access, and for the write thread after `admit_…`. Null: the database could not be opened
+  // For readers that have access, and for the writer after `admit_…`. Null: the database could not be opened
   // again, not even for reading.
   [[nodiscard]] const Engine* engine() const noexcept { return engine_.get(); }
 
@@ -56,7 +56,7 @@ class Database {
   // Asks the system at most every 100 ms while there is plenty.
   [[nodiscard]] std::uint64_t free_bytes() const;
 
-  // ---- the write thread
+  // ---- the writer
 
   // Before a write. Opens the database again when that is due. An error means that nothing was done.
   [[nodiscard]] Result<void> admit_write();
@@ -93,7 +93,7 @@ class Database {
   std::atomic<bool> shut_{false};
   std::unique_ptr<Engine> engine_;  // changes only while `shut_` is set and no reader is inside
 
-  // The error that stops writes, as RocksDB's background threads and the write thread report it.
+  // The error that stops writes, as RocksDB's background threads and the writer report it.
   mutable Mutex mutex_;
   std::optional<Error> fault_ GUARDED_BY(mutex_);
   int recoveries_tried_ = 0;  // since the last that succeeded

@@ -11,9 +11,11 @@
 #include <sys/uio.h>
 
 #include <algorithm>
+#include <bit>
 #include <cerrno>
 #include <cstring>
 
+#include "adapters/rocksdb/hash_memtable.h"
 #include "adapters/rocksdb/log_files.h"
 #include "adapters/rocksdb/opened_into.h"
 #include "core/assert.h"
@@ -139,11 +141,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> all_families(const RocksdbOptions& 
   rocksdb::ColumnFamilyOptions purge = plain;
   purge.table_properties_collector_factories.push_back(
       rocksdb::NewCompactOnDeletionCollectorFactory(window, deletions_in_window));
-  // Every write first reads what it replaces, mostly something that is not in the write buffer: a filter answers that
-  // without a walk through the buffer's skip list (a third off a batch of 64).
   rocksdb::ColumnFamilyOptions records = purge;
-  records.memtable_whole_key_filtering = true;
-  records.memtable_prefix_bloom_size_ratio = 0.05;  // of the buffer
+  records.memtable_factory = hash_memtables();
   return {{rocksdb::kDefaultColumnFamilyName, plain},
           {"records", records},
           {"purge", purge},
@@ -151,37 +150,51 @@ std::vector<rocksdb::ColumnFamilyDescriptor> all_families(const RocksdbOptions& 
           {"meta", plain}};
 }
 
+// Half of each shard is for indexes and filters, which data blocks cannot push out. Those of one table have up to 2 MiB.
+// In RocksDB's default shards, which may have 512 KiB, they would push each other out and be read again and again.
+std::shared_ptr<rocksdb::Cache> block_cache(std::size_t bytes) {
+  constexpr std::size_t shard_bytes_min = std::size_t{16} << 20;
+  constexpr std::size_t shards_max = 64;
+  const std::size_t shards = std::bit_floor(std::clamp<std::size_t>(bytes / shard_bytes_min, 1, shards_max));
+  return rocksdb::NewLRUCache(bytes, std::countr_zero(shards));
+}
+
 // A quarter of the cache that the write buffers leave.
 std::size_t hot_bytes(const RocksdbOptions& options) noexcept {
   return (options.block_cache_bytes - std::min(options.block_cache_bytes, options.write_buffer_bytes)) / 4;
 }
 
-// Calls `visit(key, stored)` for each record of a batch; `stored` is nullopt if it is deleted.
-template <class Visit>
-class RecordVisitor final : public rocksdb::WriteBatch::Handler {
+// The records of a batch. They point into it.
+class WrittenRecords final : public rocksdb::WriteBatch::Handler {
  public:
-  RecordVisitor(std::uint32_t records_family, Visit visit) : family_(records_family), visit_(std::move(visit)) {}
+  WrittenRecords(const Engine& engine, const rocksdb::WriteBatch& batch) : family_(engine.records()->GetID()) {
+    keys.reserve(batch.Count());
+    stored.reserve(batch.Count());
+    const rocksdb::Status status = batch.Iterate(this);
+    ARMAZEM_ASSERT(status.ok());  // it has only puts and deletes
+  }
 
   rocksdb::Status PutCF(std::uint32_t family, const rocksdb::Slice& key, const rocksdb::Slice& value) override {
-    if (family == family_) visit_(key.ToStringView(), std::optional(value.ToStringView()));
-    return rocksdb::Status::OK();
+    return add(family, key, value.ToStringView());
   }
   rocksdb::Status DeleteCF(std::uint32_t family, const rocksdb::Slice& key) override {
-    if (family == family_) visit_(key.ToStringView(), std::optional<std::string_view>());
+    return add(family, key, std::nullopt);
+  }
+
+  std::vector<std::string_view> keys;
+  std::vector<std::optional<std::string_view>> stored;  // It is nullopt for a record that is deleted.
+
+ private:
+  rocksdb::Status add(std::uint32_t family, const rocksdb::Slice& key, std::optional<std::string_view> value) {
+    if (family == family_) {
+      keys.push_back(key.ToStringView());
+      stored.push_back(value);
+    }
     return rocksdb::Status::OK();
   }
 
- private:
   std::uint32_t family_;
-  Visit visit_;
 };
-
-template <class Visit>
-void visit_records(const Engine& engine, const rocksdb::WriteBatch& batch, Visit visit) {
-  RecordVisitor<Visit> visitor(engine.records()->GetID(), std::move(visit));
-  const rocksdb::Status status = batch.Iterate(&visitor);
-  ARMAZEM_ASSERT(status.ok());  // it has only puts and deletes
-}
 
 ErrorCode code_of(const rocksdb::Status& status) noexcept {
   // A table that is gone is damage, not an outage: trying again does not bring it back.
@@ -202,11 +215,12 @@ Engine::Engine(const RocksdbOptions& options, const std::shared_ptr<rocksdb::Fil
                                    : files         ? files
                                                    : options.test_file_system)),
       hot(std::make_unique<HotRecords>(hot_bytes(options))) {
-  const auto cache = rocksdb::NewLRUCache(options.block_cache_bytes - hot->bytes_max());
+  const auto cache = block_cache(options.block_cache_bytes - hot->bytes_max());
   wanted = all_families(options, cache);
   settings.env = env.get();
   // Write buffers are charged to the cache, so the cache's size bounds both.
   settings.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(options.write_buffer_bytes, cache);
+  settings.allow_concurrent_memtable_write = false;  // There is one writer, and hash_memtable.h needs that.
   settings.paranoid_checks = true;
   // The end of a log that a power loss tore off was never acknowledged; damage anywhere else must not pass unseen.
   settings.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
@@ -275,11 +289,13 @@ void Engine::flush() const {
 rocksdb::Status Engine::write(rocksdb::WriteBatch& batch) const {
   rocksdb::WriteOptions options;
   options.sync = true;  // always: see log_files.h
-  visit_records(*this, batch, [this](std::string_view key, auto) { hot->begin_write(key); });
+  const WrittenRecords records(*this, batch);
+  for (const std::string_view key : records.keys) hot->begin_write(key);
   rocksdb::Status status = db->Write(options, &batch);
-  visit_records(*this, batch, [&](std::string_view key, std::optional<std::string_view> stored) {
-    hot->end_write(key, status.ok() ? stored : std::nullopt);
-  });
+  for (std::size_t i = 0; i < records.keys.size(); ++i) {
+    if (i % HotRecords::prefetched_keys_max == 0) hot->prefetch(std::span(records.keys).subspan(i));
+    hot->end_write(records.keys[i], status.ok() ? records.stored[i] : std::nullopt);
+  }
   return status;
 }
 

@@ -1,5 +1,7 @@
 #include "adapters/rocksdb/hot_records.h"
 
+#include <boost/container/static_vector.hpp>
+
 #include <algorithm>
 #include <bit>
 #include <cstring>
@@ -19,8 +21,7 @@ constexpr std::uint64_t position_end = std::uint64_t{1} << 39;
 
 }  // namespace
 
-HotRecords::Hashed::Hashed(std::string_view key) noexcept {
-  const std::uint64_t hash = std::hash<std::string_view>()(key);
+HotRecords::Hashed::Hashed(std::uint64_t hash) noexcept {
   shard = (hash >> tag_bits) % shard_count;
   stripe = (hash >> tag_bits) / shard_count % stripe_count;
   constexpr std::uint32_t top_bit = 1U << (tag_bits - 1);
@@ -35,22 +36,36 @@ HotRecords::HotRecords(std::size_t bytes_max) : bytes_max_(bytes_max) {
 }
 
 void HotRecords::offer(std::string_view key, std::string_view stored, Ticket ticket) {
-  const Hashed hashed(key);
+  const Hashed hashed(hash_(key));
   Shard& shard = shards_[hashed.shard];
   const MutexLock lock(shard.mutex);
   const Stripe& stripe = shard.stripes[hashed.stripe];
   if (stripe.writing == 0 && Ticket{stripe.writes} == ticket) shard.ring.put(key, hashed.tag, stored);
 }
 
+void HotRecords::prefetch(std::span<const std::string_view> keys) {
+  if (keys.size() < 2) return;
+  boost::container::static_vector<Hashed, prefetched_keys_max> all;
+  for (const std::string_view key : keys.first(std::min(keys.size(), prefetched_keys_max))) {
+    const Hashed& hashed = all.emplace_back(hash_(key));
+    shards_[hashed.shard].ring.prefetch_bucket(hashed.tag);
+  }
+  for (const Hashed& hashed : all) {
+    Shard& shard = shards_[hashed.shard];
+    const MutexLock lock(shard.mutex);
+    shard.ring.prefetch_entry(hashed.tag);
+  }
+}
+
 void HotRecords::begin_write(std::string_view key) {
-  const Hashed hashed(key);
+  const Hashed hashed(hash_(key));
   Shard& shard = shards_[hashed.shard];
   const MutexLock lock(shard.mutex);
   ++shard.stripes[hashed.stripe].writing;
 }
 
 void HotRecords::end_write(std::string_view key, std::optional<std::string_view> stored) {
-  const Hashed hashed(key);
+  const Hashed hashed(hash_(key));
   Shard& shard = shards_[hashed.shard];
   const MutexLock lock(shard.mutex);
   shard.ring.put(key, hashed.tag, stored);
@@ -109,6 +124,23 @@ void HotRecords::Ring::put(std::string_view key, std::uint32_t tag, std::optiona
   std::ranges::copy(*stored, entry + sizeof head + key.size());
 }
 
+void HotRecords::Ring::prefetch_bucket(std::uint32_t tag) const noexcept {
+  const std::size_t offset = (tag & bucket_mask_.load(std::memory_order_relaxed)) * sizeof(Bucket);
+  // NOLINTNEXTLINE(performance-no-int-to-ptr): The address may be outdated, so it must not be a pointer before.
+  __builtin_prefetch(reinterpret_cast<const void*>(buckets_address_.load(std::memory_order_relaxed) + offset));
+}
+
+void HotRecords::Ring::prefetch_entry(std::uint32_t tag) noexcept {
+  constexpr std::size_t cache_line_bytes = 64;
+  constexpr std::size_t lines = 3;  // They hold a short key with a value of 100 bytes.
+  if (buckets_.empty()) return;
+  const auto found = std::ranges::find_if(bucket_of(tag).places, [tag](Place place) { return place.tag == tag; });
+  const std::size_t at = (found != bucket_of(tag).places.end() ? found->position : end_) % capacity_;
+  for (std::size_t line = at; line < std::min(bytes_.size(), at + lines * cache_line_bytes); line += cache_line_bytes) {
+    __builtin_prefetch(bytes_.data() + line);
+  }
+}
+
 HotRecords::Ring::Place* HotRecords::Ring::place_of(std::string_view key, std::uint32_t tag) noexcept {
   if (buckets_.empty()) return nullptr;
   for (Place& place : bucket_of(tag).places) {
@@ -149,6 +181,8 @@ void HotRecords::Ring::grow(std::size_t size) {
       if (place.tag != 0) remember(place);
     }
   }
+  buckets_address_.store(reinterpret_cast<std::uintptr_t>(buckets_.data()), std::memory_order_relaxed);
+  bucket_mask_.store(count - 1, std::memory_order_relaxed);
 }
 
 }  // namespace armazem::rocks

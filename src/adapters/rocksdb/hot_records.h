@@ -9,14 +9,17 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
 #include "core/mutex.h"
+#include "core/seeded_hash.h"
 
 namespace armazem::rocks {
 
@@ -30,7 +33,7 @@ class HotRecords {
   // Calls `use(stored)` under a lock and returns nullopt, or returns the ticket for `offer`.
   template <class Use>
   std::optional<Ticket> find(std::string_view key, const Use& use) {
-    const Hashed hashed(key);
+    const Hashed hashed(hash_(key));
     Shard& shard = shards_[hashed.shard];
     const MutexLock lock(shard.mutex);
     const Stripe& stripe = shard.stripes[hashed.stripe];
@@ -41,6 +44,11 @@ class HotRecords {
     return std::nullopt;
   }
   void offer(std::string_view key, std::string_view stored, Ticket ticket);
+
+  // Brings the records of the first keys into the processor's cache. Their misses overlap, whereas those of `find` or
+  // `end_write` come one after the other.
+  static constexpr std::size_t prefetched_keys_max = 32;
+  void prefetch(std::span<const std::string_view> keys);
 
   void begin_write(std::string_view key);
   // nullopt: the record is deleted, or it is not known whether the write happened.
@@ -55,7 +63,7 @@ class HotRecords {
   static constexpr unsigned tag_bits = 24;
 
   struct Hashed {
-    explicit Hashed(std::string_view key) noexcept;
+    explicit Hashed(std::uint64_t hash) noexcept;
     std::size_t shard;
     std::size_t stripe;
     std::uint32_t tag;  // never 0
@@ -66,6 +74,8 @@ class HotRecords {
     void set_bytes_max(std::size_t bytes) noexcept;
     [[nodiscard]] std::optional<std::string_view> find(std::string_view key, std::uint32_t tag) noexcept;
     void put(std::string_view key, std::uint32_t tag, std::optional<std::string_view> stored);
+    void prefetch_bucket(std::uint32_t tag) const noexcept;  // It needs no lock.
+    void prefetch_entry(std::uint32_t tag) noexcept;
     [[nodiscard]] std::size_t bytes() const noexcept { return bytes_.size() + buckets_.size() * sizeof(Bucket); }
 
    private:
@@ -94,6 +104,9 @@ class HotRecords {
     std::uint64_t end_ = 0;
     std::vector<char> bytes_;  // grows up to the capacity
     std::vector<Bucket> buckets_;  // a power of two, or none
+    // These describe `buckets_` for `prefetch_bucket`. An outdated address does no harm there.
+    std::atomic<std::uintptr_t> buckets_address_{0};
+    std::atomic<std::size_t> bucket_mask_{0};
   };
 
   // Of the keys that share a part of their hash.
@@ -103,10 +116,11 @@ class HotRecords {
   };
   struct alignas(64) Shard {
     mutable Mutex mutex;
-    Ring ring GUARDED_BY(mutex);
+    Ring ring;  // The mutex guards it, except where it says otherwise.
     std::array<Stripe, stripe_count> stripes GUARDED_BY(mutex);
   };
 
+  const SeededHash hash_;
   std::size_t bytes_max_;
   std::array<Shard, shard_count> shards_;
 };

@@ -1,14 +1,15 @@
 // What lies in the column families `records` and `purge`.
 //
-// `records`: key → record, format 1:
+// `records`: key → record:
 //
 //   byte   what
-//   0      format, 0x01
+//   0      format, 0x01; 0x02 if it has a lead
 //   1      flags: bit 0 tombstone | bit 1 has expiry | bits 2..3 value form | bits 4..7 length of the history:
 //            1 to 8   that many entries; with 8, older ones were dropped
 //            9        the length follows as a varint, 9 to 512; older ones were dropped
 //            10       the length follows as a varint, 8 to 512; none was ever dropped
 //   -      expiry in Unix milliseconds, varint; only with bit 1
+//   -      lead: by how many milliseconds its entry in `purge` lies before the expiry, varint, not 0; only with 0x02
 //   -      content type: a code (see record_codec.cc), or 0, varint length and text; not in a tombstone
 //   -      length of the history, varint; only where the flags say so
 //   -      history, oldest first, 17 bytes each: 16 of version, 1 of effect; the last is the record's own version
@@ -20,6 +21,9 @@
 //
 // `purge`: one empty entry per record that will have to go, written with it, so that a step costs what is due and not
 // what is stored. Its key is the record's place (core/sweep.h), 8 bytes big-endian, then the record's key.
+// A write keeps an entry that is not yet due and not after the new expiry, and notes the lead in the record. When the
+// sweep meets that entry, it moves it to the expiry and leaves the record as it is. Entries that no record needs any
+// more are dropped when they are due.
 #pragma once
 
 #include <cstdint>
@@ -33,11 +37,13 @@
 namespace armazem::rocks {
 
 // The stored form without the value; `record.value.bytes` belongs right after it.
-[[nodiscard]] std::string encode_head(const Record& record);
+[[nodiscard]] std::string encode_head(const Record& record, std::uint64_t lead_ms = 0);
+void append_head(std::string& out, const Record& record, std::uint64_t lead_ms);
 
 struct StoredRecord {
   Record record;  // all but value.bytes, which stays empty
   std::string_view value;  // points into the bytes that were decoded
+  std::uint64_t lead_ms = 0;
 };
 
 // Leaves the value where it is: apply and the filter of a scan do not need it.

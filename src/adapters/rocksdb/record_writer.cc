@@ -1,11 +1,11 @@
 #include "adapters/rocksdb/record_writer.h"
 
+#include <boost/container/static_vector.hpp>
+
 #include <algorithm>
 #include <utility>
 
 #include "adapters/rocksdb/record_codec.h"
-#include "core/clock_guard.h"
-#include "core/text.h"
 
 namespace armazem::rocks {
 namespace {
@@ -15,17 +15,6 @@ constexpr std::size_t batch_bytes_kept = std::size_t{8} << 20;
 // have at most this many bytes if all values are of the largest size.
 constexpr std::size_t loaded_bytes_max = std::size_t{32} << 20;
 constexpr std::size_t loaded_keys_max = 32;  // RocksDB looks up no more than this at a time.
-constexpr std::size_t sweep_bytes_max = std::size_t{16} << 20;  // of the records of one step: writes wait for it
-
-struct IndexEntry {
-  std::uint64_t place;
-  std::string_view key;
-};
-
-Result<IndexEntry> parse_index_entry(std::string_view entry) {
-  if (entry.size() <= sizeof(std::uint64_t)) return fail(ErrorCode::data_damaged, "a purge entry is too short");
-  return IndexEntry{get_u64(entry), entry.substr(sizeof(std::uint64_t))};
-}
 
 }  // namespace
 
@@ -34,6 +23,7 @@ RecordWriter::RecordWriter(Database& database, BatchClock& batch_clock, const Ti
     : database_(database),
       batch_clock_(batch_clock),
       time_(time),
+      blind_writes_(database),
       keys_loaded_at_once_(std::clamp<std::size_t>(loaded_bytes_max / value_bytes_max, 1, loaded_keys_max)) {}
 
 // ---- batches
@@ -42,25 +32,20 @@ Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Dea
   if (deadline.expired(time_.now())) co_return too_late("the write");
   if (auto checked = check_batch(batch.mutations); !checked) co_return fail(std::move(checked.error()));
   if (auto admitted = database_.admit_write(); !admitted) co_return fail(std::move(admitted.error()));
-  if (auto begun = begin(); !begun) co_return fail(std::move(begun.error()));
+  if (auto ready = begin(); !ready) co_return fail(std::move(ready.error()));
+  const MonotonicTime begun = time_.now();
   const std::vector<std::uint32_t> order = step_order(batch);
-  WriteStep step(batch, order);
+  WriteStep step(batch, order, &hash_);
   if (auto loaded = load(step, batch.bytes_max); !loaded) co_return fail(std::move(loaded.error()));
 
   BatchResult result(batch);
+  result.load_time = time_.now() - begun;
   const BatchClock::InProgress in_progress = batch_clock_.begin();
   step.decide(guard.at(batch_clock_.batch_ms()), *this, result);
   for (std::size_t i = 0; i < step.slots().size(); ++i) {
-    const Slot& slot = step.slots()[i];
-    if (!slot.changed) continue;
-    const std::string& key = slot.key->text();
-    stage_record(key, *slot.record, slot.bytes());
-    if (slot.record->tombstone) database_.note_garbage(before_[i].value_bytes);
-    const std::optional<std::uint64_t> place = place_of(key, *slot.record);
-    if (place == before_[i].place) continue;
-    if (const auto& old = before_[i].place) batch_.Delete(engine().purge_entries(), numbered_key(*old, key));
-    if (place) stage_place(key, *place);
+    if (step.slots()[i].changed) stage_slot(step.slots()[i], before_[i], batch_clock_.batch_ms());
   }
+  sweep_debt_.add_batch(std::exchange(entries_added_, 0));
   if (auto committed = commit(); !committed) co_return fail(std::move(committed.error()));
   step.return_records(result);
   outcomes_.add(result);
@@ -69,6 +54,7 @@ Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Dea
 
 Result<void> RecordWriter::load(WriteStep& step, std::size_t bytes_max) {
   before_.assign(step.slots().size(), {});
+  skip_unwanted_records(step);
   std::size_t room = bytes_max + 1;  // 0: a value did not fit
   for (auto rest = step.loads(); !rest.empty() && room > 0;) {
     const auto some = rest.first(std::min(rest.size(), keys_loaded_at_once_));
@@ -88,11 +74,29 @@ Result<void> RecordWriter::load(WriteStep& step, std::size_t bytes_max) {
   return {};
 }
 
+void RecordWriter::skip_unwanted_records(WriteStep& step) {
+  const std::uint64_t now_ms = time_.wall_ms();
+  std::uint64_t skipped = 0;
+  for (Slot& slot : step.slots()) {
+    if (!slot.wants_record) slot.unread_up_to = blind_writes_.allow(slot.key->text(), now_ms);
+    if (!slot.unread_up_to) continue;
+    slot.state = Slot::State::loaded;
+    ++skipped;
+  }
+  reads_skipped_.add(skipped);
+}
+
 Result<void> RecordWriter::load(WriteStep& step, std::span<const WriteStep::Load> loads, std::size_t& room,
                                 bool sorted) {
+  boost::container::static_vector<std::string_view, loaded_keys_max> wanted;
+  for (const WriteStep::Load& one : loads) {
+    if (!one.slot->unread_up_to) wanted.emplace_back(one.slot->key->text());
+  }
+  engine().hot->prefetch({wanted.data(), wanted.size()});
   std::vector<WriteStep::Load> cold;
   std::vector<rocksdb::Slice> keys;
   for (const WriteStep::Load& one : loads) {
+    if (one.slot->unread_up_to) continue;
     const std::string& key = one.slot->key->text();
     // Values take their room in order. And a slot may be loaded twice, the second time with its value.
     const bool may_be_hot = cold.empty() || !one.with_value;
@@ -126,145 +130,13 @@ void RecordWriter::take(WriteStep& step, WriteStep::Load load, std::string_view 
   slot.state = head ? Slot::State::loaded : Slot::State::damaged;
   if (!head) return;
   const auto index = static_cast<std::size_t>(&slot - step.slots().data());
-  before_[index] = {place_of(slot.key->text(), head->record), head->value.size()};
+  before_[index] = {place_of(slot.key->text(), head->record), head->lead_ms, head->value.size()};
   slot.record = std::move(head->record);
   if (!slot.wants_value) slot.unwanted_bytes = head->value.size();
   if (!load.with_value) return;
   room -= std::min(room, head->value.size());
   slot.has_value = room > 0;
   if (slot.has_value) slot.record->value.bytes = head->value;
-}
-
-// ---- the sweep
-
-Task<Result<ExpireReport>> RecordWriter::expire(ExpireRequest request, Deadline deadline) {
-  if (deadline.expired(time_.now())) co_return too_late("the write");
-  if (auto admitted = database_.admit_purge(); !admitted) co_return fail(std::move(admitted.error()));
-  if (auto begun = begin(); !begun) co_return fail(std::move(begun.error()));
-  const Result<std::uint64_t> noted_ms = noted_time();
-  if (!noted_ms) co_return fail(noted_ms.error());
-  const std::uint64_t clock_ms = time_.wall_ms();
-  const std::uint64_t trusted_ms = trusted_time(clock_ms, *noted_ms, request.trusted_limit_ms);
-
-  Sweeping sweeping{{clock_ms, trusted_ms, request.has_queue}, request.limit, 0, {clock_ms, trusted_ms}};
-  Result<void> done;
-  for (const Lane lane : {Lane::expiry, Lane::release, Lane::retention}) {
-    if (done) done = sweep_lane(lane, sweeping);
-  }
-  const bool notes = note_is_due(trusted_ms, *noted_ms);
-  if (notes) batch_.Put(engine().meta(), clock_key, std::to_string(trusted_ms));
-  if (done) done = commit();
-  if (!done) {
-    sweep_from_ = {};
-    co_return fail(std::move(done.error()));
-  }
-  if (notes) noted_ms_ = trusted_ms;
-  if (!sweeping.report.more) database_.collect_garbage();
-  co_return sweeping.report;
-}
-
-Result<void> RecordWriter::sweep_lane(Lane lane, Sweeping& sweeping) {
-  const PlaceRange due = due_in(lane, sweeping.time);
-  std::string& from = sweep_from_[static_cast<std::size_t>(lane)];
-  const std::string first = std::max(from, numbered_key(due.first));
-  const std::string end = numbered_key(due.last + 1);
-  if (first >= end) return {};
-  const rocksdb::Slice end_slice(end);
-  rocksdb::ReadOptions read;
-  read.iterate_upper_bound = &end_slice;
-  const std::unique_ptr<rocksdb::Iterator> at(engine().db->NewIterator(read, engine().purge_entries()));
-  from = end;  // `stage_place` may lower it again
-  for (at->Seek(first); at->Valid(); at->Next(), --sweeping.records_left) {
-    if (sweeping.records_left == 0 || sweeping.bytes_read >= sweep_bytes_max) {
-      sweeping.report.more = true;
-      from = std::min(from, at->key().ToString());
-      return {};
-    }
-    if (auto swept = sweep_entry(at->key().ToStringView(), sweeping); !swept) return swept;
-  }
-  if (!at->status().ok()) return fail(to_error(at->status(), "looking for expired records"));
-  return {};
-}
-
-Result<void> RecordWriter::sweep_entry(std::string_view entry, Sweeping& sweeping) {
-  const Result<IndexEntry> parsed = parse_index_entry(entry);
-  if (!parsed) return fail(parsed.error());
-  const auto [place, key] = *parsed;
-  rocksdb::ReadOptions read;
-  read.fill_cache = false;
-  rocksdb::PinnableSlice stored;
-  const rocksdb::Status status = engine().db->Get(read, engine().records(), key, &stored);
-  if (!status.ok() && !status.IsNotFound() && !status.IsCorruption()) {
-    return fail(to_error(status, "reading a record before its expiry"));
-  }
-  sweeping.bytes_read += stored.size();
-  auto head = decode_head(stored.ToStringView());
-  // A damaged record stays as it is, and must not hold up those behind it.
-  const Swept swept = status.ok() && head ? sweep(key, head->record, place, sweeping.time) : Swept();
-  if (swept.place == place) return {};
-  batch_.Delete(engine().purge_entries(), entry);
-  if (swept.place) stage_place(key, *swept.place);
-  if (swept.announced_at_ms) {
-    add_expiry(key, head->record.version, *swept.announced_at_ms);
-    ++sweeping.report.announced;
-  }
-  if (swept.action == Swept::Action::keep) return {};
-  database_.note_garbage(head->value.size());
-  if (swept.action == Swept::Action::release) {
-    stage_record(key, head->record, {});
-  } else {
-    batch_.Delete(engine().records(), key);
-    ++sweeping.report.removed;
-  }
-  return {};
-}
-
-// 0: none.
-Result<std::uint64_t> RecordWriter::noted_time() {
-  if (noted_ms_) return *noted_ms_;
-  std::string text;
-  const rocksdb::Status status = engine().db->Get(rocksdb::ReadOptions(), engine().meta(), clock_key, &text);
-  if (!status.ok() && !status.IsNotFound()) return fail(to_error(status, "reading the trusted time"));
-  return noted_ms_.emplace(parse_digits<std::uint64_t>(text).value_or(0));
-}
-
-// ---- the purge
-
-Task<Result<PurgeReport>> RecordWriter::purge(PurgeRequest request, Deadline deadline) {
-  if (deadline.expired(time_.now())) co_return too_late("the write");
-  if (auto admitted = database_.admit_purge(); !admitted) co_return fail(std::move(admitted.error()));
-  if (auto begun = begin(); !begun) co_return fail(std::move(begun.error()));
-  const std::string end = numbered_key(place_in(Lane::retention, request.before_at(time_.wall_ms())));
-  const rocksdb::Slice end_slice(end);
-  rocksdb::ReadOptions read;
-  read.iterate_upper_bound = &end_slice;
-
-  PurgeReport report;
-  std::size_t scanned = 0;
-  const std::unique_ptr<rocksdb::Iterator> at(engine().db->NewIterator(read, engine().purge_entries()));
-  for (at->Seek(purge_from_); at->Valid() && scanned < request.limit; at->Next(), ++scanned) {
-    batch_.Delete(engine().purge_entries(), at->key());
-    const Result<IndexEntry> entry = parse_index_entry(at->key().ToStringView());
-    if (!entry) co_return fail(entry.error());
-    rocksdb::PinnableSlice stored;
-    const rocksdb::Status status = engine().db->Get(rocksdb::ReadOptions(), engine().records(), entry->key, &stored);
-    if (status.IsNotFound()) continue;
-    if (!status.ok()) co_return fail(to_error(status, "reading a record before purging it"));
-    const auto head = decode_head(stored.ToStringView());
-    if (!head) co_return fail(head.error());
-    if (retention_start_ms(head->record) != entry->place) continue;  // it was written again
-    batch_.Delete(engine().records(), entry->key);
-    database_.note_garbage(stored.size());
-    ++report.removed;
-  }
-  if (!at->status().ok()) co_return fail(to_error(at->status(), "looking for records to purge"));
-  report.more = at->Valid();
-  std::string next = report.more ? at->key().ToString() : std::string();
-
-  if (auto committed = commit(); !committed) co_return fail(std::move(committed.error()));
-  purge_from_ = std::move(next);
-  if (!report.more) database_.collect_garbage();
-  co_return report;
 }
 
 // ---- staging
@@ -294,19 +166,42 @@ void RecordWriter::add_expiry(std::string_view key, const Version& version, std:
   if (chunk_.full()) newest_staged_ = chunk_.stage(engine(), batch_, newest_staged_);
 }
 
-void RecordWriter::stage_record(std::string_view key, const Record& record, std::string_view bytes) {
-  const std::string head = encode_head(record);
+// A session that is renewed a thousand times changes the index once, because the sweep moves an early entry.
+void RecordWriter::stage_slot(const Slot& slot, const Before& before, std::uint64_t now_ms) {
+  const std::string& key = slot.key->text();
+  const Record& record = *slot.record;
+  blind_writes_.note(key, record);
+  if (record.tombstone) database_.note_garbage(before.value_bytes);
+  const std::optional<std::uint64_t> place = place_of(key, record);
+  // An entry that is due may have been moved to the old expiry, or to another lane.
+  const std::uint64_t entry = before.place.value_or(0) - before.lead_ms;
+  const bool entry_waits = lane_of(entry) == Lane::expiry && entry > place_in(Lane::expiry, now_ms);
+  if (entry_waits && place && lane_of(*place) == Lane::expiry && *place >= entry) {
+    return stage_record(key, record, slot.bytes(), *place - entry);
+  }
+  stage_record(key, record, slot.bytes());
+  if (place == before.place && before.lead_ms == 0) return;
+  if (before.place) batch_.Delete(engine().purge_entries(), numbered_key(entry_waits ? entry : *before.place, key));
+  if (!place) return;
+  stage_place(key, *place);
+  ++entries_added_;
+}
+
+void RecordWriter::stage_record(std::string_view key, const Record& record, std::string_view bytes,
+                                std::uint64_t lead_ms) {
+  head_.clear();
+  append_head(head_, record, lead_ms);
   const rocksdb::Slice key_part(key);
-  const std::array<rocksdb::Slice, 2> value_parts = {head, bytes};
+  const std::array<rocksdb::Slice, 2> value_parts = {head_, bytes};
   batch_.Put(engine().records(), rocksdb::SliceParts(&key_part, 1), rocksdb::SliceParts(value_parts.data(), 2));
 }
 
 void RecordWriter::stage_place(std::string_view key, std::uint64_t place) {
   std::string entry = numbered_key(place, key);
   batch_.Put(engine().purge_entries(), entry, rocksdb::Slice());
-  const std::uint64_t lane = place >> lane_shift;
+  std::string& from = sweep_from_[static_cast<std::size_t>(lane_of(place))];
   // The first lane is only swept for what earlier programs left in it.
-  if (static_cast<Lane>(lane) != Lane::retention && entry < sweep_from_[lane]) sweep_from_[lane] = std::move(entry);
+  if (lane_of(place) != Lane::retention && entry < from) from = std::move(entry);
 }
 
 Result<void> RecordWriter::commit() {

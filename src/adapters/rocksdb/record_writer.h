@@ -1,6 +1,6 @@
 // Writes batches, sweeps and purges: the only code that changes records, and that adds to the change log.
 //
-// Thread rule: the write thread only. That is why read, decide, write needs no lock.
+// Thread rule: the store's strand only. That is why read, decide, write needs no lock.
 #pragma once
 
 #include <array>
@@ -11,7 +11,10 @@
 
 #include "adapters/common/store_rules.h"
 #include "adapters/rocksdb/batch_clock.h"
+#include "adapters/rocksdb/blind_writes.h"
 #include "adapters/rocksdb/database.h"
+#include "adapters/rocksdb/record_codec.h"
+#include "adapters/rocksdb/sweep_debt.h"
 
 namespace armazem::rocks {
 
@@ -20,7 +23,7 @@ class RecordWriter final : private ChangeSink {
   // The references must outlive the writer.
   RecordWriter(Database& database, BatchClock& batch_clock, const TimeSource& time, std::size_t value_bytes_max);
 
-  // As in ports/store.h.
+  // As in ports/store.h. A step of the sweep is done in slices, and batches go between them.
   Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline);
   Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline);
   Task<Result<PurgeReport>> purge(PurgeRequest request, Deadline deadline);
@@ -29,6 +32,7 @@ class RecordWriter final : private ChangeSink {
   // A slot as it was stored.
   struct Before {
     std::optional<std::uint64_t> place;
+    std::uint64_t lead_ms = 0;
     std::size_t value_bytes = 0;
   };
   struct Sweeping {
@@ -41,29 +45,43 @@ class RecordWriter final : private ChangeSink {
   [[nodiscard]] const Engine& engine() const noexcept { return *database_.engine(); }
   [[nodiscard]] Result<void> begin();
   [[nodiscard]] Result<void> load(WriteStep& step, std::size_t bytes_max);
+  void skip_unwanted_records(WriteStep& step);
   [[nodiscard]] Result<void> load(WriteStep& step, std::span<const WriteStep::Load> loads, std::size_t& room,
                                   bool sorted);
   void take(WriteStep& step, WriteStep::Load load, std::string_view stored, std::size_t& room);
+
+  // These are in record_sweep.cc.
+  [[nodiscard]] Result<ExpireReport> sweep_slice(const ExpireRequest& request);
   [[nodiscard]] Result<void> sweep_lane(Lane lane, Sweeping& sweeping);
   [[nodiscard]] Result<void> sweep_entry(std::string_view entry, Sweeping& sweeping);
+  [[nodiscard]] rocksdb::Status read_record(std::string_view key, std::string& stored) const;
+  [[nodiscard]] Result<void> move_on(std::string_view key, const StoredRecord& stored, std::uint64_t place);
   [[nodiscard]] Result<std::uint64_t> noted_time();
 
   void add_change(std::string_view key, const Record& record, std::string_view bytes) override;
   void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) override;
-  void stage_record(std::string_view key, const Record& record, std::string_view bytes);
+  void stage_slot(const Slot& slot, const Before& before, std::uint64_t now_ms);
+  void stage_record(std::string_view key, const Record& record, std::string_view bytes, std::uint64_t lead_ms = 0);
   void stage_place(std::string_view key, std::uint64_t place);
   [[nodiscard]] Result<void> commit();
 
   Database& database_;
   BatchClock& batch_clock_;
   const TimeSource& time_;
+  BlindWrites blind_writes_;
   const std::size_t keys_loaded_at_once_;
-  rocksdb::WriteBatch batch_;  // kept between batches for its memory
+  const SeededHash hash_;
+  // These three are kept between calls for their memory.
+  rocksdb::WriteBatch batch_;
+  std::string head_;
+  std::string swept_record_;
   std::vector<Before> before_;  // of the slots of a step
   std::string purge_from_;  // where the next purge step continues; empty: at the front
   // By lane: no entry of the index lies before this one. Otherwise each sweep would step over all that earlier ones
   // deleted.
   std::array<std::string, 3> sweep_from_;
+  std::size_t entries_added_ = 0;  // The batch that is being staged adds this number to the index.
+  SweepDebt sweep_debt_;
   std::optional<std::uint64_t> noted_ms_;
   ChangeChunk chunk_;  // of the batch that is being staged
   // Position of the newest change in the database. nullopt: must be looked up, because a write has failed and may still
@@ -73,6 +91,7 @@ class RecordWriter final : private ChangeSink {
 
   OutcomeMetrics outcomes_;
   Counter batches_{"armazem_store_batches_total", "Batches written, one sync each."};
+  Counter reads_skipped_{"armazem_store_blind_writes_total", "Records that were replaced without being read."};
   static constexpr std::array<double, 12> sync_bounds_seconds = {0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005,
                                                                  0.01,   0.025,   0.05,   0.1,   0.25,   1.0};
   DurationHistogram sync_time_{"armazem_store_sync_seconds", "Time to write and sync one batch.", sync_bounds_seconds};

@@ -2,6 +2,8 @@
 
 #include <rocksdb/snapshot.h>
 
+#include <boost/container/static_vector.hpp>
+
 #include <algorithm>
 #include <optional>
 
@@ -11,6 +13,7 @@
 #include "adapters/rocksdb/record_codec.h"
 #include "adapters/rocksdb/record_writer.h"
 #include "async/scope.h"
+#include "io/strand.h"
 #include "io/thread_pool.h"
 
 namespace armazem {
@@ -80,6 +83,12 @@ std::optional<Found> find_record(const Engine& engine, std::string_view key, roc
   return found;
 }
 
+void prefetch(const Engine& engine, std::span<const DeclaredKey> keys) {
+  boost::container::static_vector<std::string_view, HotRecords::prefetched_keys_max> first;
+  for (const DeclaredKey& one : keys.first(std::min(keys.size(), first.capacity()))) first.emplace_back(one.key.text());
+  engine.hot->prefetch({first.data(), first.size()});
+}
+
 // Without `moment`, each key is read as it is at its turn. nullopt: as above.
 std::optional<Result<Snapshot>> find_records_at(const Engine& engine, std::span<const DeclaredKey> keys,
                                                 std::size_t bytes_max, rocksdb::ReadTier tier, std::uint64_t now_ms,
@@ -87,7 +96,9 @@ std::optional<Result<Snapshot>> find_records_at(const Engine& engine, std::span<
   Snapshot snapshot{now_ms, {}};
   snapshot.records.reserve(keys.size());
   std::size_t bytes = 0;
-  for (const auto& [key, with_value] : keys) {
+  for (const auto& [key, with_value, is_overwritten] : keys) {
+    const std::size_t index = snapshot.records.size();
+    if (moment == nullptr && index % HotRecords::prefetched_keys_max == 0) prefetch(engine, keys.subspan(index));
     std::optional<Record>& record = snapshot.records.emplace_back();
     Result<Lookup> lookup = find_record(engine, key.text(), tier, record, with_value, moment);
     if (!lookup) return Result<Snapshot>(fail(std::move(lookup.error())));
@@ -153,7 +164,7 @@ class EmbeddedStore final : public RocksdbStore {
   EmbeddedStore(const RocksdbOptions& options, const TimeSource& time) : time_(time), options_(options) {}
 
   [[nodiscard]] Result<void> open() { return database_.open(); }
-  [[nodiscard]] Executor& write_executor() noexcept override { return write_thread_; }
+  [[nodiscard]] Executor& write_executor() noexcept override { return strand_; }
 
   Task<Found> get(const Key& key, Deadline deadline) override {
     if (deadline.expired(time_.now())) return Task<Found>(too_late("the read"));
@@ -201,19 +212,19 @@ class EmbeddedStore final : public RocksdbStore {
   Task<Result<ChangeLogState>> change_log_state(Deadline deadline) override { return on_reader(deadline, &log_state); }
 
   Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline) override {
-    return run_at(write_thread_, writer_.write(std::move(batch), guard, deadline));
+    return run_at(strand_, writer_.write(std::move(batch), guard, deadline));
   }
   Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) override {
-    return run_at(write_thread_, writer_.expire(request, deadline));
+    return run_at(strand_, writer_.expire(request, deadline));
   }
   Task<Result<PurgeReport>> purge(PurgeRequest request, Deadline deadline) override {
-    return run_at(write_thread_, writer_.purge(request, deadline));
+    return run_at(strand_, writer_.purge(request, deadline));
   }
 
   // Also opens the database again. A server that is not ready gets no writes, which would do it.
   Task<TierHealth> health(Deadline) override {
     if (database_.recovery_due()) {
-      (void)co_await run_at(write_thread_, recover());  // `trouble` says the result
+      (void)co_await run_at(strand_, recover());  // `trouble` says the result
     }
     const auto trouble = database_.trouble();
     co_return TierHealth{!trouble, trouble ? trouble->message : "RocksDB in " + options_.path};
@@ -314,7 +325,7 @@ class EmbeddedStore final : public RocksdbStore {
 
   // Last, so that they end first: the calls that still run on them use everything above.
   ThreadPool read_threads_{"armazem-read", std::max<std::size_t>(options_.reader_threads, 1)};
-  ThreadPool write_thread_{"armazem-write", 1};
+  io::Strand strand_{"armazem-write"};
   Reading waiting_{"armazem_store_readers_waiting", "Reads waiting for a reader thread.",
                    [this] { return static_cast<double>(read_threads_.waiting()); }};
 };

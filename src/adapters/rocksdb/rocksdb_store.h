@@ -2,7 +2,7 @@
 //
 // Threads: a get that finds everything in memory is answered on the caller's thread, without a lock and without a
 // coroutine frame. Reads that may touch the disk run on a few reader threads behind a bounded queue, all writes on one
-// write thread. Durability: `write` answers after the write-ahead log was synced (fdatasync). A write that fails midway
+// strand (io/strand.h). Durability: `write` answers after the write-ahead log was synced (fdatasync). A write that fails midway
 // is answered outcome_unknown; after that, writes are refused without effect until the database could be opened again,
 // which later writes and health checks try. Reads continue meanwhile, and wait only while it is being opened. Disk:
 // below `reserve_bytes` of free space writes are refused as storage_full, deletes too. The way out is a larger disk, or
@@ -50,7 +50,7 @@ class RocksdbStore : public Store, public ChangeLog {
   // Destroying the store lets all calls end and closes. Callers must still be there to be resumed.
   static Result<std::unique_ptr<RocksdbStore>> open(const RocksdbOptions& options, const TimeSource& time);
 
-  // The one thread that writes. A batcher that runs its loop here saves a hop per batch.
+  // The one executor that writes. A batcher that runs its loop here saves a hop per batch.
   [[nodiscard]] virtual Executor& write_executor() noexcept = 0;
 };
 

@@ -60,6 +60,7 @@ Task<std::optional<Problem>> decide_atomic_list(const Services& services, const 
   const auto written = std::ranges::find_if(list->operations(), &StoreOperation::writes);
   const Version sent = services.clock->stamp(OpId());
   const bool reads = std::ranges::count(list->operations(), StoreOperation::Kind::get, &StoreOperation::kind) > 0;
+  list->client = request.client;
   list->answer_bytes_max =
       reads && !count_answer(request, first_answer_bytes) ? first_answer_bytes : uncounted_bytes_max;
   while (true) {

@@ -142,6 +142,7 @@ class BatchRun {
     }
     const std::string receipt = receipt_name(idempotency_key(places.front()), run);
     const auto list = std::make_shared<OperationList>(std::move(run), OperationList::Mode::one_by_one, op, receipt);
+    list->client = request_.client;
     const Version sent = services_.clock->stamp(OpId());
     const Deadline deadline = Deadline::after(MonotonicClock::now(), services_.store_timeout);
     Result<Transactor::Done> done = co_await services_.transactor->write(list, deadline);
@@ -180,6 +181,7 @@ class BatchRun {
     for (const std::size_t place : places) {
       StoreOperation& op = operations_[place];
       all.push_back({Mutation::Kind::put, *op.key, std::move(op.value), op.version, op.condition, op.expires_at_ms});
+      all.back().client = request_.client;
     }
     const std::vector<Result<Outcome>> outcomes = co_await services_.writer->restore(std::move(all));
     for (std::size_t i = 0; i < places.size(); ++i) answer_restore(places[i], outcomes[i]);

@@ -191,12 +191,14 @@ struct Step {
   std::size_t value_bytes = 0;
   std::vector<DeclaredKey> expired;  // of the current page
   std::optional<Error> failure;
+  ClientTag client = ClientTag::none;
 };
 
 // Only a key that exists, so that a repeated step counts nothing twice. A condition is also never left in the queue.
 Task<void> delete_key(const Services& services, const ScanEntry& entry, std::string_view idempotency_key, Step& step) {
   const Key& key = entry.key;
   WriteRequest write{.kind = Mutation::Kind::remove, .key = key, .condition = {Condition::Kind::if_present, {}}};
+  write.client = step.client;
   if (!idempotency_key.empty()) write.op = digest_op_id({idempotency_key, write.kind, key.text(), {}, {}, 0});
   const WriteResult result = co_await services.writer->write(std::move(write));
   if (!result.answer) {
@@ -212,6 +214,7 @@ Task<void> delete_key(const Services& services, const ScanEntry& entry, std::str
 Task<void> delete_expired(Transactor& transactor, Step& step, Deadline deadline) {
   const auto deletion = std::make_shared<Deletion>();
   deletion->keys = std::exchange(step.expired, {});
+  deletion->client = step.client;
   const Result<Transactor::Done> done = co_await transactor.write(deletion, deadline);
   if (!done) step.failure = done.error();
 }
@@ -258,6 +261,7 @@ Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Requ
   rest.keys_only = true;
   rest.with_expired = deletes;
   Step step;
+  step.client = request.client;
   TaskScope deleting(co_await this_executor());
   do {
     const Result<ListPage> page = co_await read_list_page(services, request, rest, deadline);

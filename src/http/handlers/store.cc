@@ -253,7 +253,9 @@ Task<std::optional<Problem>> show_operation(const Services& services, Request& r
   if (state->status == OperationState::Status::applied) {
     constexpr std::array<std::string_view, 4> effects{"created", "replaced", "deleted", "nothing-to-delete"};
     append_json_member(body, "version", state->version.text());
-    append_json_member(body, "effect", effects[static_cast<std::size_t>(state->effect)]);
+    if (state->effect != Effect::created_or_replaced) {
+      append_json_member(body, "effect", effects[static_cast<std::size_t>(state->effect)]);
+    }
   }
   body.append("}\n");
   co_return std::nullopt;
@@ -269,6 +271,7 @@ WriteRequest make_write(const Request& request, StoreOperation& operation, std::
                      .expires_at_ms = operation.expires_at_ms,
                      .respond_async = request.write.respond_async};
   write.after = request.write.after;
+  write.client = request.client;
   if (request.write.wait_seconds) write.wait = std::chrono::seconds(*request.write.wait_seconds);
   if (!idempotency_key.empty()) {
     write.op = digest_op_id({idempotency_key, write.kind, write.key.text(), write.value.content_type, write.value.bytes,

@@ -156,6 +156,7 @@ struct Request {
   Identity identity;
   Turn* turn = nullptr;  // of the client on this loop: long work calls `others_first` between its pieces
   BudgetShare* answer_share = nullptr;  // counts what a handler gathers for its answer (http/server/no_room.h)
+  ClientTag client = ClientTag::none;
   Line* batch_writes = nullptr;  // of the client: a batch that writes waits there for its place
   Line* list_pages = nullptr;  // and each page of a list
   Route route = Route::other;

@@ -86,6 +86,10 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
     std::optional<Problem> problem = scan_head(in_.unread(), scan_);
     if (!scan_.size && !problem) {
       if (!out_.empty()) {  // without a coroutine of its own, because most requests come here
+        if (on_.loop.has_more_events()) {
+          enter(Phase::handling);
+          co_await yield_now();
+        }
         enter(Phase::writing, context_.options.write_timeout);
         io::WriteAll write(socket_, out_, {});
         end_write(co_await write);
@@ -180,6 +184,7 @@ std::optional<Problem> Connection::begin_request(std::optional<Problem> problem)
   belong_to(client_of(request_));
   request_.turn = turn_;
   request_.answer_share = &answer_share_;
+  request_.client = tag_of(client_.get());
   request_.batch_writes = &client_->batch_writes;
   request_.list_pages = &client_->list_pages;
   // What does not fit when the client has nothing else will never fit.

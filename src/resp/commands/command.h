@@ -26,6 +26,7 @@ inline constexpr Needs sight = 1;  // the permission `read`
 inline constexpr Needs write = 2;
 inline constexpr Needs removal = 4;  // the permission `delete`
 inline constexpr Needs value = 8;
+inline constexpr Needs overwrite = 16 | write;  // See DeclaredKey::is_overwritten.
 inline constexpr Needs read = sight | value;
 inline constexpr Needs edit = write | value;
 inline constexpr Needs update = read | write;  // its answer tells of the value

@@ -214,8 +214,8 @@ Task<Result<void>> empty_database(Session& session, int database) {
     for (std::span<KeyPages::Found> rest = *found; !rest.empty();) {
       std::vector<DeclaredKey> doomed = take_doomed_keys(rest);
       co_await session.pay_for(doomed.size());
-      const Result<void> deleted =
-          co_await delete_keys(session.services.transactor, std::move(doomed), session.deadline());
+      const Result<void> deleted = co_await delete_keys(session.services.transactor, std::move(doomed),
+                                                        tag_of(session.client.get()), session.deadline());
       if (!deleted) co_return deleted;
     }
   }

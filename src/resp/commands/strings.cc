@@ -123,6 +123,7 @@ void set(Call& call) {
 }
 
 void keys_of_set(Arguments arguments, KeyUses& uses) {
+  if (arguments.size() == 3) uses.front().needs = needs::overwrite;
   const auto is_get = [](std::string_view option) { return is_word(option, "get"); };
   if (std::ranges::any_of(arguments.subspan(3), is_get)) uses.front().needs = needs::update;
 }
@@ -256,6 +257,7 @@ void incrbyfloat(Call& call) {
 }
 
 constexpr KeyPositions keys_of_pairs{1, -1, 2, needs::write, needs::write};
+constexpr KeyPositions overwritten_keys_of_pairs{1, -1, 2, needs::overwrite, needs::overwrite};
 
 constexpr auto string_rows = std::to_array<Command>({
     {"append", 3, one_key(needs::edit), append},
@@ -270,7 +272,7 @@ constexpr auto string_rows = std::to_array<Command>({
     {"incrby", 3, one_key(needs::update), incrby},
     {"incrbyfloat", 3, one_key(needs::update), incrbyfloat},
     {"mget", -2, all_keys(needs::read), mget},
-    {"mset", -3, keys_of_pairs, mset},
+    {"mset", -3, overwritten_keys_of_pairs, mset},
     {"msetnx", -3, keys_of_pairs, msetnx},
     {"psetex", 4, one_key(needs::write), psetex},
     {.name = "set", .arity = -3, .keys = one_key(needs::write), .on_data = set, .adjust_keys = keys_of_set},

@@ -31,6 +31,15 @@ struct LengthLine {
 };
 
 LengthLine read_length_line(std::string_view input) noexcept {
+  // Nearly every line has a short number without a sign or a leading zero, which one pass reads.
+  constexpr std::size_t short_line_max = 8;
+  std::size_t at = 1;
+  std::int64_t number = 0;
+  for (; at < std::min(input.size(), short_line_max) && input[at] >= '0' && input[at] <= '9'; ++at) {
+    number = 10 * number + (input[at] - '0');
+  }
+  if (at > 1 && input[1] != '0' && input.substr(at, 2) == "\r\n") return {at + 2, number};
+
   const std::string_view start = input.substr(0, length_line_max);
   const auto end = static_cast<std::size_t>(std::ranges::find(start, '\n') - start.begin());
   if (end == start.size()) return {start.size() == length_line_max ? length_line_max : 0};
@@ -75,7 +84,9 @@ bool is_http(const std::vector<std::string>& words) {
 
 }  // namespace
 
-Request::Request(Arguments arguments) {
+void Request::assign(Arguments arguments) {
+  bytes_size_ = 0;
+  arguments_.clear();
   for (const std::string_view argument : arguments) bytes_size_ += argument.size();
   bytes_ = std::make_unique_for_overwrite<char[]>(bytes_size_);  // NOLINT(modernize-avoid-c-arrays)
   arguments_.reserve(arguments.size());
@@ -83,6 +94,14 @@ Request::Request(Arguments arguments) {
   for (const std::string_view argument : arguments) {
     arguments_.emplace_back(next, argument.size());
     next = std::ranges::copy(argument, next).out;
+  }
+}
+
+void Request::prefetch() const noexcept {
+  constexpr std::size_t cache_line_bytes = 64;
+  constexpr std::size_t bytes_max = 3 * cache_line_bytes;
+  for (std::size_t at = 0; at < std::min(bytes_size_, bytes_max); at += cache_line_bytes) {
+    __builtin_prefetch(bytes_.get() + at);
   }
 }
 
@@ -122,7 +141,7 @@ ParserStep RequestParser::next_array(std::string_view input, RequestLimits limit
   }
   boost::container::small_vector<std::string_view, 8> arguments;
   for (const Piece piece : pieces_) arguments.push_back(input.substr(piece.begin, piece.size));
-  into = Request({arguments.data(), arguments.size()});
+  into.assign({arguments.data(), arguments.size()});
   return {Step::Kind::request, at_};
 }
 
@@ -138,7 +157,7 @@ ParserStep RequestParser::next_inline(std::string_view input, RequestLimits limi
   if (words->empty()) return {Step::Kind::nothing, end + 1};
   if (is_http(*words)) return {Step::Kind::http};
   const std::vector<std::string_view> arguments(words->begin(), words->end());
-  into = Request(arguments);
+  into.assign(arguments);
   return {Step::Kind::request, end + 1};
 }
 

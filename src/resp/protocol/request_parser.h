@@ -20,9 +20,13 @@ using Arguments = std::span<const std::string_view>;  // the command's name firs
 class Request {
  public:
   Request() = default;
-  explicit Request(Arguments arguments);
+  explicit Request(Arguments arguments) { assign(arguments); }
+  // The arguments must not point into this request.
+  void assign(Arguments arguments);
 
   [[nodiscard]] Arguments arguments() const noexcept { return {arguments_.data(), arguments_.size()}; }
+  // The store runs it on another core than the one that has read it.
+  void prefetch() const noexcept;
   // The memory that it holds.
   [[nodiscard]] std::size_t size_bytes() const noexcept {
     return bytes_size_ + arguments_.size() * sizeof(std::string_view);
@@ -31,7 +35,7 @@ class Request {
  private:
   std::unique_ptr<char[]> bytes_;  // NOLINT(modernize-avoid-c-arrays): a string would move its small contents
   std::size_t bytes_size_ = 0;
-  boost::container::small_vector<std::string_view, 4> arguments_;
+  boost::container::small_vector<std::string_view, 5> arguments_;  // SET with an expiry has five.
 };
 
 struct RequestLimits {

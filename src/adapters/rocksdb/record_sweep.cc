@@ -1,0 +1,219 @@
+// The sweep and the purge of RecordWriter: they follow the index of what is due (record_codec.h).
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "adapters/rocksdb/record_codec.h"
+#include "adapters/rocksdb/record_writer.h"
+#include "core/clock_guard.h"
+#include "core/text.h"
+
+namespace armazem::rocks {
+namespace {
+
+constexpr std::size_t sweep_bytes_max = std::size_t{16} << 20;  // Writes wait while a slice reads this much.
+constexpr std::size_t swept_record_bytes_kept = std::size_t{64} << 10;
+
+struct IndexEntry {
+  std::uint64_t place;
+  std::string_view key;
+};
+
+Result<IndexEntry> parse_index_entry(std::string_view entry) {
+  if (entry.size() <= sizeof(std::uint64_t)) return fail(ErrorCode::data_damaged, "a purge entry is too short");
+  return IndexEntry{get_u64(entry), entry.substr(sizeof(std::uint64_t))};
+}
+
+}  // namespace
+
+// ---- the sweep
+
+Task<Result<ExpireReport>> RecordWriter::expire(ExpireRequest request, Deadline deadline) {
+  if (deadline.expired(time_.now())) co_return too_late("the write");
+  ExpireReport total;
+  for (std::size_t left = request.limit;;) {
+    request.limit = sweep_debt_.take_slice(left);
+    left -= request.limit;
+    const Result<ExpireReport> slice = sweep_slice(request);
+    if (!slice) co_return slice;
+    total = {slice->clock_ms,
+             slice->trusted_ms,
+             total.announced + slice->announced,
+             total.removed + slice->removed,
+             slice->more,
+             std::max(total.lag_ms, slice->lag_ms)};
+    if (!total.more || left == 0 || deadline.expired(time_.now())) co_return total;
+    co_await yield_now();
+  }
+}
+
+Result<ExpireReport> RecordWriter::sweep_slice(const ExpireRequest& request) {
+  if (auto admitted = database_.admit_purge(); !admitted) return fail(std::move(admitted.error()));
+  if (auto begun = begin(); !begun) return fail(std::move(begun.error()));
+  const Result<std::uint64_t> noted_ms = noted_time();
+  if (!noted_ms) return fail(noted_ms.error());
+  const std::uint64_t clock_ms = time_.wall_ms();
+  const std::uint64_t trusted_ms = trusted_time(clock_ms, *noted_ms, request.trusted_limit_ms);
+
+  Sweeping sweeping{{clock_ms, trusted_ms, request.has_queue}, request.limit, 0, {clock_ms, trusted_ms}};
+  Result<void> done;
+  for (const Lane lane : {Lane::expiry, Lane::release, Lane::retention}) {
+    if (done) done = sweep_lane(lane, sweeping);
+  }
+  if (swept_record_.capacity() > swept_record_bytes_kept) free_buffer(swept_record_);
+  const bool notes = note_is_due(trusted_ms, *noted_ms);
+  if (notes) batch_.Put(engine().meta(), clock_key, std::to_string(trusted_ms));
+  if (done) done = commit();
+  if (!done) {
+    sweep_from_ = {};
+    return fail(std::move(done.error()));
+  }
+  if (notes) noted_ms_ = trusted_ms;
+  if (!sweeping.report.more) {
+    sweep_debt_.settle();
+    database_.collect_garbage();
+  }
+  return sweeping.report;
+}
+
+Result<void> RecordWriter::sweep_lane(Lane lane, Sweeping& sweeping) {
+  const PlaceRange due = due_in(lane, sweeping.time);
+  std::string& from = sweep_from_[static_cast<std::size_t>(lane)];
+  const std::string first = std::max(from, numbered_key(due.first));
+  const std::string end = numbered_key(due.last + 1);
+  if (first >= end) return {};
+  const rocksdb::Slice end_slice(end);
+  rocksdb::ReadOptions read;
+  read.iterate_upper_bound = &end_slice;
+  const std::unique_ptr<rocksdb::Iterator> at(engine().db->NewIterator(read, engine().purge_entries()));
+  from = end;  // `stage_place` may lower it again
+  at->Seek(first);
+  if (at->Valid()) {
+    sweeping.report.lag_ms = std::max(sweeping.report.lag_ms, lag_of(get_u64(at->key().ToStringView()), sweeping.time));
+  }
+  for (; at->Valid(); at->Next(), --sweeping.records_left) {
+    if (sweeping.records_left == 0 || sweeping.bytes_read >= sweep_bytes_max) {
+      sweeping.report.more = true;
+      from = std::min(from, at->key().ToString());
+      return {};
+    }
+    if (auto swept = sweep_entry(at->key().ToStringView(), sweeping); !swept) return swept;
+  }
+  if (!at->status().ok()) return fail(to_error(at->status(), "looking for expired records"));
+  return {};
+}
+
+Result<void> RecordWriter::sweep_entry(std::string_view entry, Sweeping& sweeping) {
+  const Result<IndexEntry> parsed = parse_index_entry(entry);
+  if (!parsed) return fail(parsed.error());
+  const auto [place, key] = *parsed;
+  std::string& stored = swept_record_;
+  const rocksdb::Status status = read_record(key, stored);
+  if (!status.ok() && !status.IsNotFound() && !status.IsCorruption()) {
+    return fail(to_error(status, "reading a record before its expiry"));
+  }
+  sweeping.bytes_read += stored.size();
+  auto head = decode_head(stored);
+  // A damaged record stays as it is, and must not hold up those behind it.
+  const Swept swept = status.ok() && head ? sweep(key, head->record, place, sweeping.time) : Swept();
+  if (swept.place == place) return {};
+  batch_.Delete(engine().purge_entries(), entry);
+  if (swept.place) stage_place(key, *swept.place);
+  if (status.ok() && head && !swept.place && swept.action == Swept::Action::keep) return move_on(key, *head, place);
+  if (swept.announced_at_ms) {
+    add_expiry(key, head->record.version, *swept.announced_at_ms);
+    ++sweeping.report.announced;
+  }
+  if (swept.action == Swept::Action::keep) return {};
+  database_.note_garbage(head->value.size());
+  if (swept.action == Swept::Action::release) {
+    stage_record(key, head->record, {});
+  } else {
+    batch_.Delete(engine().records(), key);
+    ++sweeping.report.removed;
+  }
+  return {};
+}
+
+// `stored` is empty unless the record was found.
+rocksdb::Status RecordWriter::read_record(std::string_view key, std::string& stored) const {
+  stored.clear();
+  if (!engine().hot->find(key, [&stored](std::string_view hot) { stored = hot; })) return rocksdb::Status::OK();
+  rocksdb::ReadOptions read;
+  read.fill_cache = false;
+  return engine().db->Get(read, engine().records(), key, &stored);
+}
+
+// The entry that was deleted at `place` may have been the only one of a value whose entry has a lead.
+Result<void> RecordWriter::move_on(std::string_view key, const StoredRecord& stored, std::uint64_t place) {
+  const Record& record = stored.record;
+  if (stored.lead_ms == 0 || !record.expires_at_ms) return {};
+  const std::uint64_t next = place_in(Lane::expiry, *record.expires_at_ms);
+  if (place != next - stored.lead_ms) {
+    // This is a leftover, unless a clock that was wrong has moved the value's entry. A second entry would repeat the
+    // event of an expiry that was announced already.
+    if ((place & lane_time_max) < *record.expires_at_ms - stored.lead_ms) return {};
+    for (const Lane lane : {Lane::expiry, Lane::release}) {
+      rocksdb::PinnableSlice empty;
+      const std::string entry = numbered_key(place_in(lane, *record.expires_at_ms), key);
+      const rocksdb::Status status = engine().db->Get(rocksdb::ReadOptions(), engine().purge_entries(), entry, &empty);
+      if (status.ok()) return {};
+      if (!status.IsNotFound()) return fail(to_error(status, "looking for the entry of an expiry"));
+    }
+  }
+  stage_place(key, next);
+  return {};
+}
+
+// 0: none.
+Result<std::uint64_t> RecordWriter::noted_time() {
+  if (noted_ms_) return *noted_ms_;
+  std::string text;
+  const rocksdb::Status status = engine().db->Get(rocksdb::ReadOptions(), engine().meta(), clock_key, &text);
+  if (!status.ok() && !status.IsNotFound()) return fail(to_error(status, "reading the trusted time"));
+  return noted_ms_.emplace(parse_digits<std::uint64_t>(text).value_or(0));
+}
+
+// ---- the purge
+
+Task<Result<PurgeReport>> RecordWriter::purge(PurgeRequest request, Deadline deadline) {
+  if (deadline.expired(time_.now())) co_return too_late("the write");
+  if (auto admitted = database_.admit_purge(); !admitted) co_return fail(std::move(admitted.error()));
+  if (auto begun = begin(); !begun) co_return fail(std::move(begun.error()));
+  const std::string end = numbered_key(place_in(Lane::retention, request.before_at(time_.wall_ms())));
+  const rocksdb::Slice end_slice(end);
+  rocksdb::ReadOptions read;
+  read.iterate_upper_bound = &end_slice;
+
+  PurgeReport report;
+  std::size_t scanned = 0;
+  const std::unique_ptr<rocksdb::Iterator> at(engine().db->NewIterator(read, engine().purge_entries()));
+  for (at->Seek(purge_from_); at->Valid() && scanned < request.limit; at->Next(), ++scanned) {
+    batch_.Delete(engine().purge_entries(), at->key());
+    const Result<IndexEntry> entry = parse_index_entry(at->key().ToStringView());
+    if (!entry) co_return fail(entry.error());
+    rocksdb::PinnableSlice stored;
+    const rocksdb::Status status = engine().db->Get(rocksdb::ReadOptions(), engine().records(), entry->key, &stored);
+    if (status.IsNotFound()) continue;
+    if (!status.ok()) co_return fail(to_error(status, "reading a record before purging it"));
+    const auto head = decode_head(stored.ToStringView());
+    if (!head) co_return fail(head.error());
+    if (retention_start_ms(head->record) != entry->place) {  // It was written again.
+      if (auto moved = move_on(entry->key, *head, entry->place); !moved) co_return fail(moved.error());
+      continue;
+    }
+    batch_.Delete(engine().records(), entry->key);
+    database_.note_garbage(stored.size());
+    ++report.removed;
+  }
+  if (!at->status().ok()) co_return fail(to_error(at->status(), "looking for records to purge"));
+  report.more = at->Valid();
+  std::string next = report.more ? at->key().ToString() : std::string();
+
+  if (auto committed = commit(); !committed) co_return fail(std::move(committed.error()));
+  purge_from_ = std::move(next);
+  if (!report.more) database_.collect_garbage();
+  co_return report;
+}
+
+}  // namespace armazem::rocks

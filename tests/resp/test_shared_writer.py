@@ -1,0 +1,120 @@
+"""Clients and the sweep share the one writer, and readers do not wait for it. The tests compare orders, not times."""
+
+import contextlib
+import random
+import select
+import threading
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+from support.api_keys import create
+from support.client import Client
+from support.metrics import fetch_metrics
+from support.resp import RespConnection, encode
+from support.resp_checks import REDIS_PORT, Connect, Start, signed_in
+from support.server import Server
+from support.slow_disk import slow_syncs
+from support.wait import until
+from support.watching import wait_for_a_sweep
+
+MakeClient = Callable[[Server], Client]
+HEAVY_CONNECTIONS = 600
+
+
+def fill_large_set(redis: RespConnection, members: int) -> None:
+    """An edit of the set is slow because of its many members, although it has few bytes."""
+    for first in range(0, members, 10_000):
+        assert redis("SADD", "large", *(number.to_bytes(2) for number in range(first, first + 10_000))) == 10_000
+
+
+def figure(server: Server, name: str) -> float:
+    return fetch_metrics(server.address).value(name)
+
+
+def answered(connections: list[RespConnection]) -> int:
+    poll = select.poll()
+    for connection in connections:
+        poll.register(connection.socket, select.POLLIN)
+    return len(poll.poll(0))
+
+
+def test_a_write_passes_those_that_another_client_has_queued(
+    start_server: Start, connect_redis: Connect, tmp_path: Path
+) -> None:
+    heavy_key, light_key = (create(tmp_path / "keys", "--allow", "read,write") for _ in range(2))
+    server = start_server(*REDIS_PORT, "--keys", tmp_path / "keys")
+    light = signed_in(connect_redis(server), light_key)
+    heavy = [signed_in(connect_redis(server), heavy_key) for _ in range(HEAVY_CONNECTIONS)]
+    fill_large_set(light, 60_000)
+    for connection in heavy:
+        connection.send(encode("SADD", "large", "0") * 3)
+    before = until(lambda: answered(heavy), 30, "the first edits are answered", 0.001)
+    assert light("SET", "mine", "1") == "OK"
+    assert answered(heavy) - before < (HEAVY_CONNECTIONS - before) / 2
+
+
+@contextlib.contextmanager
+def writes_always_waiting(connections: list[RespConnection]) -> Iterator[None]:
+    ends = threading.Event()
+
+    def edit(connection: RespConnection) -> None:
+        while not ends.wait(random.uniform(0, 0.02)):  # Without pauses, all would be in one batch.
+            connection("SADD", "large", "0")
+
+    threads = [threading.Thread(target=edit, args=(connection,)) for connection in connections]
+    for thread in threads:
+        thread.start()
+    try:
+        yield
+    finally:
+        ends.set()
+        for thread in threads:
+            thread.join()
+
+
+def test_the_sweep_goes_on_while_writes_wait(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    fill_large_set(redis, 60_000)
+    with writes_always_waiting([connect_redis(server) for _ in range(32)]):
+        assert set(redis.pipeline([("SET", f"short:{number}", "1", "PX", 300) for number in range(5_000)])) == {"OK"}
+        until(lambda: figure(server, "armazem_expired_total") == 5_000, 30, "all expiries are announced", 0.1)
+    until(lambda: figure(server, "armazem_sweep_lag_seconds") == 0, 10, "the sweep has no lag")
+
+
+def test_reads_go_on_when_the_disk_stalls_without_warning(
+    start_server: Start, connect_redis: Connect, make_client: MakeClient
+) -> None:
+    server = start_server(*REDIS_PORT, "--threads", "1")
+    writer, reader = connect_redis(server), connect_redis(server)
+    wait_for_a_sweep(server, make_client(server))
+    for _ in range(50):  # After fast syncs, the only loop does the next one itself.
+        assert writer("SET", "k", "old") == "OK"
+    batches = figure(server, "armazem_batcher_batches_total")
+    with slow_syncs(server, 60_000):
+        writer.send(encode("SET", "k", "new"))
+        until(lambda: figure(server, "armazem_batcher_batches_total") > batches, 10, "the write has begun")
+        assert [reader("GET", "k") for _ in range(20)] == [b"old"] * 20
+        assert answered([writer]) == 0
+    assert writer.read() == "OK"
+    assert reader("GET", "k") == b"new"
+
+
+def test_a_repeated_put_does_not_undo_a_later_set(
+    start_server: Start, connect_redis: Connect, make_client: MakeClient
+) -> None:
+    server = start_server(*REDIS_PORT)
+    once = {"Idempotency-Key": "once"}
+    first = make_client(server).put("k", b"put", once)
+    server.stop()
+    redis, http = connect_redis(server.restart()), make_client(server)
+    names = (f"other:{number}" for number in range(10**6))
+
+    def writes_blindly() -> bool:
+        return redis("SET", next(names), "1") == "OK" and figure(server, "armazem_store_blind_writes_total") > 0
+
+    until(writes_blindly, 30, "a SET does not read")
+    assert redis("SET", "k", "set") == "OK"
+    again = http.put("k", b"put", once)
+    assert (again.status, again.header("ETag")) == (first.status, first.header("ETag"))
+    assert redis("GET", "k") == b"set"
