@@ -21,6 +21,7 @@ from support.wait import until
 PACKAGE = "needs an installed package; tests/packages upgrades, restarts, removes and purges it in a fresh system"
 OF_THE_MACHINE = "is a tool of the machine, and gets no input from Armazém"
 COCKROACH = "needs CockroachDB, and the guide says that it is not tested"
+OF_A_SERVER = "is a server's own tool, and is named without the options that reach that server"
 NOT_RUN = {
     "apt ": PACKAGE,
     "systemctl ": PACKAGE,
@@ -31,12 +32,15 @@ NOT_RUN = {
     "ulimit ": OF_THE_MACHINE,
     "chronyc ": OF_THE_MACHINE,
     "certbot ": OF_THE_MACHINE,
+    "patronictl resume": OF_A_SERVER,
+    "etcdctl alarm disarm": OF_A_SERVER,
+    "rabbitmq-queues grow ": OF_A_SERVER,
     "BACKUP DATABASE": COCKROACH,
     "CREATE SCHEDULE": COCKROACH,
     "RESTORE DATABASE": COCKROACH,
 }
 # The text names these without their arguments.
-ONLY_NAMED = {"armazem backup"}
+ONLY_NAMED = {"armazem backup", "armazem doctor --redundancy"}
 
 
 def test_no_command_is_left_out():
