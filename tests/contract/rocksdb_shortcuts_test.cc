@@ -118,7 +118,7 @@ TEST_F(RocksdbShortcutsTest, TheEntryOfAnOverwrittenTombstoneRepeatsNoEvent) {
 TEST_F(RocksdbShortcutsTest, RandomWritesExpireExactlyWhenTheyShould) {
   set_clock(10);
   ASSERT_TRUE(has_surveyed());
-  std::mt19937_64 random(44);  // NOLINT(cert-msc32-c, cert-msc51-cpp): A failure must be repeatable.
+  std::mt19937_64 random(44);  // NOLINT(bugprone-random-generator-seed): A failure must be repeatable.
   std::map<std::string, std::uint64_t> expiries;
   std::size_t all_announced = 0;
   for (std::uint64_t now_ms = 10; now_ms < 600'000;) {

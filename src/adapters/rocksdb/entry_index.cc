@@ -80,9 +80,9 @@ EntryIndex::Order merged(std::span<const char* const> old, const EntryIndex::Ord
 }  // namespace
 
 InternalKey InternalKey::parse(std::string_view bytes) noexcept {
-  const std::size_t size = bytes.size() - tag_bytes;
-  return {{bytes.data(), size},
-          boost::endian::load_little_u64(reinterpret_cast<const unsigned char*>(bytes.data() + size))};
+  const auto* const end = reinterpret_cast<const unsigned char*>(bytes.data()) + bytes.size();
+  bytes.remove_suffix(tag_bytes);
+  return {bytes, boost::endian::load_little_u64(end - tag_bytes)};
 }
 
 InternalKey InternalKey::of_entry(const char* entry) noexcept {
