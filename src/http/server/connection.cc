@@ -86,10 +86,6 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
     std::optional<Problem> problem = scan_head(in_.unread(), scan_);
     if (!scan_.size && !problem) {
       if (!out_.empty()) {  // without a coroutine of its own, because most requests come here
-        if (on_.loop.has_more_events()) {
-          enter(Phase::handling);
-          co_await yield_now();
-        }
         enter(Phase::writing, context_.options.write_timeout);
         io::WriteAll write(socket_, out_, {});
         end_write(co_await write);
