@@ -17,6 +17,7 @@ import hashlib
 import sys
 import tempfile
 from collections.abc import Callable
+from concurrent.futures import ProcessPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -82,6 +83,12 @@ def measure_commands(processes: Processes, servers: list[RedisServer], options: 
     return f"redis-benchmark with {CONNECTIONS} connections, {KEYS:,} keys and values of 100 bytes.\n\n{table(rows)}"
 
 
+def fill_with_varied_values(count: int, server: RedisServer) -> None:
+    """Compression would make equal values vanish."""
+    value_of = lambda number: hashlib.sha512(b"%d" % number).hexdigest()[:100]  # noqa: E731
+    redis_loads.send_all(server, redis_loads.strings(count, value_of))
+
+
 def read_into_page_cache(directory: Path) -> None:
     """Some systems drop pages that were only written, although they have memory to spare."""
     for table in directory.rglob("*.sst"):
@@ -90,9 +97,9 @@ def read_into_page_cache(directory: Path) -> None:
 
 
 def measure_memory(processes: Processes, servers: list[RedisServer], options: argparse.Namespace) -> str:
-    for server in servers:  # with values that differ, or compression would make them vanish
-        value_of = lambda number: hashlib.sha512(b"%d" % number).hexdigest()[:100]  # noqa: E731
-        redis_loads.send_all(server, redis_loads.strings(options.memory, value_of))
+    with ProcessPoolExecutor() as pool:
+        addresses = [replace(server, process=None) for server in servers]
+        list(pool.map(partial(fill_with_varied_values, options.memory), addresses))
     read_into_page_cache(processes.scratch)
     rows = {"GET": compare(processes, servers, Load("GET", GET, keys=options.memory), options.rounds, options.seconds)}
     resident = ", ".join(f"{server.name} {server.resident_bytes() / 2**20:,.0f} MiB" for server in servers)
