@@ -75,7 +75,7 @@ std::optional<PeerAddress> parse_address(std::string_view text) {
 }
 
 bool is_loopback(const PeerAddress& address) noexcept {
-  static const NetworkList loopback = NetworkList::parse("127.0.0.0/8,::1").value();
+  static const NetworkList loopback = NetworkList::parse("127.0.0.0/8,::1").value_or(NetworkList());
   return loopback.contains(address);
 }
 
