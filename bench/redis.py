@@ -90,18 +90,27 @@ def fill_with_varied_values(count: int, server: RedisServer) -> None:
 
 
 def read_into_page_cache(directory: Path) -> None:
-    """Some systems drop pages that were only written, although they have memory to spare."""
+    """Some systems drop pages that are not in use, although they have memory to spare."""
     for table in directory.rglob("*.sst"):
         with suppress(FileNotFoundError):  # A compaction has replaced it.
             table.read_bytes()
+
+
+def compare_large_gets(processes: Processes, servers: list[RedisServer], options: argparse.Namespace) -> Results:
+    def run(server: RedisServer, requests: int) -> Sample:
+        read_into_page_cache(processes.scratch)
+        return redis_loads.run_benchmark(processes, server, Load("GET", GET, keys=options.memory), requests)
+
+    first = WARM_UP_REQUESTS_PER_CONNECTION * CONNECTIONS
+    entrants = [contestant(one, "GET", partial(run, one), first, options.seconds) for one in servers]
+    return rounds.run(entrants, options.rounds)
 
 
 def measure_memory(processes: Processes, servers: list[RedisServer], options: argparse.Namespace) -> str:
     with ProcessPoolExecutor() as pool:
         addresses = [replace(server, process=None) for server in servers]
         list(pool.map(partial(fill_with_varied_values, options.memory), addresses))
-    read_into_page_cache(processes.scratch)
-    rows = {"GET": compare(processes, servers, Load("GET", GET, keys=options.memory), options.rounds, options.seconds)}
+    rows = {"GET": compare_large_gets(processes, servers, options)}
     resident = ", ".join(f"{server.name} {server.resident_bytes() / 2**20:,.0f} MiB" for server in servers)
     for label, pipeline in (("SET", 1), ("SET in pipelines of 16", 16)) if options.write_rounds else ():
         load = Load(label, SET_VARIED, pipeline, keys=options.memory)
