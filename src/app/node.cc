@@ -153,6 +153,7 @@ struct ServerNode {
     resp::Services services{transactor, lister,  scripts,      access,
                             clients,    budgets, runtime.time, settings.value_bytes_max};
     services.store_timeout = std::min(services.store_timeout, settings.store_timeout);
+    services.script_time_max = settings.script_time;
     services.may_flush_database_0 = settings.redis_allow_flush;
     if (settings.store == StoreKind::rocksdb) {
       services.estimate_keys = [] { return static_cast<std::uint64_t>(metric_value("armazem_store_keys")); };

@@ -204,6 +204,14 @@ Result<void> put_redis_port(Settings& settings, std::string_view text) {
   return text.empty() || text == "none" ? Result<void>() : put_number(settings.redis_port.emplace(), text, 0, 65535);
 }
 
+// A script runs inside a transaction, and a SQL session ends a transaction that is idle for 5 s.
+Result<void> put_script_time(Settings& settings, std::string_view value) {
+  constexpr std::chrono::seconds most{4};
+  const Result<void> done = put_timeout(settings.script_time, value);
+  if (!done || settings.script_time <= most) return done;
+  return wrong(value, "is too long; at most " + std::to_string(most.count()) + "s");
+}
+
 #define PUT [](Settings & s, std::string_view v) -> Result<void>
 constexpr Setting table[] = {
     {"listen", "127.0.0.1", "IP address", for_listeners, PUT { return put_address(s.server.address, v); },
@@ -215,6 +223,9 @@ constexpr Setting table[] = {
      "certificate, API keys and limits as HTTP."},
     {"redis-allow-flush", "false", "flag", for_serve, PUT { return put_flag(s.redis_allow_flush, v); },
      "Let FLUSHDB and FLUSHALL delete all of database 0, which is also the store of HTTP."},
+    {"script-time", "2s", "duration", for_serve, put_script_time,
+     "Processor time for one Lua script, or for all scripts of one EXEC; from 10ms to 4s. Other writes wait while a "
+     "script runs."},
     {"socket", "none", "path", for_serve, PUT { return put_text(s.server.socket_path, v); },
      "Also listen on this Unix socket, such as /run/armazem/api.sock: it costs a proxy on the same machine less than a "
      "port. Connections count as ones from 127.0.0.1, and need https if the port does. Every user who can reach the "

@@ -50,7 +50,7 @@ void Run::charge_unwanted_values(TransactionView& view) {
 
 void Run::perform_units(TransactionView& view) {
   const std::size_t work_max = std::max(unit_work_min, 8 * limits.value_bytes_max);
-  Allowance allowance{limits.value_bytes_max, limits.answer_bytes_max, work_max};
+  Allowance allowance{limits.value_bytes_max, limits.answer_bytes_max, work_max, limits.script_time_max};
   for (std::size_t first_key = 0; steps_done < steps.size() && allowance.work < turn_work;) {
     Step& step = steps[steps_done];
     is_timed_ = is_costly(view, steps_done, first_key);
@@ -97,9 +97,11 @@ void Run::perform(TransactionView& view, const Step& step, std::size_t first_key
   call.script = step.script.get();
   if (!is_timed_) return step.command->on_data(call);
   const MonotonicTime begun = MonotonicClock::now();
+  const std::chrono::nanoseconds script_time_before = allowance.script_time;
   step.command->on_data(call);
   const bool was_heavy = !allowance.refusal.empty() || allowance.work > turn_work;
-  ScriptTime(*limits.scripts_paid_at).charge(begun, MonotonicClock::now(), was_heavy);
+  ScriptTime(*limits.scripts_paid_at)
+      .charge(begun, MonotonicClock::now(), was_heavy, allowance.script_time - script_time_before);
 }
 
 bool Run::perform_exec(TransactionView& view, std::size_t step, std::size_t first_key, Allowance& allowance) {
@@ -114,7 +116,7 @@ bool Run::perform_exec(TransactionView& view, std::size_t step, std::size_t firs
   std::optional<std::chrono::nanoseconds> scripts_end;  // they share their time, because nothing can come between them
   for (const Step& member : std::span(steps).subspan(step + 1, exec.members)) {
     if (member.script && !scripts_end) {
-      scripts_end = processor_time() + 10 * script_limits::processor_time_max;
+      scripts_end = processor_time() + 10 * script_limits::short_time_max;
     } else if (member.script && processor_time() > scripts_end) {
       allowance.refusal = "ERR the scripts of one transaction exceeded their limit of 100 ms of processor time";
     }

@@ -58,6 +58,7 @@ class Run final : public Transaction {
   struct Limits {
     std::size_t value_bytes_max = 0;
     std::size_t answer_bytes_max = 0;
+    std::chrono::milliseconds script_time_max = script_limits::time_default;
     std::shared_ptr<std::atomic<MonotonicTime>> scripts_paid_at;  // see ScriptTime
   };
   Limits limits;

@@ -94,6 +94,7 @@ Task<RunDone> Runner::execute(const std::shared_ptr<Run>& run, Progress& progres
   const Services& services = session_.services;
   run->limits.value_bytes_max = services.value_bytes_max;
   run->limits.answer_bytes_max = room_;
+  run->limits.script_time_max = services.script_time_max;
   run->client = tag_of(session_.client.get());
   std::atomic<MonotonicTime>* const scripts_paid_at = &session_.client->scripts_paid_at;
   if (run->limits.scripts_paid_at.get() != scripts_paid_at)

@@ -31,6 +31,7 @@ struct Services {
   const TimeSource& time;
   std::size_t value_bytes_max = limits::value_bytes_default;
   std::chrono::milliseconds store_timeout{4'000};  // less than most clients wait before they send a command again
+  std::chrono::milliseconds script_time_max = script_limits::time_default;
   bool may_flush_database_0 = false;
   std::function<std::uint64_t()> estimate_keys = nullptr;  // null: the store has no estimate
   MonotonicTime started = MonotonicClock::now();

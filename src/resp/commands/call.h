@@ -2,6 +2,7 @@
 // one that answers with an error has changed nothing.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -29,8 +30,10 @@ struct Allowance {
   std::size_t value_bytes_max = 0;
   std::size_t answer_bytes_max = 0;  // of Reply::size
   std::size_t work_max = 0;
+  std::chrono::milliseconds script_time_max{0};  // The processor time that one script may use.
 
   std::size_t work = 0;  // about the bytes that were looked at
+  std::chrono::nanoseconds script_time{0};  // What scripts have used. One that ends within a millisecond adds nothing.
   std::string refusal = {};  // the error of a script that exceeded a limit
 };
 

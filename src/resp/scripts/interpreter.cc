@@ -20,9 +20,8 @@ constexpr std::size_t string_header_bytes = 64;
 constexpr std::chrono::milliseconds processor_look_interval{1};  // asking for it is a system call
 constexpr std::size_t kept_bytes_max = std::size_t{2} << 20;  // of an interpreter between two calls
 constexpr std::size_t interpreters_max = 16;  // of one thread
-constexpr std::string_view time_limit = "10 ms of processor time";
-constexpr std::string_view instruction_limit = "1000000 instructions";
-constexpr std::string_view memory_limit = "16 MiB of memory";
+constexpr std::string_view time_limit = "processor time";
+constexpr std::string_view memory_limit = "128 MiB of memory";
 constexpr std::string_view block_limit = "4 MiB of memory for one string or table";
 
 bool is_out_of_time(ScriptUsage& usage, bool look_now = false) noexcept {
@@ -32,7 +31,8 @@ bool is_out_of_time(ScriptUsage& usage, bool look_now = false) noexcept {
   usage.next_look_at_processor = now + processor_look_interval;
   const std::chrono::nanoseconds used = processor_time();
   if (!usage.processor_begin) usage.processor_begin = is_due ? used - processor_look_interval : used;
-  if (used - *usage.processor_begin <= script_limits::processor_time_max) return false;
+  usage.time_used = used - *usage.processor_begin;
+  if (usage.time_used <= usage.time_max) return false;
   usage.exceeded = time_limit;
   return true;
 }
@@ -141,6 +141,7 @@ class Interpreter {
   void run(Call& call) {
     begin(&call);
     protect([&](lua_State* lua) { call_function(lua, call); });
+    call.allowance.script_time += usage_.time_used;
     if (!usage_.exceeded.empty()) call.allowance.refusal = refusal();
   }
 
@@ -150,6 +151,7 @@ class Interpreter {
     const std::size_t value_bytes_max = call != nullptr ? call->allowance.value_bytes_max : 0;
     usage_ = ScriptUsage();
     usage_.call = call;
+    usage_.time_max = call != nullptr ? call->allowance.script_time_max : script_limits::short_time_max;
     usage_.memory_bytes = kept_bytes;
     usage_.memory_bytes_max = kept_bytes + script_limits::memory_bytes_max;
     usage_.block_bytes_max = std::max(script_limits::block_bytes_max, value_bytes_max) + string_header_bytes;
@@ -173,7 +175,12 @@ class Interpreter {
   }
 
   [[nodiscard]] std::string refusal() const {
-    return "ERR the script exceeded its limit of " + std::string(usage_.exceeded) + "; its writes were dropped";
+    std::string limit(usage_.exceeded);
+    if (limit == time_limit) {
+      limit = std::to_string(usage_.time_max.count()) + " ms of " + limit;
+      limit += usage_.call != nullptr ? " (--script-time)" : " to compile it";
+    }
+    return "ERR the script exceeded its limit of " + limit + "; its writes were dropped";
   }
 
   // Or returns the error.
@@ -275,7 +282,6 @@ void check_limits(lua_State* lua) {
 
 void look_at_limits(lua_State* lua) {
   ScriptUsage& usage = usage_of(lua);
-  if (usage.instructions > script_limits::instructions_max) usage.exceeded = instruction_limit;
   is_out_of_time(usage);
   check_limits(lua);
 }

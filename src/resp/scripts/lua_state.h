@@ -25,7 +25,8 @@ struct ScriptUsage {
   bool has_large_block = false;
   lua_State* running = nullptr;  // while the script's own code runs
   std::size_t instructions = 0;
-  std::size_t commands = 0;
+  std::chrono::milliseconds time_max{0};
+  std::chrono::nanoseconds time_used{0};  // This is as old as the last look at the processor's clock.
   MonotonicTime next_look_at_processor;
   std::optional<std::chrono::nanoseconds> processor_begin;
   std::string_view exceeded;  // the limit

@@ -62,7 +62,6 @@ void run_command(lua_State* lua, Reply& reply) {
   }
   if (texts.empty()) return reply.error("ERR Please specify at least one argument for this redis lib call");
   if (!script.spend()) usage.exceeded = "bytes that its commands may read and write";
-  if (++usage.commands > script_limits::commands_max) usage.exceeded = "10000 commands";
   check_limits(lua);
   const Arguments arguments(texts.data(), texts.size());
   const Command* const command = find_command(arguments.front());
