@@ -33,9 +33,8 @@ namespace {
 CommandKinds command_kinds() {
   CommandKinds kinds;
   for (const resp::Command& command : resp::all_commands()) {
-    if (command.keys.first == 0 && command.alone == nullptr && !command.runs_script()) continue;
-    const bool writes = command.writes() || command.name.starts_with("flush");
-    kinds.emplace(command.name, writes ? CommandKind::write : CommandKind::read);
+    if (!command.has_keys() && command.exclusive == nullptr) continue;
+    kinds.emplace(command.name, command.writes() ? CommandKind::write : CommandKind::read);
   }
   return kinds;
 }

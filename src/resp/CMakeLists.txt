@@ -11,6 +11,7 @@ armazem_layer(resp
     commands/server.cc
     commands/sets.cc
     commands/strings.cc
+    commands/subcommands.cc
     commands/transactions.cc
     protocol/request_parser.cc
     protocol/words.cc
@@ -36,3 +37,9 @@ armazem_layer(resp
     spare_cursors.cc
   USES armazem_service armazem_server armazem_monitoring Boost::headers
   PRIVATE_USES PkgConfig::ARMAZEM_LUA OpenSSL::Crypto)
+
+armazem_test(resp_test LABEL unit
+  SOURCES
+    commands/command_test.cc
+    commands/options_test.cc
+  USES armazem_resp)

@@ -189,7 +189,7 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
     Runner::Progress progress;
     if (next->steps.size() == 1 && next->steps.front().kind == Step::Kind::answered) {
       out_.append(next->steps.front().answer);  // it may be large, and is here already
-      progress.waited = next->steps.front().command != nullptr && next->steps.front().command->alone != nullptr;
+      progress.waited = next->steps.front().command != nullptr && next->steps.front().command->exclusive != nullptr;
     } else {
       progress = co_await runner_.advance(next, out_, unsent());
     }

@@ -11,19 +11,8 @@
 namespace armazem::resp {
 namespace {
 
-bool names_its_script(const Command& command) noexcept { return command.name.starts_with("evalsha"); }
-
 std::string sha_of(const Command& command, Arguments arguments) {
-  return names_its_script(command) ? in_lower_case(excerpt(arguments[1])) : sha1_text(arguments[1]);
-}
-
-bool may_change_api_key(const Command& command) noexcept {
-  return command.role == Command::Role::before_auth && command.name != "quit";
-}
-
-bool changes_connection(const Command& command, Arguments arguments) noexcept {
-  if (command.name != "client") return command.name == "select";
-  return is_word(arguments[1], "setname") || is_word(arguments[1], "setinfo");
+  return command.has(flags::names_script) ? in_lower_case(excerpt(arguments[1])) : sha1_text(arguments[1]);
 }
 
 bool has_script(const Run& run, const ScriptStore::Found& script) noexcept {
@@ -36,7 +25,7 @@ bool has_script(const Run& run, const ScriptStore::Found& script) noexcept {
 bool Planner::plan(Request& request, Run& run) {
   const Arguments arguments = request.arguments();
   const Command* const command = find_command(arguments.front());
-  if (command != nullptr && arguments.size() > 1 && command->name == "exec" && session_.is_authenticated()) {
+  if (command != nullptr && arguments.size() > 1 && command->has(flags::runs_queue) && session_.is_authenticated()) {
     session_.multi.reset();
     session_.unwatch();
     refuse(command, "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command", run);
@@ -50,8 +39,7 @@ bool Planner::plan(Request& request, Run& run) {
     refuse(command, *error, run);
     return true;
   }
-  // A run counts against the rate and the shares of the API key that the connection has at its end.
-  if (command->alone != nullptr || (may_change_api_key(*command) && !run.steps.empty())) return false;
+  if (command->exclusive != nullptr || (command->has(flags::changes_api_key) && !run.steps.empty())) return false;
   ScriptStore::Found script;
   if (command->runs_script()) {
     script = session_.services.scripts.remembered(session_.owner(), sha_of(*command, arguments), MonotonicClock::now());
@@ -64,9 +52,9 @@ bool Planner::plan(Request& request, Run& run) {
 Task<void> Planner::plan_alone(Request request, Run& run) {
   const Arguments arguments = request.arguments();
   const Command& command = *find_command(arguments.front());
-  if (command.alone != nullptr) {
+  if (command.exclusive != nullptr) {
     Reply reply = answer(&command, run);
-    co_await command.alone(session_, arguments, reply);
+    co_await command.exclusive(session_, arguments, reply);
     co_return;
   }
   if (!command.runs_script()) co_return accept({&command, std::move(request)}, run);
@@ -74,7 +62,7 @@ Task<void> Planner::plan_alone(Request request, Run& run) {
   const std::string owner(session_.owner());
   Script given{sha_of(command, arguments), {}};
   Result<ScriptStore::Found> found;
-  if (names_its_script(command)) {
+  if (command.has(flags::names_script)) {
     found = co_await scripts.find(owner, std::move(given.sha), session_.deadline());
   } else {
     given.source = arguments[1];
@@ -88,7 +76,7 @@ Task<void> Planner::plan_alone(Request request, Run& run) {
 }
 
 std::optional<std::string> Planner::refusal(const Command* command, Arguments arguments) {
-  if (!session_.is_authenticated() && (command == nullptr || command->role != Command::Role::before_auth)) {
+  if (!session_.is_authenticated() && (command == nullptr || !command->has(flags::before_auth))) {
     return session_.refuse_stranger(command != nullptr ? command->name : "other");
   }
   if (command == nullptr) return unknown_command_error(arguments);
@@ -106,14 +94,13 @@ std::optional<std::string> Planner::refusal(const Command* command, Arguments ar
 }
 
 bool Planner::is_queued(const Command& command) const noexcept {
-  return session_.multi && command.role != Command::Role::controls_multi && command.name != "quit" &&
-         command.name != "reset";
+  return session_.multi && !command.has(flags::not_queued);
 }
 
 std::optional<std::string> Planner::refusal_in_multi(const Command& command, const Request& request) {
   const bool changes_watching_connection =
-      !session_.watched.empty() && changes_connection(command, request.arguments());
-  if (command.alone != nullptr || command.role == Command::Role::before_auth || changes_watching_connection) {
+      !session_.watched.empty() && command.has(flags::changes_connection, request.arguments());
+  if (command.exclusive != nullptr || command.has(flags::not_in_multi) || changes_watching_connection) {
     return "ERR Command not allowed inside a transaction";
   }
   return session_.make_room_in_multi(command, request);
@@ -137,7 +124,7 @@ void Planner::accept(QueuedCommand checked, Run& run) {
     run.steps.back().is_counted = false;
     // NOLINTNEXTLINE(bugprone-unchecked-optional-access): `is_queued` has checked it
     if (!session_.multi->refused) session_.multi->commands.push_back(std::move(checked));
-  } else if (command.name == "exec" && session_.multi) {
+  } else if (command.has(flags::runs_queue) && session_.multi) {
     add_exec(command, run);
   } else {
     if (checked.script && !has_script(run, checked.script)) session_.planned_answer_bytes += script_bytes;
@@ -168,8 +155,8 @@ void Planner::add_step(QueuedCommand checked, Run& run) {
       run.steps.emplace_back(Step{Step::Kind::command, &command, session_.dialect, session_.database, uses.size()});
   step.request = std::move(checked.request);
   if (!checked.script) return;
-  step.script = std::make_unique<ScriptContext>(ScriptContext{std::move(checked.script), session_.shared_api_key(),
-                                                              command.role == Command::Role::read_only_script});
+  step.script = std::make_unique<ScriptContext>(
+      ScriptContext{std::move(checked.script), session_.shared_api_key(), !command.writes()});
 }
 
 void Planner::add_exec(const Command& exec, Run& run) {
@@ -193,7 +180,8 @@ void Planner::add_members(std::vector<QueuedCommand> members, Run& run) {
   const std::size_t exec = run.steps.size() - 1;
   std::optional<ConnectionChoices> before;
   for (QueuedCommand& member : members) {
-    if (!before && changes_connection(*member.command, member.request.arguments())) before = session_.choices();
+    const bool changes_connection = member.command->has(flags::changes_connection, member.request.arguments());
+    if (changes_connection && !before) before = session_.choices();
     add_step(std::move(member), run);
   }
   if (!before) return;

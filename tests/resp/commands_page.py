@@ -13,16 +13,13 @@ PAGE = ROOT / "docs/reference/redis-commands.md"
 TABLE_HEAD = "| kind | commands |\n| --- | --- |\n"
 KINDS_OF_FLAGS = {"readonly": "read the keys that they name", "write": "write the keys that they name"}
 OTHER_KIND = "others"
-# COMMAND gives no flag for a command whose keys follow a count.
-FLAGS_OF_COUNTED_KEYS = {b"sintercard": ["readonly"]}
 
 
 def current_page(redis):
     """The table is the end of the page."""
     kinds = {kind: [] for kind in (*KINDS_OF_FLAGS.values(), OTHER_KIND)}
     for name, _arity, flags, *_ in redis("COMMAND"):
-        known = FLAGS_OF_COUNTED_KEYS.get(name.lower(), flags)
-        kind = next((KINDS_OF_FLAGS[flag] for flag in known if flag in KINDS_OF_FLAGS), OTHER_KIND)
+        kind = next((KINDS_OF_FLAGS[flag] for flag in flags if flag in KINDS_OF_FLAGS), OTHER_KIND)
         kinds[kind].append(name.decode().upper())
     rows = [f"| {kind} | {', '.join(sorted(names))} |\n" for kind, names in kinds.items()]
     return PAGE.read_text("utf-8").partition(TABLE_HEAD)[0] + TABLE_HEAD + "".join(rows)

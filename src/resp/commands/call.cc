@@ -7,6 +7,7 @@
 #include "core/limits.h"
 #include "core/redis_names.h"
 #include "core/text.h"
+#include "resp/commands/options.h"
 #include "resp/protocol/words.h"
 
 namespace armazem::resp {
@@ -99,15 +100,13 @@ std::optional<ScanOptions> parse_scan_options(Arguments arguments, bool allows_t
     return std::nullopt;
   };
   ScanOptions options;
-  for (std::size_t i = 0; i < arguments.size(); i += 2) {
-    if (i + 1 == arguments.size()) return refuse(syntax_error);
-    const std::string_view given = arguments[i + 1];
-    if (is_word(arguments[i], "match")) {
-      options.pattern = given;
-    } else if (is_word(arguments[i], "type") && allows_type) {
-      options.type = in_lower_case(given);
-    } else if (is_word(arguments[i], "count")) {  // only a hint
-      const std::optional<std::int64_t> count = parse_counter(given);
+  for (Options given(arguments, 0); given.has_more();) {
+    if (const auto pattern = given.take_value("match")) {
+      options.pattern = *pattern;
+    } else if (const auto type = allows_type ? given.take_value("type") : std::nullopt) {
+      options.type = in_lower_case(*type);
+    } else if (const auto hint = given.take_value("count")) {
+      const std::optional<std::int64_t> count = parse_counter(*hint);
       if (!count || *count < 1) return refuse(count ? syntax_error : not_an_integer);
     } else {
       return refuse(syntax_error);

@@ -72,6 +72,16 @@ KeyUses Command::key_uses(Arguments arguments) const {
   return uses;
 }
 
+bool Command::has(Flags flag, Arguments arguments) const noexcept {
+  const Subcommand* const subcommand = arguments.size() > 1 ? find_subcommand(arguments[1]) : nullptr;
+  return has(flag) || (subcommand != nullptr && (subcommand->flags & flag) != 0);
+}
+
+const Subcommand* Command::find_subcommand(std::string_view given) const noexcept {
+  const auto found = std::ranges::find_if(subcommands, [given](const auto& one) { return is_word(given, one.name); });
+  return found == subcommands.end() ? nullptr : &*found;
+}
+
 std::span<const Command> all_commands() { return command_table().rows; }
 
 const Command* find_command(std::string_view name) {
@@ -93,12 +103,6 @@ std::string unknown_command_error(Arguments arguments) {
     shown += "'" + excerpt(argument).substr(0, shown_max - shown.size()) + "' ";
   }
   return error + ", with args beginning with: " + shown;
-}
-
-std::string unknown_subcommand_error(Arguments arguments) {
-  std::string name = in_lower_case(arguments[0]);
-  for (char& c : name) c = static_cast<char>(c - 'a' + 'A');
-  return "ERR unknown subcommand '" + excerpt(arguments[1]) + "'. Try " + name + " HELP.";
 }
 
 std::string arity_error(std::string_view name) {

@@ -1,5 +1,5 @@
-// The table of commands. A row has all that is to know about a command: the planner, scripts, COMMAND and the list in
-// docs/reference/redis-commands.md read it. Each family of commands has its rows in its own file.
+// The table of commands. A row has all the rules of its command: the planner, scripts, COMMAND and the list in
+// docs/reference/redis-commands.md read them there. Each family of commands has its rows in its own file.
 #pragma once
 
 #include <boost/container/small_vector.hpp>
@@ -29,13 +29,13 @@ inline constexpr Needs value = 8;
 inline constexpr Needs overwrite = 16 | write;  // See DeclaredKey::is_overwritten.
 inline constexpr Needs read = sight | value;
 inline constexpr Needs edit = write | value;
-inline constexpr Needs update = read | write;  // its answer tells of the value
+inline constexpr Needs update = read | write;  // The answer reveals the value.
 }  // namespace needs
 
-// Where the keys are among the arguments, as COMMAND says it.
+// The positions of the keys among the arguments, as COMMAND reports them.
 struct KeyPositions {
-  int first = 0;  // 0: it has no keys
-  int last = 0;  // negative: from the end
+  int first = 0;  // It is 0 if no key has a fixed position.
+  int last = 0;  // A negative position counts from the end.
   int step = 0;
   Needs of_first = 0;
   Needs of_others = 0;
@@ -47,55 +47,92 @@ struct KeyPositions {
 struct KeyUse {
   std::size_t argument = 0;
   Needs needs = 0;
-  std::optional<int> database = {};  // nullopt: the connection's
+  std::optional<int> database = {};  // Without one, the key is in the connection's database.
 };
 using KeyUses = boost::container::small_vector<KeyUse, 2>;
 
+// The rules of a command. No code compares a command's name to find them.
+using Flags = std::uint16_t;
+namespace flags {
+// It writes, although `keys` does not show it: its keys come only from `adjust_keys`, from a script or from a scan.
+// Without this flag it would run on a snapshot.
+inline constexpr Flags writes = 1 << 0;
+// It runs the script that its first argument gives.
+inline constexpr Flags script = 1 << 1;
+// That argument is the script's digest, not its source.
+inline constexpr Flags names_script = 1 << 2;
+// It is allowed without an API key.
+inline constexpr Flags before_auth = 1 << 3;
+// It may change the API key, so earlier commands must finish first: they count against the old key's limits.
+inline constexpr Flags changes_api_key = 1 << 4;
+// It changes the connection's database or names. Inside MULTI, that lasts only if EXEC succeeds.
+inline constexpr Flags changes_connection = 1 << 5;
+// It runs at once, also between MULTI and EXEC.
+inline constexpr Flags not_queued = 1 << 6;
+// It is refused between MULTI and EXEC.
+inline constexpr Flags not_in_multi = 1 << 7;
+// It runs the commands that MULTI has queued.
+inline constexpr Flags runs_queue = 1 << 8;
+}  // namespace flags
+
+// An arity counts the arguments with the command's name. A negative one means at least that many.
+[[nodiscard]] constexpr bool fits_arity(int arity, std::size_t arguments) noexcept {
+  return arity >= 0 ? arguments == static_cast<std::size_t>(arity) : arguments >= static_cast<std::size_t>(-arity);
+}
+
+// Its members mean the same as those of Command. Its function gets all arguments, with both names.
+struct Subcommand {
+  std::string_view name;
+  int arity = 0;
+  std::string_view usage = {};  // HELP shows this line, unless it is empty.
+  void (*on_session)(Session&, Arguments, Reply&) = nullptr;
+  Task<void> (*exclusive)(Session&, Arguments, Reply&) = nullptr;
+  Flags flags = 0;
+};
+
 struct Command {
-  std::string_view name;  // in lower case
-  int arity = 0;  // arguments with the name; negative: at least that many
+  std::string_view name;  // It is in lower case.
+  int arity = 0;
   KeyPositions keys = {};
 
-  // Exactly one of these three:
-  // A pure function of its keys' records. It runs in a transaction, with its neighbours in the pipeline.
+  // A command has one of three kinds of function. The first is a pure function of its keys' records. It runs in a
+  // transaction, with its neighbours in the pipeline.
   void (*on_data)(Call&) = nullptr;
-  // About the connection or the server. It runs at once.
+  // The second concerns the connection or the server. It runs as soon as it is planned.
   void (*on_session)(Session&, Arguments, Reply&) = nullptr;
-  // It asks the store by itself, after all earlier commands. Not inside MULTI.
-  Task<void> (*alone)(Session&, Arguments, Reply&) = nullptr;
+  // The third makes its own calls to the store, while no other command of the connection runs. It cannot be queued.
+  Task<void> (*exclusive)(Session&, Arguments, Reply&) = nullptr;
 
-  // For keys, or needs, that depend on the arguments. It gets the uses of `keys`.
+  // Adds keys, or changes their needs, if these depend on the arguments. It gets the uses that `keys` describes.
   void (*adjust_keys)(Arguments, KeyUses&) = nullptr;
-  enum class Role : std::uint8_t {
-    ordinary,
-    before_auth,  // allowed without an API key
-    controls_multi,  // is not queued
-    script,  // runs a script that may write
-    read_only_script,
-  };
-  Role role = Role::ordinary;
+  Flags flags = 0;
+  // The command's function runs them with commands/subcommands.h.
+  std::span<const Subcommand> subcommands = {};
 
-  // Filled in by the table.
+  // The table fills in these two.
   std::string_view family = {};
   std::size_t index = 0;
 
-  [[nodiscard]] bool takes(std::size_t arguments) const noexcept {
-    return arity >= 0 ? arguments == static_cast<std::size_t>(arity) : arguments >= static_cast<std::size_t>(-arity);
-  }
-  [[nodiscard]] bool runs_script() const noexcept { return role == Role::script || role == Role::read_only_script; }
+  [[nodiscard]] bool takes(std::size_t arguments) const noexcept { return fits_arity(arity, arguments); }
+  [[nodiscard]] bool has(Flags flag) const noexcept { return (flags & flag) != 0; }
+  // Also looks at the row of the subcommand that the arguments name.
+  [[nodiscard]] bool has(Flags flag, Arguments arguments) const noexcept;
+  [[nodiscard]] bool has_keys() const noexcept { return keys.first != 0 || adjust_keys != nullptr; }
+  [[nodiscard]] bool runs_script() const noexcept { return has(flags::script); }
   [[nodiscard]] bool writes() const noexcept {
-    return role == Role::script || ((keys.of_first | keys.of_others) & (needs::write | needs::removal)) != 0;
+    return has(flags::writes) || ((keys.of_first | keys.of_others) & (needs::write | needs::removal)) != 0;
   }
   // The number of arguments must fit.
   [[nodiscard]] KeyUses key_uses(Arguments arguments) const;
+  // The name may be in any letter case. Returns null if there is no such subcommand.
+  [[nodiscard]] const Subcommand* find_subcommand(std::string_view given) const noexcept;
 };
 
 [[nodiscard]] std::span<const Command> all_commands();
-// In any letter case. Null: there is none.
+// The name may be in any letter case. Returns null if there is no such command.
 [[nodiscard]] const Command* find_command(std::string_view name);
 
 [[nodiscard]] std::string unknown_command_error(Arguments arguments);
-[[nodiscard]] std::string unknown_subcommand_error(Arguments arguments);
 [[nodiscard]] std::string arity_error(std::string_view name);
 
 // The families.

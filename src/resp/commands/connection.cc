@@ -5,7 +5,8 @@
 #include "core/counter_text.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
-#include "resp/commands/help.h"
+#include "resp/commands/options.h"
+#include "resp/commands/subcommands.h"
 #include "resp/protocol/words.h"
 #include "resp/session.h"
 
@@ -75,23 +76,27 @@ std::string client_line(const Session& session) {
          " lib-name=" + session.library_name + " lib-ver=" + session.library_version + "\n";
 }
 
-void client(Session& session, Arguments arguments, Reply& reply) {
-  const std::string what = in_lower_case(excerpt(arguments[1]));
-  if (what == "help") {
-    return list_subcommands(reply, {"GETNAME", "ID", "INFO", "SETINFO LIB-NAME|LIB-VER <value>", "SETNAME <name>"});
-  }
-  const bool only_asks = what == "id" || what == "getname" || what == "info";
-  if (!only_asks && what != "setname" && what != "setinfo") return reply.error(unknown_subcommand_error(arguments));
-  if (arguments.size() != (only_asks ? 2 : what == "setname" ? 3 : 4))
-    return reply.error(arity_error("client|" + what));
-  if (what == "id") return reply.integer(session.id);
-  if (what == "getname") return session.name.empty() ? reply.null() : reply.bulk(session.name);
-  if (what == "info") return reply.text(client_line(session));
-  if (what == "setinfo") return client_setinfo(session, arguments, reply);
+void client_getname(Session& session, Arguments /*arguments*/, Reply& reply) {
+  session.name.empty() ? reply.null() : reply.bulk(session.name);
+}
+
+void client_id(Session& session, Arguments /*arguments*/, Reply& reply) { reply.integer(session.id); }
+
+void client_info(Session& session, Arguments /*arguments*/, Reply& reply) { reply.text(client_line(session)); }
+
+void client_setname(Session& session, Arguments arguments, Reply& reply) {
   if (!is_usable_name(arguments[2])) return reply.error(unusable_name);
   session.name = arguments[2];
   reply.ok();
 }
+
+constexpr auto client_rows = std::to_array<Subcommand>({
+    {"getname", 2, "GETNAME", client_getname},
+    {"id", 2, "ID", client_id},
+    {"info", 2, "INFO", client_info},
+    {"setinfo", 4, "SETINFO LIB-NAME|LIB-VER <value>", client_setinfo, nullptr, flags::changes_connection},
+    {"setname", 3, "SETNAME <name>", client_setname, nullptr, flags::changes_connection},
+});
 
 void describe_server(const Session& session, Reply& reply) {
   constexpr std::size_t facts = 7;
@@ -118,14 +123,13 @@ void hello(Session& session, Arguments arguments, Reply& reply) {
   if (*version != 2 && *version != 3) return reply.error("NOPROTO unsupported protocol version");
   std::optional<std::string_view> password;
   std::optional<std::string_view> name;
-  for (std::size_t i = 2; i < arguments.size(); ++i) {
-    if (is_word(arguments[i], "auth") && i + 2 < arguments.size()) {
-      i += 2;
-      password = arguments[i];
-    } else if (is_word(arguments[i], "setname") && i + 1 < arguments.size()) {
-      name = arguments[++i];
+  for (Options options(arguments, 2); options.has_more();) {
+    if (const auto user_and_password = options.take_values("auth", 2)) {
+      password = user_and_password->back();
+    } else if (const auto given = options.take_value("setname")) {
+      name = given;
     } else {
-      return reply.error("ERR Syntax error in HELLO option '" + excerpt(arguments[i]) + "'");
+      return reply.error("ERR Syntax error in HELLO option '" + excerpt(options.take_any()) + "'");
     }
   }
   if (name && !is_usable_name(*name)) return reply.error(unusable_name);
@@ -141,19 +145,20 @@ void hello(Session& session, Arguments arguments, Reply& reply) {
   describe_server(session, reply);
 }
 
-constexpr auto early = Command::Role::before_auth;
+constexpr Flags signs_in = flags::before_auth | flags::changes_api_key | flags::not_in_multi;
+constexpr Flags always_runs = flags::before_auth | flags::not_queued;
 
 constexpr auto connection_rows = std::to_array<Command>({
-    {.name = "auth", .arity = -2, .on_session = auth, .role = early},
-    {.name = "client", .arity = -2, .on_session = client},
+    {.name = "auth", .arity = -2, .on_session = auth, .flags = signs_in},
+    {.name = "client", .arity = -2, .on_session = run_subcommand, .subcommands = client_rows},
     {.name = "echo", .arity = 2, .on_data = echo},
-    {.name = "hello", .arity = -1, .on_session = hello, .role = early},
+    {.name = "hello", .arity = -1, .on_session = hello, .flags = signs_in},
     {.name = "ping", .arity = -1, .on_data = ping},
-    {.name = "quit", .arity = -1, .on_session = quit, .role = early},
+    {.name = "quit", .arity = -1, .on_session = quit, .flags = always_runs},
     {.name = "readonly", .arity = 1, .on_session = read_from_anywhere},
     {.name = "readwrite", .arity = 1, .on_session = read_from_anywhere},
-    {.name = "reset", .arity = 1, .on_session = reset, .role = early},
-    {.name = "select", .arity = 2, .on_session = select_database},
+    {.name = "reset", .arity = 1, .on_session = reset, .flags = always_runs | flags::changes_api_key},
+    {.name = "select", .arity = 2, .on_session = select_database, .flags = flags::changes_connection},
 });
 
 }  // namespace

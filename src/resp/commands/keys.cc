@@ -6,6 +6,7 @@
 #include "core/redis_names.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
+#include "resp/commands/options.h"
 #include "resp/protocol/words.h"
 
 namespace armazem::resp {
@@ -66,21 +67,22 @@ std::optional<int> database_or_none(std::string_view argument) noexcept {
 }
 
 void keys_of_copy(Arguments arguments, KeyUses& uses) {
-  for (std::size_t i = 3; i + 1 < arguments.size(); ++i) {
-    if (is_word(arguments[i], "db")) uses.back().database = database_or_none(arguments[++i]);
+  for (Options options(arguments, 3); options.has_more();) {
+    if (const auto database = options.take_value("db")) {
+      uses.back().database = database_or_none(*database);
+    } else {
+      options.take_any();
+    }
   }
 }
 
 void copy(Call& call) {
   bool replaces = false;
-  for (std::size_t i = 3; i < call.arguments.size(); ++i) {
-    if (is_word(call.arguments[i], "replace")) {
-      replaces = true;
-    } else if (is_word(call.arguments[i], "db") && i + 1 < call.arguments.size()) {
-      if (!parse_database(call.arguments[++i], call.reply)) return;
-    } else {
-      return call.reply.error(syntax_error);
-    }
+  for (Options options(call.arguments, 3); options.has_more();) {
+    if (options.take_flag("replace", replaces)) continue;
+    const std::optional<std::string_view> database = options.take_value("db");
+    if (!database) return call.reply.error(syntax_error);
+    if (!parse_database(*database, call.reply)) return;
   }
   if (call.names_one_key_twice()) return call.reply.error(same_object);
   const bool copies = call.entry(0).live && (replaces || !call.entry(1).live);
@@ -123,14 +125,10 @@ std::optional<ExpireOptions> parse_expire_options(Call& call) {
     return std::nullopt;
   };
   ExpireOptions options;
-  for (const std::string_view option : call.arguments.subspan(3)) {
-    bool* const flag = is_word(option, "nx")   ? &options.if_none
-                       : is_word(option, "xx") ? &options.if_any
-                       : is_word(option, "gt") ? &options.if_later
-                       : is_word(option, "lt") ? &options.if_earlier
-                                               : nullptr;
-    if (flag == nullptr) return refuse("ERR Unsupported option " + excerpt(option));
-    *flag = true;
+  for (Options given(call.arguments, 3); given.has_more();) {
+    const bool is_known = given.take_flag("nx", options.if_none) || given.take_flag("xx", options.if_any) ||
+                          given.take_flag("gt", options.if_later) || given.take_flag("lt", options.if_earlier);
+    if (!is_known) return refuse("ERR Unsupported option " + excerpt(given.take_any()));
   }
   if (options.if_none && (options.if_any || options.if_later || options.if_earlier)) {
     return refuse("ERR NX and XX, GT or LT options at the same time are not compatible");

@@ -9,6 +9,7 @@
 #include "core/redis_names.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
+#include "resp/commands/options.h"
 #include "resp/errands.h"
 #include "resp/permissions.h"
 #include "resp/protocol/words.h"
@@ -222,10 +223,9 @@ Task<Result<void>> empty_database(Session& session, int database) {
   co_return Result<void>();
 }
 
+template <bool all>
 Task<void> flush(Session& session, Arguments arguments, Reply& reply) {
-  const bool has_mode = arguments.size() == 2 && (is_word(arguments[1], "sync") || is_word(arguments[1], "async"));
-  if (arguments.size() > 1 && !has_mode) co_return reply.error(syntax_error);
-  const bool all = is_word(arguments[0], "flushall");
+  if (!has_only_flush_mode(arguments, 1)) co_return reply.error(syntax_error);
   const std::string_view name = all ? "flushall" : "flushdb";
   if (!session.may_somewhere(Right::remove, name)) co_return reply.error(no_permission_for_key);
   const int first = all ? 0 : session.database;
@@ -244,11 +244,11 @@ Task<void> flush(Session& session, Arguments arguments, Reply& reply) {
 }
 
 constexpr auto keyspace_rows = std::to_array<Command>({
-    {.name = "dbsize", .arity = 1, .alone = dbsize},
-    {.name = "flushall", .arity = -1, .alone = flush},
-    {.name = "flushdb", .arity = -1, .alone = flush},
-    {.name = "keys", .arity = 2, .alone = keys},
-    {.name = "scan", .arity = -2, .alone = scan},
+    {.name = "dbsize", .arity = 1, .exclusive = dbsize},
+    {.name = "flushall", .arity = -1, .exclusive = flush<true>, .flags = flags::writes},
+    {.name = "flushdb", .arity = -1, .exclusive = flush<false>, .flags = flags::writes},
+    {.name = "keys", .arity = 2, .exclusive = keys},
+    {.name = "scan", .arity = -2, .exclusive = scan},
 });
 
 }  // namespace

@@ -4,7 +4,8 @@
 
 #include "core/counter_text.h"
 #include "resp/commands/command.h"
-#include "resp/commands/help.h"
+#include "resp/commands/options.h"
+#include "resp/commands/subcommands.h"
 #include "resp/errands.h"
 #include "resp/protocol/words.h"
 #include "resp/scripts/interpreter.h"
@@ -32,15 +33,16 @@ void eval(Call& call) {
   run_script(call);
 }
 
-Task<void> script_load(Session& session, std::string_view source, Reply& reply) {
-  Script script{sha1_text(source), std::string(source)};
+Task<void> script_load(Session& session, Arguments arguments, Reply& reply) {
+  Script script{sha1_text(arguments[2]), std::string(arguments[2])};
   if (const auto error = compile_error(session.owner(), script, *session.turn)) co_return reply.error(*error);
   const Result<ScriptStore::Found> added =
       co_await session.services.scripts.add(std::string(session.owner()), std::move(script), session.deadline());
   added ? reply.bulk((*added)->sha) : reply.error(store_error(added.error()));
 }
 
-Task<void> script_exists(Session& session, Arguments digests, Reply& reply) {
+Task<void> script_exists(Session& session, Arguments arguments, Reply& reply) {
+  const Arguments digests = arguments.subspan(2);
   if (digests.size() > scripts_asked_max) {
     co_return reply.error("ERR one command may ask for " + std::to_string(scripts_asked_max) + " scripts");
   }
@@ -56,49 +58,41 @@ Task<void> script_exists(Session& session, Arguments digests, Reply& reply) {
   for (const bool is_known : known) reply.integer(is_known);
 }
 
-Task<void> script_flush(Session& session, Arguments options, Reply& reply) {
-  if (options.size() > 1 || (!options.empty() && !is_word(options[0], "sync") && !is_word(options[0], "async"))) {
-    co_return reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
-  }
+Task<void> script_flush(Session& session, Arguments arguments, Reply& reply) {
+  if (!has_only_flush_mode(arguments, 2)) co_return reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
   const Result<void> flushed =
       co_await session.services.scripts.flush(std::string(session.owner()), session.deadline());
   flushed ? reply.ok() : reply.error(store_error(flushed.error()));
 }
 
-void script_help(Reply& reply) {
-  list_subcommands(reply, {"EXISTS <sha1> [<sha1> ...]", "FLUSH [ASYNC|SYNC]", "KILL", "LOAD <script>"});
+// A script ends at its time limit, and nothing can stop it earlier.
+void script_kill(Session& /*session*/, Arguments /*arguments*/, Reply& reply) {
+  reply.error("NOTBUSY No scripts in execution right now.");
 }
+
+constexpr auto script_subcommand_rows = std::to_array<Subcommand>({
+    {.name = "exists", .arity = -3, .usage = "EXISTS <sha1> [<sha1> ...]", .exclusive = script_exists},
+    {.name = "flush", .arity = -2, .usage = "FLUSH [ASYNC|SYNC]", .exclusive = script_flush},
+    {.name = "kill", .arity = -2, .usage = "KILL", .on_session = script_kill},
+    {.name = "load", .arity = 3, .usage = "LOAD <script>", .exclusive = script_load},
+});
 
 Task<void> script(Session& session, Arguments arguments, Reply& reply) {
   if (const auto error = session.script_refusal("script")) co_return reply.error(*error);
-  const Arguments rest = arguments.subspan(2);
-  if (is_word(arguments[1], "load")) {
-    if (rest.size() != 1) co_return reply.error(arity_error("script|load"));
-    co_await script_load(session, rest[0], reply);
-  } else if (is_word(arguments[1], "exists")) {
-    if (rest.empty()) co_return reply.error(arity_error("script|exists"));
-    co_await script_exists(session, rest, reply);
-  } else if (is_word(arguments[1], "flush")) {
-    co_await script_flush(session, rest, reply);
-  } else if (is_word(arguments[1], "kill")) {  // none runs long enough
-    reply.error("NOTBUSY No scripts in execution right now.");
-  } else if (is_word(arguments[1], "help")) {
-    script_help(reply);
-  } else {
-    reply.error(unknown_subcommand_error(arguments));
-  }
+  co_await run_exclusive_subcommand(session, arguments, reply);
 }
 
-constexpr Command eval_row(std::string_view name, Command::Role role) {
-  return {.name = name, .arity = -3, .on_data = eval, .adjust_keys = keys_of_eval, .role = role};
+constexpr Command eval_row(std::string_view name, Flags more) {
+  const auto all = static_cast<Flags>(flags::script | more);
+  return {.name = name, .arity = -3, .on_data = eval, .adjust_keys = keys_of_eval, .flags = all};
 }
 
 constexpr auto script_rows = std::to_array<Command>({
-    eval_row("eval", Command::Role::script),
-    eval_row("eval_ro", Command::Role::read_only_script),
-    eval_row("evalsha", Command::Role::script),
-    eval_row("evalsha_ro", Command::Role::read_only_script),
-    {.name = "script", .arity = -2, .alone = script},
+    eval_row("eval", flags::writes),
+    eval_row("eval_ro", 0),
+    eval_row("evalsha", flags::names_script | flags::writes),
+    eval_row("evalsha_ro", flags::names_script),
+    {.name = "script", .arity = -2, .exclusive = script, .subcommands = script_subcommand_rows},
 });
 
 }  // namespace

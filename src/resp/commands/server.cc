@@ -8,7 +8,7 @@
 #include "io/build_info.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
-#include "resp/commands/help.h"
+#include "resp/commands/subcommands.h"
 #include "resp/protocol/words.h"
 #include "resp/session.h"
 
@@ -49,13 +49,9 @@ void info(Session& session, Arguments arguments, Reply& reply) {
   reply.text(text);
 }
 
-void config(Session& session, Arguments arguments, Reply& reply) {
-  if (is_word(arguments[1], "set"))
-    return reply.error("ERR CONFIG SET is not supported: settings are those of the server");
-  if (is_word(arguments[1], "help")) return list_subcommands(reply, {"GET <pattern> [<pattern> ...]"});
-  if (!is_word(arguments[1], "get")) return reply.error(unknown_subcommand_error(arguments));
+void config_get(Session& session, Arguments arguments, Reply& reply) {
   const Arguments patterns = arguments.subspan(2);
-  if (patterns.empty() || patterns.size() > names_asked_max) return reply.error(arity_error("config|get"));
+  if (patterns.size() > names_asked_max) return reply.error(arity_error("config|get"));
   std::vector<std::pair<std::string_view, std::string>> settings{
       {"appendfsync", "always"},
       {"appendonly", "yes"},
@@ -79,27 +75,39 @@ void config(Session& session, Arguments arguments, Reply& reply) {
   }
 }
 
+void config_set(Session& /*session*/, Arguments /*arguments*/, Reply& reply) {
+  reply.error("ERR CONFIG SET is not supported: settings are those of the server");
+}
+
+constexpr auto config_rows = std::to_array<Subcommand>({
+    {"get", -3, "GET <pattern> [<pattern> ...]", config_get},
+    {"set", -2, "", config_set},
+});
+
 // ---- COMMAND
 
 void describe_command(const Command& command, Reply& reply) {
   constexpr std::size_t fields = 10;
-  std::vector<std::string_view> flags;
+  std::vector<std::string_view> shown;
   const bool finds_own_keys = command.keys.first == 0 && command.adjust_keys != nullptr;
-  if (command.keys.first != 0 && command.on_data != nullptr)
-    flags.emplace_back(command.writes() ? "write" : "readonly");
-  if (command.on_data == nullptr || command.runs_script()) flags.emplace_back("noscript");
-  if (command.role == Command::Role::before_auth) flags.emplace_back("no_auth");
-  if (finds_own_keys) flags.emplace_back("movablekeys");
+  if (command.on_data == nullptr || command.runs_script()) {
+    shown.emplace_back("noscript");
+  } else if (command.has_keys()) {
+    shown.emplace_back(command.writes() ? "write" : "readonly");
+  }
+  if (command.has(flags::before_auth)) shown.emplace_back("no_auth");
+  if (finds_own_keys) shown.emplace_back("movablekeys");
   reply.array(fields);
   reply.bulk(command.name);
   reply.integer(command.arity);
-  reply.set(flags.size());
-  for (const std::string_view flag : flags) reply.status(flag);
+  reply.set(shown.size());
+  for (const std::string_view flag : shown) reply.status(flag);
   for (const int position : {command.keys.first, command.keys.last, command.keys.step}) reply.integer(position);
   for (int empty = 0; empty < 4; ++empty) reply.set(0);  // categories, tips, key specifications, subcommands
 }
 
-void command_getkeys(Arguments arguments, Reply& reply) {
+void command_getkeys(Session& /*session*/, Arguments all, Reply& reply) {
+  const Arguments arguments = all.subspan(2);
   const Command* const command = find_command(arguments.front());
   if (command == nullptr) return reply.error("ERR Invalid command specified");
   if (!command->takes(arguments.size())) return reply.error("ERR Invalid number of arguments specified for command");
@@ -110,29 +118,46 @@ void command_getkeys(Arguments arguments, Reply& reply) {
   for (const KeyUse& use : uses) reply.bulk(arguments[use.argument]);
 }
 
-// There is no DOCS: when it is refused, redis-cli shows its own help and hints for arguments.
-void command(Session& /*session*/, Arguments arguments, Reply& reply) {
-  const std::string what = arguments.size() == 1 ? "info" : in_lower_case(excerpt(arguments[1]));
-  const Arguments rest = arguments.subspan(std::min<std::size_t>(2, arguments.size()));
-  if (what == "getkeys" && !rest.empty()) return command_getkeys(rest, reply);
-  if (rest.size() > names_asked_max) return reply.error(arity_error("command|" + what));
-  if (what == "count") return reply.integer(all_commands().size());
-  if (what == "help") {
-    return list_subcommands(reply, {"COUNT", "GETKEYS <command> [<argument> ...]", "INFO [<command> ...]", "LIST"});
-  }
-  if (what != "info" && (what != "list" || !rest.empty())) return reply.error(unknown_subcommand_error(arguments));
-  reply.array(rest.empty() ? all_commands().size() : rest.size());
-  for (const std::string_view name : rest) {
+void command_count(Session& /*session*/, Arguments /*arguments*/, Reply& reply) {
+  reply.integer(all_commands().size());
+}
+
+void describe_all_commands(Reply& reply) {
+  reply.array(all_commands().size());
+  for (const Command& one : all_commands()) describe_command(one, reply);
+}
+
+void command_info(Session& /*session*/, Arguments arguments, Reply& reply) {
+  const Arguments names = arguments.subspan(2);
+  if (names.empty()) return describe_all_commands(reply);
+  if (names.size() > names_asked_max) return reply.error(arity_error("command|info"));
+  reply.array(names.size());
+  for (const std::string_view name : names) {
     const Command* const found = find_command(name);
     found != nullptr ? describe_command(*found, reply) : reply.null();
   }
-  if (!rest.empty()) return;
-  for (const Command& one : all_commands()) what == "list" ? reply.bulk(one.name) : describe_command(one, reply);
+}
+
+void command_list(Session& /*session*/, Arguments /*arguments*/, Reply& reply) {
+  reply.array(all_commands().size());
+  for (const Command& one : all_commands()) reply.bulk(one.name);
+}
+
+// There is no DOCS: when it is refused, redis-cli shows its own help and hints for arguments.
+constexpr auto command_rows = std::to_array<Subcommand>({
+    {"count", -2, "COUNT", command_count},
+    {"getkeys", -3, "GETKEYS <command> [<argument> ...]", command_getkeys},
+    {"info", -2, "INFO [<command> ...]", command_info},
+    {"list", 2, "LIST", command_list},
+});
+
+void command(Session& session, Arguments arguments, Reply& reply) {
+  arguments.size() == 1 ? describe_all_commands(reply) : run_subcommand(session, arguments, reply);
 }
 
 constexpr auto server_rows = std::to_array<Command>({
-    {.name = "command", .arity = -1, .on_session = command},
-    {.name = "config", .arity = -2, .on_session = config},
+    {.name = "command", .arity = -1, .on_session = command, .subcommands = command_rows},
+    {.name = "config", .arity = -2, .on_session = run_subcommand, .subcommands = config_rows},
     {.name = "info", .arity = -1, .on_session = info},
     {.name = "time", .arity = 1, .on_data = time_of_store},
 });

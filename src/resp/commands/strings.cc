@@ -9,6 +9,7 @@
 #include "core/text.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
+#include "resp/commands/options.h"
 #include "resp/protocol/words.h"
 
 namespace armazem::resp {
@@ -57,35 +58,30 @@ struct SetOptions {
   Call::TimeUnit unit = {};
 };
 
-std::optional<Call::TimeUnit> time_unit_of(std::string_view option) noexcept {
-  if (is_word(option, "ex")) return in_seconds;
-  if (is_word(option, "px")) return in_milliseconds;
-  if (is_word(option, "exat")) return at_second;
-  if (is_word(option, "pxat")) return at_millisecond;
+// Takes an option such as EX with its time.
+std::optional<Call::TimeUnit> take_expiry(Options& given) noexcept {
+  if (given.take_value("ex")) return in_seconds;
+  if (given.take_value("px")) return in_milliseconds;
+  if (given.take_value("exat")) return at_second;
+  if (given.take_value("pxat")) return at_millisecond;
   return std::nullopt;
 }
 
-// Of SET or GETEX. nullopt: it has answered with an error.
+// Reads the options of SET or GETEX. Returns nullopt if it has answered with an error.
 std::optional<SetOptions> parse_set_options(Call& call, bool of_set) {
   SetOptions options;
   bool valid = true;
-  for (std::size_t i = of_set ? 3 : 2; i < call.arguments.size() && valid; ++i) {
-    const std::string_view option = call.arguments[i];
-    if (const auto unit = time_unit_of(option)) {
+  for (Options given(call.arguments, of_set ? 3 : 2); given.has_more() && valid;) {
+    if (const auto unit = take_expiry(given)) {
       const bool same_unit = unit->ms == options.unit.ms && unit->from_now == options.unit.from_now;
-      valid = i + 1 < call.arguments.size() && (options.time_argument == 0 || same_unit);
+      valid = options.time_argument == 0 || same_unit;
       options.unit = *unit;
-      options.time_argument = ++i;
-    } else if (!of_set) {
-      valid = options.persists = is_word(option, "persist");
-    } else if (is_word(option, "nx")) {
-      options.if_absent = true;
-    } else if (is_word(option, "xx")) {
-      options.if_present = true;
-    } else if (is_word(option, "get")) {
-      options.returns_old = true;
+      options.time_argument = given.position() - 1;
+    } else if (of_set) {
+      valid = given.take_flag("nx", options.if_absent) || given.take_flag("xx", options.if_present) ||
+              given.take_flag("get", options.returns_old) || given.take_flag("keepttl", options.keeps_expiry);
     } else {
-      valid = options.keeps_expiry = is_word(option, "keepttl");
+      valid = given.take_flag("persist", options.persists);
     }
   }
   const bool two_expiries = options.time_argument != 0 && (options.keeps_expiry || options.persists);

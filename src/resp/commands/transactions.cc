@@ -59,14 +59,12 @@ Task<void> watch(Session& session, Arguments arguments, Reply& reply) {
   reply.ok();
 }
 
-constexpr auto controls = Command::Role::controls_multi;
-
 constexpr auto transaction_rows = std::to_array<Command>({
-    {.name = "discard", .arity = 1, .on_session = discard, .role = controls},
-    {.name = "exec", .arity = 1, .on_session = exec, .role = controls},
-    {.name = "multi", .arity = 1, .on_session = multi, .role = controls},
+    {.name = "discard", .arity = 1, .on_session = discard, .flags = flags::not_queued},
+    {.name = "exec", .arity = 1, .on_session = exec, .flags = flags::not_queued | flags::runs_queue},
+    {.name = "multi", .arity = 1, .on_session = multi, .flags = flags::not_queued},
     {.name = "unwatch", .arity = 1, .on_session = unwatch},
-    {.name = "watch", .arity = -2, .keys = all_keys(needs::sight), .alone = watch, .role = controls},
+    {.name = "watch", .arity = -2, .keys = all_keys(needs::sight), .exclusive = watch, .flags = flags::not_queued},
 });
 
 }  // namespace

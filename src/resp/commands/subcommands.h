@@ -1,0 +1,13 @@
+// Runs the subcommand that a command's first argument names, by the rows in Command::subcommands. The errors for an
+// unknown subcommand and for a wrong number of arguments come from here, and so does the answer to HELP.
+#pragma once
+
+#include "resp/commands/command.h"
+
+namespace armazem::resp {
+
+// These are functions for a command's row. There must be an argument after the command's name.
+void run_subcommand(Session& session, Arguments arguments, Reply& reply);
+Task<void> run_exclusive_subcommand(Session& session, Arguments arguments, Reply& reply);
+
+}  // namespace armazem::resp
