@@ -196,7 +196,7 @@ int run_command(int argc, char** argv) {
   switch (invocation.command) {
     case Command::serve: return run(settings, serve);
     case Command::worker: return run(settings, work);
-    case Command::migrate: return exit_code_of(migrate(settings));
+    case Command::migrate: return exit_code_of(migrate(settings, invocation.finish));
     case Command::doctor: return run_doctor(settings, invocation.doctor, std::cout);
     case Command::backup: return exit_code_of(back_up_data(settings, invocation.backup_to));
     case Command::health: return run_health(settings, std::cout, std::cerr);

@@ -78,7 +78,7 @@ struct Tiers {
 [[nodiscard]] std::vector<HealthCheck> health_checks(const Tiers& tiers);
 
 // For `armazem migrate` and `armazem backup`. Both print their results.
-[[nodiscard]] Result<void> migrate(const Settings& settings);
+[[nodiscard]] Result<void> migrate(const Settings& settings, bool finish);
 [[nodiscard]] Result<void> back_up_data(const Settings& settings, const std::string& to);
 // For `armazem deadletters`.
 [[nodiscard]] Result<std::unique_ptr<DeadLetterBox>> open_dead_letters(const Settings& settings);

@@ -197,7 +197,7 @@ TEST_F(PostgresChangesTest, RaisesASchemaWithoutAChangeLog) {
   SqlSession session(schema_->url());
   session.run("DROP TABLE armazem_changes");
   session.run("DROP SEQUENCE armazem_positions");
-  session.run("DELETE FROM armazem_meta WHERE name = 'changes'");
+  session.run("DELETE FROM armazem_meta WHERE name IN ('changes', 'schema_compatible')");
   session.run("UPDATE armazem_meta SET number = 1 WHERE name = 'schema'");
   const auto store = open();
   EXPECT_EQ(bytes(*store, "a"), "1");

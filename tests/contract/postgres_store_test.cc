@@ -119,7 +119,8 @@ TEST_F(PostgresStoreTest, ManyMayCreateTheSchemaAtOnce) {
       const TierHealth state = executor_.run(store->health(soon()));
       EXPECT_TRUE(state.ok) << state.detail;
     }
-    EXPECT_EQ(schema_->session().run("SELECT number FROM armazem_meta WHERE name = 'schema'"), "2");
+    EXPECT_EQ(schema_->session().run("SELECT number FROM armazem_meta WHERE name = 'schema'"), "3");
+    EXPECT_EQ(schema_->session().run("SELECT number FROM armazem_meta WHERE name = 'schema_compatible'"), "3");
   }
 }
 
@@ -141,16 +142,16 @@ TEST_F(PostgresStoreTest, IsHealthyIfReplicationCannotBeDescribed) {
 // During a rolling upgrade, and after it was taken back.
 TEST_F(PostgresStoreTest, ANewerSchemaThatThisProgramCanWorkWithIsTaken) {
   ASSERT_TRUE(apply(*open(), {put("k", "v", 1)}).has_value());
-  schema_->session().run("UPDATE armazem_meta SET number = 3 WHERE name = 'schema'");
+  schema_->session().run("UPDATE armazem_meta SET number = 4 WHERE name = 'schema'");
   const auto store = open();
   const auto written = apply(*store, {put("k", "w", 2)});
   EXPECT_TRUE(written.has_value()) << written.error().message;
-  EXPECT_EQ(schema_->session().run("SELECT number FROM armazem_meta WHERE name = 'schema'"), "3") << "it stays";
+  EXPECT_EQ(schema_->session().run("SELECT number FROM armazem_meta WHERE name = 'schema'"), "4") << "it stays";
 }
 
 TEST_F(PostgresStoreTest, ANewerSchemaIsRefused) {
   ASSERT_TRUE(apply(*open(), {put("k", "v", 1)}).has_value());
-  schema_->session().run("UPDATE armazem_meta SET number = 3 WHERE name IN ('schema', 'schema_compatible')");
+  schema_->session().run("UPDATE armazem_meta SET number = 4 WHERE name IN ('schema', 'schema_compatible')");
   const auto store = open();
   ASSERT_TRUE(eventually([&] { return !health(*store).ok; }));
   const auto refused = apply(*store, {put("k", "w", 2)});
@@ -158,7 +159,7 @@ TEST_F(PostgresStoreTest, ANewerSchemaIsRefused) {
   EXPECT_EQ(refused.error().code, ErrorCode::precondition);
   EXPECT_NE(refused.error().message.find("run a newer armazem"), std::string::npos) << refused.error().message;
   EXPECT_EQ(health(*store).detail, refused.error().message);
-  schema_->session().run("UPDATE armazem_meta SET number = 2 WHERE name IN ('schema', 'schema_compatible')");
+  schema_->session().run("UPDATE armazem_meta SET number = 3 WHERE name IN ('schema', 'schema_compatible')");
   EXPECT_TRUE(eventually([&] { return health(*store).ok; }));
 }
 

@@ -7,7 +7,9 @@
 #include <array>
 #include <random>
 
+#include "adapters/postgres/schema.h"
 #include "core/assert.h"
+#include "io/build_info.h"
 #include "io/log.h"
 
 namespace armazem {
@@ -81,7 +83,9 @@ Task<Result<void>> PgConnection::connect(std::string address, MonotonicTime due)
   add("host", target_.hosts[host_].host.c_str());
   add("port", port.c_str());
   if (!address.empty()) add("hostaddr", address.c_str());
-  add("application_name", "armazem");
+  // `armazem migrate --finish` tells the releases apart by this name.
+  const std::string application = "armazem/" + std::string(build::version);
+  add("application_name", application.c_str());
   add("target_session_attrs", "read-write");
   add("tcp_user_timeout", "5000");  // milliseconds without an acknowledgement: the server's machine is gone
   add("keepalives_idle", "10");
@@ -287,13 +291,9 @@ std::string PgConnection::driver_message() const {
 //
 // Single statements create the tables and do nothing where they exist, because CockroachDB wants schema changes outside
 // of larger transactions. One that fails because another process does the same is repeated. The row 'schema' of
-// armazem_meta comes last, so a process that finds it finds everything. Older programs still run when a newer one
-// raises the schema: 'schema_compatible' is the oldest schema whose programs can work with this one.
+// armazem_meta comes last, so a process that finds it finds everything. schema.h explains the numbers.
 namespace {
 
-constexpr std::uint64_t schema_version = 2;  // 1 had no change log; it is upgraded where it is found
-// To be raised only with a change that breaks programs of an older schema. Those of schema 1 would log no changes.
-constexpr std::uint64_t schema_compatible = 2;
 constexpr int schema_attempts_max = 30;
 
 // Another process creates the schema too: PostgreSQL's catalogue reports it as one of these, even with IF NOT EXISTS.
@@ -395,12 +395,12 @@ Task<Result<void>> PgConnection::ensure_schema(Deadline deadline) {
     if (!found.failure && found.results.front().rows() == 1) {
       const std::uint64_t version = found.results.front().integer(0, 0);
       const std::uint64_t compatible = found.results.front().integer(0, 1);
-      if (version >= schema_version && compatible <= schema_version) co_return Result<void>();
+      if (version >= sql_schema_shared && compatible <= sql_schema) co_return Result<void>();
       // An older schema is upgraded by the same statements that create a new one.
-      if (version == 0 || version >= schema_version) {
+      if (version == 0 || version >= sql_schema_shared) {
         co_return fail(ErrorCode::precondition,
                        "the database holds schema " + std::to_string(version) + " of armazem, this program knows " +
-                           std::to_string(schema_version) +
+                           std::to_string(sql_schema) +
                            (version == 0 ? ": the row 'schema' of armazem_meta is damaged" : ": run a newer armazem"));
       }
     }
@@ -427,8 +427,9 @@ Task<std::optional<PgFailure>> PgConnection::create_schema(Deadline deadline) {
   if (cockroach()) send(sql::raise_number, {"position", zero, ""});
   send(sql::raise_number, {"purge", zero, ""});
   send(sql::raise_number, {"changes", zero, random_name()});
-  send(sql::raise_number, {"schema_compatible", pg_bigint(schema_compatible), ""});
-  send(sql::raise_number, {"schema", pg_bigint(schema_version), ""});
+  send(sql::number_new_schema, {pg_bigint(sql_schema)});
+  send(sql::raise_number, {"schema_compatible", pg_bigint(sql_schema_shared), ""});
+  send(sql::raise_number, {"schema", pg_bigint(sql_schema_shared), ""});
   PgReply reply = co_await finish(deadline);
   co_return std::move(reply.failure);
 }

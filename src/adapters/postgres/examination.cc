@@ -7,6 +7,7 @@
 #include "adapters/postgres/connection.h"
 #include "adapters/postgres/probe.h"
 #include "adapters/postgres/replication_check.h"
+#include "adapters/postgres/schema.h"
 #include "core/limits.h"
 #include "core/text.h"
 
@@ -14,7 +15,6 @@ namespace armazem {
 namespace {
 
 constexpr unsigned postgres_major_min = 15;
-constexpr std::uint64_t examined_schema = 2;  // the one that connection.cc creates
 
 constexpr const char* ask_role =
     "SELECT pg_is_in_recovery(), current_setting('transaction_read_only'), "
@@ -296,9 +296,9 @@ class PgExamination {
     const auto number = [&](std::size_t column) { return parse_digits<std::uint64_t>(rows->front()[column]); };
     const std::uint64_t version = rows->empty() ? 0 : number(0).value_or(0);
     const std::string has = "the tables have schema " + std::to_string(version);
-    const bool is_current = version >= examined_schema;
-    if (is_current && number(1) > examined_schema) {
-      findings_.problem("schema", has + ", and this program knows " + std::to_string(examined_schema),
+    const bool is_current = version >= sql_schema_shared;
+    if (is_current && number(1) > sql_schema) {
+      findings_.problem("schema", has + ", and this program knows " + std::to_string(sql_schema),
                         "Run a newer armazem");
     } else if (!(*parts)[0].empty() || (is_current && ((*parts)[1] == "t" || !has_all_tables))) {
       findings_.problem("schema", "a table, a primary key or an index is missing, as after a restore that broke off",
@@ -307,8 +307,11 @@ class PgExamination {
       findings_.problem("schema", "the row 'schema' of armazem_meta is damaged", "Restore a complete dump");
     } else if (!is_current) {
       report_missing_schema(may_create, rows->empty() ? "the tables are not complete" : has + ", which is old");
+    } else if (number(1) < sql_schema) {
+      findings_.note("schema", has + ": the upgrade is not finished, so there are no lists and no sorted sets",
+                     "When all servers and workers run this release, run 'armazem migrate --finish'");
     } else {
-      findings_.ok("schema", has + (version == examined_schema ? ", that of this program" : ", which is compatible"));
+      findings_.ok("schema", has + (version == sql_schema ? ", that of this program" : ", which is compatible"));
     }
     return {};
   }
