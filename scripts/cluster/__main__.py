@@ -5,7 +5,7 @@ import signal
 import sys
 
 from arguments import Parser, host_names, not_empty, or_none, path
-from cluster import backup, cockroach, dumps, operator_settings
+from cluster import backup, cockroach, dumps, operator_settings, upgrade
 from cluster.armazem import binary
 from cluster.cluster import SQL_STORES, Cluster, StartFailed, require_ports
 from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low
@@ -71,6 +71,7 @@ def parse(arguments):
                             "or unavailable, which needs less CPU time")
     start.add_argument("--only", type=not_empty, metavar="LIST", help="only these tiers or components, separated by commas")
     start.add_argument("--check-options", action="store_true", help=argparse.SUPPRESS)  # for start.sh, before it builds
+    upgrade.add_option(start)
     operator_settings.add_options(start)
     other = start.add_mutually_exclusive_group()
     other.add_argument("--backup", type=path, metavar="FILE", help="write the data of a running cluster to a new file, and check it")
@@ -165,8 +166,14 @@ def start(options):
     except CheckFailed as failed:
         explain_check(failed, cluster)
         return offer_patroni(cluster)
+    if whole:
+        finish_upgrade(cluster, options)
     print_welcome(cluster)
     return 0
+
+
+def finish_upgrade(cluster: Cluster, options: argparse.Namespace) -> None:
+    upgrade.finish_store(cluster.tiers["sql"].url(), upgrade.postponed_by(options))
 
 
 def tell(text):
@@ -219,6 +226,7 @@ def restart(options):
             cluster.restart_rolling(notify=progress)
     except StartFailed as failed:
         return explain(failed, options.data)
+    finish_upgrade(cluster, options)
     return 0
 
 

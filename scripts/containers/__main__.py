@@ -13,10 +13,10 @@ import time
 from pathlib import Path
 
 from arguments import Parser, host_names, or_none, path
-from cluster import dumps, operator_settings
+from cluster import dumps, operator_settings, upgrade
 from cluster.progress import Progress
 from cluster.settings import ROOT, write_private
-from containers import backup, compose, diagnosis, needs, render, status
+from containers import backup, compose, diagnosis, needs, render, status, tools
 from containers.layout import ETCD, ONE_SHOTS, RABBITMQ, REDIS, STORES, Deployment, default_data, free_net
 from first_start import report
 from first_start.check import CheckFailed
@@ -76,6 +76,7 @@ def parse(arguments):
     start.add_argument("--cockroach-console", type=port, metavar="N", help="port of CockroachDB's console (default 8080)")
     start.add_argument("--images", metavar="FILE", help="other images than those of deploy/images.env")
     start.add_argument("--image", metavar="NAME", help="an existing image of Armazém (default: build one)")
+    upgrade.add_option(start)
     operator_settings.add_options(start)
     other = start.add_mutually_exclusive_group()
     other.add_argument("--backup", type=path, metavar="FILE", help="write the data of a running system to a new file, and check it")
@@ -290,6 +291,12 @@ def check(deployment, composer):
         raise diagnosis.StartFailed(f"{failed.tiers[0]}: {failed}", found) from None
 
 
+def finish_upgrade(deployment: Deployment, options: argparse.Namespace) -> None:
+    mounts = {deployment.data / "config/migrate": "/etc/armazem", deployment.data / "cockroach/ca": "/etc/cockroach"}
+    armazem = [*tools.command(deployment, "ARMAZEM_IMAGE", mounts=mounts), "armazem"]
+    upgrade.finish([*armazem, "migrate", "--config", "/etc/armazem/armazem.toml"], os.environ, upgrade.postponed_by(options))
+
+
 def explain(failed, deployment, options):
     """The part that failed, the end of its log, and what to do."""
     choices = deployment.choices
@@ -400,6 +407,7 @@ def start(options):
         check(deployment, composer)
     except diagnosis.StartFailed as failed:
         return explain(failed, deployment, options)
+    finish_upgrade(deployment, options)
     welcome(deployment)
     return 0
 

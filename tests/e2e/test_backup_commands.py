@@ -91,6 +91,7 @@ def test_a_dump_of_the_first_schema_is_upgraded(cluster, shell, server, key):
     shell.succeeds(guide("./start.sh --cluster --restore monday"))
     assert get(cluster, key) == saved
     assert put(cluster, key, b"new") == 200
+    assert server.sql("SELECT number FROM armazem_meta WHERE name = 'schema_compatible'", "armazem") == "3\n"
 
 
 def flipped(dump):

@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 from arguments import Parser, path
-from cluster import operator_settings, rabbitmq, resp
+from cluster import operator_settings, rabbitmq, resp, upgrade
 from cluster.__main__ import fail, progress_rows, tell, tell_stopped
 from cluster.cluster import StartFailed, require_ports
 from cluster.component import ComponentFailed, program
@@ -52,6 +52,8 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     start.add_argument("bundle", type=path, nargs="?", help="default: the last one")
     restart = action("restart", "restart this machine's API and worker with the installed program")
     restart.set_defaults(bundle=None)
+    upgrade.add_option(start)
+    upgrade.add_option(restart)
     action("status", "show all machines; exit code 1 if a component is not healthy, 3 if degraded or unknown")
     stop = action(
         "stop", "stop this machine's part until the next start or boot, or some components until the next start"
@@ -106,7 +108,10 @@ def start(options: argparse.Namespace) -> int:
         settings.ask_for_renewal("program" if options.action == "restart" else "settings")
         settings.hold(set())
         service.ensure_running()
-        return service.request("--wait", str(options.wait), "--for-operator")
+        code = service.request("--wait", str(options.wait), "--for-operator")
+    if code == 0:
+        day_two.finish_upgrade(machine, upgrade.postponed_by(options))
+    return code
 
 
 def run_job(options: argparse.Namespace) -> int:

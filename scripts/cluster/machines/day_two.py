@@ -1,4 +1,4 @@
-"""The commands that concern all machines: status, backup and restore."""
+"""The commands that concern all machines: status, backup, restore, and the end of an upgrade."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from cluster import backup, dumps, status
+from cluster import backup, dumps, status, upgrade
 from cluster.machines.hosts import Host
 from cluster.machines.link import why_not
 from cluster.machines.machine import Machine
@@ -49,6 +49,23 @@ def print_status(machine: Machine) -> int:
     print(f"{len(hosts) - len(unwell)} of {len(hosts)} machines are healthy{names}")
     health["machines"] = not unwell  # Each machine has its own "haproxy", "nginx" and "link".
     return int(status.print_redundancy(machine, machine.store.url(settings.ports.of("haproxy-sql")), health))
+
+
+def why_not_all_run(machine: Machine) -> str | None:
+    """A process that is stopped now may be of an older release, and could not start after the end of the upgrade."""
+    hosts = machine.settings.bundle.hosts
+    with ThreadPoolExecutor(len(hosts)) as pool:
+        for host, facts in zip(hosts, pool.map(partial(facts_of, machine), hosts), strict=True):
+            if facts is None:
+                return f"{host.name} does not answer"
+            if {name.partition("-")[0] for name in facts["processes"]} != {"api", "worker"}:
+                return f"{host.name} does not run both its API and its worker"
+    return None
+
+
+def finish_upgrade(machine: Machine, postponed_because: str | None) -> None:
+    url = machine.store.url(machine.settings.ports.of("haproxy-sql"))
+    upgrade.finish_store(url, postponed_because or why_not_all_run(machine))
 
 
 def require_servers(machine: Machine) -> None:
