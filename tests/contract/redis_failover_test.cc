@@ -189,12 +189,16 @@ TEST_F(RedisFailover, AnEntryFromBeforeBlocksNoPutAndCreatesNothing) {
   EXPECT_EQ(read(replaced), "(miss)");
   EXPECT_TRUE(write(removed, record_of("", 1), Mode::remove_older).has_value());
   EXPECT_EQ(read(removed), "(miss)");
-  EXPECT_GT(metric_value("armazem_redis_redirects_total", "moved"), 0);
   expect_works(put);
 }
 
 TEST_F(RedisFailover, ASlotOnItsWayIsFollowed) {
   ASSERT_TRUE(whole_in_time());
+  // This client does not ask for the topology again, so only a redirection can tell it of the move.
+  RedisOptions options = parse_redis_url(cluster_->url()).value();
+  options.refresh_period = 1h;
+  const std::unique_ptr<Cache> uninformed = make_redis_cache(options, loops_, time_).value();
+  ASSERT_TRUE(wait_for([&] { return uninformed->health().ok; }, 30s));
   const std::size_t from = cluster_->primary_of(0);
   const std::size_t to = cluster_->primary_of(16'383);
   std::string base;
@@ -222,6 +226,8 @@ TEST_F(RedisFailover, ASlotOnItsWayIsFollowed) {
   // The new owner may have a newer epoch or not; old values are right here, errors are not.
   const std::string after = read(base + "new");
   EXPECT_TRUE(after == "on its way" || after == "(miss)") << after;
+  const Key moved = key(base + "new");
+  EXPECT_TRUE(bounded(uninformed->get(moved, soon())).has_value());
   EXPECT_GT(metric_value("armazem_redis_redirects_total", "moved"), 0);
   cluster_->wait_until_whole();
   expect_works(base + "here");
