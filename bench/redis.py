@@ -27,11 +27,11 @@ from typing import Any
 from lib import page, redis_costs, redis_loads, redis_servers, rounds
 from lib.processes import Failed, Processes
 from lib.redis_loads import CONNECTIONS, GET, KEYS, LOADS, SET_VARIED, Load, Sample
-from lib.redis_servers import RedisServer
+from lib.redis_servers import PEERS, RedisServer
+from lib.redis_table import Results, table
 from lib.rounds import Contestant
 
 ROOT = Path(__file__).resolve().parents[1]
-PEERS = {"valkey": redis_servers.start_valkey, "kvrocks": redis_servers.start_kvrocks}
 WARM_UP_REQUESTS_PER_CONNECTION = 200
 WARM_UP_SHARE = 0.15
 SMALL_CACHE = "128MiB"
@@ -42,8 +42,6 @@ YCSB_WORKLOADS: dict[str, dict[str, float]] = {
     "C: only reads": {"readproportion": 1, "updateproportion": 0},
     "F: 50% read, modify, write": {"readproportion": 0.5, "updateproportion": 0, "readmodifywriteproportion": 0.5},
 }
-
-Results = dict[str, dict[str, Any]]
 
 
 def contestant(server: RedisServer, label: str, run: Callable[[int], Sample], first: int, seconds: float) -> Contestant:
@@ -58,21 +56,6 @@ def compare(processes: Processes, servers: list[RedisServer], load: Load, count:
     first = WARM_UP_REQUESTS_PER_CONNECTION * max(load.connections, 5)
     runs = [(server, partial(redis_loads.run_benchmark, processes, server, load)) for server in servers]
     return rounds.run([contestant(one, load.label, run, first, seconds) for one, run in runs], count)
-
-
-def table(rows: dict[str, Results]) -> str:
-    names = list(next(iter(rows.values())))
-    ours, peers = names[0], [name for name in names[1:] if name != "Kvrocks"]
-    head = ["per second (server's CPU each)", *names, *(f"relative to {peer} (range)" for peer in peers)]
-    lines = [head, ["---"] * len(head)]
-    for label, results in rows.items():
-        cells = [label]
-        for one in results.values():
-            cpu = f" ({one['server_cpu_us']['median']:.1f} µs)" if "server_cpu_us" in one else ""
-            cells.append(f"{one['per_second']['median']:,.0f}{cpu}")
-        ratios = (rounds.ratio(results, ours, peer) for peer in peers)
-        lines.append(cells + ["{median:.2f} ({min:.2f} to {max:.2f})".format(**ratio) for ratio in ratios])
-    return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
 
 def measure_commands(processes: Processes, servers: list[RedisServer], options: argparse.Namespace) -> str:
@@ -91,9 +74,9 @@ def fill_with_varied_values(count: int, server: RedisServer) -> None:
 
 def read_into_page_cache(directory: Path) -> None:
     """Some systems drop pages that are not in use, although they have memory to spare."""
-    for table in directory.rglob("*.sst"):
+    for file in directory.rglob("*.sst"):
         with suppress(FileNotFoundError):  # A compaction has replaced it.
-            table.read_bytes()
+            file.read_bytes()
 
 
 def compare_large_gets(processes: Processes, servers: list[RedisServer], options: argparse.Namespace) -> Results:
@@ -169,12 +152,7 @@ def start_servers(processes: Processes, options: argparse.Namespace) -> list[Red
 def method(options: argparse.Namespace) -> str:
     if options.sweep:
         return "One run."
-    peers = {
-        "valkey": ("Valkey {} has `appendfsync always`. ", "valkey-server"),
-        "kvrocks": (f"Kvrocks {{}} syncs each write, with {redis_servers.KVROCKS_WORKERS} workers. ", "kvrocks"),
-    }
-    chosen = [] if options.cluster_port else [peers[name] for name in options.peers]
-    said = "".join(text.format(redis_servers.version_of(redis_servers.find_program(name))) for text, name in chosen)
+    said = redis_servers.settings_of_peers([] if options.cluster_port else options.peers)
     return f"{said}Medians of {options.rounds} rounds of about {options.seconds:g} s."
 
 

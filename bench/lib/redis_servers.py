@@ -95,3 +95,15 @@ def start_kvrocks(processes: Processes, directory: Path) -> RedisServer:
     command = [find_program("kvrocks"), "--bind", "127.0.0.1", "--port", str(port), "--dir", str(directory)]
     command += ["--workers", str(KVROCKS_WORKERS), "--rocksdb.write_options.sync", "yes"]
     return start_peer(processes, "Kvrocks", [*command, "--rocksdb.block_cache_size", "256"], port)
+
+
+PEERS = {"valkey": start_valkey, "kvrocks": start_kvrocks}
+
+
+def settings_of_peers(names: list[str]) -> str:
+    """Returns a sentence and a blank for each."""
+    peers = {
+        "valkey": ("Valkey {} has `appendfsync always`. ", "valkey-server"),
+        "kvrocks": (f"Kvrocks {{}} syncs each write, with {KVROCKS_WORKERS} workers. ", "kvrocks"),
+    }
+    return "".join(text.format(version_of(find_program(program))) for text, program in map(peers.__getitem__, names))
