@@ -83,7 +83,8 @@ def test_a_rolling_upgrade_from_the_release(operator, tmp_path):
         begun = time.monotonic()
         for host in operator.hosts:
             operator.download(host)
-            operator.type_in(host, "armazem-cluster restart")
+            said = operator.type_in(host, "armazem-cluster restart")
+            assert ("The upgrade is finished" in said) == (host == operator.hosts[-1]), said
             load.wait_until_served(load.numbers)
         print(f"upgrade: longest pauses {rounded(load.pauses(load.numbers, begun))}")
     assert versions() == [operator.desk.succeeds("armazem --version") * 2] * 3

@@ -20,7 +20,7 @@ SUITES = {"8fe25fe": ["http", "cli"], "a593ab0": ["http", "cli", "resp"]}
 OF_THE_RELEASE = ["tests", "test.sh", "README.md", "README.pt.md", "docs"]
 OF_TODAY = ["start.sh", "stop.sh", "scripts", "clients", "deploy", "docs", "src", "web"]
 
-# A test may be left out only if it demands a wrong result, or depends on the speed of the machine.
+# A test may be left out only if it demands a wrong result or the lack of a feature, or depends on the machine's speed.
 OF_BOTH = {
     "http/test_readme.py::test_programs_print_what_their_comments_say[ts]": (
         "demands that the client's package still has the version 0.2.0 in its file name"
@@ -84,6 +84,20 @@ OF_A593AB0 = {
         "demands that a DEL is forgotten after a minute, so that an import brings its key back"
     ),
 }
+# These demand the limits that 0.3.0 has lifted with lists, sorted sets and collections of any size.
+LIFTED_IN_0_3_0 = {
+    "cli/test_import_redis.py::test_what_cannot_be_copied_is_counted_by_type": "that lists and large hashes are lost",
+    "resp/test_answers.py::test_members_come_in_byte_order_and_in_one_page": "that SSCAN of a large set is one page",
+    "resp/test_answers.py::test_a_collection_over_the_value_limit_is_refused_and_nothing_changes": (
+        "that --value-max limits a whole set"
+    ),
+    "resp/test_api_keys.py::test_the_tables_of_this_file_have_every_command": "that no command is added",
+    "resp/test_bad_input.py::test_a_collection_over_the_limit_changes_nothing": "that --value-max limits a whole hash",
+    "resp/test_bad_input.py::test_an_unknown_command_leaves_the_connection_usable": "that LPUSH is unknown",
+    "resp/test_manual.py::test_the_list_of_commands_is_current": "that no command is added",
+    "resp/test_script_limits.py::test_a_bad_script_changes_nothing": "that a script's undeclared key is refused",
+}
+OF_A593AB0 |= {test: f"demands {what}" for test, what in LIFTED_IN_0_3_0.items()}
 EXCEPTIONS = {"8fe25fe": OF_BOTH | OF_8FE25FE, "a593ab0": OF_BOTH | OF_A593AB0}
 
 
