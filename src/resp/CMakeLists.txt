@@ -3,23 +3,18 @@ armazem_layer(resp
     commands/call.cc
     commands/collections.cc
     commands/command.cc
-    commands/connection.cc
     commands/hashes.cc
     commands/keys.cc
     commands/keyspace.cc
-    commands/scripts.cc
-    commands/server.cc
     commands/sets.cc
     commands/strings.cc
     commands/subcommands.cc
-    commands/transactions.cc
-    protocol/request_parser.cc
-    protocol/words.cc
-    errands.cc
-    metrics.cc
     connection.cc
+    metrics.cc
     permissions.cc
     planner.cc
+    protocol/request_parser.cc
+    protocol/words.cc
     run.cc
     runner.cc
     scripts/bit.cc
@@ -33,8 +28,13 @@ armazem_layer(resp
     scripts/script_store.cc
     scripts/shebang.cc
     scripts/string_search.cc
-    session.cc
-    spare_cursors.cc
+    session/session.cc
+    session/spare_cursors.cc
+    session_commands/connection.cc
+    session_commands/scripts.cc
+    session_commands/server.cc
+    session_commands/transactions.cc
+    store_calls.cc
   USES armazem_service armazem_server armazem_monitoring Boost::headers
   PRIVATE_USES PkgConfig::ARMAZEM_LUA OpenSSL::Crypto)
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "resp/errands.h"
 #include "resp/permissions.h"
 #include "resp/protocol/words.h"
 #include "resp/scripts/interpreter.h"
+#include "resp/store_calls.h"
 
 namespace armazem::resp {
 namespace {

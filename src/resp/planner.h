@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "resp/run.h"
-#include "resp/session.h"
+#include "resp/session/session.h"
 
 namespace armazem::resp {
 

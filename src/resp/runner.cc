@@ -4,7 +4,7 @@
 #include <tuple>
 #include <utility>
 
-#include "resp/errands.h"
+#include "resp/store_calls.h"
 
 namespace armazem::resp {
 namespace {

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "resp/run.h"
-#include "resp/session.h"
+#include "resp/session/session.h"
 
 namespace armazem::resp {
 

@@ -11,7 +11,7 @@
 #include "io/tls.h"
 #include "monitoring/slow_requests.h"
 #include "resp/metrics.h"
-#include "resp/services.h"
+#include "resp/session/services.h"
 #include "server/listener.h"
 
 namespace armazem::resp {

@@ -10,10 +10,10 @@
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
 #include "resp/commands/options.h"
-#include "resp/errands.h"
 #include "resp/permissions.h"
 #include "resp/protocol/words.h"
-#include "resp/session.h"
+#include "resp/session/session.h"
+#include "resp/store_calls.h"
 
 namespace armazem::resp {
 namespace {

@@ -8,7 +8,7 @@
 #include "resp/protocol/words.h"
 #include "resp/scripts/lua_state.h"
 #include "resp/scripts/script.h"
-#include "resp/services.h"
+#include "resp/session/services.h"
 
 namespace armazem::resp {
 namespace {

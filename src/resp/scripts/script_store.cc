@@ -8,7 +8,7 @@
 
 #include "core/byte_codec.h"
 #include "core/text.h"
-#include "resp/errands.h"
+#include "resp/store_calls.h"
 
 namespace armazem::resp {
 namespace {

@@ -8,7 +8,7 @@
 #include "resp/commands/options.h"
 #include "resp/commands/subcommands.h"
 #include "resp/protocol/words.h"
-#include "resp/session.h"
+#include "resp/session/session.h"
 
 namespace armazem::resp {
 namespace {

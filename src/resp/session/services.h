@@ -10,7 +10,7 @@
 
 #include "access/access.h"
 #include "resp/scripts/script_store.h"
-#include "resp/spare_cursors.h"
+#include "resp/session/spare_cursors.h"
 #include "server/clients.h"
 #include "service/lister.h"
 #include "service/transactor.h"

@@ -10,7 +10,7 @@
 #include "resp/commands/command.h"
 #include "resp/commands/subcommands.h"
 #include "resp/protocol/words.h"
-#include "resp/session.h"
+#include "resp/session/session.h"
 
 namespace armazem::resp {
 namespace {

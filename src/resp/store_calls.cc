@@ -1,4 +1,4 @@
-#include "resp/errands.h"
+#include "resp/store_calls.h"
 
 #include <memory>
 #include <utility>

@@ -6,10 +6,10 @@
 #include "resp/commands/command.h"
 #include "resp/commands/options.h"
 #include "resp/commands/subcommands.h"
-#include "resp/errands.h"
 #include "resp/protocol/words.h"
 #include "resp/scripts/interpreter.h"
-#include "resp/session.h"
+#include "resp/session/session.h"
+#include "resp/store_calls.h"
 
 namespace armazem::resp {
 namespace {

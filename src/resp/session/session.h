@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "resp/run.h"
-#include "resp/services.h"
+#include "resp/session/services.h"
 
 namespace armazem::resp {
 

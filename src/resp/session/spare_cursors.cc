@@ -1,4 +1,4 @@
-#include "resp/spare_cursors.h"
+#include "resp/session/spare_cursors.h"
 
 #include <utility>
 

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "resp/commands/command.h"
-#include "resp/errands.h"
 #include "resp/permissions.h"
-#include "resp/session.h"
+#include "resp/session/session.h"
+#include "resp/store_calls.h"
 
 namespace armazem::resp {
 namespace {

@@ -1,4 +1,4 @@
-#include "resp/session.h"
+#include "resp/session/session.h"
 
 #include <openssl/sha.h>
 
