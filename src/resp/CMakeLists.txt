@@ -11,11 +11,15 @@ armazem_layer(resp
     commands/subcommands.cc
     connection.cc
     metrics.cc
+    name_digest.cc
+    output.cc
     permissions.cc
     planner.cc
     protocol/request_parser.cc
     protocol/words.cc
+    proxy_line.cc
     run.cc
+    run_recorder.cc
     runner.cc
     scripts/bit.cc
     scripts/cjson_decode.cc
@@ -28,7 +32,10 @@ armazem_layer(resp
     scripts/script_store.cc
     scripts/shebang.cc
     scripts/string_search.cc
+    session/identity.cc
+    session/multi.cc
     session/session.cc
+    session/shares.cc
     session/spare_cursors.cc
     session_commands/connection.cc
     session_commands/scripts.cc

@@ -3,6 +3,9 @@
 // It goes on reading while answers wait, because a client may send a whole pipeline before it reads. It never closes
 // over a command that has begun: most clients would send that again, and an INCR would count twice.
 //
+// Requests own their bytes and the output sends without the connection's help. So a command that waits holds neither
+// buffer.
+//
 // Thread rule: the loop that owns the socket.
 #pragma once
 
@@ -10,17 +13,18 @@
 #include <optional>
 #include <string>
 
-#include "async/event.h"
-#include "async/scope.h"
 #include "io/io_handle.h"
 #include "resp/input.h"
+#include "resp/output.h"
 #include "resp/planner.h"
+#include "resp/proxy_line.h"
+#include "resp/run_recorder.h"
 #include "resp/runner.h"
 #include "resp/server.h"
 
 namespace armazem::resp {
 
-class Connection final : public ClientConnection {
+class Connection final : public ClientConnection, private Output::Owner {
  public:
   // The references must outlive the connection.
   Connection(io::FileDescriptor socket, const PeerAddress& peer, const ListenerLoop& on, const Services& services,
@@ -33,61 +37,47 @@ class Connection final : public ClientConnection {
 
  private:
   enum class Gathered : std::uint8_t {
-    all,  // that has arrived
-    enough,  // for one run
-    alone,  // `alone_` must follow the run
-    last,  // the connection ends after the run
+    all,  // The run has all requests that have arrived.
+    enough,  // The run is full, and more requests may be in the input.
+    exclusive,  // `request_` must follow the run.
+    last,  // The connection ends after the run.
   };
   Task<void> serve();
   [[nodiscard]] Gathered gather();
-  [[nodiscard]] bool takes_proxy_line(Arguments arguments);
-  [[nodiscard]] bool admits(const PeerAddress& client);
   [[nodiscard]] RequestLimits request_limits() const noexcept;
+  // Runs all steps of `run_`, and appends their answers to the output.
   Task<void> finish_run(MonotonicTime begun);
-  void note(const Run& done, MonotonicTime begun, const Runner::Progress& progress);
-  // Empty: there is no memory for the rest of a request.
-  [[nodiscard]] std::span<char> room_to_read();
+  void account_for(const Run& done, MonotonicTime begun, const Runner::Progress& progress);
+  // Returns the space for the next read. It is empty if there is no memory for the rest of a request.
+  [[nodiscard]] std::span<char> space_to_read();
   [[nodiscard]] bool goes_on_after(const io::IoResult& received);
-
-  // ---- answers
-  [[nodiscard]] std::size_t unsent() const noexcept { return out_.size() + sending_.size(); }
-  void send();
-  // True: the socket has not taken all of it yet.
-  [[nodiscard]] bool begin_write();
-  void end_write(const io::IoResult& result);
-  Task<void> keep_writing();
   Task<void> linger();
+
+  void on_write_error() override { ending_ = lost_ = true; }
+  void on_drained() override;
 
   const ListenerLoop& on_;
   const ServerOptions& options_;
   LoopMetrics& metrics_;
   io::IoHandle socket_;
-  bool ending_ = false;  // no further command begins
-  bool lost_ = false;  // the client is gone
+  bool ending_ = false;  // No further command begins.
+  bool lost_ = false;  // The client is gone.
   Session session_;
   Planner planner_{session_};
   Runner runner_{session_};
+  RunRecorder recorder_{metrics_, options_.slow_requests, session_.identity};
+  ProxyLine proxy_line_;
   Input in_;
+  Output out_{socket_, on_, options_.write_timeout, *this};
   RequestParser parser_;
+  Request request_;  // It is the last one that was parsed.
   std::shared_ptr<Run> run_ = std::make_shared<Run>();
-  Request alone_;
-  bool may_come_by_proxy_;
-  std::shared_ptr<Client> named_client_;  // the address that a proxy has named; it has the account of `named_place_`
-  BudgetShare named_place_;
-  bool is_refused_ = false;  // that address has too many connections
-
-  std::string out_;  // gathers while `sending_` is sent
-  std::string sending_;
-  std::optional<io::WriteAll> write_;
-  TaskScope writer_;
 
   bool reading_ = false;
   bool wakes_to_shrink_ = false;
   const MonotonicTime accepted_ = on_.coarse_now;
   MonotonicTime last_input_ = accepted_;
   MonotonicTime read_due_ = MonotonicTime::max();
-  MonotonicTime write_due_ = MonotonicTime::max();
-  MonotonicTime next_slow_line_ = MonotonicTime::min();
 };
 
 }  // namespace armazem::resp

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "resp/limits.h"
 #include "resp/permissions.h"
 #include "resp/protocol/words.h"
 #include "resp/scripts/interpreter.h"
@@ -25,9 +26,9 @@ bool has_script(const Run& run, const ScriptStore::Found& script) noexcept {
 bool Planner::plan(Request& request, Run& run) {
   const Arguments arguments = request.arguments();
   const Command* const command = find_command(arguments.front());
-  if (command != nullptr && arguments.size() > 1 && command->has(flags::runs_queue) && session_.is_authenticated()) {
-    session_.multi.reset();
-    session_.unwatch();
+  if (command != nullptr && arguments.size() > 1 && command->has(flags::runs_queue) &&
+      session_.identity.is_authenticated()) {
+    session_.multi.discard();
     refuse(command, "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command", run);
     return true;
   }
@@ -35,21 +36,23 @@ bool Planner::plan(Request& request, Run& run) {
     refuse(command, *error, run);
     return true;
   }
-  if (const auto error = is_queued(*command) ? refusal_in_multi(*command, request) : std::nullopt) {
+  Multi& multi = session_.multi;
+  if (const auto error = multi.queues(*command) ? multi.admit(*command, request, sizeof(Step)) : std::nullopt) {
     refuse(command, *error, run);
     return true;
   }
   if (command->exclusive != nullptr || (command->has(flags::changes_api_key) && !run.steps.empty())) return false;
   ScriptStore::Found script;
   if (command->runs_script()) {
-    script = session_.services.scripts.remembered(session_.owner(), sha_of(*command, arguments), MonotonicClock::now());
+    script = session_.services.scripts.remembered(session_.identity.owner(), sha_of(*command, arguments),
+                                                  MonotonicClock::now());
     if (!script) return false;
   }
   accept({command, std::move(request), std::move(script)}, run);
   return true;
 }
 
-Task<void> Planner::plan_alone(Request request, Run& run) {
+Task<void> Planner::plan_exclusive(Request request, Run& run) {
   const Arguments arguments = request.arguments();
   const Command& command = *find_command(arguments.front());
   if (command.exclusive != nullptr) {
@@ -59,14 +62,14 @@ Task<void> Planner::plan_alone(Request request, Run& run) {
   }
   if (!command.runs_script()) co_return accept({&command, std::move(request)}, run);
   ScriptStore& scripts = session_.services.scripts;
-  const std::string owner(session_.owner());
+  const std::string owner(session_.identity.owner());
   Script given{sha_of(command, arguments), {}};
   Result<ScriptStore::Found> found;
   if (command.has(flags::names_script)) {
     found = co_await scripts.find(owner, std::move(given.sha), session_.deadline());
   } else {
     given.source = arguments[1];
-    if (const auto error = compile_error(owner, given, *session_.turn))
+    if (const auto error = compile_error(owner, given, session_.shares.turn()))
       co_return accept({&command, {}, nullptr, *error}, run);
     found = co_await scripts.add(owner, std::move(given), session_.deadline());
   }
@@ -76,34 +79,22 @@ Task<void> Planner::plan_alone(Request request, Run& run) {
 }
 
 std::optional<std::string> Planner::refusal(const Command* command, Arguments arguments) {
-  if (!session_.is_authenticated() && (command == nullptr || !command->has(flags::before_auth))) {
-    return session_.refuse_stranger(command != nullptr ? command->name : "other");
+  if (!session_.identity.is_authenticated() && (command == nullptr || !command->has(flags::before_auth))) {
+    return session_.identity.refuse_unauthenticated(command != nullptr ? command->name : "other");
   }
   if (command == nullptr) return unknown_command_error(arguments);
   if (!command->takes(arguments.size())) return arity_error(command->name);
-  if (session_.api_key() == nullptr || command->on_data == nullptr) return std::nullopt;
-  if (auto error = command->runs_script() ? session_.script_refusal(command->name) : std::nullopt) return error;
+  if (session_.identity.api_key() == nullptr || command->on_data == nullptr) return std::nullopt;
+  if (auto error = command->runs_script() ? session_.identity.script_refusal(command->name) : std::nullopt)
+    return error;
   for (const KeyUse& use : command->key_uses(arguments)) {
     // The store loads and locks the keys of a script. What it may do with them is checked for each of its commands.
     const std::string_view name = arguments[use.argument];
-    const bool allowed =
-        command->runs_script() ? session_.may_name(name, command->name) : session_.may(use.needs, name, command->name);
+    const bool allowed = command->runs_script() ? session_.identity.may_name(name, command->name)
+                                                : session_.identity.may(use.needs, name, command->name);
     if (!allowed) return std::string(no_permission_for_key);
   }
   return std::nullopt;
-}
-
-bool Planner::is_queued(const Command& command) const noexcept {
-  return session_.multi && !command.has(flags::not_queued);
-}
-
-std::optional<std::string> Planner::refusal_in_multi(const Command& command, const Request& request) {
-  const bool changes_watching_connection =
-      !session_.watched.empty() && command.has(flags::changes_connection, request.arguments());
-  if (command.exclusive != nullptr || command.has(flags::not_in_multi) || changes_watching_connection) {
-    return "ERR Command not allowed inside a transaction";
-  }
-  return session_.make_room_in_multi(command, request);
 }
 
 Reply Planner::answer(const Command* command, Run& run) const {
@@ -112,34 +103,31 @@ Reply Planner::answer(const Command* command, Run& run) const {
 
 void Planner::refuse(const Command* command, std::string_view error, Run& run) {
   answer(command, run).error(error);
-  if (session_.multi) session_.multi->refuse();
+  session_.multi.refuse();
 }
 
-void Planner::accept(QueuedCommand checked, Run& run) {
+void Planner::accept(CheckedCommand checked, Run& run) {
   const Command& command = *checked.command;
-  const std::size_t script_bytes = checked.script ? checked.script->source.size() : 0;
-  if (is_queued(command)) {
-    if (const auto error = session_.make_room_in_multi(script_bytes)) return refuse(&command, *error, run);
+  if (session_.multi.queues(command)) {
+    if (const auto error = session_.multi.enqueue(std::move(checked))) return refuse(&command, *error, run);
     answer(nullptr, run).status("QUEUED");
     run.steps.back().is_counted = false;
-    // NOLINTNEXTLINE(bugprone-unchecked-optional-access): `is_queued` has checked it
-    if (!session_.multi->refused) session_.multi->commands.push_back(std::move(checked));
-  } else if (command.has(flags::runs_queue) && session_.multi) {
+  } else if (command.has(flags::runs_queue) && session_.multi.is_open()) {
     add_exec(command, run);
   } else {
-    if (checked.script && !has_script(run, checked.script)) session_.planned_answer_bytes += script_bytes;
+    if (checked.script && !has_script(run, checked.script)) uncounted_bytes_ += checked.script->source.size();
     add_step(std::move(checked), run);
   }
 }
 
-void Planner::add_step(QueuedCommand checked, Run& run) {
+void Planner::add_step(CheckedCommand checked, Run& run) {
   const Command& command = *checked.command;
   const Arguments arguments = checked.request.arguments();
   if (!checked.error.empty()) return answer(&command, run).error(checked.error);
   if (command.on_session != nullptr) {
     Reply reply = answer(&command, run);
     command.on_session(session_, arguments, reply);
-    session_.planned_answer_bytes += reply.size();
+    uncounted_bytes_ += reply.size();
     return;
   }
   const KeyUses uses = command.key_uses(arguments);
@@ -156,30 +144,29 @@ void Planner::add_step(QueuedCommand checked, Run& run) {
   step.request = std::move(checked.request);
   if (!checked.script) return;
   step.script = std::make_unique<ScriptContext>(
-      ScriptContext{std::move(checked.script), session_.shared_api_key(), !command.writes()});
+      ScriptContext{std::move(checked.script), session_.identity.shared_api_key(), !command.writes()});
 }
 
 void Planner::add_exec(const Command& exec, Run& run) {
-  Multi multi =
-      *std::exchange(session_.multi, std::nullopt);  // NOLINT(bugprone-unchecked-optional-access): by `accept`
-  std::vector<Watched> watched = std::move(session_.watched);
-  const bool watch_failed = session_.watch_failed;
-  session_.unwatch();
-  if (multi.refused) return answer(&exec, run).error("EXECABORT Transaction discarded because of previous errors.");
-  if (watch_failed) return answer(&exec, run).null_array();
-  for (const Watched& one : watched) run.keys.push_back({one.key, false});
+  using Verdict = Multi::Exec::Verdict;
+  Multi::Exec taken = session_.multi.take_exec();
+  if (taken.verdict == Verdict::command_refused) {
+    return answer(&exec, run).error("EXECABORT Transaction discarded because of previous errors.");
+  }
+  if (taken.verdict == Verdict::watch_failed) return answer(&exec, run).null_array();
+  for (const Watched& one : taken.watched) run.keys.push_back({one.key, false});
   run.steps.push_back(
-      {Step::Kind::exec, &exec, session_.dialect, session_.database, watched.size(), multi.commands.size()});
-  run.steps.back().watched = std::move(watched);
-  add_members(std::move(multi.commands), run);
+      {Step::Kind::exec, &exec, session_.dialect, session_.database, taken.watched.size(), taken.commands.size()});
+  run.steps.back().watched = std::move(taken.watched);
+  add_members(std::move(taken.commands), run);
 }
 
 // Commands such as SELECT take effect at once, because later members depend on them. The connection then gets its old
 // choices back until the EXEC has succeeded.
-void Planner::add_members(std::vector<QueuedCommand> members, Run& run) {
+void Planner::add_members(std::vector<CheckedCommand> members, Run& run) {
   const std::size_t exec = run.steps.size() - 1;
   std::optional<ConnectionChoices> before;
-  for (QueuedCommand& member : members) {
+  for (CheckedCommand& member : members) {
     const bool changes_connection = member.command->has(flags::changes_connection, member.request.arguments());
     if (changes_connection && !before) before = session_.choices();
     add_step(std::move(member), run);

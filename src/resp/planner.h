@@ -4,7 +4,10 @@
 // Thread rule: the connection's loop.
 #pragma once
 
-#include <memory>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
 
 #include "resp/run.h"
 #include "resp/session/session.h"
@@ -16,23 +19,30 @@ class Planner {
   // `session` must outlive it.
   explicit Planner(Session& session) noexcept : session_(session) {}
 
-  // False: it must wait for all that is in `run`. Finish the run, and then call `plan_alone`.
+  // Takes the request and returns true, unless it must wait for all that is in `run`. In that case, finish the run and
+  // then call `plan_exclusive`.
   [[nodiscard]] bool plan(Request& request, Run& run);
-  Task<void> plan_alone(Request request, Run& run);
+  // Runs an exclusive command, or plans one that first needs the store, such as an EVAL of a new script.
+  Task<void> plan_exclusive(Request request, Run& run);
+
+  // Returns the size of the answers and scripts that have been put into runs since `begin_run`. No share counts them,
+  // so the connection ends a run when they are many.
+  [[nodiscard]] std::size_t uncounted_bytes() const noexcept { return uncounted_bytes_; }
+  void begin_run() noexcept { uncounted_bytes_ = 0; }
 
  private:
+  // Returns the error if the command is unknown, has a wrong arity, or is not permitted.
   [[nodiscard]] std::optional<std::string> refusal(const Command* command, Arguments arguments);
-  [[nodiscard]] std::optional<std::string> refusal_in_multi(const Command& command, const Request& request);
-  [[nodiscard]] bool is_queued(const Command& command) const noexcept;
   void refuse(const Command* command, std::string_view error, Run& run);
-  void accept(QueuedCommand checked, Run& run);
-  void add_step(QueuedCommand checked, Run& run);
+  void accept(CheckedCommand checked, Run& run);
+  void add_step(CheckedCommand checked, Run& run);
   void add_exec(const Command& exec, Run& run);
-  void add_members(std::vector<QueuedCommand> members, Run& run);
-  // For the answer of a command that needs no more.
+  void add_members(std::vector<CheckedCommand> members, Run& run);
+  // Adds a step that needs nothing of the store, and returns the place for its answer.
   Reply answer(const Command* command, Run& run) const;
 
   Session& session_;
+  std::size_t uncounted_bytes_ = 0;
 };
 
 }  // namespace armazem::resp

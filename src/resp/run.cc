@@ -19,13 +19,6 @@ constexpr std::chrono::nanoseconds byte_read_time{1};  // A fast disk reads a gi
 constexpr std::size_t answers_kept_bytes = std::size_t{16} << 10;
 constexpr std::size_t steps_kept = 32;
 
-bool has_changed(const TransactionView& view, std::size_t key, const Watched& watched) {
-  const Record* const record = view.record(key);
-  if (record != nullptr) return record->version != watched.version || view.get(key).live != watched.live;
-  // It may have been written, deleted and purged since.
-  return watched.live || MonotonicClock::now() - watched.since >= limits::short_retention;
-}
-
 }  // namespace
 
 void Run::run(TransactionView& view) {
@@ -108,7 +101,7 @@ bool Run::perform_exec(TransactionView& view, std::size_t step, std::size_t firs
   const Step& exec = steps[step];
   Reply reply(answers, exec.dialect);
   for (const Watched& watched : exec.watched) {
-    if (!has_changed(view, first_key++, watched)) continue;
+    if (!watched.has_changed(view, first_key++)) continue;
     reply.null_array();
     return false;
   }

@@ -13,24 +13,10 @@
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
 #include "resp/scripts/script.h"
+#include "resp/session/choices.h"
+#include "resp/session/multi.h"
 
 namespace armazem::resp {
-
-// A key as WATCH saw it.
-struct Watched {
-  Key key;
-  Version version;  // of its record; nil: there was none
-  bool live = false;
-  MonotonicTime since;
-};
-
-// What commands inside MULTI can change of their connection.
-struct ConnectionChoices {
-  int database = 0;
-  std::string name;
-  std::string library_name;
-  std::string library_version;
-};
 
 struct Step {
   enum class Kind : std::uint8_t {

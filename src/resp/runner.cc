@@ -35,14 +35,14 @@ std::shared_ptr<Run> joined(std::shared_ptr<Run> first, const std::shared_ptr<Ru
 
 Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent) {
   const std::size_t bytes_max = session_.services.transactor.bytes_max();
-  if (room_ > uncounted_room && !session_.hold_answer(unsent + room_)) forget_room();
+  if (room_ > uncounted_room && !session_.shares.hold_answer(unsent + room_)) forget_room();
   Progress progress;
   const auto keep_first = [&](std::size_t steps) {
     if (steps < run->steps.size()) progress.rest = joined(run->split_off(steps), progress.rest);
   };
   if (owes_time_ && run->writes()) {
     owes_time_ = false;
-    const MonotonicTime turn = ScriptTime(session_.client->scripts_paid_at).next_turn();
+    const MonotonicTime turn = ScriptTime(session_.shares.client()->scripts_paid_at).next_turn();
     progress.waited = MonotonicClock::now() < turn;
     if (progress.waited) co_await sleep_until(turn);
   }
@@ -63,7 +63,7 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
       break;
     }
     if (has_run && run->stop == Run::Stop::scripts_must_wait) {
-      co_await sleep_until(ScriptTime(session_.client->scripts_paid_at).next_turn());
+      co_await sleep_until(ScriptTime(session_.shares.client()->scripts_paid_at).next_turn());
       progress.waited = true;
       continue;
     }
@@ -95,10 +95,10 @@ Task<RunDone> Runner::execute(const std::shared_ptr<Run>& run, Progress& progres
   run->limits.value_bytes_max = services.value_bytes_max;
   run->limits.answer_bytes_max = room_;
   run->limits.script_time_max = services.script_time_max;
-  run->client = tag_of(session_.client.get());
-  std::atomic<MonotonicTime>* const scripts_paid_at = &session_.client->scripts_paid_at;
+  run->client = tag_of(session_.shares.client().get());
+  std::atomic<MonotonicTime>* const scripts_paid_at = &session_.shares.client()->scripts_paid_at;
   if (run->limits.scripts_paid_at.get() != scripts_paid_at)
-    run->limits.scripts_paid_at = {session_.client, scripts_paid_at};
+    run->limits.scripts_paid_at = {session_.shares.client(), scripts_paid_at};
   if (run->keys.empty()) {
     run_on_snapshot(*run, {services.time.wall_ms(), {}});
     return Task<RunDone>(Transactor::Done::yes);
@@ -113,7 +113,7 @@ Task<RunDone> Runner::execute(const std::shared_ptr<Run>& run, Progress& progres
 
 Task<RunDone> Runner::write_in_line(std::shared_ptr<Run> run) {
   const Deadline deadline = session_.deadline();
-  Line::Places places(session_.client->batch_writes, std::min(run->keys.size(), limits::batch_operations_max));
+  Line::Places places(session_.shares.client()->batch_writes, std::min(run->keys.size(), limits::batch_operations_max));
   co_await places.free();
   co_return co_await session_.services.transactor.write(std::move(run), deadline);
 }
@@ -125,18 +125,18 @@ void Runner::take_choices(Run& run) {
 }
 
 void Runner::log_denials_of_scripts(const Run& run) {
-  if (session_.api_key() == nullptr) return;
+  if (session_.identity.api_key() == nullptr) return;
   for (const Step& step : run.steps) {
     if (!step.script) continue;
     const std::optional<ScriptContext::Forbidden>& forbidden = step.script->forbidden;
-    if (forbidden) std::ignore = session_.may(forbidden->wanted, forbidden->name, step.command->name);
+    if (forbidden) std::ignore = session_.identity.may(forbidden->wanted, forbidden->name, step.command->name);
   }
 }
 
 bool Runner::grow_room(std::size_t limit, std::size_t unsent) {
   constexpr std::size_t factor = 4;
   const std::size_t more = std::min(factor * room_, limit);
-  if (more <= room_ || !session_.hold_answer(unsent + more)) return false;
+  if (more <= room_ || !session_.shares.hold_answer(unsent + more)) return false;
   room_ = more;
   return true;
 }

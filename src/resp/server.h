@@ -23,8 +23,8 @@ struct ServerOptions {
   NetworkList trusted_proxies;  // may name their client, by version 1 of the PROXY protocol
   std::chrono::milliseconds handshake_timeout{10'000};
   std::chrono::milliseconds request_timeout{30'000};  // from a request's first byte
-  std::chrono::milliseconds stranger_timeout{
-      75'000};  // until AUTH. After it there is none: pools keep their connections
+  // After AUTH there is no such limit, because pools keep their connections.
+  std::chrono::milliseconds unauthenticated_timeout{75'000};
   std::chrono::milliseconds write_timeout{30'000};  // for a client that neither sends nor reads
   // For a client that a proxy names. The listener counts all others.
   std::size_t connections_per_address_max = std::numeric_limits<std::size_t>::max();

@@ -8,8 +8,8 @@
 namespace armazem::resp {
 namespace {
 
-struct Look final : Transaction {
-  std::vector<Sighting> seen;
+struct Observing final : Transaction {
+  std::vector<Observation> seen;
 
   void run(TransactionView& view) override {
     seen.assign(keys.size(), {});
@@ -22,7 +22,7 @@ struct Look final : Transaction {
   }
 };
 
-struct Note final : Transaction {
+struct RecordWrite final : Transaction {
   std::string bytes;
   std::uint64_t life_ms = 0;
 
@@ -33,31 +33,33 @@ struct Note final : Transaction {
   }
 };
 
-Task<Result<void>> run_errand(Transactor& transactor, std::shared_ptr<Transaction> errand, Deadline deadline) {
-  const Result<Transactor::Done> done = co_await transactor.write(std::move(errand), deadline);
+Task<Result<void>> write_transaction(Transactor& transactor, std::shared_ptr<Transaction> transaction,
+                                     Deadline deadline) {
+  const Result<Transactor::Done> done = co_await transactor.write(std::move(transaction), deadline);
   if (!done) co_return fail(done.error());
   co_return Result<void>();
 }
 
 }  // namespace
 
-Task<Result<std::vector<Sighting>>> look_at(Transactor& transactor, std::vector<DeclaredKey> keys, Deadline deadline) {
-  Look look;
-  look.keys = std::move(keys);
-  const Result<Transactor::Done> done = co_await transactor.read(look, transactor.bytes_max(), deadline);
+Task<Result<std::vector<Observation>>> observe(Transactor& transactor, std::vector<DeclaredKey> keys,
+                                               Deadline deadline) {
+  Observing observing;
+  observing.keys = std::move(keys);
+  const Result<Transactor::Done> done = co_await transactor.read(observing, transactor.bytes_max(), deadline);
   if (!done) co_return fail(done.error());
   if (*done != Transactor::Done::yes) co_return fail(ErrorCode::data_damaged, "a record of the server is too large");
-  co_return std::move(look.seen);
+  co_return std::move(observing.seen);
 }
 
-Task<Result<void>> keep_note(Transactor& transactor, Key key, std::string bytes, std::chrono::milliseconds life,
-                             Deadline deadline) {
-  auto note = std::make_shared<Note>();
-  note->keys.push_back({std::move(key), false});
-  note->argument_bytes = bytes.size();
-  note->bytes = std::move(bytes);
-  note->life_ms = static_cast<std::uint64_t>(life.count());
-  return run_errand(transactor, std::move(note), deadline);
+Task<Result<void>> keep_record(Transactor& transactor, Key key, std::string bytes, std::chrono::milliseconds life,
+                               Deadline deadline) {
+  auto write = std::make_shared<RecordWrite>();
+  write->keys.push_back({std::move(key), false});
+  write->argument_bytes = bytes.size();
+  write->bytes = std::move(bytes);
+  write->life_ms = static_cast<std::uint64_t>(life.count());
+  return write_transaction(transactor, std::move(write), deadline);
 }
 
 Task<Result<void>> delete_keys(Transactor& transactor, std::vector<DeclaredKey> keys, ClientTag client,
@@ -65,7 +67,7 @@ Task<Result<void>> delete_keys(Transactor& transactor, std::vector<DeclaredKey> 
   auto deletion = std::make_shared<Deletion>();
   deletion->keys = std::move(keys);
   deletion->client = client;
-  return run_errand(transactor, std::move(deletion), deadline);
+  return write_transaction(transactor, std::move(deletion), deadline);
 }
 
 std::string store_error(const Error& error) {

@@ -1,4 +1,4 @@
-// Small transactions for commands that ask the store by themselves.
+// Small transactions for commands that make their own calls to the store.
 #pragma once
 
 #include <chrono>
@@ -10,18 +10,19 @@
 
 namespace armazem::resp {
 
-struct Sighting {
-  Version version;  // of the key's record, also if that is deleted or expired; nil: there is none
+struct Observation {
+  Version version;  // A deleted or expired record has one, too. It is nil if the key has no record.
   bool live = false;
-  std::string bytes;  // if they were asked for
+  std::string bytes;  // They are empty unless the declared key wants its value.
   std::optional<std::chrono::milliseconds> time_left;
 };
 
-// From one moment.
-Task<Result<std::vector<Sighting>>> look_at(Transactor& transactor, std::vector<DeclaredKey> keys, Deadline deadline);
+// Reads the keys from one snapshot.
+Task<Result<std::vector<Observation>>> observe(Transactor& transactor, std::vector<DeclaredKey> keys,
+                                               Deadline deadline);
 // Stores one of the server's own records.
-Task<Result<void>> keep_note(Transactor& transactor, Key key, std::string bytes, std::chrono::milliseconds life,
-                             Deadline deadline);
+Task<Result<void>> keep_record(Transactor& transactor, Key key, std::string bytes, std::chrono::milliseconds life,
+                               Deadline deadline);
 Task<Result<void>> delete_keys(Transactor& transactor, std::vector<DeclaredKey> keys, ClientTag client,
                                Deadline deadline);
 

@@ -10,6 +10,8 @@
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
 #include "resp/commands/options.h"
+#include "resp/limits.h"
+#include "resp/name_digest.h"
 #include "resp/permissions.h"
 #include "resp/protocol/words.h"
 #include "resp/session/session.h"
@@ -18,7 +20,6 @@
 namespace armazem::resp {
 namespace {
 
-constexpr std::chrono::hours cursor_life{1};
 constexpr std::chrono::seconds count_time{1};
 constexpr std::size_t matching_work_max = std::size_t{2} << 20;  // between two turns: a few milliseconds
 
@@ -29,7 +30,7 @@ class KeyPages {
       : session_(session),
         database_(database),
         wanted_(wanted),
-        prefixes_(permitted_prefixes(session.api_key(), wanted, database, beginning)) {
+        prefixes_(permitted_prefixes(session.identity.api_key(), wanted, database, beginning)) {
     request_.entries_max = limits::scan_entries_max;
     request_.keys_only = true;
     request_.with_expired = wanted == needs::removal;
@@ -45,7 +46,7 @@ class KeyPages {
   // Those of the next page that match.
   Task<Result<std::vector<Found>>> next(std::string_view pattern, Deadline deadline) {
     if (ended()) co_return std::vector<Found>();
-    Line::Places place(session_.client->list_pages, 1);
+    Line::Places place(session_.shares.client()->list_pages, 1);
     co_await place.free();
     Result<ListPage> page = co_await session_.services.lister.page(request_, deadline);
     if (!page) co_return fail(std::move(page.error()));
@@ -57,10 +58,10 @@ class KeyPages {
       std::string name = redis_name_of_key(database_, entry.key.text());
       work += name.size() * pattern.size();
       if (work > matching_work_max) {
-        co_await others_first(session_.turn);
+        co_await others_first(&session_.shares.turn());
         work = 0;
       }
-      if (missing_right(session_.api_key(), wanted_, name) || !matches_pattern(pattern, name)) continue;
+      if (missing_right(session_.identity.api_key(), wanted_, name) || !matches_pattern(pattern, name)) continue;
       const Shape shape = shape_of(entry.record.value.content_type);
       found.push_back({std::move(entry.key), std::move(name), shape, entry.value_bytes});
     }
@@ -97,7 +98,7 @@ class KeyPages {
 // A cursor is a number, so it cannot hold a key. The store keeps that for a while, because the next page may be asked of
 // another process. Each API key has its own.
 Key cursor_key(const Session& session, std::uint64_t cursor) {
-  return Key::internal("cursor " + std::string(session.owner()) + " " + std::to_string(cursor));
+  return Key::internal("cursor " + std::string(session.identity.owner()) + " " + std::to_string(cursor));
 }
 
 std::uint64_t cursor_at(std::string_view position) {
@@ -112,7 +113,7 @@ Task<Result<std::optional<std::string>>> position_of(Session& session, std::uint
   std::vector<DeclaredKey> key{{cursor_key(session, cursor), true}};
   std::optional<std::string> position = session.services.spare_cursors->find(key.front().key);
   if (position) co_return position;
-  Result<std::vector<Sighting>> seen = co_await look_at(session.services.transactor, std::move(key), deadline);
+  Result<std::vector<Observation>> seen = co_await observe(session.services.transactor, std::move(key), deadline);
   if (!seen) co_return fail(std::move(seen.error()));
   if (seen->front().live) position = std::move(seen->front().bytes);
   co_return position;
@@ -121,7 +122,7 @@ Task<Result<std::optional<std::string>>> position_of(Session& session, std::uint
 // SCAN only reads, so it must go on while the store refuses writes.
 Task<void> keep_cursor(Session& session, std::uint64_t cursor, std::string position, Deadline deadline) {
   const Key key = cursor_key(session, cursor);
-  const Result<void> kept = co_await keep_note(session.services.transactor, key, position, cursor_life, deadline);
+  const Result<void> kept = co_await keep_record(session.services.transactor, key, position, cursor_life, deadline);
   if (!kept) session.services.spare_cursors->keep(key, std::move(position));
 }
 
@@ -130,7 +131,7 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   if (!given) co_return;
   const std::optional<ScanOptions> options = parse_scan_options(arguments.subspan(2), true, reply);
   if (!options) co_return;
-  if (!session.may_somewhere(Right::read, "scan")) co_return reply.error(no_permission_for_key);
+  if (!session.identity.may_somewhere(Right::read, "scan")) co_return reply.error(no_permission_for_key);
   const Deadline deadline = session.deadline();
   std::string after;
   if (*given != 0) {
@@ -157,7 +158,7 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
 
 Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
   if (!is_usable_pattern(arguments[1], reply)) co_return;
-  if (!session.may_somewhere(Right::read, "keys")) co_return reply.error(no_permission_for_key);
+  if (!session.identity.may_somewhere(Right::read, "keys")) co_return reply.error(no_permission_for_key);
   const Deadline deadline = session.deadline();
   std::vector<std::string> names;
   std::size_t bytes = 0;
@@ -165,7 +166,7 @@ Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
     auto found = co_await pages.next(arguments[1], deadline);
     const bool too_slow = !found && found.error().code == ErrorCode::deadline_exceeded;
     if (!found && !too_slow) co_return reply.error(store_error(found.error()));
-    if (too_slow || !session.hold_answer(bytes)) co_return reply.error("ERR too many keys for KEYS; use SCAN");
+    if (too_slow || !session.shares.hold_answer(bytes)) co_return reply.error("ERR too many keys for KEYS; use SCAN");
     for (KeyPages::Found& one : *found) {
       bytes += 2 * one.name.size() + sizeof(std::string);
       names.push_back(std::move(one.name));
@@ -176,11 +177,11 @@ Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
 }
 
 Task<void> dbsize(Session& session, Arguments /*arguments*/, Reply& reply) {
-  if (!session.may_somewhere(Right::read, "dbsize")) co_return reply.error(no_permission_for_key);
+  if (!session.identity.may_somewhere(Right::read, "dbsize")) co_return reply.error(no_permission_for_key);
   const Deadline deadline = session.deadline();
   const MonotonicTime estimate_at = MonotonicClock::now() + count_time;
-  const bool may_estimate =
-      session.services.estimate_keys && session.database == 0 && !missing_right(session.api_key(), needs::sight, "");
+  const bool may_estimate = session.services.estimate_keys && session.database == 0 &&
+                            !missing_right(session.identity.api_key(), needs::sight, "");
   std::uint64_t count = 0;
   for (KeyPages pages(session, session.database, needs::sight, ""); !pages.ended();) {
     if (may_estimate && MonotonicClock::now() > estimate_at) {
@@ -214,9 +215,9 @@ Task<Result<void>> empty_database(Session& session, int database) {
     if (!found) co_return fail(std::move(found.error()));
     for (std::span<KeyPages::Found> rest = *found; !rest.empty();) {
       std::vector<DeclaredKey> doomed = take_doomed_keys(rest);
-      co_await session.pay_for(doomed.size());
+      co_await session.shares.pay_for(doomed.size());
       const Result<void> deleted = co_await delete_keys(session.services.transactor, std::move(doomed),
-                                                        tag_of(session.client.get()), session.deadline());
+                                                        tag_of(session.shares.client().get()), session.deadline());
       if (!deleted) co_return deleted;
     }
   }
@@ -227,15 +228,16 @@ template <bool all>
 Task<void> flush(Session& session, Arguments arguments, Reply& reply) {
   if (!has_only_flush_mode(arguments, 1)) co_return reply.error(syntax_error);
   const std::string_view name = all ? "flushall" : "flushdb";
-  if (!session.may_somewhere(Right::remove, name)) co_return reply.error(no_permission_for_key);
+  if (!session.identity.may_somewhere(Right::remove, name)) co_return reply.error(no_permission_for_key);
   const int first = all ? 0 : session.database;
   // Django's cache.clear() is a FLUSHDB.
-  if (first == 0 && !session.services.may_flush_database_0 && !missing_right(session.api_key(), needs::removal, "")) {
+  if (first == 0 && !session.services.may_flush_database_0 &&
+      !missing_right(session.identity.api_key(), needs::removal, "")) {
     co_return reply.error(
         "ERR database 0 is also the store of HTTP. Use another database or an API key with a prefix, or start the "
         "server with --redis-allow-flush");
   }
-  session.log_operation(name);
+  session.identity.log_operation(name);
   for (int database = first; database < (all ? redis_databases : first + 1); ++database) {
     const Result<void> emptied = co_await empty_database(session, database);
     if (!emptied) co_return reply.error("ERR some keys may be left; send it again: " + emptied.error().message);

@@ -4,13 +4,13 @@
 
 #include "core/counter_text.h"
 #include "core/text.h"
+#include "resp/limits.h"
 
 namespace armazem::resp {
 namespace {
 
 using ParserStep = RequestParser::Step;
 
-constexpr std::size_t inline_bytes_max = std::size_t{64} << 10;
 constexpr std::size_t length_line_max = 32;
 constexpr std::size_t pieces_kept = 1024;
 

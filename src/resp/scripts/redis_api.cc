@@ -5,10 +5,10 @@
 
 #include "resp/commands/command.h"
 #include "resp/permissions.h"
+#include "resp/protocol/redis_version.h"
 #include "resp/protocol/words.h"
 #include "resp/scripts/lua_state.h"
 #include "resp/scripts/script.h"
-#include "resp/session/services.h"
 
 namespace armazem::resp {
 namespace {

@@ -65,15 +65,15 @@ Task<Result<ScriptStore::Found>> ScriptStore::load(std::string owner, std::strin
                                                    std::optional<std::string> source, Deadline deadline) {
   const Key key = Key::internal("script " + owner + " " + sha);
   std::vector<DeclaredKey> keys{{key, true}, {flush_key(owner), false}};
-  const Result<std::vector<Sighting>> seen = co_await look_at(transactor_, std::move(keys), deadline);
+  const Result<std::vector<Observation>> seen = co_await observe(transactor_, std::move(keys), deadline);
   if (!seen) co_return fail(seen.error());
-  const Sighting& stored = seen->front();
+  const Observation& stored = seen->front();
   const std::string last_flush(bytes_of(seen->back().version));
   const bool is_stored = stored.live && stored.bytes.starts_with(last_flush);
   if (is_stored) source = stored.bytes.substr(last_flush.size());
   if (!source) co_return Found();
   if (!is_stored || stored.time_left < script_life / 2) {
-    const Result<void> kept = co_await keep_note(transactor_, key, last_flush + *source, script_life, deadline);
+    const Result<void> kept = co_await keep_record(transactor_, key, last_flush + *source, script_life, deadline);
     // Whatever became of this write, the command that needs the script has had no effect.
     if (!kept && !is_stored) co_return fail(ErrorCode::unavailable, kept.error().message);
   }
@@ -84,7 +84,7 @@ Task<Result<ScriptStore::Found>> ScriptStore::load(std::string owner, std::strin
 
 Task<Result<void>> ScriptStore::flush(std::string owner, Deadline deadline) {
   // It outlives every script from before it.
-  const Result<void> kept = co_await keep_note(transactor_, flush_key(owner), "", 2 * script_life, deadline);
+  const Result<void> kept = co_await keep_record(transactor_, flush_key(owner), "", 2 * script_life, deadline);
   const MutexLock lock(mutex_);
   known_.erase(owner);
   co_return kept;

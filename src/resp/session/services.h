@@ -17,10 +17,6 @@
 
 namespace armazem::resp {
 
-// Whose commands and answers these are.
-inline constexpr std::string_view redis_version = "7.2.0";
-inline constexpr int redis_version_number = 0x070200;  // the same, as scripts read it
-
 struct Services {
   Transactor& transactor;
   Lister& lister;

@@ -2,13 +2,9 @@
 
 #include <utility>
 
+#include "resp/limits.h"
+
 namespace armazem::resp {
-namespace {
-
-// They take 5 MiB with the longest keys. A scan needs only its newest cursor.
-constexpr std::size_t spare_cursors_max = 4'096;
-
-}  // namespace
 
 void SpareCursors::keep(const Key& cursor, std::string position) {
   const MutexLock lock(mutex_);

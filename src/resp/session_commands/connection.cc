@@ -7,13 +7,13 @@
 #include "resp/commands/command.h"
 #include "resp/commands/options.h"
 #include "resp/commands/subcommands.h"
+#include "resp/limits.h"
+#include "resp/protocol/redis_version.h"
 #include "resp/protocol/words.h"
 #include "resp/session/session.h"
 
 namespace armazem::resp {
 namespace {
-
-constexpr std::size_t client_name_bytes_max = 256;
 
 void ping(Call& call) {
   if (call.arguments.size() > 2) return call.reply.error(arity_error("ping"));
@@ -70,7 +70,7 @@ void client_setinfo(Session& session, Arguments arguments, Reply& reply) {
 }
 
 std::string client_line(const Session& session) {
-  return "id=" + std::to_string(session.id) + " addr=" + to_text(session.peer()) + ":0 name=" + session.name +
+  return "id=" + std::to_string(session.id) + " addr=" + to_text(session.identity.peer()) + ":0 name=" + session.name +
          " db=" + std::to_string(session.database) +
          " user=default resp=" + std::to_string(static_cast<int>(session.dialect)) +
          " lib-name=" + session.library_name + " lib-ver=" + session.library_version + "\n";
@@ -134,7 +134,7 @@ void hello(Session& session, Arguments arguments, Reply& reply) {
   }
   if (name && !is_usable_name(*name)) return reply.error(unusable_name);
   if (const auto error = password ? session.authenticate(*password) : std::nullopt) return reply.error(*error);
-  if (!session.is_authenticated()) {
+  if (!session.identity.is_authenticated()) {
     return reply.error(
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> "
         "<pass> option can be used to authenticate the client and select the RESP protocol version at the same time");

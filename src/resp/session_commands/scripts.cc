@@ -6,6 +6,7 @@
 #include "resp/commands/command.h"
 #include "resp/commands/options.h"
 #include "resp/commands/subcommands.h"
+#include "resp/limits.h"
 #include "resp/protocol/words.h"
 #include "resp/scripts/interpreter.h"
 #include "resp/session/session.h"
@@ -13,8 +14,6 @@
 
 namespace armazem::resp {
 namespace {
-
-constexpr std::size_t scripts_asked_max = 100;
 
 // Each command of the script checks its own permissions.
 void keys_of_eval(Arguments arguments, KeyUses& uses) {
@@ -35,9 +34,10 @@ void eval(Call& call) {
 
 Task<void> script_load(Session& session, Arguments arguments, Reply& reply) {
   Script script{sha1_text(arguments[2]), std::string(arguments[2])};
-  if (const auto error = compile_error(session.owner(), script, *session.turn)) co_return reply.error(*error);
-  const Result<ScriptStore::Found> added =
-      co_await session.services.scripts.add(std::string(session.owner()), std::move(script), session.deadline());
+  if (const auto error = compile_error(session.identity.owner(), script, session.shares.turn()))
+    co_return reply.error(*error);
+  const Result<ScriptStore::Found> added = co_await session.services.scripts.add(std::string(session.identity.owner()),
+                                                                                 std::move(script), session.deadline());
   added ? reply.bulk((*added)->sha) : reply.error(store_error(added.error()));
 }
 
@@ -50,7 +50,7 @@ Task<void> script_exists(Session& session, Arguments arguments, Reply& reply) {
   std::vector<bool> known;
   for (const std::string_view sha : digests) {
     const Result<ScriptStore::Found> found =
-        co_await session.services.scripts.find(std::string(session.owner()), in_lower_case(sha), deadline);
+        co_await session.services.scripts.find(std::string(session.identity.owner()), in_lower_case(sha), deadline);
     if (!found) co_return reply.error(store_error(found.error()));
     known.push_back(*found != nullptr);
   }
@@ -61,7 +61,7 @@ Task<void> script_exists(Session& session, Arguments arguments, Reply& reply) {
 Task<void> script_flush(Session& session, Arguments arguments, Reply& reply) {
   if (!has_only_flush_mode(arguments, 2)) co_return reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
   const Result<void> flushed =
-      co_await session.services.scripts.flush(std::string(session.owner()), session.deadline());
+      co_await session.services.scripts.flush(std::string(session.identity.owner()), session.deadline());
   flushed ? reply.ok() : reply.error(store_error(flushed.error()));
 }
 
@@ -78,7 +78,7 @@ constexpr auto script_subcommand_rows = std::to_array<Subcommand>({
 });
 
 Task<void> script(Session& session, Arguments arguments, Reply& reply) {
-  if (const auto error = session.script_refusal("script")) co_return reply.error(*error);
+  if (const auto error = session.identity.script_refusal("script")) co_return reply.error(*error);
   co_await run_exclusive_subcommand(session, arguments, reply);
 }
 

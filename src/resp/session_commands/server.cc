@@ -9,13 +9,13 @@
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
 #include "resp/commands/subcommands.h"
+#include "resp/limits.h"
+#include "resp/protocol/redis_version.h"
 #include "resp/protocol/words.h"
 #include "resp/session/session.h"
 
 namespace armazem::resp {
 namespace {
-
-constexpr std::size_t names_asked_max = 256;
 
 void time_of_store(Call& call) {
   call.reply.array(2);

@@ -1,5 +1,4 @@
-// MULTI and WATCH. Queued commands wait in the session; EXEC makes them steps of a run (resp/planner.cc).
-#include <algorithm>
+// The commands MULTI and WATCH and their relatives. session/multi.h describes how they work.
 #include <array>
 #include <utility>
 
@@ -12,8 +11,8 @@ namespace armazem::resp {
 namespace {
 
 void multi(Session& session, Arguments /*arguments*/, Reply& reply) {
-  if (session.multi) return reply.error("ERR MULTI calls can not be nested");
-  session.multi.emplace();
+  if (session.multi.is_open()) return reply.error("ERR MULTI calls can not be nested");
+  session.multi.open();
   reply.ok();
 }
 
@@ -21,42 +20,43 @@ void multi(Session& session, Arguments /*arguments*/, Reply& reply) {
 void exec(Session& /*session*/, Arguments /*arguments*/, Reply& reply) { reply.error("ERR EXEC without MULTI"); }
 
 void discard(Session& session, Arguments /*arguments*/, Reply& reply) {
-  if (!session.multi) return reply.error("ERR DISCARD without MULTI");
-  session.multi.reset();
-  session.unwatch();
+  if (!session.multi.is_open()) return reply.error("ERR DISCARD without MULTI");
+  session.multi.discard();
   reply.ok();
 }
 
 void unwatch(Session& session, Arguments /*arguments*/, Reply& reply) {
-  session.unwatch();
+  session.multi.unwatch();
   reply.ok();
 }
 
-// Nothing is registered anywhere: EXEC compares the versions.
-Task<void> watch(Session& session, Arguments arguments, Reply& reply) {
-  if (session.multi) co_return reply.error("ERR WATCH inside MULTI is not allowed");
-  // A client that misses an error must not get its EXEC.
-  const bool failed_before = std::exchange(session.watch_failed, true);
-  if (session.watched.size() + arguments.size() - 1 > watched_keys_max) {
-    co_return reply.error("ERR a connection may watch " + std::to_string(watched_keys_max) + " keys");
-  }
+// Returns the error if the keys cannot be watched.
+Task<std::optional<std::string>> add_watches(Session& session, Arguments names) {
+  if (auto error = session.multi.check_watch_count(names.size())) co_return error;
   std::vector<DeclaredKey> keys;
-  for (const std::string_view name : arguments.subspan(1)) {
-    if (!session.may(needs::sight, name, "watch")) co_return reply.error(no_permission_for_key);
+  for (const std::string_view name : names) {
+    if (!session.identity.may(needs::sight, name, "watch")) co_return std::string(no_permission_for_key);
     keys.push_back({session.key_of(name), false});
   }
-  if (const auto error = session.make_room_to_watch(keys)) co_return reply.error(*error);
+  if (auto error = session.multi.reserve_watches(keys)) co_return error;
   const MonotonicTime since = MonotonicClock::now();
-  const Result<std::vector<Sighting>> seen = co_await look_at(session.services.transactor, keys, session.deadline());
-  if (!seen) co_return reply.error(store_error(seen.error()));
-  const MonotonicTime looked = MonotonicClock::now();
+  const Result<std::vector<Observation>> seen = co_await observe(session.services.transactor, keys, session.deadline());
+  if (!seen) co_return store_error(seen.error());
+  const MonotonicTime observed = MonotonicClock::now();
   for (std::size_t i = 0; i < keys.size(); ++i) {
-    if (std::ranges::find(session.watched, keys[i].key, &Watched::key) != session.watched.end()) continue;
-    session.watched.push_back({std::move(keys[i].key), (*seen)[i].version, (*seen)[i].live, since});
+    session.multi.watch({std::move(keys[i].key), (*seen)[i].version, (*seen)[i].live, since});
   }
-  session.turn->spend(MonotonicClock::now() - looked);
-  session.watch_failed = failed_before;
-  reply.ok();
+  session.shares.turn().spend(MonotonicClock::now() - observed);
+  co_return std::optional<std::string>();
+}
+
+Task<void> watch(Session& session, Arguments arguments, Reply& reply) {
+  if (session.multi.is_open()) co_return reply.error("ERR WATCH inside MULTI is not allowed");
+  const std::optional<std::string> error = co_await add_watches(session, arguments.subspan(1));
+  if (!error) co_return reply.ok();
+  // A client that overlooks the error must not get its EXEC.
+  session.multi.fail_watch();
+  reply.error(*error);
 }
 
 constexpr auto transaction_rows = std::to_array<Command>({

@@ -1,0 +1,65 @@
+// The limits of the Redis protocol. Those that it shares with HTTP are in core/limits.h, and those of scripts are in
+// scripts/script.h. docs/reference/redis-commands.md lists the ones that users meet.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+
+namespace armazem::resp {
+
+// ---- one request
+
+// This is enough for an MSET with the most keys, and keeps the table of a request's arguments at 2 MiB.
+inline constexpr std::size_t request_arguments_max = std::size_t{1} << 17;
+// A request may have this size, or one and a half times --value-max if that is more.
+inline constexpr std::size_t request_bytes_min = std::size_t{8} << 20;
+// Before AUTH, a request needs to hold no more than a HELLO with all its options. Redis has the same numbers.
+inline constexpr std::size_t unauthenticated_arguments_max = 10;
+inline constexpr std::size_t unauthenticated_bytes_max = std::size_t{16} << 10;
+// People type inline commands, so they are short. Redis has the same limit.
+inline constexpr std::size_t inline_bytes_max = std::size_t{64} << 10;
+
+// ---- one command, or one EXEC
+
+// All other writes wait while the store loads these keys.
+inline constexpr std::size_t command_keys_max = 20'000;
+static_assert(2 * command_keys_max < request_arguments_max);
+// Between MULTI and EXEC, a command counts once for each of its keys, and at least once.
+inline constexpr std::size_t queued_commands_max = 20'000;
+// A command on the session counts this much instead: all their answers are made at once, and may have kilobytes each.
+inline constexpr std::size_t session_command_weight = 200;
+// WATCH compares each new key with all that the connection watches, and EXEC loads them all.
+inline constexpr std::size_t watched_keys_max = 1'000;
+// CONFIG GET and COMMAND INFO answer without a pause for other clients, so they take only this many names.
+inline constexpr std::size_t names_asked_max = 256;
+// SCRIPT EXISTS may ask the store once for each script.
+inline constexpr std::size_t scripts_asked_max = 100;
+
+// ---- one run: the commands of a pipeline that share a transaction
+
+// A step takes a few times the memory of its request. So a run may exceed the minimum only by one step for each 256
+// bytes of the input buffer, which counts against the client's share.
+inline constexpr std::size_t run_steps_min = 64;
+inline constexpr std::size_t input_bytes_per_step = 256;
+// The writes of other clients wait for a run, so it takes no further command once it has this many steps or keys.
+inline constexpr std::size_t run_steps_max = 1024;
+inline constexpr std::size_t run_keys_max = 2048;
+
+// ---- one connection
+
+// The names of a client and of its library are not counted against its share, so they must be short.
+inline constexpr std::size_t client_name_bytes_max = 256;
+// Answers are sent as soon as they exceed this size, and a larger buffer is freed after use.
+inline constexpr std::size_t output_kept_bytes = std::size_t{64} << 10;
+// A connection that ends drops its client's input for this long, so that the client can read the last answer.
+inline constexpr std::chrono::seconds linger_timeout{1};
+inline constexpr std::size_t linger_bytes_max = std::size_t{1} << 20;
+
+// ---- SCAN
+
+// Each page leaves a record with its cursor. A client has this long to ask for the next page.
+inline constexpr std::chrono::hours cursor_life{1};
+// While the store refuses writes, a process keeps this many cursors. They take 5 MiB with the longest keys.
+inline constexpr std::size_t spare_cursors_max = 4'096;
+
+}  // namespace armazem::resp

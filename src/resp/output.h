@@ -1,0 +1,74 @@
+// The bytes that a connection has still to send.
+//
+// Any code on the connection's loop may append whole answers to `buffer()` and call `send()`, also while the connection
+// reads or waits for a command. A coroutine of its own waits for the socket, and only if the socket is full. The output
+// has no limit of its own: the caller counts `unsent()` against the client's share.
+//
+// Thread rule: the loop that owns the socket.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <string>
+
+#include "async/scope.h"
+#include "io/io_handle.h"
+#include "server/listener.h"
+
+namespace armazem::resp {
+
+class Output {
+ public:
+  class Owner {
+   public:
+    // A write has failed, so the client is gone.
+    virtual void on_write_error() = 0;
+    // The output had to wait for the socket, and is empty now.
+    virtual void on_drained() = 0;
+
+   protected:
+    ~Owner() = default;
+  };
+
+  // A write may wait `timeout` for the client. The references must outlive the output.
+  Output(io::IoHandle& socket, const ListenerLoop& on, std::chrono::milliseconds timeout, Owner& owner) noexcept
+      : socket_(socket), on_(on), timeout_(timeout), owner_(owner), writer_(on.loop) {}
+
+  // The reference stays valid, but `send` takes the contents.
+  [[nodiscard]] std::string& buffer() noexcept { return gathered_; }
+  [[nodiscard]] std::size_t unsent() const noexcept { return gathered_.size() + sending_.size(); }
+  // Begins to send the buffer. It does not wait.
+  void send();
+  // Waits until all that `send` has begun is written, or has failed. Only one coroutine may wait at a time, and one must
+  // have waited before the output is destroyed.
+  Task<void> drain() { return writer_.join(); }
+  // Drops everything that is not being written yet, now and later.
+  void abandon() noexcept { is_abandoned_ = true; }
+
+  [[nodiscard]] bool is_waiting() const noexcept { return write_.has_value(); }
+  [[nodiscard]] bool is_overdue(MonotonicTime now) const noexcept { return now >= write_due_; }
+  // Gives a write that waits its whole timeout again.
+  void restart_timeout() noexcept;
+  // Frees the buffers, unless they are in use.
+  void shrink() noexcept;
+
+ private:
+  // Returns true if the socket has not taken all of it yet.
+  [[nodiscard]] bool begin_write();
+  void end_write(const io::IoResult& result);
+  Task<void> keep_writing();
+
+  io::IoHandle& socket_;
+  const ListenerLoop& on_;
+  const std::chrono::milliseconds timeout_;
+  Owner& owner_;
+  std::string gathered_;  // It grows while `sending_` is written.
+  std::string sending_;
+  std::optional<io::WriteAll> write_;
+  TaskScope writer_;
+  MonotonicTime write_due_ = MonotonicTime::max();
+  bool is_abandoned_ = false;
+};
+
+}  // namespace armazem::resp
