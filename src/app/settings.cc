@@ -320,6 +320,10 @@ constexpr Setting table[] = {
      "but one of them."},
     {"value-max", "1MiB", "size", for_serve, PUT { return put_size(s.value_bytes_max, v, 1, limits::value_bytes_max); },
      "Largest value. Values above 1 MiB do not fit into the queue and are written directly to the store."},
+    {"page-size", "1900", "size", for_serve,
+     PUT { return put_size(s.group_commit.page_bytes, v, limits::page_bytes_min, limits::page_bytes_max); },
+     "Size at which a page of a large collection is split. The sizes up to which a collection stays one record change in "
+     "proportion. It can be changed at any time."},
     {"block-cache", "0", "size", for_serve, PUT { return put_block_cache(s.rocksdb.block_cache_bytes, v); },
      "Memory for the store's data, index and filter blocks, including write buffers. 0: an eighth of the memory of the "
      "machine or container, but at least 256MiB."},

@@ -52,6 +52,11 @@ inline constexpr unsigned expiry_flag = 2;
   return form <= static_cast<unsigned>(ValueForm::json) ? std::optional(static_cast<ValueForm>(form)) : std::nullopt;
 }
 
+// The same for what a store has written, which may be a head.
+[[nodiscard]] constexpr ValueForm stored_form_in(unsigned flags) noexcept {
+  return static_cast<ValueForm>(flags >> 2 & 3);
+}
+
 // Reads from the front and remembers whether anything was wrong, so that callers check once per part. What it returns
 // points into the bytes that are read, and is empty after an error.
 class ByteReader {

@@ -1,6 +1,8 @@
 #include "core/collection.h"
 
 #include <algorithm>
+#include <bit>
+#include <cmath>
 #include <iterator>
 #include <utility>
 
@@ -9,6 +11,13 @@
 
 namespace armazem {
 namespace {
+
+constexpr std::uint64_t score_sign_bit = std::uint64_t{1} << 63;
+
+bool may_follow(const CollectionMember& last, const CollectionMember& next, Shape shape) noexcept {
+  if (shape == Shape::list) return true;
+  return shape == Shape::sorted_set ? is_before_by_score(last, next) : last.name < next.name;
+}
 
 void append_text_or_base64(std::string& out, std::string_view bytes) {
   if (is_utf8(bytes)) return append_json_string(out, bytes);
@@ -19,6 +28,28 @@ void append_text_or_base64(std::string& out, std::string_view bytes) {
 
 }  // namespace
 
+// Positive numbers get their sign bit set, and negative ones have all bits inverted.
+ScoreBytes score_bytes(double score) noexcept {
+  const auto bits = std::bit_cast<std::uint64_t>(score == 0 ? 0.0 : score);
+  const std::uint64_t ordered = (bits & score_sign_bit) != 0 ? ~bits : bits | score_sign_bit;
+  return std::bit_cast<ScoreBytes>(__builtin_bswap64(ordered));
+}
+
+double score_in(std::string_view bytes) noexcept {
+  const std::uint64_t ordered = get_u64(bytes);
+  return std::bit_cast<double>((ordered & score_sign_bit) != 0 ? ordered ^ score_sign_bit : ~ordered);
+}
+
+bool is_score(std::string_view bytes) noexcept {
+  const double score = score_in(bytes);
+  return bytes.size() == sizeof(ScoreBytes) && !std::isnan(score) && (score != 0 || !std::signbit(score));
+}
+
+bool is_before_by_score(const CollectionMember& a, const CollectionMember& b) noexcept {
+  const int by_score = a.value.compare(b.value);
+  return by_score != 0 ? by_score < 0 : a.name < b.name;
+}
+
 std::optional<Collection> decode_collection(std::string_view bytes, Shape shape) {
   constexpr std::size_t usual_members = 16;
   Collection members;
@@ -27,20 +58,23 @@ std::optional<Collection> decode_collection(std::string_view bytes, Shape shape)
   do {
     CollectionMember member{in.text(bytes.size())};
     if (shape == Shape::hash) member.value = in.text(bytes.size());
-    if (!in.ok() || (!members.empty() && members.back().name >= member.name)) return std::nullopt;
+    if (shape == Shape::sorted_set) member.value = in.take(sizeof(ScoreBytes));
+    if (!in.ok() || (shape == Shape::sorted_set && !is_score(member.value))) return std::nullopt;
+    if (!members.empty() && !may_follow(members.back(), member, shape)) return std::nullopt;
     members.push_back(member);
   } while (!in.rest().empty());
   return members;
 }
 
 Value encode_collection(std::span<const CollectionMember> members, Shape shape) {
-  Value value{{}, std::string(shape == Shape::hash ? hash_content_type : set_content_type), ValueForm::bytes};
+  Value value{{}, std::string(row_of(shape).content_type), ValueForm::bytes};
   std::size_t bytes = 0;
   for (const CollectionMember& member : members) bytes += member.name.size() + member.value.size() + 4;
   value.bytes.reserve(bytes);
   for (const CollectionMember& member : members) {
     put_text(value.bytes, member.name);
     if (shape == Shape::hash) put_text(value.bytes, member.value);
+    if (shape == Shape::sorted_set) value.bytes.append(member.value);
   }
   return value;
 }

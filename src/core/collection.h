@@ -1,10 +1,18 @@
-// Hashes and sets: values of their own content types. One record holds a whole collection, so versions, expiry,
-// watches, export and backup work as for any value.
+// Hashes, sets, lists and sorted sets are values of their own content types. This is their flat form, in which one
+// record holds the whole collection. Large ones have a head and pages instead (core/head.h).
 //
-// The bytes are the members in bytewise order, each once: a varint length and the name and, in a hash, a varint length
-// and the value. There is at least one. Anything can be stored under these types, so the decoder checks every byte.
+// The bytes are the members, of which there is at least one. Each begins with a varint length and the name.
+//
+//   shape        after the name                    order
+//   hash         a varint length and the value     bytewise by name, each once
+//   set          nothing                           the same
+//   list         nothing                           as in the list
+//   sorted set   the 8 bytes of `score_bytes`      by score, then by name
+//
+// Anything can be stored under these content types, so the decoder checks every byte.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -16,26 +24,61 @@
 
 namespace armazem {
 
-enum class Shape : std::uint8_t { string, hash, set };
+enum class Shape : std::uint8_t { string, hash, set, list, sorted_set };
 
 inline constexpr std::string_view hash_content_type = "application/vnd.armazem.hash";
 inline constexpr std::string_view set_content_type = "application/vnd.armazem.set";
+inline constexpr std::string_view list_content_type = "application/vnd.armazem.list";
+inline constexpr std::string_view sorted_set_content_type = "application/vnd.armazem.zset";
 
-[[nodiscard]] constexpr Shape shape_of(std::string_view content_type) noexcept {
-  if (content_type == hash_content_type) return Shape::hash;
-  return content_type == set_content_type ? Shape::set : Shape::string;
+struct ShapeRow {
+  Shape shape;
+  std::string_view name;  // as Redis's TYPE says it
+  std::string_view content_type;
+  std::size_t trees;  // of its paged form
+};
+// The rows are in the order of the enumeration.
+inline constexpr std::array<ShapeRow, 5> shape_rows{{
+    {Shape::string, "string", "", 0},
+    {Shape::hash, "hash", hash_content_type, 1},
+    {Shape::set, "set", set_content_type, 1},
+    {Shape::list, "list", list_content_type, 1},
+    {Shape::sorted_set, "zset", sorted_set_content_type, 2},
+}};
+
+[[nodiscard]] constexpr const ShapeRow& row_of(Shape shape) noexcept {
+  return shape_rows[static_cast<std::size_t>(shape)];
 }
 
-// Points into the bytes that were decoded, or into a request.
+[[nodiscard]] constexpr Shape shape_of(std::string_view content_type) noexcept {
+  if (content_type.size() < set_content_type.size()) return Shape::string;
+  for (const ShapeRow& row : shape_rows) {
+    if (row.content_type == content_type) return row.shape;
+  }
+  return Shape::string;
+}
+
+// Points into the bytes that were decoded, into a page, or into a request.
 struct CollectionMember {
   std::string_view name;
-  std::string_view value = {};  // empty in a set
+  std::string_view value = {};  // It is empty in a set and in a list, and has `score_bytes` in a sorted set.
 };
-using Collection = std::vector<CollectionMember>;  // sorted by name
+using Collection = std::vector<CollectionMember>;
+
+// Scores and these bytes have the same order. The score must be a number; -0 becomes 0.
+using ScoreBytes = std::array<char, 8>;
+[[nodiscard]] ScoreBytes score_bytes(double score) noexcept;
+[[nodiscard]] double score_in(std::string_view bytes) noexcept;
+[[nodiscard]] bool is_score(std::string_view bytes) noexcept;
 
 // nullopt: these bytes are no collection of that shape.
 [[nodiscard]] std::optional<Collection> decode_collection(std::string_view bytes, Shape shape);
+// The members must be in the order of the shape.
 [[nodiscard]] Value encode_collection(std::span<const CollectionMember> members, Shape shape);
+// Returns whether `a` comes before `b` in a sorted set.
+[[nodiscard]] bool is_before_by_score(const CollectionMember& a, const CollectionMember& b) noexcept;
+
+// ---- for members that are sorted by name
 
 // Null: it has none of that name.
 [[nodiscard]] const CollectionMember* find_member(const Collection& members, std::string_view name) noexcept;

@@ -68,7 +68,9 @@ class OneKey {
     slot.record = record_;
     Slot* const used = &slot;
     NoChanges changes;
-    TransactionView(epoch_ms, &changes, 1000).run(*one, {&used, 1});
+    RecordSource nothing;
+    Workspace workspace({&slot, 1}, nothing);
+    TransactionView(workspace, epoch_ms, &changes).run(*one, {&used, 1}, 1000);
     ASSERT_TRUE(slot.record && (!record_ || record_->version < slot.record->version));
     record_ = slot.record;
     if (write == TransactionView::Write::replacement) replaced_ = record_->version;

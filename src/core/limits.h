@@ -36,12 +36,23 @@ inline constexpr std::size_t batch_bytes_max = std::size_t{4} << 20;
 // The values that one transaction may read, and those that it may write; twice the largest value if that is more. All
 // transactions of a batch share this much, and those that find no room wait for the next one.
 inline constexpr std::size_t transaction_bytes_max = std::size_t{16} << 20;
+// The same for a transaction that is marked as large, besides its declared keys. Removing 10,000 random members of a
+// sorted set can rewrite 16 MiB of pages, and BullMQ's `clean` opens 60,000 keys.
+inline constexpr std::size_t large_transaction_bytes_max = std::size_t{256} << 20;
 // What a declared key counts against the bytes of a batch, besides its text: its record without the value.
 inline constexpr std::size_t declared_key_bytes = 512;
 // A transaction with an Idempotency-Key leaves its answer in the store for this time. Clients give up much earlier.
 inline constexpr std::chrono::minutes receipt_life{10};
 // The values of its reads are part of that answer up to this size.
 inline constexpr std::size_t receipt_value_bytes_max = std::size_t{64} << 10;
+
+// A page of a collection is split above this size. PostgreSQL moves values of about 2,000 bytes out of their rows.
+inline constexpr std::size_t page_bytes_default = 1'900;
+inline constexpr std::size_t page_bytes_min = 64;
+inline constexpr std::size_t page_bytes_max = std::size_t{8} << 10;
+// A collection stays one record up to these sizes. With other pages than the default, they change in proportion.
+inline constexpr std::size_t flat_members_max = 128;
+inline constexpr std::size_t flat_bytes_max = std::size_t{16} << 10;
 
 // One message of the queue: small enough that a quorum copies it in one go, large enough to pay for a confirm.
 inline constexpr std::size_t message_mutations_max = 256;
@@ -104,6 +115,7 @@ static_assert(message_bytes_max <= queued_value_bytes_max, "no message is larger
 static_assert(pending_mutations_max >= batch_mutations_max);
 static_assert(pending_bytes_max >= batch_bytes_max);
 static_assert(batch_bytes_max >= value_bytes_default);
+static_assert(large_transaction_bytes_max >= 2 * value_bytes_max);
 static_assert(history_entries_min >= 4, "fewer entries lose acknowledged writes under redelivery");
 static_assert(history_entries_max > history_entries_min);
 static_assert(history_entries_max >= 2 * message_mutations_max, "messages of one key that overtake each other");

@@ -18,6 +18,7 @@ enum class ValueForm : std::uint8_t {
   bytes = 0,  // not UTF-8: base64 inside JSON
   text = 1,   // UTF-8: a JSON string
   json = 2,   // a complete JSON text: embedded as it is
+  paged = 3,  // The head of a collection (core/head.h). Only transactions write it, and no client sees its bytes.
 };
 
 struct Value {

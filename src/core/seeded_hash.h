@@ -54,4 +54,12 @@ class SeededHash {
   std::array<std::uint64_t, 4> seeds_{};
 };
 
+// This is for the standard containers. All of them share one set of seeds, so making one costs nothing.
+struct TextHash {
+  [[nodiscard]] std::size_t operator()(std::string_view text) const {
+    static const SeededHash hash;
+    return hash(text);
+  }
+};
+
 }  // namespace armazem

@@ -1,9 +1,12 @@
 #include "core/sweep.h"
 
 #include <chrono>
+#include <utility>
 
+#include "core/head.h"
 #include "core/key.h"
 #include "core/limits.h"
+#include "core/page.h"
 
 namespace armazem {
 namespace {
@@ -29,6 +32,28 @@ Swept sweep_tombstone(std::string_view key, const Record& record, SweepTime time
   return swept;
 }
 
+// The children of a damaged page cannot be found, so they stay.
+Swept sweep_page(const PageName& name, const Value& value) {
+  Swept swept{Swept::Action::remove};
+  if (value.form != ValueForm::paged || !is_well_formed_page(value.bytes)) return swept;
+  const PageView page(value.bytes);
+  std::vector<Key>& children = page.level() == 1 ? swept.removed_pages : swept.dropped_pages;
+  for (std::size_t i = 0; i < page.size() && !page.is_leaf(); ++i) {
+    children.push_back(PageName{name.collection, page.child(i).number}.key());
+  }
+  return swept;
+}
+
+std::vector<Key> root_pages_of(const Value& value) {
+  std::vector<Key> roots;
+  const std::optional<Head> head = value.form == ValueForm::paged ? Head::decode(value.bytes) : std::nullopt;
+  if (!head) return roots;
+  for (const TreeRoot& tree : head->trees) {
+    if (tree.page != 0) roots.push_back(PageName{head->id, tree.page}.key());
+  }
+  return roots;
+}
+
 }  // namespace
 
 std::optional<std::uint64_t> place_of(std::string_view key, const Record& record) noexcept {
@@ -46,6 +71,7 @@ std::optional<std::uint64_t> retention_start_ms(const Record& record) noexcept {
 }
 
 Swept sweep(std::string_view key, Record& record, std::uint64_t place, SweepTime time) {
+  if (const std::optional<PageName> page = PageName::of_key(key)) return sweep_page(*page, record.value);
   const Lane lane = lane_of(place);
   if (lane == Lane::retention) return {.place = record.tombstone ? place : place_of(key, record)};
   if (record.tombstone) return place_of(key, record) == place ? sweep_tombstone(key, record, time, {}) : Swept();
@@ -54,10 +80,13 @@ Swept sweep(std::string_view key, Record& record, std::uint64_t place, SweepTime
   const std::uint64_t expired_at_ms = *record.expires_at_ms;
   const auto announced = lane == Lane::expiry ? record.expires_at_ms : std::nullopt;
   if (expired_at_ms > time.trusted_ms) return {Swept::Action::keep, announced, place_in(Lane::release, expired_at_ms)};
+  std::vector<Key> roots = root_pages_of(record.value);
   record.tombstone = true;
   record.value = {};
   record.expires_at_ms.reset();
-  return sweep_tombstone(key, record, time, {Swept::Action::release, announced});
+  Swept swept = sweep_tombstone(key, record, time, {Swept::Action::release, announced});
+  swept.dropped_pages = std::move(roots);
+  return swept;
 }
 
 }  // namespace armazem

@@ -3,13 +3,18 @@
 // Each store has one index of what is due, ordered by a number, the record's *place*. The place is a lane and a time.
 // Announcing destroys nothing, so it follows the store's clock, as reads do. Releasing and removing follow the trusted
 // time, which does not jump with that clock (core/clock_guard.h).
+//
+// The same index holds the pages that no collection needs any more. The sweep removes such a page and gives its children
+// a place, in one commit. So a tree of any size goes in small steps, and each of its pages has an owner after a crash.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
+#include "core/key.h"
 #include "core/record.h"
 
 namespace armazem {
@@ -31,6 +36,10 @@ inline constexpr std::uint64_t lane_time_max = (std::uint64_t{1} << lane_shift) 
 
 // Where a write puts the record; nullopt: it stays for ever.
 [[nodiscard]] std::optional<std::uint64_t> place_of(std::string_view key, const Record& record) noexcept;
+
+[[nodiscard]] constexpr std::uint64_t place_of_dropped_page(std::uint64_t now_ms) noexcept {
+  return place_in(Lane::release, now_ms);
+}
 
 // The wall-clock millisecond from which retention counts: the delete of a tombstone, the expiry of a record that has
 // one; nullopt for records that stay. Never before the record's own version: purge must not remove a record whose
@@ -68,9 +77,12 @@ struct Swept {
   Action action = Action::keep;
   std::optional<std::uint64_t> announced_at_ms = {};  // the change log gets this expiry
   std::optional<std::uint64_t> place = {};  // its next one; nullopt: this one was outdated, or the record goes
+  std::vector<Key> dropped_pages = {};  // These get `place_of_dropped_page` of the trusted time.
+  std::vector<Key> removed_pages = {};
 };
 
-// Decides about a record that was found at a place of `due_in`. The bytes of its value may be left out.
+// Decides about a record that was found at a place of `due_in`. The bytes of its value may be left out, unless it has
+// ValueForm::paged.
 [[nodiscard]] Swept sweep(std::string_view key, Record& record, std::uint64_t place, SweepTime time);
 
 }  // namespace armazem

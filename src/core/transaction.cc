@@ -1,13 +1,28 @@
 #include "core/transaction.h"
 
 #include <algorithm>
+#include <array>
+#include <bit>
+#include <iterator>
+#include <random>
 #include <utility>
 
 #include "core/apply.h"
 #include "core/assert.h"
+#include "core/random_numbers.h"
 #include "core/stamps.h"
+#include "core/workspace.h"
 
 namespace armazem {
+namespace {
+
+// A queue is changed many times in one batch, and watches need only its last state.
+bool is_logged_once(const Value& value) noexcept {
+  return value.form == ValueForm::paged || value.content_type == list_content_type ||
+         value.content_type == sorted_set_content_type;
+}
+
+}  // namespace
 
 std::size_t Transaction::size_bytes() const noexcept {
   std::size_t bytes = argument_bytes;
@@ -15,20 +30,46 @@ std::size_t Transaction::size_bytes() const noexcept {
   return bytes;
 }
 
-std::size_t TransactionView::run(Transaction& transaction, std::span<Slot* const> slots) {
+Ending TransactionView::run(Transaction& transaction, std::span<Slot* const> slots, std::size_t bytes_max) {
   transaction_ = &transaction;
   transaction.newest = {};
   slots_ = slots;
-  committed_bytes_ = 0;
+  opened_.clear();
+  bytes_max_ = bytes_max;
+  committed_bytes_ = draws_ = 0;
+  workspace_.begin_transaction(bytes_max);
   transaction.run(*this);
+  const Obstacle obstacle = transaction.newest == Tick() ? workspace_.obstacle() : Obstacle::none;
   roll_back();
-  return committed_bytes_;
+  switch (obstacle) {
+    case Obstacle::reads_too_much: return Ending::reads_too_much;
+    case Obstacle::damaged: return Ending::damaged;
+    case Obstacle::locked: return Ending::locked;
+    case Obstacle::none: break;
+  }
+  return Ending::done;
 }
 
-TransactionView::Entry TransactionView::get(std::size_t key) const noexcept {
-  const Slot& slot = *slots_[key];
-  const Staged* const staged = slot.staged != 0 ? &staged_[slot.staged - 1] : nullptr;
-  if (staged != nullptr) {
+std::size_t TransactionView::used_bytes() const noexcept {
+  return std::max(committed_bytes_ + workspace_.written_bytes(), workspace_.loaded_bytes());
+}
+
+void TransactionView::log_collections() {
+  for (Slot* const slot : awaiting_log_) {
+    if (std::exchange(slot->awaits_log, false)) log_write(*changes_, *slot, Effect::replaced, std::nullopt);
+  }
+  awaiting_log_.clear();
+}
+
+// ---- reading
+
+std::size_t TransactionView::open(Key key) {
+  opened_.push_back(&workspace_.open(std::move(key)));
+  return slots_.size() + opened_.size() - 1;
+}
+
+TransactionView::Entry TransactionView::entry_of(const Slot& slot) const noexcept {
+  if (const Staged* const staged = staged_of(slot)) {
     if (staged->removes || (staged->expires_at_ms && *staged->expires_at_ms <= now_ms_)) return {};
     const Value& value = staged->value ? *staged->value : slot.record->value;
     const std::string_view bytes = staged->value ? std::string_view(value.bytes) : slot.bytes();
@@ -39,8 +80,31 @@ TransactionView::Entry TransactionView::get(std::size_t key) const noexcept {
   return {true, slot.bytes(), found.value.content_type, found.value.form, found.expires_at_ms, found.version};
 }
 
+KeyListing TransactionView::list_keys(std::string prefix, std::string after) {
+  const KeyQuery query{std::move(prefix), std::move(after), now_ms_};
+  KeyListing listing = workspace_.list_stored_keys(query).value_or(KeyListing());
+  std::vector<std::string_view> written;
+  std::vector<KeyListing::Entry> live;
+  workspace_.for_each_slot([&](const Slot& slot) {
+    workspace_.work += sizeof(Slot*);
+    if (!slot.changed && slot.staged == 0) return;
+    const std::string& key = slot.key->text();
+    const bool is_on_page = key > query.after && (!listing.next_after || key <= *listing.next_after);
+    if (!is_on_page || !key.starts_with(query.prefix) || Key::is_internal(key)) return;
+    written.emplace_back(key);
+    if (const Entry entry = entry_of(slot); entry.live) live.push_back({key, shape_of(entry.content_type)});
+  });
+  std::ranges::sort(written);
+  std::erase_if(listing.entries, [&](const KeyListing::Entry& stored) {
+    return std::ranges::binary_search(written, std::string_view(stored.key));
+  });
+  std::ranges::move(live, std::back_inserter(listing.entries));
+  std::ranges::sort(listing.entries, {}, &KeyListing::Entry::key);
+  return listing;
+}
+
 const Record* TransactionView::record(std::size_t key) const noexcept {
-  const std::optional<Record>& found = slots_[key]->record;
+  const std::optional<Record>& found = slot_at(key).record;
   return found ? &*found : nullptr;
 }
 
@@ -50,7 +114,22 @@ std::size_t TransactionView::take_unwanted_bytes() noexcept {
   return bytes;
 }
 
+std::uint64_t TransactionView::random() {
+  thread_local std::mt19937_64 seeds{std::uint64_t{std::random_device{}()} << 32U | std::random_device{}()};
+  while (transaction_->seed == 0) transaction_->seed = seeds();
+  return nth_random_number(transaction_->seed, ++draws_);
+}
+
+// Two transactions of one process never have the same tick, so only those of different ones depend on chance.
+CollectionId TransactionView::new_collection_id() {
+  const std::array<std::uint64_t, 2> parts{__builtin_bswap64(transaction_->not_before.bits()), random()};
+  return std::bit_cast<CollectionId>(parts);
+}
+
+// ---- writing
+
 void TransactionView::put(std::size_t key, Value value, std::optional<std::uint64_t> expires_at_ms, Write write) {
+  drop_replaced_pages(slot_at(key), value);
   Staged& staged = stage(key, write, value.bytes.size());
   staged.removes = false;
   staged.value = std::move(value);
@@ -58,42 +137,74 @@ void TransactionView::put(std::size_t key, Value value, std::optional<std::uint6
 }
 
 void TransactionView::set_expiry(std::size_t key, std::optional<std::uint64_t> expires_at_ms) {
-  const Slot& slot = *slots_[key];
-  ARMAZEM_ASSERT(get(key).live && transaction_->keys[key].with_value);
+  const Slot& slot = slot_at(key);
+  const Staged* const staged = staged_of(slot);
+  const bool has_value =
+      key >= slots_.size() || transaction_->keys[key].with_value || (staged != nullptr && staged->value);
+  ARMAZEM_ASSERT(get(key).live && has_value);
   const std::size_t unwritten = slot.changed ? 0 : get(key).bytes.size();
-  stage(key, Write::edit, slot.staged != 0 ? staged_[slot.staged - 1].bytes : unwritten).expires_at_ms = expires_at_ms;
+  stage(key, Write::edit, staged != nullptr ? staged->bytes : unwritten).expires_at_ms = expires_at_ms;
 }
 
 void TransactionView::remove(std::size_t key, Write write) {
+  drop_replaced_pages(slot_at(key), Value());
+  stage_removal(key, write);
+}
+
+void TransactionView::remove_if_stored(std::size_t key) {
+  const Slot& slot = slot_at(key);
+  const Staged* const staged = staged_of(slot);
+  if (staged != nullptr ? !staged->removes : slot.record && !slot.record->tombstone) remove(key);
+}
+
+void TransactionView::move(std::size_t from, std::size_t to) {
+  const Entry source = get(from);
+  ARMAZEM_ASSERT(source.live && !is_same_key(from, to));
+  put(to, source.value(), source.expires_at_ms, Write::replacement);
+  stage_removal(from, Write::replacement);
+}
+
+// An expired head still owns its pages.
+void TransactionView::drop_replaced_pages(const Slot& slot, const Value& next) {
+  const Staged* const staged = staged_of(slot);
+  const Value* const stored = slot.record ? &slot.record->value : nullptr;
+  const Value* const old = staged != nullptr && staged->value ? &*staged->value : stored;
+  if (old == nullptr || old->form != ValueForm::paged) return;
+  if (next.form != ValueForm::paged || !Head::have_same_id(old->bytes, next.bytes)) {
+    workspace_.drop_collection(old->bytes);
+  }
+}
+
+TransactionView::Staged& TransactionView::stage(std::size_t key, Write write, std::size_t bytes) {
+  Slot& slot = slot_at(key);
+  if (slot.staged == 0) {
+    if (staged_count_ == staged_.size()) staged_.push_back(std::make_unique<Staged>());
+    staged_[staged_count_]->slot = &slot;
+    slot.staged = static_cast<std::uint32_t>(++staged_count_);
+  }
+  Staged& staged = *staged_of(slot);
+  staged.replaces = staged.replaces || write == Write::replacement;
+  staged_bytes_ += bytes - std::exchange(staged.bytes, bytes);
+  return staged;
+}
+
+void TransactionView::stage_removal(std::size_t key, Write write) {
   Staged& staged = stage(key, write, 0);
   staged.removes = true;
   staged.value = Value();
   staged.expires_at_ms.reset();
 }
 
-void TransactionView::remove_if_stored(std::size_t key) {
-  const Slot& slot = *slots_[key];
-  const bool is_stored = slot.staged != 0 ? !staged_[slot.staged - 1].removes : slot.record && !slot.record->tombstone;
-  if (is_stored) remove(key);
-}
-
-TransactionView::Staged& TransactionView::stage(std::size_t key, Write write, std::size_t bytes) {
-  Slot& slot = *slots_[key];
-  if (slot.staged == 0) {
-    if (staged_.empty()) staged_.reserve(slots_.size());  // an Entry points into them, also into a short string
-    staged_.emplace_back().slot = &slot;
-    slot.staged = static_cast<std::uint32_t>(staged_.size());
-  }
-  Staged& staged = staged_[slot.staged - 1];
-  staged.replaces = staged.replaces || write == Write::replacement;
-  staged_bytes_ += bytes - std::exchange(staged.bytes, bytes);
-  return staged;
+bool TransactionView::writes_too_much() const noexcept {
+  return committed_bytes_ + staged_bytes_ + workspace_.written_bytes() > bytes_max_;
 }
 
 void TransactionView::commit() {
-  for (Staged& staged : staged_) commit(staged);
+  if (workspace_.obstacle() != Obstacle::none) return;
+  for (std::size_t i = 0; i < staged_count_; ++i) commit(*staged_[i]);
   committed_bytes_ += staged_bytes_;
-  roll_back();
+  workspace_.keep();
+  clear_staged();
 }
 
 void TransactionView::commit(Staged& staged) {
@@ -116,12 +227,22 @@ void TransactionView::commit(Staged& staged) {
     slot.borrowed = nullptr;
   }
   slot.has_value = slot.changed = slot.changed_by_transaction = true;
-  log_write(*changes_, slot, effect, before);
+  const bool awaited_log = std::exchange(slot.awaits_log, is_logged_once(written.value));
+  if (!slot.awaits_log) return log_write(*changes_, slot, effect, before);
+  if (!awaited_log) awaiting_log_.push_back(&slot);
 }
 
-void TransactionView::roll_back() noexcept {
-  for (const Staged& staged : staged_) staged.slot->staged = 0;
-  staged_.clear();
+void TransactionView::roll_back() {
+  workspace_.undo();
+  clear_staged();
+}
+
+void TransactionView::clear_staged() noexcept {
+  for (; staged_count_ > 0; --staged_count_) {
+    Staged& staged = *staged_[staged_count_ - 1];
+    staged.slot->staged = 0;
+    staged = Staged();
+  }
   staged_bytes_ = 0;
 }
 

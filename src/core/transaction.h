@@ -1,4 +1,5 @@
-// Transactions: declared keys, and a function that the store runs on their records inside its write step.
+// Transactions: declared keys, and a function that the store runs on their records inside its write step. The function
+// can open further keys, and the pages of collections (docs/adr/0029).
 //
 // So a transaction needs no retry loop, and shares the sync of its batch. Transactions are strictly serializable among
 // themselves and with every applied write (docs/adr/0017).
@@ -6,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -15,6 +17,7 @@
 #include "core/client_tag.h"
 #include "core/key.h"
 #include "core/record.h"
+#include "core/slot.h"
 
 namespace armazem {
 
@@ -27,6 +30,7 @@ struct DeclaredKey {
 };
 
 class TransactionView;
+class Workspace;
 
 // Thread rule: one thread at a time. From its submission until its answer, it belongs to the store.
 class Transaction {
@@ -36,8 +40,8 @@ class Transaction {
   Transaction& operator=(const Transaction&) = delete;
   virtual ~Transaction() = default;
 
-  // Pure: it has no effects but those on `view` and on the answer that it keeps in itself. After a certain rollback it
-  // is called again, and must then begin that answer anew. It must not wait.
+  // Pure: it has no effects but those on `view` and on the answer that it keeps in itself. After a certain rollback or
+  // a void pass it is called again, and must then begin that answer anew. It must not wait.
   virtual void run(TransactionView& view) = 0;
 
   // Bytes that count against batch limits.
@@ -49,46 +53,19 @@ class Transaction {
   Tick not_before;  // for its versions: the clock of its server, so that they are newer than that server's earlier ones
   Tick newest;  // No version that it has committed is higher.
   ClientTag client = ClientTag::none;  // It is charged with the store's time.
+  // It may load and write limits::large_transaction_bytes_max, and may run for seconds, so it is kept off the I/O loops.
+  bool is_large = false;
+  std::uint64_t seed = 0;  // All its passes draw the same random numbers from this. If it is 0, the first draw sets it.
 };
 
 // What became of a transaction in a batch. Unless it is `done`, it has had no effect.
 enum class Ending : std::uint8_t {
   done,
   postponed,  // earlier transactions of the batch used up its memory or its time: send it again
-  reads_too_much,  // its values do not fit even alone
+  reads_too_much,  // its values or pages do not fit even alone
   refused,  // these three as in Verdict
   damaged,
   locked,
-};
-
-// One key while a batch is decided.
-struct Slot {
-  enum class State : std::uint8_t { not_loaded, loaded, damaged, locked };
-
-  // For the store to read.
-  const Key* key = nullptr;
-  bool of_mutation = false;  // it must be loaded
-  bool of_transaction = false;
-  bool wants_value = false;
-  bool wants_record = false;  // It is false if all that use the key only overwrite it.
-
-  // For the store to fill in.
-  State state = State::not_loaded;
-  bool has_value = false;  // otherwise the bytes of a record's value are left out
-  std::optional<Record> record;
-  std::size_t unwanted_bytes = 0;  // of a value that the store had to read with its record, although nobody wants it
-  // A store may leave out a record that is not wanted, if its history is anonymous. Its version is then not above this.
-  std::optional<Tick> unread_up_to;
-
-  // After the decision. The value's bytes are `bytes()`, because those of a mutation stay where they are.
-  bool changed = false;
-  bool changed_by_transaction = false;
-  const std::string* borrowed = nullptr;
-  std::uint32_t staged = 0;  // for TransactionView: 1 + the index of its uncommitted write
-
-  [[nodiscard]] std::string_view bytes() const noexcept {
-    return borrowed != nullptr ? std::string_view(*borrowed) : std::string_view(record->value.bytes);
-  }
 };
 
 // Takes what a step adds to the change log (ports/changes.h), in order.
@@ -100,8 +77,11 @@ class ChangeSink {
   virtual void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) = 0;
 };
 
-// What a transaction sees and does. Keys are named by their index in Transaction::keys. It reads its own writes; they
-// take effect with `commit`, and those that it leaves uncommitted are dropped.
+// What a transaction sees and does. Keys are named by their index in Transaction::keys, or by what `open` returns. It
+// reads its own writes; they take effect with `commit`, and those that it leaves uncommitted are dropped.
+//
+// Opening a key or a page can meet an obstacle (core/workspace.h). Then nothing can be committed until `roll_back`. An
+// obstacle that is left at the end becomes the transaction's Ending, unless it has committed something before.
 class TransactionView {
  public:
   // Points into the view, until the next write of this key.
@@ -119,39 +99,56 @@ class TransactionView {
   // yields to a replacement.
   enum class Write : std::uint8_t { edit, replacement };
 
-  // `changes` null: nothing may be committed. `bytes_max`: of the values that one transaction writes.
-  TransactionView(std::uint64_t now_ms, ChangeSink* changes, std::size_t bytes_max) noexcept
-      : now_ms_(now_ms), changes_(changes), bytes_max_(bytes_max) {}
+  // `changes` null: nothing may be committed.
+  TransactionView(Workspace& workspace, std::uint64_t now_ms, ChangeSink* changes,
+                  std::size_t page_bytes = limits::page_bytes_default) noexcept
+      : workspace_(workspace), now_ms_(now_ms), changes_(changes), page_bytes_(page_bytes) {}
 
-  // `slots[i]` is of `transaction.keys[i]`. Returns the bytes that it wrote.
-  std::size_t run(Transaction& transaction, std::span<Slot* const> slots);
+  // `slots[i]` is of `transaction.keys[i]`. It may write `bytes_max`, and load as much besides these slots.
+  Ending run(Transaction& transaction, std::span<Slot* const> slots, std::size_t bytes_max);
+  // Returns the bytes that the last transaction has loaded or written, whichever is more.
+  [[nodiscard]] std::size_t used_bytes() const noexcept;
+  // Call it after the last transaction. Lists, sorted sets and heads get one entry in the change log for all commits.
+  void log_collections();
 
   // The store's time, in Unix milliseconds.
   [[nodiscard]] std::uint64_t now_ms() const noexcept { return now_ms_; }
-  [[nodiscard]] Entry get(std::size_t key) const noexcept;
+  // Returns the index of any key, which is loaded with its value.
+  [[nodiscard]] std::size_t open(Key key);
+  [[nodiscard]] Entry get(std::size_t key) const noexcept { return entry_of(slot_at(key)); }
+  // Returns the next page of live keys, with the writes of this batch. The range is not locked.
+  [[nodiscard]] KeyListing list_keys(std::string prefix, std::string after);
   // As committed, also if it is deleted or expired; not for its value. Null: there is none.
   [[nodiscard]] const Record* record(std::size_t key) const noexcept;
-  [[nodiscard]] bool is_uncommitted(std::size_t key) const noexcept { return slots_[key]->staged != 0; }
+  [[nodiscard]] bool is_uncommitted(std::size_t key) const noexcept { return slot_at(key).staged != 0; }
   [[nodiscard]] bool is_same_key(std::size_t a, std::size_t b) const noexcept {
-    return *slots_[a]->key == *slots_[b]->key;
+    return *slot_at(a).key == *slot_at(b).key;
   }
   // Returns the sum of Slot::unwanted_bytes. Each slot counts once, for the first transaction that asks.
   [[nodiscard]] std::size_t take_unwanted_bytes() noexcept;
 
+  [[nodiscard]] Workspace& workspace() const noexcept { return workspace_; }
+  [[nodiscard]] std::size_t page_bytes() const noexcept { return page_bytes_; }
+  [[nodiscard]] std::uint64_t random();
+  [[nodiscard]] CollectionId new_collection_id();
+
+  // These drop the pages of a collection whose head they replace. A head must never be put under a second key.
   void put(std::size_t key, Value value, std::optional<std::uint64_t> expires_at_ms, Write write);
-  // An edit of a live key that was declared with its value.
+  // An edit of a live key that was declared with its value, opened, or put since the last commit.
   void set_expiry(std::size_t key, std::optional<std::uint64_t> expires_at_ms);
   void remove(std::size_t key, Write write = Write::replacement);
   // An absent key gets no tombstone. An expired value does: a clock that is ahead may only hide it for a while.
   void remove_if_stored(std::size_t key);
+  // Replaces `to` by the value and the expiry of another key, which is live, and removes that. Pages stay as they are.
+  void move(std::size_t from, std::size_t to);
 
   // Whether the transaction has written more than it may. Then it must not commit.
-  [[nodiscard]] bool writes_too_much() const noexcept { return committed_bytes_ + staged_bytes_ > bytes_max_; }
+  [[nodiscard]] bool writes_too_much() const noexcept;
   [[nodiscard]] std::size_t bytes_max() const noexcept { return bytes_max_; }
   // Gives each key that was written one new version and one entry in the change log. A transaction may commit several
   // times; others see all of it at once.
   void commit();
-  void roll_back() noexcept;
+  void roll_back();
 
  private:
   struct Staged {
@@ -162,15 +159,32 @@ class TransactionView {
     std::optional<std::uint64_t> expires_at_ms;
     std::size_t bytes = 0;  // that it adds to what the store has to write
   };
+  [[nodiscard]] Slot& slot_at(std::size_t key) const noexcept {
+    return key < slots_.size() ? *slots_[key] : *opened_[key - slots_.size()];
+  }
+  [[nodiscard]] Staged* staged_of(const Slot& slot) const noexcept {
+    return slot.staged != 0 ? staged_[slot.staged - 1].get() : nullptr;
+  }
+  [[nodiscard]] Entry entry_of(const Slot& slot) const noexcept;
+  void drop_replaced_pages(const Slot& slot, const Value& next);
   Staged& stage(std::size_t key, Write write, std::size_t bytes);
+  void stage_removal(std::size_t key, Write write);
   void commit(Staged& staged);
+  void clear_staged() noexcept;
 
+  Workspace& workspace_;
   const std::uint64_t now_ms_;
   ChangeSink* const changes_;
-  const std::size_t bytes_max_;
+  const std::size_t page_bytes_;
+  std::size_t bytes_max_ = 0;
   Transaction* transaction_ = nullptr;
   std::span<Slot* const> slots_;
-  std::vector<Staged> staged_;
+  std::vector<Slot*> opened_;
+  std::vector<Slot*> awaiting_log_;
+  std::uint64_t draws_ = 0;
+  // An Entry points into these, also into a short string, so they never move. The first `staged_count_` are in use.
+  std::vector<std::unique_ptr<Staged>> staged_;
+  std::size_t staged_count_ = 0;
   std::size_t staged_bytes_ = 0;
   std::size_t committed_bytes_ = 0;
 };

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "core/assert.h"
+#include "core/page.h"
+#include "core/stamps.h"
 
 namespace armazem {
 namespace {
@@ -36,7 +38,8 @@ std::vector<std::uint32_t> step_order(const Batch& batch) {
   return order;
 }
 
-WriteStep::WriteStep(const Batch& batch, std::span<const std::uint32_t> items, const SeededHash* hash)
+WriteStep::WriteStep(const Batch& batch, std::span<const std::uint32_t> items, const SeededHash* hash,
+                     std::span<const Key> expected)
     : batch_(batch), items_(items) {
   std::vector<const Key*> keys;
   keys.reserve(items.size());
@@ -52,11 +55,13 @@ WriteStep::WriteStep(const Batch& batch, std::span<const std::uint32_t> items, c
       keys.push_back(&declared.key);
     }
   }
+  for (const Key& key : expected) keys.push_back(&key);
   slots_.reserve(keys.size());  // so that pointers stay valid
   uses_.resize(keys.size());
   hash != nullptr&& has_transactions() ? make_hashed_slots(keys, *hash) : make_sorted_slots(keys);
   for (Slot* const slot : std::span(uses_).first(mutations_)) slot->of_mutation = slot->wants_record = true;
-  plan_loads();
+  for (std::size_t i = 0; i < slots_.size(); ++i) slots_[i].index = static_cast<std::uint32_t>(i);
+  plan_loads(expected.size());
 }
 
 void WriteStep::make_sorted_slots(std::span<const Key* const> keys) {
@@ -85,7 +90,7 @@ void WriteStep::make_hashed_slots(std::span<const Key* const> keys, const Seeded
   }
 }
 
-void WriteStep::plan_loads() {
+void WriteStep::plan_loads(std::size_t expected) {
   loads_.reserve(uses_.size() - mutations_);
   std::size_t use = mutations_;
   for (const std::uint32_t item : items_.subspan(mutations_)) {
@@ -97,11 +102,18 @@ void WriteStep::plan_loads() {
       if (first_use || first_want) loads_.push_back({slot, first_want});
     }
   }
+  for (Slot* const slot : std::span(uses_).last(expected)) {
+    slot->wants_record = true;
+    if (!std::exchange(slot->wants_value, true)) loads_.push_back({slot, true});
+  }
 }
 
-void WriteStep::decide(ApplyGuard guard, ChangeSink& changes, BatchResult& result) {
+bool WriteStep::decide(ApplyGuard guard, RecordSource& source, ChangeSink& changes, BatchResult& result) {
+  workspace_.emplace(slots_, source);
   decide_mutations(guard, changes, result);
+  workspace().keep();
   if (has_transactions()) decide_transactions(guard, changes, result);
+  return !workspace().is_void();
 }
 
 void WriteStep::decide_mutations(ApplyGuard guard, ChangeSink& changes, BatchResult& result) {
@@ -115,9 +127,13 @@ void WriteStep::decide_mutations(ApplyGuard guard, ChangeSink& changes, BatchRes
       continue;
     }
     const std::optional<Expiry> before = expiry_of(slot.record);
+    const bool is_head = slot.record && slot.record->value.form == ValueForm::paged;
+    const std::string head = is_head ? slot.record->value.bytes : std::string();
+    ARMAZEM_ASSERT(mutation.value.form != ValueForm::paged);
     const Applied applied = apply_without_bytes(slot.record, mutation, guard);
     outcome = applied.outcome;
     if (!applied.changed) continue;
+    if (is_head) workspace().drop_collection(head);
     slot.changed = slot.has_value = true;
     slot.borrowed = slot.record->tombstone ? nullptr : &mutation.value.bytes;
     log_write(changes, slot, outcome.effect, before);
@@ -128,8 +144,9 @@ void WriteStep::decide_mutations(ApplyGuard guard, ChangeSink& changes, BatchRes
 void WriteStep::decide_transactions(ApplyGuard guard, ChangeSink& changes, BatchResult& result) {
   const std::uint32_t first = items_[mutations_];
   const std::uint64_t now_ms = guard.now_ms != 0 ? guard.now_ms : transaction_of(first).not_before.ms();
-  TransactionView view(now_ms, &changes, batch_.bytes_max);
-  std::size_t written = 0;
+  TransactionView view(workspace(), now_ms, &changes, batch_.page_bytes);
+  std::size_t used_bytes = 0;
+  std::size_t count = 0;
   const auto read_clock = [this] { return batch_.time != nullptr ? batch_.time->now() : MonotonicTime(); };
   const MonotonicTime begun = read_clock();
   MonotonicTime now = begun;
@@ -138,37 +155,71 @@ void WriteStep::decide_transactions(ApplyGuard guard, ChangeSink& changes, Batch
     Transaction& transaction = transaction_of(item);
     const std::span<Slot* const> own = uses.first(transaction.keys.size());
     uses = uses.subspan(own.size());
-    const bool is_full = written >= batch_.bytes_max || now - begun > batch_.time_max;
+    if (!workspace().is_void()) transactions_before_miss_ = count;
+    const bool is_full =
+        count++ >= transactions_max_ || used_bytes >= batch_.bytes_max || now - begun > batch_.time_max;
     Ending ending = is_full ? Ending::postponed : obstacle_of(transaction, own);
     if (ending == Ending::postponed && item == first) ending = Ending::reads_too_much;
     result.endings[item - batch_.mutations.size()] = ending;
     if (ending != Ending::done) continue;
-    written += view.run(transaction, own);
+    const std::size_t bytes_max = transaction.is_large ? limits::large_transaction_bytes_max : batch_.bytes_max;
+    result.endings[item - batch_.mutations.size()] = view.run(transaction, own, bytes_max);
+    used_bytes += view.used_bytes();
     const MonotonicTime run_begun = std::exchange(now, read_clock());
     result.run_times[item - batch_.mutations.size()] = now - run_begun;
   }
+  view.log_collections();
 }
 
 void WriteStep::return_records(BatchResult& result) {
   if (!batch_.returns_records) return;
-  for (Slot& slot : slots_) {
-    if (!slot.changed_by_transaction || Key::is_internal(slot.key->text())) continue;
+  workspace().for_each_slot([&result](Slot& slot) {
+    if (!slot.changed_by_transaction || Key::is_internal(slot.key->text())) return;
     if (slot.borrowed != nullptr) slot.record->value.bytes = *slot.borrowed;
     result.changed.emplace_back(*slot.key, std::move(*slot.record));
-  }
+  });
 }
 
-void run_on_snapshot(Transaction& transaction, Snapshot snapshot) {
+Ending run_on_snapshot(Transaction& transaction, Snapshot snapshot) {
   ARMAZEM_ASSERT(snapshot.records.size() == transaction.keys.size());
   std::vector<Slot> slots(snapshot.records.size());
   std::vector<Slot*> uses;
   uses.reserve(slots.size());
   for (std::size_t i = 0; i < slots.size(); ++i) {
     slots[i].key = &transaction.keys[i].key;
+    slots[i].state = Slot::State::loaded;
+    slots[i].has_value = transaction.keys[i].with_value;
     slots[i].record = std::move(snapshot.records[i]);
     uses.push_back(&slots[i]);
   }
-  TransactionView(snapshot.now_ms, nullptr, 0).run(transaction, uses);
+  RecordSource nothing;
+  Workspace workspace(slots, nothing);
+  TransactionView view(workspace, snapshot.now_ms, nullptr);
+  const Ending ending = view.run(transaction, uses, limits::transaction_bytes_max);
+  return workspace.is_void() ? Ending::postponed : ending;
+}
+
+Ending run_on_source(Transaction& transaction, RecordSource& source, std::uint64_t now_ms, std::size_t bytes_max) {
+  Workspace workspace({}, source);
+  workspace.begin_transaction(bytes_max + transaction.size_bytes());
+  std::vector<Slot*> uses;
+  uses.reserve(transaction.keys.size());
+  for (const DeclaredKey& declared : transaction.keys) uses.push_back(&workspace.open(declared.key));
+  if (workspace.is_void()) return Ending::postponed;
+  if (workspace.obstacle() == Obstacle::reads_too_much) return Ending::reads_too_much;
+  if (workspace.obstacle() != Obstacle::none) return Ending::damaged;
+  const Ending ending = TransactionView(workspace, now_ms, nullptr).run(transaction, uses, bytes_max);
+  return workspace.is_void() ? Ending::postponed : ending;
+}
+
+Record record_of_page(const PageSlot& page, std::uint64_t now_ms) {
+  const Tick tick = Tick::from_ms(now_ms);
+  Record record;
+  record.value.content_type = "application/octet-stream";
+  record.value.form = PageView(page.bytes).is_leaf() ? ValueForm::bytes : ValueForm::paged;
+  record.version = Version::make(tick, stamps::op_for(std::nullopt, true, tick));
+  record.history.push({record.version, Effect::created_or_replaced});
+  return record;
 }
 
 }  // namespace armazem

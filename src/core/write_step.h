@@ -1,11 +1,16 @@
 // The loop over a batch, the same for every store: a store loads the slots, calls `decide`, and writes the slots that
 // changed. First come the mutations, per key in version order, then the transactions in their order of arrival.
+//
+// A transaction may ask for what the store cannot load at once. The step is then a void pass: the store fetches all that
+// was missing, and decides the batch again in a new step.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <memory>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
@@ -14,6 +19,7 @@
 #include "core/seeded_hash.h"
 #include "core/time.h"
 #include "core/transaction.h"
+#include "core/workspace.h"
 
 namespace armazem {
 
@@ -26,6 +32,7 @@ struct Batch {
   // With a clock, transactions are timed. When they have used `time_max` together, the remaining ones are postponed.
   const TimeSource* time = nullptr;
   std::chrono::nanoseconds time_max{0};
+  std::size_t page_bytes = limits::page_bytes_default;
 };
 
 struct BatchResult {
@@ -47,10 +54,11 @@ struct BatchResult {
 class WriteStep {
  public:
   // `items`: all of `step_order`, or some in that order. Both must outlive the step. Mutations stay as they are, so a
-  // store can decide them again after a rollback, in a new step.
-  WriteStep(const Batch& batch, std::span<const std::uint32_t> items, const SeededHash* hash = nullptr);
+  // store can decide them again after a rollback, in a new step. The keys that are `expected` to be opened get slots, too.
+  WriteStep(const Batch& batch, std::span<const std::uint32_t> items, const SeededHash* hash = nullptr,
+            std::span<const Key> expected = {});
 
-  // One for each key, in key order. With a `hash`, which is faster, only those of mutations are in that order.
+  // One for each declared key, in key order. With a `hash`, which is faster, only those of mutations are in that order.
   [[nodiscard]] std::span<Slot> slots() noexcept { return slots_; }
   // What the transactions need, in the order in which they need it; a slot may come again for its value. A store
   // loads in this order, until the next value would make more than Batch::bytes_max. Of the remaining slots, it need
@@ -62,17 +70,26 @@ class WriteStep {
   [[nodiscard]] std::span<const Load> loads() const noexcept { return loads_; }
   [[nodiscard]] bool has_transactions() const noexcept { return mutations_ < items_.size(); }
   // Whether a transaction depends on more than one key.
-  [[nodiscard]] bool spans_keys() const noexcept { return spans_keys_; }
+  [[nodiscard]] bool spans_keys() const noexcept {
+    return spans_keys_ || (workspace_ && workspace_->has_opened_keys());
+  }
 
-  // Once. `guard` has the store's time. Fills in what `result` says of these items.
-  void decide(ApplyGuard guard, ChangeSink& changes, BatchResult& result);
+  // Transactions beyond this number will be postponed.
+  void run_at_most(std::size_t transactions) noexcept { transactions_max_ = transactions; }
+  // Once. `guard` has the store's time. Fills in what `result` says of these items. Returns false after a void pass,
+  // whose changes and results mean nothing.
+  bool decide(ApplyGuard guard, RecordSource& source, ChangeSink& changes, BatchResult& result);
+  // Returns how many transactions came before the first miss.
+  [[nodiscard]] std::size_t transactions_before_miss() const noexcept { return transactions_before_miss_; }
+  // After `decide`, it has all slots and pages. The store writes those that have changed.
+  [[nodiscard]] Workspace& workspace() noexcept { return *workspace_; }  // NOLINT(bugprone-unchecked-optional-access)
   // Last, when the step is durable.
   void return_records(BatchResult& result);
 
  private:
   void make_sorted_slots(std::span<const Key* const> keys);
   void make_hashed_slots(std::span<const Key* const> keys, const SeededHash& hash);
-  void plan_loads();
+  void plan_loads(std::size_t expected);
   void decide_mutations(ApplyGuard guard, ChangeSink& changes, BatchResult& result);
   void decide_transactions(ApplyGuard guard, ChangeSink& changes, BatchResult& result);
   [[nodiscard]] Transaction& transaction_of(std::uint32_t item) const noexcept {
@@ -84,8 +101,11 @@ class WriteStep {
   std::size_t mutations_ = 0;  // the first items
   bool spans_keys_ = false;
   std::vector<Slot> slots_;
-  std::vector<Slot*> uses_;  // the slot of each mutation, then of each declared key
+  std::vector<Slot*> uses_;  // the slot of each mutation, then of each declared key, then of each expected one
   std::vector<Load> loads_;
+  std::optional<Workspace> workspace_;
+  std::size_t transactions_max_ = std::numeric_limits<std::size_t>::max();
+  std::size_t transactions_before_miss_ = 0;
 };
 
 // Records of one moment, in the order of the keys that were asked for.
@@ -95,7 +115,13 @@ struct Snapshot {
   bool too_large = false;  // their values have more bytes than was allowed; `records` says nothing
 };
 
-// Runs a transaction that only reads. `snapshot` is of its keys.
-void run_on_snapshot(Transaction& transaction, Snapshot snapshot);
+// Runs a transaction that only reads. `snapshot` is of its keys. Returns `postponed` if it needs other keys or pages.
+Ending run_on_snapshot(Transaction& transaction, Snapshot snapshot);
+// Runs it on a source that shows one moment. Returns `postponed` after a void pass.
+[[nodiscard]] Ending run_on_source(Transaction& transaction, RecordSource& source, std::uint64_t now_ms,
+                                   std::size_t bytes_max);
+
+// Returns the record in which a store keeps the page, without its bytes.
+[[nodiscard]] Record record_of_page(const PageSlot& page, std::uint64_t now_ms);
 
 }  // namespace armazem

@@ -21,7 +21,8 @@ class WriteStepTest : public testing::Test, private ChangeSink {
     WriteStep step(batch, order);
     for (Slot& slot : step.slots()) slot.state = slot.key->text() == "fine" ? Slot::State::loaded : state;
     BatchResult result(batch);
-    step.decide({.now_ms = epoch_ms}, *this, result);
+    RecordSource nothing;
+    step.decide({.now_ms = epoch_ms}, nothing, *this, result);
     return result;
   }
   static Script writing(const std::string& name, std::size_t bytes) {

@@ -33,7 +33,7 @@ struct ScanRequest {
   std::optional<std::string> after;  // keys strictly greater than this one; nullopt: from the start
   std::size_t limit = 100;  // 1 .. limits::scan_entries_max
   std::size_t bytes_max = limits::scan_bytes_max;  // the page ends after the entry that reaches it
-  bool keys_only = false;  // values come back empty
+  bool keys_only = false;  // values come back empty, except the heads of collections
   std::uint64_t now_ms = 0;  // records that are deleted or expired at this time are left out
 };
 
@@ -107,6 +107,11 @@ class Store {
   virtual Task<Result<Snapshot>> get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max,
                                           Deadline deadline) = 0;
 
+  // Runs a transaction that commits nothing, on one moment, with all keys and pages that it asks for. It may run several
+  // times, and on any thread. `bytes_max` limits what it loads. The ending is `done`, `reads_too_much` or `damaged`.
+  // Expired records are treated as by `get_many`, which is cheaper if the declared keys are enough.
+  virtual Task<Result<Ending>> read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) = 0;
+
   // Decides the batch by core/write_step.h, and makes all changes durable in one atomic step before the task ends.
   // Mutations of one key may repeat in a batch. An item that cannot be applied does not fail its batch. Its verdict or
   // ending says why: `refused` (too large, against a rule of the database), `damaged` or `locked`. In these cases, or
@@ -122,8 +127,8 @@ class Store {
   // One page of live records. Not a snapshot across pages: a key written meanwhile appears if it lies after the cursor.
   virtual Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) = 0;
 
-  // One small step of core/sweep.h: announces expiries in the change log, and releases values. Notes the trusted time
-  // durably now and then. Safe beside any other call, also of other processes; each expiry is announced by one.
+  // One small step of core/sweep.h: announces expiries in the change log, and removes values and pages. Notes the trusted
+  // time durably now and then. Safe beside any other call, also of other processes; each expiry is announced by one.
   virtual Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) = 0;
 
   // Removes old tombstones in one small step. Safe beside any other call. The store's clock must agree that they are

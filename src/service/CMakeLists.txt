@@ -16,7 +16,7 @@ armazem_layer(service
     store_clock.cc
     transactor.cc
     writer.cc
-  USES armazem_ports
+  USES armazem_ports armazem_collections
   PRIVATE_USES OpenSSL::Crypto)
 
 armazem_test(service_test

@@ -50,6 +50,9 @@ class StoreWrapper final : public Store {
   Task<Result<Snapshot>> get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max, Deadline until) override {
     return inner_.get_many(keys, bytes_max, until);
   }
+  Task<Result<Ending>> read(Transaction& transaction, std::size_t bytes_max, Deadline until) override {
+    return inner_.read(transaction, bytes_max, until);
+  }
   Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) override {
     return inner_.expire(request, deadline);
   }

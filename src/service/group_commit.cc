@@ -62,6 +62,7 @@ Task<void> GroupCommit::run() {
     Batch batch{std::move(writes.items), std::move(transactions.items), options_.transaction_bytes_max};
     batch.time = &time_;
     batch.time_max = work_time;
+    batch.page_bytes = options_.page_bytes;
     const Result<BatchResult> decided = co_await applier_.write(std::move(batch), guard, deadline);
     if (decided) {
       const std::chrono::nanoseconds waited = time_.now() - now - charge(writes, transactions, *decided);

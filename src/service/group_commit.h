@@ -29,6 +29,7 @@ struct GroupCommitOptions {
   std::size_t pending_mutations_max = limits::pending_mutations_max;
   std::size_t pending_bytes_max = limits::pending_bytes_max;
   std::size_t transaction_bytes_max = limits::transaction_bytes_max;
+  std::size_t page_bytes = limits::page_bytes_default;
   // A batch works for as long as the last one waited for its commit, within these bounds. A slow disk gets larger ones.
   std::chrono::milliseconds work_time_min{4};
   std::chrono::milliseconds work_time_max{20};
@@ -51,7 +52,7 @@ class GroupCommit {
   Task<std::vector<Result<Outcome>>> submit_all(std::vector<Mutation> mutations, Deadline deadline) {
     return writes_.submit_all(std::move(mutations), deadline);
   }
-  // The same for a transaction. It has at least one key.
+  // The same for a transaction.
   Task<Result<Ending>> submit(std::shared_ptr<Transaction> transaction, Deadline deadline);
   [[nodiscard]] std::size_t transaction_bytes_max() const noexcept { return options_.transaction_bytes_max; }
 

@@ -10,20 +10,43 @@ using TransactionDone = Result<Transactor::Done>;
 
 constexpr std::chrono::milliseconds locked_pause{100};
 
-TransactionDone run_if_found(Transaction& transaction, Result<Snapshot>&& found) {
-  if (!found) return fail(std::move(found.error()));
-  if (found->too_large) return Transactor::Done::reads_too_much;
-  run_on_snapshot(transaction, std::move(*found));
-  return Transactor::Done::yes;
+TransactionDone done_of_read(Result<Ending>&& ending) {
+  if (!ending) return fail(std::move(ending.error()));
+  if (*ending == Ending::damaged) return fail(ErrorCode::data_damaged, "a stored record fails its checks");
+  return *ending == Ending::done ? Transactor::Done::yes : Transactor::Done::reads_too_much;
 }
 
-Task<TransactionDone> run_when_found(Transaction& transaction, Task<Result<Snapshot>> finding) {
-  co_return run_if_found(transaction, co_await std::move(finding));
+Task<TransactionDone> when_read(Task<Result<Ending>> reading) { co_return done_of_read(co_await std::move(reading)); }
+
+// One call of Transactor::read.
+struct PendingRead {
+  Store& store;
+  Transaction& transaction;
+  std::size_t bytes_max;
+  Deadline deadline;
+
+  [[nodiscard]] Task<TransactionDone> run_in_store() const {
+    Task<Result<Ending>> reading = store.read(transaction, bytes_max, deadline);
+    return reading.ready() ? Task<TransactionDone>(done_of_read(reading.take_ready())) : when_read(std::move(reading));
+  }
+
+  [[nodiscard]] Task<TransactionDone> run_if_found(Result<Snapshot>&& found) const {
+    if (!found) return Task<TransactionDone>(fail(std::move(found.error())));
+    if (found->too_large) return Task<TransactionDone>(Transactor::Done::reads_too_much);
+    const Ending ending = run_on_snapshot(transaction, std::move(*found));
+    return ending == Ending::postponed ? run_in_store() : Task<TransactionDone>(done_of_read(ending));
+  }
+};
+
+Task<TransactionDone> run_when_found(PendingRead read, Task<Result<Snapshot>> finding) {
+  Result<Snapshot> found = co_await std::move(finding);
+  co_return co_await read.run_if_found(std::move(found));
 }
 
 }  // namespace
 
 Task<TransactionDone> Transactor::write(std::shared_ptr<Transaction> transaction, Deadline deadline) {
+  transaction->seed = 0;
   while (true) {
     transaction->not_before = clock_.stamp(OpId()).tick();
     const Result<Ending> ending = co_await group_commit_.submit(transaction, deadline);
@@ -52,9 +75,13 @@ Task<TransactionDone> Transactor::write(std::shared_ptr<Transaction> transaction
 }
 
 Task<TransactionDone> Transactor::read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) {
+  const PendingRead pending{store_, transaction, bytes_max, deadline};
+  transaction.seed = 0;
+  if (transaction.is_large) return pending.run_in_store();
+  if (transaction.keys.empty()) return pending.run_if_found(Snapshot{time_.wall_ms(), {}});
   Task<Result<Snapshot>> finding = store_.get_many(transaction.keys, bytes_max, deadline);
-  if (finding.ready()) return Task<TransactionDone>(run_if_found(transaction, finding.take_ready()));
-  return run_when_found(transaction, std::move(finding));
+  if (finding.ready()) return pending.run_if_found(finding.take_ready());
+  return run_when_found(pending, std::move(finding));
 }
 
 }  // namespace armazem

@@ -20,12 +20,12 @@ class Transactor {
 
   enum class Done : std::uint8_t {
     yes,  // the transaction has its answer, and what it committed is durable
-    reads_too_much,  // its values have more than `bytes_max`; it has not run
+    reads_too_much,  // its values and pages have more than `bytes_max`; it has had no effect
   };
   // Errors as in GroupCommit::submit. After outcome_unknown the store may still use the transaction: do not look at it.
   Task<Result<Done>> write(std::shared_ptr<Transaction> transaction, Deadline deadline);
   // For one that commits nothing; it must stay alive until the task has ended. Linearizable. Ready without a coroutine
-  // when the store has the records in memory. `bytes_max`: of the values.
+  // when the store has the records in memory. It runs again if it opens keys or pages. `bytes_max`: of what it loads.
   Task<Result<Done>> read(Transaction& transaction, std::size_t bytes_max, Deadline deadline);
 
   // Of the values that one transaction may read, and of those that it may write.

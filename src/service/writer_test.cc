@@ -27,6 +27,9 @@ class ScriptedStore final : public Store {
   Task<Result<Snapshot>> get_many(std::span<const DeclaredKey>, std::size_t, Deadline) override {
     return Task<Result<Snapshot>>(fail(ErrorCode::internal, "not scripted"));
   }
+  Task<Result<Ending>> read(Transaction&, std::size_t, Deadline) override {
+    return Task<Result<Ending>>(fail(ErrorCode::internal, "not scripted"));
+  }
   Task<Result<ExpireReport>> expire(ExpireRequest, Deadline) override {
     return Task<Result<ExpireReport>>(ExpireReport{});
   }

@@ -63,7 +63,8 @@ BatchResult StoreServer::commit(Batch batch, ApplyGuard guard, std::span<const K
     if (!unnoticed) slot.record = row(*slot.key).record;
   }
   NoChangeLog no_log;
-  step.decide(guard, no_log, result);
+  RecordSource nothing;
+  step.decide(guard, nothing, no_log, result);
   // Even with that bug, the primary key refuses a second row.
   const auto conflicts = [&](const Slot& slot) {
     return slot.changed && row(*slot.key).record && std::ranges::count(read_as_absent, *slot.key) > 0;
@@ -222,6 +223,10 @@ Task<Result<Snapshot>> SimStore::get_many(std::span<const DeclaredKey> keys, std
   StoreServer* const server = &server_;
   const auto execute = [server, own = std::vector(keys.begin(), keys.end())] { return server->snapshot(own); };
   return call<Snapshot>(execute, deadline, false);
+}
+
+Task<Result<Ending>> SimStore::read(Transaction&, std::size_t, Deadline) {
+  return Task<Result<Ending>>(fail(ErrorCode::internal, "no simulated read opens a key"));
 }
 
 Task<Result<BatchResult>> SimStore::write(Batch batch, ApplyGuard guard, Deadline deadline) {

@@ -72,6 +72,11 @@ Task<Result<Snapshot>> FaultyStore::get_many(std::span<const DeclaredKey> keys, 
   co_return co_await inner_.get_many(keys, bytes_max, deadline);
 }
 
+Task<Result<Ending>> FaultyStore::read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) {
+  if (auto error = co_await pass()) co_return fail(std::move(*error));
+  co_return co_await inner_.read(transaction, bytes_max, deadline);
+}
+
 Task<Result<ExpireReport>> FaultyStore::expire(ExpireRequest request, Deadline deadline) {
   if (auto error = co_await pass()) co_return fail(std::move(*error));
   co_return co_await inner_.expire(request, deadline);

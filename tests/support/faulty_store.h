@@ -34,6 +34,7 @@ class FaultyStore final : public Store {
 
   Task<Result<std::optional<Record>>> get(const Key& key, Deadline deadline) override;
   Task<Result<Snapshot>> get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max, Deadline deadline) override;
+  Task<Result<Ending>> read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) override;
   Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline) override;
   Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) override;
   Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) override;

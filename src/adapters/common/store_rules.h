@@ -58,6 +58,23 @@ struct KeyRange {
   return range;
 }
 
+[[nodiscard]] inline ScanRequest scan_request_of(const KeyQuery& query) {
+  ScanRequest request{query.prefix, std::nullopt, limits::scan_entries_max};
+  if (!query.after.empty()) request.after = query.after;
+  request.keys_only = true;
+  request.now_ms = query.now_ms;
+  return request;
+}
+
+[[nodiscard]] inline KeyListing listing_of(const ScanPage& page) {
+  KeyListing listing{{}, page.next_after};
+  listing.entries.reserve(page.entries.size());
+  for (const ScanEntry& entry : page.entries) {
+    listing.entries.push_back({entry.key.text(), shape_of(entry.record.value.content_type)});
+  }
+  return listing;
+}
+
 // ---- records and changes
 
 // Whether the log takes the value's bytes too.

@@ -28,12 +28,43 @@ Task<Result<Snapshot>> MemoryStore::get_many(std::span<const DeclaredKey> keys, 
     std::optional<Record>& record = snapshot.records.emplace_back();
     if (found == records_.end()) continue;
     record = found->second.record;
-    if (!with_value) free_buffer(record->value.bytes);
+    if (!with_value && record->value.form != ValueForm::paged) free_buffer(record->value.bytes);
     bytes += record->value.bytes.size();
     snapshot.too_large = bytes > bytes_max;
     if (snapshot.too_large) break;
   }
   return Task<Result<Snapshot>>(std::move(snapshot));
+}
+
+Task<Result<Ending>> MemoryStore::read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) {
+  if (deadline.expired(time_.now())) return Task<Result<Ending>>(too_late("the read"));
+  const MutexLock lock(mutex_);
+  return Task<Result<Ending>>(run_on_source(transaction, *this, time_.wall_ms(), bytes_max));
+}
+
+void MemoryStore::load_record(Slot& slot) {
+  mutex_.assert_held();
+  slot.state = Slot::State::loaded;
+  slot.has_value = true;
+  if (const auto found = records_.find(slot.key->text()); found != records_.end()) slot.record = found->second.record;
+}
+
+void MemoryStore::load_page(PageSlot& page) {
+  mutex_.assert_held();
+  const auto found = records_.find(page.name.key().text());
+  page.state = found != records_.end() ? Slot::State::loaded : Slot::State::damaged;
+  if (found != records_.end()) page.bytes = found->second.record.value.bytes;
+}
+
+std::optional<KeyListing> MemoryStore::list_keys(const KeyQuery& query) {
+  mutex_.assert_held();
+  return listing_of(scan_page(scan_request_of(query)));
+}
+
+std::size_t MemoryStore::page_count() {
+  const MutexLock lock(mutex_);
+  const auto is_page = [](const Records::value_type& stored) { return stored.first.starts_with(page_key_prefix); };
+  return static_cast<std::size_t>(std::ranges::count_if(records_, is_page));
 }
 
 // Like the other stores, it hands out no value that was not asked for.
@@ -48,6 +79,7 @@ void MemoryStore::load(WriteStep& step, std::size_t bytes_max) {
                    stored.version,
                    stored.expires_at_ms,
                    stored.history};
+    if (stored.value.form == ValueForm::paged) slot.record->value.bytes = stored.value.bytes;
   }
   std::size_t bytes = 0;
   for (const auto& [slot, with_value] : step.loads()) {
@@ -68,16 +100,43 @@ Task<Result<BatchResult>> MemoryStore::write(Batch batch, ApplyGuard guard, Dead
   WriteStep step(batch, order);
   load(step, batch.bytes_max);
   BatchResult result(batch);
-  step.decide(guard.at(time_.wall_ms()), *this, result);
-  for (const Slot& slot : step.slots()) {
-    if (!slot.changed) continue;
-    Records::value_type& stored = *records_.try_emplace(slot.key->text()).first;
-    stored.second.record = *slot.record;
-    if (slot.borrowed != nullptr) stored.second.record.value.bytes = slot.bytes();
-    set_place(stored, place_of(stored.first, *slot.record));
-  }
+  const std::uint64_t now_ms = time_.wall_ms();
+  step.decide(guard.at(now_ms), *this, *this, result);
+  step.workspace().for_each_slot([this](const Slot& slot) {
+    mutex_.assert_held();
+    store_slot(slot);
+  });
+  step.workspace().for_each_page([this, now_ms](const PageSlot& page) {
+    mutex_.assert_held();
+    store_page(page, now_ms);
+  });
   step.return_records(result);
   return Task<Result<BatchResult>>(std::move(result));
+}
+
+void MemoryStore::store_slot(const Slot& slot) {
+  if (!slot.changed) return;
+  Records::value_type& stored = *records_.try_emplace(slot.key->text()).first;
+  stored.second.record = *slot.record;
+  if (slot.borrowed != nullptr) stored.second.record.value.bytes = slot.bytes();
+  set_place(stored, place_of(stored.first, *slot.record));
+}
+
+void MemoryStore::store_page(const PageSlot& page, std::uint64_t now_ms) {
+  const Key key = page.name.key();
+  if (page.fate == PageSlot::Fate::removed) {
+    records_.erase(key.text());
+  } else if (page.changed) {
+    Record& record = records_[key.text()].record;
+    record = record_of_page(page, now_ms);
+    record.value.bytes = page.bytes;
+  }
+  if (page.fate == PageSlot::Fate::dropped) drop_page(key, now_ms);
+}
+
+void MemoryStore::drop_page(const Key& key, std::uint64_t now_ms) {
+  const auto found = records_.find(key.text());
+  if (found != records_.end()) set_place(*found, place_of_dropped_page(now_ms));
 }
 
 void MemoryStore::set_place(Records::value_type& stored, std::optional<std::uint64_t> place) {
@@ -92,23 +151,25 @@ Task<Result<ScanPage>> MemoryStore::scan(ScanRequest request, Deadline deadline)
   }
   if (deadline.expired(time_.now())) return Task<Result<ScanPage>>(too_late("the read"));
   const MutexLock lock(mutex_);
+  return Task<Result<ScanPage>>(scan_page(request));
+}
+
+ScanPage MemoryStore::scan_page(const ScanRequest& request) const {
   ScanPage page;
   std::size_t bytes = 0;
   const KeyRange range = key_range(request);
   for (auto at = records_.lower_bound(range.first); at != records_.end() && at->first < range.end; ++at) {
     const std::string& text = at->first;
     const Record& record = at->second.record;
-    if (page.entries.size() == request.limit || bytes >= request.bytes_max) {
-      return Task<Result<ScanPage>>(std::move(page));
-    }
+    if (page.entries.size() == request.limit || bytes >= request.bytes_max) return page;
     page.next_after = text;
     if (!record.live_at(request.now_ms)) continue;
     page.entries.push_back({*Key::parse(text), record, record.value.bytes.size()});
-    if (request.keys_only) page.entries.back().record.value.bytes.clear();
+    if (request.keys_only && record.value.form != ValueForm::paged) page.entries.back().record.value.bytes.clear();
     bytes += text.size() + page.entries.back().record.value.bytes.size();
   }
   page.next_after.reset();
-  return Task<Result<ScanPage>>(std::move(page));
+  return page;
 }
 
 Task<Result<ExpireReport>> MemoryStore::expire(ExpireRequest request, Deadline deadline) {
@@ -133,6 +194,8 @@ Task<Result<ExpireReport>> MemoryStore::expire(ExpireRequest request, Deadline d
         ++report.announced;
       }
       set_place(*stored, swept.place);
+      for (const Key& page : swept.dropped_pages) drop_page(page, time.trusted_ms);
+      for (const Key& page : swept.removed_pages) records_.erase(page.text());
       if (swept.action != Swept::Action::remove) continue;
       records_.erase(stored);
       ++report.removed;

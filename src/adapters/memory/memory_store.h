@@ -15,13 +15,14 @@
 
 namespace armazem {
 
-class MemoryStore final : public Store, public ChangeLog, private ChangeSink {
+class MemoryStore final : public Store, public ChangeLog, private ChangeSink, private RecordSource {
  public:
   // `time` must outlive the store.
   explicit MemoryStore(const TimeSource& time, std::size_t changes_kept = limits::changes_kept);
 
   Task<Result<std::optional<Record>>> get(const Key& key, Deadline deadline) override;
   Task<Result<Snapshot>> get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max, Deadline deadline) override;
+  Task<Result<Ending>> read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) override;
   Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline) override;
   Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) override;
   Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) override;
@@ -31,6 +32,9 @@ class MemoryStore final : public Store, public ChangeLog, private ChangeSink {
   Task<Result<ChangePage>> read_changes(ChangesRequest request, Deadline deadline) override;
   Task<Result<ChangeLogState>> change_log_state(Deadline deadline) override;
 
+  // Returns how many pages of collections it holds, also those that wait for the sweep.
+  [[nodiscard]] std::size_t page_count();
+
  private:
   struct Stored {
     Record record;
@@ -39,6 +43,13 @@ class MemoryStore final : public Store, public ChangeLog, private ChangeSink {
   using Records = std::map<std::string, Stored, std::less<>>;
 
   void load(WriteStep& step, std::size_t bytes_max) REQUIRES(mutex_);
+  void load_record(Slot& slot) override;
+  void load_page(PageSlot& page) override;
+  std::optional<KeyListing> list_keys(const KeyQuery& query) override;
+  [[nodiscard]] ScanPage scan_page(const ScanRequest& request) const REQUIRES(mutex_);
+  void store_slot(const Slot& slot) REQUIRES(mutex_);
+  void store_page(const PageSlot& page, std::uint64_t now_ms) REQUIRES(mutex_);
+  void drop_page(const Key& key, std::uint64_t now_ms) REQUIRES(mutex_);
   void set_place(Records::value_type& stored, std::optional<std::uint64_t> place) REQUIRES(mutex_);
   void add_change(std::string_view key, const Record& record, std::string_view bytes) override;
   void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) override;

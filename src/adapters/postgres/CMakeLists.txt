@@ -3,13 +3,16 @@ armazem_layer(postgres
     change_log.cc
     connection.cc
     examination.cc
+    fetched_rows.cc
     pool.cc
     postgres_store.cc
     primary_check.cc
     probe.cc
+    read_passes.cc
     renewals.cc
     replication_check.cc
     row_writes.cc
+    scan_rows.cc
     snapshots.cc
     standby_names.cc
     sweep_step.cc

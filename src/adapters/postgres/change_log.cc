@@ -43,7 +43,7 @@ Result<Change> decode_change(const PgResult& rows, int row) {
   ChangedValue& value = change.value.emplace();
   value.form = static_cast<ValueForm>(form);
   value.size = rows.integer(row, Column::size);
-  if (form > static_cast<std::uint64_t>(ValueForm::json) || !std::in_range<std::int64_t>(value.size)) {
+  if (form > static_cast<std::uint64_t>(ValueForm::paged) || !std::in_range<std::int64_t>(value.size)) {
     return damaged_change("wrong form or size");
   }
   value.content_type = rows.bytes(row, Column::content_type);

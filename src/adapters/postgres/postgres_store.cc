@@ -4,6 +4,7 @@
 
 #include "adapters/postgres/pool.h"
 #include "adapters/postgres/renewals.h"
+#include "adapters/postgres/scan_rows.h"
 #include "adapters/postgres/schema.h"
 #include "core/text.h"
 #include "io/passwords.h"
@@ -121,24 +122,11 @@ Task<Result<Snapshot>> read_snapshot(PgPool& pool, PgPool::SnapshotRequest reque
   co_return co_await pool.get_many(std::move(request), deadline);
 }
 
-std::vector<std::string> scan_parameters(const ScanRequest& request, std::size_t rows_max) {
-  KeyRange range = key_range(request);
-  return {std::move(range.first),
-          std::move(range.end),
-          pg_bigint(rows_max),
-          pg_bigint(request.now_ms),
-          pg_bigint(request.limit),
-          pg_bigint(std::max<std::size_t>(request.bytes_max, 1)),
-          std::string(1, request.keys_only ? '\0' : '\1')};
-}
-
 // A page is one statement. It looks at a bounded number of rows, dead ones included, so a page may end early, or be
 // empty, with more to follow. The server cuts a page by its bytes before it sends it.
 Task<Result<ScanPage>> read_page(PgPool& pool, ScanRequest request, Deadline deadline) {
   if (auto checked = check_page(request.limit, limits::scan_entries_max); !checked) co_return fail(checked.error());
-  enum Column : int { is_live = RecordColumn::others, rows_seen, value_bytes };
-  constexpr std::size_t extra_rows = 100;  // so that a few deletes do not make a page short
-  std::size_t rows_max = request.limit + extra_rows;
+  std::size_t rows_max = rows_to_scan(request);
   PgErrorKind failure = PgErrorKind::unknown;
   const auto scan = [&] {
     return pool.read(sql::scan_rows, scan_parameters(request, rows_max), deadline, &failure, PgUse::current_data);
@@ -151,20 +139,7 @@ Task<Result<ScanPage>> read_page(PgPool& pool, ScanRequest request, Deadline dea
     rows = co_await scan();
   }
   if (!rows) co_return fail(rows.error());
-  ScanPage page;
-  for (int row = 0; row < rows->rows(); ++row) {
-    Result<Key> name = Key::parse(std::string(rows->bytes(row, RecordColumn::key)));
-    if (!name) co_return fail(ErrorCode::data_damaged, "stored row: wrong key");
-    page.next_after = name->text();
-    if (!rows->boolean(row, Column::is_live)) continue;
-    Result<Record> record = decode_record(*rows, row);
-    if (!record) co_return fail(std::move(record.error()));
-    page.entries.push_back({std::move(*name), std::move(*record), rows->integer(row, Column::value_bytes)});
-  }
-  const auto taken = static_cast<std::size_t>(rows->rows());
-  const bool page_was_cut = taken > 0 && taken < rows->integer(0, Column::rows_seen);
-  if (!page_was_cut && taken < rows_max) page.next_after.reset();  // the end of the range
-  co_return page;
+  co_return decode_scan_page(*rows, rows_max);
 }
 
 // Drops the oldest changes, a bounded number in one step. Returns whether there are more to drop.
@@ -265,6 +240,12 @@ Task<Result<Snapshot>> PostgresStore::get_many(std::span<const DeclaredKey> keys
   found = co_await read();
   if (found) found->now_ms = now_ms;
   co_return found;
+}
+
+Task<Result<Ending>> PostgresStore::read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) {
+  return run_on_pool("the read", deadline, [this, &transaction, bytes_max, deadline](PgPool& pool) {
+    return read_in_passes(pool, transaction, bytes_max, deadline);
+  });
 }
 
 Task<Result<BatchResult>> PostgresStore::write(Batch batch, ApplyGuard guard, Deadline deadline) {

@@ -1,6 +1,6 @@
 // Store on PostgreSQL's wire protocol, by libpq: CockroachDB, or PostgreSQL. statements.h has every statement.
 //
-// Threads: only one, which resolves names. Connections belong to the I/O loops of the given group. A get is answered on
+// Threads: one resolves names, and two run large transactions. Connections belong to the I/O loops of the given group. A get is answered on
 // the caller's loop, any other call on the loop with the least load. Callers on other threads use the first loop.
 //
 // Durability: `write` answers after the database has committed. On PostgreSQL, a session whose server defaults to
@@ -31,6 +31,7 @@
 #include "core/mutex.h"
 #include "io/io_loop.h"
 #include "io/socket.h"
+#include "io/thread_pool.h"
 #include "ports/changes.h"
 #include "ports/store.h"
 
@@ -89,6 +90,7 @@ class PostgresStore final : public Store, public ChangeLog {
 
   Task<Result<std::optional<Record>>> get(const Key& key, Deadline deadline) override;
   Task<Result<Snapshot>> get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max, Deadline deadline) override;
+  Task<Result<Ending>> read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) override;
   Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline) override;
   Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) override;
   Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) override;
@@ -115,6 +117,9 @@ class PostgresStore final : public Store, public ChangeLog {
   // In write_batch.cc.
   class BatchWriter;
   Task<Result<BatchResult>> write_batch(PgPool& pool, Batch batch, ApplyGuard guard, Deadline deadline);
+  // In read_passes.cc.
+  class PassReader;
+  Task<Result<Ending>> read_in_passes(PgPool& pool, Transaction& transaction, std::size_t bytes_max, Deadline deadline);
   // In sweep_step.cc.
   Task<Result<ExpireReport>> sweep_step(PgPool& pool, ExpireRequest request, Deadline deadline);
   // In change_log.cc.
@@ -129,6 +134,8 @@ class PostgresStore final : public Store, public ChangeLog {
   const std::string purger_name_;
   std::atomic<MonotonicTime> disk_full_until_{MonotonicTime::min()};
   LockedKeys locked_keys_;
+  std::atomic<bool> takes_new_forms_{false};  // See RecordSource. Once it is true, it stays so.
+  ThreadPool large_passes_{"armazem-large", 2};
 
   enum class TransactionEnd : std::uint8_t { committed, unchanged, retried };
   Counters<3> transactions_{
@@ -137,6 +144,7 @@ class PostgresStore final : public Store, public ChangeLog {
   enum class RowChange : std::uint8_t { inserted, updated, purged };
   Counters<3> rows_{"armazem_sql_rows_total", "Rows written.", "how", {"inserted", "updated", "purged"}};
   OutcomeMetrics outcomes_;
+  Counter void_passes_{"armazem_sql_void_passes_total", "Round trips for keys and pages that were not declared."};
   Counter batches_halved_{"armazem_sql_batches_halved_total", "Batches that had to be taken apart."};
   Counter commits_ambiguous_{"armazem_sql_commits_ambiguous_total", "Commits whose answer was lost."};
 };

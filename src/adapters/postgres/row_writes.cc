@@ -42,18 +42,18 @@ void RowWrites::add_expiry(std::string_view key, const Version& version, std::ui
                std::optional<std::string_view>(), std::optional(expired_at_ms));
 }
 
-std::vector<std::size_t> RowWrites::send(PgConnection& connection) {
-  std::vector<std::size_t> counts;
+std::vector<std::optional<std::size_t>> RowWrites::send(PgConnection& connection) {
+  std::vector<std::optional<std::size_t>> counts;
   const auto send_rows = [&](Rows& rows, const PgStatement& statement) {
     if (rows.count == 0) return;
     std::vector<std::string_view> parameters;
     parameters.reserve(rows.columns.size());
     for (PgArray& column : rows.columns) parameters.push_back(column.whole());
     connection.send(statement, parameters);
-    counts.push_back(rows.count);
+    counts.push_back(&rows == &moves_ ? std::nullopt : std::optional(rows.count));
   };
-  send_rows(updates_, sql::update_rows);
   send_rows(inserts_, sql::insert_rows);
+  send_rows(updates_, sql::update_rows);
   send_rows(moves_, sql::move_rows);
   send_rows(removals_, sql::delete_rows);
   send_rows(changes_, connection.cockroach() ? sql::log_counted_changes : sql::log_changes);

@@ -31,12 +31,11 @@ class RowWrites final : public ChangeSink {
   [[nodiscard]] std::size_t updated() const noexcept { return updates_.count; }
   [[nodiscard]] std::size_t inserted() const noexcept { return inserts_.count - held_; }
 
-  // Gathers the statements. Returns how many rows each must change.
-  std::vector<std::size_t> send(PgConnection& connection);
+  // Gathers the statements. Returns how many rows each must change. Any number may be moved: the page of a damaged
+  // collection can be missing.
+  std::vector<std::optional<std::size_t>> send(PgConnection& connection);
   // Whether the statement at this index of those is the INSERT of records.
-  [[nodiscard]] bool inserts_at(std::size_t index) const noexcept {
-    return inserts_.count > 0 && index == (updates_.count > 0 ? 1U : 0U);
-  }
+  [[nodiscard]] bool inserts_at(std::size_t index) const noexcept { return inserts_.count > 0 && index == 0; }
 
  private:
   // For a statement that reads them by unnest(): one array parameter for each column.

@@ -140,6 +140,8 @@ SQL(begin_read_committed, "BEGIN ISOLATION LEVEL READ COMMITTED");
 // For CockroachDB, where READ COMMITTED may be disabled. In a conflict, the store repeats the whole transaction. The
 // server does so itself only while it has sent less than 512 KiB (16 KiB before 24.2).
 SQL(begin_serializable, "BEGIN ISOLATION LEVEL SERIALIZABLE");
+// For a read in several statements. CockroachDB uses `begin_serializable`.
+SQL(begin_repeatable_read, "BEGIN ISOLATION LEVEL REPEATABLE READ");
 // With synchronous replication, it waits until the standby has this commit and all earlier ones. So a batch that
 // repeats an outcome ends with it, too: the wait of the first attempt may have been interrupted. `lock_rows` has
 // written to the log, so the server waits even if no row was changed.
@@ -156,20 +158,23 @@ SQL(claim_batch,
     "ON CONFLICT (name) DO UPDATE SET number = excluded.number, held_until = excluded.held_until "
     "WHERE armazem_meta.number < excluded.number");
 
-// Without the value, which `apply` does not need to decide.
+// Without the value, which `apply` does not need to decide. But a head (form 3) names the pages that go with it.
 // Sorted, so that two batches cannot deadlock. Missing rows are not locked. On CockroachDB, the locks only replace most
 // conflicts by waiting, and may be lost when a range moves; correctness comes from SERIALIZABLE.
 SQL(lock_rows,
-    "SELECT key, version, tombstone, form, content_type, NULL::bytea, expires_at_ms, history FROM armazem_records "
-    "WHERE key = ANY ($1::bytea[]) ORDER BY key FOR UPDATE");
+    "SELECT key, version, tombstone, form, content_type, CASE WHEN form = 3 THEN value END, expires_at_ms, history "
+    "FROM armazem_records WHERE key = ANY ($1::bytea[]) ORDER BY key FOR UPDATE");
+
+// For the keys that transactions open. It never waits, because these locks are out of order.
+SQL(lock_opened_rows, "SELECT key FROM armazem_records WHERE key = ANY ($1::bytea[]) FOR UPDATE SKIP LOCKED");
 
 // For a read that must wait for batches (renewals.h). It waits neither for other such reads nor for the sweep.
 SQL(wait_for_rows, "SELECT 1 FROM armazem_records WHERE key = ANY ($1::bytea[]) ORDER BY key FOR KEY SHARE");
 
 // These two in place of `lock_rows` after a row stayed locked: the rows that are not locked, and all keys that exist.
 SQL(lock_free_rows,
-    "SELECT key, version, tombstone, form, content_type, NULL::bytea, expires_at_ms, history FROM armazem_records "
-    "WHERE key = ANY ($1::bytea[]) ORDER BY key FOR UPDATE SKIP LOCKED");
+    "SELECT key, version, tombstone, form, content_type, CASE WHEN form = 3 THEN value END, expires_at_ms, history "
+    "FROM armazem_records WHERE key = ANY ($1::bytea[]) ORDER BY key FOR UPDATE SKIP LOCKED");
 SQL(find_keys, "SELECT key FROM armazem_records WHERE key = ANY ($1::bytea[]) ORDER BY key");
 
 // Unix milliseconds.
@@ -191,7 +196,7 @@ SQL(update_rows,
 
 // Without ON CONFLICT, because a row that was inserted meanwhile has not been read.
 // Error 23505 then aborts the transaction before the COMMIT that follows in the same pipeline. The rows are in key
-// order, so two inserting batches cannot deadlock.
+// order, and come before the updates. So a batch that waits here has changed no row for which the other one could wait.
 SQL(insert_rows,
     "INSERT INTO armazem_records "
     "(key, version, tombstone, form, content_type, value, expires_at_ms, history, purge_at_ms) "
@@ -248,7 +253,8 @@ SQL(scan_rows,
     "sum(CASE WHEN live THEN 1 ELSE 0 END) OVER so_far - CASE WHEN live THEN 1 ELSE 0 END AS entries_before, "
     "sum(CASE WHEN live THEN bytes ELSE 0 END) OVER so_far - CASE WHEN live THEN bytes ELSE 0 END AS bytes_before, "
     "count(*) OVER () AS looked_at "
-    "FROM (SELECT key, version, tombstone, form, content_type, CASE WHEN $7::boolean THEN value END AS value, "
+    "FROM (SELECT key, version, tombstone, form, content_type, "
+    "CASE WHEN $7::boolean OR form = 3 THEN value END AS value, "
     "octet_length(value) AS value_bytes, "
     "octet_length(key) + CASE WHEN $7::boolean THEN octet_length(value) ELSE 0 END AS bytes, expires_at_ms, history, "
     "NOT tombstone AND (expires_at_ms IS NULL OR expires_at_ms > $4::bigint) AS live FROM armazem_records "
@@ -340,8 +346,8 @@ SQL(look_for_due_rows,
 // Any number of processes can sweep, because each skips the rows of the others. The weaker lock lets `wait_for_rows`
 // pass, also while the sweep's commit waits for a standby.
 SQL(lock_due_rows,
-    "SELECT key, version, tombstone, form, content_type, NULL::bytea, expires_at_ms, history, purge_at_ms "
-    "FROM armazem_records WHERE purge_at_ms >= $1::bigint AND purge_at_ms <= $2::bigint "
+    "SELECT key, version, tombstone, form, content_type, CASE WHEN form = 3 THEN value END, expires_at_ms, history, "
+    "purge_at_ms FROM armazem_records WHERE purge_at_ms >= $1::bigint AND purge_at_ms <= $2::bigint "
     "AND ($4::boolean OR NOT tombstone) ORDER BY purge_at_ms LIMIT $3::bigint FOR NO KEY UPDATE SKIP LOCKED");
 
 SQL(move_rows,
@@ -389,6 +395,9 @@ SQL(move_change_log_begin,
 // `log_counted_changes`.
 inline constexpr PgStatement prepared[] = {begin_read_committed,
                                            begin_serializable,
+                                           begin_repeatable_read,
+                                           read_schema,
+                                           lock_opened_rows,
                                            commit,
                                            rollback,
                                            lock_rows,

@@ -11,6 +11,9 @@
 namespace armazem {
 namespace {
 
+// One inner page can have a hundred children. The remaining rows wait for the next step.
+constexpr std::size_t swept_pages_max = 2'000;
+
 struct DueColumn {  // of sql::look_for_due_rows
   enum Index : int { clock, noted, first_expiry, first_release, first_outside };
 };
@@ -28,7 +31,8 @@ std::vector<Lane> lanes_with_due_rows(const PgResult& look, SweepTime time) {
 
 // `rows`: of sql::lock_due_rows.
 void sweep_rows(const PgResult& rows, SweepTime time, RowWrites& writes, ExpireReport& report) {
-  for (int row = 0; row < rows.rows(); ++row) {
+  std::size_t pages = 0;
+  for (int row = 0; row < rows.rows() && pages < swept_pages_max; ++row) {
     const std::string_view key = rows.bytes(row, RecordColumn::key);
     Result<Record> record = decode_record(rows, row);
     if (!record) {  // it stays as it is, and must not hold up those behind it
@@ -42,6 +46,10 @@ void sweep_rows(const PgResult& rows, SweepTime time, RowWrites& writes, ExpireR
       writes.add_expiry(key, record->version, *swept.announced_at_ms);
       ++report.announced;
     }
+    for (const Key& page : swept.dropped_pages) writes.move(page.text(), place_of_dropped_page(time.trusted_ms));
+    for (const Key& page : swept.removed_pages) writes.remove(page.text());
+    pages += swept.dropped_pages.size() + swept.removed_pages.size();
+    report.more = report.more || pages > 0;
     switch (swept.action) {
       case Swept::Action::keep: writes.move(key, swept.place ? swept.place : place_of(key, *record)); break;
       case Swept::Action::release: writes.update(key, *record, {}, swept.place); break;

@@ -103,7 +103,7 @@ Result<Record> decode_record(const PgResult& rows, int row) {
   if (rows.bytes(row, version) != bytes_of(record.version)) return damaged_row("wrong version");
   record.tombstone = rows.boolean(row, tombstone);
   const std::uint64_t stored_form = rows.integer(row, form);
-  if (stored_form > static_cast<std::uint64_t>(ValueForm::json)) return damaged_row("wrong form");
+  if (stored_form > static_cast<std::uint64_t>(ValueForm::paged)) return damaged_row("wrong form");
   record.value = {std::string(rows.bytes(row, value)), std::string(rows.bytes(row, content_type)),
                   static_cast<ValueForm>(stored_form)};
   if (!rows.is_null(row, expires_at_ms)) {

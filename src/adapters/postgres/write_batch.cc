@@ -6,6 +6,10 @@
 // A row that another program keeps locked must not hold up the others. After `lock_timeout`, the batch is written
 // without the rows that are still locked.
 //
+// Transactions may open further keys and pages. Then the batch runs in passes, and each fetches all that the last one
+// missed (fetched_rows.h). If another batch holds such a key, this one begins again and locks it with the declared ones.
+// So no lock is ever awaited out of order.
+//
 // After an unanswered COMMIT every failure of the call is outcome_unknown, and so is the verdict `indeterminate`: the
 // history may have dropped our own lost attempt.
 //
@@ -13,7 +17,9 @@
 // with transactions first writes its number into a row of its own. That row stays locked until the batch has ended, and
 // tells the next attempt whether the answers of the last one hold.
 #include <algorithm>
+#include <limits>
 
+#include "adapters/postgres/fetched_rows.h"
 #include "adapters/postgres/pool.h"
 #include "adapters/postgres/row_writes.h"
 
@@ -27,21 +33,22 @@ constexpr std::chrono::milliseconds retry_pause_max{200};
 constexpr std::chrono::seconds unhealthy_after_disk_full{5};
 constexpr std::chrono::seconds locked_for{5};  // after which a batch waits for the lock again
 constexpr std::size_t locked_keys_max = 10'000;
+// After this many passes, the transactions from the first miss on wait for the next batch, unless that is the first one.
+constexpr int shared_passes_max = 8;
+constexpr std::uint64_t schema_with_new_forms = 3;
 
 // Part of a batch: some of its `step_order`.
 using BatchPart = std::span<const std::uint32_t>;
 
-// `rows` as sql::lock_rows returns them. `keys` are those that exist, if locked rows were skipped. Returns which slots
-// have a row.
-Result<std::vector<bool>> load_rows(std::span<Slot> slots, const PgResult& rows, const PgResult* keys) {
-  std::vector<bool> has_row;
+// `rows` as sql::lock_rows returns them. `keys` are those that exist, if locked rows were skipped.
+Result<void> load_rows(std::span<Slot> slots, const PgResult& rows, const PgResult* keys) {
   int row = 0;
   int key_row = 0;
   for (Slot& slot : slots) {
     const bool exists = row < rows.rows() && rows.bytes(row, RecordColumn::key) == slot.key->text();
     const bool found = keys != nullptr && key_row < keys->rows() && keys->bytes(key_row, 0) == slot.key->text();
     if (found) ++key_row;
-    has_row.push_back(exists || found);
+    slot.is_stored = exists || found;
     slot.state = found && !exists ? Slot::State::locked : Slot::State::loaded;
     if (!exists) continue;
     Result<Record> stored = decode_record(rows, row++);
@@ -50,7 +57,7 @@ Result<std::vector<bool>> load_rows(std::span<Slot> slots, const PgResult& rows,
   }
   // Rows come in the order of the keys, so each was met; otherwise the server does not sort bytewise.
   if (row != rows.rows()) return fail(ErrorCode::internal, "the database's rows do not match the keys asked for");
-  return has_row;
+  return {};
 }
 
 // `rows` as sql::get_rows_within returns them for `wanted`. A row that was not there to be locked does not count.
@@ -65,19 +72,61 @@ void load_values(std::span<Slot* const> wanted, const PgResult& rows) {
   }
 }
 
-void gather_rows(WriteStep& step, const std::vector<bool>& has_row, RowWrites& writes) {
-  for (std::size_t i = 0; i < has_row.size(); ++i) {
-    const Slot& slot = step.slots()[i];
-    const std::string& key = slot.key->text();
-    if (slot.changed && has_row[i]) {
-      writes.update(key, *slot.record, slot.bytes(), place_of(key, *slot.record));
-    } else if (slot.changed) {
-      writes.insert(key, *slot.record, slot.bytes(), place_of(key, *slot.record));
-    } else if (!has_row[i] && slot.of_transaction && step.spans_keys()) {
+std::vector<Slot*> slots_with_values(const WriteStep& step) {
+  std::vector<Slot*> wanted;
+  for (const auto& [slot, with_value] : step.loads()) {
+    if (with_value) wanted.push_back(slot);
+  }
+  return wanted;
+}
+
+void gather_page(const PageSlot& page, std::uint64_t now_ms, RowWrites& writes) {
+  if (!page.changed && page.fate == PageSlot::Fate::stays) return;
+  const Key key = page.name.key();
+  const auto place = page.fate == PageSlot::Fate::dropped ? std::optional(place_of_dropped_page(now_ms)) : std::nullopt;
+  if (page.fate == PageSlot::Fate::removed) {
+    if (!page.is_new) writes.remove(key.text());
+  } else if (page.is_new) {
+    writes.insert(key.text(), record_of_page(page, now_ms), page.bytes, place);
+  } else if (page.changed) {
+    writes.update(key.text(), record_of_page(page, now_ms), page.bytes, place);
+  } else {
+    writes.move(key.text(), place);
+  }
+}
+
+void gather_rows(WriteStep& step, std::uint64_t now_ms, RowWrites& writes) {
+  std::vector<const Slot*> slots;
+  step.workspace().for_each_slot([&slots](const Slot& slot) { slots.push_back(&slot); });
+  if (step.workspace().has_opened_keys()) {
+    std::ranges::sort(slots, [](const Slot* a, const Slot* b) { return *a->key < *b->key; });
+  }
+  for (const Slot* const slot : slots) {
+    const std::string& key = slot->key->text();
+    if (slot->changed && slot->is_stored) {
+      writes.update(key, *slot->record, slot->bytes(), place_of(key, *slot->record));
+    } else if (slot->changed) {
+      writes.insert(key, *slot->record, slot->bytes(), place_of(key, *slot->record));
+    } else if (!slot->is_stored && slot->state == Slot::State::loaded && slot->of_transaction && step.spans_keys()) {
       writes.hold_absent(key);
     }
   }
+  step.workspace().for_each_page([&](const PageSlot& page) { gather_page(page, now_ms, writes); });
 }
+
+// The answers of a batch's first round trip. They point into its reply.
+struct DeclaredRows {
+  const PgResult* rows = nullptr;
+  const PgResult* all_keys = nullptr;  // It is only asked for if locked rows are skipped.
+  const PgResult* values = nullptr;
+  std::uint64_t now_ms = 0;
+
+  [[nodiscard]] Result<void> load_into(WriteStep& step) const {
+    Result<void> loaded = load_rows(step.slots(), *rows, all_keys);
+    if (loaded && values != nullptr) load_values(slots_with_values(step), *values);
+    return loaded;
+  }
+};
 
 }  // namespace
 
@@ -100,6 +149,8 @@ class PostgresStore::BatchWriter {
       const BatchPart part = parts.back().items;
       skips_locked_ = parts.back().skips_locked;
       parts.pop_back();
+      step_.reset();
+      expected_.clear();
       const NextStep next = co_await write(part);
       if (next == NextStep::give_up) co_return fail(std::move(error_));
       if (next != NextStep::halve) continue;
@@ -159,23 +210,23 @@ class PostgresStore::BatchWriter {
       connection.begin();
       if (part.back() >= batch_.mutations.size()) claim(connection);
     }
-    WriteStep& step = step_.emplace(batch_, part);
-    const std::vector<Slot*> wanted = ask_for_rows(connection, step);
+    const bool asks_schema = begin_step(part).has_transactions() && !store_.takes_new_forms_;
+    const bool asks_values = ask_for_rows(connection, *step_);
+    if (asks_schema) connection.send(sql::read_schema);
     const PgReply read = co_await connection.finish(deadline_);
     if (read.failure) co_return after_failure(connection, *read.failure, part);
 
     // From the back, because what comes before the rows differs.
     auto result = read.results.rbegin();
-    const ApplyGuard guard = guard_.retention_ms != 0 ? guard_.at((result++)->integer(0, 0)) : guard_;
-    const PgResult* const values = wanted.empty() ? nullptr : &*result++;
-    const PgResult* const all_keys = skips_locked_ ? &result[1] : nullptr;
-    const Result<std::vector<bool>> has_row = load_rows(step.slots(), result[skips_locked_ ? 2 : 0], all_keys);
-    if (!has_row) co_return give_up(has_row.error());
-    if (values != nullptr) load_values(wanted, *values);
+    if (asks_schema) note_schema(*result++);
+    DeclaredRows declared;
+    declared.now_ms = (result++)->integer(0, 0);
+    declared.values = asks_values ? &*result++ : nullptr;
+    declared.all_keys = skips_locked_ ? &result[1] : nullptr;
+    declared.rows = &result[skips_locked_ ? 2 : 0];
 
     RowWrites writes;
-    step.decide(guard, writes, result_);
-    gather_rows(step, *has_row, writes);
+    if (const std::optional<NextStep> next = co_await decide(connection, part, declared, writes)) co_return *next;
     if (!writes.empty() || rests_on_earlier_writes(part)) co_return co_await write_and_commit(connection, writes, part);
     // Without a commit, no standby vouches for what was read.
     if (!pool_.primary_check.holds_lease(connection)) {
@@ -185,6 +236,68 @@ class PostgresStore::BatchWriter {
     }
     store_.transactions_[TransactionEnd::unchanged].add();
     co_return take_outcomes(part);
+  }
+
+  WriteStep& begin_step(BatchPart part) { return step_.emplace(batch_, part, nullptr, expected_); }
+
+  void note_schema(const PgResult& schema) {
+    if (schema.rows() == 1 && schema.integer(0, 1) >= schema_with_new_forms) store_.takes_new_forms_ = true;
+  }
+
+  // Runs passes until one is complete, and gathers its rows. Otherwise it returns how to go on.
+  Task<std::optional<NextStep>> decide(PgConnection& connection, BatchPart part, DeclaredRows declared,
+                                       RowWrites& writes) {
+    const auto is_large = [this](std::uint32_t item) {
+      return item >= batch_.mutations.size() && batch_.transactions[item - batch_.mutations.size()]->is_large;
+    };
+    const bool has_large = std::ranges::any_of(part, is_large);
+    FetchedRows& fetched = fetched_.emplace(FetchedRows::Use::write, store_.takes_new_forms_.load(),
+                                            has_large ? limits::large_transaction_bytes_max : batch_.bytes_max);
+    std::size_t transactions_max = std::numeric_limits<std::size_t>::max();
+    for (int passes = 1;; ++passes) {
+      WriteStep& step = passes == 1 ? *step_ : begin_step(part);
+      if (Result<void> loaded = declared.load_into(step); !loaded) co_return give_up(std::move(loaded.error()));
+      step.run_at_most(transactions_max);
+      writes = RowWrites();
+      bool is_complete = false;
+      if (has_large) {
+        is_complete = co_await run_at(store_.large_passes_, run_pass_later(step, declared.now_ms, writes));
+      } else {
+        is_complete = run_pass(step, declared.now_ms, writes);
+      }
+      if (is_complete) co_return std::nullopt;
+      if (deadline_.expired(MonotonicClock::now())) co_return give_up(pool_.timed_out());
+      if (passes >= shared_passes_max || fetched.is_full()) {
+        transactions_max = std::max<std::size_t>(step.transactions_before_miss(), 1);
+        if (step.transactions_before_miss() > 0) {
+          fetched.forget_misses();
+          continue;
+        }
+      }
+      store_.void_passes_.add();
+      const FetchedRows::Round round = co_await fetched.fetch(connection, declared.now_ms, deadline_);
+      if (round.failure) co_return after_failure(connection, *round.failure, part);
+      if (round.error) co_return give_up(*round.error);
+      if (round.met_lock && !skips_locked_) co_return begin_again_with_opened_keys();
+      // The time must not lie before the lock on a row that has expired since (renewals.h).
+      if (round.met_expiry) declared.now_ms = round.now_ms;
+    }
+  }
+
+  bool run_pass(WriteStep& step, std::uint64_t now_ms, RowWrites& writes) {
+    const bool is_complete = step.decide(guard_.at(now_ms), *fetched_, writes, result_);
+    if (is_complete) gather_rows(step, now_ms, writes);
+    return is_complete;
+  }
+  Task<bool> run_pass_later(WriteStep& step, std::uint64_t now_ms, RowWrites& writes) {
+    co_return run_pass(step, now_ms, writes);
+  }
+
+  NextStep begin_again_with_opened_keys() {
+    step_.reset();
+    fetched_->move_opened_keys_to(expected_);
+    error_ = {ErrorCode::overloaded, "another batch holds a key that a transaction opened"};
+    return NextStep::repeat;
   }
 
   void claim(PgConnection& connection) {
@@ -212,8 +325,8 @@ class PostgresStore::BatchWriter {
     co_return co_await write_and_commit(connection, nothing, part);
   }
 
-  // Returns the slots whose values it has asked for.
-  std::vector<Slot*> ask_for_rows(PgConnection& connection, WriteStep& step) const {
+  // Returns whether it has asked for values.
+  bool ask_for_rows(PgConnection& connection, WriteStep& step) const {
     PgArray keys;
     for (const Slot& slot : step.slots()) keys.add(slot.key->text());
     connection.send(skips_locked_ ? sql::lock_free_rows : sql::lock_rows, {keys.whole()});
@@ -221,20 +334,18 @@ class PostgresStore::BatchWriter {
       connection.send(sql::find_keys, {keys.whole()});
       connection.send(sql::wait_briefly_for_locks);
     }
-    std::vector<Slot*> wanted;
+    const std::vector<Slot*> wanted = slots_with_values(step);
     PgArray wanted_keys;
     PgArray with_values;
-    for (const auto& [slot, with_value] : step.loads()) {
-      if (!with_value) continue;
-      wanted.push_back(slot);
+    for (const Slot* const slot : wanted) {
       wanted_keys.add(slot->key->text());
       with_values.add(true);
     }
     if (!wanted.empty()) {
       connection.send(sql::get_rows_within, {wanted_keys.whole(), with_values.whole(), pg_bigint(batch_.bytes_max)});
     }
-    if (guard_.retention_ms != 0) connection.send(sql::read_clock);
-    return wanted;
+    connection.send(sql::read_clock);
+    return !wanted.empty();
   }
 
   // Such an outcome is as durable as those writes are, and their commits may have given up waiting for a standby. The
@@ -249,7 +360,7 @@ class PostgresStore::BatchWriter {
   }
 
   Task<NextStep> write_and_commit(PgConnection& connection, RowWrites& writes, BatchPart part) {
-    const std::vector<std::size_t> rows_sent = writes.send(connection);  // by each statement before the COMMIT
+    const auto rows_sent = writes.send(connection);  // by each statement before the COMMIT
     connection.send(sql::commit);
     PgReply reply = co_await connection.finish(deadline_);
 
@@ -265,7 +376,7 @@ class PostgresStore::BatchWriter {
       failure->message = "the transaction was rolled back";
     }
     for (std::size_t i = 0; i < commit_at && !failure; ++i) {
-      if (reply.results[i].changed() == rows_sent[i]) continue;
+      if (!rows_sent[i] || reply.results[i].changed() == rows_sent[i]) continue;
       failure.emplace().message = "the database wrote fewer rows than were sent";
       maybe_committed = true;
       if (!step_->has_transactions()) break;
@@ -359,6 +470,8 @@ class PostgresStore::BatchWriter {
   const Deadline deadline_;
   std::vector<std::uint32_t> order_ = step_order(batch_);
   BatchResult result_{batch_};
+  std::vector<Key> expected_;  // Earlier attempts at this part have opened these keys.
+  std::optional<FetchedRows> fetched_;
   std::optional<WriteStep> step_;  // of the last attempt that read rows
   std::optional<PgPool::Claim> claim_;
   bool in_doubt_ = false;  // transactions of this part may have committed; `step_` and `result_` have their answers

@@ -81,7 +81,7 @@ Result<CachedEntry> decode_entry(std::string_view encoded) {
   in.take(8);  // epoch
   entry.stored_ms = get_u64(in.take(8));
   const unsigned flags = in.byte();
-  const auto form = form_in(flags);
+  const std::optional<ValueForm> form = stored_form_in(flags);
   if ((flags & ~known_flags) != 0 || !form) return damaged_entry("wrong flags");
 
   record.tombstone = (flags & removed_flag) != 0;

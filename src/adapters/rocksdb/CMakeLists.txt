@@ -17,6 +17,7 @@ armazem_layer(rocksdb
     log_files.cc
     noted_time.cc
     record_codec.cc
+    record_reads.cc
     record_sweep.cc
     record_writer.cc
     rocksdb_store.cc

@@ -23,10 +23,11 @@ std::size_t BlindWrites::bit_of(std::string_view key) const noexcept { return ha
 
 void BlindWrites::add(Summary& summary, std::string_view key, const Record& record) const {
   summary.highest = std::max(summary.highest, record.version.tick());
-  if (record.history.is_anonymous()) return;
+  const bool is_head = record.value.form == ValueForm::paged && !key.starts_with(page_key_prefix);
+  if (record.history.is_anonymous() && !is_head) return;
   const std::size_t bit = bit_of(key);
-  summary.has_named_history.resize(filter_bits / word_bits);
-  summary.has_named_history[bit / word_bits].set(bit % word_bits);
+  summary.must_be_read.resize(filter_bits / word_bits);
+  summary.must_be_read[bit / word_bits].set(bit % word_bits);
 }
 
 void BlindWrites::note(std::string_view key, const Record& record) { add(known_, key, record); }
@@ -38,9 +39,9 @@ std::optional<Tick> BlindWrites::allow(std::string_view key, std::uint64_t now_m
   }
   if (state_ == Survey::ended) merge_survey();
   if (state_ != Survey::merged || known_.highest.ms() > now_ms) return std::nullopt;
-  if (known_.has_named_history.empty()) return known_.highest;
+  if (known_.must_be_read.empty()) return known_.highest;
   const std::size_t bit = bit_of(key);
-  return known_.has_named_history[bit / word_bits].test(bit % word_bits) ? std::nullopt : std::optional(known_.highest);
+  return known_.must_be_read[bit / word_bits].test(bit % word_bits) ? std::nullopt : std::optional(known_.highest);
 }
 
 // It works half of the time, so that requests get the disk, too.
@@ -83,9 +84,9 @@ void BlindWrites::merge_survey() {
   state_ = Survey::merged;
   Summary surveyed = std::exchange(surveyed_, {});
   known_.highest = std::max(known_.highest, surveyed.highest);
-  if (known_.has_named_history.empty()) known_.has_named_history.swap(surveyed.has_named_history);
-  for (std::size_t word = 0; word < surveyed.has_named_history.size(); ++word) {
-    known_.has_named_history[word] |= surveyed.has_named_history[word];
+  if (known_.must_be_read.empty()) known_.must_be_read.swap(surveyed.must_be_read);
+  for (std::size_t word = 0; word < surveyed.must_be_read.size(); ++word) {
+    known_.must_be_read[word] |= surveyed.must_be_read[word];
   }
 }
 

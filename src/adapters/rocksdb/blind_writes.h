@@ -1,11 +1,12 @@
 // Decides when a write may replace a record without reading it. With much data, that read costs more than the write.
 //
-// The old record gives a plain SET two things (docs/adr/0027):
+// The old record gives a plain SET three things (docs/adr/0027):
 // - Its history, which recognises a repeated request with an Idempotency-Key. A filter has one bit for many keys, and
 //   the bit is set if one of them has a history that is not anonymous. Such keys are always read.
+// - The pages to drop, if it is the head of a collection. Heads set that bit, too.
 // - A lower bound for the new version. The highest version of the whole store is one, too.
 //
-// Neither is stored. When a blind write is first wanted, a thread reads all records once, and the writer reports each
+// None of this is stored. When a blind write is first wanted, a thread reads all records once, and the writer reports each
 // record that it writes. Until that survey has ended, every write reads. So does every write while the highest version
 // is ahead of the clock, because blind writes would spread that version to all keys.
 //
@@ -41,7 +42,7 @@ class BlindWrites {
  private:
   static constexpr std::size_t word_bits = 64;
   struct Summary {
-    std::vector<std::bitset<word_bits>> has_named_history;  // It is empty until the first such key.
+    std::vector<std::bitset<word_bits>> must_be_read;  // It is empty until the first such key.
     Tick highest;
   };
   enum class Survey : std::uint8_t { not_begun, running, ended, merged };

@@ -42,15 +42,14 @@ Result<std::optional<Change>> read_change(ByteReader& in, std::uint64_t position
   const std::string_view key_text = in.take(in.varint());
   const std::string_view version_bytes = in.take(sizeof(Version::Bytes));
   const bool removed = (flags & removed_flag) != 0;
-  const std::optional<ValueForm> form = form_in(flags);
-  if (!in.ok() || flags > all_flags || !form || (removed && (flags & ~expiry_flag) != removed_flag)) {
+  if (!in.ok() || flags > all_flags || (removed && (flags & ~expiry_flag) != removed_flag)) {
     return damaged_change("wrong flags");
   }
   ChangedValue value;
   if ((flags & expiry_flag) != 0) value.expires_at_ms = in.varint();
   if (!in.ok()) return damaged_change("wrong expiry");
   if (!removed) {
-    value.form = *form;
+    value.form = stored_form_in(flags);
     if (!read_content_type(in, value.content_type)) return damaged_change("wrong content type");
     value.size = in.varint();
     if ((flags & left_out_flag) == 0) {

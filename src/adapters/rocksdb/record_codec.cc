@@ -82,13 +82,13 @@ Result<StoredRecord> decode_head(std::string_view stored) {
   const std::uint8_t format = in.byte();
   if (format != record_format && format != format_with_lead) return damaged_record("unknown format");
   const std::uint8_t flags = in.byte();
-  const std::optional<ValueForm> form = form_in(flags);
-  if (!in.ok() || !form) return damaged_record("wrong flags");
+  const ValueForm form = stored_form_in(flags);
+  if (!in.ok()) return damaged_record("wrong flags");
 
   StoredRecord result;
   Record& record = result.record;
   record.tombstone = (flags & removed_flag) != 0;
-  record.value.form = *form;
+  record.value.form = form;
   if ((flags & expiry_flag) != 0) record.expires_at_ms = in.varint();
   if (!in.ok()) return damaged_record("wrong expiry");
   if (format == format_with_lead) {
@@ -100,8 +100,9 @@ Result<StoredRecord> decode_head(std::string_view stored) {
   }
   if (!read_history(in, flags >> history_shift, record)) return damaged_record("wrong history");
   result.value = in.rest();
-  const bool tombstone_with_more = record.tombstone && (!result.value.empty() || *form != ValueForm::bytes);
+  const bool tombstone_with_more = record.tombstone && (!result.value.empty() || form != ValueForm::bytes);
   if (tombstone_with_more || !record.check()) return damaged_record("broken invariant");
+  if (form == ValueForm::paged) record.value.bytes = result.value;
   return result;
 }
 

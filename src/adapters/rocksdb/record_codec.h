@@ -41,7 +41,7 @@ namespace armazem::rocks {
 void append_head(std::string& out, const Record& record, std::uint64_t lead_ms);
 
 struct StoredRecord {
-  Record record;  // all but value.bytes, which stays empty
+  Record record;  // all but value.bytes, which stays empty unless the form is `paged`
   std::string_view value;  // points into the bytes that were decoded
   std::uint64_t lead_ms = 0;
 };

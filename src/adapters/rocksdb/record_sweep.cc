@@ -126,6 +126,7 @@ Result<void> RecordWriter::sweep_entry(std::string_view entry, Sweeping& sweepin
   }
   if (swept.action == Swept::Action::keep) return {};
   database_.note_garbage(head->value.size());
+  sweep_pages(swept, sweeping);
   if (swept.action == Swept::Action::release) {
     stage_record(key, head->record, {});
   } else {
@@ -133,6 +134,17 @@ Result<void> RecordWriter::sweep_entry(std::string_view entry, Sweeping& sweepin
     ++sweeping.report.removed;
   }
   return {};
+}
+
+// Leaves are deleted unread, so their size is a guess.
+void RecordWriter::sweep_pages(const Swept& swept, Sweeping& sweeping) {
+  for (const Key& page : swept.dropped_pages) stage_place(page.text(), place_of_dropped_page(sweeping.time.trusted_ms));
+  for (const Key& page : swept.removed_pages) batch_.Delete(engine().records(), page.text());
+  database_.note_garbage(swept.removed_pages.size() * limits::page_bytes_default);
+  // The entry itself is counted by the caller.
+  const std::size_t written = swept.dropped_pages.size() + swept.removed_pages.size();
+  sweeping.records_left -= std::min(sweeping.records_left - 1, written);
+  sweeping.report.more = sweeping.report.more || !swept.dropped_pages.empty();
 }
 
 // `stored` is empty unless the record was found.

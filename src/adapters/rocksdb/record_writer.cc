@@ -3,6 +3,7 @@
 #include <boost/container/static_vector.hpp>
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "adapters/rocksdb/record_codec.h"
@@ -28,6 +29,24 @@ RecordWriter::RecordWriter(Database& database, BatchClock& batch_clock, const Ti
 
 // ---- batches
 
+// It loads an opened key as it loads a declared one, so that the writer knows how the key was stored.
+class RecordWriter::Source final : public EngineSource {
+ public:
+  explicit Source(RecordWriter& writer) noexcept : EngineSource(writer.engine(), {}), writer_(writer) {}
+
+  void load_record(Slot& slot) override {
+    slot.unread_up_to.reset();
+    slot.state = Slot::State::not_loaded;
+    writer_.before_.resize(std::max<std::size_t>(writer_.before_.size(), slot.index + 1));
+    const WriteStep::Load load{&slot, true};
+    std::size_t room = std::numeric_limits<std::size_t>::max();
+    if (Result<void> loaded = writer_.load({&load, 1}, room, false); !loaded) fail_with(std::move(loaded.error()));
+  }
+
+ private:
+  RecordWriter& writer_;
+};
+
 Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Deadline deadline) {
   if (deadline.expired(time_.now())) co_return too_late("the write");
   if (auto checked = check_batch(batch.mutations); !checked) co_return fail(std::move(checked.error()));
@@ -41,10 +60,15 @@ Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Dea
   BatchResult result(batch);
   result.load_time = time_.now() - begun;
   const BatchClock::InProgress in_progress = batch_clock_.begin();
-  step.decide(guard.at(batch_clock_.batch_ms()), *this, result);
-  for (std::size_t i = 0; i < step.slots().size(); ++i) {
-    if (step.slots()[i].changed) stage_slot(step.slots()[i], before_[i], batch_clock_.batch_ms());
+  const std::uint64_t now_ms = batch_clock_.batch_ms();
+  Source source(*this);
+  if (!step.decide(guard.at(now_ms), source, *this, result)) {
+    co_return fail(source.failure().value_or(Error{ErrorCode::internal, "a full read was incomplete"}));
   }
+  step.workspace().for_each_slot([this, now_ms](const Slot& slot) {
+    if (slot.changed) stage_slot(slot, before_[slot.index], now_ms);
+  });
+  step.workspace().for_each_page([this, now_ms](const PageSlot& page) { stage_page(page, now_ms); });
   sweep_debt_.add_batch(std::exchange(entries_added_, 0));
   if (auto committed = commit(); !committed) co_return fail(std::move(committed.error()));
   step.return_records(result);
@@ -58,7 +82,7 @@ Result<void> RecordWriter::load(WriteStep& step, std::size_t bytes_max) {
   std::size_t room = bytes_max + 1;  // 0: a value did not fit
   for (auto rest = step.loads(); !rest.empty() && room > 0;) {
     const auto some = rest.first(std::min(rest.size(), keys_loaded_at_once_));
-    if (auto loaded = load(step, some, room, false); !loaded) return loaded;
+    if (auto loaded = load(some, room, false); !loaded) return loaded;
     rest = rest.subspan(some.size());
   }
   std::vector<WriteStep::Load> others;
@@ -68,7 +92,7 @@ Result<void> RecordWriter::load(WriteStep& step, std::size_t bytes_max) {
   }
   for (std::span<const WriteStep::Load> rest = others; !rest.empty();) {
     const auto some = rest.first(std::min(rest.size(), keys_loaded_at_once_));
-    if (auto loaded = load(step, some, room, true); !loaded) return loaded;
+    if (auto loaded = load(some, room, true); !loaded) return loaded;
     rest = rest.subspan(some.size());
   }
   return {};
@@ -86,8 +110,7 @@ void RecordWriter::skip_unwanted_records(WriteStep& step) {
   reads_skipped_.add(skipped);
 }
 
-Result<void> RecordWriter::load(WriteStep& step, std::span<const WriteStep::Load> loads, std::size_t& room,
-                                bool sorted) {
+Result<void> RecordWriter::load(std::span<const WriteStep::Load> loads, std::size_t& room, bool sorted) {
   boost::container::static_vector<std::string_view, loaded_keys_max> wanted;
   for (const WriteStep::Load& one : loads) {
     if (!one.slot->unread_up_to) wanted.emplace_back(one.slot->key->text());
@@ -100,7 +123,7 @@ Result<void> RecordWriter::load(WriteStep& step, std::span<const WriteStep::Load
     const std::string& key = one.slot->key->text();
     // Values take their room in order. And a slot may be loaded twice, the second time with its value.
     const bool may_be_hot = cold.empty() || !one.with_value;
-    const auto take_hot = [&](std::string_view stored) { take(step, one, stored, room); };
+    const auto take_hot = [&](std::string_view stored) { take(one, stored, room); };
     if (may_be_hot && !engine().hot->find(key, take_hot)) continue;
     cold.push_back(one);
     keys.emplace_back(key);
@@ -112,7 +135,7 @@ Result<void> RecordWriter::load(WriteStep& step, std::span<const WriteStep::Load
                         statuses.data(), sorted);
   for (std::size_t i = 0; i < cold.size(); ++i) {
     if (statuses[i].ok()) {
-      take(step, cold[i], stored[i].ToStringView(), room);
+      take(cold[i], stored[i].ToStringView(), room);
     } else if (statuses[i].IsNotFound()) {
       cold[i].slot->state = Slot::State::loaded;
     } else {
@@ -124,13 +147,12 @@ Result<void> RecordWriter::load(WriteStep& step, std::span<const WriteStep::Load
   return {};
 }
 
-void RecordWriter::take(WriteStep& step, WriteStep::Load load, std::string_view stored, std::size_t& room) {
+void RecordWriter::take(WriteStep::Load load, std::string_view stored, std::size_t& room) {
   Slot& slot = *load.slot;
   auto head = decode_head(stored);
   slot.state = head ? Slot::State::loaded : Slot::State::damaged;
   if (!head) return;
-  const auto index = static_cast<std::size_t>(&slot - step.slots().data());
-  before_[index] = {place_of(slot.key->text(), head->record), head->lead_ms, head->value.size()};
+  before_[slot.index] = {place_of(slot.key->text(), head->record), head->lead_ms, head->value.size()};
   slot.record = std::move(head->record);
   if (!slot.wants_value) slot.unwanted_bytes = head->value.size();
   if (!load.with_value) return;
@@ -184,6 +206,19 @@ void RecordWriter::stage_slot(const Slot& slot, const Before& before, std::uint6
   if (before.place) batch_.Delete(engine().purge_entries(), numbered_key(entry_waits ? entry : *before.place, key));
   if (!place) return;
   stage_place(key, *place);
+  ++entries_added_;
+}
+
+void RecordWriter::stage_page(const PageSlot& page, std::uint64_t now_ms) {
+  if (!page.changed && page.fate == PageSlot::Fate::stays) return;
+  const Key key = page.name.key();
+  if (page.fate == PageSlot::Fate::removed) {
+    if (!page.is_new) batch_.Delete(engine().records(), key.text());
+    return;
+  }
+  if (page.changed) stage_record(key.text(), record_of_page(page, now_ms), page.bytes);
+  if (page.fate == PageSlot::Fate::stays) return;
+  stage_place(key.text(), place_of_dropped_page(now_ms));
   ++entries_added_;
 }
 

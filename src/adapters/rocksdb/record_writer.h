@@ -14,6 +14,7 @@
 #include "adapters/rocksdb/blind_writes.h"
 #include "adapters/rocksdb/database.h"
 #include "adapters/rocksdb/record_codec.h"
+#include "adapters/rocksdb/record_reads.h"
 #include "adapters/rocksdb/sweep_debt.h"
 
 namespace armazem::rocks {
@@ -35,6 +36,7 @@ class RecordWriter final : private ChangeSink {
     std::uint64_t lead_ms = 0;
     std::size_t value_bytes = 0;
   };
+  class Source;
   struct Sweeping {
     SweepTime time;
     std::size_t records_left = 0;
@@ -46,14 +48,14 @@ class RecordWriter final : private ChangeSink {
   [[nodiscard]] Result<void> begin();
   [[nodiscard]] Result<void> load(WriteStep& step, std::size_t bytes_max);
   void skip_unwanted_records(WriteStep& step);
-  [[nodiscard]] Result<void> load(WriteStep& step, std::span<const WriteStep::Load> loads, std::size_t& room,
-                                  bool sorted);
-  void take(WriteStep& step, WriteStep::Load load, std::string_view stored, std::size_t& room);
+  [[nodiscard]] Result<void> load(std::span<const WriteStep::Load> loads, std::size_t& room, bool sorted);
+  void take(WriteStep::Load load, std::string_view stored, std::size_t& room);
 
   // These are in record_sweep.cc.
   [[nodiscard]] Result<ExpireReport> sweep_slice(const ExpireRequest& request);
   [[nodiscard]] Result<void> sweep_lane(Lane lane, Sweeping& sweeping);
   [[nodiscard]] Result<void> sweep_entry(std::string_view entry, Sweeping& sweeping);
+  void sweep_pages(const Swept& swept, Sweeping& sweeping);
   [[nodiscard]] rocksdb::Status read_record(std::string_view key, std::string& stored) const;
   [[nodiscard]] Result<void> move_on(std::string_view key, const StoredRecord& stored, std::uint64_t place);
   [[nodiscard]] Result<std::uint64_t> noted_time();
@@ -61,6 +63,7 @@ class RecordWriter final : private ChangeSink {
   void add_change(std::string_view key, const Record& record, std::string_view bytes) override;
   void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) override;
   void stage_slot(const Slot& slot, const Before& before, std::uint64_t now_ms);
+  void stage_page(const PageSlot& page, std::uint64_t now_ms);
   void stage_record(std::string_view key, const Record& record, std::string_view bytes, std::uint64_t lead_ms = 0);
   void stage_place(std::string_view key, std::uint64_t place);
   [[nodiscard]] Result<void> commit();
@@ -75,7 +78,7 @@ class RecordWriter final : private ChangeSink {
   rocksdb::WriteBatch batch_;
   std::string head_;
   std::string swept_record_;
-  std::vector<Before> before_;  // of the slots of a step
+  std::vector<Before> before_;  // by Slot::index
   std::string purge_from_;  // where the next purge step continues; empty: at the front
   // By lane: no entry of the index lies before this one. Otherwise each sweep would step over all that earlier ones
   // deleted.

@@ -11,6 +11,7 @@
 #include "adapters/rocksdb/batch_clock.h"
 #include "adapters/rocksdb/database.h"
 #include "adapters/rocksdb/record_codec.h"
+#include "adapters/rocksdb/record_reads.h"
 #include "adapters/rocksdb/record_writer.h"
 #include "async/scope.h"
 #include "io/strand.h"
@@ -23,56 +24,11 @@ using namespace rocks;
 
 using Found = Result<std::optional<Record>>;
 
-// Records, tombstones included, that one page looks at: some milliseconds, also when all of them are tombstones.
-constexpr std::size_t scanned_max = 10'000;
 // Keys of one read that an event loop looks up itself: less than a millisecond.
 constexpr std::size_t inline_max = 256;
 
-// How a lookup ended that did not fail.
-enum class Lookup : std::uint8_t { done, needs_disk };
-
-Result<Lookup> take_record(std::string_view stored, bool with_value, std::optional<Record>& into) {
-  auto head = decode_head(stored);
-  if (!head) return fail(std::move(head.error()));
-  into = std::move(head->record);
-  if (with_value) into->value.bytes = head->value;
-  return Lookup::done;
-}
-
-// `needs_disk`: not all of it is in memory, and the tier does not allow the disk.
-Result<Lookup> find_record(const Engine& engine, std::string_view key, rocksdb::ReadTier tier,
-                           std::optional<Record>& into, bool with_value = true,
-                           const rocksdb::Snapshot* snapshot = nullptr) {
-  std::optional<HotRecords::Ticket> ticket;
-  if (snapshot == nullptr) {
-    Result<Lookup> taken = Lookup::done;
-    ticket = engine.hot->find(key, [&](std::string_view stored) { taken = take_record(stored, with_value, into); });
-    if (!ticket) return taken;
-  }
-  stop_counting();
-  rocksdb::ReadOptions read;
-  read.snapshot = snapshot;
-  read.read_tier = tier;
-  rocksdb::PinnableSlice stored;
-  rocksdb::Status status = engine.db->Get(read, engine.records(), key, &stored);
-  // A block is missing, and its table is open. Otherwise this thread could wait for another one that opens the table.
-  if (status.IsIncomplete() && engine.has_table_files) {
-    read.read_tier = rocksdb::kReadAllTier;
-    no_waiting = true;
-    status = engine.db->Get(read, engine.records(), key, &stored);
-    no_waiting = false;
-  }
-  if (status.IsIncomplete() || status.IsBusy()) return Lookup::needs_disk;
-  // When the table itself is not open, RocksDB (7.8) says OK with an empty value. A record is never empty.
-  if (status.ok() && stored.empty() && tier == rocksdb::kBlockCacheTier) return Lookup::needs_disk;
-  if (status.IsNotFound()) return Lookup::done;
-  if (!status.ok()) return fail(to_error(status, "reading a record"));
-  if (ticket) engine.hot->offer(key, stored.ToStringView(), *ticket);
-  return take_record(stored.ToStringView(), with_value, into);
-}
-
 // nullopt: it needs the disk.
-std::optional<Found> find_record(const Engine& engine, std::string_view key, rocksdb::ReadTier tier) {
+std::optional<Found> find_key(const Engine& engine, std::string_view key, rocksdb::ReadTier tier) {
   std::optional<Found> found(std::in_place);
   Result<Lookup> lookup = find_record(engine, key, tier, **found);
   if (!lookup) {
@@ -127,36 +83,28 @@ bool may_be_renewed(const Result<Snapshot>& found, ReadTime time) noexcept {
   return found && std::ranges::any_of(found->records, in_doubt);
 }
 
-// Sets `in_doubt` if it leaves out a record that the batch of the time `batch_ms` may renew.
-Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request, std::uint64_t batch_ms, bool& in_doubt) {
-  if (auto checked = check_page(request.limit, limits::scan_entries_max); !checked) return fail(checked.error());
-  const KeyRange range = key_range(request);
-  const rocksdb::Slice end = range.end;
-  rocksdb::ReadOptions read;
-  read.fill_cache = false;  // a scan must not evict blocks that are read all the time
-  read.iterate_upper_bound = &end;
+// What became of a transaction that only reads.
+struct ReadOutcome {
+  Ending ending = Ending::postponed;  // That means that it needs a reader thread.
+  bool in_doubt = false;  // See EngineSource::is_in_doubt.
+};
 
-  ScanPage page;
-  std::size_t bytes = 0;
-  std::size_t scanned = 0;
-  const std::unique_ptr<rocksdb::Iterator> at(engine.db->NewIterator(read, engine.records()));
-  for (at->Seek(range.first); at->Valid(); at->Next(), ++scanned) {
-    // Checked before an entry and not after it, so that the last page knows that it is the last.
-    if (page.entries.size() == request.limit || bytes >= request.bytes_max || scanned == scanned_max) return page;
-    page.next_after = at->key().ToString();
-    auto stored = decode_head(at->value().ToStringView());
-    if (!stored) return fail(std::move(stored.error()));
-    in_doubt = in_doubt || ReadTime{request.now_ms, batch_ms}.may_be_renewed(stored->record);
-    if (!stored->record.live_at(request.now_ms)) continue;
-    auto key = Key::parse(*page.next_after);
-    if (!key) return fail(ErrorCode::data_damaged, "stored key: " + key.error().message);
-    if (!request.keys_only) stored->record.value.bytes = stored->value;
-    bytes += key->text().size() + stored->record.value.bytes.size();
-    page.entries.push_back({std::move(*key), std::move(stored->record), stored->value.size()});
-  }
-  if (!at->status().ok()) return fail(to_error(at->status(), "scanning records"));
-  page.next_after.reset();
-  return page;
+Result<ReadOutcome> run_on_engine(const Engine& engine, Transaction& transaction, std::size_t bytes_max,
+                                  EngineSource::Options options, ReadTime time) {
+  options.time = time;
+  EngineSource source(engine, options);
+  const Ending ending = run_on_source(transaction, source, time.now_ms, bytes_max);
+  if (const std::optional<Error>& failure = source.failure()) return fail(*failure);
+  return ReadOutcome{ending, source.is_in_doubt()};
+}
+
+// As in `find_records`, it first tries to end between two writes.
+Result<ReadOutcome> run_on_loop(const Engine& engine, Transaction& transaction, std::size_t bytes_max, ReadTime time) {
+  const rocksdb::SequenceNumber before = engine.db->GetLatestSequenceNumber();
+  Result<ReadOutcome> done = run_on_engine(engine, transaction, bytes_max, {.is_on_loop = true}, time);
+  if (!done || done->ending == Ending::postponed || engine.db->GetLatestSequenceNumber() == before) return done;
+  rocksdb::ManagedSnapshot moment(engine.db);
+  return run_on_engine(engine, transaction, bytes_max, {.is_on_loop = true, .snapshot = moment.snapshot()}, time);
 }
 
 class EmbeddedStore final : public RocksdbStore {
@@ -169,13 +117,13 @@ class EmbeddedStore final : public RocksdbStore {
   Task<Found> get(const Key& key, Deadline deadline) override {
     if (deadline.expired(time_.now())) return Task<Found>(too_late("the read"));
     if (const auto access = database_.try_read(); access && database_.engine() != nullptr) {
-      if (auto found = find_record(*database_.engine(), key.text(), rocksdb::kBlockCacheTier)) {
+      if (auto found = find_key(*database_.engine(), key.text(), rocksdb::kBlockCacheTier)) {
         count_read(*found);
         return Task<Found>(std::move(*found));
       }
     }
     return on_reader(deadline, [this, &key](const Engine& engine) {
-      auto found = find_record(engine, key.text(), rocksdb::kReadAllTier);
+      auto found = find_key(engine, key.text(), rocksdb::kReadAllTier);
       if (!found) return Found(fail(ErrorCode::internal, "a full read was incomplete"));
       count_read(*found);
       return std::move(*found);
@@ -193,6 +141,17 @@ class EmbeddedStore final : public RocksdbStore {
     Result<Snapshot> found = reading.take_ready();
     if (!may_be_renewed(found, time)) return Task<Result<Snapshot>>(std::move(found));
     return confirm(Task<Result<Snapshot>>(std::move(found)), keys, bytes_max, time, deadline);
+  }
+
+  Task<Result<Ending>> read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) override {
+    if (deadline.expired(time_.now())) return Task<Result<Ending>>(too_late("the read"));
+    const ReadTime time{time_.wall_ms(), batch_clock_.batch_ms()};
+    if (const auto access = database_.try_read(); access && database_.engine() != nullptr && !transaction.is_large) {
+      Result<ReadOutcome> done = run_on_loop(*database_.engine(), transaction, bytes_max, time);
+      if (!done) return Task<Result<Ending>>(fail(std::move(done.error())));
+      if (done->ending != Ending::postponed && !done->in_doubt) return Task<Result<Ending>>(done->ending);
+    }
+    return read_on_reader(transaction, bytes_max, time, deadline);
   }
 
   Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) override {
@@ -255,6 +214,23 @@ class EmbeddedStore final : public RocksdbStore {
     const Result<void> waited = co_await batch_clock_.wait_for_batch_before(time.now_ms, deadline);
     if (!waited) co_return fail(waited.error());
     co_return co_await read_snapshot(keys, bytes_max, time.now_ms, deadline);
+  }
+
+  Task<Result<Ending>> read_on_reader(Transaction& transaction, std::size_t bytes_max, ReadTime time,
+                                      Deadline deadline) {
+    const auto run = [&](const Engine& engine) {
+      rocksdb::ManagedSnapshot moment(engine.db);
+      return run_on_engine(engine, transaction, bytes_max, {.snapshot = moment.snapshot()}, time);
+    };
+    Result<ReadOutcome> done = co_await on_reader(deadline, run);
+    if (done && done->in_doubt) {
+      const Result<void> waited = co_await batch_clock_.wait_for_batch_before(time.now_ms, deadline);
+      if (!waited) co_return fail(waited.error());
+      done = co_await on_reader(deadline, run);
+    }
+    if (!done) co_return fail(std::move(done.error()));
+    if (done->ending == Ending::postponed) co_return fail(ErrorCode::internal, "a full read was incomplete");
+    co_return done->ending;
   }
 
   // Runs `work(engine)` on a reader thread, unless too many reads wait for one or the deadline passes before its turn.

@@ -1,0 +1,81 @@
+// The rows that transactions ask for while they run, within one SQL transaction.
+//
+// It answers from what it has fetched, and notes the rest. `fetch` gets all of that in one round trip. For a write, it
+// locks the keys without waiting. Pages need no lock: their head was locked by an earlier statement.
+//
+// Thread rule: one thread at a time.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "adapters/postgres/connection.h"
+#include "core/slot.h"
+
+namespace armazem {
+
+class FetchedRows final : public RecordSource {
+ public:
+  enum class Use : std::uint8_t { read, write };
+
+  // `bytes_max` is what one transaction may load.
+  FetchedRows(Use use, bool takes_new_forms, std::size_t bytes_max) noexcept
+      : use_(use), takes_new_forms_(takes_new_forms), bytes_max_(bytes_max) {}
+
+  void load_record(Slot& slot) override;
+  void load_page(PageSlot& page) override;
+  std::optional<KeyListing> list_keys(const KeyQuery& query) override;
+  [[nodiscard]] bool takes_new_forms() const noexcept override { return takes_new_forms_; }
+
+  struct Round {
+    std::optional<PgFailure> failure = {};
+    std::optional<Error> error = {};
+    std::uint64_t now_ms = 0;  // It is the database's time after the rows were read.
+    bool met_lock = false;  // Somebody else holds a key. It is loaded as `locked`.
+    bool met_expiry = false;  // A value has expired between the time of the passes and `now_ms`.
+  };
+  // Also sends what the connection has gathered. `pass_ms` is the time of the passes.
+  Task<Round> fetch(PgConnection& connection, std::uint64_t pass_ms, Deadline deadline);
+  void want(const Key& key) { wanted_keys_.push_back(key); }
+  void forget_misses() noexcept;
+  // This is for a new SQL transaction.
+  void clear() noexcept;
+
+  // Returns whether it holds more than one transaction can need.
+  [[nodiscard]] bool is_full() const noexcept { return bytes_ > bytes_max_; }
+  // Returns the keys whose values are expired at that time, and that the sweep has not released yet.
+  [[nodiscard]] std::vector<const Key*> expired_keys(std::uint64_t now_ms) const;
+  void move_opened_keys_to(std::vector<Key>& keys);
+
+ private:
+  struct Row {
+    Slot::State state = Slot::State::loaded;
+    std::optional<Record> record = {};
+  };
+
+  void ask_for_rows(PgConnection& connection) const;
+  void take_rows(const PgResult& rows, const PgResult* locked, std::uint64_t pass_ms, Round& round);
+  void keep(std::size_t wanted, Row row);
+  Task<void> fetch_listings(PgConnection& connection, KeyQuery query, Deadline deadline, Round& round);
+
+  const Use use_;
+  const bool takes_new_forms_;
+  const std::size_t bytes_max_;
+  std::map<Key, Row> records_;
+  std::unordered_map<std::string, Row> pages_;
+  std::map<std::pair<std::string, std::string>, KeyListing> listings_;  // by prefix and position
+  std::size_t bytes_ = 0;
+  bool has_stalled_ = false;
+
+  std::vector<Key> wanted_keys_;
+  std::vector<Key> wanted_pages_;
+  std::optional<KeyQuery> wanted_listing_;
+};
+
+}  // namespace armazem

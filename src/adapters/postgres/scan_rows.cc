@@ -1,0 +1,44 @@
+#include "adapters/postgres/scan_rows.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "adapters/common/store_rules.h"
+
+namespace armazem {
+
+std::size_t rows_to_scan(const ScanRequest& request) noexcept {
+  constexpr std::size_t extra_rows = 100;
+  return request.limit + extra_rows;
+}
+
+std::vector<std::string> scan_parameters(const ScanRequest& request, std::size_t rows_max) {
+  KeyRange range = key_range(request);
+  return {std::move(range.first),
+          std::move(range.end),
+          pg_bigint(rows_max),
+          pg_bigint(request.now_ms),
+          pg_bigint(request.limit),
+          pg_bigint(std::max<std::size_t>(request.bytes_max, 1)),
+          std::string(1, request.keys_only ? '\0' : '\1')};
+}
+
+Result<ScanPage> decode_scan_page(const PgResult& rows, std::size_t rows_max) {
+  enum ScanColumn : std::uint8_t { is_live = RecordColumn::others, rows_seen, value_bytes };
+  ScanPage page;
+  for (int row = 0; row < rows.rows(); ++row) {
+    Result<Key> name = Key::parse(std::string(rows.bytes(row, RecordColumn::key)));
+    if (!name) return fail(ErrorCode::data_damaged, "stored row: wrong key");
+    page.next_after = name->text();
+    if (!rows.boolean(row, ScanColumn::is_live)) continue;
+    Result<Record> record = decode_record(rows, row);
+    if (!record) return fail(std::move(record.error()));
+    page.entries.push_back({std::move(*name), std::move(*record), rows.integer(row, ScanColumn::value_bytes)});
+  }
+  const auto taken = static_cast<std::size_t>(rows.rows());
+  const bool page_was_cut = taken > 0 && taken < rows.integer(0, ScanColumn::rows_seen);
+  if (!page_was_cut && taken < rows_max) page.next_after.reset();  // the end of the range
+  return page;
+}
+
+}  // namespace armazem

@@ -1,0 +1,3 @@
+armazem_layer(collections
+  SOURCES any_shape.cc container.cc list.cc members.cc name_hash.cc sorted_set.cc tree.cc tree_edits.cc
+  USES armazem_core)

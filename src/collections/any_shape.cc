@@ -1,0 +1,59 @@
+#include "collections/any_shape.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "collections/list.h"
+#include "collections/members.h"
+#include "collections/sorted_set.h"
+
+namespace armazem {
+namespace {
+
+template <class Kind>
+bool put_and_save(Kind collection, Collection members) {
+  if (collection.problem() != Container::Problem::none) return false;
+  collection.put(std::move(members));
+  collection.save();
+  return true;
+}
+
+}  // namespace
+
+std::optional<std::uint64_t> count_of_members(std::string_view bytes, std::string_view content_type, ValueForm form) {
+  const Shape shape = shape_of(content_type);
+  if (shape == Shape::string) return std::nullopt;
+  if (form == ValueForm::paged) {
+    const std::optional<Head> head = Head::decode(bytes);
+    return head ? std::optional(head->count()) : std::nullopt;
+  }
+  const std::optional<Collection> members = decode_collection(bytes, shape);
+  return members ? std::optional<std::uint64_t>(members->size()) : std::nullopt;
+}
+
+Collection all_members(TransactionView& view, std::size_t key) {
+  const Shape shape = shape_of(view.get(key).content_type);
+  if (shape == Shape::list) {
+    List list(view, key);
+    return list.read({0, list.size()});
+  }
+  if (shape == Shape::sorted_set) {
+    SortedSet set(view, key);
+    return set.read({0, set.size()});
+  }
+  Collection members = Members(view, key, shape).all();
+  if (view.get(key).form == ValueForm::paged) std::ranges::sort(members, {}, &CollectionMember::name);
+  return members;
+}
+
+bool add_members(TransactionView& view, std::size_t key, Shape shape, Collection members, Container::Start start) {
+  if (shape == Shape::sorted_set) return put_and_save(SortedSet(view, key, start), std::move(members));
+  if (shape != Shape::list) return put_and_save(Members(view, key, shape, start), std::move(members));
+  List list(view, key, start);
+  if (list.problem() != Container::Problem::none) return false;
+  for (const CollectionMember& element : members) list.insert(list.size(), element.name);
+  list.save();
+  return true;
+}
+
+}  // namespace armazem

@@ -1,0 +1,214 @@
+#include "collections/container.h"
+
+#include <algorithm>
+#include <random>
+#include <string>
+#include <unordered_set>
+#include <utility>
+#include <vector>
+
+#include "collections/name_hash.h"
+#include "core/byte_codec.h"
+#include "core/limits.h"
+#include "core/random_numbers.h"
+
+namespace armazem {
+namespace {
+
+constexpr std::size_t flat_member_work = 8;
+constexpr std::size_t copied_bytes_per_work = 16;
+constexpr std::size_t bulk_member_work = 64;
+constexpr std::size_t length_prefix_bytes = 2;
+// Beyond this part of all members, reading them all is cheaper than picking different ones.
+constexpr std::uint64_t picked_part_max = 8;
+// Members in large pages are rarely picked if others are alone in theirs.
+constexpr std::uint64_t tries_per_pick_max = 8;
+
+std::size_t scaled_to_page(std::size_t limit, std::size_t page_bytes) noexcept {
+  return limit * page_bytes / limits::page_bytes_default;
+}
+
+}  // namespace
+
+Container::Container(TransactionView& view, std::size_t key, Shape shape, Start start)
+    : view_(&view), changed_(start == Start::empty), key_(key), shape_(shape), start_(start) {
+  const TransactionView::Entry entry = view.get(key);
+  if (start == Start::empty || !entry.live) return;
+  if (entry.content_type != row_of(shape).content_type) {
+    problem_ = Problem::other_shape;
+  } else if (entry.form == ValueForm::paged) {
+    head_ = Head::decode(entry.bytes);
+    const bool is_whole = head_ && head_->trees.size() == row_of(shape).trees && head_->count() > 0 &&
+                          (head_->trees.back().count == head_->count() || view.workspace().is_void());
+    if (is_whole) return;
+    head_.reset();
+    view.workspace().note(Obstacle::damaged);
+  } else if (std::optional<Collection> members = decode_collection(entry.bytes, shape)) {
+    flat_ = std::move(*members);
+    view.workspace().work += flat_.size() * flat_member_work + entry.bytes.size() / copied_bytes_per_work / 2;
+  } else {
+    view.workspace().work += entry.bytes.size();
+    problem_ = Problem::malformed;
+  }
+}
+
+// ---- the two forms
+
+std::size_t Container::flat_bytes() const noexcept {
+  std::size_t bytes = 0;
+  for (const CollectionMember& member : flat_) bytes += member.name.size() + member.value.size() + length_prefix_bytes;
+  return bytes;
+}
+
+std::size_t Container::unpageable_bytes() const {
+  if (!changed_ || head_ || view_->workspace().takes_new_forms()) return 0;
+  const std::size_t bytes = encode_collection(flat_, shape_).bytes.size();
+  return bytes > view_->get(key_).bytes.size() ? bytes : 0;
+}
+
+bool Container::has_too_many_flat_members() const noexcept {
+  return flat_.size() > scaled_to_page(limits::flat_members_max, view_->page_bytes()) &&
+         view_->workspace().takes_new_forms();
+}
+
+bool Container::should_be_paged() const noexcept {
+  if (!changed_ || head_ || !view_->workspace().takes_new_forms()) return false;
+  return has_too_many_flat_members() || flat_bytes() > scaled_to_page(limits::flat_bytes_max, view_->page_bytes());
+}
+
+Collection Container::begin_pages() {
+  Head& head = head_.emplace();
+  head.id = view_->new_collection_id();
+  head.trees.resize(row_of(shape_).trees);
+  changed_ = true;
+  return std::exchange(flat_, {});
+}
+
+std::size_t Container::work_after_paging(const Collection& members) const noexcept {
+  return view_->workspace().work + members.size() * bulk_member_work;
+}
+
+void Container::walk_flat(RankRange range, Direction direction, const MemberVisitor& visit) const {
+  for (std::uint64_t i = 0; i < range.count; ++i) {
+    if (!visit(flat_[range.first + (direction == Direction::forward ? i : range.count - 1 - i)])) return;
+  }
+}
+
+void Container::erase_flat(RankRange range) {
+  const auto first = flat_.begin() + static_cast<std::ptrdiff_t>(range.first);
+  flat_.erase(first, first + static_cast<std::ptrdiff_t>(range.count));
+}
+
+void Container::store() {
+  if (!std::exchange(changed_, false)) return;
+  const bool replaces = start_ == Start::empty;
+  const TransactionView::Write write = replaces ? TransactionView::Write::replacement : TransactionView::Write::edit;
+  const TransactionView::Entry old = view_->get(key_);
+  const std::optional<std::uint64_t> expires_at_ms = replaces ? std::nullopt : old.expires_at_ms;
+  if (head_) {
+    // An empty head is put, too, so that its removal does not drop pages a second time.
+    view_->put(key_, {head_->encode(), std::string(row_of(shape_).content_type), ValueForm::paged}, expires_at_ms,
+               write);
+  } else if (!flat_.empty()) {
+    Value value = encode_collection(flat_, shape_);
+    view_->workspace().work += flat_.size() * flat_member_work + value.bytes.size() / copied_bytes_per_work / 2;
+    view_->put(key_, std::move(value), expires_at_ms, write);
+  }
+  if (!empty()) return;
+  if (replaces) return view_->remove_if_stored(key_);
+  if (view_->get(key_).live) view_->remove(key_, write);
+}
+
+// NOLINTBEGIN(bugprone-unchecked-optional-access): These are only called for a paged collection.
+Tree Container::tree(std::size_t which, Tree::Order order) noexcept {
+  return {view_->workspace(), *head_, which, order, view_->page_bytes()};
+}
+
+std::string Container::key_of(std::string_view name) const { return key_of_name(head_->id, name); }
+// NOLINTEND(bugprone-unchecked-optional-access)
+
+// ---- the tree of names
+
+CollectionMember Container::named_member(PageEntry entry) const noexcept {
+  const bool is_whole = entry.key.size() >= name_hash_bytes && (shape_ != Shape::sorted_set || is_score(entry.value));
+  if (is_whole) return {entry.key.substr(name_hash_bytes), entry.value};
+  view_->workspace().note(Obstacle::damaged);
+  return {};
+}
+
+// In the order of the tree, each is appended to a page that is at hand, and the pages become full.
+void Container::add_names(const Collection& members) {
+  std::vector<std::pair<std::string, std::string_view>> entries;
+  entries.reserve(members.size());
+  for (const CollectionMember& member : members) entries.emplace_back(key_of(member.name), member.value);
+  std::ranges::sort(entries);
+  const std::size_t work = work_after_paging(members);
+  Tree by_name = names();
+  for (const auto& [key, value] : entries) by_name.put({key, value});
+  view_->workspace().work = work;
+}
+
+Collection Container::all_names() {
+  if (!head_) return flat_;
+  Collection members;
+  names().walk_from({}, Extent::whole, [this, &members](PageEntry entry) {
+    members.push_back(named_member(entry));
+    return true;
+  });
+  const bool is_complete = !view_->workspace().is_void();
+  if (is_complete && members.size() != size()) view_->workspace().note(Obstacle::damaged);
+  return members;
+}
+
+// Names with the same hash are never divided between two pages, because a cursor could not point between them.
+MemberPage Container::scan_names(std::uint64_t cursor, std::size_t count) {
+  if (!head_) return {flat_};
+  MemberPage page;
+  if (cursor >= name_hash_end) return page;
+  std::uint64_t last_hash = cursor;
+  names().walk_from(key_of_name_hash(cursor), Extent::may_stop_early, [&](PageEntry entry) {
+    const std::uint64_t hash = get_u64(entry.key.substr(0, name_hash_bytes));
+    if (std::exchange(last_hash, hash) != hash && page.members.size() >= count) {
+      page.cursor = hash;
+      return false;
+    }
+    page.members.push_back(named_member(entry));
+    return true;
+  });
+  return page;
+}
+
+Collection Container::pick_names(std::int64_t count) {
+  const auto wanted = count < 0 ? 0 - static_cast<std::uint64_t>(count) : static_cast<std::uint64_t>(count);
+  if (!head_ || wanted > size() / picked_part_max) return pick_from(all_names(), count);
+  Collection picked;
+  std::unordered_set<const char*> seen;
+  Tree by_name = names();
+  const std::uint64_t seed = view_->random();
+  std::uint64_t missing = 0;
+  for (std::uint64_t tries = 0; picked.size() + missing < wanted; ++tries) {
+    if (tries > wanted * tries_per_pick_max) return pick_from(all_names(), count);
+    const std::optional<PageEntry> entry = by_name.pick(nth_random_number(seed, tries));
+    if (!entry) {
+      ++missing;
+    } else if (count < 0 || seen.insert(entry->key.data()).second) {
+      picked.push_back(named_member(*entry));
+    }
+  }
+  return picked;
+}
+
+Collection Container::pick_from(Collection members, std::int64_t count) {
+  if (members.empty() || std::cmp_greater_equal(count, members.size())) return members;
+  std::minstd_rand random(static_cast<std::minstd_rand::result_type>(view_->random()));
+  Collection picked;
+  if (count >= 0) {
+    std::ranges::sample(members, std::back_inserter(picked), count, random);
+  } else {
+    std::uniform_int_distribution<std::size_t> any(0, members.size() - 1);
+    std::generate_n(std::back_inserter(picked), -count, [&] { return members[any(random)]; });
+  }
+  return picked;
+}
+
+}  // namespace armazem

@@ -1,0 +1,38 @@
+// A hash, or a set, whose members have empty values. See collections/container.h.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "collections/container.h"
+
+namespace armazem {
+
+class Members : public Container {
+ public:
+  // `shape` is Shape::hash or Shape::set.
+  Members(TransactionView& view, std::size_t key, Shape shape, Start start = Start::stored)
+      : Container(view, key, shape, start), is_set_(shape == Shape::set) {}
+
+  // Returns the member's value.
+  [[nodiscard]] std::optional<std::string_view> find(std::string_view name);
+  // A flat collection has them in bytewise order, a paged one in none.
+  [[nodiscard]] Collection all() { return all_names(); }
+  // Returns about `count` members. The first page has the cursor 0.
+  [[nodiscard]] MemberPage scan(std::uint64_t cursor, std::size_t count) { return scan_names(cursor, count); }
+  [[nodiscard]] Collection pick(std::int64_t count) { return pick_names(count); }
+
+  // Adds or replaces. Of equal names, the last one counts. Returns how many are new.
+  std::size_t put(Collection members);
+  // Returns how many there were. The names must not point into the collection.
+  std::size_t erase(std::span<const std::string_view> erased_names);
+  void save();
+
+ private:
+  bool is_set_;
+};
+
+}  // namespace armazem

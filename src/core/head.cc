@@ -1,0 +1,69 @@
+#include "core/head.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/byte_codec.h"
+
+namespace armazem {
+namespace {
+
+constexpr char head_format = 1;
+constexpr std::size_t usual_head_bytes = 40;
+// Sums and differences of these numbers cannot overflow.
+constexpr std::uint64_t head_number_max = std::uint64_t{1} << 60;
+
+}  // namespace
+
+std::string Head::encode() const {
+  std::string bytes;
+  bytes.reserve(usual_head_bytes);
+  bytes.push_back(head_format);
+  bytes.append(id.data(), id.size());
+  put_varint(bytes, next_page);
+  for (const TreeRoot& tree : trees) {
+    put_varint(bytes, tree.page);
+    put_varint(bytes, tree.count);
+  }
+  return bytes;
+}
+
+std::optional<Head> Head::decode(std::string_view bytes) {
+  ByteReader in(bytes);
+  if (in.byte() != head_format) return std::nullopt;
+  Head head;
+  in.take(head.id.size()).copy(head.id.data(), head.id.size());
+  head.next_page = in.varint();
+  if (head.next_page == 0 || head.next_page > head_number_max) return std::nullopt;
+  do {
+    const TreeRoot tree{in.varint(), in.varint()};
+    const bool is_valid =
+        tree.page < head.next_page && tree.count <= head_number_max && (tree.page == 0) == (tree.count == 0);
+    if (!in.ok() || !is_valid || head.trees.size() == trees_max) return std::nullopt;
+    head.trees.push_back(tree);
+  } while (!in.rest().empty());
+  return head;
+}
+
+bool Head::have_same_id(std::string_view bytes, std::string_view other_bytes) noexcept {
+  constexpr std::size_t id_end = 1 + sizeof(CollectionId);
+  return bytes.substr(0, id_end) == other_bytes.substr(0, id_end);
+}
+
+Key PageName::key() const {
+  std::string name(page_key_prefix.substr(1));
+  name.append(collection.data(), collection.size());
+  put_u64(name, number);
+  return Key::internal(name);
+}
+
+std::optional<PageName> PageName::of_key(std::string_view key) noexcept {
+  PageName name;
+  const std::size_t number_at = page_key_prefix.size() + name.collection.size();
+  if (key.size() != number_at + sizeof name.number || !key.starts_with(page_key_prefix)) return std::nullopt;
+  std::copy_n(key.begin() + page_key_prefix.size(), name.collection.size(), name.collection.begin());
+  name.number = get_u64(key.substr(number_at));
+  return name;
+}
+
+}  // namespace armazem

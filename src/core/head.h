@@ -1,0 +1,64 @@
+// The record of a paged collection, and the names of its pages (docs/adr/0029).
+//
+// A head has ValueForm::paged and the content type of its shape. Its bytes:
+//
+//   byte   what
+//   0      format, 0x01
+//   1..16  the collection's id
+//   -      the next page number, varint; numbers begin with 1 and are never used again
+//   -      for each tree, the number of its root page and its number of entries, varints; both are 0 if it is empty
+//
+// A page is a record under the internal key "page ", the id, and its number in 8 bytes, big-endian. An inner page has
+// ValueForm::paged as well, because the sweep needs its bytes.
+#pragma once
+
+#include <boost/container/static_vector.hpp>
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/key.h"
+
+namespace armazem {
+
+using CollectionId = std::array<char, 16>;
+
+struct TreeRoot {
+  std::uint64_t page = 0;
+  std::uint64_t count = 0;
+};
+
+struct Head {
+  static constexpr std::size_t trees_max = 2;
+
+  CollectionId id{};
+  std::uint64_t next_page = 1;
+  boost::container::static_vector<TreeRoot, trees_max> trees;
+
+  [[nodiscard]] std::string encode() const;
+  // Returns nullopt if these bytes are no head.
+  [[nodiscard]] static std::optional<Head> decode(std::string_view bytes);
+  // Returns whether both are states of the same collection.
+  [[nodiscard]] static bool have_same_id(std::string_view bytes, std::string_view other_bytes) noexcept;
+
+  // Returns the number of members.
+  [[nodiscard]] std::uint64_t count() const noexcept { return trees.front().count; }
+};
+
+struct PageName {
+  CollectionId collection{};
+  std::uint64_t number = 0;
+
+  [[nodiscard]] Key key() const;
+  // Returns nullopt if it is not the key of a page.
+  [[nodiscard]] static std::optional<PageName> of_key(std::string_view key) noexcept;
+  friend bool operator==(const PageName&, const PageName&) = default;
+};
+
+// The keys of all pages begin with this.
+inline constexpr std::string_view page_key_prefix = "\xFFpage ";
+
+}  // namespace armazem

@@ -1,0 +1,187 @@
+#include "core/workspace.h"
+
+#include <cstring>
+#include <utility>
+
+#include "core/limits.h"
+#include "core/page.h"
+
+namespace armazem {
+namespace {
+
+// This is about what a page takes in memory besides its bytes.
+constexpr std::size_t page_slot_bytes = 128;
+
+bool lacks_record_or_value(const Slot& slot) noexcept {
+  if (slot.changed) return false;
+  if (slot.state != Slot::State::loaded) return slot.state == Slot::State::not_loaded;
+  return slot.unread_up_to || (slot.record && !slot.record->tombstone && !slot.has_value);
+}
+
+}  // namespace
+
+// The end of an id is random, and no client knows it.
+std::size_t Workspace::NameHash::operator()(const PageName& name) const noexcept {
+  std::uint64_t random = 0;
+  std::memcpy(&random, name.collection.data() + name.collection.size() - sizeof random, sizeof random);
+  return random + name.number;
+}
+
+void Workspace::begin_transaction(std::size_t bytes_max) noexcept {
+  bytes_max_ = bytes_max;
+  loaded_bytes_ = written_bytes_ = kept_written_bytes_ = repeated_misses_ = work = 0;
+  has_used_pages_ = false;
+}
+
+// ---- reading
+
+Slot& Workspace::open(Key key) {
+  if (by_key_.empty()) {
+    by_key_.reserve(2 * declared_.size());
+    for (Slot& slot : declared_) by_key_.emplace(slot.key->text(), &slot);
+  }
+  auto found = by_key_.find(key.text());
+  if (found == by_key_.end()) {
+    const std::size_t index = declared_.size() + opened_.size();
+    Opened& added = opened_.emplace_back(std::move(key));
+    added.slot.index = static_cast<std::uint32_t>(index);
+    found = by_key_.emplace(added.key.text(), &added.slot).first;
+  }
+  load(*found->second);
+  return *found->second;
+}
+
+void Workspace::load(Slot& slot) {
+  slot.of_transaction = true;
+  if (lacks_record_or_value(slot) && obstacle_ == Obstacle::none) {
+    if (!slot.was_missed) {
+      slot.wants_record = slot.wants_value = true;
+      source_.load_record(slot);
+      const std::size_t value_bytes = slot.record ? slot.record->value.bytes.size() : 0;
+      count_loaded(slot.key->text().size() + limits::declared_key_bytes + value_bytes);
+    }
+    if (lacks_record_or_value(slot)) count_miss(!std::exchange(slot.was_missed, true));
+  }
+  if (slot.state == Slot::State::damaged) note(Obstacle::damaged);
+  if (slot.state == Slot::State::locked) note(Obstacle::locked);
+}
+
+PageSlot& Workspace::slot_of(const PageName& name) {
+  has_used_pages_ = true;
+  const auto [found, is_new] = pages_.try_emplace(name);
+  if (is_new) found->second.name = name;
+  return found->second;
+}
+
+PageSlot& Workspace::page(const PageName& name) {
+  PageSlot& found = slot_of(name);
+  if (found.is_usable() || obstacle_ != Obstacle::none) return found;
+  if (found.state == Slot::State::not_loaded && found.fate == PageSlot::Fate::stays) fetch(found);
+  if (found.state == Slot::State::damaged || found.fate != PageSlot::Fate::stays) note(Obstacle::damaged);
+  return found;
+}
+
+void Workspace::read_ahead(const PageName& name) {
+  PageSlot& found = slot_of(name);
+  const bool has_room = loaded_bytes_ < bytes_max_ / 2;
+  if (found.state == Slot::State::not_loaded && found.misses == 0 && has_room) fetch(found);
+}
+
+void Workspace::fetch(PageSlot& page) {
+  if (page.misses == 0) {
+    source_.load_page(page);
+    count_loaded(page_slot_bytes + page.bytes.size());
+  }
+  if (page.state == Slot::State::not_loaded) count_miss(page.misses++ == 0);
+}
+
+std::optional<KeyListing> Workspace::list_stored_keys(const KeyQuery& query) {
+  if (obstacle_ != Obstacle::none) return std::nullopt;
+  std::optional<KeyListing> listing = source_.list_keys(query);
+  std::size_t bytes = limits::declared_key_bytes;
+  if (listing) {
+    for (const KeyListing::Entry& entry : listing->entries) bytes += sizeof entry + entry.key.size();
+  } else {
+    count_miss(false);
+  }
+  count_loaded(bytes);
+  return listing;
+}
+
+void Workspace::count_loaded(std::size_t bytes) noexcept {
+  loaded_bytes_ += bytes;
+  if (loaded_bytes_ > bytes_max_) note(Obstacle::reads_too_much);
+}
+
+void Workspace::count_miss(bool is_new) noexcept {
+  is_void_ = true;
+  repeated_misses_ = is_new ? 0 : repeated_misses_ + 1;
+}
+
+// ---- changing pages
+
+PageSlot& Workspace::add_page(const PageName& name, std::string bytes) {
+  PageSlot& added = slot_of(name);
+  added.state = Slot::State::loaded;
+  added.is_new = added.is_checked = true;
+  added.fate = PageSlot::Fate::removed;  // That is what `undo` restores.
+  save(added);
+  added.fate = PageSlot::Fate::stays;
+  added.changed = true;
+  added.bytes = std::move(bytes);
+  written_bytes_ += page_slot_bytes + added.bytes.size();
+  return added;
+}
+
+std::string& Workspace::edit(PageSlot& page, std::size_t growth) {
+  save(page);
+  written_bytes_ += growth + (std::exchange(page.changed, true) ? 0 : page.bytes.size());
+  return page.bytes;
+}
+
+void Workspace::remove(PageSlot& page) {
+  save(page);
+  page.fate = PageSlot::Fate::removed;
+}
+
+void Workspace::drop(const PageName& name) {
+  PageSlot& page = slot_of(name);
+  save(page);
+  const bool is_known_leaf = page.is_checked && page.is_usable() && PageView(page.bytes).is_leaf();
+  page.fate = is_known_leaf ? PageSlot::Fate::removed : PageSlot::Fate::dropped;
+}
+
+// The pages of a damaged head cannot be found. It must still be possible to delete it.
+void Workspace::drop_collection(std::string_view head_bytes) {
+  const std::optional<Head> head = Head::decode(head_bytes);
+  if (!head) return;
+  for (const TreeRoot& tree : head->trees) {
+    if (tree.page != 0) drop({head->id, tree.page});
+  }
+}
+
+void Workspace::save(PageSlot& page) {
+  if (std::exchange(page.saved_for, journal_number_) == journal_number_) return;
+  journal_.push_back({&page, saved_bytes_.size(), page.bytes.size(), page.changed, page.fate});
+  saved_bytes_.append(page.bytes);
+}
+
+void Workspace::keep() noexcept {
+  journal_.clear();
+  saved_bytes_.clear();
+  ++journal_number_;
+  kept_written_bytes_ = written_bytes_;
+}
+
+void Workspace::undo() {
+  for (const Saved& saved : journal_) {
+    saved.page->bytes.assign(saved_bytes_, saved.bytes_at, saved.size);
+    saved.page->changed = saved.changed;
+    saved.page->fate = saved.fate;
+  }
+  written_bytes_ = kept_written_bytes_;
+  obstacle_ = Obstacle::none;
+  keep();
+}
+
+}  // namespace armazem

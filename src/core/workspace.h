@@ -1,0 +1,146 @@
+// All that the transactions of one pass have loaded or changed: the declared keys, the keys that they opened, and pages.
+//
+// Pages are edited in place, and a journal can undo that. Slots and pages keep their addresses.
+//
+// After a miss the pass is void, but it goes on, so that the store learns of all that is needed at once. What is missing
+// reads as absent.
+//
+// Thread rule: one thread at a time.
+#pragma once
+
+#include <boost/container/deque.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "core/seeded_hash.h"
+#include "core/slot.h"
+
+namespace armazem {
+
+// Why what a transaction has done since its last commit is not valid.
+enum class Obstacle : std::uint8_t { none, reads_too_much, damaged, locked };
+
+class Workspace {
+ public:
+  // Both must outlive the workspace.
+  Workspace(std::span<Slot> declared, RecordSource& source) noexcept : declared_(declared), source_(source) {}
+  Workspace(const Workspace&) = delete;
+  Workspace& operator=(const Workspace&) = delete;
+
+  // Begins the counts of bytes anew. The transaction may load `bytes_max` besides its declared keys.
+  void begin_transaction(std::size_t bytes_max) noexcept;
+
+  // ---- reading
+
+  // Finds or adds the key's slot, and loads it with its value.
+  Slot& open(Key key);
+  void load(Slot& slot);
+  // Check `is_usable()`.
+  PageSlot& page(const PageName& name);
+  // Returns how often this pass has missed the page.
+  [[nodiscard]] std::uint32_t misses_of(const PageName& name) { return slot_of(name).misses; }
+  // Asks for a page that the next pass will probably need.
+  void read_ahead(const PageName& name);
+  [[nodiscard]] std::optional<KeyListing> list_stored_keys(const KeyQuery& query);
+
+  // ---- changing pages
+
+  PageSlot& add_page(const PageName& name, std::string bytes);
+  // The page may grow by `growth` bytes.
+  std::string& edit(PageSlot& page, std::size_t growth = 0);
+  void remove(PageSlot& page);
+  // These also remove all pages below, at no cost to the transaction.
+  void drop(const PageName& name);
+  void drop_collection(std::string_view head_bytes);
+
+  // Makes the changes since the last call final.
+  void keep() noexcept;
+  // Takes these changes back, and forgets the obstacle.
+  void undo();
+
+  // ---- the state of the pass
+
+  [[nodiscard]] Obstacle obstacle() const noexcept { return obstacle_; }
+  void note(Obstacle obstacle) noexcept {
+    if (obstacle_ == Obstacle::none) obstacle_ = obstacle;
+  }
+  [[nodiscard]] bool is_void() const noexcept { return is_void_; }
+  // Returns true if the transaction only asks for the same missing things again and again. It may be waiting for a change
+  // that a void pass ignores, so it should stop.
+  [[nodiscard]] bool is_stuck() const noexcept { return repeated_misses_ > repeated_misses_max; }
+  [[nodiscard]] bool takes_new_forms() const noexcept { return source_.takes_new_forms(); }
+
+  // These count for the running transaction.
+  [[nodiscard]] std::size_t loaded_bytes() const noexcept { return loaded_bytes_; }
+  [[nodiscard]] std::size_t written_bytes() const noexcept { return written_bytes_; }
+  [[nodiscard]] bool has_used_pages() const noexcept { return has_used_pages_; }
+  // Collections add what they do here. A unit is about a nanosecond.
+  std::size_t work = 0;
+
+  // ---- for the store
+
+  template <class Visit>
+  void for_each_slot(const Visit& visit) {
+    for (Slot& slot : declared_) visit(slot);
+    for (Opened& one : opened_) visit(one.slot);
+  }
+  template <class Visit>
+  void for_each_page(const Visit& visit) {
+    for (auto& [name, page] : pages_) visit(page);
+  }
+  [[nodiscard]] bool has_opened_keys() const noexcept { return !by_key_.empty(); }
+
+ private:
+  static constexpr std::size_t repeated_misses_max = 1'024;
+
+  struct Opened {
+    explicit Opened(Key opened) : key(std::move(opened)) { slot.key = &key; }
+    Key key;
+    Slot slot;
+  };
+  // A page as it was at the last call of `keep`.
+  struct Saved {
+    PageSlot* page;
+    std::size_t bytes_at;  // in `saved_bytes_`
+    std::size_t size;
+    bool changed;
+    PageSlot::Fate fate;
+  };
+  struct NameHash {
+    std::size_t operator()(const PageName& name) const noexcept;
+  };
+
+  PageSlot& slot_of(const PageName& name);
+  void fetch(PageSlot& page);
+  void save(PageSlot& page);
+  void count_loaded(std::size_t bytes) noexcept;
+  void count_miss(bool is_new) noexcept;
+
+  const std::span<Slot> declared_;
+  RecordSource& source_;
+  boost::container::deque<Opened> opened_;  // Unlike std::deque, it allocates nothing while it is empty.
+  std::unordered_map<std::string_view, Slot*, TextHash> by_key_;  // It is filled when the first key is opened.
+  std::unordered_map<PageName, PageSlot, NameHash> pages_;
+
+  std::vector<Saved> journal_;
+  std::string saved_bytes_;
+  std::uint64_t journal_number_ = 1;
+
+  Obstacle obstacle_ = Obstacle::none;
+  bool is_void_ = false;
+  bool has_used_pages_ = false;
+  std::size_t repeated_misses_ = 0;
+  std::size_t bytes_max_ = 0;
+  std::size_t loaded_bytes_ = 0;
+  std::size_t written_bytes_ = 0;
+  std::size_t kept_written_bytes_ = 0;
+};
+
+}  // namespace armazem
