@@ -44,7 +44,15 @@ def beside(name: str, keys: Path, seconds: float, processor_time: bool) -> list[
     hostile = create(keys, "--allow", "read,write,delete,script", "--prefix", "hostile:")
     ordinary = create(keys, "--allow", "read,write")
     with contextlib.ExitStack() as stack:
-        server = stack.enter_context(contextlib.closing(Server("--redis-port", "0", "--keys", keys))).start()
+        flags = (
+            "--redis-port",
+            "0",
+            "--keys",
+            keys,
+            "--script-time",
+            "10ms",
+        )  # Others wait for as long as this allows.
+        server = stack.enter_context(contextlib.closing(Server(*flags))).start()
         redis = stack.enter_context(RespConnection(server.redis_address))
         assert redis("AUTH", ordinary) == "OK"
         prepare(redis)

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/limits.h"
+#include "resp/scripts/script.h"
 #include "service/lister.h"
 
 namespace armazem {
@@ -36,6 +37,8 @@ std::string memory_as_text(const Settings& settings) {
        "values that a batch of transactions reads and writes (grows with --value-max)"},
       {2 * budgets.bodies.max(), "request bodies, twice while they are read (--inflight-bytes)"},
       {budgets.answers.max(), "answers that clients have not received yet (--answer-bytes)"},
+      {settings.redis_port ? (settings.server.threads + std::size_t{1}) * resp::script_limits::memory_bytes_max : 0,
+       "Lua scripts, on each I/O thread and in the write step (--redis-port, --threads)"},
       {ListerOptions().pages_max * page, "pages of lists (grows with --value-max)"},
       {settings.server.connections_max * connection_bytes_max,
        "headers and small answers of connections (--max-connections)"},

@@ -24,6 +24,8 @@ armazem_layer(resp
     scripts/bit.cc
     scripts/cjson_decode.cc
     scripts/cjson_encode.cc
+    scripts/cmsgpack_pack.cc
+    scripts/cmsgpack_unpack.cc
     scripts/conversions.cc
     scripts/interpreter.cc
     scripts/library.cc
@@ -32,6 +34,8 @@ armazem_layer(resp
     scripts/script_store.cc
     scripts/shebang.cc
     scripts/string_search.cc
+    scripts/struct.cc
+    scripts/usage.cc
     session/identity.cc
     session/multi.cc
     session/session.cc

@@ -21,12 +21,9 @@ UNSUPPORTED = {
         "test_pipeline_with_bitfield": "unknown command 'BITFIELD'",
     },
     "lock": {},
-    "scripting": {
-        "test_eval_msgpack": "'cmsgpack'",
-        "test_eval_msgpack_pipeline_error_in_lua": "'cmsgpack'",
-    },
+    "scripting": {},
 }
-PASSING = {"pipeline": 27, "lock": 42, "scripting": 16}
+PASSING = {"pipeline": 27, "lock": 42, "scripting": 18}
 
 
 @pytest.mark.parametrize("protocol", [2, 3], ids=["resp2", "resp3"])

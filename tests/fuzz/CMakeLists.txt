@@ -49,6 +49,10 @@ armazem_fuzz(fuzz_lua_pattern SOURCES lua_harness.cc "${lua_functions}/pattern.c
   USES armazem_core PkgConfig::ARMAZEM_LUA)
 armazem_fuzz(fuzz_cjson SOURCES lua_harness.cc "${lua_functions}/cjson_decode.cc" "${lua_functions}/cjson_encode.cc"
   USES armazem_core Boost::json PkgConfig::ARMAZEM_LUA)
+armazem_fuzz(fuzz_cmsgpack
+  SOURCES lua_harness.cc "${lua_functions}/cmsgpack_pack.cc" "${lua_functions}/cmsgpack_unpack.cc"
+  USES armazem_core PkgConfig::ARMAZEM_LUA)
+armazem_fuzz(fuzz_struct SOURCES lua_harness.cc "${lua_functions}/struct.cc" USES armazem_core PkgConfig::ARMAZEM_LUA)
 armazem_fuzz(fuzz_fields USES armazem_http_protocol)
 # The table alone; the rest of the layer brings every driver along.
 armazem_fuzz(fuzz_settings

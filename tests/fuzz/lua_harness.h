@@ -1,7 +1,9 @@
 // A Lua state for the functions of src/resp/scripts/, without the interpreter around them.
 #pragma once
 
+#include <initializer_list>
 #include <memory>
+#include <string_view>
 
 #include "resp/scripts/lua_state.h"
 
@@ -13,5 +15,8 @@ using FuzzedLua = std::unique_ptr<lua_State, decltype(&lua_close)>;
 [[nodiscard]] FuzzedLua make_fuzzed_lua();
 // Whether a function was stopped because it took too many steps.
 [[nodiscard]] bool ran_out_of_steps() noexcept;
+// Runs the script on a new state, with the functions and the input as its arguments. False: it raised an error, which
+// this has printed.
+[[nodiscard]] bool passes(const char* script, std::initializer_list<lua_CFunction> functions, std::string_view input);
 
 }  // namespace armazem::resp

@@ -98,6 +98,24 @@ LIFTED_IN_0_3_0 = {
     "resp/test_script_limits.py::test_a_bad_script_changes_nothing": "that a script's undeclared key is refused",
 }
 OF_A593AB0 |= {test: f"demands {what}" for test, what in LIFTED_IN_0_3_0.items()}
+# A script had 10 ms, and limits of instructions and commands. Today's tests run these with a short --script-time.
+OF_A593AB0 |= {
+    "resp/test_script_limits.py::test_the_error_names_the_limit": "demands limits of instructions, commands and 16 MiB",
+    "resp/test_script_limits.py::test_over_a_limit_its_writes_are_dropped": (
+        "demands the refusal of scripts that end within 2 s, such as the sort of long strings"
+    ),
+    "resp/test_script_limits.py::test_time_is_counted_where_instructions_are_few": "demands the same of long ARGV",
+    "resp/test_script_limits.py::test_the_answer_of_a_command_counts_as_its_time": "demands the same of one SMEMBERS",
+    **dict.fromkeys(
+        [
+            "resp/test_script_limits.py::test_over_a_limit_the_whole_transaction_is_dropped",
+            "resp/test_script_library.py::test_endless_work_exceeds_a_limit_and_its_writes_are_dropped",
+            "resp/test_hostile_client.py::test_the_other_client_is_served[loop]",
+            "resp/test_listener.py::test_a_slow_command_is_listed_with_its_folder",
+        ],
+        "an endless script now computes for 2 s, so on a busy machine a write reaches its deadline first",
+    ),
+}
 EXCEPTIONS = {"8fe25fe": OF_BOTH | OF_8FE25FE, "a593ab0": OF_BOTH | OF_A593AB0}
 
 

@@ -25,6 +25,13 @@ def server():
         yield own.start()
 
 
+@pytest.fixture(scope="module")
+def brief_server():
+    """It stops scripts early, so that tests of endless ones are quick."""
+    with contextlib.closing(Server("--redis-port", "0", "--script-time", "20ms")) as own:
+        yield own.start()
+
+
 @pytest.fixture
 def connect_redis():
     """Connections to a server's Redis port, closed with the test."""
@@ -35,3 +42,8 @@ def connect_redis():
 @pytest.fixture
 def redis(server, connect_redis):
     return connect_redis(server)
+
+
+@pytest.fixture
+def brief_redis(brief_server, connect_redis):
+    return connect_redis(brief_server)

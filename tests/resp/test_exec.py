@@ -11,9 +11,9 @@ CHOICES = [("SELECT", 3), ("CLIENT", "SETNAME", "chosen"), ("CLIENT", "SETINFO",
 
 
 def test_a_discarded_exec_leaves_the_connection_as_it_was(redis: RespConnection, key: str) -> None:
-    endless = ("EVAL", "while true do end", 0)
+    too_large = ("EVAL", "return ('x'):rep(2^30)", 0)
     before = redis("CLIENT", "INFO")
-    *_, discarded, written = redis.pipeline([("MULTI",), *CHOICES, endless, ("EXEC",), ("SET", key, "1")])
+    *_, discarded, written = redis.pipeline([("MULTI",), *CHOICES, too_large, ("EXEC",), ("SET", key, "1")])
     assert_error(discarded, "EXECABORT")
     assert (written, redis("CLIENT", "INFO")) == ("OK", before)
     assert redis.pipeline([("SELECT", 0), ("GET", key)]) == ["OK", b"1"]

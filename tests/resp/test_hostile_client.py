@@ -11,7 +11,7 @@ from support.hostile_redis import OTHERS, SCRIPTS, prepare, under_attack
 from support.resp_checks import REDIS_PORT, Connect, Start, signed_in
 
 ATTACKS = {**OTHERS, **{name: SCRIPTS[name] for name in ("loop", "many-strings")}}
-SMALL_LIMITS = ("--threads", "1", "--inflight-bytes", "64MiB", "--answer-bytes", "64MiB")
+SMALL_LIMITS = ("--threads", "1", "--inflight-bytes", "64MiB", "--answer-bytes", "64MiB", "--script-time", "20ms")
 
 
 @pytest.mark.parametrize("name", ATTACKS)

@@ -85,7 +85,7 @@ def test_metrics_count_each_command_once(start_server: Start, connect_redis: Con
 
 
 def test_a_slow_command_is_listed_with_its_folder(start_server: Start, connect_redis: Connect) -> None:
-    server = start_server(*REDIS_PORT, "--slow-log", "1ms")
+    server = start_server(*REDIS_PORT, "--slow-log", "1ms", "--script-time", "20ms")
     assert_error(connect_redis(server)("EVAL", "while true do end", 1, "orders/private"), "ERR")
     with contextlib.closing(Client(server.address)) as http:
 

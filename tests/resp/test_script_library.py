@@ -18,16 +18,19 @@ ENDLESS = {
     "json of shared tables": SHARED_TABLES % "{t, t}" + "cjson.encode(t)",
     "json of a shared text": "local s, t = ('a'):rep(1e6), {} for i = 1, 1000 do t[i] = s end cjson.encode(t)",
     "json of many values": "cjson.decode('[' .. ('{},'):rep(1e6) .. '1]')",
+    "msgpack of a shared text": "local s, t = ('a'):rep(1e6), {} for i = 1, 1000 do t[i] = s end cmsgpack.pack(t)",
+    "msgpack of many values": "cmsgpack.unpack('\\221\\255\\255\\255\\255' .. ('\\144'):rep(4e6))",
+    "a long format": "local format = (' '):rep(4e6) while true do struct.size(format) end",
     "an endless handler": "xpcall(function() while true do end end, function() while true do end end)",
 }
 
 
 @pytest.mark.parametrize("work", ENDLESS.values(), ids=ENDLESS)
 @pytest.mark.parametrize("guard", ["%s", "pcall(function() %s end)", "xpcall(function() %s end, tostring)"])
-def test_endless_work_exceeds_a_limit_and_its_writes_are_dropped(redis, key, work, guard):
-    answer = redis("EVAL", "redis.call('set', KEYS[1], 1) " + guard % work, 1, key)
+def test_endless_work_exceeds_a_limit_and_its_writes_are_dropped(brief_redis, key, work, guard):
+    answer = brief_redis("EVAL", "redis.call('set', KEYS[1], 1) " + guard % work, 1, key)
     assert "exceeded its limit" in answer.text
-    assert redis("GET", key) == NULL
+    assert brief_redis("GET", key) == NULL
 
 
 def test_an_answer_of_shared_maps_is_refused(redis):
@@ -49,6 +52,8 @@ def test_ordinary_texts_are_within_the_limits(redis):
     [
         "rawset(_G, 1, 1)",
         "rawset(cjson, 1, 1)",
+        "cmsgpack.pack = nil",
+        "struct.pack = nil",
         "table.insert(_G, 1)",
         "table.insert(cjson, 1)",
         "getmetatable('').__index[1] = 1",

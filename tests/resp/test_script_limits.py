@@ -1,14 +1,23 @@
 """A script cannot harm others: its limits, what it can reach, and what outlives it."""
 
+import time
+
 import pytest
 
-from support.hostile_scripts import ENDLESS, HUNGRY, SAME_HASH
+from support.hostile_scripts import ENDLESS, FEW_INSTRUCTIONS, HUNGRY, SAME_HASH
 from support.resp import NULL, RespConnection
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error
+from support.server import Server, run_to_exit
+from support.wait import SCALE
 
 WRITE = "redis.call('set', KEYS[1], 'dropped') "
 OVER_LIMIT = "ERR the script exceeded its limit of"
 HOSTILE = {**ENDLESS, **HUNGRY}
+# Each level keeps three megabytes outside Lua's own memory.
+NESTED_BUFFERS = (
+    "local s = ('x'):rep(3e6) "
+    "local function f() string.gsub('ab', '.', function(c) return c == 'a' and s or f() end) end f()"
+)
 MISSING = (
     "load loadstring loadfile dofile require module package io os debug coroutine collectgarbage gcinfo newproxy "
     "getfenv setfenv print"
@@ -16,38 +25,101 @@ MISSING = (
 
 
 @pytest.mark.parametrize("name", HOSTILE)
-def test_over_a_limit_its_writes_are_dropped(redis: RespConnection, key: str, name: str) -> None:
+def test_over_a_limit_its_writes_are_dropped(brief_redis: RespConnection, key: str, name: str) -> None:
     source, arguments = HOSTILE[name]
-    before, refused, after = redis.pipeline(
+    before, refused, after = brief_redis.pipeline(
         [("SET", key, "1"), ("EVAL", WRITE + source, 1, key, *arguments), ("INCR", key)]
     )
     assert_error(refused, OVER_LIMIT)
     assert (before, after) == ("OK", 2)
-    assert redis("EVAL", "return redis.call('incr', KEYS[1])", 1, key) == 3
+    assert brief_redis("EVAL", "return redis.call('incr', KEYS[1])", 1, key) == 3
 
 
-@pytest.mark.parametrize("name", ["comparisons-of-zeros", "arguments-with-one-hash", "slow-to-compile"])
-def test_time_is_counted_where_instructions_are_few(redis: RespConnection, name: str) -> None:
-    source, arguments = ENDLESS[name]
-    assert_error(redis("EVAL", source, 0, *arguments), OVER_LIMIT, "processor time")
+@pytest.mark.parametrize("name", FEW_INSTRUCTIONS)
+def test_time_is_counted_where_instructions_are_few(
+    brief_server: Server, brief_redis: RespConnection, name: str
+) -> None:
+    """Each would take many seconds if only every thousandth instruction looked at the time."""
+    source, arguments = FEW_INSTRUCTIONS[name]
+    before = brief_server.busy_seconds("")
+    assert_error(brief_redis("EVAL", source, 0, *arguments), OVER_LIMIT, "processor time")
+    assert brief_server.busy_seconds("") - before < 2 * SCALE
 
 
-def test_the_answer_of_a_command_counts_as_its_time(redis: RespConnection, key: str) -> None:
-    assert redis("SADD", key, *SAME_HASH[:20_000]) == 20_000
-    assert_error(redis("EVAL", "return #redis.call('smembers', KEYS[1])", 1, key), OVER_LIMIT, "processor time")
+def test_a_large_argument_of_an_earlier_script_hides_no_time(brief_server: Server, brief_redis: RespConnection) -> None:
+    """Lua allocates nothing for a string that it still has."""
+    source, _ = ENDLESS["comparisons-of-zeros"]
+    zeros = b"\0" * 1_500_000
+    assert brief_redis("EVAL", "return #ARGV[1]", 0, zeros) == len(zeros)
+    before = brief_server.busy_seconds("")
+    assert_error(brief_redis("EVAL", source, 0, zeros), OVER_LIMIT, "processor time")
+    assert brief_server.busy_seconds("") - before < 2 * SCALE
 
 
-def test_the_error_names_the_limit(redis: RespConnection) -> None:
-    """A slow machine may reach the limit of time before another."""
-    for source, limit in (
-        ("while true do end", "1000000 instructions"),
-        ("while true do redis.pcall('ping') end", "10000 commands"),
-        ("local s, t = ('x'):rep(1e5), {} for i = 1, 999 do t[i] = s .. i end", "16 MiB of memory"),
-    ):
-        text = redis("EVAL", source, 0).text
-        assert text.startswith((f"{OVER_LIMIT} {limit}", f"{OVER_LIMIT} 10 ms of processor time")), text
-    assert_error(redis("EVAL", "return ('x'):rep(5e6)", 0), OVER_LIMIT, "4 MiB of memory for one string")
+@pytest.mark.parametrize("function", ["math.max", "math.min", "string.char", "string.format", "bit.bor"])
+def test_one_call_cannot_convert_a_long_number_thousands_of_times(redis: RespConnection, function: str) -> None:
+    source = f"local t = {{}} for i = 1, 7000 do t[i] = ARGV[1] end return {function}(unpack(t))"
+    assert_error(redis("EVAL", source, 0, b"0" * 100_000), "ERR", "the arguments are too long")
+
+
+def test_the_answer_of_a_command_counts_as_its_time(brief_redis: RespConnection, key: str) -> None:
+    assert brief_redis("SADD", key, *SAME_HASH[:20_000]) == 20_000
+    assert_error(brief_redis("EVAL", "return #redis.call('smembers', KEYS[1])", 1, key), OVER_LIMIT, "processor time")
+
+
+def test_the_error_names_the_limit_of_time(brief_redis: RespConnection) -> None:
+    for source in ("while true do end", "while true do redis.pcall('ping') end"):
+        assert_error(brief_redis("EVAL", source, 0), f"{OVER_LIMIT} 20 ms of processor time (--script-time)")
+
+
+@pytest.mark.parametrize(
+    ("source", "limit"),
+    [
+        ("local s, t = ('x'):rep(1e6), {} for i = 1, 999 do t[i] = i .. s end", "128 MiB of memory"),
+        (NESTED_BUFFERS, "128 MiB of memory"),
+        ("return ('x'):rep(5e6)", "4 MiB of memory for one string"),
+        ("return ('x'):rep(99):gsub('.', ('y'):rep(1e6))", "4 MiB of memory for one string"),
+        ("local s = ('x'):rep(1e6) return cjson.encode({s, s, s, s, s})", "4 MiB of memory for one string"),
+        ("local s = ('x'):rep(1e6) return cmsgpack.pack(s, s, s, s, s)", "4 MiB of memory for one string"),
+        ("local s = ('x'):rep(1e6) return struct.pack('sssss', s, s, s, s, s)", "4 MiB of memory for one string"),
+        ("local a = 1 return a" + " and a" * 21_000, "10 ms of processor time to compile it"),
+    ],
+    ids=["strings", "nested-buffers", "rep", "gsub", "cjson", "cmsgpack", "struct", "compiling"],
+)
+def test_the_error_names_the_other_limits(redis: RespConnection, source: str, limit: str) -> None:
+    assert_error(redis("EVAL", source, 0), f"{OVER_LIMIT} {limit}")
+
+
+def test_the_source_has_a_limit(redis: RespConnection) -> None:
     assert_error(redis("EVAL", "--" + "x" * 200_000, 0), "ERR a script may have 131072 bytes")
+
+
+def test_instructions_and_commands_have_no_limit(redis: RespConnection, key: str) -> None:
+    assert redis("EVAL", "local n = 0 for i = 1, 3e6 do n = n + 1 end return n", 0) == 3_000_000
+    commands = "for i = 1, 15000 do redis.call('exists', KEYS[1]) end return redis.call('incr', KEYS[1])"
+    assert redis("EVAL", commands, 1, key) == 1
+    assert redis("EVAL", "local s, t = ('x'):rep(1e6), {} for i = 1, 30 do t[i] = i .. s end return #t", 0) == 30
+
+
+def test_after_a_long_script_its_client_waits_as_long(start_server: Start, connect_redis: Connect) -> None:
+    """The script succeeds, and so it is charged for its time alone."""
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    count = "return redis.call('incr', KEYS[1])"
+    assert redis("EVAL", count, 1, "count") == 1
+    before, begun = server.busy_seconds(""), time.monotonic()
+    assert redis("EVAL", "for i = 1, 4e7 do end " + count, 1, "count") == 2
+    computed = server.busy_seconds("") - before
+    assert redis("EVAL", count, 1, "count") == 3
+    assert time.monotonic() - begun > 1.5 * computed
+
+
+@pytest.mark.parametrize(("value", "error"), [("4001ms", "at most 4s"), ("9ms", "at least 10ms")])
+def test_the_time_of_scripts_has_a_range(value: str, error: str) -> None:
+    code, printed = run_to_exit("serve", "--port", "0", "--store", "memory", "--script-time", value)
+    assert code == 2
+    assert "--script-time" in printed
+    assert error in printed
 
 
 def test_a_script_can_copy_the_largest_value(redis: RespConnection, key: str) -> None:
@@ -57,7 +129,7 @@ def test_a_script_can_copy_the_largest_value(redis: RespConnection, key: str) ->
 
 
 def test_over_a_limit_the_whole_transaction_is_dropped(redis: RespConnection, key: str) -> None:
-    answers = redis.pipeline([("MULTI",), ("SET", key, "1"), ("EVAL", "while true do end", 0), ("EXEC",)])
+    answers = redis.pipeline([("MULTI",), ("SET", key, "1"), ("EVAL", "return ('x'):rep(2^30)", 0), ("EXEC",)])
     assert_error(answers[-1], "EXECABORT", "the script exceeded its limit")
     assert redis("GET", key) == NULL
 

@@ -3,6 +3,19 @@
 # Lua's hash of a string of 40 bytes skips those at even positions.
 SAME_HASH = [b"".join(b"%cx" % digit for digit in b"%020d" % number) for number in range(30_000)]
 
+LONG_TABLE = "local t = {} for i = 1, 2^17 do t[i] = 0.1 end "
+FEW_INSTRUCTIONS = {
+    "sort-of-long-strings": ("local t = {} for i = 1, 9999 do t[i] = ARGV[1] end table.sort(t)", [b"\0" * 100_000]),
+    "sort-by-the-library": (
+        "local t = {} for i = 1, 9999 do t[i] = ARGV[1] end table.sort(t, math.randomseed)",
+        [b"0" * 1_000_000],
+    ),
+    "gsub-by-the-library": (LONG_TABLE + "ARGV[1]:gsub('.', setmetatable(t, {__index = table.maxn}))", [b"x" * 9999]),
+    "concat-of-numbers": (LONG_TABLE + "while true do table.concat(t) end", []),
+    "comparisons-of-zeros": ("local s = ARGV[1] while not (s < s) do end", [b"\0" * 4_000_000]),
+    "long-number": ("local s = ARGV[1] while true do local n = s + 0 end", [b"0" * 4_000_000]),
+    "arguments-with-one-hash": ("return 1", SAME_HASH),
+}
 ENDLESS = {
     "loop": ("while true do end", []),
     "loop-around-pcall": ("while true do pcall(function() while true do end end) end", []),
@@ -14,10 +27,8 @@ ENDLESS = {
     "tail-calls": ("local function f() return f() end return f()", []),
     "metamethod": ("return setmetatable({}, {__index = function() while true do end end}).x", []),
     "sort": ("table.sort({1, 2, 3}, function() while true do end end)", []),
-    "sort-of-long-strings": ("local t = {} for i = 1, 9999 do t[i] = ARGV[1] end table.sort(t)", [b"x" * 100_000]),
-    "comparisons-of-zeros": ("local s = ARGV[1] while not (s < s) do end", [b"\0" * 4_000_000]),
-    "long-number": ("local s = ARGV[1] while true do local n = s + 0 end", [b"0" * 4_000_000]),
-    "arguments-with-one-hash": ("return 1", SAME_HASH),
+    **FEW_INSTRUCTIONS,
+    "msgpack-that-doubles": ("local t = {} for i = 1, 16 do t = {t, t, t, t} end return cmsgpack.pack(t)", []),
     "answer-that-doubles": ("local t = {} t[1] = t t[2] = t return t", []),
     "slow-to-compile": ("local a = 1 return a" + " and a" * 21_000, []),
 }

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "resp/scripts/lua_state.h"
+#include "resp/scripts/step_meter.h"
 
 namespace armazem::resp {
 namespace {
@@ -27,6 +28,7 @@ int push_bits(lua_State* lua, std::uint32_t bits) {
 
 template <class Operation>
 int combine_bits(lua_State* lua) {
+  StepMeter(lua).count_arguments();
   std::uint32_t bits = bits_argument(lua, 1);
   for (int i = 2; i <= lua_gettop(lua); ++i) bits = Operation()(bits, bits_argument(lua, i));
   return push_bits(lua, bits);

@@ -8,13 +8,14 @@
 #include "core/text.h"
 #include "resp/scripts/lua_state.h"
 #include "resp/scripts/step_meter.h"
+#include "resp/scripts/text_buffer.h"
 
 namespace armazem::resp {
 namespace {
 
 class CjsonEncoder {
  public:
-  explicit CjsonEncoder(lua_State* lua) noexcept : lua_(lua), meter_(lua) {}
+  explicit CjsonEncoder(lua_State* lua) noexcept : lua_(lua), meter_(lua), out_(lua) {}
 
   // Takes it from the top of the stack.
   void add_value(int depth) {
@@ -35,29 +36,36 @@ class CjsonEncoder {
     }
     lua_pop(lua_, 1);
   }
-  [[nodiscard]] std::string_view text() const noexcept { return out_; }
+  [[nodiscard]] std::string_view text() const noexcept { return out_.text(); }
 
  private:
   [[noreturn]] void refuse(const std::string& type, const char* reason) const {
     raise_error(lua_, "Cannot serialise " + type + ": " + reason);
   }
 
-  void add_string(std::string_view bytes) {
+  static bool needs_escape(char c) noexcept {
     constexpr char delete_character = 0x7F;
-    meter_.count_bytes(bytes.size());
+    return static_cast<unsigned char>(c) < ' ' || c == '"' || c == '\\' || c == '/' || c == delete_character;
+  }
+
+  void add_escape(char c) {
+    std::string escape = "\\";
+    if (const std::size_t at = json_escaped_characters.find(c); at != std::string_view::npos) {
+      escape.push_back(json_escape_letters[at]);
+    } else {
+      append_hex(escape.append("u00"), {&c, 1});
+    }
+    out_.append(escape);
+  }
+
+  void add_string(std::string_view bytes) {
     out_.push_back('"');
-    for (const char c : bytes) {
-      if (static_cast<unsigned char>(c) >= ' ' && c != '"' && c != '\\' && c != '/' && c != delete_character) {
-        out_.push_back(c);
-        continue;
-      }
-      meter_.count(1);
-      const std::size_t at = json_escaped_characters.find(c);
-      if (at == std::string_view::npos) {
-        append_hex(out_.append("\\u00"), {&c, 1});
-      } else {
-        out_.append(1, '\\').push_back(json_escape_letters[at]);
-      }
+    while (true) {
+      const auto plain = static_cast<std::size_t>(std::ranges::find_if(bytes, needs_escape) - bytes.begin());
+      out_.append(bytes.substr(0, plain));
+      if (plain == bytes.size()) break;
+      add_escape(bytes[plain]);
+      bytes.remove_prefix(plain + 1);
     }
     out_.push_back('"');
   }
@@ -67,7 +75,7 @@ class CjsonEncoder {
     if (!std::isfinite(number)) refuse("number", "must not be NaN or Inf");
     std::array<char, 32> digits{};
     const auto written = std::to_chars(digits.begin(), digits.end(), number, std::chars_format::general, precision);
-    out_.append(digits.begin(), written.ptr);
+    out_.append({digits.begin(), written.ptr});
   }
 
   void add_table(int depth) {
@@ -126,7 +134,7 @@ class CjsonEncoder {
 
   lua_State* const lua_;
   StepMeter meter_;
-  std::string out_;
+  TextBuffer out_;
 };
 
 }  // namespace

@@ -1,9 +1,12 @@
 // How the answers of commands become Lua values, and a Lua value the answer of its script.
 #include <cmath>
+#include <cstdlib>
+#include <string>
 
 #include "core/counter_text.h"
 #include "resp/protocol/words.h"
 #include "resp/scripts/lua_state.h"
+#include "resp/scripts/step_meter.h"
 
 namespace armazem::resp {
 namespace {
@@ -11,16 +14,48 @@ namespace {
 constexpr int answer_depth_max = 64;
 constexpr std::size_t value_work = 64;
 
+void push_answer_part(lua_State* lua, std::string_view& rest);
+
 // As {map = {name = value}} or {set = {name = true}}.
 void push_map_or_set(lua_State* lua, bool is_map, int size, std::string_view& rest) {
   lua_createtable(lua, 0, 1);
   lua_createtable(lua, 0, size);
   for (int i = 0; i < size; ++i) {
-    push_answer(lua, rest);
-    is_map ? push_answer(lua, rest) : lua_pushboolean(lua, 1);
+    push_answer_part(lua, rest);
+    is_map ? push_answer_part(lua, rest) : lua_pushboolean(lua, 1);
     lua_rawset(lua, -3);
   }
   lua_setfield(lua, -2, is_map ? "map" : "set");
+}
+
+// As {double = number}.
+void push_double(lua_State* lua, const std::string& digits) {
+  lua_createtable(lua, 0, 1);
+  lua_pushnumber(lua, std::strtod(digits.c_str(), nullptr));
+  lua_setfield(lua, -2, "double");
+}
+
+void push_answer_part(lua_State* lua, std::string_view& rest) {
+  const char type = rest.front();
+  const std::string_view line = rest.substr(1, rest.find('\r') - 1);
+  rest.remove_prefix(line.size() + 3);
+  if (type == '+' || type == '-') return push_table_of(lua, type == '+' ? "ok" : "err", line);
+  if (type == '_') return lua_pushnil(lua);
+  if (type == ',') return push_double(lua, std::string(line));
+  const std::int64_t number = parse_counter(line).value_or(0);
+  if (type == ':') return lua_pushnumber(lua, static_cast<lua_Number>(number));
+  if (number < 0) return lua_pushboolean(lua, 0);
+  if (type == '$') {
+    StepMeter(lua).count_value(static_cast<std::size_t>(number));
+    push_text(lua, rest.substr(0, static_cast<std::size_t>(number)));
+    return rest.remove_prefix(static_cast<std::size_t>(number) + 2);
+  }
+  if (type != '*') return push_map_or_set(lua, type == '%', static_cast<int>(number), rest);
+  lua_createtable(lua, static_cast<int>(number), 0);
+  for (int i = 1; i <= number; ++i) {
+    push_answer_part(lua, rest);
+    lua_rawseti(lua, -2, i);
+  }
 }
 
 // Each of these answers with the value at the top of the stack.
@@ -112,24 +147,8 @@ void reply_with_value(lua_State* lua, Call& call, int depth) {
 }  // namespace
 
 void push_answer(lua_State* lua, std::string_view& rest) {
-  const char type = rest.front();
-  const std::string_view line = rest.substr(1, rest.find('\r') - 1);
-  rest.remove_prefix(line.size() + 3);
-  if (type == '+' || type == '-') return push_table_of(lua, type == '+' ? "ok" : "err", line);
-  if (type == '_') return lua_pushnil(lua);
-  const std::int64_t number = parse_counter(line).value_or(0);
-  if (type == ':') return lua_pushnumber(lua, static_cast<lua_Number>(number));
-  if (number < 0) return lua_pushboolean(lua, 0);
-  if (type == '$') {
-    push_text(lua, rest.substr(0, static_cast<std::size_t>(number)));
-    return rest.remove_prefix(static_cast<std::size_t>(number) + 2);
-  }
-  if (type != '*') return push_map_or_set(lua, type == '%', static_cast<int>(number), rest);
-  lua_createtable(lua, static_cast<int>(number), 0);
-  for (int i = 1; i <= number; ++i) {
-    push_answer(lua, rest);
-    lua_rawseti(lua, -2, i);
-  }
+  look_at_limits(lua);  // To Lua, the command was one instruction.
+  push_answer_part(lua, rest);
 }
 
 void reply_with_value(lua_State* lua, Call& call) { reply_with_value(lua, call, 0); }

@@ -1,8 +1,6 @@
 #include "resp/scripts/interpreter.h"
 
 #include <algorithm>
-#include <cstdlib>
-#include <ctime>
 #include <map>
 #include <memory>
 #include <new>
@@ -10,73 +8,19 @@
 
 #include "resp/scripts/lua_state.h"
 #include "resp/scripts/shebang.h"
+#include "resp/scripts/step_meter.h"
 
 namespace armazem::resp {
 namespace {
 
-constexpr int instructions_between_looks = 16;
-constexpr std::size_t large_block_bytes = std::size_t{128} << 10;
 constexpr std::size_t string_header_bytes = 64;
-constexpr std::chrono::milliseconds processor_look_interval{1};  // asking for it is a system call
-constexpr std::size_t kept_bytes_max = std::size_t{2} << 20;  // of an interpreter between two calls
+// An interpreter is kept if its compiled scripts fit into this. All of BullMQ's take 400 KiB.
+constexpr std::size_t kept_bytes_max = std::size_t{2} << 20;
+// Lua collects garbage when its memory has doubled, so ordinary scripts stay below this.
+constexpr std::size_t uncollected_bytes_max = 3 * kept_bytes_max;
+// A larger string or table would slow down later scripts until it is collected (usage.cc).
+constexpr std::size_t uncollected_operand_bytes_max = std::size_t{256} << 10;
 constexpr std::size_t interpreters_max = 16;  // of one thread
-constexpr std::string_view time_limit = "processor time";
-constexpr std::string_view memory_limit = "128 MiB of memory";
-constexpr std::string_view block_limit = "4 MiB of memory for one string or table";
-
-bool is_out_of_time(ScriptUsage& usage, bool look_now = false) noexcept {
-  const MonotonicTime now = MonotonicClock::now();
-  const bool is_due = now >= usage.next_look_at_processor;
-  if (!is_due && !look_now) return false;
-  usage.next_look_at_processor = now + processor_look_interval;
-  const std::chrono::nanoseconds used = processor_time();
-  if (!usage.processor_begin) usage.processor_begin = is_due ? used - processor_look_interval : used;
-  usage.time_used = used - *usage.processor_begin;
-  if (usage.time_used <= usage.time_max) return false;
-  usage.exceeded = time_limit;
-  return true;
-}
-
-// Also at each call, because a function of the library is one instruction.
-void look_at_usage(lua_State* lua, lua_Debug* event) {
-  ScriptUsage& usage = usage_of(lua);
-  if (event->event == LUA_HOOKCOUNT) usage.instructions += static_cast<std::size_t>(lua_gethookcount(lua));
-  look_at_limits(lua);
-}
-
-// One instruction can take milliseconds to compare large strings.
-void set_hook(const ScriptUsage& usage) noexcept {
-  const int instructions = usage.has_large_block ? 1 : instructions_between_looks;
-  lua_sethook(usage.running, look_at_usage, LUA_MASKCALL | LUA_MASKCOUNT, instructions);
-}
-
-// It looks at the time, too: Lua compares each new string with all of the same hash, and that skips most of their bytes.
-bool may_grow(ScriptUsage& usage, std::size_t old_size, std::size_t size) noexcept {
-  const bool fits = usage.memory_bytes + (size - old_size) <= usage.memory_bytes_max;
-  if (!fits || size > usage.block_bytes_max) {
-    usage.exceeded = fits ? block_limit : memory_limit;
-    return false;
-  }
-  const bool is_large = old_size == 0 && size > large_block_bytes;  // strings do not grow
-  if (is_large && !std::exchange(usage.has_large_block, true) && usage.running != nullptr) set_hook(usage);
-  return !is_out_of_time(usage, is_large);
-}
-
-// NOLINTBEGIN(cppcoreguidelines-no-malloc): Lua's interface
-void* allocate_for_lua(void* of_usage, void* block, std::size_t old_size, std::size_t size) {
-  auto& usage = *static_cast<ScriptUsage*>(of_usage);
-  if (size > old_size && !may_grow(usage, old_size, size)) return nullptr;
-  void* moved = nullptr;
-  if (size == 0) {
-    std::free(block);
-  } else {
-    moved = std::realloc(block, size);
-    if (moved == nullptr) return nullptr;
-  }
-  usage.memory_bytes += size - old_size;
-  return moved;
-}
-// NOLINTEND(cppcoreguidelines-no-malloc)
 
 // In small pieces, because the compiler's time for some expressions grows with the square of their length.
 const char* read_source(lua_State* lua, void* of_rest, std::size_t* size) {
@@ -109,7 +53,7 @@ class Interpreter {
  public:
   Interpreter() {
     begin(nullptr);
-    usage_.next_look_at_processor = MonotonicTime::max();  // this is no script's time
+    usage_.time_max = script_limits::time_default;  // This is no script's time, so it needs no tight limit.
     lua_ = lua_newstate(allocate_for_lua, &usage_);
     if (lua_ == nullptr) throw std::bad_alloc();
     protect([this](lua_State* lua) {
@@ -126,8 +70,15 @@ class Interpreter {
 
   // Whether it can run another script.
   [[nodiscard]] bool tidy_up() {
-    if (!usage_.exceeded.empty() || usage_.has_large_block) return false;
-    if (usage_.memory_bytes > kept_bytes_max) protect([](lua_State* lua) { lua_gc(lua, LUA_GCCOLLECT, 0); });
+    if (!usage_.exceeded.empty()) return false;
+    const bool has_large_operand = usage_.operand_bytes > uncollected_operand_bytes_max;
+    if (usage_.memory_bytes <= uncollected_bytes_max && !has_large_operand) return true;
+    protect([this](lua_State* lua) {
+      set_list(lua, "KEYS", {});
+      set_list(lua, "ARGV", {});
+      lua_gc(lua, LUA_GCCOLLECT, 0);
+    });
+    usage_.operand_bytes = longest_source_bytes_;  // Only compiled scripts are left, with their constants.
     return usage_.exceeded.empty() && usage_.memory_bytes <= kept_bytes_max;
   }
 
@@ -141,26 +92,23 @@ class Interpreter {
   void run(Call& call) {
     begin(&call);
     protect([&](lua_State* lua) { call_function(lua, call); });
-    call.allowance.script_time += usage_.time_used;
+    call.allowance.script_time += usage_.stopwatch.elapsed();
     if (!usage_.exceeded.empty()) call.allowance.refusal = refusal();
   }
 
  private:
   void begin(Call* call) {
-    const std::size_t kept_bytes = usage_.memory_bytes;
     const std::size_t value_bytes_max = call != nullptr ? call->allowance.value_bytes_max : 0;
-    usage_ = ScriptUsage();
+    const ScriptUsage before = std::exchange(usage_, ScriptUsage());
     usage_.call = call;
     usage_.time_max = call != nullptr ? call->allowance.script_time_max : script_limits::short_time_max;
-    usage_.memory_bytes = kept_bytes;
-    usage_.memory_bytes_max = kept_bytes + script_limits::memory_bytes_max;
+    usage_.memory_bytes = before.memory_bytes;
+    usage_.memory_bytes_max = before.memory_bytes + script_limits::memory_bytes_max;
     usage_.block_bytes_max = std::max(script_limits::block_bytes_max, value_bytes_max) + string_header_bytes;
-    begin_time();
-  }
-
-  void begin_time() {
-    usage_.next_look_at_processor = MonotonicClock::now() + processor_look_interval;
-    usage_.processor_begin.reset();
+    usage_.operand_bytes =
+        before.operand_bytes;  // Lua uses a string again, without an allocation, until it is collected.
+    usage_.stopwatch = before.stopwatch;
+    usage_.stopwatch.restart();
   }
 
   // Every function of Lua that allocates may raise an error.
@@ -170,13 +118,13 @@ class Interpreter {
       (*static_cast<Work*>(lua_touserdata(lua, 1)))(lua);
       return 0;
     };
-    if (lua_cpcall(lua_, enter, &work) != 0 && usage_.exceeded.empty()) usage_.exceeded = memory_limit;
+    if (lua_cpcall(lua_, enter, &work) != 0 && usage_.exceeded.empty()) usage_.exceeded = script_memory_limit;
     lua_settop(lua_, 0);
   }
 
   [[nodiscard]] std::string refusal() const {
     std::string limit(usage_.exceeded);
-    if (limit == time_limit) {
+    if (limit == script_time_limit) {
       limit = std::to_string(usage_.time_max.count()) + " ms of " + limit;
       limit += usage_.call != nullptr ? " (--script-time)" : " to compile it";
     }
@@ -200,7 +148,7 @@ class Interpreter {
     const int failed = lua_load(lua, read_source, &unread, "@user_script");
     lua_gc(lua, LUA_GCRESTART, 0);
     check_limits(lua);
-    begin_time();  // so that a first call has as much as later ones
+    longest_source_bytes_ = std::max(longest_source_bytes_, script.source.size());
     if (failed != 0) return error + std::string(lua_text(lua, -1));
     lua_rawgeti(lua, LUA_REGISTRYINDEX, globals_);
     lua_setfenv(lua, -2);
@@ -212,8 +160,10 @@ class Interpreter {
   void set_list(lua_State* lua, const char* name, Arguments texts) const {
     lua_rawgeti(lua, LUA_REGISTRYINDEX, writable_globals_);
     lua_createtable(lua, static_cast<int>(texts.size()), 0);
+    StepMeter meter(lua);
     int index = 0;
     for (const std::string_view text : texts) {
+      meter.count_value(text.size());
       push_text(lua, text);
       lua_rawseti(lua, -2, ++index);
     }
@@ -227,11 +177,7 @@ class Interpreter {
     if (const auto error = push_function(lua, script)) return call.reply.error(*error);
     set_list(lua, "KEYS", call.arguments.subspan(3, call.key_count()));
     set_list(lua, "ARGV", call.arguments.subspan(3 + call.key_count()));
-    usage_.running = lua;
-    set_hook(usage_);
-    const int failed = lua_pcall(lua, 0, 1, -2);
-    usage_.running = nullptr;
-    lua_sethook(lua, nullptr, 0, 0);
+    const int failed = call_within_limits(lua, -2);
     if (!usage_.exceeded.empty()) return;
     if (failed == 0) return reply_with_value(lua, call);
     const bool has_code = lua_istable(lua, -1) && push_member(lua, -1, "err") == LUA_TSTRING;
@@ -245,6 +191,7 @@ class Interpreter {
   int globals_ = LUA_NOREF;
   int writable_globals_ = LUA_NOREF;
   int error_handler_ = LUA_NOREF;
+  std::size_t longest_source_bytes_ = 0;
   std::map<std::string, int, std::less<>> functions_;  // by the digest of their source
 };
 
@@ -261,36 +208,6 @@ void with_interpreter(std::string_view owner, Work work) {
 }
 
 }  // namespace
-
-std::chrono::nanoseconds processor_time() noexcept {
-  timespec time{};
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
-}
-
-ScriptUsage& usage_of(lua_State* lua) noexcept {
-  void* usage = nullptr;
-  lua_getallocf(lua, &usage);
-  return *static_cast<ScriptUsage*>(usage);
-}
-
-void check_limits(lua_State* lua) {
-  if (usage_of(lua).exceeded.empty()) return;
-  lua_pushnil(lua);
-  lua_error(lua);
-}
-
-void look_at_limits(lua_State* lua) {
-  ScriptUsage& usage = usage_of(lua);
-  is_out_of_time(usage);
-  check_limits(lua);
-}
-
-void check_string_size(lua_State* lua, double bytes) {
-  ScriptUsage& usage = usage_of(lua);
-  if (bytes > static_cast<double>(usage.block_bytes_max)) usage.exceeded = block_limit;
-  check_limits(lua);
-}
 
 std::optional<std::string> compile_error(std::string_view owner, const Script& script, Turn& turn) {
   if (script.source.size() > script_limits::source_bytes_max) {

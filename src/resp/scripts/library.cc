@@ -10,12 +10,18 @@
 
 #include "resp/scripts/lua_state.h"
 #include "resp/scripts/script.h"
+#include "resp/scripts/step_meter.h"
 
 namespace armazem::resp {
 namespace {
 
 // Goes on as the function that this one stands in for, its upvalue. That has no upvalues of its own.
 int call_original(lua_State* lua) { return lua_tocfunction(lua, lua_upvalueindex(1))(lua); }
+
+int with_counted_arguments(lua_State* lua) {
+  StepMeter(lua).count_arguments();
+  return call_original(lua);
+}
 
 int refuse_change(lua_State* lua) { return luaL_error(lua, "Attempt to modify a readonly table"); }
 
@@ -82,21 +88,32 @@ int own_rep(lua_State* lua) {
 }
 
 // Of the first argument. A few elements, at the powers of two, can make a table's length a billion.
-void check_length(lua_State* lua) {
+std::size_t checked_length(lua_State* lua) {
   constexpr std::size_t element_bytes = 16;
   luaL_checktype(lua, 1, LUA_TTABLE);
-  luaL_argcheck(lua, lua_objlen(lua, 1) <= script_limits::block_bytes_max / element_bytes, 1, "table is too long");
+  const std::size_t length = lua_objlen(lua, 1);
+  luaL_argcheck(lua, length <= script_limits::block_bytes_max / element_bytes, 1, "table is too long");
+  return length;
 }
 
 // It moves every element from its position on, also those that a negative one would have.
 int guarded_insert(lua_State* lua) {
-  check_length(lua);
-  if (lua_gettop(lua) == 3) luaL_argcheck(lua, luaL_checkint(lua, 2) >= 1, 2, "position out of bounds");
+  const std::size_t length = checked_length(lua);
+  if (lua_gettop(lua) == 3) {
+    luaL_argcheck(lua, luaL_checkint(lua, 2) >= 1, 2, "position out of bounds");
+    StepMeter(lua).count(length);
+  }
   return unless_read_only(lua);
 }
 
 int guarded_remove(lua_State* lua) {
-  check_length(lua);
+  StepMeter(lua).count(checked_length(lua));
+  return call_original(lua);
+}
+
+// Writing out numbers takes far longer than the size of their table suggests.
+int guarded_concat(lua_State* lua) {
+  look_at_limits(lua);
   return call_original(lua);
 }
 
@@ -111,16 +128,25 @@ int guarded_unpack(lua_State* lua) {
   return call_original(lua);
 }
 
-int less_than(lua_State* lua) {
-  lua_pushboolean(lua, lua_lessthan(lua, 1, 2));
+// Its upvalue is the function that compares, or nil for the operator.
+int metered_comparison(lua_State* lua) {
+  const bool has_numbers = lua_type(lua, 1) == LUA_TNUMBER && lua_type(lua, 2) == LUA_TNUMBER;
+  has_numbers ? StepMeter(lua).count_value() : look_at_limits(lua);
+  if (lua_isnil(lua, lua_upvalueindex(1))) {
+    lua_pushboolean(lua, lua_lessthan(lua, 1, 2));
+    return 1;
+  }
+  lua_pushvalue(lua, lua_upvalueindex(1));
+  lua_insert(lua, 1);
+  lua_call(lua, 2, 1);
   return 1;
 }
 
-// With a function to compare, each comparison is a call.
+// Only a function of the script itself runs instructions when it compares.
 int guarded_sort(lua_State* lua) {
-  if (lua_isnoneornil(lua, 2)) {
-    lua_settop(lua, 1);
-    lua_pushcfunction(lua, less_than);
+  if (lua_isnoneornil(lua, 2) || lua_iscfunction(lua, 2) != 0) {
+    lua_settop(lua, 2);
+    lua_pushcclosure(lua, metered_comparison, 1);
   }
   return call_original(lua);
 }
@@ -192,14 +218,12 @@ void push_library(lua_State* lua, lua_CFunction open, std::initializer_list<cons
   lua_remove(lua, -2);
 }
 
-void push_cjson_table(lua_State* lua) {
+void push_functions(lua_State* lua, std::initializer_list<luaL_Reg> functions) {
   lua_newtable(lua);
-  lua_pushcfunction(lua, cjson_encode);
-  lua_setfield(lua, -2, "encode");
-  lua_pushcfunction(lua, cjson_decode);
-  lua_setfield(lua, -2, "decode");
-  lua_pushlightuserdata(lua, nullptr);
-  lua_setfield(lua, -2, "null");
+  for (const auto& [name, function] : functions) {
+    lua_pushcfunction(lua, function);
+    lua_setfield(lua, -2, name);
+  }
 }
 
 // Takes the table from the top of the stack, and gives the one below it a view of it.
@@ -207,6 +231,23 @@ void add_library(lua_State* lua, const char* name) {
   push_read_only_view(lua);
   lua_setfield(lua, -3, name);
   lua_pop(lua, 1);
+}
+
+// They become members of the table at the top of the stack.
+void add_codecs(lua_State* lua) {
+  push_functions(lua, {{"encode", cjson_encode}, {"decode", cjson_decode}});
+  lua_pushlightuserdata(lua, nullptr);
+  lua_setfield(lua, -2, "null");
+  add_library(lua, "cjson");
+
+  push_functions(lua, {{"pack", cmsgpack_pack},
+                       {"unpack", cmsgpack_unpack},
+                       {"unpack_one", cmsgpack_unpack_one},
+                       {"unpack_limit", cmsgpack_unpack_limit}});
+  add_library(lua, "cmsgpack");
+
+  push_functions(lua, {{"pack", struct_pack}, {"unpack", struct_unpack}, {"size", struct_size}});
+  add_library(lua, "struct");
 }
 
 }  // namespace
@@ -221,8 +262,10 @@ void push_globals(lua_State* lua) {
                 {"unpack", guarded_unpack},
                 {"xpcall", guarded_xpcall}});
 
-  push_library(lua, luaopen_string, {"byte", "char", "format", "len", "lower", "reverse", "sub", "upper"},
-               {{"rep", own_rep},
+  push_library(lua, luaopen_string, {"byte", "len", "lower", "reverse", "sub", "upper"},
+               {{"char", with_counted_arguments},
+                {"format", with_counted_arguments},
+                {"rep", own_rep},
                 {"find", string_find},
                 {"gmatch", string_gmatch},
                 {"gsub", string_gsub},
@@ -234,14 +277,18 @@ void push_globals(lua_State* lua) {
   lua_pop(lua, 2);
   add_library(lua, "string");
 
-  push_library(lua, luaopen_table, {"concat", "getn", "maxn"},
-               {{"insert", guarded_insert}, {"remove", guarded_remove}, {"sort", guarded_sort}});
+  push_library(
+      lua, luaopen_table, {"getn", "maxn"},
+      {{"concat", guarded_concat}, {"insert", guarded_insert}, {"remove", guarded_remove}, {"sort", guarded_sort}});
   add_library(lua, "table");
 
-  push_library(lua, luaopen_math, {"abs",   "acos", "asin",  "atan", "atan2", "ceil", "cos",   "cosh", "deg", "exp",
-                                   "floor", "fmod", "frexp", "huge", "ldexp", "log",  "log10", "max",  "min", "mod",
-                                   "modf",  "pi",   "pow",   "rad",  "sin",   "sinh", "sqrt",  "tan",  "tanh"},
-               {{"random", own_random}, {"randomseed", own_randomseed}});
+  push_library(lua, luaopen_math, {"abs",  "acos",  "asin", "atan",  "atan2", "ceil",  "cos",  "cosh",  "deg",
+                                   "exp",  "floor", "fmod", "frexp", "huge",  "ldexp", "log",  "log10", "mod",
+                                   "modf", "pi",    "pow",  "rad",   "sin",   "sinh",  "sqrt", "tan",   "tanh"},
+               {{"max", with_counted_arguments},
+                {"min", with_counted_arguments},
+                {"random", own_random},
+                {"randomseed", own_randomseed}});
   add_library(lua, "math");
   std::construct_at(static_cast<std::minstd_rand*>(lua_newuserdata(lua, sizeof(std::minstd_rand))),
                     std::random_device()());
@@ -250,8 +297,7 @@ void push_globals(lua_State* lua) {
   push_bit_table(lua);
   add_library(lua, "bit");
 
-  push_cjson_table(lua);
-  add_library(lua, "cjson");
+  add_codecs(lua);
 
   push_redis_table(lua);
   add_library(lua, "redis");

@@ -6,13 +6,13 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <cstdlib>
-#include <optional>
 #include <string>
 #include <string_view>
 
-#include "core/time.h"
 #include "resp/commands/call.h"
+#include "resp/scripts/processor_stopwatch.h"
 
 namespace armazem::resp {
 
@@ -22,26 +22,37 @@ struct ScriptUsage {
   std::size_t memory_bytes = 0;  // of the whole interpreter
   std::size_t memory_bytes_max = 0;
   std::size_t block_bytes_max = 0;
-  bool has_large_block = false;
+  std::size_t operand_bytes = 0;  // No instruction takes longer than going through a string of this size.
   lua_State* running = nullptr;  // while the script's own code runs
-  std::size_t instructions = 0;
+  std::size_t steps = 0;  // StepMeter counts them, since the last look at the time.
   std::chrono::milliseconds time_max{0};
-  std::chrono::nanoseconds time_used{0};  // This is as old as the last look at the processor's clock.
-  MonotonicTime next_look_at_processor;
-  std::optional<std::chrono::nanoseconds> processor_begin;
+  ProcessorStopwatch stopwatch;
   std::string_view exceeded;  // the limit
   int error_line = 0;
   Dialect dialect = Dialect::resp2;  // of the answers that the script gets; it may choose
   bool forbids_writes = false;  // by its first line
 };
 
+// ---- usage.cc
+
+inline constexpr std::string_view script_time_limit = "processor time";
+inline constexpr std::string_view script_memory_limit = "128 MiB of memory";
+
+// The allocator of a Lua state. `of_usage` is its ScriptUsage.
+void* allocate_for_lua(void* of_usage, void* block, std::size_t old_size, std::size_t size);
 [[nodiscard]] ScriptUsage& usage_of(lua_State* lua) noexcept;
+// As `lua_pcall`, without arguments and with one result.
+[[nodiscard]] int call_within_limits(lua_State* lua, int error_handler);
 // Raises an error if a limit is exceeded. No `pcall` catches it.
 void check_limits(lua_State* lua);
-// The same, after a look at the instructions and the time that the script has used.
+// The same, after a look at the time that the script has used.
 void look_at_limits(lua_State* lua);
 // Raises an error if a string of that size would exceed a limit.
 void check_string_size(lua_State* lua, double bytes);
+// Counts the growth of a buffer outside Lua as the script's memory, or raises an error.
+void count_buffer(lua_State* lua, std::size_t old_size, std::size_t size);
+
+// ---- for all functions of the library
 
 // With the line of the script in front.
 [[noreturn]] inline void raise_error(lua_State* lua, const std::string& message) {
@@ -75,6 +86,12 @@ inline int push_member(lua_State* lua, int table, const char* name) {
   return lua_type(lua, -1);
 }
 
+// The signed number in the lowest `width` bytes, from 1 to 8.
+[[nodiscard]] constexpr std::int64_t with_sign(std::uint64_t bits, std::size_t width) noexcept {
+  const std::size_t unused_bits = 64 - 8 * width;
+  return static_cast<std::int64_t>(bits << unused_bits) >> unused_bits;
+}
+
 // ---- library.cc
 
 // Pushes the table with all that a script may use, and then the read-only view of it that scripts get as their globals.
@@ -102,12 +119,25 @@ int string_gsub(lua_State* lua);
 // ---- cjson_encode.cc and cjson_decode.cc
 
 inline constexpr int cjson_depth_max = 1'000;
-inline constexpr std::size_t cjson_value_steps = 8;  // a value counts as that many instructions
+inline constexpr std::size_t cjson_value_steps = 8;  // a value counts as that many steps
 inline constexpr std::string_view json_escaped_characters = "\"\\/\b\f\n\r\t";
 inline constexpr std::string_view json_escape_letters = "\"\\/bfnrt";  // in the same order
 
 int cjson_encode(lua_State* lua);
 int cjson_decode(lua_State* lua);
+
+// ---- cmsgpack_pack.cc and cmsgpack_unpack.cc
+
+int cmsgpack_pack(lua_State* lua);
+int cmsgpack_unpack(lua_State* lua);
+int cmsgpack_unpack_one(lua_State* lua);
+int cmsgpack_unpack_limit(lua_State* lua);
+
+// ---- struct.cc
+
+int struct_pack(lua_State* lua);
+int struct_unpack(lua_State* lua);
+int struct_size(lua_State* lua);
 
 // ---- bit.cc
 

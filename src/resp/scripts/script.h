@@ -43,7 +43,8 @@ inline constexpr std::chrono::milliseconds time_default{2'000};
 // Others hardly notice this much processor time. It is the limit for compiling, which happens on an I/O loop.
 inline constexpr std::chrono::milliseconds short_time_max{10};
 inline constexpr std::size_t memory_bytes_max = std::size_t{128} << 20;
-// Of one string or table, or the largest value if that is more: nothing interrupts one instruction.
+// Of one string or table, or the largest value if that is more: nothing interrupts one instruction, and
+// the time in which Lua enlarges a table of colliding keys grows with the square of its size.
 inline constexpr std::size_t block_bytes_max = std::size_t{4} << 20;
 }  // namespace script_limits
 

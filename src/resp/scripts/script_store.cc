@@ -52,8 +52,6 @@ void ScriptStore::remember(const std::string& owner, const Found& script) {
 }
 
 Task<Result<ScriptStore::Found>> ScriptStore::find(std::string owner, std::string sha, Deadline deadline) {
-  constexpr std::size_t sha_digits = std::size_t{2} * SHA_DIGEST_LENGTH;
-  if (sha.size() != sha_digits) return Task<Result<Found>>(Found());
   return load(std::move(owner), std::move(sha), std::nullopt, deadline);
 }
 
@@ -63,6 +61,8 @@ Task<Result<ScriptStore::Found>> ScriptStore::add(std::string owner, Script scri
 
 Task<Result<ScriptStore::Found>> ScriptStore::load(std::string owner, std::string sha,
                                                    std::optional<std::string> source, Deadline deadline) {
+  constexpr std::size_t sha_digits = std::size_t{2} * SHA_DIGEST_LENGTH;
+  if (sha.size() != sha_digits) co_return Found();
   const Key key = Key::internal("script " + owner + " " + sha);
   std::vector<DeclaredKey> keys{{key, true}, {flush_key(owner), false}};
   const Result<std::vector<Observation>> seen = co_await observe(transactor_, std::move(keys), deadline);

@@ -5,6 +5,7 @@
 
 #include "resp/scripts/lua_state.h"
 #include "resp/scripts/pattern.h"
+#include "resp/scripts/text_buffer.h"
 
 namespace armazem::resp {
 namespace {
@@ -50,9 +51,9 @@ int next_match(lua_State* lua) {
 // The text that gsub makes. What replaces a match is its third argument.
 class Substitution {
  public:
-  Substitution(lua_State* lua, const PatternMatcher& matcher) noexcept : lua_(lua), matcher_(matcher), meter_(lua) {}
+  Substitution(lua_State* lua, const PatternMatcher& matcher) noexcept : lua_(lua), matcher_(matcher), out_(lua) {}
 
-  void keep(std::string_view bytes) { meter_.append(out_, bytes); }
+  void keep(std::string_view bytes) { out_.append(bytes); }
   void replace(std::string_view match) {
     if (lua_isstring(lua_, 3) != 0) return fill_in(lua_text(lua_, 3), match);
     if (lua_istable(lua_, 3)) {
@@ -62,6 +63,7 @@ class Substitution {
       lua_pushvalue(lua_, 3);
       lua_call(lua_, matcher_.push_captures(), 1);
     }
+    look_at_limits(lua_);  // A function of the library may have run, and that is no instruction.
     const bool is_replaced = lua_toboolean(lua_, -1) != 0;
     if (is_replaced && lua_isstring(lua_, -1) == 0) {
       raise_error(lua_, "invalid replacement value (a " + std::string(luaL_typename(lua_, -1)) + ")");
@@ -69,7 +71,7 @@ class Substitution {
     keep(is_replaced ? lua_text(lua_, -1) : match);
     lua_pop(lua_, 1);
   }
-  [[nodiscard]] std::string_view text() const noexcept { return out_; }
+  [[nodiscard]] std::string_view text() const noexcept { return out_.text(); }
 
  private:
   void fill_in(std::string_view form, std::string_view match) {
@@ -90,8 +92,7 @@ class Substitution {
 
   lua_State* const lua_;
   const PatternMatcher& matcher_;
-  StepMeter meter_;
-  std::string out_;
+  TextBuffer out_;
 };
 
 }  // namespace
