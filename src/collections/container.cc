@@ -15,14 +15,18 @@
 namespace armazem {
 namespace {
 
-constexpr std::size_t flat_member_work = 8;
-constexpr std::size_t copied_bytes_per_work = 16;
 constexpr std::size_t bulk_member_work = 64;
 constexpr std::size_t length_prefix_bytes = 2;
 // Beyond this part of all members, reading them all is cheaper than picking different ones.
 constexpr std::uint64_t picked_part_max = 8;
 // Members in large pages are rarely picked if others are alone in theirs.
 constexpr std::uint64_t tries_per_pick_max = 8;
+
+// This is the cost of decoding or encoding it. A record of the usual size stays in the processor's cache.
+std::size_t work_of_flat(std::size_t members, std::size_t bytes) noexcept {
+  const bool is_small = members <= limits::flat_members_max && bytes <= limits::flat_bytes_max;
+  return is_small ? 8 * members + bytes / 32 : 32 * members + bytes / 4;
+}
 
 std::size_t scaled_to_page(std::size_t limit, std::size_t page_bytes) noexcept {
   return limit * page_bytes / limits::page_bytes_default;
@@ -45,7 +49,7 @@ Container::Container(TransactionView& view, std::size_t key, Shape shape, Start 
     view.workspace().note(Obstacle::damaged);
   } else if (std::optional<Collection> members = decode_collection(entry.bytes, shape)) {
     flat_ = std::move(*members);
-    view.workspace().work += flat_.size() * flat_member_work + entry.bytes.size() / copied_bytes_per_work / 2;
+    view.workspace().work += work_of_flat(flat_.size(), entry.bytes.size());
   } else {
     view.workspace().work += entry.bytes.size();
     problem_ = Problem::malformed;
@@ -111,7 +115,7 @@ void Container::store() {
                write);
   } else if (!flat_.empty()) {
     Value value = encode_collection(flat_, shape_);
-    view_->workspace().work += flat_.size() * flat_member_work + value.bytes.size() / copied_bytes_per_work / 2;
+    view_->workspace().work += work_of_flat(flat_.size(), value.bytes.size());
     view_->put(key_, std::move(value), expires_at_ms, write);
   }
   if (!empty()) return;

@@ -2,11 +2,17 @@ armazem_layer(resp
   SOURCES
     commands/call.cc
     commands/collections.cc
+    commands/combinations.cc
     commands/command.cc
     commands/hashes.cc
     commands/keys.cc
     commands/keyspace.cc
+    commands/lists.cc
+    commands/scan_options.cc
+    commands/score_ranges.cc
     commands/sets.cc
+    commands/sorted_set_ranges.cc
+    commands/sorted_sets.cc
     commands/strings.cc
     commands/subcommands.cc
     connection.cc
@@ -28,6 +34,7 @@ armazem_layer(resp
     scripts/cmsgpack_unpack.cc
     scripts/conversions.cc
     scripts/interpreter.cc
+    scripts/key_listing.cc
     scripts/library.cc
     scripts/pattern.cc
     scripts/redis_api.cc

@@ -24,6 +24,11 @@ inline constexpr std::size_t inline_bytes_max = std::size_t{64} << 10;
 // All other writes wait while the store loads these keys.
 inline constexpr std::size_t command_keys_max = 20'000;
 static_assert(2 * command_keys_max < request_arguments_max);
+// A unit of work takes about a nanosecond. One command or EXEC may do this much, or eight times --value-max.
+inline constexpr std::size_t unit_work_min = std::size_t{64} << 20;
+// A script, or work on large collections, runs again as a large transaction if it exceeds an ordinary limit. It then
+// gets --script-time, limits::large_transaction_bytes_max and this much work. To write, it needs the permission `script`.
+inline constexpr std::size_t large_unit_work_max = std::size_t{2} << 30;
 // Between MULTI and EXEC, a command counts once for each of its keys, and at least once.
 inline constexpr std::size_t queued_commands_max = 20'000;
 // A command on the session counts this much instead: all their answers are made at once, and may have kilobytes each.

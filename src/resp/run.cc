@@ -3,21 +3,33 @@
 #include <algorithm>
 #include <iterator>
 #include <numeric>
+#include <utility>
 
 #include "core/text.h"
+#include "resp/limits.h"
 
 namespace armazem::resp {
 namespace {
 
 // A few milliseconds. After this much, others go first.
 constexpr std::size_t turn_work = std::size_t{4} << 20;
-// One command, or one EXEC, may work on the largest values a few times.
-constexpr std::size_t unit_work_min = std::size_t{64} << 20;
 // With more bytes of arguments, values or answers, a unit can hold up the writes of others as a script can.
 constexpr std::size_t costly_bytes = std::size_t{256} << 10;
 constexpr std::chrono::nanoseconds byte_read_time{1};  // A fast disk reads a gigabyte in a second.
 constexpr std::size_t answers_kept_bytes = std::size_t{16} << 10;
 constexpr std::size_t steps_kept = 32;
+// The scripts of an ordinary EXEC may take this many times the time of one.
+constexpr int short_scripts_in_exec = 10;
+
+std::string too_much_error(std::string_view limit) {
+  return "ERR the command reads or writes more bytes than one transaction may (" + std::string(limit) +
+         "); work on smaller ranges, or use HSCAN, SSCAN or ZSCAN";
+}
+
+// An error that begins with ERR becomes the reason of an EXECABORT.
+void discard_exec(Allowance& allowance) {
+  if (!allowance.refusal.empty()) allowance.refusal.replace(0, 3, "EXECABORT Transaction discarded because");
+}
 
 }  // namespace
 
@@ -25,6 +37,7 @@ void Run::run(TransactionView& view) {
   answers.clear();
   steps_done = 0;
   stop = Stop::none;
+  uses_large_collection = false;
   is_in_write_step_ = writes();
   for (std::size_t i = 0; is_in_write_step_ && i < std::min(steps.size(), steps_kept); ++i) steps[i].request.prefetch();
   perform_units(view);
@@ -42,39 +55,71 @@ void Run::charge_unwanted_values(TransactionView& view) {
 }
 
 void Run::perform_units(TransactionView& view) {
-  const std::size_t work_max = std::max(unit_work_min, 8 * limits.value_bytes_max);
-  Allowance allowance{limits.value_bytes_max, limits.answer_bytes_max, work_max, limits.script_time_max};
+  const std::size_t work_max = is_large ? large_unit_work_max : std::max(unit_work_min, 8 * limits.value_bytes_max);
+  const auto script_time =
+      is_large ? limits.script_time_max : std::min(limits.script_time_max, script_limits::short_time_max);
+  Allowance allowance{limits.value_bytes_max, limits.answer_bytes_max, work_max, script_time};
   for (std::size_t first_key = 0; steps_done < steps.size() && allowance.work < turn_work;) {
     Step& step = steps[steps_done];
-    is_timed_ = is_costly(view, steps_done, first_key);
-    if (is_timed_ && MonotonicClock::now() < ScriptTime(*limits.scripts_paid_at).next_turn()) {
+    is_timed_ = is_large || is_costly(view, steps_done, first_key);
+    const bool is_new = steps_done >= steps_begun;
+    if (is_timed_ && is_new && MonotonicClock::now() < ScriptTime(*limits.scripts_paid_at).next_turn()) {
       stop = Stop::scripts_must_wait;
       return;
     }
+    if (is_new) steps_begun = steps_done + 1;
     const std::size_t begin = answers.size();
     if (step.kind == Step::Kind::exec) {
       step.has_succeeded = perform_exec(view, steps_done, first_key, allowance);
     } else {
       perform(view, step, first_key, allowance);
     }
-    const bool lacks_room = answers.size() > limits.answer_bytes_max;
-    if (lacks_room || allowance.work > work_max || view.writes_too_much() || !allowance.refusal.empty()) {
-      const bool is_final = !allowance.refusal.empty() || (steps_done == 0 && !lacks_room);
+    if (has_exceeded(view, allowance)) {
       step.has_succeeded = false;
-      view.roll_back();
+      const std::optional<std::string> error = give_up_unit(view, allowance);
       answers.resize(begin);
-      if (!is_final) {  // it begins the next run, which is all its own
-        if (steps_done == 0) stop = Stop::needs_room;
-        return;
-      }
-      const std::string_view too_much = "ERR the command reads or writes more bytes than one transaction may";
-      Reply(answers, step.dialect).error(allowance.refusal.empty() ? too_much : allowance.refusal);
+      if (!error) return;
+      Reply(answers, step.dialect).error(*error);
       allowance.work = turn_work;
     }
     view.commit();
     first_key += keys_of(steps_done, end_of_unit(steps_done));
     steps_done = end_of_unit(steps_done);
   }
+}
+
+bool Run::has_exceeded(const TransactionView& view, const Allowance& allowance) const noexcept {
+  return answers.size() > allowance.answer_bytes_max || allowance.lacks_room || allowance.work > allowance.work_max ||
+         !allowance.refusal.empty() || view.writes_too_much() || view.workspace().obstacle() != Obstacle::none;
+}
+
+// A unit that is not the first begins the next run, which is all its own.
+std::optional<std::string> Run::give_up_unit(TransactionView& view, const Allowance& allowance) {
+  const Obstacle obstacle = view.workspace().obstacle();
+  if (steps_done == 0 && obstacle == Obstacle::locked) return std::nullopt;  // That becomes the run's Ending.
+  const bool has_too_many_bytes = obstacle == Obstacle::reads_too_much || view.writes_too_much();
+  view.roll_back();
+  if (steps_done > 0) return std::nullopt;
+  if (obstacle == Obstacle::damaged) return "ERR a stored record fails its checks; nothing was changed";
+
+  uses_large_collection = allowance.is_for_collection || view.workspace().has_used_pages();
+  const bool lacks_room =
+      allowance.refusal.empty() && (answers.size() > allowance.answer_bytes_max || allowance.lacks_room);
+  if (lacks_room || (obstacle == Obstacle::reads_too_much && !is_in_write_step_)) {
+    stop = Stop::needs_room;
+    return std::nullopt;
+  }
+  const auto has_script = [](const Step& step) { return step.script != nullptr; };
+  const bool could_be_large =
+      uses_large_collection || std::ranges::any_of(std::span(steps).first(end_of_unit(0)), has_script);
+  if (could_be_large && !is_large && limits.may_be_large) {
+    stop = Stop::needs_to_be_large;
+    return std::nullopt;
+  }
+  if (!allowance.refusal.empty()) return allowance.refusal;
+  const std::string limit = has_too_many_bytes ? std::to_string(view.bytes_max()) + " bytes"
+                                               : std::to_string(allowance.work_max) + " bytes of work";
+  return too_much_error(could_be_large && !is_large ? limit + " without the permission 'script'" : limit);
 }
 
 void Run::perform(TransactionView& view, const Step& step, std::size_t first_key, Allowance& allowance) {
@@ -88,10 +133,12 @@ void Run::perform(TransactionView& view, const Step& step, std::size_t first_key
   Call call(step.request.arguments(), {indexes.data(), indexes.size()}, view, reply, allowance);
   call.database = step.database;
   call.script = step.script.get();
-  if (!is_timed_) return step.command->on_data(call);
-  const MonotonicTime begun = MonotonicClock::now();
+  call.writes = step.command->writes();
+  const MonotonicTime begun = is_timed_ ? MonotonicClock::now() : MonotonicTime();
   const std::chrono::nanoseconds script_time_before = allowance.script_time;
   step.command->on_data(call);
+  allowance.work += std::exchange(view.workspace().work, 0);
+  if (!is_timed_) return;
   const bool was_heavy = !allowance.refusal.empty() || allowance.work > turn_work;
   ScriptTime(*limits.scripts_paid_at)
       .charge(begun, MonotonicClock::now(), was_heavy, allowance.script_time - script_time_before);
@@ -106,20 +153,36 @@ bool Run::perform_exec(TransactionView& view, std::size_t step, std::size_t firs
     return false;
   }
   reply.array(exec.members);
-  std::optional<std::chrono::nanoseconds> scripts_end;  // they share their time, because nothing can come between them
+  std::optional<std::chrono::nanoseconds> scripts_end;
   for (const Step& member : std::span(steps).subspan(step + 1, exec.members)) {
-    if (member.script && !scripts_end) {
-      scripts_end = processor_time() + 10 * script_limits::short_time_max;
-    } else if (member.script && processor_time() > scripts_end) {
-      allowance.refusal = "ERR the scripts of one transaction exceeded their limit of 100 ms of processor time";
+    if (member.script) {
+      perform_script_of_exec(view, member, first_key, allowance, scripts_end);
+    } else {
+      perform(view, member, first_key, allowance);
     }
-    if (allowance.refusal.empty()) perform(view, member, first_key, allowance);
     first_key += member.key_count;
-    if (!allowance.refusal.empty()) allowance.refusal.replace(0, 3, "EXECABORT Transaction discarded because");
-    const bool exceeded = answers.size() > allowance.answer_bytes_max || allowance.work > allowance.work_max;
-    if (exceeded || view.writes_too_much() || !allowance.refusal.empty()) break;
+    if (has_exceeded(view, allowance)) break;
   }
+  discard_exec(allowance);
   return true;
+}
+
+// The scripts share their time, because nothing can come between them.
+void Run::perform_script_of_exec(TransactionView& view, const Step& step, std::size_t first_key, Allowance& allowance,
+                                 std::optional<std::chrono::nanoseconds>& end) {
+  const std::chrono::milliseconds of_one = allowance.script_time_max;
+  const std::chrono::milliseconds of_all = std::min(short_scripts_in_exec * of_one, limits.script_time_max);
+  const std::chrono::nanoseconds now = processor_time();
+  const bool is_first = !end;
+  if (is_first) end = now + of_all;
+  if (now < *end) {
+    allowance.script_time_max = std::min(of_one, std::chrono::ceil<std::chrono::milliseconds>(*end - now));
+    perform(view, step, first_key, allowance);
+    allowance.script_time_max = of_one;
+    if (is_first || allowance.refusal.empty() || processor_time() < *end) return;
+  }
+  allowance.refusal = "ERR the scripts of one transaction exceeded their limit of " + std::to_string(of_all.count()) +
+                      " ms of processor time (--script-time)";
 }
 
 bool Run::is_costly(const TransactionView& view, std::size_t step, std::size_t first_key) const noexcept {
@@ -141,7 +204,7 @@ std::size_t Run::keys_of(std::size_t first_step, std::size_t end_step) const noe
 
 bool Run::writes() const noexcept {
   return std::ranges::any_of(steps, [](const Step& step) {
-    return step.kind == Step::Kind::command && step.key_count > 0 && step.command->writes();
+    return step.kind == Step::Kind::command && (step.key_count > 0 || step.script) && step.command->writes();
   });
 }
 
@@ -173,7 +236,7 @@ void Run::clear() {
   keys.clear();
   steps.clear();
   argument_bytes = 0;
-  is_closed = false;
+  is_closed = is_large = false;
   if (answers.capacity() > answers_kept_bytes) free_buffer(answers);
   if (steps.capacity() > steps_kept) steps.shrink_to_fit();
   if (keys.capacity() > steps_kept) keys.shrink_to_fit();

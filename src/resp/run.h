@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -45,11 +46,14 @@ class Run final : public Transaction {
     std::size_t value_bytes_max = 0;
     std::size_t answer_bytes_max = 0;
     std::chrono::milliseconds script_time_max = script_limits::time_default;
+    bool may_be_large = false;
     std::shared_ptr<std::atomic<MonotonicTime>> scripts_paid_at;  // see ScriptTime
   };
   Limits limits;
   std::vector<Step> steps;
   bool is_closed = false;  // Later commands depend on whether its last EXEC succeeds, so they cannot be planned yet.
+  // Earlier passes of this attempt have begun these steps, so the time of those passes does not make them wait.
+  std::size_t steps_begun = 0;
 
   void run(TransactionView& view) override;
 
@@ -68,19 +72,27 @@ class Run final : public Transaction {
   enum class Stop : std::uint8_t {
     none,  // or it just lets others go first
     needs_room,  // the answer of its first command is larger than `answer_bytes_max`
+    needs_to_be_large,  // Its first command has exceeded a limit that Transaction::is_large would raise.
     scripts_must_wait,  // or other costly commands
   };
   std::string answers;
   std::size_t steps_done = 0;
   Stop stop = Stop::none;
   bool has_unwanted_values = false;  // The store had to read large ones. They were charged to the client's ScriptTime.
+  bool uses_large_collection = false;
 
  private:
   void charge_unwanted_values(TransactionView& view);
   void perform_units(TransactionView& view);
+  [[nodiscard]] bool has_exceeded(const TransactionView& view, const Allowance& allowance) const noexcept;
+  // Undoes the unit that has just run. Returns its error, or nullopt if the run stops before it.
+  [[nodiscard]] std::optional<std::string> give_up_unit(TransactionView& view, const Allowance& allowance);
   void perform(TransactionView& view, const Step& step, std::size_t first_key, Allowance& allowance);
   // Returns false if a watched key has changed.
   bool perform_exec(TransactionView& view, std::size_t step, std::size_t first_key, Allowance& allowance);
+  // `end` is the processor time until which the scripts of this EXEC may run. The first one sets it.
+  void perform_script_of_exec(TransactionView& view, const Step& step, std::size_t first_key, Allowance& allowance,
+                              std::optional<std::chrono::nanoseconds>& end);
   // Whether the unit that begins at this step counts against its client's ScriptTime.
   [[nodiscard]] bool is_costly(const TransactionView& view, std::size_t step, std::size_t first_key) const noexcept;
   [[nodiscard]] std::size_t keys_of(std::size_t first_step, std::size_t end_step) const noexcept;

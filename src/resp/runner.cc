@@ -15,6 +15,7 @@ using RunDone = Result<Transactor::Done>;
 constexpr std::size_t keys_without_line_max = 16;
 // Beyond this, several commands do not ask for more room, but go one after the other.
 constexpr std::size_t shared_room_max = std::size_t{4} << 20;
+constexpr std::chrono::milliseconds large_store_timeout = GroupCommitOptions().store_timeout;
 
 std::size_t middle_unit(const Run& run) noexcept {
   std::size_t step = run.end_of_unit(0);
@@ -34,7 +35,6 @@ std::shared_ptr<Run> joined(std::shared_ptr<Run> first, const std::shared_ptr<Ru
 }  // namespace
 
 Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent) {
-  const std::size_t bytes_max = session_.services.transactor.bytes_max();
   if (room_ > uncounted_room && !session_.shares.hold_answer(unsent + room_)) forget_room();
   Progress progress;
   const auto keep_first = [&](std::size_t steps) {
@@ -67,11 +67,22 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
       progress.waited = true;
       continue;
     }
-    // Nothing was done, for lack of room.
     const bool is_one_unit = run->end_of_unit(0) == run->steps.size();
+    if (has_run && run->stop == Run::Stop::needs_to_be_large) {
+      keep_first(run->end_of_unit(0));
+      run->is_large = true;
+      continue;
+    }
+    // Nothing was done, for lack of room.
     const bool needs_room = has_run || !run->writes();
-    const std::size_t limit = has_run ? 2 * bytes_max : is_one_unit ? bytes_max : shared_room_max;
-    if (needs_room && grow_room(limit, unsent)) continue;
+    const std::size_t limit = room_limit(*run, has_run);
+    if (needs_room && grow_room(limit, unsent)) {
+      // Such a read takes too long for an I/O loop.
+      if (!has_run || !run->uses_large_collection || run->writes() || room_ <= shared_room_max) continue;
+      keep_first(run->end_of_unit(0));
+      run->is_large = true;
+      continue;
+    }
     if (needs_room && room_ < limit && unsent > 0) {
       keep_first(0);
       progress.awaits_client = true;
@@ -81,13 +92,28 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
       keep_first(has_run ? run->end_of_unit(0) : middle_unit(*run));
       continue;
     }
-    run->refuse(needs_room && room_ < limit
-                    ? "TRYAGAIN too many bytes of answers were not taken yet (--answer-bytes)"
-                    : "ERR one command or transaction may read " + std::to_string(bytes_max) + " bytes of values",
-                out);
+    run->refuse(room_error(*run, has_run, needs_room && room_ < limit), out);
     break;
   }
   co_return progress;
+}
+
+// A large collection may have as much room as the client's share allows.
+std::size_t Runner::room_limit(const Run& run, bool has_run) const noexcept {
+  const std::size_t bytes_max = session_.services.transactor.bytes_max();
+  if (!has_run) return run.end_of_unit(0) == run.steps.size() ? bytes_max : shared_room_max;
+  if (!run.uses_large_collection || room_ < 2 * bytes_max) return 2 * bytes_max;
+  return std::min(room_ + room_ / 2, limits::large_transaction_bytes_max);
+}
+
+std::string Runner::room_error(const Run& run, bool has_run, bool could_have_more) const {
+  const std::size_t bytes_max = session_.services.transactor.bytes_max();
+  if (has_run && run.uses_large_collection && room_ >= 2 * bytes_max) {
+    return "ERR the answer or the pages of this command have more than " + std::to_string(room_) +
+           " bytes (--answer-bytes); read smaller ranges, or use HSCAN, SSCAN or ZSCAN";
+  }
+  if (could_have_more) return "TRYAGAIN too many bytes of answers were not taken yet (--answer-bytes)";
+  return "ERR one command or transaction may read " + std::to_string(bytes_max) + " bytes of values";
 }
 
 Task<RunDone> Runner::execute(const std::shared_ptr<Run>& run, Progress& progress) {
@@ -99,20 +125,26 @@ Task<RunDone> Runner::execute(const std::shared_ptr<Run>& run, Progress& progres
   std::atomic<MonotonicTime>* const scripts_paid_at = &session_.shares.client()->scripts_paid_at;
   if (run->limits.scripts_paid_at.get() != scripts_paid_at)
     run->limits.scripts_paid_at = {session_.shares.client(), scripts_paid_at};
-  if (run->keys.empty()) {
-    run_on_snapshot(*run, {services.time.wall_ms(), {}});
-    return Task<RunDone>(Transactor::Done::yes);
-  }
-  Task<RunDone> running = !run->writes() ? services.transactor.read(*run, room_, session_.deadline())
+  const bool writes = run->writes();
+  const ApiKey* const api_key = session_.identity.api_key();
+  run->limits.may_be_large = !writes || api_key == nullptr || api_key->allows_somewhere(Right::script);
+  run->steps_begun = 0;
+  Task<RunDone> running = !writes ? services.transactor.read(*run, room_, deadline_of(*run))
                           : run->keys.size() > keys_without_line_max
                               ? write_in_line(run)
-                              : services.transactor.write(run, session_.deadline());
+                              : services.transactor.write(run, deadline_of(*run));
   progress.waited = progress.waited || !running.ready();
   return running;
 }
 
+// On SQL, a large transaction runs several times.
+Deadline Runner::deadline_of(const Run& run) const noexcept {
+  if (!run.is_large) return session_.deadline();
+  return Deadline::after(MonotonicClock::now(), large_store_timeout);
+}
+
 Task<RunDone> Runner::write_in_line(std::shared_ptr<Run> run) {
-  const Deadline deadline = session_.deadline();
+  const Deadline deadline = deadline_of(*run);
   Line::Places places(session_.shares.client()->batch_writes, std::min(run->keys.size(), limits::batch_operations_max));
   co_await places.free();
   co_return co_await session_.services.transactor.write(std::move(run), deadline);

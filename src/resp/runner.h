@@ -37,6 +37,10 @@ class Runner {
 
   Task<Result<Transactor::Done>> execute(const std::shared_ptr<Run>& run, Progress& progress);
   Task<Result<Transactor::Done>> write_in_line(std::shared_ptr<Run> run);
+  [[nodiscard]] Deadline deadline_of(const Run& run) const noexcept;
+  // `has_run` says that the run itself has asked for room. Otherwise the store could not load its keys.
+  [[nodiscard]] std::size_t room_limit(const Run& run, bool has_run) const noexcept;
+  [[nodiscard]] std::string room_error(const Run& run, bool has_run, bool could_have_more) const;
   void take_choices(Run& run);
   void log_denials_of_scripts(const Run& run);
   [[nodiscard]] bool grow_room(std::size_t limit, std::size_t unsent);

@@ -9,9 +9,12 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "collections/tree.h"
 #include "core/collection.h"
 #include "core/transaction.h"
+#include "core/workspace.h"
 #include "resp/protocol/reply.h"
 #include "resp/protocol/request_parser.h"
 
@@ -20,6 +23,7 @@ namespace armazem::resp {
 struct ScriptContext;
 
 inline constexpr std::string_view syntax_error = "ERR syntax error";
+inline constexpr std::string_view wrong_type = "WRONGTYPE Operation against a key holding the wrong kind of value";
 inline constexpr std::string_view not_an_integer = "ERR value is not an integer or out of range";
 inline constexpr std::string_view not_a_float = "ERR value is not a valid float";
 inline constexpr std::string_view would_overflow = "ERR increment or decrement would overflow";
@@ -35,6 +39,8 @@ struct Allowance {
   std::size_t work = 0;  // about the bytes that were looked at
   std::chrono::nanoseconds script_time{0};  // What scripts have used. One that ends within a millisecond adds nothing.
   std::string refusal = {};  // the error of a script that exceeded a limit
+  bool lacks_room = false;  // A command has seen that its answer cannot fit, and has not begun it.
+  bool is_for_collection = false;  // One large collection has exceeded it, so a large transaction may help.
 };
 
 class Call {
@@ -53,6 +59,7 @@ class Call {
   Allowance& allowance;
   const ScriptContext* script = nullptr;  // of EVAL and its relatives
   int database = 0;
+  bool writes = false;  // The command's row says so.
 
   [[nodiscard]] std::size_t key_count() const noexcept { return keys_.size(); }
   [[nodiscard]] std::size_t key(std::size_t i) const noexcept { return keys_[i]; }
@@ -60,22 +67,24 @@ class Call {
   // For a command with two keys. Their names do not tell, because a long key has two (core/redis_names.h).
   [[nodiscard]] bool names_one_key_twice() const noexcept { return view.is_same_key(keys_[0], keys_[1]); }
 
-  // Counts work. False: the allowance is exceeded.
+  // ---- If these return false, the allowance is exceeded or the view has met an obstacle. The command must stop.
+
+  // Counts work, and also what the collections have done.
   [[nodiscard]] bool spend(std::size_t work = 0) noexcept {
-    allowance.work += work;
-    return allowance.work <= allowance.work_max && reply.size() <= allowance.answer_bytes_max;
+    allowance.work += work + std::exchange(view.workspace().work, 0);
+    return allowance.work <= allowance.work_max && reply.size() <= allowance.answer_bytes_max &&
+           !allowance.lacks_room && view.workspace().obstacle() == Obstacle::none;
   }
+  // These two refuse work on `count` members, or an answer with that many elements, before a page is read for it.
+  [[nodiscard]] bool affords(std::uint64_t count, std::size_t each = Tree::operation_work) noexcept;
+  [[nodiscard]] bool expects(std::uint64_t elements) noexcept;
 
   // ---- These answer with Redis's error when they return nullopt or false.
 
   [[nodiscard]] std::optional<std::int64_t> integer(std::size_t argument);
   // The key has this shape, or does not exist.
   [[nodiscard]] std::optional<Entry> entry_of(Shape shape, std::size_t i = 0);
-  // Empty if the key does not exist. Its members point into the view, until the key is written.
-  [[nodiscard]] std::optional<Collection> collection(Shape shape, std::size_t i = 0);
   [[nodiscard]] bool fits(std::size_t value_bytes);
-  // An edit that keeps the expiry. Without members, the key is deleted.
-  [[nodiscard]] bool store(const Collection& members, Shape shape, std::size_t i = 0);
 
   // How a command counts the time at which a key expires.
   struct TimeUnit {
@@ -99,22 +108,9 @@ inline constexpr Call::TimeUnit in_milliseconds{1, true};
 inline constexpr Call::TimeUnit at_second{1000, false};
 inline constexpr Call::TimeUnit at_millisecond{1, false};
 
-// What it costs to go through the members once, and to compare their names.
-[[nodiscard]] std::size_t work_of(const Collection& members) noexcept;
-
 // A string as HTTP will show it: text if it is UTF-8.
 [[nodiscard]] Value string_value(std::string bytes);
 
-// MATCH, COUNT and TYPE of SCAN and its relatives.
-struct ScanOptions {
-  std::string_view pattern = "*";
-  std::optional<std::string> type = {};
-};
-// nullopt: these two have answered with an error.
-[[nodiscard]] std::optional<std::uint64_t> parse_cursor(std::string_view argument, Reply& reply);
-[[nodiscard]] std::optional<ScanOptions> parse_scan_options(Arguments arguments, bool allows_type, Reply& reply);
-[[nodiscard]] bool is_usable_pattern(std::string_view pattern, Reply& reply);
-[[nodiscard]] std::string_view type_name(Shape shape) noexcept;
 // nullopt: it has answered with an error.
 [[nodiscard]] std::optional<int> parse_database(std::string_view argument, Reply& reply);
 

@@ -1,9 +1,14 @@
 #include "resp/commands/collections.h"
 
 #include <algorithm>
-#include <iterator>
-#include <random>
+#include <limits>
+#include <string>
+#include <utility>
 
+#include "collections/any_shape.h"
+#include "core/counter_text.h"
+#include "resp/commands/options.h"
+#include "resp/commands/scan_options.h"
 #include "resp/protocol/words.h"
 
 namespace armazem::resp {
@@ -11,73 +16,237 @@ namespace {
 
 constexpr std::int64_t repetitions_max = 100'000;
 constexpr std::size_t pattern_step_work = 16;
+// COUNT is a hint. A page of this many members takes a few milliseconds.
+constexpr std::size_t scanned_members_max = 10'000;
+
+template <class Kind>
+std::optional<Kind> if_usable(Call& call, Kind collection) {
+  switch (collection.problem()) {
+    case Container::Problem::none: break;
+    case Container::Problem::other_shape: call.reply.error(wrong_type); return std::nullopt;
+    case Container::Problem::malformed:
+      call.reply.error("WRONGTYPE The value was stored through HTTP with the type of a collection, but is none");
+      return std::nullopt;
+  }
+  return call.spend() ? std::optional<Kind>(std::move(collection)) : std::nullopt;
+}
+
+// Calls `use` with the first key's hash, set or sorted set.
+template <class Use>
+void with_named_members(Call& call, Shape shape, const Use& use) {
+  if (shape == Shape::sorted_set) {
+    if (std::optional<SortedSet> set = sorted_set_of(call)) use(*set);
+  } else if (std::optional<Members> members = members_of(call, shape)) {
+    use(*members);
+  }
+}
+
+void keep_matching(Call& call, Collection& members, std::string_view pattern) {
+  if (pattern == "*") return;
+  const std::size_t steps_max = call.allowance.work_max / pattern_step_work + 1;
+  std::size_t steps_left = steps_max;
+  std::erase_if(members, [&](const CollectionMember& member) {
+    steps_left -= std::min(steps_left, pattern.size() / 16);  // This pays for stars at its end.
+    return !matches_pattern(pattern, member.name, steps_left);
+  });
+  call.allowance.work += (steps_max - steps_left) * pattern_step_work;
+}
+
+void reply_scanned(Call& call, const MemberPage& page, Shape shape) {
+  call.reply.array(2);
+  call.reply.bulk(std::to_string(page.cursor));
+  call.reply.array(page.members.size() * (shape == Shape::set ? 1 : 2));
+  for (const CollectionMember& member : page.members) {
+    if (!call.spend()) return;
+    call.reply.bulk(member.name);
+    if (shape == Shape::hash) call.reply.bulk(member.value);
+    if (shape == Shape::sorted_set) call.reply.bulk(double_text(score_in(member.value)));
+  }
+}
 
 }  // namespace
 
-void count_members(Call& call, Shape shape) {
-  if (const auto members = call.collection(shape)) call.reply.integer(members->size());
+std::optional<Members> members_of(Call& call, Shape shape, std::size_t i) {
+  return if_usable(call, Members(call.view, call.key(i), shape));
 }
 
-void has_member(Call& call, Shape shape) {
-  if (const auto members = call.collection(shape)) {
-    call.reply.integer(find_member(*members, call.arguments[2]) != nullptr);
+std::optional<List> list_of(Call& call, std::size_t i) {
+  if (call.writes && !takes_new_forms(call)) return std::nullopt;
+  return if_usable(call, List(call.view, call.key(i)));
+}
+
+std::optional<SortedSet> sorted_set_of(Call& call, std::size_t i) {
+  if (call.writes && !takes_new_forms(call)) return std::nullopt;
+  return if_usable(call, SortedSet(call.view, call.key(i)));
+}
+
+bool takes_new_forms(Call& call) {
+  if (call.view.workspace().takes_new_forms()) return true;
+  call.reply.error(
+      "ERR lists and sorted sets can be written after the upgrade is finished: run 'armazem migrate --finish'");
+  return false;
+}
+
+bool elements_fit(Call& call, Arguments elements) {
+  return std::ranges::all_of(elements, [&call](std::string_view element) { return call.fits(element.size()); });
+}
+
+bool save(Call& call, Members& members) {
+  if (!call.fits(members.unpageable_bytes())) return false;
+  members.save();
+  return true;
+}
+
+void store_result(Call& call, Shape shape, Collection members) {
+  const std::size_t count = members.size();
+  if (!call.affords(count * row_of(shape).trees)) return;
+  if (shape == Shape::set) {
+    Members result(call.view, call.key(0), shape, Container::Start::empty);
+    result.put(std::move(members));
+    if (!save(call, result)) return;
+  } else if (!takes_new_forms(call) ||
+             !add_members(call.view, call.key(0), shape, std::move(members), Container::Start::empty)) {
+    return;
   }
+  call.reply.integer(count);
 }
 
-void remove_members(Call& call, Shape shape) {
-  auto members = call.collection(shape);
-  if (!members) return;
-  const std::size_t removed = erase_members(*members, call.arguments.subspan(2));
-  if (removed == 0 || call.store(*members, shape)) call.reply.integer(removed);
-}
-
-void scan_members(Call& call, Shape shape) {
-  if (!parse_cursor(call.arguments[2], call.reply)) return;
-  auto members = call.collection(shape);
-  if (!members) return;
-  // As Redis, it does not look at the options for a key that does not exist.
-  const auto options =
-      parse_scan_options(members->empty() ? Arguments() : call.arguments.subspan(3), false, call.reply);
-  if (!options) return;
-  const std::size_t steps_max = call.allowance.work_max / pattern_step_work + 1;
-  std::size_t steps_left = steps_max;
-  std::erase_if(*members, [&](const CollectionMember& member) {
-    steps_left -= std::min(steps_left, options->pattern.size() / 16);  // for stars at its end
-    return !matches_pattern(options->pattern, member.name, steps_left);
-  });
-  if (!call.spend((steps_max - steps_left) * pattern_step_work)) return;
-  call.reply.array(2);
-  call.reply.bulk("0");
-  call.reply.array(members->size() * (shape == Shape::hash ? 2 : 1));
-  for (const CollectionMember& member : *members) {
-    call.reply.bulk(member.name);
-    if (shape == Shape::hash) call.reply.bulk(member.value);
-  }
-}
-
-std::optional<std::int64_t> random_count(Call& call) {
-  const std::optional<std::int64_t> count = call.integer(2);
-  if (count.value_or(0) >= -repetitions_max) return count;
-  call.reply.error("ERR value is out of range: a count with repetitions may be " + std::to_string(repetitions_max));
+std::optional<std::uint64_t> count_in(Call& call, std::string_view argument, std::string_view error) {
+  const std::int64_t count = parse_counter(argument).value_or(-1);
+  if (count >= 0) return count;
+  call.reply.error(error);
   return std::nullopt;
 }
 
-Collection pick_members(const Collection& members, std::int64_t count) {
-  thread_local std::mt19937_64 random{std::random_device{}()};
-  Collection picked;
-  if (count >= 0) {
-    std::ranges::sample(members, std::back_inserter(picked), count, random);
-  } else if (!members.empty()) {
-    std::generate_n(std::back_inserter(picked), -count, [&] { return members[random() % members.size()]; });
-  }
-  return picked;
+std::optional<std::int64_t> signed_count_in(Call& call, std::string_view argument) {
+  const std::optional<std::int64_t> count = parse_counter(argument);
+  if (count && *count != std::numeric_limits<std::int64_t>::min()) return count;
+  call.reply.error(count ? "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807"
+                         : not_an_integer);
+  return std::nullopt;
 }
+
+RankRange range_between(std::int64_t first, std::int64_t last, std::uint64_t size) noexcept {
+  const auto length = static_cast<std::int64_t>(size);
+  first = std::max<std::int64_t>(first < 0 ? first + length : first, 0);
+  last = std::min(last < 0 ? last + length : last, length - 1);
+  if (first > last) return {};
+  return {static_cast<std::uint64_t>(first), static_cast<std::uint64_t>(last - first + 1)};
+}
+
+RankRange range_at_end(Direction direction, std::uint64_t count, std::uint64_t size) noexcept {
+  count = std::min(count, size);
+  return {direction == Direction::forward ? 0 : size - count, count};
+}
+
+// ---- commands that say how many keys follow
+
+void add_counted_keys(Arguments arguments, std::size_t count_at, Needs each, KeyUses& uses) {
+  const std::int64_t count = parse_counter(arguments[count_at]).value_or(0);
+  if (std::cmp_greater(count, arguments.size() - count_at - 1)) return;
+  for (std::size_t i = 0; std::cmp_less(i, count); ++i) uses.push_back({count_at + 1 + i, each});
+}
+
+void keys_of_multi_pop(Arguments arguments, KeyUses& uses) { add_counted_keys(arguments, 1, needs::update, uses); }
+
+std::optional<MultiPop> parse_multi_pop(Call& call, std::string_view front, std::string_view back) {
+  const auto refuse = [&call](std::string_view error) {
+    call.reply.error(error);
+    return std::nullopt;
+  };
+  if (parse_counter(call.arguments[1]).value_or(0) <= 0) return refuse("ERR numkeys should be greater than 0");
+  Options options(call.arguments, 2 + call.key_count());
+  MultiPop pop;
+  if (call.key_count() == 0) return refuse(syntax_error);
+  if (options.take(back)) {
+    pop.direction = Direction::backward;
+  } else if (!options.take(front)) {
+    return refuse(syntax_error);
+  }
+  if (const std::optional<std::string_view> given = options.take_value("count")) {
+    const std::int64_t count = parse_counter(*given).value_or(0);
+    if (count <= 0) return refuse("ERR count should be greater than 0");
+    pop.count = static_cast<std::uint64_t>(count);
+  }
+  if (options.has_more()) return refuse(syntax_error);
+  return pop;
+}
+
+// ---- answers
 
 void reply_names(Call& call, const Collection& members) {
   for (const CollectionMember& member : members) {
     if (!call.spend()) return;
     call.reply.bulk(member.name);
   }
+}
+
+void reply_score(Call& call, double score) { call.reply.decimal(double_text(score)); }
+
+void reply_with_values(Call& call, const Collection& members, Shape shape, bool in_pairs) {
+  call.reply.array(members.size() * (in_pairs ? 1 : 2));
+  for (const CollectionMember& member : members) {
+    if (!call.spend()) return;
+    if (in_pairs) call.reply.array(2);
+    call.reply.bulk(member.name);
+    shape == Shape::sorted_set ? reply_score(call, score_in(member.value)) : call.reply.bulk(member.value);
+  }
+}
+
+// ---- whole commands
+
+void count_members(Call& call, Shape shape) {
+  with_named_members(call, shape, [&call](const Container& members) { call.reply.integer(members.size()); });
+}
+
+void has_member(Call& call, Shape shape) {
+  if (auto members = members_of(call, shape)) call.reply.integer(members->find(call.arguments[2]).has_value());
+}
+
+void remove_members(Call& call, Shape shape) {
+  auto members = members_of(call, shape);
+  if (!members) return;
+  const std::size_t removed = members->erase(call.arguments.subspan(2));
+  if (save(call, *members)) call.reply.integer(removed);
+}
+
+void scan_members(Call& call, Shape shape) {
+  const std::optional<std::uint64_t> cursor = parse_cursor(call.arguments[2], call.reply);
+  if (!cursor) return;
+  with_named_members(call, shape, [&](auto& members) {
+    // As Redis, it does not look at the options for a key that does not exist.
+    const auto options =
+        parse_scan_options(members.empty() ? Arguments() : call.arguments.subspan(3), false, call.reply);
+    if (!options) return;
+    MemberPage page = members.scan(*cursor, std::min(options->count, scanned_members_max));
+    keep_matching(call, page.members, options->pattern);
+    if (call.spend()) reply_scanned(call, page, shape);
+  });
+}
+
+void random_members(Call& call, Shape shape, std::string_view with_values) {
+  const bool has_count = call.arguments.size() > 2;
+  Options options(call.arguments, 3);
+  const bool has_values = !with_values.empty() && options.take(with_values);
+  if (with_values.empty() && options.has_more()) return call.reply.error(syntax_error);
+  const std::optional<std::int64_t> count = has_count ? call.integer(2) : 1;
+  if (!count) return;
+  if (*count < -repetitions_max) {
+    return call.reply.error("ERR value is out of range: a count with repetitions may be " +
+                            std::to_string(repetitions_max));
+  }
+  if (options.has_more()) return call.reply.error(syntax_error);
+  if (has_values && *count > std::numeric_limits<std::int64_t>::max() / 2) {
+    return call.reply.error("ERR value is out of range");
+  }
+  with_named_members(call, shape, [&](auto& members) {
+    if (*count > 0 && !call.expects(std::min(static_cast<std::uint64_t>(*count), members.size()))) return;
+    const Collection picked = members.pick(*count);
+    if (!has_count) return picked.empty() ? call.reply.null() : call.reply.bulk(picked.front().name);
+    if (has_values) return reply_with_values(call, picked, shape, call.reply.is_resp3());
+    call.reply.array(picked.size());
+    reply_names(call, picked);
+  });
 }
 
 }  // namespace armazem::resp

@@ -19,12 +19,17 @@ struct CommandTable {
   std::unordered_map<std::string_view, const Command*> by_name;
 
   CommandTable() {
-    const std::array<std::pair<std::string_view, std::span<const Command>>, 9> families{{
+    const std::array<std::pair<std::string_view, std::span<const Command>>, 14> families{{
         {"strings", string_commands()},
         {"keys", key_commands()},
         {"databases", keyspace_commands()},
         {"hashes", hash_commands()},
         {"sets", set_commands()},
+        {"sets", set_combination_commands()},
+        {"lists", list_commands()},
+        {"sorted sets", sorted_set_commands()},
+        {"sorted sets", sorted_set_range_commands()},
+        {"sorted sets", sorted_set_combination_commands()},
         {"transactions", transaction_commands()},
         {"scripts", script_commands()},
         {"connection", connection_commands()},
@@ -46,16 +51,12 @@ const CommandTable& command_table() {
   return table;
 }
 
-// Of lists, sorted sets, streams and pub/sub.
+// These commands block, or belong to streams and pub/sub.
 bool is_left_out(std::string_view name) {
   static const std::vector<std::string_view> names = split(
-      "lpush lpushx rpush rpushx lpop rpop lrange llen lindex linsert lset lrem ltrim lpos lmove lmpop rpoplpush blpop "
-      "brpop blmove blmpop brpoplpush zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard zinterstore "
-      "zlexcount zmpop zmscore zpopmax zpopmin zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem "
-      "zremrangebylex zremrangebyrank zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore "
-      "zunion zunionstore bzmpop bzpopmax bzpopmin xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange "
-      "xread xreadgroup xrevrange xsetid xtrim publish spublish pubsub subscribe psubscribe ssubscribe unsubscribe "
-      "punsubscribe sunsubscribe",
+      "blpop brpop blmove blmpop brpoplpush bzmpop bzpopmax bzpopmin xack xadd xautoclaim xclaim xdel xgroup xinfo xlen "
+      "xpending xrange xread xreadgroup xrevrange xsetid xtrim publish spublish pubsub subscribe psubscribe ssubscribe "
+      "unsubscribe punsubscribe sunsubscribe",
       ' ');
   return std::ranges::any_of(names, [name](std::string_view one) { return is_word(name, one); });
 }
@@ -96,7 +97,7 @@ const Command* find_command(std::string_view name) {
 std::string unknown_command_error(Arguments arguments) {
   constexpr std::size_t shown_max = 128;
   const std::string error = "ERR unknown command '" + excerpt(arguments.front()) + "'";
-  if (is_left_out(arguments.front())) return error + ": Armazem has no lists, sorted sets, streams or pub/sub";
+  if (is_left_out(arguments.front())) return error + ": Armazem has no blocking commands, streams or pub/sub";
   std::string shown;
   for (const std::string_view argument : arguments.subspan(1)) {
     if (shown.size() >= shown_max) break;

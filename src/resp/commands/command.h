@@ -103,6 +103,9 @@ struct Command {
   // The third makes its own calls to the store, while no other command of the connection runs. It cannot be queued.
   Task<void> (*exclusive)(Session&, Arguments, Reply&) = nullptr;
 
+  // Scripts may call a command of the third kind if it has this function, too.
+  void (*in_script)(Call&) = nullptr;
+
   // Adds keys, or changes their needs, if these depend on the arguments. It gets the uses that `keys` describes.
   void (*adjust_keys)(Arguments, KeyUses&) = nullptr;
   Flags flags = 0;
@@ -141,6 +144,11 @@ struct Command {
 [[nodiscard]] std::span<const Command> keyspace_commands();
 [[nodiscard]] std::span<const Command> hash_commands();
 [[nodiscard]] std::span<const Command> set_commands();
+[[nodiscard]] std::span<const Command> set_combination_commands();
+[[nodiscard]] std::span<const Command> list_commands();
+[[nodiscard]] std::span<const Command> sorted_set_commands();
+[[nodiscard]] std::span<const Command> sorted_set_range_commands();
+[[nodiscard]] std::span<const Command> sorted_set_combination_commands();
 [[nodiscard]] std::span<const Command> transaction_commands();
 [[nodiscard]] std::span<const Command> script_commands();
 [[nodiscard]] std::span<const Command> connection_commands();

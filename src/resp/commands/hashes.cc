@@ -1,7 +1,6 @@
-// Hashes. Their fields are in bytewise order.
+// Hashes. The fields of a small one are in bytewise order.
 #include <array>
 #include <cmath>
-#include <limits>
 #include <utility>
 
 #include "core/counter_text.h"
@@ -14,17 +13,17 @@ namespace {
 
 // ---- reading
 
-void reply_field(Call& call, const Collection& fields, std::string_view name) {
-  const CollectionMember* const field = find_member(fields, name);
-  field != nullptr ? call.reply.bulk(field->value) : call.reply.null();
+void reply_field(Call& call, Members& fields, std::string_view name) {
+  const std::optional<std::string_view> value = fields.find(name);
+  value ? call.reply.bulk(*value) : call.reply.null();
 }
 
 void hget(Call& call) {
-  if (const auto fields = call.collection(Shape::hash)) reply_field(call, *fields, call.arguments[2]);
+  if (auto fields = members_of(call, Shape::hash)) reply_field(call, *fields, call.arguments[2]);
 }
 
 void hmget(Call& call) {
-  const auto fields = call.collection(Shape::hash);
+  auto fields = members_of(call, Shape::hash);
   if (!fields) return;
   call.reply.array(call.arguments.size() - 2);
   for (const std::string_view name : call.arguments.subspan(2)) {
@@ -33,10 +32,12 @@ void hmget(Call& call) {
 }
 
 void hgetall(Call& call) {
-  const auto fields = call.collection(Shape::hash);
-  if (!fields) return;
-  call.reply.map(fields->size());
-  for (const CollectionMember& field : *fields) {
+  auto fields = members_of(call, Shape::hash);
+  if (!fields || !call.expects(2 * fields->size())) return;
+  const Collection all = fields->all();
+  call.reply.map(all.size());
+  for (const CollectionMember& field : all) {
+    if (!call.spend()) return;
     call.reply.bulk(field.name);
     call.reply.bulk(field.value);
   }
@@ -44,41 +45,21 @@ void hgetall(Call& call) {
 
 template <std::string_view CollectionMember::* part>
 void hash_parts(Call& call) {
-  const auto fields = call.collection(Shape::hash);
-  if (!fields) return;
-  call.reply.array(fields->size());
-  for (const CollectionMember& field : *fields) call.reply.bulk(field.*part);
+  auto fields = members_of(call, Shape::hash);
+  if (!fields || !call.expects(fields->size())) return;
+  const Collection all = fields->all();
+  call.reply.array(all.size());
+  for (const CollectionMember& field : all) {
+    if (call.spend()) call.reply.bulk(field.*part);
+  }
 }
 
 void hstrlen(Call& call) {
-  const auto fields = call.collection(Shape::hash);
-  if (!fields) return;
-  const CollectionMember* const field = find_member(*fields, call.arguments[2]);
-  call.reply.integer(field != nullptr ? field->value.size() : 0);
+  if (auto fields = members_of(call, Shape::hash))
+    call.reply.integer(fields->find(call.arguments[2]).value_or("").size());
 }
 
-void hrandfield(Call& call) {
-  const bool has_count = call.arguments.size() > 2;
-  const std::optional<std::int64_t> count = has_count ? random_count(call) : 1;
-  if (!count) return;
-  const bool with_values = call.arguments.size() == 4 && is_word(call.arguments[3], "withvalues");
-  if (call.arguments.size() > 3 && !with_values) return call.reply.error(syntax_error);
-  if (with_values && *count > std::numeric_limits<std::int64_t>::max() / 2) {
-    return call.reply.error("ERR value is out of range");
-  }
-  const auto fields = call.collection(Shape::hash);
-  if (!fields) return;
-  const Collection picked = pick_members(*fields, *count);
-  if (!has_count) return picked.empty() ? call.reply.null() : call.reply.bulk(picked.front().name);
-  const bool in_pairs = with_values && call.reply.is_resp3();
-  call.reply.array(picked.size() * (with_values && !in_pairs ? 2 : 1));
-  for (const CollectionMember& field : picked) {
-    if (!call.spend()) return;
-    if (in_pairs) call.reply.array(2);
-    call.reply.bulk(field.name);
-    if (with_values) call.reply.bulk(field.value);
-  }
-}
+void hrandfield(Call& call) { random_members(call, Shape::hash, "withvalues"); }
 
 // ---- writing
 
@@ -88,14 +69,14 @@ std::optional<std::size_t> set_fields(Call& call) {
     call.reply.error(arity_error(in_lower_case(call.arguments[0])));
     return std::nullopt;
   }
-  auto fields = call.collection(Shape::hash);
-  if (!fields) return std::nullopt;
+  auto fields = members_of(call, Shape::hash);
+  if (!fields || !elements_fit(call, call.arguments.subspan(2))) return std::nullopt;
   Collection given;
   given.reserve(call.arguments.size() / 2);
   for (std::size_t i = 2; i < call.arguments.size(); i += 2)
     given.push_back({call.arguments[i], call.arguments[i + 1]});
-  const std::size_t added = merge_members(*fields, std::move(given));
-  return call.store(*fields, Shape::hash) ? std::optional(added) : std::nullopt;
+  const std::size_t added = fields->put(std::move(given));
+  return save(call, *fields) ? std::optional(added) : std::nullopt;
 }
 
 void hset(Call& call) {
@@ -106,22 +87,24 @@ void hmset(Call& call) {
   if (set_fields(call)) call.reply.ok();
 }
 
-void hsetnx(Call& call) {
-  const auto fields = call.collection(Shape::hash);
-  if (fields) find_member(*fields, call.arguments[2]) != nullptr ? call.reply.integer(0) : hset(call);
+bool set_field(Call& call, Members& fields, std::string_view value) {
+  if (!call.fits(call.arguments[2].size()) || !call.fits(value.size())) return false;
+  fields.put({{call.arguments[2], value}});
+  return save(call, fields);
 }
 
-bool set_field(Call& call, Collection& fields, std::string_view value) {
-  merge_members(fields, {{call.arguments[2], value}});
-  return call.store(fields, Shape::hash);
+void hsetnx(Call& call) {
+  auto fields = members_of(call, Shape::hash);
+  if (!fields) return;
+  const bool is_new = !fields->find(call.arguments[2]);
+  if (!is_new || set_field(call, *fields, call.arguments[3])) call.reply.integer(is_new);
 }
 
 void hincrby(Call& call) {
   const auto amount = call.integer(3);
-  auto fields = amount ? call.collection(Shape::hash) : std::nullopt;
+  auto fields = amount ? members_of(call, Shape::hash) : std::nullopt;
   if (!amount || !fields) return;
-  const CollectionMember* const field = find_member(*fields, call.arguments[2]);
-  const std::optional<std::int64_t> before = field != nullptr ? parse_counter(field->value) : 0;
+  const std::optional<std::int64_t> before = parse_counter(fields->find(call.arguments[2]).value_or("0"));
   std::int64_t sum = 0;
   if (!before) return call.reply.error("ERR hash value is not an integer");
   if (__builtin_add_overflow(*before, *amount, &sum)) return call.reply.error(would_overflow);
@@ -132,10 +115,9 @@ void hincrbyfloat(Call& call) {
   const std::optional<long double> amount = parse_decimal(call.arguments[3]);
   if (!amount) return call.reply.error(not_a_float);
   if (!std::isfinite(*amount)) return call.reply.error("ERR value is NaN or Infinity");
-  auto fields = call.collection(Shape::hash);
+  auto fields = members_of(call, Shape::hash);
   if (!fields) return;
-  const CollectionMember* const field = find_member(*fields, call.arguments[2]);
-  const std::optional<long double> before = field != nullptr ? parse_decimal(field->value) : 0.0L;
+  const std::optional<long double> before = parse_decimal(fields->find(call.arguments[2]).value_or("0"));
   if (!before) return call.reply.error("ERR hash value is not a float");
   if (!std::isfinite(*before + *amount)) return call.reply.error(not_finite);
   const std::string sum = decimal_text(*before + *amount);

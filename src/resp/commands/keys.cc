@@ -2,6 +2,7 @@
 #include <array>
 #include <utility>
 
+#include "collections/any_shape.h"
 #include "core/counter_text.h"
 #include "core/redis_names.h"
 #include "resp/commands/call.h"
@@ -32,20 +33,33 @@ void exists(Call& call) {
 
 void type(Call& call) {
   const Call::Entry found = call.entry();
-  call.reply.status(found.live ? type_name(shape_of(found.content_type)) : "none");
+  call.reply.status(found.live ? row_of(shape_of(found.content_type)).name : "none");
 }
 
 // ---- from the first key to the second
 
+// The copy gets its own pages, so this takes time for each member.
+void copy_pages(Call& call) {
+  const Call::Entry source = call.entry(0);
+  const Shape shape = shape_of(source.content_type);
+  const std::optional<std::uint64_t> count = count_of_members(source.bytes, source.content_type, source.form);
+  if (!count) return call.view.workspace().note(Obstacle::damaged);
+  if (!call.affords(*count * row_of(shape).trees)) return;
+  Collection members = all_members(call.view, call.key(0));
+  if (!call.spend() || !add_members(call.view, call.key(1), shape, std::move(members), Container::Start::empty)) return;
+  if (call.entry(1).live) call.view.set_expiry(call.key(1), source.expires_at_ms);
+}
+
 void copy_value(Call& call) {
   const Call::Entry source = call.entry(0);
+  if (source.form == ValueForm::paged) return copy_pages(call);
   call.allowance.work += source.bytes.size();
   call.view.put(call.key(1), source.value(), source.expires_at_ms, Call::Write::replacement);
 }
 
 void move_value(Call& call) {
-  copy_value(call);
-  call.view.remove(call.key(0));
+  call.allowance.work += call.entry(0).bytes.size();
+  call.view.move(call.key(0), call.key(1));
 }
 
 void rename(Call& call) {
@@ -168,13 +182,17 @@ void time_to_live(Call& call) {
 constexpr Needs takes_away = needs::read | needs::removal;
 
 constexpr auto key_rows = std::to_array<Command>({
-    {"copy", -3, two_keys(needs::read, needs::write), copy, nullptr, nullptr, keys_of_copy},
+    {.name = "copy",
+     .arity = -3,
+     .keys = two_keys(needs::read, needs::write),
+     .on_data = copy,
+     .adjust_keys = keys_of_copy},
     {"del", -2, all_keys(needs::removal), del},
     {"exists", -2, all_keys(needs::sight), exists},
     {"expire", -3, one_key(needs::edit), expire<in_seconds>},
     {"expireat", -3, one_key(needs::edit), expire<at_second>},
     {"expiretime", 2, one_key(needs::sight), time_to_live<at_second>},
-    {"move", 3, one_key(takes_away), move_to_database, nullptr, nullptr, keys_of_move},
+    {.name = "move", .arity = 3, .keys = one_key(takes_away), .on_data = move_to_database, .adjust_keys = keys_of_move},
     {"persist", 2, one_key(needs::edit), persist},
     {"pexpire", -3, one_key(needs::edit), expire<in_milliseconds>},
     {"pexpireat", -3, one_key(needs::edit), expire<at_millisecond>},

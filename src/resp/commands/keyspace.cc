@@ -2,7 +2,6 @@
 // read.
 #include <algorithm>
 #include <array>
-#include <cstring>
 #include <utility>
 
 #include "async/turns.h"
@@ -10,10 +9,12 @@
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
 #include "resp/commands/options.h"
+#include "resp/commands/scan_options.h"
+#include "resp/cursors.h"
 #include "resp/limits.h"
-#include "resp/name_digest.h"
 #include "resp/permissions.h"
 #include "resp/protocol/words.h"
+#include "resp/scripts/key_listing.h"
 #include "resp/session/session.h"
 #include "resp/store_calls.h"
 
@@ -95,22 +96,9 @@ class KeyPages {
 
 // ---- SCAN
 
-// A cursor is a number, so it cannot hold a key. The store keeps that for a while, because the next page may be asked of
-// another process. Each API key has its own.
-Key cursor_key(const Session& session, std::uint64_t cursor) {
-  return Key::internal("cursor " + std::string(session.identity.owner()) + " " + std::to_string(cursor));
-}
-
-std::uint64_t cursor_at(std::string_view position) {
-  constexpr std::uint64_t first = std::uint64_t{1} << 52;  // below 2^53, which JavaScript's numbers hold exactly
-  std::uint64_t bits = 0;
-  std::memcpy(&bits, name_digest(position).data(), sizeof bits);
-  return first | (bits & (first - 1));
-}
-
 // nullopt: the server did not give this cursor, or it has expired.
 Task<Result<std::optional<std::string>>> position_of(Session& session, std::uint64_t cursor, Deadline deadline) {
-  std::vector<DeclaredKey> key{{cursor_key(session, cursor), true}};
+  std::vector<DeclaredKey> key{{cursor_key(session.identity.owner(), cursor), true}};
   std::optional<std::string> position = session.services.spare_cursors->find(key.front().key);
   if (position) co_return position;
   Result<std::vector<Observation>> seen = co_await observe(session.services.transactor, std::move(key), deadline);
@@ -121,7 +109,7 @@ Task<Result<std::optional<std::string>>> position_of(Session& session, std::uint
 
 // SCAN only reads, so it must go on while the store refuses writes.
 Task<void> keep_cursor(Session& session, std::uint64_t cursor, std::string position, Deadline deadline) {
-  const Key key = cursor_key(session, cursor);
+  const Key key = cursor_key(session.identity.owner(), cursor);
   const Result<void> kept = co_await keep_record(session.services.transactor, key, position, cursor_life, deadline);
   if (!kept) session.services.spare_cursors->keep(key, std::move(position));
 }
@@ -147,7 +135,7 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   const std::uint64_t cursor = pages.ended() ? 0 : cursor_at(pages.position());
   if (cursor != 0) co_await keep_cursor(session, cursor, pages.position(), deadline);
   std::erase_if(*found,
-                [&](const KeyPages::Found& one) { return options->type && options->type != type_name(one.shape); });
+                [&](const KeyPages::Found& one) { return options->type && options->type != row_of(one.shape).name; });
   reply.array(2);
   reply.bulk(std::to_string(cursor));
   reply.array(found->size());
@@ -249,8 +237,8 @@ constexpr auto keyspace_rows = std::to_array<Command>({
     {.name = "dbsize", .arity = 1, .exclusive = dbsize},
     {.name = "flushall", .arity = -1, .exclusive = flush<true>, .flags = flags::writes},
     {.name = "flushdb", .arity = -1, .exclusive = flush<false>, .flags = flags::writes},
-    {.name = "keys", .arity = 2, .exclusive = keys},
-    {.name = "scan", .arity = -2, .exclusive = scan},
+    {.name = "keys", .arity = 2, .exclusive = keys, .in_script = keys_in_script},
+    {.name = "scan", .arity = -2, .exclusive = scan, .in_script = scan_in_script},
 });
 
 }  // namespace

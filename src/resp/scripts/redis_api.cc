@@ -3,7 +3,9 @@
 #include <array>
 #include <utility>
 
+#include "core/redis_names.h"
 #include "resp/commands/command.h"
+#include "resp/name_digest.h"
 #include "resp/permissions.h"
 #include "resp/protocol/redis_version.h"
 #include "resp/protocol/words.h"
@@ -21,29 +23,36 @@ void write_out_number(lua_State* lua, int index) {
   lua_replace(lua, index);
 }
 
+// Returns the key's index in the view. Looking among a few declared keys is cheaper than opening one.
+std::size_t key_for_script(Call& script, std::string_view name, int database) {
+  constexpr std::size_t searched_keys_max = 32;
+  constexpr std::size_t opening_work = 256;
+  const Arguments declared = script.arguments.subspan(3, std::min(script.key_count(), searched_keys_max));
+  const auto found = database == script.database ? std::ranges::find(declared, name) : declared.end();
+  if (found != declared.end()) return script.key(static_cast<std::size_t>(found - declared.begin()));
+  script.allowance.work += opening_work;
+  return script.view.open(key_of_redis_name(database, name, name_digest));
+}
+
 // The error, if the script may not run this command. `keys` gets their indexes in the view.
 std::optional<std::string> admit_command(const ScriptUsage& usage, const Command* command, Arguments arguments,
                                          boost::container::small_vector<std::size_t, 2>& keys) {
-  const Call& script = *usage.call;
+  Call& script = *usage.call;
   if (command == nullptr) return "ERR Unknown Redis command called from script";
   if (!command->takes(arguments.size())) return "ERR Wrong number of args calling Redis command from script";
-  const char* const not_allowed = "ERR This Redis command is not allowed from script";
-  if (command->on_data == nullptr || command->runs_script()) return not_allowed;
+  if ((command->on_data == nullptr && command->in_script == nullptr) || command->runs_script()) {
+    return "ERR This Redis command is not allowed from script";
+  }
   if (command->writes() && (script.script->read_only || usage.forbids_writes)) {
     return "ERR Write commands are not allowed from read-only scripts.";
   }
-  const Arguments declared = script.arguments.subspan(3, script.key_count());
   for (const KeyUse& use : command->key_uses(arguments)) {
-    if (use.database) return not_allowed;
     const std::string_view name = arguments[use.argument];
-    const auto found = std::ranges::find(declared, name);
-    script.allowance.work += declared.size();
-    if (found == declared.end()) return "ERR Script tried accessing undeclared key; pass every key in KEYS";
     if (missing_right(script.script->api_key.get(), use.needs, name)) {
       script.script->forbidden = ScriptContext::Forbidden{use.needs, std::string(name)};
       return std::string(no_permission_for_key);
     }
-    keys.push_back(script.key(static_cast<std::size_t>(found - declared.begin())));
+    keys.push_back(key_for_script(script, name, use.database.value_or(script.database)));
   }
   return std::nullopt;
 }
@@ -72,8 +81,11 @@ void run_command(lua_State* lua, Reply& reply) {
   allowance.answer_bytes_max = script_limits::memory_bytes_max;
   Call call(arguments, {keys.data(), keys.size()}, script.view, reply, allowance);
   call.database = script.database;
-  command->on_data(call);
-  if (!call.spend(reply.size()) || script.view.writes_too_much()) {
+  call.script = script.script;
+  call.writes = command->writes();
+  if (call.spend()) (command->on_data != nullptr ? command->on_data : command->in_script)(call);
+  // In a void pass, the script may be waiting for a change that was ignored. Its error then means nothing.
+  if (!call.spend(reply.size()) || script.view.writes_too_much() || script.view.workspace().is_stuck()) {
     usage.exceeded = "bytes that its commands may read and write";
   }
   script.allowance.work = allowance.work;

@@ -1,0 +1,46 @@
+#include "resp/commands/scan_options.h"
+
+#include "core/counter_text.h"
+#include "core/limits.h"
+#include "core/text.h"
+#include "resp/commands/call.h"
+#include "resp/commands/options.h"
+
+namespace armazem::resp {
+
+std::optional<std::uint64_t> parse_cursor(std::string_view argument, Reply& reply) {
+  const auto cursor = parse_digits<std::uint64_t>(argument);
+  if (!cursor) reply.error("ERR invalid cursor");
+  return cursor;
+}
+
+std::optional<ScanOptions> parse_scan_options(Arguments arguments, bool allows_type, Reply& reply) {
+  const auto refuse = [&reply](std::string_view error) {
+    reply.error(error);
+    return std::nullopt;
+  };
+  ScanOptions options;
+  for (Options given(arguments, 0); given.has_more();) {
+    if (const auto pattern = given.take_value("match")) {
+      options.pattern = *pattern;
+    } else if (const auto type = allows_type ? given.take_value("type") : std::nullopt) {
+      options.type = in_lower_case(*type);
+    } else if (const auto hint = given.take_value("count")) {
+      const std::optional<std::int64_t> count = parse_counter(*hint);
+      if (!count || *count < 1) return refuse(count ? syntax_error : not_an_integer);
+      options.count = static_cast<std::size_t>(*count);
+    } else {
+      return refuse(syntax_error);
+    }
+  }
+  if (!is_usable_pattern(options.pattern, reply)) return std::nullopt;
+  return options;
+}
+
+bool is_usable_pattern(std::string_view pattern, Reply& reply) {
+  if (pattern.size() <= limits::key_bytes_max) return true;
+  reply.error("ERR a pattern may have " + std::to_string(limits::key_bytes_max) + " bytes");
+  return false;
+}
+
+}  // namespace armazem::resp

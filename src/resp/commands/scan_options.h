@@ -1,0 +1,25 @@
+// The arguments of SCAN and its relatives. A function that returns nullopt or false has answered with an error.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "resp/protocol/reply.h"
+#include "resp/protocol/request_parser.h"
+
+namespace armazem::resp {
+
+struct ScanOptions {
+  std::string_view pattern = "*";
+  std::optional<std::string> type = {};
+  std::size_t count = 10;
+};
+
+[[nodiscard]] std::optional<std::uint64_t> parse_cursor(std::string_view argument, Reply& reply);
+[[nodiscard]] std::optional<ScanOptions> parse_scan_options(Arguments arguments, bool allows_type, Reply& reply);
+[[nodiscard]] bool is_usable_pattern(std::string_view pattern, Reply& reply);
+
+}  // namespace armazem::resp

@@ -1,0 +1,26 @@
+// The cursors of SCAN. A cursor is a number, so it cannot hold a key. The store keeps that key for a while, because the
+// next page may be asked of another process. Each API key has its own.
+#pragma once
+
+#include <cstdint>
+#include <cstring>
+#include <string>
+#include <string_view>
+
+#include "core/key.h"
+#include "resp/name_digest.h"
+
+namespace armazem::resp {
+
+[[nodiscard]] inline Key cursor_key(std::string_view owner, std::uint64_t cursor) {
+  return Key::internal("cursor " + std::string(owner) + " " + std::to_string(cursor));
+}
+
+[[nodiscard]] inline std::uint64_t cursor_at(std::string_view position) {
+  constexpr std::uint64_t first = std::uint64_t{1} << 52;  // JavaScript's numbers are exact below 2^53.
+  std::uint64_t bits = 0;
+  std::memcpy(&bits, name_digest(position).data(), sizeof bits);
+  return first | (bits & (first - 1));
+}
+
+}  // namespace armazem::resp

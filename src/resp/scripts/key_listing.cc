@@ -1,0 +1,98 @@
+#include "resp/scripts/key_listing.h"
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/redis_names.h"
+#include "resp/commands/scan_options.h"
+#include "resp/cursors.h"
+#include "resp/limits.h"
+#include "resp/permissions.h"
+#include "resp/protocol/words.h"
+#include "resp/scripts/script.h"
+
+namespace armazem::resp {
+namespace {
+
+constexpr std::size_t listed_key_work = 512;
+
+struct ListedNames {
+  std::vector<std::string> names;
+  std::string position;  // It is empty at the end.
+};
+
+// Returns false if the page has left the database, or the allowance is exceeded.
+bool take_names(Call& call, const KeyListing& listing, const ScanOptions& options, std::vector<std::string>& names) {
+  for (const KeyListing::Entry& entry : listing.entries) {
+    if (!is_in_redis_database(call.database, entry.key)) return false;
+    std::string name = redis_name_of_key(call.database, entry.key);
+    if (!call.spend(listed_key_work + name.size() * options.pattern.size())) return false;
+    const bool matches =
+        (!options.type || options.type == row_of(entry.shape).name) && matches_pattern(options.pattern, name);
+    if (matches && !missing_right(call.script->api_key.get(), needs::sight, name)) names.push_back(std::move(name));
+  }
+  const std::optional<std::string>& next = listing.next_after;
+  return call.spend() && (!next || is_in_redis_database(call.database, *next));
+}
+
+ListedNames list_names(Call& call, const ScanOptions& options, const std::string& after, bool goes_to_the_end) {
+  ListedNames listed;
+  const std::string beginning = literal_beginning(options.pattern);
+  for (const std::string& prefix :
+       permitted_prefixes(call.script->api_key.get(), needs::sight, call.database, beginning)) {
+    if (prefix + '\xFF' <= after) continue;  // Keys are UTF-8, so none with this prefix is greater.
+    for (std::optional<std::string> next = after.starts_with(prefix) ? after : ""; next;) {
+      KeyListing listing = call.view.list_keys(prefix, *next);
+      if (!take_names(call, listing, options, listed.names)) return listed;
+      next = std::move(listing.next_after);
+      if (!next || goes_to_the_end) continue;
+      listed.position = std::move(*next);
+      return listed;
+    }
+  }
+  return listed;
+}
+
+void reply_listed(Call& call, const ListedNames& listed) {
+  call.reply.array(listed.names.size());
+  for (const std::string& name : listed.names) call.reply.bulk(name);
+}
+
+std::size_t open_cursor(Call& call, std::uint64_t cursor) {
+  const std::shared_ptr<const ApiKey>& api_key = call.script->api_key;
+  return call.view.open(cursor_key(api_key ? std::string_view(api_key->id) : "", cursor));
+}
+
+}  // namespace
+
+void keys_in_script(Call& call) {
+  if (!is_usable_pattern(call.arguments[1], call.reply)) return;
+  reply_listed(call, list_names(call, {call.arguments[1]}, {}, true));
+}
+
+void scan_in_script(Call& call) {
+  const std::optional<std::uint64_t> given = parse_cursor(call.arguments[1], call.reply);
+  const auto options = given ? parse_scan_options(call.arguments.subspan(2), true, call.reply) : std::nullopt;
+  if (!given || !options) return;
+  std::string after;
+  if (*given != 0) {
+    const Call::Entry known = call.view.get(open_cursor(call, *given));
+    if (!known.live) return call.reply.error("ERR invalid cursor");
+    after = known.bytes;
+  }
+  const ListedNames listed = list_names(call, *options, after, call.script->read_only);
+  const std::uint64_t cursor = listed.position.empty() ? 0 : cursor_at(listed.position);
+  if (cursor != 0) {
+    const auto life_ms = static_cast<std::uint64_t>(std::chrono::milliseconds(cursor_life).count());
+    call.view.put(open_cursor(call, cursor), {listed.position, "application/octet-stream", ValueForm::bytes},
+                  call.view.now_ms() + life_ms, Call::Write::replacement);
+  }
+  call.reply.array(2);
+  call.reply.bulk(std::to_string(cursor));
+  reply_listed(call, listed);
+}
+
+}  // namespace armazem::resp
