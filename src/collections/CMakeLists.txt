@@ -1,3 +1,3 @@
 armazem_layer(collections
-  SOURCES any_shape.cc container.cc list.cc members.cc name_hash.cc sorted_set.cc tree.cc tree_edits.cc
+  SOURCES any_shape.cc container.cc list.cc member_walk.cc members.cc name_hash.cc sorted_set.cc tree.cc tree_edits.cc
   USES armazem_core)

@@ -1,6 +1,7 @@
 # What needs no server: the parsers and formats, which clients use too.
 armazem_layer(http_protocol
   SOURCES
+    handlers/collection_json.cc
     handlers/json_body.cc
     handlers/value_text.cc
     protocol/charsets.cc
@@ -11,7 +12,7 @@ armazem_layer(http_protocol
     protocol/request_parser.cc
     protocol/spellings.cc
   USES armazem_access armazem_io
-  PRIVATE_USES armazem_saved_text Boost::json OpenSSL::Crypto)
+  PRIVATE_USES armazem_collections armazem_saved_text Boost::json OpenSSL::Crypto)
 
 armazem_layer(http
   SOURCES
@@ -19,10 +20,14 @@ armazem_layer(http
     handlers/atomic_batch.cc
     handlers/batch.cc
     handlers/batch_results.cc
+    handlers/collection_parts.cc
+    handlers/collection_query.cc
+    handlers/collections.cc
     handlers/gzip.cc
     handlers/list.cc
     handlers/list_query.cc
     handlers/store.cc
+    handlers/upload.cc
     handlers/watch.cc
     handlers/watch_readings.cc
     server/access.cc

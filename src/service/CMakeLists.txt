@@ -2,6 +2,7 @@ armazem_layer(service
   SOURCES
     applier.cc
     change_hub.cc
+    collection_reads.cc
     enqueuer.cc
     expirer.cc
     group_commit.cc
@@ -15,6 +16,7 @@ armazem_layer(service
     receipt.cc
     store_clock.cc
     transactor.cc
+    upload_step.cc
     writer.cc
   USES armazem_ports armazem_collections
   PRIVATE_USES OpenSSL::Crypto)

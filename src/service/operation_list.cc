@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "collections/any_shape.h"
+#include "collections/member_walk.h"
 #include "core/apply.h"
 #include "core/byte_codec.h"
 #include "core/counter_text.h"
@@ -20,10 +22,8 @@ using ViewEntry = TransactionView::Entry;
 
 constexpr auto receipt_life_ms = static_cast<std::uint64_t>(std::chrono::milliseconds(limits::receipt_life).count());
 
-std::optional<std::uint64_t> own_expiry(const StoreOperation& operation, std::uint64_t now_ms) noexcept {
-  if (operation.ttl_seconds == 0) return operation.expires_at_ms;
-  return now_ms + static_cast<std::uint64_t>(operation.ttl_seconds) * 1000;
-}
+// In units of Workspace::work. It is enough for the most members that fit 1 MiB, and other writes wait that long.
+constexpr std::size_t assembling_work_max = 50'000'000;
 
 // Whether an atomic batch ends with it.
 bool is_failure(const StoreOperation& operation, OperationStatus status) noexcept {
@@ -98,6 +98,11 @@ void OperationList::run(TransactionView& view) {
   };
   for (std::size_t i = 0; i < operations_.size(); ++i) {
     const OperationResult& result = results.emplace_back(perform(view, i));
+    if (view.workspace().obstacle() != Obstacle::none) return;
+    if (view.workspace().work > assembling_work_max && i + 1 < operations_.size()) {
+      answer.kind = Answer::Kind::assembles_too_much;
+      return;
+    }
     if (mode_ == Mode::atomic && is_failure(operations_[i], result.status)) {
       answer.kind = Answer::Kind::failed;
       return;
@@ -121,14 +126,10 @@ OperationResult OperationList::perform(TransactionView& view, std::size_t index)
     return {OperationStatus::condition_failed, entry.version};
   }
   const bool keeps_expiry = (operation.keeps_expiry || operation.kind == OperationKind::add) && entry.live;
-  const auto expires_at_ms = keeps_expiry ? entry.expires_at_ms : own_expiry(operation, view.now_ms());
+  const auto expires_at_ms = keeps_expiry ? entry.expires_at_ms : operation.expiry_at(view.now_ms());
   if (expires_at_ms && *expires_at_ms <= view.now_ms()) return {OperationStatus::already_expired};
   switch (operation.kind) {
-    case OperationKind::get:
-      if (!entry.live) return {OperationStatus::absent};
-      answer.value_bytes += entry.bytes.size();
-      if (answer.value_bytes > answer_bytes_max) return {OperationStatus::found};
-      return {OperationStatus::found, entry.version, {}, entry.expires_at_ms, entry.value()};
+    case OperationKind::get: return entry.live ? perform_get(view, index) : OperationResult{OperationStatus::absent};
     case OperationKind::check: return {OperationStatus::holds, entry.version};
     case OperationKind::remove:
       view.remove(index);
@@ -143,6 +144,26 @@ OperationResult OperationList::perform(TransactionView& view, std::size_t index)
   view.put(index, operation.value, expires_at_ms, TransactionView::Write::replacement);
   const OperationStatus status = entry.live ? OperationStatus::replaced : OperationStatus::created;
   return {status, {}, {}, operation.keeps_expiry ? expires_at_ms : std::nullopt};
+}
+
+OperationResult OperationList::perform_get(TransactionView& view, std::size_t index) {
+  const ViewEntry entry = view.get(index);
+  std::optional<Value> assembled;
+  if (entry.form == ValueForm::paged) {
+    assembled = assembled_value(view, index, collection_bytes_max);
+    if (!assembled) {
+      const std::uint64_t count = count_of_members(entry.bytes, entry.content_type, entry.form).value_or(0);
+      return {OperationStatus::too_large, entry.version, static_cast<std::int64_t>(count)};
+    }
+    view.workspace().work += assembled->bytes.size();
+  }
+  answer.value_bytes += assembled ? assembled->bytes.size() : entry.bytes.size();
+  if (answer.value_bytes > answer_bytes_max) return {OperationStatus::found};
+  return {OperationStatus::found,
+          entry.version,
+          {},
+          entry.expires_at_ms,
+          assembled ? std::move(*assembled) : entry.value()};
 }
 
 // A commit of its own, because it holds the versions. Others see both at once.

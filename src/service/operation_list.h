@@ -36,6 +36,8 @@ class OperationList final : public Transaction {
 
   // The bytes of values that the answer may hold. If it needs more, nothing is done.
   std::size_t answer_bytes_max = 0;
+  // A get assembles a paged collection up to this size.
+  std::size_t collection_bytes_max = limits::value_bytes_default;
 
   struct Answer {
     enum class Kind : std::uint8_t {
@@ -45,6 +47,7 @@ class OperationList final : public Transaction {
       failed,  // atomic only: the last result says why
       needs_room,  // for `value_bytes` of its reads
       writes_too_much,
+      assembles_too_much,
     };
     Kind kind = Kind::done;
     std::vector<OperationResult> results = {};
@@ -56,6 +59,7 @@ class OperationList final : public Transaction {
   [[nodiscard]] bool recall_receipt(const TransactionView& view);
   [[nodiscard]] bool recall_history(const TransactionView& view);
   [[nodiscard]] OperationResult perform(TransactionView& view, std::size_t index);
+  [[nodiscard]] OperationResult perform_get(TransactionView& view, std::size_t index);
   void leave_receipt(TransactionView& view) const;
 
   const std::vector<StoreOperation> operations_;  // operation i has key i; the receipt's key comes last

@@ -26,6 +26,10 @@ struct StoreOperation {
   bool keeps_expiry = false;  // of put. As for add, its own expiry then only counts if it creates the key
 
   [[nodiscard]] bool writes() const noexcept { return kind != Kind::get && kind != Kind::check; }
+  // Returns when the key expires, as far as the operation itself says, if it is applied at that time.
+  [[nodiscard]] std::optional<std::uint64_t> expiry_at(std::uint64_t now_ms) const noexcept {
+    return ttl_seconds == 0 ? expires_at_ms : now_ms + static_cast<std::uint64_t>(ttl_seconds) * 1000;
+  }
   // What it writes depends on what is stored, so it needs a transaction.
   [[nodiscard]] bool is_edit() const noexcept { return kind == Kind::touch || kind == Kind::add || keeps_expiry; }
 };
@@ -45,6 +49,7 @@ struct OperationResult {
     not_a_number,
     out_of_range,  // `number` is the value, which stays
     already_expired,  // its `expires_at_ms` has passed
+    too_large,  // A get has found a collection of `number` members that is too large. No receipt has this.
   };
   Status status = Status::absent;
   Version version = {};  // nil: none, or no longer known

@@ -5,6 +5,7 @@
 #include "core/assert.h"
 #include "core/limits.h"
 #include "core/text.h"
+#include "http/handlers/collection_json.h"
 #include "http/handlers/json_body.h"
 #include "http/protocol/charsets.h"
 #include "support/run_task.h"
@@ -33,7 +34,18 @@ std::string written_again(const StoreOperation& body) {
   return text + "}";
 }
 
+// Only a sorted set that came as bytes can have a name twice, and so become smaller.
+void check_collection(const Value& value, Shape shape) {
+  const std::optional<std::string> json = http::json_of_collection(value.bytes, shape);
+  ARMAZEM_ASSERT(json && http::is_json(*json));
+  const Result<Value> again = http::collection_from_json(*json, shape);
+  ARMAZEM_ASSERT(again && (*again == value || (shape == Shape::sorted_set && again->bytes.size() < value.bytes.size())));
+}
+
 void check_body(const StoreOperation& body) {
+  if (const Shape shape = shape_of(body.value.content_type); shape != Shape::string) {
+    return check_collection(body.value, shape);
+  }
   ARMAZEM_ASSERT(body.key && is_utf8(body.value.bytes));
   ARMAZEM_ASSERT(body.value.form == ValueForm::text || body.value.form == ValueForm::json);
   ARMAZEM_ASSERT(body.value.form == ValueForm::text || http::is_json(body.value.bytes));

@@ -36,7 +36,7 @@ TEST(EntryCodec, WritesTheDocumentedBytes) {
 }
 
 TEST(EntryCodec, WhatWasWrittenIsReadBack) {
-  for (const ValueForm form : {ValueForm::bytes, ValueForm::text, ValueForm::json}) {
+  for (const ValueForm form : {ValueForm::bytes, ValueForm::text, ValueForm::json, ValueForm::paged}) {
     for (const std::string& bytes : {std::string(), std::string("\0\r\n", 3), std::string(100'000, 'x')}) {
       Record written = record();
       written.value = {bytes, std::string(bytes.empty() ? 0 : 255, 't'), form};

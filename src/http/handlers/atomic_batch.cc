@@ -7,6 +7,7 @@
 #include "core/stamps.h"
 #include "core/text.h"
 #include "http/handlers/batch_results.h"
+#include "http/handlers/collections.h"
 #include "http/server/no_room.h"
 #include "service/operation_list.h"
 
@@ -39,6 +40,9 @@ Problem failure_of(const OperationList& list) {
   // For a touch. A 404 of the whole request would say that there is no /batch.
   Problem problem = condition_problem({Condition::Kind::if_present, {}}, {});
   if (result.status != OperationResult::Status::absent) problem = problem_of(operation, result).value_or(problem);
+  if (result.status == OperationResult::Status::too_large) {
+    problem = collection_too_large(static_cast<std::uint64_t>(result.number.value_or(0)), list.collection_bytes_max);
+  }
   return at_operation(std::move(problem), place, operation);
 }
 
@@ -61,6 +65,7 @@ Task<std::optional<Problem>> decide_atomic_list(const Services& services, const 
   const Version sent = services.clock->stamp(OpId());
   const bool reads = std::ranges::count(list->operations(), StoreOperation::Kind::get, &StoreOperation::kind) > 0;
   list->client = request.client;
+  list->collection_bytes_max = services.value_bytes_max;
   list->answer_bytes_max =
       reads && !count_answer(request, first_answer_bytes) ? first_answer_bytes : uncounted_bytes_max;
   while (true) {
@@ -80,11 +85,25 @@ Task<std::optional<Problem>> decide_atomic_list(const Services& services, const 
     list->answer_bytes_max = needed;
   }
   if (list->answer.kind == AtomicAnswer::Kind::writes_too_much) co_return over_transaction_limit("writes", bytes_max);
+  if (list->answer.kind == AtomicAnswer::Kind::assembles_too_much) {
+    co_return Problem{"batch-too-large",
+                      "the collections that this atomic batch reads have too many members; read them in several "
+                      "batches. No operation was applied"};
+  }
   if (list->answer.kind == AtomicAnswer::Kind::failed) co_return failure_of(*list);
   co_return std::nullopt;
 }
 
 }  // namespace
+
+Task<std::optional<Problem>> wait_for_token(const Services& services, const Request& request,
+                                            std::vector<DeclaredKey> keys, Deadline deadline) {
+  const Version& token = request.write.after;
+  const Result<void> arrived = co_await services.reader->wait_for(keys, token, deadline, services.barrier);
+  if (!arrived) co_return problem_of(arrived.error());
+  while (const auto until = services.clock->wait_to_stamp_above(token.tick())) co_await sleep_until(*until);
+  co_return std::nullopt;
+}
 
 Task<std::optional<Problem>> run_atomically(const Services& services, const Request& request,
                                             std::vector<StoreOperation> operations, std::string& body) {
@@ -103,11 +122,7 @@ Task<std::optional<Problem>> run_atomically(const Services& services, const Requ
     keys.reserve(operations.size());
     // NOLINTNEXTLINE(bugprone-unchecked-optional-access): set by the parser
     for (const StoreOperation& operation : operations) keys.push_back({*operation.key, false});
-    const Result<void> arrived =
-        co_await services.reader->wait_for(keys, request.write.after, deadline, services.barrier);
-    if (!arrived) co_return problem_of(arrived.error());
-    const Tick token = request.write.after.tick();
-    while (const auto until = services.clock->wait_to_stamp_above(token)) co_await sleep_until(*until);
+    if (auto problem = co_await wait_for_token(services, request, std::move(keys), deadline)) co_return problem;
   }
   const std::shared_ptr<OperationList> list = make_atomic_list(services, request, std::move(operations));
   if (auto problem = co_await decide_atomic_list(services, request, list, deadline)) co_return problem;

@@ -8,6 +8,7 @@
 #include "core/limits.h"
 #include "core/text.h"
 #include "http/handlers/batch_results.h"
+#include "http/handlers/collections.h"
 #include "http/protocol/field_values.h"
 #include "http/server/access.h"
 #include "http/server/no_room.h"
@@ -59,7 +60,7 @@ class BatchRun {
       if (i % reads_at_once == 0) {
         co_await running.join();
         co_await others_first(request_.turn);
-        full = held_bytes_ >= limits::batch_answer_bytes_max;
+        full = held_bytes_ + wasted_bytes_ >= limits::batch_answer_bytes_max;
       }
       running.spawn(read(reads[i], full));
     }
@@ -226,6 +227,12 @@ class BatchRun {
     }
     const ReadRequest how{request_.read.strong, written_[key.text()]};
     Result<ReadAnswer> found = co_await services_.reader->read(key, how, deadline_);
+    if (has_head(found)) found = co_await assemble(services_, request_, key, *found->record, deadline_);
+    if (has_head(found)) {
+      wasted_bytes_ += services_.value_bytes_max;
+      refuse(place, collection_too_large(*found->record, services_.value_bytes_max));
+      co_return;
+    }
     const std::size_t size = found && found->record ? found->record->value.bytes.size() : 0;
     held_bytes_ += size;
     problem = co_await prepare_answer(request_, size > uncounted_bytes_max ? held_bytes_ : 0);
@@ -299,6 +306,7 @@ class BatchRun {
   std::map<std::string_view, Version> written_;  // by key: what the batch's own reads must show
   const Deadline deadline_;
   std::size_t held_bytes_ = 0;      // by results of reads
+  std::size_t wasted_bytes_ = 0;    // read of collections that were too large
   std::optional<Problem> no_room_;  // for more of them; no further value is read then
 };
 

@@ -89,6 +89,7 @@ std::optional<Problem> problem_of(const StoreOperation& operation, const Operati
                                                 : "more than \"max\", " + std::to_string(operation.max))};
     }
     case Status::already_expired: return expiry_in_the_past();
+    case Status::too_large: break;  // It ends an atomic batch, which knows the limit.
   }
   return Problem{"internal", "unknown result"};
 }

@@ -41,7 +41,11 @@ class BatchResults {
 [[nodiscard]] Problem expiry_in_the_past();
 [[nodiscard]] std::optional<Problem> check_right(const Request& request, const StoreOperation& operation);
 
-// An atomic batch (atomic_batch.cc).
+// ---- atomic_batch.cc
+
+// Before a transaction on these keys, waits until the write of Armazem-Min-Version is applied and its time has passed.
+Task<std::optional<Problem>> wait_for_token(const Services& services, const Request& request,
+                                            std::vector<DeclaredKey> keys, Deadline deadline);
 Task<std::optional<Problem>> run_atomically(const Services& services, const Request& request,
                                             std::vector<StoreOperation> operations, std::string& body);
 

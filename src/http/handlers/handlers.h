@@ -60,6 +60,12 @@ Task<std::optional<Problem>> show_operation(const Services& services, Request& r
 [[nodiscard]] std::optional<Problem> parse_operation_query(std::string_view query, std::optional<Key>& into);
 
 [[nodiscard]] std::optional<Problem> answer_read(const Request& request, Result<ReadAnswer> found, Response& response);
+// Returns false if the conditions of a read give 304 or 412 for this version, which `answer_read` then answers.
+[[nodiscard]] bool passes_conditions(const Request& request, const Version& version);
+// Adds the headers of a read, for a body of JSON that is complete.
+void add_json_headers(const Request& request, const ReadAnswer& answer, Response& response);
+[[nodiscard]] std::optional<Problem> answer_write(const Request& request, const std::string& key,
+                                                  const WriteResult& result, Response& response);
 
 // Takes the value out of `operation`. `idempotency_key` may be empty.
 [[nodiscard]] WriteRequest make_write(const Request& request, StoreOperation& operation,
@@ -73,6 +79,11 @@ Task<std::optional<Problem>> show_operation(const Services& services, Request& r
 [[nodiscard]] int status_of(WriteAnswer::Kind kind) noexcept;
 [[nodiscard]] Problem nothing_stored();
 [[nodiscard]] Problem respond_async_conditional();
+
+// ---- upload.cc
+
+// PUT /store/{key}?upload=: one part of a collection of any size.
+Task<std::optional<Problem>> upload_part(const Services& services, Request& request, Response& response);
 
 // ---- gzip.cc: smaller answers for clients that accept gzip (RFC 9110, section 12.5.3)
 
@@ -100,7 +111,7 @@ Task<std::optional<Problem>> list_keys(const Services& services, Request& reques
 // clients have their turn, and a client can stop at any time. After a problem, some of the keys may have been deleted;
 // the same step can be repeated.
 Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Request& request, Response& response);
-// One page, when it is this client's turn.
+// One page, when it is this client's turn. With values, its paged collections are assembled (collections.h).
 Task<Result<ListPage>> read_list_page(const Services& services, const Request& request, ListRequest asked,
                                       Deadline deadline);
 

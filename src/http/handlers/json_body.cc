@@ -6,8 +6,12 @@
 #include <array>
 #include <utility>
 
+#include "collections/any_shape.h"
+#include "core/assert.h"
 #include "core/limits.h"
 #include "core/text.h"
+#include "http/handlers/collection_json.h"
+#include "http/handlers/json_events.h"
 #include "http/handlers/value_text.h"
 #include "http/protocol/charsets.h"
 #include "http/protocol/field_values.h"
@@ -21,42 +25,6 @@ using OperationKind = StoreOperation::Kind;
 using OptionalProblem = std::optional<Problem>;
 
 // ---- One pass over JSON text (Boost.JSON's basic_parser), with no document in memory
-
-// Accepts everything. A reader inherits it and declares the events that mean something to it.
-struct JsonEvents {
-  OptionalProblem problem;  // what the reader refuses itself
-
-  static constexpr std::size_t max_object_size = ~std::size_t{0};
-  static constexpr std::size_t max_array_size = ~std::size_t{0};
-  static constexpr std::size_t max_key_size = ~std::size_t{0};
-  static constexpr std::size_t max_string_size = ~std::size_t{0};
-  using Code = boost::system::error_code;
-  using Text = json::string_view;
-
-  bool on_document_begin(Code&) { return true; }
-  bool on_document_end(Code&) { return true; }
-  bool on_object_begin(Code&) { return true; }
-  bool on_object_end(std::size_t, Code&) { return true; }
-  bool on_array_begin(Code&) { return true; }
-  bool on_array_end(std::size_t, Code&) { return true; }
-  bool on_key_part(Text, std::size_t, Code&) { return true; }
-  bool on_key(Text, std::size_t, Code&) { return true; }
-  bool on_string_part(Text, std::size_t, Code&) { return true; }
-  bool on_string(Text, std::size_t, Code&) { return true; }
-  bool on_number_part(Text, Code&) { return true; }
-  bool on_int64(std::int64_t, Text, Code&) { return true; }
-  bool on_uint64(std::uint64_t, Text, Code&) { return true; }
-  bool on_double(double, Text, Code&) { return true; }
-  bool on_bool(bool, Code&) { return true; }
-  bool on_null(Code&) { return true; }
-  bool on_comment_part(Text, Code&) { return true; }
-  bool on_comment(Text, Code&) { return true; }
-  // Called after each piece: a problem when more has been gathered than is allowed.
-  [[nodiscard]] OptionalProblem check_size() const { return std::nullopt; }
-};
-
-// Boost.JSON stops without an error at the end of the first text; what follows must be blank.
-bool only_blanks(std::string_view rest) { return rest.find_first_not_of(" \t\r\n") == rest.npos; }
 
 // About 0.5 ms of work for an array of small numbers, less for anything else.
 constexpr std::size_t json_piece_bytes = std::size_t{16} << 10;
@@ -130,6 +98,10 @@ Task<ValueForm> form_of_long(std::string_view bytes, std::string_view content_ty
 
 // ---- The members of an operation, and what they mean together
 
+// The JSON form of a collection can be several times its flat form, and it is converted at once.
+constexpr std::size_t json_bytes_per_flat_byte = 6;
+constexpr std::size_t collection_json_bytes_max = json_bytes_per_flat_byte * converted_value_bytes_max;
+
 // The text of a string; anything else as compact JSON text.
 struct Member {
   std::string text;
@@ -139,7 +111,7 @@ struct Member {
 };
 struct Members {
   std::optional<Member> op, key, value, value_base64, content_type, ttl, if_match, if_none_match, form, version,
-      written_at, expires_at, amount, min, max, keep_ttl;
+      written_at, expires_at, amount, min, max, keep_ttl, type, count;
 };
 struct MemberRule {
   std::string_view name;
@@ -147,7 +119,7 @@ struct MemberRule {
   std::string_view operations;  // that may have it
   bool is_string = true;
 };
-constexpr std::array<MemberRule, 16> member_rules{{
+constexpr std::array<MemberRule, 18> member_rules{{
     {"op", &Members::op, "put get delete restore touch add check"},
     {"key", &Members::key, "put get delete restore touch add check"},
     {"value", &Members::value, "put restore", false},
@@ -165,6 +137,9 @@ constexpr std::array<MemberRule, 16> member_rules{{
     {"min", &Members::min, "add", false},
     {"max", &Members::max, "add", false},
     {"keep_ttl", &Members::keep_ttl, "put", false},
+    {"type", &Members::type, "put restore"},
+    // Ignored, so that an answer can be written back as it came.
+    {"count", &Members::count, "put restore", false},
 }};
 
 Problem wrong(std::string_view member, std::string detail, ProblemType type = "body-invalid") {
@@ -172,7 +147,7 @@ Problem wrong(std::string_view member, std::string detail, ProblemType type = "b
 }
 
 Problem unknown_in_put(std::string_view member) {
-  return wrong(member, R"(unknown member; only "key", "value" and "ttl" are understood)");
+  return wrong(member, R"(unknown member; only "key", "value", "type" and "ttl" are understood)");
 }
 
 // Serializers write every field of a record, also those that were not set. A value that is null may be meant.
@@ -187,11 +162,13 @@ void drop_unset(Members& given) {
 // The body of PUT /store is a put with fewer members.
 OptionalProblem complete_put(Members& given) {
   for (const MemberRule& rule : member_rules) {
-    if (given.*rule.member && rule.name != "key" && rule.name != "value" && rule.name != "ttl") {
-      return unknown_in_put(rule.name);
+    const std::string_view name = rule.name;
+    const bool is_of_collection = given.type && (name == "type" || name == "count" || name == "value_base64");
+    if (given.*rule.member && name != "key" && name != "value" && name != "ttl" && !is_of_collection) {
+      return unknown_in_put(name);
     }
   }
-  if (given.key && !given.value) return wrong("value", "the member \"value\" is missing");
+  if (given.key && !given.value && !given.value_base64) return wrong("value", "the member \"value\" is missing");
   given.op = Member{"put"};
   return std::nullopt;
 }
@@ -227,12 +204,43 @@ OptionalProblem take_key(Members& given, StoreOperation& made) {
   return problem;
 }
 
+// An answer has a collection in both forms. If they differ, its client has changed one and may not know of the other.
+OptionalProblem take_collection(Members& given, Shape shape, StoreOperation& made) {
+  const auto bytes = given.value_base64 ? decode_base64(given.value_base64->text) : std::nullopt;
+  if (given.value_base64 && (!bytes || !decode_collection(*bytes, shape))) {
+    return wrong("value_base64", "this is not a " + std::string(row_of(shape).name) + " in base64");
+  }
+  if (!given.value) {
+    made.value = {*bytes, std::string(row_of(shape).content_type)};
+    return std::nullopt;
+  }
+  if (given.value->text.size() > collection_json_bytes_max) {
+    return body_too_large(collection_json_bytes_max, given.value->text.size()).with_field("value");
+  }
+  Result<Value> value = collection_from_json(given.value->is_string ? "" : given.value->text, shape);
+  if (!value) return wrong("value", value.error().message);
+  if (bytes && *bytes != value->bytes) return wrong("value", R"("value" and "value_base64" differ; send only one)");
+  made.value = std::move(*value);
+  return std::nullopt;
+}
+
 OptionalProblem take_value(Members& given, StoreOperation& made) {
   if (made.kind != OperationKind::put && made.kind != OperationKind::restore) return std::nullopt;
   const auto not_one = [] { return wrong("value", R"(exactly one of "value" and "value_base64" is needed)"); };
   if (!given.value && !given.value_base64) return not_one();
   auto& type = given.content_type;
   if (type && !parse_media_type(type->text)) return wrong("content_type", "expected something like text/plain");
+  const Shape declared = type ? shape_of(type->text) : Shape::string;
+  if (given.type) {
+    const std::optional<Shape> shape = shape_named(given.type->text);
+    if (!shape) return wrong("type", R"("type" is "hash", "set", "list" or "zset"; leave it out for other values)");
+    if (type && declared != *shape) return wrong("content_type", R"("content_type" is not that of this "type")");
+    return take_collection(given, *shape, made);
+  }
+  if (given.count) return wrong("count", R"("count" means nothing without "type"; leave it out)");
+  if (declared != Shape::string && given.value && !given.value->is_string) {
+    return take_collection(given, declared, made);
+  }
   if (given.value_base64) {
     auto bytes = decode_base64(given.value_base64->text);
     if (!bytes) return wrong("value_base64", "this is not base64 (RFC 4648, section 4, with padding)");
@@ -368,7 +376,8 @@ class OperationReader : public JsonEvents {
 
   // Nothing is gathered that could not be stored, in base64 or not.
   [[nodiscard]] OptionalProblem check_size() const {
-    if (std::max(text_.size() / 4 * 3, json_.size()) <= value_bytes_max_) return std::nullopt;
+    const std::size_t json_bytes = members_.type ? json_.size() / json_bytes_per_flat_byte : json_.size();
+    if (std::max(text_.size() / 4 * 3, json_bytes) <= value_bytes_max_) return std::nullopt;
     return here(body_too_large(value_bytes_max_, std::nullopt));
   }
 
@@ -524,6 +533,24 @@ class OperationReader : public JsonEvents {
   std::string json_;  // of the value
 };
 
+// ---- Answers
+
+void append_type_and_count(std::string& out, Shape shape, std::optional<std::uint64_t> count) {
+  out.append("\"type\":").append(json_string(row_of(shape).name));
+  if (count) out.append(",\"count\":").append(std::to_string(*count));
+}
+
+// Returns false, and appends nothing, if the value is not a flat collection.
+bool append_collection_members(std::string& out, const Value& value) {
+  const Shape shape = shape_of(value.content_type);
+  const auto members = shape == Shape::string ? std::nullopt : decode_collection(value.bytes, shape);
+  if (!members) return false;
+  append_type_and_count(out, shape, members->size());
+  if (value.bytes.size() <= converted_value_bytes_max) append_collection(out.append(",\"value\":"), *members, shape);
+  append_value_member(out.append(","), value.bytes, ValueForm::bytes);
+  return true;
+}
+
 }  // namespace
 
 Task<OptionalProblem> parse_put_body(std::string_view text, std::size_t value_bytes_max, Turn* turn,
@@ -590,6 +617,8 @@ void append_value_member(std::string& out, std::string_view bytes, ValueForm for
 }
 
 ValueForm append_value_members(std::string& out, const Value& value) {
+  ARMAZEM_ASSERT(value.form != ValueForm::paged);
+  if (append_collection_members(out, value)) return ValueForm::json;
   const std::optional<Value> readable = converted(value);
   const Value& shown = readable ? *readable : value;
   append_value_member(out, shown.bytes, shown.form);
@@ -604,10 +633,16 @@ void append_entry_members(std::string& out, std::string_view key, const Record& 
                           EntryValue form) {
   append_key_and_version(out, key, record.version);
   append_json_member(out, "written_at", rfc3339(record.version.ms()));
-  out.append(",\"size\":").append(std::to_string(value_bytes));
+  const Value& value = record.value;
+  const bool is_head = value.form == ValueForm::paged;
+  out.append(",\"size\":").append(std::to_string(is_head ? 0 : value_bytes));
   append_json_member(out, "content_type", record.value.content_type);
   if (record.expires_at_ms) append_json_member(out, "expires_at", rfc3339(*record.expires_at_ms));
-  if (form == EntryValue::left_out) return;
+  if (form == EntryValue::left_out || is_head) {
+    const Shape shape = shape_of(value.content_type);
+    if (shape == Shape::string) return;
+    return append_type_and_count(out.append(","), shape, count_of_members(value.bytes, value.content_type, value.form));
+  }
   out.push_back(',');
   if (form == EntryValue::base64) return append_value_member(out, record.value.bytes, ValueForm::bytes);
   const auto begin = static_cast<std::ptrdiff_t>(out.size());

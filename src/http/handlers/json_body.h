@@ -25,7 +25,8 @@ namespace armazem::http {
 // Names, numbers and times may have the spellings of http/protocol/spellings.h. A member that is null is absent, except
 // for the only value of a put or a restore. `content_type` is that of the request, for its charset.
 
-// The body of PUT /store: {"key": string, "value": any JSON, "ttl"?: seconds}.
+// The body of PUT /store: {"key": string, "value": any JSON, "ttl"?: seconds}. With "type", here and in a put or
+// restore of a batch, the value is a collection (http/handlers/collection_json.h).
 [[nodiscard]] Task<std::optional<Problem>> parse_put_body(std::string_view text, std::size_t value_bytes_max,
                                                           Turn* turn, StoreOperation& into,
                                                           std::string_view content_type = {});
@@ -68,7 +69,10 @@ enum class EntryValue {
 // An entry of a list, a line of a stream, an event of a watch, without its braces:
 //
 //   "key":…,"version":"…","written_at":"…","size":…,"content_type":"…","expires_at":"…",
-//   "value":… or "value_base64":"…"
+//   "type":"…","count":…,"value":… or "value_base64":"…"
+//
+// Only a collection has `type`, and `count` if its head or its value is at hand. Neither is there beside a value in
+// base64, because older servers could not import that. A head has the size 0, and never a value.
 //
 // `written_at` is the time in the version. `size` is that of the value in bytes. `expires_at` is only there for a value
 // that expires. There is never a line break in it: those between the tokens of a JSON value become blanks.
@@ -79,6 +83,7 @@ void append_key_and_version(std::string& out, std::string_view key, const Versio
 // `"value":…` or `"value_base64":"…"`. A JSON value keeps its line breaks.
 void append_value_member(std::string& out, std::string_view bytes, ValueForm form);
 // The same, but text in another charset has both members (http/handlers/value_text.h). Returns the form of the first.
+// A flat collection has both, too, after its type and count. The value must not be a head.
 ValueForm append_value_members(std::string& out, const Value& value);
 
 }  // namespace armazem::http

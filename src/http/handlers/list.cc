@@ -7,6 +7,8 @@
 #include "async/scope.h"
 #include "core/list_cursor.h"
 #include "core/text.h"
+#include "http/handlers/collection_parts.h"
+#include "http/handlers/collections.h"
 #include "http/protocol/field_values.h"
 #include "http/server/access.h"
 #include "http/server/no_room.h"
@@ -61,6 +63,7 @@ void add_list_headers(std::string_view type, Response& response) {
 // A whole list as lines of JSON, made page by page while it is sent: memory is one piece, however long the list is.
 //
 //   {"key":…}                               one entry per line
+//   {"key":…,"part":0}                      with values=parts, several for one collection (collection_parts.h)
 //   {"progress":true,"next":"…"}            between them, if asked for: so far there were only deleted keys
 //   {"end":true,"entries":N,"next":"…"?}    the end; with `next` more follows: `limit` is reached, or the server stops
 //   {"problem":{…}}                         instead, when the store fails or the API key may no longer read; the
@@ -75,7 +78,7 @@ class ListStream final : public BodyStream {
   // is still answered with a problem of its own.
   Task<std::optional<Problem>> read_page() {
     const std::size_t left = query_.limit ? *query_.limit - entries_ : limits::scan_entries_max;
-    if (stopped_ || !more_ || left == 0) {
+    if (!large_ && (stopped_ || !more_ || left == 0)) {
       ended_ = true;
       piece_.append("{\"end\":true,\"entries\":").append(std::to_string(entries_));
       if (more_) append_next(piece_, query_.prefix, query_.after);
@@ -86,13 +89,15 @@ class ListStream final : public BodyStream {
       co_return Problem{"forbidden",
                         "the API key was revoked, has expired or may do less now; the list is not complete"};
     }
+    if (large_) co_return co_await read_large();
     ListRequest asked = list_request(query_);
     asked.entries_max = std::min(left, limits::scan_entries_max);
     asked.bytes_max = piece_bytes;
     if (shows_progress_) asked.time_max = progress_interval;
     const Deadline deadline = Deadline::after(MonotonicClock::now(), services_.store_timeout);
-    const Result<ListPage> page = co_await read_list_page(services_, request_, std::move(asked), deadline);
+    Result<ListPage> page = co_await read_list_page(services_, request_, std::move(asked), deadline);
     if (!page) co_return problem_of(page.error());
+    if (query_.base64 && !query_.keys_only) end_at_large_collection(*page);
     if (auto problem = co_await prepare_answer(request_, bytes_of(*page))) co_return problem;
     for (const ScanEntry& entry : page->entries) {
       append_scanned(piece_, entry, query_);
@@ -101,7 +106,7 @@ class ListStream final : public BodyStream {
     entries_ += page->entries.size();
     more_ = page->next_after.has_value();
     if (more_) query_.after = page->next_after;
-    if (more_ && shows_progress_ && page->entries.empty()) {
+    if (more_ && shows_progress_ && page->entries.empty() && !large_) {
       piece_.append("{\"progress\":true");
       append_next(piece_, query_.prefix, query_.after);
       piece_.append("}\n");
@@ -127,12 +132,40 @@ class ListStream final : public BodyStream {
   void stop() noexcept override { stopped_ = true; }
 
  private:
+  // Exports use such a list. It must have all bytes of every key, or fail.
+  void end_at_large_collection(ListPage& page) {
+    const auto found = std::ranges::find_if(page.entries, [](const ScanEntry& one) { return has_head(one.record); });
+    if (found == page.entries.end()) return;
+    if (found + 1 != page.entries.end()) page.next_after = found->key.text();
+    large_ = std::move(*found);
+    page.entries.erase(found, page.entries.end());
+  }
+
+  Task<std::optional<Problem>> read_large() {
+    if (!query_.parts) {
+      Problem problem = collection_too_large(large_->record, services_.value_bytes_max);
+      problem.detail = "key " + json_string(large_->key.text()) + ": " + problem.detail +
+                       ", or list it with values=parts, as 'armazem export' does since 0.3.0";
+      co_return problem;
+    }
+    if (stopped_) co_return Problem{"shutting-down", "the server stops; the list is not complete"};
+    if (!parts_) parts_.emplace(services_, request_, large_->key);
+    if (auto problem = co_await parts_->append_next(piece_)) co_return problem;
+    if (parts_->state() == CollectionParts::State::more) co_return std::nullopt;
+    if (parts_->state() == CollectionParts::State::complete) ++entries_;
+    parts_.reset();
+    large_.reset();
+    co_return std::nullopt;
+  }
+
   const Services& services_;
   const Request& request_;
   ListQuery query_;  // `after` moves on
   const std::string request_id_;
   const bool shows_progress_ = parse_prefer(request_.head.header(Header::prefer).value_or("")).progress;
   std::string piece_;
+  std::optional<ScanEntry> large_;  // a collection above --value-max that comes next
+  std::optional<CollectionParts> parts_;  // of that collection
   std::size_t entries_ = 0;
   bool more_ = true;
   bool ended_ = false;
@@ -231,7 +264,14 @@ Task<Result<ListPage>> read_list_page(const Services& services, const Request& r
       co_return fail(ErrorCode::overloaded, "earlier lists of this client took too long");
     }
   }
-  co_return co_await services.lister->page(std::move(asked), deadline);
+  const bool has_values = !asked.keys_only;
+  const std::size_t bytes_max = asked.bytes_max;
+  Result<ListPage> page = co_await services.lister->page(std::move(asked), deadline);
+  if (page && has_values) {
+    const Result<void> assembled = co_await assemble_entries(services, request, *page, bytes_max, deadline);
+    if (!assembled) co_return fail(assembled.error());
+  }
+  co_return page;
 }
 
 Task<std::optional<Problem>> list_keys(const Services& services, Request& request, Response& response) {
@@ -240,6 +280,9 @@ Task<std::optional<Problem>> list_keys(const Services& services, Request& reques
   const bool lines = accepts_json_lines(request.head.header(Header::accept).value_or(""));
   if (lines && !request.list.delimiter.empty()) {
     return Task<std::optional<Problem>>(Problem{"query-invalid", "with 'delimiter' the answer is JSON, not lines"});
+  }
+  if (!lines && request.list.parts) {
+    return Task<std::optional<Problem>>(Problem{"query-invalid", "values=parts needs Accept: application/x-ndjson"});
   }
   return lines ? answer_lines(services, request, response) : answer_page(services, request, response);
 }
@@ -275,7 +318,7 @@ Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Requ
       break;
     }
     for (const ScanEntry& entry : page->entries) {
-      step.value_bytes += entry.value_bytes;
+      step.value_bytes += has_head(entry.record) ? 0 : entry.value_bytes;
       if (deletes) deleting.spawn(delete_key(services, entry, request.write.idempotency_key, step));
       else ++step.keys;
     }

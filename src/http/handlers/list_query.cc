@@ -95,8 +95,9 @@ std::optional<Problem> parse_list_query(std::string_view query, ListQuery& into)
   }
   if (into.prefixes_only && into.delimiter.empty()) return invalid("'prefixes_only' needs a 'delimiter'");
   const std::string_view values = given["values"].value_or("readable");
-  into.base64 = values == "base64";
-  if (!into.base64 && values != "readable") return invalid("'values' is readable or base64");
+  into.parts = values == "parts";
+  into.base64 = values == "base64" || into.parts;
+  if (!into.base64 && values != "readable") return invalid("'values' is readable, base64 or parts");
   if (into.count && !has_only_prefix(into)) return invalid("'count' goes with 'prefix' and 'after' only");
   return std::nullopt;
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/text.h"
+#include "http/handlers/collections.h"
 #include "http/protocol/field_values.h"
 #include "http/protocol/spellings.h"
 #include "http/server/access.h"
@@ -77,34 +78,71 @@ std::optional<Problem> answer_bytes(const Request& request, Record& record, Resp
   return std::nullopt;
 }
 
-std::optional<Problem> answer_record(const Request& request, ReadAnswer& answer, Response& response) {
-  Record& record = *answer.record;
-  // A part is never compressed: its bytes are counted in what is stored.
-  const bool has_range = request.head.header(Header::range).has_value();
+void add_record_headers(const ReadAnswer& answer, Response& response) {
+  const Record& record = *answer.record;
   response.headers.append("Last-Modified: ");
   append_http_date(response.headers, record.version.ms() / 1000);
   response.headers.append("\r\n");
   append_source(response.headers, answer);
   response.headers.append("Cache-Control: no-cache\r\nVary: Accept, Accept-Encoding\r\n");
   if (record.expires_at_ms) response.add_header("Armazem-Expires", rfc3339(*record.expires_at_ms));
-  std::string_view type = "application/json";
+}
+
+void add_content_headers(const Request& request, std::string_view type, const Version& version, Response& response) {
+  // A part is never compressed: its bytes are counted in what is stored.
+  const bool has_range = request.head.header(Header::range).has_value();
+  response.add_header("Content-Type", type);
+  add_etag(version, response, !has_range && compress(request.head, type, response));
+}
+
+std::optional<Problem> answer_record(const Request& request, ReadAnswer& answer, Response& response) {
+  Record& record = *answer.record;
   if (wants_json(request)) {
     response.body.push_back('{');
     append_value_members(response.body, record.value);
     response.body.append("}\n");
-  } else {
-    type = record.value.content_type;
-    // A stored page must not run scripts with the rights of this origin.
-    response.headers.append("Content-Security-Policy: sandbox\r\nAccept-Ranges: bytes\r\n");
-    if (auto problem = answer_bytes(request, record, response)) return problem;
+    add_json_headers(request, answer, response);
+    return std::nullopt;
   }
-  response.add_header("Content-Type", type);
-  add_etag(record.version, response, !has_range && compress(request.head, type, response));
+  add_record_headers(answer, response);
+  // A stored page must not run scripts with the rights of this origin.
+  response.headers.append("Content-Security-Policy: sandbox\r\nAccept-Ranges: bytes\r\n");
+  if (auto problem = answer_bytes(request, record, response)) return problem;
+  add_content_headers(request, record.value.content_type, record.version, response);
   return std::nullopt;
 }
 
-Task<std::optional<Problem>> answer_later(Task<Result<ReadAnswer>> pending, Request& request, Response& response) {
+// RFC 9110, section 13.2.2: If-Match or If-Unmodified-Since first, then If-None-Match.
+std::optional<Problem> check_unchanged(const RequestHead& head, const Version& version) {
+  const auto if_match = head.header(Header::if_match);
+  if (if_match && !matches(*if_match, version)) {
+    return condition_failed("the current version is not one of those in If-Match", version);
+  }
+  const auto unmodified_since = if_match ? std::nullopt : head.header(Header::if_unmodified_since);
+  if (unmodified_since && parse_http_date(*unmodified_since) < static_cast<std::int64_t>(version.ms() / 1000)) {
+    return condition_failed("the value was written after the time in If-Unmodified-Since", version);
+  }
+  return std::nullopt;
+}
+
+// It has the version and the expiry, so that a client can still delete the key or wait for it to change.
+Problem too_large_to_read(const Record& head, std::size_t limit) {
+  Problem problem = collection_too_large(head, limit);
+  problem.headers = "ETag: \"" + head.version.text() + "\"\r\n";
+  if (head.expires_at_ms) problem.headers.append("Armazem-Expires: " + rfc3339(*head.expires_at_ms) + "\r\n");
+  return problem;
+}
+
+Task<std::optional<Problem>> answer_later(const Services& services, Task<Result<ReadAnswer>> pending, Request& request,
+                                          Response& response) {
   Result<ReadAnswer> found = co_await std::move(pending);
+  if (has_head(found) && (found->from_cache || passes_conditions(request, found->record->version))) {
+    const Deadline deadline = Deadline::after(request.begun, services.store_timeout);
+    found = co_await assemble(services, request, *request.key, *found->record, deadline);
+  }
+  if (has_head(found) && passes_conditions(request, found->record->version)) {
+    co_return too_large_to_read(*found->record, services.value_bytes_max);
+  }
   if (found && found->from_cache) response.waited_for = "cache";
   const std::size_t size = found && found->record ? found->record->value.bytes.size() : 0;
   if (auto problem = co_await prepare_answer(request, size)) co_return problem;
@@ -125,6 +163,8 @@ Task<std::optional<Problem>> put_from_json(const Services& services, Request& re
   into.ttl_seconds += request.write.ttl_seconds;  // one of them is 0
   co_return std::nullopt;
 }
+
+}  // namespace
 
 std::optional<Problem> answer_write(const Request& request, const std::string& key, const WriteResult& result,
                                     Response& response) {
@@ -147,8 +187,6 @@ std::optional<Problem> answer_write(const Request& request, const std::string& k
   return std::nullopt;
 }
 
-}  // namespace
-
 std::optional<Problem> answer_read(const Request& request, Result<ReadAnswer> found, Response& response) {
   if (!found) return problem_of(found.error());
   const auto if_match = request.head.header(Header::if_match);
@@ -158,15 +196,8 @@ std::optional<Problem> answer_read(const Request& request, Result<ReadAnswer> fo
     append_source(problem.headers, *found);
     return problem;
   }
-  // RFC 9110, section 13.2.2: If-Match or If-Unmodified-Since first, then If-None-Match.
   const Version& version = found->record->version;
-  if (if_match && !matches(*if_match, version)) {
-    return condition_failed("the current version is not one of those in If-Match", version);
-  }
-  const auto unmodified_since = if_match ? std::nullopt : request.head.header(Header::if_unmodified_since);
-  if (unmodified_since && parse_http_date(*unmodified_since) < static_cast<std::int64_t>(version.ms() / 1000)) {
-    return condition_failed("the value was written after the time in If-Unmodified-Since", version);
-  }
+  if (auto problem = check_unchanged(request.head, version)) return problem;
   const auto if_none_match = request.head.header(Header::if_none_match);
   if (if_none_match && matches(*if_none_match, version)) {
     response.status = 304;
@@ -179,15 +210,29 @@ std::optional<Problem> answer_read(const Request& request, Result<ReadAnswer> fo
   return answer_record(request, *found, response);
 }
 
+bool passes_conditions(const Request& request, const Version& version) {
+  const auto if_none_match = request.head.header(Header::if_none_match);
+  return !check_unchanged(request.head, version) && !(if_none_match && matches(*if_none_match, version));
+}
+
+void add_json_headers(const Request& request, const ReadAnswer& answer, Response& response) {
+  add_record_headers(answer, response);
+  add_content_headers(request, "application/json", answer.record->version, response);
+}
+
 Task<std::optional<Problem>> read_value(const Services& services, Request& request, Response& response) {
+  if (request.has_collection_query) return read_members(services, request, response);
   const Deadline deadline = Deadline::after(request.begun, services.store_timeout);
   Task<Result<ReadAnswer>> found =
       services.reader->read(*request.key, {request.read.strong, request.read.at_least}, deadline);
-  if (!found.ready()) return answer_later(std::move(found), request, response);
-  return Task<std::optional<Problem>>(answer_read(request, found.take_ready(), response));
+  if (!found.ready()) return answer_later(services, std::move(found), request, response);
+  Result<ReadAnswer> ready = found.take_ready();
+  if (has_head(ready)) return answer_later(services, Task<Result<ReadAnswer>>(std::move(ready)), request, response);
+  return Task<std::optional<Problem>>(answer_read(request, std::move(ready), response));
 }
 
 Task<std::optional<Problem>> write_value(const Services& services, Request& request, Response& response) {
+  if (request.has_collection_query) co_return co_await upload_part(services, request, response);
   StoreOperation asked;
   if (request.route == Route::store) {
     if (auto problem = co_await put_from_json(services, request, asked)) co_return problem;

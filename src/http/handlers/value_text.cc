@@ -3,7 +3,6 @@
 #include <cstdint>
 #include <utility>
 
-#include "core/collection.h"
 #include "core/text.h"
 #include "http/handlers/json_body.h"
 #include "http/protocol/charsets.h"
@@ -32,10 +31,6 @@ std::string without_json_blanks(std::string_view text) {
 }  // namespace
 
 std::optional<Value> converted(const Value& value) {
-  if (const Shape shape = shape_of(value.content_type); shape != Shape::string) {
-    auto json = value.bytes.size() <= converted_value_bytes_max ? collection_as_json(value.bytes, shape) : std::nullopt;
-    return json ? std::optional(Value{std::move(*json), {}, ValueForm::json}) : std::nullopt;
-  }
   const bool marked = value.form == ValueForm::text && value.bytes.starts_with(utf8_mark);
   if ((!marked && value.form != ValueForm::bytes) || value.bytes.size() > converted_value_bytes_max) {
     return std::nullopt;

@@ -14,7 +14,7 @@ namespace armazem::http {
 // Converting takes the loop about 10 ms for this size. A larger value is shown in the form that it is stored with.
 inline constexpr std::size_t converted_value_bytes_max = std::size_t{1} << 20;
 
-// The value in UTF-8 without a mark, as text or JSON; a hash or a set as JSON. nullopt: it is best shown as it is stored.
+// The value in UTF-8 without a mark, as text or JSON. nullopt: it is best shown as it is stored.
 [[nodiscard]] std::optional<Value> converted(const Value& value);
 
 // Whether a member "value" with this text says the same as the bytes of `value`, once they are converted.

@@ -125,6 +125,7 @@ struct ListQuery {
   std::optional<std::size_t> limit;  // entries
   bool keys_only = false;
   bool base64 = false;  // all values in base64
+  bool parts = false;  // and collections above --value-max in parts
   std::string delimiter;  // empty: none given
   bool prefixes_only = false;
   bool count = false;
@@ -166,6 +167,7 @@ struct Request {
   std::optional<std::string> other_query;  // what else a '+' in it may mean, until the store has told
   std::string_view path;  // without the query
   bool raw = false;  // ?raw
+  bool has_collection_query = false;  // See http/handlers/collection_query.h.
   bool details = true;  // of /health/ready?verbose: whether the client may see them
   ReadHeaders read;  // of GET and HEAD
   ListQuery list;  // of GET and HEAD of store

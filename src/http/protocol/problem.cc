@@ -54,6 +54,7 @@ void append_problem(std::string& out, const Problem& problem, std::string_view r
   append_json_member(out, "request_id", request_id);
   if (problem.limit) out.append(",\"limit\":").append(std::to_string(*problem.limit));
   if (problem.size) out.append(",\"size\":").append(std::to_string(*problem.size));
+  if (problem.count) out.append(",\"count\":").append(std::to_string(*problem.count));
   if (problem.field) append_json_member(out, "field", *problem.field);
   if (!problem.allow.empty()) append_json_member(out, "allow", problem.allow);
   if (!problem.operation.empty()) append_json_member(out, "operation", problem.operation);

@@ -27,6 +27,7 @@ struct ProblemInfo {
 inline constexpr auto problems = std::to_array<ProblemInfo>({
     {"batch-too-large", 413, "The batch is too large", false},
     {"body-invalid", 400, "The JSON body does not have the expected members", false},
+    {"collection-too-large", 409, "The collection is too large for one answer", false},
     {"cursor-invalid", 400, "The cursor is not one of this list", false},
     {"data-damaged", 500, "Stored data failed its checks", false},
     {"digest-mismatch", 400, "The body does not have its digest", false},
@@ -42,6 +43,7 @@ inline constexpr auto problems = std::to_array<ProblemInfo>({
     {"json-invalid", 400, "The body is not valid JSON", false},
     {"key-invalid", 400, "The key is not acceptable", false},
     {"method-not-allowed", 405, "The method is not allowed for this path", false},
+    {"not-a-collection", 409, "The value is not a collection", false},
     {"not-a-number", 409, "The value is not a whole number", false},
     {"not-found", 404, "The key does not exist", false},
     {"not-yet-visible", 503, "The requested version is not visible yet", true},
@@ -66,6 +68,8 @@ inline constexpr auto problems = std::to_array<ProblemInfo>({
     {"ttl-invalid", 400, "The time to live is not acceptable", false},
     {"unauthenticated", 401, "An API key is needed", false},
     {"unsupported-media-type", 415, "The content type is not acceptable", false},
+    {"upgrade-unfinished", 409, "The upgrade of the cluster is not finished", false},
+    {"upload-broken", 409, "The part does not continue its upload", false},
     {"uri-too-long", 414, "The request target is too long", false},
     {"value-too-large", 413, "The value is too large", false},
     {"version-invalid", 400, "The version is malformed", false},
@@ -92,6 +96,7 @@ struct Problem {
   std::string detail;  // what is wrong here, and what to do
   std::optional<std::uint64_t> limit = {};  // for sizes: what is allowed …
   std::optional<std::uint64_t> size = {};  // … and what came
+  std::optional<std::uint64_t> count = {};  // A collection has this many members.
   std::optional<std::string> field = {};  // the member of the body that is wrong
   std::string allow = {};  // for 405
   std::string operation = {};  // for 504: where to ask what became of the write

@@ -5,6 +5,7 @@
 
 #include "core/limits.h"
 #include "core/text.h"
+#include "http/handlers/collection_query.h"
 #include "http/handlers/handlers.h"
 #include "http/protocol/charsets.h"
 #include "http/protocol/field_values.h"
@@ -26,7 +27,7 @@ std::optional<Problem> check_raw(Request& request) {
   request.raw = raw.value_or(false);
   if (raw && is_read(request.head.method)) return std::nullopt;
   return Problem{"query-invalid",
-                 "only ?raw, ?raw=true and ?raw=false are understood, on GET and HEAD; a '?' in a key is written %3F"};
+                 "GET and HEAD understand ?raw or ?members_after=, and PUT ?upload=; a '?' in a key is written %3F"};
 }
 
 // Whether the body of PUT /store or POST /batch is read as JSON. Libraries send no type, plain text or a form when
@@ -155,8 +156,11 @@ std::optional<Problem> check_write(Request& request, HybridClock& clock) {
 std::optional<Problem> admit_key(Request& request, Right right, HybridClock& clock) {
   if (auto problem = decode_key(path_below(request), request.key)) return problem;
   if (auto problem = Access::check(request, right, request.key->text())) return problem;
-  if (auto problem = check_raw(request)) return problem;
-  return is_read(request.head.method) ? check_read(request, clock) : check_write(request, clock);
+  request.has_collection_query = is_collection_query(request.query);
+  if (auto problem = request.has_collection_query ? std::nullopt : check_raw(request)) return problem;
+  auto problem = is_read(request.head.method) ? check_read(request, clock) : check_write(request, clock);
+  if (problem || !request.has_collection_query) return problem;
+  return admit_collection_query(request);
 }
 
 std::optional<Problem> admit_key_in_body(Request& request, Right right, HybridClock& clock) {

@@ -1,0 +1,55 @@
+// One transaction of an upload, which stores a collection of any size.
+//
+// The members gather in a collection under an internal key, and the last step moves that to its key. So nobody sees half
+// of it. A second internal record has the position of the next step, which makes repetitions harmless. Both expire if
+// the client gives up, and the sweep then removes the pages.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/collection.h"
+#include "core/transaction.h"
+#include "service/store_operation.h"
+
+namespace armazem {
+
+class UploadStep final : public Transaction {
+ public:
+  // Steps begin with position 0, and each names the position of the next one, which is higher.
+  struct Piece {
+    std::int64_t position = 0;
+    std::int64_t next_position = 0;
+    Shape shape = Shape::string;
+    Collection members;
+    std::shared_ptr<const std::string> bytes;  // The members point into these.
+  };
+
+  // `completion` is set in the last step. It has the condition and the expiry of the write.
+  UploadStep(const Key& key, std::string_view upload_id, Piece piece, std::optional<StoreOperation> completion);
+
+  void run(TransactionView& view) override;
+
+  enum class Answer : std::uint8_t {
+    added,  // This step has been applied, now or earlier.
+    decided,  // It was the last step. See `result`.
+    // After these, nothing was changed.
+    out_of_order,  // An earlier step is missing or has expired, or the upload has another shape or is complete.
+    store_too_old,  // See RecordSource::takes_new_forms.
+    writes_too_much,
+  };
+  Answer answer = Answer::added;
+  OperationResult result;
+
+ private:
+  [[nodiscard]] std::optional<Answer> recall(const TransactionView& view);
+  [[nodiscard]] bool may_complete(const TransactionView& view, const StoreOperation& completion);
+
+  const Piece piece_;
+  const std::optional<StoreOperation> completion_;
+};
+
+}  // namespace armazem
