@@ -30,7 +30,7 @@ const errors = new Map([[401, KeyRequired], [403, Forbidden], [404, TooOld], [40
 // Includes answers after which the outcome of a write is unknown: its Idempotency-Key makes the repetition safe.
 const temporary = [408, 429, 502, 503, 504];
 // This package sends only what today's servers understand, so this is how an older one refuses it.
-const olderServer = /unknown member|means nothing to|is understood here|a watch understands (?!.*\?expiries)/;
+const olderServer = /unknown member|means nothing to|is understood here|only \?raw|a watch understands (?!.*\?expiries)/;
 
 /** Sends requests, and repeats them while that can help. */
 export class Http {

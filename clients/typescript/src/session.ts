@@ -17,17 +17,25 @@ export class Session {
   constructor(readonly http: Http) {}
 
   async read<T>(key: string, headers: Fields): Promise<{ entry: Entry<T>; body: Uint8Array } | null> {
-    const known = this.#versionOf(key);
-    const { response, body } = await this.#after(key, { path: `${pathOf(key)}?raw`, headers });
-    if (response.status === 404) {
-      if (known) this.remember(key, known);  // it has left the queue
-      return null;
-    }
+    const answer = await this.get(key, 'raw', headers);
+    if (!answer) return null;
+    const { response, body } = answer;
     const version = versionIn(headerOf(response, 'ETag'));
     const contentType = headerOf(response, 'Content-Type');
     const expiresAt = timeOf(response.headers.get('Armazem-Expires'));
-    this.remember(key, version);
     return { entry: { value: decode(contentType, body) as T, version, contentType, expiresAt }, body };
+  }
+
+  /** Returns null if the key does not exist. */
+  async get(key: string, query: string, headers: Fields = {}): Promise<Answer | null> {
+    const known = this.#versionOf(key);
+    const answer = await this.#after(key, { path: `${pathOf(key)}?${query}`, headers });
+    if (answer.response.status === 404) {
+      if (known) this.remember(key, known);  // it has left the queue
+      return null;
+    }
+    this.remember(key, versionIn(headerOf(answer.response, 'ETag')));
+    return answer;
   }
 
   /** Returns when the write is applied, or at least durable in a queue (202). */

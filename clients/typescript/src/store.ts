@@ -1,6 +1,7 @@
 import {
   checkOptions, checkStoreOptions, conditionFields, expiryFields, flagOf, keysOf, pairsOf, textOf, timeoutOf,
 } from './arguments.js';
+import { collectionTypeOf, type Member, membersIn, type MembersPage } from './collection.js';
 import { Conflict } from './errors.js';
 import { Http, sleep } from './http.js';
 import { Lease } from './lease.js';
@@ -15,6 +16,7 @@ import type {
 import { encode, type Encoded, encodeLike } from './values.js';
 import { changes } from './watch.js';
 
+export { HashValue, ListValue, type Member, SetValue, SortedSetValue } from './collection.js';
 export * from './errors.js';
 export * from './transaction.js';
 export * from './types.js';
@@ -32,14 +34,14 @@ export class Store {
     this.#session = new Session(new Http(url, apiKey, timeoutOf(timeout)));
   }
 
-  /** Returns null if the key does not exist. */
+  /** Returns null if the key does not exist. A collection above `--value-max` throws Refused; use `members()`. */
   async get<T = unknown>(key: string): Promise<Entry<T> | null> {
     return (await this.#session.read<T>(textOf('key', key), {}))?.entry ?? null;
   }
 
   /**
-   * Stores a Uint8Array as it is, a string as text, and anything else as JSON. Returns the new version. Throws Conflict
-   * if `ifVersion` or `ifAbsent` does not hold.
+   * Stores a Uint8Array as it is, a string as text, a HashValue, SetValue, ListValue or SortedSetValue as a collection,
+   * and anything else as JSON. Returns the new version. Throws Conflict if `ifVersion` or `ifAbsent` does not hold.
    */
   async put(key: string, value: unknown, options: PutOptions = {}): Promise<string> {
     checkOptions('put()', options, putOptions);
@@ -111,7 +113,7 @@ export class Store {
     for await (const { key } of this.#list(prefix, 'keys_only')) yield key;
   }
 
-  /** As `keys()`, with the entry of each key. */
+  /** As `keys()`, with the entry of each key. The value of a collection above `--value-max` is undefined. */
   async* entries<T = unknown>(prefix = ''): AsyncGenerator<[string, Entry<T>]> {
     for await (const listed of this.#list(prefix, 'values=base64')) {
       this.#session.remember(listed.key, listed.version);
@@ -120,10 +122,30 @@ export class Store {
   }
 
   /**
+   * The members of a collection of any size: pairs of name and value for a hash, and of member and score for a sorted
+   * set. `reverse` begins at the end of a list or sorted set. The pages are not a snapshot.
+   */
+  async* members<T = Member | [Member, Member | number]>(
+    key: string, options: { reverse?: boolean } = {},
+  ): AsyncGenerator<T> {
+    checkOptions('members()', options, ['reverse']);
+    key = textOf('key', key);
+    const how = flagOf('reverse', options.reverse) ? 'limit=1000&reverse' : 'limit=1000';
+    for (let after: string | undefined = ''; after !== undefined;) {
+      const answer = await this.#session.get(key, `members_after=${after}&${how}`);
+      if (!answer) return;
+      const page: MembersPage = JSON.parse(new TextDecoder().decode(answer.body));
+      yield* membersIn(page) as T[];
+      after = page.next;
+    }
+  }
+
+  /**
    * Replaces a value by what `change` returns for it (null if the key does not exist), and returns the new value. If
    * another client writes the key meanwhile, calls `change` again with the newer value, so no change is lost. Throws
    * Conflict if others are still faster after the store's timeout. The Content-Type stays if text remains text, JSON
-   * remains JSON, or bytes remain bytes.
+   * remains JSON, or bytes remain bytes. A collection keeps its type if `change` returns a plain object, Map, Set or
+   * array for it, and is deleted if that is empty.
    */
   async update<T>(
     key: string, change: (old: T | null) => T | Promise<T>, options: { ttl?: number; keepTtl?: boolean } = {},
@@ -139,7 +161,8 @@ export class Store {
       const encoded = old ? encodeLike(value, { type: old.entry.contentType, body: old.body }) : encode(value);
       const condition = old ? { ifVersion: old.entry.version } : { ifAbsent: true };
       try {
-        await this.#put(key, encoded, { ttl, keepTtl, ...condition });
+        if (encoded.body.length === 0 && collectionTypeOf(value, encoded.type)) await this.delete(key, condition);
+        else await this.#put(key, encoded, { ttl, keepTtl, ...condition });
         return value;
       } catch (error) {
         const wait = Math.random() * pause;

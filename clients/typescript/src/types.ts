@@ -27,7 +27,7 @@ export interface PutOptions {
 }
 
 export type Change<T = unknown> =
-  /** `value` is undefined if it has more than 4 KiB: read it with `get()`. */
+  /** `value` is undefined if it has more than 4 KiB, and can be for any collection: read it with `get()`. */
   | { type: 'put'; key: string; version: string; value: T | undefined }
   | { type: 'delete'; key: string; version: string }
   /** The watch has begun, or has lost changes. Read the keys; all later changes follow. */

@@ -3,6 +3,7 @@
 
 import { hasLoneSurrogate, kindOf } from './arguments.js';
 import { inUtf8, textIn } from './charsets.js';
+import { collectionTypeOf, decodeCollection, encodeCollection, fromBase64, isCollectionType } from './collection.js';
 
 export interface Encoded {
   type: string;
@@ -12,6 +13,12 @@ export interface Encoded {
 export function encode(value: unknown): Encoded {
   const bytes = bytesOf(value);
   if (bytes) return { type: 'application/octet-stream', body: bytes };
+  const type = collectionTypeOf(value);
+  if (type) {
+    const body = encodeCollection(type, value);
+    if (body.length === 0) throw new TypeError('A collection needs at least one member. To remove a key, use delete().');
+    return { type, body };
+  }
   if (typeof value !== 'string') return { type: 'application/json', body: jsonOf(value) };
   if (hasLoneSurrogate(value)) throw new TypeError('The text has half of a character (a lone surrogate).');
   return { type: 'text/plain; charset=utf-8', body: new TextEncoder().encode(value) };
@@ -19,9 +26,11 @@ export function encode(value: unknown): Encoded {
 
 /** As encode(), but a value of the same kind as the old one keeps its Content-Type, such as text/html. */
 export function encodeLike(value: unknown, old: Encoded): Encoded {
+  const type = collectionTypeOf(value, old.type);
+  if (type) return { type, body: encodeCollection(type, value) };
   const encoded = encode(value);
   const oldValue = decode(old.type, old.body);
-  const [isBytes, wasBytes] = [bytesOf(value), bytesOf(oldValue)];
+  const [isBytes, wasBytes] = [bytesOf(value), bytesOf(oldValue) ?? isCollectionType(old.type)];
   if (isBytes || wasBytes) return isBytes && wasBytes ? { ...encoded, type: old.type } : encoded;
   if ((typeof value === 'string') !== (typeof oldValue === 'string')) return encoded;
   if (!isJson(old.type)) return { ...encoded, type: inUtf8(old.type) };
@@ -74,9 +83,10 @@ function bytesOf(value: unknown): Uint8Array | undefined {
 /** Bytes that are not what their type says stay bytes. */
 export function decode(type: string, body: Uint8Array): unknown {
   try {
+    if (isCollectionType(type)) return decodeCollection(type, body);
     if (isJson(type)) return JSON.parse(textIn(type, body).replace(/^\ufeff/, ''));
     if (isText(type)) return textIn(type, body);
-  } catch { /* not JSON, or not in its character set */ }
+  } catch { /* not a collection, not JSON, or not in its character set */ }
   return body;
 }
 
@@ -89,7 +99,7 @@ export interface Embedded {
 
 /** The value in an event or a result, where the server has already decoded JSON and text. Undefined if it is left out. */
 export function embedded({ content_type: type, size, value, value_base64: base64 }: Embedded): unknown {
-  if (base64 !== undefined) return decode(type, Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0)));
+  if (base64 !== undefined) return decode(type, fromBase64(base64));
   if (typeof value !== 'string') return value;
   const body = new TextEncoder().encode(value);
   // A JSON string is stored with its quotes. Text of just this size only claims to be JSON.

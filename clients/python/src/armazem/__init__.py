@@ -8,6 +8,7 @@
 """
 from .async_lock import AsyncLock
 from .async_store import AsyncStore
+from .collection import HashValue, ListValue, SetValue, SortedSetValue
 from .errors import ArmazemError, Conflict, Forbidden, KeyRequired, LockLost, OutOfRange, Refused, TooOld, Unreachable
 from .lock import Lock
 from .operations import Transaction
@@ -15,6 +16,7 @@ from .store import Change, Entry, Store
 from .watch import Watch
 
 __all__ = [
-    "ArmazemError", "AsyncLock", "AsyncStore", "Change", "Conflict", "Entry", "Forbidden", "KeyRequired", "Lock",
-    "LockLost", "OutOfRange", "Refused", "Store", "TooOld", "Transaction", "Unreachable", "Watch",
+    "ArmazemError", "AsyncLock", "AsyncStore", "Change", "Conflict", "Entry", "Forbidden", "HashValue", "KeyRequired",
+    "ListValue", "Lock", "LockLost", "OutOfRange", "Refused", "SetValue", "SortedSetValue", "Store", "TooOld",
+    "Transaction", "Unreachable", "Watch",
 ]

@@ -10,7 +10,7 @@ from typing import Any
 
 from .async_lock import AsyncLock
 from .async_network import AsyncNetwork
-from .calls import Calls, Pages, open_session
+from .calls import Calls, MemberPages, Pages, open_session
 from .entries import Change, Entry, entry_of
 from .lease import Lease
 from .network import Address
@@ -49,6 +49,12 @@ class AsyncStore(Calls):
         while not pages.is_done:
             for entry in await pages.next():
                 yield entry["key"], entry_of(entry)
+
+    async def members(self, key: str, *, reverse: bool = False) -> AsyncGenerator[Any, None]:
+        pages = MemberPages(self._session, key, reverse)
+        while not pages.is_done:
+            for member in await pages.next():
+                yield member
 
     async def update(
         self, key: str, change: Callable[[Any], Any], *, ttl: float | timedelta | None = None, keep_ttl: bool = False

@@ -22,6 +22,7 @@ from .arguments import (
     text_of,
     timeout_of,
 )
+from .collection import collection_type_of, members_in
 from .entries import Entry
 from .errors import Conflict
 from .network import Network, Request
@@ -120,7 +121,10 @@ class Calls:
             value = await change(old.value if old else None)
             encoded = encode_like(value, old.content_type, old.value) if old else encode(value)
             try:
-                await self._put(key, encoded, ttl, keep_ttl, (old and old.version, old is None), deadline)
+                if old and collection_type_of(value, old.content_type) and not value:  # as in Redis
+                    await self._session.write("DELETE", key, condition_headers(old.version), None, deadline)
+                else:
+                    await self._put(key, encoded, ttl, keep_ttl, (old and old.version, old is None), deadline)
                 return value
             except Conflict:
                 wait = random.uniform(0, pause)
@@ -167,3 +171,21 @@ class Pages:
             for entry in entries:
                 self._session.versions.remember(entry["key"], entry["version"])
         return entries
+
+
+class MemberPages:
+    """The members of one collection, page by page."""
+
+    def __init__(self, session: Session, key: str, reverse: bool):
+        self.is_done = False
+        self._session = session
+        self._key = text_of("key", key)
+        self._options = "&limit=1000" + ("&reverse" if flag_of("reverse", reverse) else "")
+        self._after = ""
+
+    async def next(self) -> list[Any]:
+        answer = await self._session.get(self._key, f"members_after={self._after}{self._options}", {})
+        page = json.loads(answer.body) if answer else {"members": []}
+        self.is_done = "next" not in page
+        self._after = page.get("next", "")
+        return list(members_in(page))

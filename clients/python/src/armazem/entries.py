@@ -21,8 +21,8 @@ class Entry:
 class Change:
     """`type` is `put`, `delete` or `reset`. After a `reset`, read the keys: the watch has begun, or has lost changes.
 
-    `value` is None if it has more than 4 KiB. Read it with `get()`. Only a watch with `expiries` has the type `expire`,
-    and `expires_at`."""
+    `value` is None if it has more than 4 KiB, and can be for any collection. Read it with `get()`. Only a watch with
+    `expiries` has the type `expire`, and `expires_at`."""
 
     type: str
     key: str = ""

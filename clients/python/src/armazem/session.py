@@ -58,18 +58,24 @@ class Session:
         return Session(self.transport.apart(timeout or self.transport.timeout), self.versions)
 
     async def read(self, key: str, headers: dict[str, str], deadline: float | None = None) -> Entry | None:
+        answer = await self.get(key, "raw", headers, deadline)
+        if answer is None:
+            return None
+        version, content_type = version_in(answer.header("ETag")), answer.header("Content-Type")
+        return Entry(
+            decode(content_type, answer.body), version, content_type, time_of(answer.headers["Armazem-Expires"])
+        )
+
+    async def get(self, key: str, query: str, headers: dict[str, str], deadline: float | None = None) -> Answer | None:
+        """Returns None if the key does not exist."""
         known = self.versions.of(key)
-        answer = await self._after(key, Request("GET", f"/store/{quote(key, safe='')}?raw", headers), deadline)
+        answer = await self._after(key, Request("GET", f"/store/{quote(key, safe='')}?{query}", headers), deadline)
         if answer.status == 404:
             if known:
                 self.versions.remember(key, known)  # it has left the queue
             return None
-        version = version_in(answer.header("ETag"))
-        self.versions.remember(key, version)
-        content_type = answer.header("Content-Type")
-        return Entry(
-            decode(content_type, answer.body), version, content_type, time_of(answer.headers["Armazem-Expires"])
-        )
+        self.versions.remember(key, version_in(answer.header("ETag")))
+        return answer
 
     async def write(
         self, method: str, key: str, headers: dict[str, str], body: bytes | None, deadline: float | None = None

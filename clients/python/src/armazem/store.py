@@ -7,7 +7,7 @@ from typing import Any, Callable, Optional, cast
 
 from .arguments import NOT_GIVEN, NotGiven
 from .blocking_network import BlockingNetwork, run
-from .calls import Calls, Pages, open_session
+from .calls import Calls, MemberPages, Pages, open_session
 from .entries import Change, Entry, entry_of
 from .lease import Lease
 from .lock import Lock
@@ -42,12 +42,14 @@ class Store:
         self._session.transport.network.close()
 
     def get(self, key: str) -> Optional[Entry]:
-        """Returns None if the key does not exist."""
+        """Returns None if the key does not exist. A collection above the server's `--value-max` raises Refused; use
+        `members()` for it."""
         return run(self._calls.get(key))
 
     def put(self, key: str, value: Any, *, ttl: float | timedelta | None = None, keep_ttl: bool = False,
             if_version: str | NotGiven | None = NOT_GIVEN, if_absent: bool = False) -> str:
-        """Stores `bytes` as they are, a `str` as text, and anything else as JSON. Returns the new version.
+        """Stores `bytes` as they are, a `str` as text, a HashValue, SetValue, ListValue or SortedSetValue as a
+        collection, and anything else as JSON. Returns the new version.
 
         The key expires after `ttl` seconds; without it, the key stays for ever. With `keep_ttl`, a key that exists keeps
         its expiry. Raises Conflict if `if_version` or `if_absent` does not hold."""
@@ -91,17 +93,25 @@ class Store:
             yield from (entry["key"] for entry in run(pages.next()))
 
     def items(self, prefix: str = "") -> Iterator[tuple[str, Entry]]:
-        """As `keys()`, with the entry of each key."""
+        """As `keys()`, with the entry of each key. The value of a collection above `--value-max` is None."""
         pages = Pages(self._session, prefix, with_values=True)
         while not pages.is_done:
             yield from ((entry["key"], entry_of(entry)) for entry in run(pages.next()))
+
+    def members(self, key: str, *, reverse: bool = False) -> Iterator[Any]:
+        """The members of a collection of any size: pairs of name and value for a hash, and of member and score for a
+        sorted set. `reverse` begins at the end of a list or sorted set. The pages are not a snapshot."""
+        pages = MemberPages(self._session, key, reverse)
+        while not pages.is_done:
+            yield from run(pages.next())
 
     def update(self, key: str, change: Callable[[Any], Any], *, ttl: float | timedelta | None = None,
                keep_ttl: bool = False) -> Any:
         """Replaces a value by what `change` returns for it (None if the key does not exist), and returns the new value.
 
         If another client writes the key meanwhile, calls `change` again with the newer value, so no change is lost.
-        The Content-Type stays if text remains text, JSON remains JSON, or bytes remain bytes."""
+        The Content-Type stays if text remains text, JSON remains JSON, or bytes remain bytes. A collection keeps its
+        type if `change` returns a plain dict, set or list for it, and is deleted if that is empty."""
 
         async def changed(old: Any) -> Any:
             return change(old)

@@ -20,7 +20,9 @@ ERRORS = {401: KeyRequired, 403: Forbidden, 404: TooOld, 405: TooOld, 412: Confl
 # Includes answers after which the outcome of a write is unknown: its Idempotency-Key makes the repetition safe.
 TEMPORARY = {408, 429, 502, 503, 504}
 # This library sends only what today's servers understand, so this is how an older one refuses it.
-OLDER_SERVER = re.compile(r"unknown member|means nothing to|is understood here|a watch understands (?!.*\?expiries)")
+OLDER_SERVER = re.compile(
+    r"unknown member|means nothing to|is understood here|only \?raw|a watch understands (?!.*\?expiries)"
+)
 
 
 class Transport:

@@ -9,6 +9,8 @@ import json
 import re
 from typing import Any
 
+from .collection import collection_type_of, decode_collection, encode_collection, is_collection_type
+
 _CHARSET = re.compile(r'(;\s*charset\s*=\s*)"?([^\s";]*)"?', re.IGNORECASE)
 _DEFAULT_CHARSETS = {"ascii", "iso8859-1", "cp1252"}  # some tools declare these whatever they send
 _NOT_CHARSETS = {"idna", "punycode", "raw-unicode-escape", "unicode-escape"}  # but Python has such codecs
@@ -21,13 +23,20 @@ def encode(value: Any) -> tuple[str, bytes]:
         return "text/plain; charset=utf-8", value.encode()
     if value is None:  # usually the result of a function without `return`
         raise TypeError("None is not a value. To remove a key, use delete().")
+    if content_type := collection_type_of(value):
+        if not value:
+            raise ValueError("A collection needs at least one member. To remove a key, use delete().")
+        return content_type, encode_collection(content_type, value)
     return "application/json", _json_of(value)
 
 
 def encode_like(value: Any, old_type: str, old_value: Any) -> tuple[str, bytes]:
     """As encode(), but a value of the same kind as the old one keeps its Content-Type, such as text/html."""
+    if collection_type := collection_type_of(value, old_type):
+        return collection_type, encode_collection(collection_type, value)
     content_type, body = encode(value)
-    is_bytes, was_bytes = content_type == "application/octet-stream", isinstance(old_value, bytes)
+    is_bytes = content_type == "application/octet-stream"
+    was_bytes = isinstance(old_value, bytes) or is_collection_type(old_type)
     if is_bytes or was_bytes:
         return (old_type if is_bytes and was_bytes else content_type), body
     if isinstance(value, str) != isinstance(old_value, str):
@@ -40,6 +49,8 @@ def encode_like(value: Any, old_type: str, old_value: Any) -> tuple[str, bytes]:
 def decode(content_type: str, body: bytes) -> Any:
     """Bytes that are not what their type says stay bytes."""
     try:
+        if is_collection_type(content_type):
+            return decode_collection(content_type, body)
         if _is_json(content_type):
             # Given bytes, json.loads() recognises byte order marks and UTF-16 by itself.
             is_utf8 = _charset_of(content_type) == "utf-8"
