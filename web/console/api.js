@@ -1,5 +1,6 @@
 // All requests of the console. docs/use/api.md describes them.
-import { shapeOf } from './collection.js';
+import { fromBase64, toBase64 } from './base64.js';
+import { MEMBERS_MAX, membersOf, shapeOf } from './collection.js';
 import { events } from './events.js';
 import { SEPARATORS, foldersBelow } from './folders.js';
 import { claim, mayHold, release } from './turns.js';
@@ -9,7 +10,7 @@ const PAGE = 1000; // keys of a request
 const CLOCK_TOLERANCE_MS = 3000; // the header Date has whole seconds
 const IMAGE_MAX = 4 * 1024 * 1024;
 const JSON_MAX = 256 * 1024; // a part of JSON cannot be formatted
-const COLLECTION_MAX = 4 * 1024 * 1024;
+const MEMBERS_PAGE = 100;
 const STATUS_MS = 4000; // for an answer that needs no work; after this, it counts as missed
 const ANSWER_MS = 30_000; // for any other
 const BYTES_PER_MS_MIN = 10; // a large value gets more time
@@ -100,6 +101,7 @@ const entryOf = (answer) => ({
   key: answer.key,
   version: answer.version,
   size: answer.size,
+  count: answer.count ?? null,
   type: answer.content_type,
   written: timeOf(answer.written_at),
   expires: timeOf(answer.expires_at),
@@ -174,23 +176,24 @@ const fitsPath = (key) => !/\/\/|\/\.\.?(\/|$)/.test(`/${key}`);
 export const isJson = (type) => /^application\/(.*\+)?json\b/.test(type);
 
 function wholeMax(type) {
-  if (shapeOf(type)) return COLLECTION_MAX;
   return type.startsWith('image/') ? IMAGE_MAX : isJson(type) ? JSON_MAX : SHOWN_MAX;
 }
 
 /** The value of an entry, or its beginning: {…entry, bytes, whole}. Null if the key is gone. */
 export async function read(entry, all = false) {
+  if (shapeOf(entry.type)) return readCollection(entry, all);
   const part = !all && entry.size > wholeMax(entry.type);
   if (!fitsPath(entry.key)) return readFromList(entry, part);
   const headers = part ? { Range: `bytes=0-${SHOWN_MAX - 1}` } : {};
   try {
     const response = await ask('GET', `${pathOf(entry.key)}?raw`, { headers, ...inTimeFor(entry.size) });
+    const type = response.headers.get('Content-Type') ?? '';
+    if (shapeOf(type)) return readCollection({ ...entry, type }, all); // it has become one meanwhile
     const bytes = new Uint8Array(await response.arrayBuffer());
     const size = Number(response.headers.get('Content-Range')?.split('/')[1] ?? bytes.length);
     const version = versionOf(response.headers.get('ETag'));
     return {
-      key: entry.key, version, size, bytes, whole: bytes.length === size,
-      type: response.headers.get('Content-Type') ?? '',
+      key: entry.key, version, size, bytes, whole: bytes.length === size, type,
       written: writtenOf(version),
       expires: timeOf(response.headers.get('Armazem-Expires')),
     };
@@ -208,8 +211,30 @@ async function readFromList({ key, size }, part) {
   const wanted = query({ prefix: key, limit: 1, values: 'base64' });
   const { entries: [first] } = await json('GET', `/store?${wanted}`, inTimeFor(size));
   if (first?.key !== key) return null;
+  if (shapeOf(first.content_type)) return readCollection(entryOf(first), false);
   const bytes = fromBase64(first.value_base64).subarray(0, part ? SHOWN_MAX : undefined);
   return { ...entryOf(first), bytes, whole: bytes.length === first.size };
+}
+
+/** As read(), with `members` if they are few enough to be shown at once. The bytes of a large one are left out. */
+async function readCollection({ key, count: known }, all) {
+  const isLarge = !all && known > MEMBERS_MAX;
+  const { entries: [first] } = await json('GET', `/store?${query({ prefix: key, limit: 1, keys_only: isLarge || null })}`);
+  if (first?.key !== key) return null;
+  const entry = entryOf(first);
+  const shape = shapeOf(entry.type);
+  if (!shape) return read(entry, all);
+  if (isLarge && !(entry.count > MEMBERS_MAX)) return readCollection(entry, all);
+  const whole = 'value_base64' in first;
+  const members = 'value' in first && entry.count <= MEMBERS_MAX ? membersOf(first.value, shape) : null;
+  return { ...entry, bytes: fromBase64(first.value_base64 ?? ''), whole, members };
+}
+
+/** One page of a collection: {members, count, next}. `after` is '' for the first. */
+export async function members(key, after, reverse) {
+  const path = fitsPath(key) ? pathOf(key) : `/store/${encodeURIComponent(key)}`;
+  const answer = await json('GET', `${path}?${query({ members_after: after, limit: MEMBERS_PAGE, reverse: reverse || null })}`);
+  return { members: membersOf(answer.members, answer.type), count: answer.count, next: answer.next ?? null };
 }
 
 /**
@@ -229,16 +254,16 @@ export async function write(key, bytes, { type, expires = null, version, id = ne
 }
 
 /**
- * Stores bytes over this version, and the key keeps its expiry. `version` null: only if the key does not exist, and
+ * Stores a hash over this version, and the key keeps its expiry. `version` null: only if the key does not exist, and
  * then with `expires`. False if the condition does not hold.
  * @param {string} key
- * @param {Uint8Array} bytes
- * @param {{type: string, version: string | null, expires?: number | null, id: string}} how
+ * @param {unknown} value
+ * @param {{version: string | null, expires?: number | null, id: string}} how
  */
-export async function replace(key, bytes, { type, version, expires = null, id }) {
+export async function replaceHash(key, value, { version, expires = null, id }) {
   const how = version ? { if_match: version, keep_ttl: true }
     : { if_none_match: '*', ...(expires && { expires_at: new Date(expires).toISOString() }) };
-  const [result] = await batch([{ op: 'put', key, value_base64: toBase64(bytes), content_type: type, ...how }], id, 412);
+  const [result] = await batch([{ op: 'put', key, type: 'hash', value, ...how }], id, 412);
   return !result.problem;
 }
 
@@ -272,14 +297,6 @@ async function batch(operations, id = newId(), expected = 404) {
 
 /** crypto.randomUUID() does not exist on pages from http://. */
 export const newId = () => toBase64(crypto.getRandomValues(new Uint8Array(18)));
-
-const fromBase64 = (text) => Uint8Array.from(atob(text), (one) => one.charCodeAt(0));
-
-export function toBase64(bytes) {
-  let text = '';
-  for (let at = 0; at < bytes.length; at += 8192) text += String.fromCharCode(...bytes.subarray(at, at + 8192));
-  return btoa(text);
-}
 
 // ---- Changes
 

@@ -1,13 +1,18 @@
-// Hashes and sets as they are stored (src/core/collection.h). No page in here.
+// Collections as the API shows them in JSON (docs/use/api.md). No page in here.
+import { fromBase64, toBase64 } from './base64.js';
 
-/** @typedef {{name: Uint8Array, value: Uint8Array}} Member The value is empty in a set. */
-/** @typedef {'hash' | 'set'} Shape */
+/** @typedef {{name: Uint8Array, value: Uint8Array, score?: string}} Member The value is empty except in a hash. */
+/** @typedef {'hash' | 'set' | 'list' | 'zset'} Shape */
+/** @typedef {string | {base64: string}} JsonText */
 
-/** @type {Map<string, Shape>} */
-const SHAPES = new Map([['application/vnd.armazem.hash', 'hash'], ['application/vnd.armazem.set', 'set']]);
-const LENGTH_BYTES_MAX = 5;
+/** @type {Shape[]} */
+const SHAPES = ['hash', 'set', 'list', 'zset'];
+const encoder = new TextEncoder();
 
-export const shapeOf = (/** @type {string} */ type) => SHAPES.get(type) ?? null;
+export const MEMBERS_MAX = 1000; // A collection with more is shown in pages.
+
+export const shapeOf = (/** @type {string} */ type) =>
+  SHAPES.find((shape) => type === `application/vnd.armazem.${shape}`) ?? null;
 
 /** @type {(a: Uint8Array, b: Uint8Array) => number} */
 function compareBytes(a, b) {
@@ -15,53 +20,27 @@ function compareBytes(a, b) {
   return at < 0 || at >= b.length ? a.length - b.length : Number(a[at]) - Number(b[at]);
 }
 
+const bytesOf = (/** @type {JsonText} */ text) => (typeof text === 'string' ? encoder.encode(text) : fromBase64(text.base64));
+
 /**
- * Null: the bytes are no such collection.
- * @param {Uint8Array} bytes
+ * The members in the value of a collection, or in a page of it.
+ * @param {any[] | Record<string, JsonText>} json
  * @param {Shape} shape
- * @returns {Member[] | null}
+ * @returns {Member[]}
  */
-export function decode(bytes, shape) {
-  let at = 0;
-  const take = () => {
-    let length = 0;
-    for (let i = 0; i < LENGTH_BYTES_MAX && at < bytes.length; i += 1) {
-      const byte = Number(bytes[at]);
-      at += 1;
-      length += (byte % 128) * 128 ** i;
-      if (byte >= 128) continue;
-      at += length;
-      return at <= bytes.length ? bytes.subarray(at - length, at) : null;
-    }
-    return null;
-  };
-  /** @type {Member[]} */
-  const members = [];
-  do {
-    const name = take();
-    const value = shape === 'hash' ? take() : new Uint8Array();
-    const last = members.at(-1);
-    if (!name || !value || (last && compareBytes(last.name, name) >= 0)) return null;
-    members.push({ name, value });
-  } while (at < bytes.length);
-  return members;
+export function membersOf(json, shape) {
+  const none = new Uint8Array();
+  const all = Array.isArray(json) ? json : Object.entries(json);
+  if (shape === 'list') return all.map((text) => ({ name: bytesOf(text), value: none }));
+  if (shape === 'zset') return all.map(([text, score]) => ({ name: bytesOf(text), value: none, score: String(score) }));
+  const members = shape === 'set' ? all.map((text) => ({ name: bytesOf(text), value: none }))
+    : all.map(([name, value]) => ({ name: bytesOf(name), value: bytesOf(value) }));
+  return members.sort((a, b) => compareBytes(a.name, b.name));
 }
 
-/** @type {(length: number) => number[]} */
-const varint = (length) => (length < 128 ? [length] : [128 + (length % 128), ...varint(Math.floor(length / 128))]);
-
-/** Of fields in any order, whose names differ. */
-export function encodeHash(/** @type {Member[]} */ fields) {
-  const parts = [...fields].sort((a, b) => compareBytes(a.name, b.name))
-    .flatMap(({ name, value }) => [varint(name.length), name, varint(value.length), value]);
-  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
-}
+/** The value of a hash in a write. */
+export const pairsOf = (/** @type {Member[]} */ fields) =>
+  fields.map(({ name, value }) => [name, value].map((bytes) => plainText(bytes) ?? { base64: toBase64(bytes) }));
 
 /** The same text for the same bytes, for a Map. */
 export const idOf = (/** @type {Uint8Array} */ bytes) => bytes.join();

@@ -2,12 +2,13 @@
 import * as api from './api.js';
 import { ask, button, el, keyText, say } from './elements.js';
 import { LIVES } from './edit.js';
-import { flat, sizeOf, spanOf } from './format.js';
+import { flat, spanOf } from './format.js';
+import { extentOf } from './members.js';
 import { t } from './words.js';
 
 /** Deletes the version that one has seen. For any other, it asks again. */
 export function deleteKey(pane, value) {
-  const { key, size, written } = value;
+  const { key, written } = value;
   const ago = t('{time} ago', { time: flat(spanOf(api.now() - written)) });
   const deleted = async () => {
     await pane.page.go({ key: null });
@@ -28,7 +29,7 @@ export function deleteKey(pane, value) {
   return ask(t('Delete this key?'), (close) => el('form', { method: 'dialog', onsubmit: go },
     el('h2', t('Delete this key?')),
     el('p.code.name', keyText(key)),
-    el('p.quiet', [flat(sizeOf(size)), ago, t('This cannot be undone.')].join(' · ')),
+    el('p.quiet', [flat(extentOf(value)), ago, t('This cannot be undone.')].join(' · ')),
     el('p.buttons', button('', t('Cancel'), close), el('button.danger', { autofocus: true }, t('Delete key')))));
 }
 

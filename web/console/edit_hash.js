@@ -1,6 +1,6 @@
 // Changes a hash in a table. What was not typed over keeps its bytes, and the key keeps its expiry.
 import * as api from './api.js';
-import { decode, encodeHash, idOf, merge, plainText, shapeOf } from './collection.js';
+import { idOf, merge, pairsOf, plainText, shapeOf } from './collection.js';
 import { expiryAgain } from './edit.js';
 import { button, el, keyTitle, note, say } from './elements.js';
 import { fieldHeads, memberText } from './members.js';
@@ -39,7 +39,7 @@ function faultOf(/** @type {Member[]} */ fields) {
  * @param {Member[]} first Its fields.
  */
 export function editHashView(pane, value, first) {
-  const { key, type } = value;
+  const { key } = value;
   let known = value; // the newest that was seen of the key
   let base = first; // the fields of that one
   let exists = true;
@@ -104,7 +104,7 @@ export function editHashView(pane, value, first) {
     connection();
     try {
       const over = exists ? { version: known.version } : { version: null, expires: expiryAgain(known) };
-      if (await api.replace(key, encodeHash(fields()), { type, id, ...over })) {
+      if (await api.replaceHash(key, pairsOf(fields()), { id, ...over })) {
         say(t('Saved'));
         await pane.open(key);
       } else await takeTheirChanges();
@@ -119,11 +119,11 @@ export function editHashView(pane, value, first) {
   async function takeTheirChanges() {
     const entry = await api.find(key);
     const theirs = entry && await api.read(entry, true);
-    const stored = theirs && shapeOf(theirs.type) === 'hash' ? decode(theirs.bytes, 'hash') : null;
+    const stored = theirs && shapeOf(theirs.type) === 'hash' ? theirs.members : null;
     const tell = (/** @type {string} */ title, /** @type {string} */ text) =>
       pane.remark(note('warn', 'alert', title, text));
     if (theirs && !stored) {
-      tell(t('This key has changed'), t('It is no longer a hash. Your fields are not saved.'));
+      tell(t('This key has changed'), t('It is no longer a hash, or too large to edit here. Your fields are not saved.'));
       return;
     }
     exists = stored !== null;

@@ -3,8 +3,9 @@ import * as api from './api.js';
 import { deletePrefix } from './delete_all.js';
 import { button, code, el, icon, keyText, mark, measure, patch } from './elements.js';
 import { folderOf } from './folders.js';
-import { number, sizeOf, spanOf } from './format.js';
+import { number, spanOf } from './format.js';
 import { Listing } from './listing.js';
+import { extentOf } from './members.js';
 import { can, readable, readableText, reasonOf, session } from './session.js';
 import { rich, t } from './words.js';
 
@@ -222,7 +223,7 @@ export function keyList(page) {
     const folder = folderOf(prefix).length;
     const row = el('div.row', { role: 'row', id: `row-${rowIds += 1}` },
       el('div.c-key', { role: 'gridcell', title: entry.key }, keyText(entry.key, folder, prefix.length - folder)),
-      el('div.c-size', { role: 'gridcell' }, measure(sizeOf(entry.size))),
+      el('div.c-size', { role: 'gridcell' }, measure(extentOf(entry))),
       el('div.c-age', { role: 'gridcell' }, measure(spanOf(api.now() - entry.written))),
       el('div.c-expires', { role: 'gridcell' }, entry.expires ? measure(spanOf(entry.expires - api.now()))
         : [el('span.none', { 'aria-hidden': 'true' }, '–'), el('span.unseen', t('never'))]));

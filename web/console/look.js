@@ -1,5 +1,6 @@
 // How a value looks: lines of text, JSON with colours, an image, bytes in hex.
-import { isJson, toBase64 } from './api.js';
+import { isJson } from './api.js';
+import { toBase64 } from './base64.js';
 import { el } from './elements.js';
 import { compactJson, formatJson, jsonFault, tokens } from './json.js';
 import { t } from './words.js';

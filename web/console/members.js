@@ -1,14 +1,17 @@
-// How a collection looks: a hash as a table, a set as a list.
-import { escaped, plainText } from './collection.js';
+// How a collection looks: a set as a list, the other types as a table.
+import { escaped, plainText, shapeOf } from './collection.js';
 import { el } from './elements.js';
 import { flat, number, sizeOf } from './format.js';
 import { t } from './words.js';
 
 /** @typedef {import('./collection.js').Member} Member */
 
-export const MEMBERS_MAX = 1000; // that are shown
 const TEXT_MAX = 4000; // characters of one that are shown
 const BINARY_MAX = 200; // bytes
+
+/** The size of a value as a measure. That of a large collection is not known, so its members are counted. */
+export const extentOf = (/** @type {{size: number, count: number | null, type: string}} */ { size, count, type }) =>
+  (size === 0 && count ? [number(count), shapeOf(type)] : sizeOf(size));
 
 /** Text as it is; other bytes with escapes, and marked. */
 export function memberText(/** @type {Uint8Array} */ bytes) {
@@ -20,18 +23,23 @@ export function memberText(/** @type {Uint8Array} */ bytes) {
     el('small', t('binary, {size}', { size })));
 }
 
-export const fieldHeads = () => [t('Field'), t('Value')].map((name) => el('th', { scope: 'col' }, name));
+const heads = (/** @type {string[]} */ ...names) => names.map((name) => el('th', { scope: 'col' }, name));
+export const fieldHeads = () => heads(t('Field'), t('Value'));
 
 /**
  * @param {Member[]} members
  * @param {import('./collection.js').Shape} shape
+ * @param {(place: number) => number} indexOf The index in the whole list.
  */
-export function membersBody(members, shape) {
-  const shown = members.slice(0, MEMBERS_MAX);
-  const counts = { part: number(shown.length), size: number(members.length) };
-  const content = shape === 'set' ? el('ul.members', shown.map(({ name }) => el('li', memberText(name))))
-    : el('table.members', el('thead', el('tr', fieldHeads())), el('tbody', shown.map(({ name, value }) =>
-      el('tr', el('th', { scope: 'row' }, memberText(name)), el('td', memberText(value))))));
-  return el('div.body', { tabindex: 0, role: 'group', 'aria-label': t('Value') },
-    shown.length < members.length && el('p.cut', t('First {part} of {size}.', counts)), content);
+export function membersTable(members, shape, indexOf = (place) => place) {
+  if (shape === 'set') return el('ul.members', members.map(({ name }) => el('li', memberText(name))));
+  const row = (/** @type {unknown} */ head, /** @type {Uint8Array} */ content) =>
+    el('tr', el('th', { scope: 'row' }, head), el('td', memberText(content)));
+  const rows = members.map(({ name, value, score }, place) =>
+    (shape === 'hash' ? row(memberText(name), value) : row(score ?? number(indexOf(place)), name)));
+  const titles = { hash: fieldHeads(), list: heads(t('Index'), t('Value')), zset: heads(t('Score'), t('Member')) };
+  return el(`table.members.of-${shape}`, el('thead', el('tr', titles[shape])), el('tbody', rows));
 }
+
+export const membersBody = (/** @type {unknown} */ content) =>
+  el('div.body', { tabindex: 0, role: 'group', 'aria-label': t('Value') }, content);

@@ -1,6 +1,6 @@
 // One value: its facts and its content, kept up to date while others write.
 import * as api from './api.js';
-import { decode, shapeOf } from './collection.js';
+import { shapeOf } from './collection.js';
 import { changeExpiry, deleteKey } from './delete.js';
 import { editView, expiryAgain, expiryText } from './edit.js';
 import { editHashView } from './edit_hash.js';
@@ -8,7 +8,8 @@ import { button, choice, code, copyButton, el, keyTitle, note, present } from '.
 import { SECOND, clock, day, flat, number, sizeOf, spanOf } from './format.js';
 import { isAfter } from './listing.js';
 import { HEX_MAX, codeLines, hexLines, isJson, legible, picture, shortType, textOf } from './look.js';
-import { MEMBERS_MAX, membersBody } from './members.js';
+import { memberPages } from './member_pages.js';
+import { membersBody, membersTable } from './members.js';
 import { can, session } from './session.js';
 import { rich, t } from './words.js';
 
@@ -16,13 +17,14 @@ const NEW_MS = 20 * SECOND; // how long 'written 3 s ago' stands out after a cha
 
 /** {text, members}: null what the value is not. The lengths in a collection may look like text. */
 function contentOf(value) {
-  const shape = shapeOf(value.type);
-  return { text: shape ? null : textOf(value), members: shape && value.whole ? decode(value.bytes, shape) : null };
+  return { text: shapeOf(value.type) ? null : textOf(value), members: value.members ?? null };
 }
 
 export function valueView(pane, first) {
   let value = first;
   let { text, members } = contentOf(value);
+  let pages = null; // of a collection that is too large to be shown at once
+  let newest = null; // the change that is being read, or is read next
   let chosen = null; // which look
   let seen = null; // the text as it was shown, to light the lines that change
   let changedAt = 0;
@@ -31,7 +33,7 @@ export function valueView(pane, first) {
 
   function looks() {
     const { type, whole } = value;
-    if (members) return [shapeOf(type) === 'hash' ? 'Table' : 'List', 'Hex'];
+    if (members || pages) return present([shapeOf(type) === 'set' ? 'List' : 'Table', members && 'Hex']);
     const image = whole && type.startsWith('image/');
     return present([image && 'Image', text !== null && isJson(type) && 'JSON', text !== null && 'Text', 'Hex']);
   }
@@ -40,9 +42,26 @@ export function valueView(pane, first) {
 
   /** A text field would change other line ends. */
   const hasPlainLines = () => !/\r(?!\n)/.test(text) && (!text.includes('\r\n') || !/[^\r]\n/.test(text));
-  const isHash = () => members !== null && shapeOf(value.type) === 'hash';
+  const isHash = () => Boolean(members || pages) && shapeOf(value.type) === 'hash';
   const editable = () => !gone && can('write', value.key) && value.whole
-    && (isHash() ? members.length <= MEMBERS_MAX : text !== null && hasPlainLines());
+    && (isHash() ? members !== null : text !== null && hasPlainLines());
+
+  /** A large collection stays on its page when it changes. */
+  function followMembers() {
+    const shape = value.count && !members ? shapeOf(value.type) : null;
+    if (pages?.shape !== shape) pages = shape && memberPages(value.key, shape, { onpage, onfailure });
+    return pages?.refresh();
+  }
+
+  function onpage(moved) {
+    if (!pane.shows(view)) return;
+    draw();
+    if (moved) pane.node.querySelector('.body').scrollTop = 0;
+  }
+
+  function onfailure(failure) {
+    if (pane.shows(view) && failure.status !== 404) pane.trouble(failure); // the watch reports a delete
+  }
 
   // ---- Drawing
 
@@ -79,9 +98,9 @@ export function valueView(pane, first) {
       && button('.link', t('Change'), () => changeExpiry(pane, value), { disabled: !session.connected });
     const shortVersion = el('span.code', { title: version }, `${version.slice(0, 8)}…${version.slice(-4)}`);
     return el('div.facts', el('dl',
-      fact('Size', flat(sizeOf(size))),
+      (size > 0 || !value.count) && fact('Size', flat(sizeOf(size))),
       fact('Type', el('span', { title: type }, shapeOf(type) ?? shortType(type))),
-      members && fact(isHash() ? 'Fields' : 'Members', number(members.length)),
+      value.count > 0 && fact(isHash() ? 'Fields' : 'Members', number(value.count)),
       fact('Written', el('span.ago', { title: `${day(written)}, ${clock(written)}` })),
       fact('Expires', el('span.left', { title: expires ? `${day(expires)}, ${clock(expires)}` : '' }), change),
       fact('Version', shortVersion, copyButton(version, t('Copy the version')))),
@@ -107,10 +126,11 @@ export function valueView(pane, first) {
 
   function drawBody() {
     const { type, bytes, size, whole } = value;
+    if (pages) return pages.draw();
     if (size === 0) return el('div.body', el('p.cut', t('The value is empty.')));
     if (chosen === 'Image') return el('div.body.picture', picture(value));
     if (chosen === 'Hex') return el('div.body', size > HEX_MAX && drawCut(HEX_MAX), hexLines(bytes));
-    if (members) return membersBody(members, shapeOf(type));
+    if (members) return membersBody(membersTable(members, shapeOf(type)));
     const shown = chosen === 'JSON' && whole ? legible(text, type, pane.node) : text;
     const lines = codeLines(shown, { colour: isJson(type), before: seen });
     seen = shown;
@@ -137,13 +157,26 @@ export function valueView(pane, first) {
 
   // ---- Changes by others
 
+  /** A busy queue changes faster than it can be read, so only the newest change waits for its turn. */
   async function changed(change) {
+    const isReading = newest !== null;
+    newest = change;
+    if (isReading) return;
+    try {
+      for (let taken = null; taken !== newest;) await take(taken = newest);
+    } finally {
+      newest = null;
+    }
+  }
+
+  async function take(change) {
     if (!isAfter(change, value)) return;
     const next = change.deleted ? null : await api.read(change).catch(() => null);
     if (next && next.version <= value.version) return;
     if (next) {
       [value, gone, changedAt] = [next, null, api.now()];
       ({ text, members } = contentOf(next));
+      await followMembers();
     } else if (change.deleted) {
       gone = { at: change.expired ? change.expires : change.written, expired: change.expired };
     }
@@ -164,6 +197,10 @@ export function valueView(pane, first) {
   async function download() {
     const whole = value.whole ? value : await api.read(value, true).catch(() => null);
     if (!whole) return;
+    if (!whole.whole) {
+      pane.remark(note('warn', 'alert', t('Too large to download here'), t('Use armazem export.')));
+      return;
+    }
     const href = URL.createObjectURL(new Blob([whole.bytes], { type: value.type }));
     el('a', { download: value.key.split('/').pop() || 'value', href }).click();
     setTimeout(() => URL.revokeObjectURL(href), SECOND);
@@ -182,6 +219,7 @@ export function valueView(pane, first) {
     if (event.key === 'Escape') pane.page.go({ key: null });
   }
 
+  followMembers();
   draw();
   return view;
 }

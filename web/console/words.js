@@ -321,12 +321,24 @@ export const PORTUGUESE = {
   'The text that you typed is not saved.': 'O texto que escreveu não foi guardado.',
   'Discard': 'Descartar',
 
-  // Hashes and sets
+  // Collections
   'Table': 'Tabela',
   'List': 'Lista',
   'Field': 'Campo',
   'Fields': 'Campos',
   'Members': 'Membros',
+  'Member': 'Membro',
+  'Index': 'Índice',
+  'Score': 'Pontuação',
+  'Order': 'Ordem',
+  'From the start': 'Do início',
+  'From the end': 'Do fim',
+  'Previous': 'Anterior',
+  'Next': 'Seguinte',
+  '{from} to {to} of {count}': '{from} a {to} de {count}',
+  'No more members': 'Não há mais membros',
+  'Too large to download here': 'Grande demais para transferir aqui',
+  'Use armazem export.': 'Use armazem export.',
   'empty': 'vazio',
   'binary, {size}': 'binário, {size}',
   'Add a field': 'Adicionar um campo',
@@ -337,7 +349,8 @@ export const PORTUGUESE = {
   'A hash needs at least one field. To remove all, delete the key.':
     'Um hash precisa de pelo menos um campo. Para remover todos, elimine a chave.',
   'Too many fields to edit here. Use a Redis client.': 'Demasiados campos para editar aqui. Use um cliente Redis.',
-  'It is no longer a hash. Your fields are not saved.': 'Já não é um hash. Os seus campos não foram guardados.',
+  'It is no longer a hash, or too large to edit here. Your fields are not saved.':
+    'Já não é um hash, ou é grande demais para editar aqui. Os seus campos não foram guardados.',
   'This key was deleted, or has expired': 'Esta chave foi eliminada, ou expirou',
   'Not saved yet. The table now has their fields with your changes. Check it, and save again.':
     'Ainda não foi guardado. A tabela tem agora os campos atuais com as suas alterações. Verifique e guarde de novo.',

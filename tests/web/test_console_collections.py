@@ -1,0 +1,29 @@
+"""Lists, sorted sets and large collections in the console."""
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from support.resp_checks import Start
+from support.uploads import as_json, sample, upload
+
+
+@pytest.mark.parametrize("page_size", ["1900", "64"])
+def test_in_the_browser(
+    start_server: Start, make_client: Any, run_node: Any, screenshots: Path, page_size: str
+) -> None:
+    server = start_server("--page-size", page_size)
+    client = make_client(server)
+    client.put_json("small-list", ["<b>b</b>", {"base64": "/w=="}], type="list")
+    client.put_json("small-zset", {"middle": 1.5, "low": "-inf"}, type="zset")
+    upload(client, "queue", "list", sample("list", 1250))
+    upload(client, "a//ranks", "zset", sample("zset", 1001))
+    upload(client, "large-hash", "hash", sample("hash", 1100, padding=1000))
+    upload(client, "paged-hash", "hash", sample("hash", 130))
+    host, port = server.address
+    code, printed = run_node("console_collections.mjs", f"http://{host}:{port}", screenshots)
+    assert code == 0, printed
+    assert client.get("paged-hash").json()["value"] == dict(as_json("hash", sample("hash", 130))) | {
+        "000007": "changed"
+    }
