@@ -20,6 +20,8 @@ constexpr std::chrono::milliseconds signs_interval{200};
 // A process of 0.2.0 reads armazem_meta five times a second, so each one comes to wait for our lock within this time.
 // It is less than the second after which a writer gives up a lock.
 constexpr std::chrono::milliseconds meta_locked_for{500};
+// A request for that lock gives up quickly, so a slow batch of writes can outlast one.
+constexpr int lock_attempts_max = 8;
 
 // These return the number of older sessions, and the address of one. Every user sees the names of all sessions, but
 // only the statements of the same user. The statement is sql::look_for_due_rows without its comment. It identifies a
@@ -40,7 +42,7 @@ constexpr const char* count_older_writers =
 constexpr const char* begin_finishing = "BEGIN; SET LOCAL idle_in_transaction_session_timeout = '5s'";
 // Others queue behind a request for this lock, so it must not wait for the end of a pg_dump. On CockroachDB, readers
 // wait for the changed rows instead.
-constexpr const char* lock_meta = "SET LOCAL lock_timeout = '400ms'; LOCK TABLE armazem_meta IN ACCESS EXCLUSIVE MODE";
+constexpr const char* lock_meta = "SET LOCAL lock_timeout = '200ms'; LOCK TABLE armazem_meta IN ACCESS EXCLUSIVE MODE";
 
 class SchemaUpgrade {
  public:
@@ -84,11 +86,7 @@ class SchemaUpgrade {
   // An older process that has read the numbers before the lock has a session, which the check finds. One that comes
   // later waits, and reads the new numbers. After an error, the end of the connection rolls the transaction back.
   Result<void> raise_schema() {
-    if (auto begun = run(begin_finishing); !begun) return begun;
-    if (auto locked = cockroach_ ? Result<void>() : run(lock_meta); !locked) {
-      return fail(locked.error().code, "armazem_meta could not be locked (" + locked.error().message +
-                                           "). If a backup is running, repeat the command after it");
-    }
+    if (auto begun = cockroach_ ? run(begin_finishing) : begin_with_lock(); !begun) return begun;
     const std::string number = std::to_string(sql_schema);
     const std::string raise = "UPDATE armazem_meta SET number = " + number +
                               " WHERE name IN ('schema', 'schema_compatible') AND number < " + number;
@@ -104,6 +102,19 @@ class SchemaUpgrade {
   Result<void> run(const std::string& statements) {
     if (const auto done = probe_.rows(statements, 0); !done) return fail(done.error());
     return {};
+  }
+
+  Result<void> begin_with_lock() {
+    for (int attempt = 1;; ++attempt) {
+      if (auto begun = run(begin_finishing); !begun) return begun;
+      const Result<void> locked = run(lock_meta);
+      if (locked) return {};
+      if (attempt == lock_attempts_max || !run(sql::rollback.text)) {
+        return fail(locked.error().code, "armazem_meta could not be locked (" + locked.error().message +
+                                             "). If a backup is running, repeat the command after it");
+      }
+      std::this_thread::sleep_for(signs_interval);
+    }
   }
 
   Result<void> refuse_older_processes() {
