@@ -115,8 +115,10 @@ std::size_t TransactionView::take_unwanted_bytes() noexcept {
 }
 
 std::uint64_t TransactionView::random() {
-  thread_local std::mt19937_64 seeds{std::uint64_t{std::random_device{}()} << 32U | std::random_device{}()};
-  while (transaction_->seed == 0) transaction_->seed = seeds();
+  while (transaction_->seed == 0) {
+    thread_local std::mt19937_64 seeds{std::uint64_t{std::random_device{}()} << 32U | std::random_device{}()};
+    transaction_->seed = seeds();
+  }
   return nth_random_number(transaction_->seed, ++draws_);
 }
 

@@ -15,6 +15,7 @@ armazem_program(simulation
     campaign.cc
     clients.cc
     deployment.cc
+    element_jobs.cc
     errands.cc
     fault_injector.cc
     ledger_clients.cc
@@ -26,8 +27,9 @@ armazem_program(simulation
     run.cc
     shrink.cc
     store_server.cc
+    stored_pages.cc
     world.cc
-  USES armazem_worker armazem_service armazem_message_codec armazem_checker armazem_io CLI11::CLI11)
+  USES armazem_worker armazem_service armazem_collections armazem_message_codec armazem_checker armazem_io CLI11::CLI11)
 
 # It would otherwise be noticed only when the stage `simulation` has its turn.
 add_test(NAME simulation.PlantedBugsFitTheSources

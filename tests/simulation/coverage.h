@@ -24,6 +24,7 @@ enum class Seen : std::uint8_t {
   repaired, other_epoch, history_dropped, purged, not_yet_visible, too_far_ahead,
   // of errands
   transfers, snapshots, adds, locks_held, pairs_won, receipts_answered, commit_found, commit_repeated, applied_after_edit,
+  elements_moved, elements_audited, collections_rebuilt, void_passes, postponed_after_misses, pages_swept,
   // of the order of accepted writes
   order_judged, store_clock_step, future_token, started_without_store,
   count
@@ -44,6 +45,7 @@ inline constexpr std::array<std::string_view, seen_count> seen_names{
     "cache repaired", "entry of another epoch", "history dropped entries", "purged", "not yet visible", "token too far ahead",
     "transfers", "snapshots of all accounts", "adds", "locks held", "pairs won", "answered by a receipt",
     "lost commit: found", "lost commit: run again", "queued write applied after an edit",
+    "elements moved", "elements audited", "collections rebuilt", "void passes", "batches cut short after misses", "dropped pages swept",
     "runs whose order of 202s is judged", "the store's clock steps", "tokens from the future", "API started without the store"};
 static_assert(!seen_names.back().empty(), "one name each");
 

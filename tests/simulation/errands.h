@@ -20,6 +20,8 @@ struct Errand {
     create_one_of_a_pair,
     put,  // of the edited key
     edit,
+    move_elements,
+    look_at_elements,  // It audits them, or rebuilds a collection.
   };
   Job job = Job::audit;
   std::uint32_t number = 0;  // unique, from 1

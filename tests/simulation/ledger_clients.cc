@@ -1,6 +1,7 @@
 #include "simulation/ledger_clients.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string>
 
 #include "async/scope.h"
@@ -46,7 +47,7 @@ checker::Outcome meaning_of(const Response& response) noexcept {
 
 LedgerClients::LedgerClients(Deployment& deployment, const std::vector<Errand>& errands)
     : deployment_(deployment), world_(deployment.world), errands_(errands), home_(world_, "clients") {
-  ledger_.counters.resize(1);
+  ledger_.counters.resize(2);  // The second counts the moves of elements.
   ledger_.locks.resize(1);
   ledger_.pairs.resize(pair_count);
   ledger_.edited_keys.resize(1);
@@ -73,6 +74,8 @@ Task<void> LedgerClients::perform(const Errand& errand) {
     case Errand::Job::lock: return lock(errand);
     case Errand::Job::create_one_of_a_pair: return create_one_of_a_pair(errand);
     case Errand::Job::put: return put(errand);
+    case Errand::Job::move_elements: return move_elements(errand);
+    case Errand::Job::look_at_elements: return look_at_elements(errand);
     case Errand::Job::edit: break;
   }
   return edit(errand);
@@ -174,12 +177,47 @@ Task<void> LedgerClients::edit(const Errand& errand) {
   (void)co_await ask(errand, std::move(request));
 }
 
+Task<LedgerClients::Told> LedgerClients::ask_about_elements(const Errand& errand, ElementJob::Kind kind) {
+  Request request{.key = key_named("place"), .condition = {}, .token = {}, .idempotency_key = {}};
+  request.element_job = ElementJob{kind, world_.random.next() | 1U};
+  Told told = co_await ask(errand, std::move(request));
+  if (told.response.status == 500) breaches_.push_back({"pages", "a transaction has found a damaged collection"});
+  co_return told;
+}
+
+Task<void> LedgerClients::move_elements(const Errand& errand) {
+  const Told told = co_await ask_about_elements(errand, ElementJob::Kind::move);
+  ledger_.counters[1].adds.push_back({told.span, told.outcome, std::nullopt});
+  if (told.outcome != checker::Outcome::ok) co_return;
+  world_.count(Seen::elements_moved);
+  ledger_.counters[1].adds.back().sum = told.response.elements.moves;
+}
+
+Task<void> LedgerClients::look_at_elements(const Errand& errand) {
+  const bool rebuilds = errand.choice % 3 == 0;
+  const Told told = co_await ask_about_elements(errand, rebuilds ? ElementJob::Kind::rebuild : ElementJob::Kind::audit);
+  if (told.outcome != checker::Outcome::ok) co_return;
+  world_.count(rebuilds ? Seen::collections_rebuilt : Seen::elements_audited);
+  if (const auto& fault = told.response.elements.fault) breaches_.push_back({"elements", "an audit: " + *fault});
+}
+
+void LedgerClients::judge_collections() {
+  StoreServer& store = deployment_.tiers.store;
+  store.sweep_pages(SIZE_MAX);
+  if (store.fault_of_pages) breaches_.push_back({"pages", *store.fault_of_pages});
+  ElementTransaction audit(ElementJob{});
+  if (store.read(audit, limits::transaction_bytes_max) != Ending::done) audit.answer.fault = "they cannot be read";
+  if (audit.answer.fault) breaches_.push_back({"elements", "at the end: " + *audit.answer.fault});
+  ledger_.counters[1].final_value = audit.answer.moves;
+}
+
 std::optional<std::int64_t> LedgerClients::stored(const Key& key) {
   const std::optional<Record>& record = deployment_.tiers.store.row(key).record;
   return record ? parse_counter(record->value.bytes) : std::nullopt;
 }
 
-const checker::Ledger& LedgerClients::finish() {
+std::vector<checker::Breach> LedgerClients::finish() {
+  judge_collections();
   std::vector<std::int64_t>& balances = ledger_.snapshots.emplace_back();
   for (std::uint32_t i = 0; i < account_count; ++i) balances.push_back(stored(key_named("account", i)).value_or(0));
   ledger_.counters[0].final_value = stored(key_named("counter")).value_or(0);
@@ -192,7 +230,8 @@ const checker::Ledger& LedgerClients::finish() {
     const std::int64_t number = static_cast<std::int64_t>(write.value) / put_unit;
     std::ranges::find(edited.puts, number, &checker::Ledger::Put::number)->applied = write.version;
   }
-  return ledger_;
+  std::ranges::move(checker::check_ledger(ledger_), std::back_inserter(breaches_));
+  return breaches_;
 }
 
 }  // namespace armazem::sim

@@ -14,8 +14,8 @@ class LedgerClients {
 
   void start();
   [[nodiscard]] bool done() const noexcept { return left_ == 0; }
-  // With what the store holds now.
-  [[nodiscard]] const checker::Ledger& finish();
+  // Judges what they were told, and what the store holds now.
+  [[nodiscard]] std::vector<checker::Breach> finish();
 
  private:
   struct Told {
@@ -34,6 +34,10 @@ class LedgerClients {
   Task<void> create_one_of_a_pair(const Errand& errand);
   Task<void> put(const Errand& errand);
   Task<void> edit(const Errand& errand);
+  Task<Told> ask_about_elements(const Errand& errand, ElementJob::Kind kind);
+  Task<void> move_elements(const Errand& errand);
+  Task<void> look_at_elements(const Errand& errand);
+  void judge_collections();
   // nullopt: the key has no value.
   [[nodiscard]] std::optional<std::int64_t> stored(const Key& key);
 
@@ -42,6 +46,7 @@ class LedgerClients {
   const std::vector<Errand>& errands_;
   Process home_;
   checker::Ledger ledger_;
+  std::vector<checker::Breach> breaches_;  // These concern collections, which the ledger does not know.
   std::size_t left_ = errand_clients;
 };
 

@@ -10,11 +10,12 @@
 namespace armazem::sim {
 namespace {
 
-// A ledger's keys are never purged, and the store refuses none of their values.
+// A ledger's keys are never purged, and the store refuses none of their values. Its pages are tiny.
 Plan with_ledger_settings(Plan plan) {
   Settings& settings = plan.settings;
   settings.reader.retention = settings.worker.retention = settings.operations.retention = limits::retention_default;
   settings.store_refuses_every = 0;
+  settings.batcher.page_bytes = limits::page_bytes_min << plan.seed % 3;
   return plan;
 }
 
@@ -33,7 +34,7 @@ class LedgerRun {
     deployment_.heal();
     const bool drained = answered && deployment_.drain();
     std::vector<checker::Breach> breaches{{"liveness", "an errand got no answer, or the queue did not drain"}};
-    if (drained) breaches = checker::check_ledger(clients_.finish());
+    if (drained) breaches = clients_.finish();
 
     const Arena::Scope kept(false);
     RunResult result;

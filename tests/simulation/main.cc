@@ -40,7 +40,8 @@ constexpr Floor floors[] = {
     {Seen::indeterminate, 1}, {Seen::set_aside, 1}, {Seen::too_old, 1}, {Seen::other_epoch, 50},
     {Seen::store_late_commit, 50}, {Seen::restamped, 20'000}, {Seen::superseded, 20'000}, {Seen::redelivered, 5'000},
     {Seen::already_applied, 5'000}, {Seen::lease_lost, 1'000}, {Seen::history_dropped, 60},
-    {Seen::order_judged, 20'000}, {Seen::store_clock_step, 5'000}, {Seen::started_without_store, 50}};
+    {Seen::order_judged, 20'000}, {Seen::store_clock_step, 5'000}, {Seen::started_without_store, 50},
+    {Seen::postponed_after_misses, 100}};
 
 std::uint64_t floor_of(Seen what) {
   for (const Floor& floor : floors) {

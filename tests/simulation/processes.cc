@@ -96,7 +96,9 @@ Task<void> Api::answer(Request request, Rpc<Response>& to) {
   while (!listens_) co_await sleep_until(process.now() + std::chrono::milliseconds(2));
   excuse_wrong_machine();
   Response response;
-  if (!request.operations.empty()) {
+  if (request.element_job) {
+    response = co_await run_job(*request.element_job);
+  } else if (!request.operations.empty()) {
     response = co_await transact(request);
   } else if (request.kind == checker::Kind::get) {
     response = co_await read(request);
@@ -185,6 +187,21 @@ Task<Response> Api::transact(const Request& request) {
   response.status = list->answer.kind == Answer::Kind::failed ? 412 : 200;
   response.replayed = list->answer.kind == Answer::Kind::repeated;
   response.results = list->answer.results;
+  co_return response;
+}
+
+Task<Response> Api::run_job(ElementJob job) {
+  const auto transaction = std::make_shared<ElementTransaction>(job);
+  const Deadline deadline = Deadline::after(process.now(), settings_.writer.store_timeout);
+  Task<Result<Transactor::Done>> deciding = job.kind == ElementJob::Kind::audit
+                                                ? transactor_.read(*transaction, transactor_.bytes_max(), deadline)
+                                                : transactor_.write(transaction, deadline);
+  const Result<Transactor::Done> done = co_await std::move(deciding);
+  Response response;
+  response.status = !done ? status_of(done.error().code) : *done == Transactor::Done::yes ? 200 : 500;
+  // The simulated store also fails with unlisted errors. Here, 500 must mean damage.
+  if (!done && done.error().code == ErrorCode::internal) response.status = 504;
+  if (done) response.elements = transaction->answer;
   co_return response;
 }
 

@@ -21,6 +21,7 @@
 #include "service/writer.h"
 #include "simulation/broker.h"
 #include "simulation/cache_server.h"
+#include "simulation/element_jobs.h"
 #include "simulation/plan.h"
 #include "simulation/store_server.h"
 #include "worker/worker.h"
@@ -48,6 +49,7 @@ struct Request {
   bool respond_async = false;
   bool patient = false;
   std::vector<StoreOperation> operations = {};  // not empty: an atomic batch
+  std::optional<ElementJob> element_job = {};
 };
 
 struct Response {
@@ -58,6 +60,7 @@ struct Response {
   bool from_cache = false;
   bool replayed = false;
   std::vector<OperationResult> results = {};  // of an atomic batch
+  ElementAnswer elements = {};
 };
 
 class Api {
@@ -93,6 +96,7 @@ class Api {
   Task<Response> read(const Request& request);
   Task<Response> write(const Request& request);
   Task<Response> transact(const Request& request);
+  Task<Response> run_job(ElementJob job);
   Task<void> chores();
   Task<void> follow_store_clock();
   void excuse_wrong_machine();

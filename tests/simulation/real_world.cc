@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "core/assert.h"
+#include "core/seeded_hash.h"
 #include "simulation/arena.h"
 
 namespace {
@@ -20,6 +21,9 @@ std::chrono::nanoseconds read_clock(clockid_t clock) noexcept {
   return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
 }
 
+// The first use draws the seeds of hash tables, so it must come before any run. They are the same on every machine.
+[[maybe_unused]] const std::size_t first_text_hash = armazem::TextHash()("");
+
 }  // namespace
 
 namespace std {
@@ -31,15 +35,15 @@ system_clock::time_point system_clock::now() noexcept { return time_point(read_c
 }  // namespace _V2
 }  // namespace chrono
 
-// Nothing in this program has a second thread, nor chance of the machine's.
+// Nothing in this program has a second thread, and no run has chance of the machine's.
 void thread::_M_start_thread(_State_ptr, void (*)()) {
   const bool a_thread_is_started = true;
   ARMAZEM_ASSERT(!a_thread_is_started);
 }
 random_device::result_type random_device::_M_getval() {
-  const bool chance_of_the_machine_is_asked_for = true;
+  const bool chance_of_the_machine_is_asked_for = armazem::sim::Arena::in_use();
   ARMAZEM_ASSERT(!chance_of_the_machine_is_asked_for);
-  return 0;
+  return 0x9E3779B9;
 }
 
 }  // namespace std

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <set>
 
 #include "adapters/common/store_rules.h"
 #include "core/stamps.h"
@@ -13,6 +14,10 @@ namespace {
 
 // How long the planted server keeps what it has answered before it writes it down.
 constexpr Microseconds sync_delay = 20'000;
+
+// After this many passes, only the transactions before the first miss go on. It is less than in the SQL store, so that
+// it happens often.
+constexpr unsigned whole_passes_max = 3;
 
 struct NoChangeLog final : ChangeSink {
   void add_change(std::string_view, const Record&, std::string_view) override {}
@@ -34,6 +39,37 @@ Error unlisted_error(Random& random) {
 
 }  // namespace
 
+// It answers "later" for much that it has not fetched. Locks are not modelled, because all passes share one instant.
+class StoreServer::LateSource final : public RecordSource {
+ public:
+  explicit LateSource(StoreServer& server) noexcept : server_(server) {}
+
+  void load_record(Slot& slot) override {
+    if (!is_here(*slot.key)) return;
+    slot.state = Slot::State::loaded;
+    slot.has_value = true;
+    slot.record = server_.row(*slot.key).record;
+  }
+  void load_page(PageSlot& page) override {
+    if (is_here(page.name.key())) server_.pages_.load(page);
+  }
+  void fetch_missed() {
+    server_.world_.count(Seen::void_passes);
+    fetched_.merge(missed_);
+    missed_.clear();
+  }
+
+ private:
+  [[nodiscard]] bool is_here(const Key& key) {
+    if (!fetched_.contains(key)) (server_.world_.random.chance(30) ? fetched_ : missed_).insert(key);
+    return fetched_.contains(key);
+  }
+
+  StoreServer& server_;
+  std::set<Key> fetched_;
+  std::set<Key> missed_;
+};
+
 std::uint64_t number_of(const Value& value) noexcept {
   std::uint64_t number = 0;
   std::from_chars(value.bytes.data(), value.bytes.data() + value.bytes.size(), number);
@@ -52,34 +88,71 @@ bool StoreServer::refuses(std::uint64_t value) const noexcept {
 BatchResult StoreServer::commit(Batch batch, ApplyGuard guard, std::span<const Key> read_as_absent) {
   guard = guard.at(wall_ms());
   std::vector<Outcome> outcomes = commit_mutations(std::exchange(batch.mutations, {}), guard);
-  BatchResult result(batch);
   const std::vector<std::uint32_t> order = step_order(batch);
-  WriteStep step(batch, order);
-  for (Slot& slot : step.slots()) {
-    slot.state = Slot::State::loaded;
-    slot.has_value = true;
-    // A key that was created meanwhile makes the batch begin again, which is as if it had read now.
-    const bool unnoticed = planted(Bug::no_lock_on_absent_keys) && std::ranges::count(read_as_absent, *slot.key) > 0;
-    if (!unnoticed) slot.record = row(*slot.key).record;
-  }
-  NoChangeLog no_log;
-  RecordSource nothing;
-  step.decide(guard, nothing, no_log, result);
-  // Even with that bug, the primary key refuses a second row.
-  const auto conflicts = [&](const Slot& slot) {
-    return slot.changed && row(*slot.key).record && std::ranges::count(read_as_absent, *slot.key) > 0;
-  };
-  if (planted(Bug::no_lock_on_absent_keys) && std::ranges::any_of(step.slots(), conflicts)) {
-    result = commit(batch, guard);
+  LateSource source(*this);
+  std::size_t transactions_max = batch.transactions.size();
+  for (unsigned pass = 1;; ++pass) {
+    BatchResult result(batch);
+    WriteStep step(batch, order);
+    step.run_at_most(transactions_max);
+    for (Slot& slot : step.slots()) {
+      slot.state = Slot::State::loaded;
+      slot.has_value = true;
+      // A key that was created meanwhile makes the batch begin again, which is as if it had read now.
+      const bool unnoticed = planted(Bug::no_lock_on_absent_keys) && std::ranges::count(read_as_absent, *slot.key) > 0;
+      if (!unnoticed) slot.record = row(*slot.key).record;
+    }
+    NoChangeLog no_log;
+    if (!step.decide(guard, source, no_log, result) && !(planted(Bug::commit_void_pass) && pass > 1)) {
+      source.fetch_missed();
+      const std::size_t complete = std::max<std::size_t>(step.transactions_before_miss(), 1);
+      if (pass >= whole_passes_max && complete < std::exchange(transactions_max, complete)) {
+        world_.count(Seen::postponed_after_misses);
+      }
+      continue;
+    }
+    // Even with that bug, the primary key refuses a second row.
+    const auto conflicts = [&](const Slot& slot) {
+      return slot.changed && row(*slot.key).record && std::ranges::count(read_as_absent, *slot.key) > 0;
+    };
+    if (planted(Bug::no_lock_on_absent_keys) && std::ranges::any_of(step.slots(), conflicts)) {
+      result = commit(batch, guard);
+    } else {
+      store_changes(step.workspace());
+      step.return_records(result);
+    }
     result.outcomes = std::move(outcomes);
     return result;
   }
-  for (const Slot& slot : step.slots()) {
+}
+
+void StoreServer::store_changes(Workspace& workspace) {
+  workspace.for_each_slot([this](const Slot& slot) {
     if (slot.changed) row(*slot.key).record = slot.record;
+  });
+  bool has_pages = false;
+  workspace.for_each_page([&](const PageSlot& page) {
+    if (page.fate != PageSlot::Fate::dropped || !planted(Bug::forget_dropped_pages)) pages_.write(page, wall_ms());
+    has_pages = true;
+  });
+  if (has_pages) sweep_pages(world_.random.below(4));
+}
+
+void StoreServer::sweep_pages(std::size_t steps) {
+  for (; steps > 0 && pages_.sweep_one(wall_ms()); --steps) world_.count(Seen::pages_swept);
+  std::vector<Head> heads;
+  for (const Row& row : rows_) {
+    if (!row.record || row.record->value.form != ValueForm::paged) continue;
+    if (const std::optional<Head> head = Head::decode(row.record->value.bytes)) heads.push_back(*head);
   }
-  step.return_records(result);
-  result.outcomes = std::move(outcomes);
-  return result;
+  if (!fault_of_pages) fault_of_pages = pages_.fault_of_owners(heads);
+}
+
+Ending StoreServer::read(Transaction& transaction, std::size_t bytes_max) {
+  for (LateSource source(*this);; source.fetch_missed()) {
+    const Ending ending = run_on_source(transaction, source, wall_ms(), bytes_max);
+    if (ending != Ending::postponed) return ending;
+  }
 }
 
 std::vector<Key> StoreServer::absent_keys(const Batch& batch) {
@@ -225,8 +298,14 @@ Task<Result<Snapshot>> SimStore::get_many(std::span<const DeclaredKey> keys, std
   return call<Snapshot>(execute, deadline, false);
 }
 
-Task<Result<Ending>> SimStore::read(Transaction&, std::size_t, Deadline) {
-  return Task<Result<Ending>>(fail(ErrorCode::internal, "no simulated read opens a key"));
+Task<Result<Ending>> SimStore::read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) {
+  StoreServer* const server = &server_;
+  // The request may arrive when its caller has given up, and the transaction is gone.
+  auto* const wanted = new std::optional(std::ref(transaction));
+  const auto execute = [server, wanted, bytes_max] { return *wanted ? server->read(**wanted, bytes_max) : Ending::done; };
+  Result<Ending> ending = co_await call<Ending>(execute, deadline, false);
+  wanted->reset();
+  co_return ending;
 }
 
 Task<Result<BatchResult>> SimStore::write(Batch batch, ApplyGuard guard, Deadline deadline) {

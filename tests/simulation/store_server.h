@@ -2,7 +2,7 @@
 // request and its answer, as in a serializable database; which instant, and whether the answer arrives, is chance.
 //
 // A batch with transactions goes as in adapters/postgres/write_batch.cc: it reads, it commits, and after a lost answer it
-// finds out what became of the commit.
+// finds out what became of the commit. What a transaction did not declare often comes "later", so it runs in several passes.
 #pragma once
 
 #include <vector>
@@ -11,6 +11,7 @@
 #include "ports/store.h"
 #include "simulation/link.h"
 #include "simulation/store_clock.h"
+#include "simulation/stored_pages.h"
 
 namespace armazem::sim {
 
@@ -39,6 +40,9 @@ class StoreServer {
   [[nodiscard]] BatchResult commit(Batch batch, ApplyGuard guard, std::span<const Key> read_as_absent = {});
   [[nodiscard]] std::vector<Key> absent_keys(const Batch& batch);
   [[nodiscard]] Snapshot snapshot(std::span<const DeclaredKey> keys);
+  [[nodiscard]] Ending read(Transaction& transaction, std::size_t bytes_max);
+  // Makes at most this many steps of the sweep of dropped pages, and then checks the owners of all pages.
+  void sweep_pages(std::size_t steps);
   [[nodiscard]] PurgeReport purge(PurgeRequest request);
   [[nodiscard]] std::uint64_t wall_us() const noexcept { return clock_.shows_us(world_.now()); }
   [[nodiscard]] std::uint64_t wall_ms() const noexcept { return wall_us() / 1000; }
@@ -51,8 +55,12 @@ class StoreServer {
   Microseconds hangs_until = 0;    // connections are taken, nothing is answered
   Microseconds conflicts_until = 0;
   Microseconds fails_until = 0;    // every write is rolled back, with an error that is on no list
+  std::optional<std::string> fault_of_pages;  // It is the first one that was found.
 
  private:
+  class LateSource;
+
+  void store_changes(Workspace& workspace);
   [[nodiscard]] std::vector<Outcome> commit_mutations(std::vector<Mutation> mutations, ApplyGuard guard);
 
   struct Undo {
@@ -65,6 +73,7 @@ class StoreServer {
   const StoreClock clock_;
   const std::uint64_t refuses_every_;
   std::vector<Row> rows_;
+  StoredPages pages_;
   std::vector<Undo> not_durable_;  // only with a planted bug
 };
 
