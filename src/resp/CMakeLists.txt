@@ -60,4 +60,8 @@ armazem_test(resp_test LABEL unit
   SOURCES
     commands/command_test.cc
     commands/options_test.cc
-  USES armazem_resp)
+    planner_test.cc
+    run_test.cc
+    runner_test.cc
+    session/multi_test.cc
+  USES armazem_resp armazem_test_doubles armazem_io)

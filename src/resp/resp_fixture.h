@@ -1,0 +1,116 @@
+// What the tests of this folder share: a store in memory, and clients that plan and run commands without a socket.
+#pragma once
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "adapters/memory/memory_store.h"
+#include "resp/planner.h"
+#include "resp/runner.h"
+#include "service/applier.h"
+#include "support/faulty_store.h"
+#include "support/run_task.h"
+
+namespace armazem::resp {
+
+// Each line is a command as redis-cli takes it.
+using Lines = std::vector<std::string>;
+
+inline Request request_of(const std::string& line) {
+  const std::vector<std::string> words = split_inline(line).value_or(Lines());
+  return Request(std::vector<std::string_view>(words.begin(), words.end()));
+}
+
+inline std::string bulk_of(std::string_view bytes) {
+  std::string answer;
+  Reply(answer, Dialect::resp2).bulk(bytes);
+  return answer;
+}
+
+class TestClient {
+ public:
+  // Both must outlive the client.
+  TestClient(const Services& services, test::TestExecutor& executor)
+      : session(services, {}, 0, ending), executor_(executor) {}
+
+  bool ending = false;
+  Session session;
+  Planner planner{session};
+  Runner runner{session};
+
+  // Adds the command to the run. Returns false if it must wait for the run.
+  bool plan(const std::string& line, Run& run) {
+    Request request = request_of(line);
+    return planner.plan(request, run);
+  }
+  // Only the first command may be one that waits.
+  std::shared_ptr<Run> plan_all(const Lines& lines) {
+    auto run = std::make_shared<Run>();
+    for (const std::string& line : lines) {
+      if (plan(line, *run)) continue;
+      EXPECT_TRUE(run->steps.empty()) << line;
+      executor_.run(plan_exclusive(line, *run));
+    }
+    return run;
+  }
+
+  Runner::Progress advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent = 0) {
+    return executor_.run(runner.advance(std::move(run), out, unsent));
+  }
+  // Returns the answers of all steps.
+  std::string finish(std::shared_ptr<Run> run) {
+    std::string out;
+    while (run) run = advance(run, out).rest;
+    session.multi.release_memory();
+    session.shares.release_answers();
+    return out;
+  }
+  std::string ask(const std::string& line) { return finish(plan_all({line})); }
+  // Sends the commands one at a time, and returns the last answer.
+  std::string ask_in_turn(const Lines& lines) {
+    std::string last;
+    for (const std::string& line : lines) last = ask(line);
+    return last;
+  }
+
+ private:
+  Task<bool> plan_exclusive(std::string line, Run& run) {
+    co_await planner.plan_exclusive(request_of(line), run);
+    co_return true;
+  }
+
+  test::TestExecutor& executor_;
+};
+
+class RespTest : public testing::Test {
+ protected:
+  static constexpr std::size_t transaction_bytes_max = std::size_t{1} << 20;
+  static constexpr std::size_t budget_bytes = std::size_t{64} << 20;
+  static constexpr std::chrono::seconds store_timeout{60};
+
+  SystemTime time_;
+  io::LoopGroup loops_{"test", 1};
+  MemoryStore memory_{time_};
+  FaultyStore store_{memory_};
+  HybridClock clock_{time_};
+  Applier applier_{store_, nullptr, time_};
+  GroupCommit group_commit_{applier_, loops_[0], time_, {.transaction_bytes_max = transaction_bytes_max}};
+  Transactor transactor_{store_, group_commit_, clock_, time_};
+  Lister lister_{store_, time_};
+  ScriptStore scripts_{transactor_};
+  Access access_{nullptr, {}, time_};
+  Clients clients_{loops_};
+  Budgets budgets_{{budget_bytes, budget_bytes}, {budget_bytes, budget_bytes}};
+  Services services_{transactor_,           lister_,      scripts_, access_, clients_, budgets_, time_,
+                     transaction_bytes_max, store_timeout};
+  test::TestExecutor executor_;
+  TestClient client_{services_, executor_};
+  TestClient other_{services_, executor_};
+};
+
+}  // namespace armazem::resp

@@ -1,0 +1,136 @@
+#include "resp/runner.h"
+
+#include "resp/resp_fixture.h"
+
+namespace armazem::resp {
+namespace {
+
+class RunnerTest : public RespTest {
+ protected:
+  // Stores a value of which a transaction can read one, but not two. Returns the answer to its GET.
+  std::string given_large(const std::string& key) {
+    const std::string value(transaction_bytes_max * 2 / 3, key.front());
+    EXPECT_EQ(other_.ask("SET " + key + " " + value), "+OK\r\n");
+    return bulk_of(value);
+  }
+};
+
+TEST_F(RunnerTest, APipelineIsOneCallOfTheStore) {
+  EXPECT_EQ(client_.finish(client_.plan_all({"SET a 1", "INCR a", "GET a"})), "+OK\r\n:2\r\n" + bulk_of("2"));
+  EXPECT_EQ(store_.calls(), 1U);
+  EXPECT_EQ(client_.finish(client_.plan_all({"PING", "ECHO a"})), "+PONG\r\n" + bulk_of("a"));
+  EXPECT_EQ(store_.calls(), 1U);
+}
+
+TEST_F(RunnerTest, ALargeAnswerGetsItsMemoryBeforeItIsMade) {
+  const std::string answer = given_large("a");
+  std::string out;
+  EXPECT_EQ(client_.advance(client_.plan_all({"GET a"}), out).rest, nullptr);
+  EXPECT_TRUE(out == answer);
+  EXPECT_GE(budgets_.answers.used(), answer.size());
+}
+
+TEST_F(RunnerTest, AWriteWhoseAnswerNeedsMoreMemoryHappensOnce) {
+  const std::string answer = given_large("a");
+  EXPECT_TRUE(client_.finish(client_.plan_all({"INCR n", "GETDEL a", "INCR n"})) == ":1\r\n" + answer + ":2\r\n");
+  EXPECT_EQ(client_.ask("EXISTS a"), ":0\r\n");
+}
+
+TEST_F(RunnerTest, ReadsThatDoNotFitTogetherAreDivided) {
+  std::string expected;
+  Lines lines;
+  for (const std::string key : {"a", "b", "c", "d", "e", "f", "g", "h"}) {
+    expected += given_large(key);
+    lines.push_back("GET " + key);
+  }
+  const auto run = client_.plan_all(lines);
+  std::string out;
+  const auto rest = client_.advance(run, out).rest;
+  ASSERT_NE(rest, nullptr);
+  EXPECT_EQ(run->steps.size() + rest->steps.size(), lines.size());
+  EXPECT_TRUE(out + client_.finish(rest) == expected);
+}
+
+TEST_F(RunnerTest, WritesThatDoNotFitTogetherAreDividedAndKeepTheirOrder) {
+  for (const std::string key : {"a", "b", "c"}) given_large(key);
+  const auto run = client_.plan_all({"APPEND a x", "INCR n", "APPEND b x", "INCR n", "APPEND c x", "INCR n"});
+  const std::string length = ":" + std::to_string(transaction_bytes_max * 2 / 3 + 1) + "\r\n";
+  EXPECT_EQ(client_.finish(run), length + ":1\r\n" + length + ":2\r\n" + length + ":3\r\n");
+}
+
+TEST_F(RunnerTest, WithoutMemoryItWaitsForTheClientOrSaysSo) {
+  const std::string answer = given_large("a");
+  BudgetShare all(budgets_.answers);
+  ASSERT_TRUE(all.grow_to(budget_bytes));
+  EXPECT_THAT(client_.ask("GETDEL a"), testing::StartsWith("-TRYAGAIN too many bytes of answers"));
+
+  std::string out;
+  const Runner::Progress progress = client_.advance(client_.plan_all({"GETDEL a"}), out, 1);
+  EXPECT_TRUE(progress.awaits_client);
+  EXPECT_EQ(out, "");
+  all.release();
+  EXPECT_TRUE(client_.finish(progress.rest) == answer);
+}
+
+TEST_F(RunnerTest, ACommandThatWritesTooManyPagesRunsAgainAloneAsALargeTransaction) {
+  const std::string element(transaction_bytes_max / 2, 'x');
+  const auto run = client_.plan_all({"RPUSH list " + element + " " + element + " " + element, "INCR n"});
+  std::string out;
+  const auto rest = client_.advance(run, out).rest;
+  EXPECT_EQ(out, ":3\r\n");
+  EXPECT_TRUE(run->is_large);
+  ASSERT_NE(rest, nullptr);
+  EXPECT_FALSE(rest->is_large);
+  EXPECT_EQ(client_.finish(rest), ":1\r\n");
+  EXPECT_EQ(client_.ask("LLEN list"), ":3\r\n");
+  run->clear();
+  EXPECT_FALSE(run->is_large);
+}
+
+TEST_F(RunnerTest, AScriptThatOpensTooMuchRunsAgainAndWritesOnce) {
+  for (const std::string key : {"a", "b"}) given_large(key);
+  const auto run = client_.plan_all({R"lua(EVAL "local n = redis.call('INCR', 'n')
+      redis.call('STRLEN', 'a') redis.call('STRLEN', 'b') return n" 0)lua"});
+  EXPECT_EQ(client_.finish(run), ":1\r\n");
+  EXPECT_TRUE(run->is_large);
+}
+
+TEST_F(RunnerTest, AScriptThatExceedsItsWholeTimeGetsAnErrorAndWritesNothing) {
+  services_.script_time_max = std::chrono::milliseconds(30);
+  const auto run = client_.plan_all({R"lua(EVAL "redis.call('INCR', 'n') while true do end" 0)lua", "INCR n"});
+  EXPECT_THAT(client_.finish(run), testing::AllOf(testing::StartsWith("-ERR"), testing::HasSubstr("30 ms"),
+                                                  testing::EndsWith("\r\n:1\r\n")));
+}
+
+TEST_F(RunnerTest, DeclaredValuesThatDoNotFitAreRefusedWithoutAnEffect) {
+  for (const std::string key : {"a", "b"}) given_large(key);
+  EXPECT_EQ(client_.ask_in_turn({"MULTI", "INCR n", "STRLEN a", "STRLEN b", "EXEC"}),
+            "-ERR one command or transaction may read 1048576 bytes of values\r\n");
+  EXPECT_EQ(client_.ask("EXISTS n"), ":0\r\n");
+}
+
+TEST_F(RunnerTest, AScriptWaitsForItsClientsTurn) {
+  const auto run = client_.plan_all({R"lua(EVAL "return redis.call('INCR', KEYS[1])" 1 n)lua"});
+  std::atomic<MonotonicTime>& paid_at = client_.session.shares.client()->scripts_paid_at;
+  paid_at = MonotonicClock::now() + std::chrono::milliseconds(100);
+  const MonotonicTime turn = ScriptTime(paid_at).next_turn();
+  EXPECT_EQ(client_.finish(run), ":1\r\n");
+  EXPECT_GE(MonotonicClock::now(), turn);
+}
+
+TEST_F(RunnerTest, WhenTheStoreFailsEachUnitGetsOneError) {
+  store_.fail_next(1, {ErrorCode::unavailable, "down"});
+  std::string out;
+  EXPECT_TRUE(client_.advance(client_.plan_all({"INCR n", "MULTI", "INCR n", "INCR n", "EXEC"}), out).failed);
+  EXPECT_EQ(out, "-TRYAGAIN down\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n-TRYAGAIN down\r\n");
+  EXPECT_EQ(client_.ask("EXISTS n"), ":0\r\n");
+}
+
+TEST_F(RunnerTest, AWriteWhoseOutcomeIsUnknownIsNotRepeated) {
+  store_.lose_answers(1);
+  EXPECT_THAT(client_.ask("INCR n"), testing::StartsWith("-ERR the command may or may not take effect"));
+  EXPECT_EQ(client_.ask("GET n"), bulk_of("1"));
+}
+
+}  // namespace
+}  // namespace armazem::resp
