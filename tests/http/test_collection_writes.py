@@ -11,8 +11,9 @@ import pytest
 from support import api_keys
 from support.checks import assert_problem
 from support.client import Client
-from support.resp_checks import MiB, Start, held_bytes
-from support.uploads import TYPES, as_json, content_type, flat, put_part, sample, upload
+from support.resp import RespConnection
+from support.resp_checks import REDIS_PORT, MiB, Start, held_bytes
+from support.uploads import TYPES, as_json, content_type, flat, pages, put_part, sample, upload
 from support.wait import until
 
 SCORES = [-math.inf, -1e300, -0.1, 0.0, 5e-324, 0.1 + 0.2, 2.0**53 + 2, 1.7976931348623157e308, math.inf]
@@ -191,3 +192,22 @@ def test_parts_of_several_snapshots_within_a_small_budget(start_server: Start, m
     assert b"".join(base64.b64decode(part["value_base64"]) for part in parts) == flat("list", members)
     assert end == {"end": True, "entries": 1} and [part.get("last") for part in parts].count(True) == 1
     until(lambda: held_bytes(server.address, "held_answer") == 0, 20, "the budget is given back")
+
+
+@pytest.mark.parametrize("page_size", ["1900", "64"])
+def test_both_protocols_have_the_same_collections(start_server: Start, make_client: Any, page_size: str) -> None:
+    server = start_server(*REDIS_PORT, "--page-size", page_size)
+    client = make_client(server)
+    fields = sample("hash", 200)
+    with RespConnection(server.redis_address) as redis:
+        assert redis("HSET", "hash", *(word for field in fields for word in field)) == 200
+        assert client.request("GET", "/store?keys_only").json()["entries"][0]["count"] == 200
+        read = client.get("hash").json()["value"]
+        assert client.put_json("hash", {**read, "name": "Ana"}, type="hash").status == 200
+        assert redis.pipeline([("HGET", "hash", "name"), ("HLEN", "hash")]) == [b"Ana", 201]
+
+        client.put_json("list", as_json("list", sample("list", 200)), type="list")
+        client.put_json("zset", as_json("zset", sample("zset", 200)), type="zset")
+        assert redis.pipeline([("RPUSH", "list", b"\xff"), ("ZADD", "zset", "inf", "last")]) == [201, 1]
+    assert client.get_raw("list").body == flat("list", [*sample("list", 200), b"\xff"])
+    assert next(pages(client, "zset", "&reverse&limit=1"))["members"] == [["last", "inf"]]

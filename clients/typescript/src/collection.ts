@@ -1,36 +1,7 @@
-// Hashes, sets, lists and sorted sets as JavaScript values, and their stored bytes (docs/internals/formats.md).
+// The stored bytes of collections (docs/internals/formats.md), and their pages.
 
 import { hasLoneSurrogate, kindOf } from './arguments.js';
-
-/** A string if the bytes are UTF-8. Writes also take numbers, and store their digits. */
-export type Member = string | Uint8Array;
-
-/**
- * An object that is stored as a hash. In a field name that is not UTF-8, each byte b above 127 is the character
- * U+DC00 + b, which no text has.
- */
-export class HashValue {
-  [name: string]: Member | number;
-
-  constructor(fields: Record<string, Member | number> | Iterable<readonly [string, Member | number]> = {}) {
-    for (const [name, value] of pairsIn(fields)) {
-      // An assignment would lose a field that is called __proto__.
-      Object.defineProperty(this, name as string, { value, enumerable: true, writable: true, configurable: true });
-    }
-  }
-}
-
-/** A Set that is stored as a set. */
-export class SetValue extends Set<Member | number> {}
-
-/** An array that is stored as a list. Make one with `ListValue.from()` or `ListValue.of()`. */
-export class ListValue extends Array<Member | number> {
-  /** `map()` and `slice()` return plain arrays, which may hold anything. */
-  static override get [Symbol.species](): ArrayConstructor { return Array; }
-}
-
-/** A Map of members and their scores that is stored as a sorted set. Reads return it in the order of the ranks. */
-export class SortedSetValue extends Map<Member | number, number> {}
+import { HashValue, ListValue, type Member, SetValue, SortedSetValue } from './collection_values.js';
 
 const [hash, set, list, sortedSet] = ['hash', 'set', 'list', 'zset'].map((name) => `application/vnd.armazem.${name}`);
 /** By content type: its class, and the plain values that keep this type in update(). */

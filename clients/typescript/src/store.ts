@@ -1,7 +1,8 @@
 import {
   checkOptions, checkStoreOptions, conditionFields, expiryFields, flagOf, keysOf, pairsOf, textOf, timeoutOf,
 } from './arguments.js';
-import { collectionTypeOf, type Member, membersIn, type MembersPage } from './collection.js';
+import { collectionTypeOf, membersIn, type MembersPage } from './collection.js';
+import type { Member } from './collection_values.js';
 import { Conflict } from './errors.js';
 import { Http, sleep } from './http.js';
 import { Lease } from './lease.js';
@@ -16,7 +17,7 @@ import type {
 import { encode, type Encoded, encodeLike } from './values.js';
 import { changes } from './watch.js';
 
-export { HashValue, ListValue, type Member, SetValue, SortedSetValue } from './collection.js';
+export * from './collection_values.js';
 export * from './errors.js';
 export * from './transaction.js';
 export * from './types.js';
