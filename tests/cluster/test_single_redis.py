@@ -14,6 +14,7 @@ from support.metrics import fetch_metrics
 from support.own_servers import Database, await_health, listening
 from support.resp import RespConnection
 from support.server import Server, run_to_exit
+from support.uploads import flat, sample, upload
 from support.wait import until
 
 Start = Callable[..., Server]
@@ -127,3 +128,23 @@ def test_another_database_is_refused(database: Database) -> None:
     cache = f"redis://127.0.0.1:{pick_base()}/1"
     code, printed = run_to_exit("serve", "--port", 0, "--store", database.url, "--cache", cache)
     assert code != 0 and "only database 0" in printed
+
+
+def test_a_cached_head_leads_to_the_store(
+    tmp_path: Path, database: Database, start_server: Start, make_client: Connect
+) -> None:
+    port = pick_base()
+    with redis(tmp_path, port):
+        server = serve(start_server, database, f"redis://127.0.0.1:{port}")
+        await_health(server, "cache", "ok")
+        client = make_client(server)
+        upload(client, "key", "hash", sample("hash", 200))
+
+        def has_hit_the_cache() -> bool:
+            answer = client.get_raw("key")
+            assert (answer.body, answer.header("Armazem-Source")) == (flat("hash", sample("hash", 200)), "store")
+            return bool(fetch_metrics(server.address).value("armazem_cache_lookups_total", result="hit") > 0)
+
+        until(has_hit_the_cache, 30, "a hit on the head")
+        assert client.put("key", b"small").status == 200
+        read_until_cached(client, "key", b"small")

@@ -3,6 +3,7 @@
 import base64
 import json
 import math
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -211,3 +212,17 @@ def test_both_protocols_have_the_same_collections(start_server: Start, make_clie
         assert redis.pipeline([("RPUSH", "list", b"\xff"), ("ZADD", "zset", "inf", "last")]) == [201, 1]
     assert client.get_raw("list").body == flat("list", [*sample("list", 200), b"\xff"])
     assert next(pages(client, "zset", "&reverse&limit=1"))["members"] == [["last", "inf"]]
+
+
+def test_a_busy_queue_is_read_at_one_moment(start_server: Start, make_client: Any) -> None:
+    server = start_server(*REDIS_PORT, "--page-size", "64")
+    client = make_client(server)
+    ring = flat("list", sample("list", 2000))
+    upload(client, "queue", "list", sample("list", 2000))
+    with RespConnection(server.redis_address) as redis, ThreadPoolExecutor(1) as pool:
+        for _ in range(10):
+            turning = pool.submit(lambda: [redis("LMOVE", "queue", "queue", "LEFT", "RIGHT") for _ in range(30)])
+            reads = [client.get_raw("queue").body for _ in range(10)]
+            assert all(isinstance(moved, bytes) for moved in turning.result())
+            assert all(len(read) == len(ring) and read in ring + ring for read in reads)
+    assert client.get_raw("queue").body == ring[300 * 7 :] + ring[: 300 * 7]
