@@ -3,6 +3,7 @@ set(store_contract_cases
   "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_apply.cc"
   "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_callers.cc"
   "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_expire.cc"
+  "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_pages.cc"
   "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_purge.cc"
   "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_scan.cc"
   "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_transactions.cc")

@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "contract/postgres_fixture.h"
+#include "support/paged_lists.h"
 #include "support/scripted_transaction.h"
 
 namespace armazem::test {
@@ -66,6 +67,41 @@ TEST_F(PostgresRaceTest, OfTwoThatCreateTheirKeyIfNeitherExistsOneWins) {
     beside.join();
     ASSERT_NE(left->answer, right->answer) << "round " << round;
   }
+}
+
+TEST_F(PostgresRaceTest, AnOpenedKeyThatIsCreatedAfterItWasReadAsAbsentIsNoticed) {
+  const Script right = increment("right");
+  const Script left = script({"left"}, [&](TransactionView& view) {
+    const bool has_lost = view.get(view.open(key("right"))).live;
+    if (!view.workspace().is_void() && right->runs == 0) {
+      EXPECT_TRUE(run_script(*second_, right).has_value());
+    }
+    if (has_lost) return "lost";
+    add_at(view, 0, 1);
+    view.commit();
+    return "won";
+  });
+  value_of(run_script(*first_, left));
+  EXPECT_EQ(left->answer, "lost");
+}
+
+// Each declares one list and opens the other, so they take their locks in opposite orders.
+TEST_F(PostgresRaceTest, KeysThatAreOpenedOutOfOrderCauseNoDeadlock) {
+  const auto move_many = [](Store& store, const std::string& from, const std::string& to) {
+    for (int round = 0; round < 50; ++round) {
+      const Script move = move_number(from, to);
+      move->keys.push_back({key(from)});
+      EXPECT_EQ(run_task(store.write(tiny_pages({move}), {}, soon())).value().endings.front(), Ending::done);
+    }
+  };
+  value_of(run_task(first_->write(tiny_pages({push_numbers("a", 100), push_numbers("b", 100)}), {}, soon())));
+  std::jthread beside([&] { move_many(*second_, "b", "a"); });
+  move_many(*first_, "a", "b");
+  beside.join();
+  const Script sum = sum_of_lists({"a", "b"});
+  value_of(run_task(first_->read(*sum, limits::transaction_bytes_max, soon())));
+  EXPECT_EQ(sum->answer, "200 9900");
+  EXPECT_EQ(metric_value("armazem_sql_failures_total", "conflict"), 0);
 }
 
 // The reader takes its snapshot and waits for the row "a". Then it gets the new "a", but not the new row "b".

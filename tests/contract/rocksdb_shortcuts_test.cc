@@ -2,6 +2,7 @@
 #include <random>
 
 #include "contract/rocksdb_fixture.h"
+#include "support/paged_lists.h"
 #include "support/scripted_transaction.h"
 
 namespace armazem::test {
@@ -151,6 +152,16 @@ TEST_F(RocksdbShortcutsTest, ABlindWriteGetsAHigherVersionAfterARestartToo) {
   EXPECT_GT(record("k").version, old);
   EXPECT_EQ(record("k").history.entries().back().effect, Effect::created_or_replaced);
   EXPECT_EQ(bytes(*store_, "k"), "set");
+}
+
+TEST_F(RocksdbShortcutsTest, AHeadIsReadBeforeItIsReplacedBecauseItsPagesMustGo) {
+  set_clock(1'000);
+  write(push_numbers("before the start", 200));
+  restart();
+  ASSERT_TRUE(has_surveyed());
+  write(push_numbers("after the survey", 200));
+  EXPECT_FALSE(is_set_blindly("before the start"));
+  EXPECT_FALSE(is_set_blindly("after the survey"));
 }
 
 TEST_F(RocksdbShortcutsTest, ARepeatedRequestIsRecognisedAfterASet) {
