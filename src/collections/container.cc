@@ -19,7 +19,7 @@ constexpr std::size_t bulk_member_work = 64;
 constexpr std::size_t length_prefix_bytes = 2;
 // Beyond this part of all members, reading them all is cheaper than picking different ones.
 constexpr std::uint64_t picked_part_max = 8;
-// Members in large pages are rarely picked if others are alone in theirs.
+// A few members may take most of the picks, if each is alone in its page.
 constexpr std::uint64_t tries_per_pick_max = 8;
 
 // This is the cost of decoding or encoding it. A record of the usual size stays in the processor's cache.
@@ -182,6 +182,7 @@ MemberPage Container::scan_names(std::uint64_t cursor, std::size_t count) {
   return page;
 }
 
+// The hashes are spread evenly, so a random one meets a leaf about in proportion to its members.
 Collection Container::pick_names(std::int64_t count) {
   const auto wanted = count < 0 ? 0 - static_cast<std::uint64_t>(count) : static_cast<std::uint64_t>(count);
   if (!head_ || wanted > size() / picked_part_max) return pick_from(all_names(), count);
@@ -192,7 +193,8 @@ Collection Container::pick_names(std::int64_t count) {
   std::uint64_t missing = 0;
   for (std::uint64_t tries = 0; picked.size() + missing < wanted; ++tries) {
     if (tries > wanted * tries_per_pick_max) return pick_from(all_names(), count);
-    const std::optional<PageEntry> entry = by_name.pick(nth_random_number(seed, tries));
+    const std::uint64_t random = nth_random_number(seed, tries);
+    const auto entry = by_name.pick_near(key_of_name_hash(random % name_hash_end), random / name_hash_end);
     if (!entry) {
       ++missing;
     } else if (count < 0 || seen.insert(entry->key.data()).second) {

@@ -1,5 +1,6 @@
 // What the paged form promises besides right answers: full pages, few passes, stable cursors, and errors for damage.
 #include <algorithm>
+#include <map>
 #include <numeric>
 #include <set>
 #include <string>
@@ -124,11 +125,12 @@ TEST(Paging, AScanFindsEveryMemberThatStaysOnce) {
   for (int i = 0; i < 1'000; ++i) EXPECT_EQ(found.count(element_number(i)), 1U);
 }
 
-TEST(Paging, PicksDifferentMembersAndCanPickEach) {
-  TestStore store(1);
-  fill(store, Shape::set, 200);
+// The last leaf of these sets has few members.
+TEST(Paging, PicksDifferentMembersAndEachAboutAsOften) {
+  TestStore store(1, limits::page_bytes_default);
+  fill(store, Shape::set, 228);
   store.later_percent = 50;
-  std::set<std::string> ever;
+  std::map<std::string, int> picks;
   for (int round = 0; round < 400; ++round) {
     std::set<std::string> picked;
     store.run([&picked](TransactionView& view) {
@@ -137,9 +139,10 @@ TEST(Paging, PicksDifferentMembersAndCanPickEach) {
       return "";
     });
     ASSERT_EQ(picked.size(), 20U);
-    ever.merge(picked);
+    for (const std::string& name : picked) ++picks[name];
   }
-  EXPECT_EQ(ever.size(), 200U);
+  EXPECT_GT(picks.size(), 220U);
+  for (const auto& [name, count] : picks) EXPECT_LT(count, 150) << "The mean is 35.";
 }
 
 TEST(Paging, ADamagedPageIsAnErrorAndTheKeyCanStillBeDeleted) {

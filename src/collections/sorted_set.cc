@@ -56,6 +56,27 @@ std::uint64_t SortedSet::rank_at(double score, std::string_view name, Side side)
   return static_cast<std::uint64_t>(std::ranges::lower_bound(flat_, bound, is_before_by_score) - flat_.begin());
 }
 
+// Usually all scores are equal, and then the tree can search.
+std::uint64_t SortedSet::rank_at_name(std::string_view name, Side side) {
+  if (empty()) return 0;
+  const Collection first = read({0, 1});
+  const Collection last = read({size() - 1, 1});
+  if (first.empty() || last.empty()) return 0;
+  if (first.front().value == last.front().value) return rank_at(score_in(first.front().value), name, side);
+  std::uint64_t low = 0;
+  for (std::uint64_t high = size(); low < high;) {
+    const std::uint64_t middle = (low + high) / 2;
+    const Collection found = read({middle, 1});
+    if (found.empty()) break;
+    if (side == Side::before ? found.front().name < name : found.front().name <= name) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return low;
+}
+
 Collection SortedSet::read(RankRange range, Direction direction) {
   Collection found;
   if (!is_paged()) {

@@ -33,6 +33,8 @@ class SortedSet : public Container {
   // These return how many members come before that position.
   [[nodiscard]] std::uint64_t rank_at(double score, Side side);
   [[nodiscard]] std::uint64_t rank_at(double score, std::string_view name, Side side);
+  // It ignores the scores, and assumes that the names ascend.
+  [[nodiscard]] std::uint64_t rank_at_name(std::string_view name, Side side);
 
   [[nodiscard]] Collection read(RankRange range, Direction direction = Direction::forward);
   // Returns about `count` members. The first page has the cursor 0.

@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <bit>
 
-#include "core/random_numbers.h"
-
 namespace armazem {
 namespace {
 
@@ -142,14 +140,11 @@ std::uint64_t Tree::rank_of(std::string_view key) {
   return std::min(rank, root_.count);
 }
 
-std::optional<PageEntry> Tree::pick(std::uint64_t random) {
-  for (const PageSlot* slot = load_root(); slot != nullptr;) {
-    const PageView page(slot->bytes);
-    const std::size_t index = nth_random_number(random, page.level()) % page.size();
-    if (page.is_leaf()) return page.entry(index);
-    slot = load_child(page, index);
-  }
-  return std::nullopt;
+std::optional<PageEntry> Tree::pick_near(std::string_view key, std::uint64_t random) {
+  Path path;
+  if (!descend_to_key(key, path)) return std::nullopt;
+  const PageView leaf(path.back().page->bytes);
+  return leaf.entry(random % leaf.size());
 }
 
 // ---- walking. Each function returns whether the walk goes on.

@@ -65,8 +65,8 @@ class Tree {
   bool erase(std::string_view key);
   // Visits the entries that are not less than `key`.
   void walk_from(std::string_view key, Extent extent, const Visitor& visit);
-  // Each entry can be chosen, but those in small pages are more likely.
-  [[nodiscard]] std::optional<PageEntry> pick(std::uint64_t random);
+  // Returns any entry of the leaf to which `key` belongs.
+  [[nodiscard]] std::optional<PageEntry> pick_near(std::string_view key, std::uint64_t random);
 
   // ---- by rank. Ranks must lie within the tree; ranges are cut to it.
 

@@ -91,8 +91,9 @@ struct KeyListing {
     std::string key;
     Shape shape = Shape::string;
   };
-  std::vector<Entry> entries;
-  std::optional<std::string> next_after;  // It is set if more may follow.
+  std::vector<Entry> entries = {};
+  std::optional<std::string> next_after = {};  // It is set if more may follow.
+  bool is_damaged = false;  // A record in the range fails its checks.
 };
 
 // Gives running transactions what they did not declare. A store that cannot answer at once says "later": it leaves the

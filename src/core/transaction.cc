@@ -75,7 +75,7 @@ TransactionView::Entry TransactionView::entry_of(const Slot& slot) const noexcep
     const std::string_view bytes = staged->value ? std::string_view(value.bytes) : slot.bytes();
     return {true, bytes, value.content_type, value.form, staged->expires_at_ms, {}};
   }
-  if (!slot.record || !slot.record->live_at(now_ms_)) return {};
+  if (!slot.record || !slot.record->live_at(now_ms_) || (slot.was_missed && !slot.changed)) return {};
   const Record& found = *slot.record;
   return {true, slot.bytes(), found.value.content_type, found.value.form, found.expires_at_ms, found.version};
 }

@@ -100,6 +100,7 @@ std::optional<KeyListing> Workspace::list_stored_keys(const KeyQuery& query) {
   std::optional<KeyListing> listing = source_.list_keys(query);
   std::size_t bytes = limits::declared_key_bytes;
   if (listing) {
+    if (listing->is_damaged) note(Obstacle::damaged);
     for (const KeyListing::Entry& entry : listing->entries) bytes += sizeof entry + entry.key.size();
   } else {
     count_miss(false);

@@ -26,6 +26,10 @@ std::string too_much_error(std::string_view limit) {
          "); work on smaller ranges, or use HSCAN, SSCAN or ZSCAN";
 }
 
+bool is_write(const Step& step) noexcept {
+  return step.kind == Step::Kind::command && (step.key_count > 0 || step.script) && step.command->writes();
+}
+
 // An error that begins with ERR becomes the reason of an EXECABORT.
 void discard_exec(Allowance& allowance) {
   if (!allowance.refusal.empty()) allowance.refusal.replace(0, 3, "EXECABORT Transaction discarded because");
@@ -37,21 +41,20 @@ void Run::run(TransactionView& view) {
   answers.clear();
   steps_done = 0;
   stop = Stop::none;
-  uses_large_collection = false;
+  uses_large_collection = owes_time = false;
   is_in_write_step_ = writes();
   for (std::size_t i = 0; is_in_write_step_ && i < std::min(steps.size(), steps_kept); ++i) steps[i].request.prefetch();
   perform_units(view);
-  charge_unwanted_values(view);
+  charge_untimed(view.take_unwanted_bytes());
 }
 
-// DEL or EXISTS needs only the head of a record, but the embedded store reads its value, too. That has happened by now,
-// so refusing the run would only repeat it. The connection's next write waits instead.
-void Run::charge_unwanted_values(TransactionView& view) {
-  const std::size_t bytes = view.take_unwanted_bytes();
-  has_unwanted_values = bytes > costly_bytes;
-  if (!has_unwanted_values) return;
+// Two costs are only known afterwards: the work on pages, and the values that the embedded store reads although DEL or
+// EXISTS needs none. Refusing the run would only repeat them. The connection's next write waits instead.
+void Run::charge_untimed(std::size_t work) {
+  if (work <= costly_bytes) return;
+  owes_time = true;
   const MonotonicTime now = MonotonicClock::now();
-  ScriptTime(*limits.scripts_paid_at).charge(now - static_cast<std::int64_t>(bytes) * byte_read_time, now, true);
+  ScriptTime(*limits.scripts_paid_at).charge(now - static_cast<std::int64_t>(work) * byte_read_time, now, true);
 }
 
 void Run::perform_units(TransactionView& view) {
@@ -69,11 +72,13 @@ void Run::perform_units(TransactionView& view) {
     }
     if (is_new) steps_begun = steps_done + 1;
     const std::size_t begin = answers.size();
+    const std::size_t work_before = allowance.work;
     if (step.kind == Step::Kind::exec) {
       step.has_succeeded = perform_exec(view, steps_done, first_key, allowance);
     } else {
       perform(view, step, first_key, allowance);
     }
+    if (!is_timed_ && is_in_write_step_) charge_untimed(std::min(allowance.work - work_before, work_max));
     if (has_exceeded(view, allowance)) {
       step.has_succeeded = false;
       const std::optional<std::string> error = give_up_unit(view, allowance);
@@ -109,10 +114,10 @@ std::optional<std::string> Run::give_up_unit(TransactionView& view, const Allowa
     stop = Stop::needs_room;
     return std::nullopt;
   }
+  const std::span<const Step> unit = std::span(steps).first(end_of_unit(0));
   const auto has_script = [](const Step& step) { return step.script != nullptr; };
-  const bool could_be_large =
-      uses_large_collection || std::ranges::any_of(std::span(steps).first(end_of_unit(0)), has_script);
-  if (could_be_large && !is_large && limits.may_be_large) {
+  const bool could_be_large = uses_large_collection || std::ranges::any_of(unit, has_script);
+  if (could_be_large && !is_large && (limits.may_be_large || std::ranges::none_of(unit, is_write))) {
     stop = Stop::needs_to_be_large;
     return std::nullopt;
   }
@@ -133,6 +138,7 @@ void Run::perform(TransactionView& view, const Step& step, std::size_t first_key
   Call call(step.request.arguments(), {indexes.data(), indexes.size()}, view, reply, allowance);
   call.database = step.database;
   call.script = step.script.get();
+  if (step.script) step.script->forbidden.reset();  // A void pass may have made up a name.
   call.writes = step.command->writes();
   const MonotonicTime begun = is_timed_ ? MonotonicClock::now() : MonotonicTime();
   const std::chrono::nanoseconds script_time_before = allowance.script_time;
@@ -202,11 +208,7 @@ std::size_t Run::keys_of(std::size_t first_step, std::size_t end_step) const noe
   return count;
 }
 
-bool Run::writes() const noexcept {
-  return std::ranges::any_of(steps, [](const Step& step) {
-    return step.kind == Step::Kind::command && (step.key_count > 0 || step.script) && step.command->writes();
-  });
-}
+bool Run::writes() const noexcept { return std::ranges::any_of(steps, is_write); }
 
 std::shared_ptr<Run> Run::split_off(std::size_t step) {
   auto rest = std::make_shared<Run>();

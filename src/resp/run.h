@@ -78,11 +78,11 @@ class Run final : public Transaction {
   std::string answers;
   std::size_t steps_done = 0;
   Stop stop = Stop::none;
-  bool has_unwanted_values = false;  // The store had to read large ones. They were charged to the client's ScriptTime.
+  bool owes_time = false;  // It has done costly work that was not timed, and charged that to the client's ScriptTime.
   bool uses_large_collection = false;
 
  private:
-  void charge_unwanted_values(TransactionView& view);
+  void charge_untimed(std::size_t work);
   void perform_units(TransactionView& view);
   [[nodiscard]] bool has_exceeded(const TransactionView& view, const Allowance& allowance) const noexcept;
   // Undoes the unit that has just run. Returns its error, or nullopt if the run stops before it.

@@ -15,7 +15,6 @@ using RunDone = Result<Transactor::Done>;
 constexpr std::size_t keys_without_line_max = 16;
 // Beyond this, several commands do not ask for more room, but go one after the other.
 constexpr std::size_t shared_room_max = std::size_t{4} << 20;
-constexpr std::chrono::milliseconds large_store_timeout = GroupCommitOptions().store_timeout;
 
 std::size_t middle_unit(const Run& run) noexcept {
   std::size_t step = run.end_of_unit(0);
@@ -57,7 +56,7 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     if (has_run && run->steps_done > 0) {
       out.append(run->answers);
       keep_first(run->steps_done);
-      owes_time_ = owes_time_ || run->has_unwanted_values;
+      owes_time_ = owes_time_ || run->owes_time;
       take_choices(*run);
       log_denials_of_scripts(*run);
       break;
@@ -95,6 +94,7 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     run->refuse(room_error(*run, has_run, needs_room && room_ < limit), out);
     break;
   }
+  if (run->is_large) forget_room();  // Otherwise the next large read would begin on the I/O loop.
   co_return progress;
 }
 
@@ -102,18 +102,20 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
 std::size_t Runner::room_limit(const Run& run, bool has_run) const noexcept {
   const std::size_t bytes_max = session_.services.transactor.bytes_max();
   if (!has_run) return run.end_of_unit(0) == run.steps.size() ? bytes_max : shared_room_max;
-  if (!run.uses_large_collection || room_ < 2 * bytes_max) return 2 * bytes_max;
-  return std::min(room_ + room_ / 2, limits::large_transaction_bytes_max);
+  if (!run.uses_large_collection) return 2 * bytes_max;
+  const std::size_t share = session_.services.budgets.answers.client_max();
+  return std::min({std::max(2 * room_, shared_room_max), share, limits::large_transaction_bytes_max});
 }
 
 std::string Runner::room_error(const Run& run, bool has_run, bool could_have_more) const {
   const std::size_t bytes_max = session_.services.transactor.bytes_max();
-  if (has_run && run.uses_large_collection && room_ >= 2 * bytes_max) {
+  if (could_have_more) return "TRYAGAIN too many bytes of answers were not taken yet (--answer-bytes)";
+  if (has_run && run.uses_large_collection) {
     return "ERR the answer or the pages of this command have more than " + std::to_string(room_) +
            " bytes (--answer-bytes); read smaller ranges, or use HSCAN, SSCAN or ZSCAN";
   }
-  if (could_have_more) return "TRYAGAIN too many bytes of answers were not taken yet (--answer-bytes)";
-  return "ERR one command or transaction may read " + std::to_string(bytes_max) + " bytes of values";
+  const std::string error = "ERR one command or transaction may read " + std::to_string(bytes_max) + " bytes of values";
+  return run.is_large && !has_run ? error + ", and must find all its keys within --store-timeout" : error;
 }
 
 Task<RunDone> Runner::execute(const std::shared_ptr<Run>& run, Progress& progress) {
@@ -125,11 +127,10 @@ Task<RunDone> Runner::execute(const std::shared_ptr<Run>& run, Progress& progres
   std::atomic<MonotonicTime>* const scripts_paid_at = &session_.shares.client()->scripts_paid_at;
   if (run->limits.scripts_paid_at.get() != scripts_paid_at)
     run->limits.scripts_paid_at = {session_.shares.client(), scripts_paid_at};
-  const bool writes = run->writes();
   const ApiKey* const api_key = session_.identity.api_key();
-  run->limits.may_be_large = !writes || api_key == nullptr || api_key->allows_somewhere(Right::script);
+  run->limits.may_be_large = api_key == nullptr || api_key->allows_somewhere(Right::script);
   run->steps_begun = 0;
-  Task<RunDone> running = !writes ? services.transactor.read(*run, room_, deadline_of(*run))
+  Task<RunDone> running = !run->writes() ? services.transactor.read(*run, room_, deadline_of(*run))
                           : run->keys.size() > keys_without_line_max
                               ? write_in_line(run)
                               : services.transactor.write(run, deadline_of(*run));
@@ -140,7 +141,7 @@ Task<RunDone> Runner::execute(const std::shared_ptr<Run>& run, Progress& progres
 // On SQL, a large transaction runs several times.
 Deadline Runner::deadline_of(const Run& run) const noexcept {
   if (!run.is_large) return session_.deadline();
-  return Deadline::after(MonotonicClock::now(), large_store_timeout);
+  return Deadline::after(MonotonicClock::now(), session_.services.transactor.store_timeout());
 }
 
 Task<RunDone> Runner::write_in_line(std::shared_ptr<Run> run) {

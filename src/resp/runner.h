@@ -47,7 +47,7 @@ class Runner {
 
   Session& session_;
   std::size_t room_ = uncounted_room;  // for the values that a run reads, and for its answers
-  bool owes_time_ = false;  // See Run::has_unwanted_values.
+  bool owes_time_ = false;  // See Run::owes_time.
 };
 
 }  // namespace armazem::resp

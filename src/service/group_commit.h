@@ -55,6 +55,7 @@ class GroupCommit {
   // The same for a transaction.
   Task<Result<Ending>> submit(std::shared_ptr<Transaction> transaction, Deadline deadline);
   [[nodiscard]] std::size_t transaction_bytes_max() const noexcept { return options_.transaction_bytes_max; }
+  [[nodiscard]] std::chrono::milliseconds store_timeout() const noexcept { return options_.store_timeout; }
 
   // Ends the calls whose deadline has passed. To be called a few times per second.
   void expire(MonotonicTime now) {

@@ -1,6 +1,8 @@
 #include "service/transactor.h"
 
 #include <algorithm>
+#include <string_view>
+#include <unordered_set>
 #include <utility>
 
 namespace armazem {
@@ -9,6 +11,15 @@ namespace {
 using TransactionDone = Result<Transactor::Done>;
 
 constexpr std::chrono::milliseconds locked_pause{100};
+// A read may load this much beyond its limit. Fifty lookups in a large collection need many pages for a small answer.
+constexpr std::size_t extra_page_bytes = std::size_t{2} << 20;
+
+// Store::get_many loads such a key each time, and Store::read only once.
+bool repeats_a_key(const Transaction& transaction) {
+  std::unordered_set<std::string_view, TextHash> seen;
+  return !std::ranges::all_of(transaction.keys,
+                              [&seen](const DeclaredKey& one) { return seen.insert(one.key.text()).second; });
+}
 
 TransactionDone done_of_read(Result<Ending>&& ending) {
   if (!ending) return fail(std::move(ending.error()));
@@ -26,12 +37,13 @@ struct PendingRead {
   Deadline deadline;
 
   [[nodiscard]] Task<TransactionDone> run_in_store() const {
-    Task<Result<Ending>> reading = store.read(transaction, bytes_max, deadline);
+    Task<Result<Ending>> reading = store.read(transaction, bytes_max + extra_page_bytes, deadline);
     return reading.ready() ? Task<TransactionDone>(done_of_read(reading.take_ready())) : when_read(std::move(reading));
   }
 
   [[nodiscard]] Task<TransactionDone> run_if_found(Result<Snapshot>&& found) const {
     if (!found) return Task<TransactionDone>(fail(std::move(found.error())));
+    if (found->too_large && repeats_a_key(transaction)) return run_in_store();
     if (found->too_large) return Task<TransactionDone>(Transactor::Done::reads_too_much);
     const Ending ending = run_on_snapshot(transaction, std::move(*found));
     return ending == Ending::postponed ? run_in_store() : Task<TransactionDone>(done_of_read(ending));

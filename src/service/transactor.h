@@ -30,6 +30,8 @@ class Transactor {
 
   // Of the values that one transaction may read, and of those that it may write.
   [[nodiscard]] std::size_t bytes_max() const noexcept { return group_commit_.transaction_bytes_max(); }
+  // Returns how long the store may take for one batch.
+  [[nodiscard]] std::chrono::milliseconds store_timeout() const noexcept { return group_commit_.store_timeout(); }
 
  private:
   Store& store_;

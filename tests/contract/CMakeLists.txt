@@ -33,7 +33,7 @@ armazem_test(rocksdb_store_test
   LABEL contract
   SOURCES hot_records_test.cc record_codec_test.cc rocksdb_backup_test.cc rocksdb_disk_full_test.cc rocksdb_fault_test.cc rocksdb_log_test.cc rocksdb_many_tables_test.cc rocksdb_open_test.cc rocksdb_shortcuts_test.cc rocksdb_store_test.cc
           ../support/unreliable_file_system.cc
-  USES armazem_rocksdb armazem_rocksdb_driver)
+  USES armazem_rocksdb armazem_rocksdb_driver armazem_collections)
 
 # The cases of the Queue contract; every program that links them names the queues to try (see queue_contract.h).
 set(queue_contract_cases
@@ -50,7 +50,7 @@ armazem_test(queue_contract_test
 armazem_test(postgres_contract_test
   LABEL contract
   SOURCES postgres_contract_test.cc ${store_contract_cases}
-  USES armazem_postgres armazem_libpq)
+  USES armazem_postgres armazem_libpq armazem_collections)
 
 armazem_test(postgres_changes_test
   LABEL contract
@@ -66,7 +66,7 @@ armazem_test(postgres_store_test
 armazem_test(postgres_transaction_test
   LABEL contract
   SOURCES postgres_transaction_test.cc postgres_upkeep_test.cc ../support/wire_proxy.cc
-  USES armazem_postgres armazem_libpq)
+  USES armazem_postgres armazem_libpq armazem_collections)
 
 # The cases of the Cache contract. Redis is tried where ARMAZEM_TEST_REDIS names one (see redis_fixture.h).
 if(ARMAZEM_TESTS)

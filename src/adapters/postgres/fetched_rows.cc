@@ -46,6 +46,10 @@ void FetchedRows::forget_misses() noexcept {
   wanted_listing_.reset();
 }
 
+bool FetchedRows::is_overfull() const noexcept {
+  return bytes_ > fetched_factor_max * (bytes_max_ + limits::value_bytes_max);
+}
+
 void FetchedRows::clear() noexcept {
   forget_misses();
   records_.clear();
@@ -82,9 +86,6 @@ Task<FetchedRows::Round> FetchedRows::fetch(PgConnection& connection, std::uint6
   has_stalled_ = asks_for_rows && bytes_ == bytes_before;
   if (wanted_listing_) co_await fetch_listings(connection, *wanted_listing_, deadline, round);
   forget_misses();
-  if (bytes_ > fetched_factor_max * (bytes_max_ + limits::value_bytes_max)) {
-    round.error = Error{ErrorCode::overloaded, "a transaction asks for ever new keys and pages"};
-  }
   co_return round;
 }
 
@@ -143,7 +144,7 @@ Task<void> FetchedRows::fetch_listings(PgConnection& connection, KeyQuery query,
     if (round.failure) co_return;
     const Result<ScanPage> page = decode_scan_page(reply.results.back(), rows_to_scan(request));
     if (!page) {
-      round.error = page.error();
+      listings_.emplace(std::pair(query.prefix, query.after), KeyListing{.is_damaged = true});
       co_return;
     }
     for (const ScanEntry& entry : page->entries) bytes_ += sizeof(KeyListing::Entry) + entry.key.text().size();

@@ -35,7 +35,6 @@ class FetchedRows final : public RecordSource {
 
   struct Round {
     std::optional<PgFailure> failure = {};
-    std::optional<Error> error = {};
     std::uint64_t now_ms = 0;  // It is the database's time after the rows were read.
     bool met_lock = false;  // Somebody else holds a key. It is loaded as `locked`.
     bool met_expiry = false;  // A value has expired between the time of the passes and `now_ms`.
@@ -49,6 +48,8 @@ class FetchedRows final : public RecordSource {
 
   // Returns whether it holds more than one transaction can need.
   [[nodiscard]] bool is_full() const noexcept { return bytes_ > bytes_max_; }
+  // Returns whether the passes ask for ever new keys and pages.
+  [[nodiscard]] bool is_overfull() const noexcept;
   // Returns the keys whose values are expired at that time, and that the sweep has not released yet.
   [[nodiscard]] std::vector<const Key*> expired_keys(std::uint64_t now_ms) const;
   void move_opened_keys_to(std::vector<Key>& keys);

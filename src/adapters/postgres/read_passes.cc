@@ -1,6 +1,8 @@
 // A transaction that only reads, and asks for keys and pages while it runs. All its passes see the snapshot of one SQL
 // transaction, so a head is never combined with the pages of another moment.
 #include <optional>
+#include <string_view>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -44,11 +46,13 @@ class PostgresStore::PassReader {
     if (!lease) co_return fail(lease.error());
     PgConnection& connection = **lease;
     connection.send(connection.cockroach() ? sql::begin_serializable : sql::begin_repeatable_read);
-    for (const DeclaredKey& declared : transaction_.keys) fetched.want(declared.key);
+    std::unordered_set<std::string_view, TextHash> wanted;
+    for (const DeclaredKey& declared : transaction_.keys) {
+      if (wanted.insert(declared.key.text()).second) fetched.want(declared.key);
+    }
     for (bool is_first = true;; is_first = false) {
       const FetchedRows::Round round = co_await fetched.fetch(connection, now_ms_, deadline_);
       if (round.failure) co_return fail(error_of(connection, *round.failure));
-      if (round.error) co_return fail(*round.error);
       if (is_first && !keeps_time_) now_ms_ = round.now_ms;
       Ending ending = Ending::postponed;
       if (transaction_.is_large) {
@@ -57,6 +61,7 @@ class PostgresStore::PassReader {
         ending = run_on_source(transaction_, fetched, now_ms_, bytes_max_);
       }
       if (ending != Ending::postponed) co_return ending;
+      if (fetched.is_overfull()) co_return Ending::reads_too_much;
       if (deadline_.expired(MonotonicClock::now())) co_return fail(pool_.timed_out());
       store_.void_passes_.add();
     }

@@ -29,7 +29,8 @@ void PgArray::add(std::optional<std::uint64_t> value) {
 }
 
 std::string_view PgArray::whole() {
-  ARMAZEM_ASSERT(size_ > 0);
+  // An empty array has no dimensions, no flags, and then its type.
+  if (size_ == 0) return {"\0\0\0\0\0\0\0\0\0\0\0\x11", 12};
   constexpr std::uint32_t dimensions = 1;
   constexpr std::uint32_t first_index = 1;
   std::string header;

@@ -33,7 +33,7 @@ class PgArray {
   void add(std::optional<std::uint64_t> value);  // as `pg_bigint`
   void add(ValueForm form) { add(std::optional(static_cast<std::uint64_t>(form))); }
 
-  // As it is sent; valid until the next `add`. Not for an empty array: its type is not known.
+  // As it is sent; valid until the next `add`. An empty array has the type bytea.
   [[nodiscard]] std::string_view whole();
 
  private:

@@ -254,6 +254,8 @@ class PostgresStore::BatchWriter {
     FetchedRows& fetched = fetched_.emplace(FetchedRows::Use::write, store_.takes_new_forms_.load(),
                                             has_large ? limits::large_transaction_bytes_max : batch_.bytes_max);
     std::size_t transactions_max = std::numeric_limits<std::size_t>::max();
+    const MonotonicTime begun = MonotonicClock::now();
+    const MonotonicTime passes_end = begun + (deadline_.time() - begun) / 3 * 2;
     for (int passes = 1;; ++passes) {
       WriteStep& step = passes == 1 ? *step_ : begin_step(part);
       if (Result<void> loaded = declared.load_into(step); !loaded) co_return give_up(std::move(loaded.error()));
@@ -268,8 +270,11 @@ class PostgresStore::BatchWriter {
       if (is_complete) co_return std::nullopt;
       if (deadline_.expired(MonotonicClock::now())) co_return give_up(pool_.timed_out());
       if (passes >= shared_passes_max || fetched.is_full()) {
-        transactions_max = std::max<std::size_t>(step.transactions_before_miss(), 1);
-        if (step.transactions_before_miss() > 0) {
+        // A first transaction that takes too long ends as `reads_too_much`, so that the mutations can still commit.
+        const bool is_hopeless = fetched.is_overfull() || MonotonicClock::now() > passes_end;
+        const bool misses_first = step.transactions_before_miss() == 0;
+        transactions_max = misses_first && !is_hopeless ? 1 : step.transactions_before_miss();
+        if (!misses_first || is_hopeless) {
           fetched.forget_misses();
           continue;
         }
@@ -277,7 +282,6 @@ class PostgresStore::BatchWriter {
       store_.void_passes_.add();
       const FetchedRows::Round round = co_await fetched.fetch(connection, declared.now_ms, deadline_);
       if (round.failure) co_return after_failure(connection, *round.failure, part);
-      if (round.error) co_return give_up(*round.error);
       if (round.met_lock && !skips_locked_) co_return begin_again_with_opened_keys();
       // The time must not lie before the lock on a row that has expired since (renewals.h).
       if (round.met_expiry) declared.now_ms = round.now_ms;

@@ -10,8 +10,8 @@ namespace {
 
 // Records, tombstones included, that one page looks at: some milliseconds, also when all of them are tombstones.
 constexpr std::size_t scanned_max = 10'000;
-// An event loop loads and checks this many pages in less than a millisecond.
-constexpr std::size_t loads_on_loop_max = 128;
+// An event loop loads and checks this many pages in about a millisecond.
+constexpr std::size_t loads_on_loop_max = 384;
 
 Result<Lookup> take_record(std::string_view stored, bool with_value, std::optional<Record>& into) {
   auto head = decode_head(stored);
@@ -122,6 +122,7 @@ std::optional<KeyListing> EngineSource::list_keys(const KeyQuery& query) {
   const std::uint64_t batch_ms = options_.time ? options_.time->batch_ms : query.now_ms;
   Result<ScanPage> page = scan_page(engine_, scan_request_of(query), batch_ms, in_doubt_, options_.snapshot);
   if (page) return listing_of(*page);
+  if (page.error().code == ErrorCode::data_damaged) return KeyListing{.is_damaged = true};
   fail_with(std::move(page.error()));
   return std::nullopt;
 }

@@ -73,12 +73,12 @@ std::optional<MemberRange> MemberRange::parse(Call& call, By by, std::string_vie
   return std::nullopt;
 }
 
-std::uint64_t MemberRange::rank_of(SortedSet& set, const Bound& bound, bool is_min, double common_score) const {
+std::uint64_t MemberRange::rank_of(SortedSet& set, const Bound& bound, bool is_min) const {
   if (bound.kind == Bound::Kind::lowest) return 0;
   if (bound.kind == Bound::Kind::highest) return set.size();
   const bool is_before = (bound.kind == Bound::Kind::included) == is_min;
   const SortedSet::Side side = is_before ? SortedSet::Side::before : SortedSet::Side::after;
-  return by_ == By::score ? set.rank_at(bound.score, side) : set.rank_at(common_score, bound.name, side);
+  return by_ == By::score ? set.rank_at(bound.score, side) : set.rank_at_name(bound.name, side);
 }
 
 RankRange MemberRange::in(SortedSet& set, Direction direction) const {
@@ -87,10 +87,8 @@ RankRange MemberRange::in(SortedSet& set, Direction direction) const {
     if (direction == Direction::forward) return range;
     return {set.size() - range.first - range.count, range.count};
   }
-  const Collection lowest = by_ == By::name && !set.empty() ? set.read({0, 1}) : Collection();
-  const double common_score = lowest.empty() ? 0 : score_in(lowest.front().value);
-  const std::uint64_t first = rank_of(set, min_, true, common_score);
-  const std::uint64_t end = rank_of(set, max_, false, common_score);
+  const std::uint64_t first = rank_of(set, min_, true);
+  const std::uint64_t end = rank_of(set, max_, false);
   return first < end ? RankRange{first, end - first} : RankRange();
 }
 

@@ -20,7 +20,7 @@ class MemberRange {
   // Returns nullopt if it has answered with an error. The texts must outlive the range.
   [[nodiscard]] static std::optional<MemberRange> parse(Call& call, By by, std::string_view min, std::string_view max);
 
-  // Ranks count from the end at which a walk in this direction begins. Names assume that all scores are equal.
+  // Ranks count from the end at which a walk in this direction begins.
   [[nodiscard]] RankRange in(SortedSet& set, Direction direction = Direction::forward) const;
 
  private:
@@ -34,8 +34,7 @@ class MemberRange {
 
   MemberRange(By by, Bound min, Bound max) noexcept : by_(by), min_(min), max_(max) {}
   [[nodiscard]] static std::optional<Bound> parse_bound(By by, std::string_view text);
-  // `common_score` is for a bound by name.
-  [[nodiscard]] std::uint64_t rank_of(SortedSet& set, const Bound& bound, bool is_min, double common_score) const;
+  [[nodiscard]] std::uint64_t rank_of(SortedSet& set, const Bound& bound, bool is_min) const;
 
   By by_;
   Bound min_;

@@ -56,6 +56,15 @@ ListedNames list_names(Call& call, const ScanOptions& options, const std::string
   return listed;
 }
 
+// Otherwise it has answered with an error. An empty list would let a script that clears keys report success.
+bool may_list(Call& call) {
+  const std::shared_ptr<const ApiKey>& api_key = call.script->api_key;
+  if (!api_key || api_key->allows_somewhere(Right::read)) return true;
+  call.script->forbidden = ScriptContext::Forbidden{needs::sight, ""};
+  call.reply.error(no_permission_for_key);
+  return false;
+}
+
 void reply_listed(Call& call, const ListedNames& listed) {
   call.reply.array(listed.names.size());
   for (const std::string& name : listed.names) call.reply.bulk(name);
@@ -69,14 +78,14 @@ std::size_t open_cursor(Call& call, std::uint64_t cursor) {
 }  // namespace
 
 void keys_in_script(Call& call) {
-  if (!is_usable_pattern(call.arguments[1], call.reply)) return;
+  if (!is_usable_pattern(call.arguments[1], call.reply) || !may_list(call)) return;
   reply_listed(call, list_names(call, {call.arguments[1]}, {}, true));
 }
 
 void scan_in_script(Call& call) {
   const std::optional<std::uint64_t> given = parse_cursor(call.arguments[1], call.reply);
   const auto options = given ? parse_scan_options(call.arguments.subspan(2), true, call.reply) : std::nullopt;
-  if (!given || !options) return;
+  if (!given || !options || !may_list(call)) return;
   std::string after;
   if (*given != 0) {
     const Call::Entry known = call.view.get(open_cursor(call, *given));
