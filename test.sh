@@ -218,8 +218,8 @@ stage_cluster() {
   through_nginx "Redis protocol through HAProxy" tests/resp
 }
 stage_applications() {
-  # Without Java, Maven or Go their tests are skipped, with the reason.
-  need_packages load || true
+  # Without Java, Maven, PHP or Go their tests are skipped, with the reason.
+  need_packages load php-cli php-redis php-symfony-cache || true
   build_release
   pytests "software for Redis" release tests/applications
   wait_for_cluster

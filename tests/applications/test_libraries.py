@@ -13,6 +13,9 @@ PYTHON = [
     "redis-py-lock",
     "django",
     "django-redis",
+    "django-cacheops",
+    "django-cacheops-insideout",
+    "flask-limiter-moving-window",
     "flask-limiter-fixed-window",
     "flask-limiter-sliding-window-counter",
 ]
@@ -30,6 +33,11 @@ def test_python(endpoint, check):
 @pytest.mark.parametrize("check", ["ioredis", "node-redis", "connect-redis", "redlock", "rate-limiter-flexible"])
 def test_node(endpoint, check):
     assert_passes(endpoint, toolchains.node("checks.mjs"), check)
+
+
+@pytest.mark.parametrize("check", ["symfony-tags", "symfony-large-tag"])
+def test_php(endpoint, check):
+    assert_passes(endpoint, toolchains.php(), check)
 
 
 @pytest.mark.parametrize("check", ["go-redis", "redsync"])

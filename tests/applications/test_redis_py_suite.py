@@ -12,9 +12,6 @@ from support.wait import SCALE
 # The tests that need what Armazém does not have, each with a part of the error that it must fail with.
 UNSUPPORTED = {
     "pipeline": {
-        "test_pipeline": "unknown command 'ZADD'",
-        "test_callback_error_does_not_leave_replies_on_connection": "unknown command 'ZADD'",
-        "test_exec_error_in_response": "unknown command 'LPUSH'",
         "test_watch_exec_no_unwatch": "unknown command 'MONITOR'",
         "test_watch_reset_unwatch": "unknown command 'MONITOR'",
         "test_exec_error_in_pipeline_redacts_credentials": "unknown command 'ACL'",
@@ -23,7 +20,7 @@ UNSUPPORTED = {
     "lock": {},
     "scripting": {},
 }
-PASSING = {"pipeline": 27, "lock": 42, "scripting": 18}
+PASSING = {"pipeline": 30, "lock": 42, "scripting": 18}
 
 
 @pytest.mark.parametrize("protocol", [2, 3], ids=["resp2", "resp3"])

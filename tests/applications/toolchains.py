@@ -91,6 +91,15 @@ def node(program: str) -> list[str | Path]:
     return ["node", folder / program]
 
 
+def php() -> list[str | Path]:
+    """The libraries are the distribution's."""
+    need("php")
+    probe = "echo extension_loaded('redis') && stream_resolve_include_path('Symfony/Component/Cache/autoload.php');"
+    if step(PROGRAMS, "php", "-r", probe) != "1":
+        pytest.skip("phpredis or Symfony's cache is not installed (Debian packages php-redis and php-symfony-cache)")
+    return ["php", PROGRAMS / "php/checks.php"]
+
+
 def go() -> list[str | Path]:
     need_version((1, 26), "go", "version")
     return [built(PROGRAMS / "go", lambda folder: step(folder, "go", "build", "-o", "checks", ".")) / "checks"]

@@ -12,6 +12,7 @@ import redis
 from django.conf import settings
 from django.contrib.sessions.backends.cache import SessionStore
 from django.core.cache import cache
+from django.db import connection, models
 
 PREFIX = os.environ["KEY_PREFIX"]
 URL = os.environ["REDIS_URL"]
@@ -32,6 +33,12 @@ def check_client(protocol):
     assert client.hgetall(PREFIX + "hash") == dict(client.hscan_iter(PREFIX + "hash")) == {b"a": b"1", b"b": b"2"}
     client.sadd(PREFIX + "set", "a", "a", "b")
     assert client.smembers(PREFIX + "set") == {b"a", b"b"}
+    assert client.rpush(PREFIX + "list", *range(300)) == 300
+    assert client.lmpop(1, PREFIX + "list", direction="right", count=2)[1] == [b"299", b"298"]
+    scores = {b"player%d" % number: number / 4 for number in range(300)}
+    assert client.zadd(PREFIX + "scores", scores) == 300
+    assert dict(client.zscan_iter(PREFIX + "scores")) == scores
+    assert dict(client.zrange(PREFIX + "scores", 0, -1, withscores=True)) == scores
 
     many = {f"{PREFIX}many:{i}".encode() for i in range(250)}
     with client.pipeline(transaction=False) as pipe:
@@ -109,6 +116,44 @@ def check_django_redis():
     assert not cache.has_key("lock")
 
 
+def check_cacheops(insideout):
+    settings.configure(
+        INSTALLED_APPS=["cacheops", "__main__"],
+        DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}},
+        CACHEOPS_REDIS=URL,
+        CACHEOPS_PREFIX=lambda _query: PREFIX,
+        CACHEOPS_INSIDEOUT=insideout,
+        CACHEOPS={"__main__.*": {"ops": "all", "timeout": 600}},
+    )
+    django.setup()
+    import cacheops  # It reads the settings when it is imported.
+
+    class Article(models.Model):
+        section = models.CharField(max_length=20)
+        title = models.TextField()
+
+        class Meta:
+            app_label = "__main__"
+
+    def titles():
+        return [Article.objects.get(section=section).title for section in ("sport", "politics")]
+
+    with connection.schema_editor() as editor:
+        editor.create_model(Article)
+    sport, _ = (Article.objects.create(section=section, title="old") for section in ("sport", "politics"))
+    assert titles() == ["old", "old"]
+    Article.objects.update(title="unnoticed")  # This invalidates nothing, so it shows which answers are cached.
+    assert titles() == ["old", "old"]
+    sport.title = "new"
+    sport.save()
+    assert titles() == ["new", "old"]
+    cacheops.invalidate_model(Article)
+    assert titles() == ["new", "unnoticed"]
+    assert Article.objects.count() == 2
+    sport.delete()
+    assert Article.objects.count() == 1
+
+
 def check_flask_limiter(strategy):
     app = flask.Flask(__name__)
     limiter = flask_limiter.Limiter(
@@ -117,7 +162,7 @@ def check_flask_limiter(strategy):
         default_limits=["3 per year"],
         storage_uri=URL,
         strategy=strategy,
-        key_prefix=PREFIX,
+        storage_options={"key_prefix": PREFIX},  # reset() deletes all keys with this prefix.
         headers_enabled=True,
     )
     app.add_url_rule("/", "index", lambda: "welcome")
@@ -127,6 +172,8 @@ def check_flask_limiter(strategy):
     assert [answer.headers["X-RateLimit-Remaining"] for answer in answers] == ["2", "1", "0", "0", "2"]
     assert int(answers[3].headers["Retry-After"]) > 0
     assert limiter.storage.check()
+    limiter.reset()
+    assert browser.get("/?user=ana").status_code == 200
 
 
 CHECKS = {
@@ -135,6 +182,9 @@ CHECKS = {
     "redis-py-lock": check_lock,
     "django": lambda: check_django_cache("django.core.cache.backends.redis.RedisCache"),
     "django-redis": check_django_redis,
+    "django-cacheops": lambda: check_cacheops(insideout=False),
+    "django-cacheops-insideout": lambda: check_cacheops(insideout=True),
+    "flask-limiter-moving-window": lambda: check_flask_limiter("moving-window"),
     "flask-limiter-fixed-window": lambda: check_flask_limiter("fixed-window"),
     "flask-limiter-sliding-window-counter": lambda: check_flask_limiter("sliding-window-counter"),
 }
