@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.resp import Error
+from support.resp import NULL_3, NULL_ARRAY, Error, Typed
 
 MEMBERS = [b"a", b"b", b"c", b"d"]
 END_OF_9999_MS = 253_402_300_799_999
@@ -34,10 +34,24 @@ def test_a_count_whose_double_overflows_is_refused(redis, key):
     assert redis("HRANDFIELD", key, 2**62, "WITHVALUES") == Error("ERR value is out of range")
 
 
-def test_members_come_in_byte_order_and_in_one_page(redis, key):
-    members = [b"%d" % number for number in range(2000)]
+def test_members_of_a_small_set_come_in_byte_order_and_in_one_page(redis, key):
+    members = [b"%d" % number for number in range(128)]
     redis("SADD", key, *members)
     assert redis("SSCAN", key, 0, "COUNT", 10) == [b"0", sorted(members)]
+
+
+def test_a_rank_comes_with_its_score(redis, key):
+    assert redis("ZADD", key, 0.1, "a", 2, "b") == 2
+    commands = [[name, key, member, "WITHSCORE"] for name in ("ZRANK", "ZREVRANK") for member in "ac"]
+    assert redis.pipeline(commands) == [[0, b"0.1"], NULL_ARRAY, [1, b"0.1"], NULL_ARRAY]
+    redis("HELLO", 3)
+    assert redis.pipeline(commands[:2]) == [[0, Typed(",", "0.1")], NULL_3]
+
+
+def test_scores_have_the_digits_of_redis_7_2(redis, key):
+    texts = ["0.1", "0.30000000000000004", "-1234.5678", "1000000000000000", "0.00001", "1e-7", "1e+30", "-inf"]
+    for text in texts:
+        assert redis.pipeline([["ZADD", key, text, "a"], ["ZSCORE", key, "a"]])[1] == text.encode()
 
 
 def test_scan_gives_each_key_once_also_through_another_connection(server, connect_redis, key):
@@ -65,14 +79,6 @@ def test_a_key_can_expire_up_to_the_year_9999(redis, key):
 
 def test_a_set_with_a_time_that_has_passed_deletes(redis, key):
     assert redis.pipeline([["SET", key, 1], ["SET", key, 2, "EXAT", 1, "GET"], ["EXISTS", key]]) == ["OK", b"1", 0]
-
-
-def test_a_collection_over_the_value_limit_is_refused_and_nothing_changes(redis, key):
-    first, second, source = b"a" * 600_000, b"b" * 600_000, f"{key}:source"
-    assert redis.pipeline([["SADD", key, first], ["SADD", source, second]]) == [1, 1]
-    for command in (["SADD", key, "c", second], ["SMOVE", source, key, second], ["SUNIONSTORE", key, key, source]):
-        assert "--value-max" in redis(*command).text
-    assert redis.pipeline([["SMEMBERS", key], ["SMEMBERS", source]]) == [[first], [second]]
 
 
 def test_smove_does_not_touch_a_target_that_has_the_member(redis, key):

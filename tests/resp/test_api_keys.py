@@ -26,6 +26,7 @@ from support.server import Server
 from support.wait import until
 
 ALL = "read,write,delete,script"
+PASS_ON = "return redis.pcall(unpack(ARGV))"
 SCOPES = {
     "all": [ALL],
     "mine": [f"{ALL}:mine/"],
@@ -42,21 +43,27 @@ NEEDS = {
     "read": "get K, getrange K 0 1, substr K 0 1, strlen K, mget K, exists K, touch K, type K, ttl K, pttl K, "
     "expiretime K, pexpiretime K, watch K, hexists K f, hget K f, hgetall K, hkeys K, hlen K, hmget K f, "
     "hrandfield K, hscan K 0, hstrlen K f, hvals K, scard K, sismember K m, smembers K, smismember K m, "
-    "srandmember K, sscan K 0",
-    "read/read": "mget K L, exists K L, watch K L, sdiff K L, sinter K L, sunion K L, sintercard 2 K L",
+    "srandmember K, sscan K 0, lindex K 0, llen K, lpos K e, lrange K 0 1, zcard K, zcount K 0 1, zlexcount K - +, "
+    "zmscore K m, zrandmember K, zrange K 0 1, zrangebylex K - +, zrangebyscore K 0 1, zrank K m, zrevrange K 0 1, "
+    "zrevrangebylex K + -, zrevrangebyscore K 1 0, zrevrank K m, zscan K 0, zscore K m",
+    "read/read": "mget K L, exists K L, watch K L, sdiff K L, sinter K L, sunion K L, sintercard 2 K L, zdiff 2 K L, "
+    "zinter 2 K L, zunion 2 K L, zintercard 2 K L",
     "write": "set K v, setex K 9 v, psetex K 9000 v, setnx K v, append K v, setrange K 0 v, expire K 9, "
     "pexpire K 9000, expireat K 9, pexpireat K 9, persist K, hdel K f, hmset K f v, hset K f v, hsetnx K f v, "
-    "sadd K m, srem K m",
+    "sadd K m, srem K m, linsert K before e e, lpush K e, lpushx K e, lrem K 0 e, lset K 0 e, ltrim K 0 1, rpush K e, "
+    "rpushx K e, zadd K 1 m, zrem K m, zremrangebylex K - +, zremrangebyrank K 0 1, zremrangebyscore K 0 1",
     "write/write": "mset K v L v, msetnx K v L v",
     "read write": "set K v GET, getset K v, getex K, incr K, decr K, incrby K 1, decrby K 1, incrbyfloat K 1, "
-    "hincrby K f 1, hincrbyfloat K f 1, spop K",
+    "hincrby K f 1, hincrbyfloat K f 1, spop K, lpop K, rpop K, zadd K incr 1 m, zincrby K 1 m, zpopmax K, zpopmin K",
+    "read write/read write": "lmpop 2 K L left, zmpop 2 K L min",
     "delete/delete": "del K L, unlink K L",
     "read delete": "getdel K",
     "read delete write": "move K 1",
     "read/write": "copy K L, copy K L DB 1",
     "read delete/write": "rename K L, renamenx K L",
-    "read write/write": "smove K L m",
-    "write/read": "sdiffstore K L, sinterstore K L, sunionstore K L",
+    "read write/write": "smove K L m, lmove K L left left, rpoplpush K L",
+    "write/read": "sdiffstore K L, sinterstore K L, sunionstore K L, zdiffstore K 1 L, zinterstore K 1 L, "
+    "zunionstore K 1 L, zrangestore K L 0 1",
 }
 CASES = [(command.split(), needs) for needs, commands in NEEDS.items() for command in commands.split(", ")]
 # Other tests of this file cover these.
@@ -108,7 +115,7 @@ def test_the_password_is_the_api_key(guarded: Guarded, connect_redis: Connect) -
 
 def test_nothing_is_revealed_before_auth(guarded: Guarded, sign_in: SignIn, connect_redis: Connect) -> None:
     stranger = connect_redis(guarded.server)
-    names = {row[0] for row in sign_in("all")("COMMAND")} - {b"auth", b"hello", b"quit", b"reset"} | {b"fly", b"lpush"}
+    names = {row[0] for row in sign_in("all")("COMMAND")} - {b"auth", b"hello", b"quit", b"reset"} | {b"fly", b"xadd"}
     answers = {stranger(name, *["a"] * count) for name in names for count in (0, 1, 2)}
     assert len(answers) == 1
     assert_error(answers.pop(), "NOAUTH Authentication required.")
@@ -141,8 +148,9 @@ def test_each_command_needs_its_permissions_and_no_more(sign_in: SignIn, key: st
         words = with_keys(command, key, f"{key}-2")
         assert is_error(redis(*words), "NOPERM") == (right in needs), command
         if command[0] != "watch" and "DB" not in command and command[0] != "move":
-            in_script = redis("EVAL", "return redis.pcall(unpack(ARGV))", 2, key, f"{key}-2", *words)
-            assert is_error(in_script, "NOPERM") == (right in needs), command
+            for declared in ([2, key, f"{key}-2"], [0]):
+                in_script = redis("EVAL", PASS_ON, *declared, *words)
+                assert is_error(in_script, "NOPERM") == (right in needs), command
 
 
 @pytest.mark.parametrize("database", [0, 1])
@@ -216,8 +224,31 @@ def test_a_script_cannot_name_the_keys_of_others(sign_in: SignIn, key: str) -> N
     assert mine("EVAL", script, 1, f"mine/{key}") == "OK"
     assert_error(mine("EVAL", script, 1, key), "NOPERM")
     assert_error(mine("EVAL", "return 1", 2, f"mine/{key}", key), "NOPERM")
-    assert_error(mine("EVAL", "KEYS[1] = ARGV[1] " + script, 1, f"mine/{key}", key), "ERR Script tried accessing")
+    assert_error(mine("EVAL", "KEYS[1] = ARGV[1] " + script, 1, f"mine/{key}", key), "NOPERM")
     assert sign_in("all")("GET", key) == NULL
+
+
+def test_each_undeclared_key_must_have_the_prefix(sign_in: SignIn, key: str) -> None:
+    redis, own = sign_in("mine"), f"mine/{key}"
+    for command, _ in CASES:
+        if command[0] in ("watch", "move") or "DB" in command:
+            continue
+        assert not is_error(redis("EVAL", PASS_ON, 0, *with_keys(command, own, f"{own}-2")), "NOPERM"), command
+        assert_error(redis("EVAL", PASS_ON, 0, *with_keys(command, key, own)), "NOPERM")
+        if "L" in command:
+            assert_error(redis("EVAL", PASS_ON, 0, *with_keys(command, own, key)), "NOPERM")
+    assert sign_in("all")("EXISTS", key) == 0
+
+
+def test_a_script_lists_only_the_keys_that_it_may_read(sign_in: SignIn, key: str) -> None:
+    everything, mine, own = sign_in("all"), sign_in("mine"), f"mine/{key}".encode()
+    assert everything("SELECT", 5) == mine("SELECT", 5) == "OK"
+    fill(everything, ["mine", own, "minefield", *(f"a/{number}" for number in range(1500))])
+    assert mine("EVAL", PASS_ON, 0, "keys", "*") == mine("EVAL_RO", PASS_ON, 0, "keys", "*") == [own]
+    assert mine("EVAL", PASS_ON, 0, "scan", 0) == [b"0", [own]]
+    assert mine("EVAL", PASS_ON, 0, "keys", "a/*") == []
+    for command in (("keys", "*"), ("scan", 0)):
+        assert_error(sign_in("no-read")("EVAL", PASS_ON, 0, *command), "NOPERM")
 
 
 def test_each_api_key_has_its_own_scripts(sign_in: SignIn, key: str) -> None:

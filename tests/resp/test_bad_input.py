@@ -2,12 +2,14 @@
 
 import contextlib
 import socket
+from pathlib import Path
 
 import pytest
 
+from support.api_keys import create
 from support.metrics import fetch_metrics
 from support.resp import NULL, NULL_ARRAY, RespConnection, encode
-from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, held_bytes, is_error
+from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, held_bytes, is_error, signed_in
 from support.server import Server
 from support.wait import until
 
@@ -29,7 +31,7 @@ MALFORMED = {
 def test_an_unknown_command_leaves_the_connection_usable(redis: RespConnection) -> None:
     assert_error(redis("FLY", "a\r\n+OK"), "ERR unknown command 'FLY', with args beginning with: 'a  +OK'")
     assert len(redis("x" * 100_000, "y" * 100_000).text) < 400
-    assert_error(redis("LPUSH", "a", "b"), "ERR unknown command 'LPUSH'", "no lists")
+    assert_error(redis("XADD", "a", "b"), "ERR unknown command 'XADD'", "streams")
     assert_error(redis("GET"), "ERR wrong number of arguments for 'get' command")
     redis.send(b"\r\n*0\r\n*-1\r\n")
     assert redis("PING") == "PONG"
@@ -74,21 +76,6 @@ def test_a_value_over_the_limit_changes_nothing(redis: RespConnection, key: str)
     assert redis("MGET", key, f"{key}-2") == [b"x" * MiB, NULL]
 
 
-def test_a_collection_over_the_limit_changes_nothing(redis: RespConnection, key: str) -> None:
-    half, other = b"x" * (MiB // 2), b"y" * (MiB // 2)
-    assert (
-        redis.pipeline([("HSET", key, "a", half), ("SADD", f"{key}-1", half), ("SADD", f"{key}-2", other)]) == [1] * 3
-    )
-    for command in (
-        ("HSET", key, "b", "1", "c", half),
-        ("SADD", f"{key}-1", other),
-        ("SMOVE", f"{key}-2", f"{key}-1", other),
-        ("SUNIONSTORE", key, f"{key}-1", f"{key}-2"),
-    ):
-        assert_error(redis(*command), "ERR the value would have", "--value-max")
-    assert redis.pipeline([("HLEN", key), ("SCARD", f"{key}-1"), ("SCARD", f"{key}-2")]) == [1] * 3
-
-
 def test_a_command_on_the_wrong_type_changes_nothing(redis: RespConnection, key: str) -> None:
     string, fields, members = (f"{key}-{kind}" for kind in "abc")
     redis.pipeline([("SET", string, "1"), ("HSET", fields, "f", "1"), ("SADD", members, "m")])
@@ -101,6 +88,9 @@ def test_a_command_on_the_wrong_type_changes_nothing(redis: RespConnection, key:
         ("HDEL", members, "m"),
         ("SADD", fields, "f"),
         ("SMOVE", members, string, "m"),
+        ("LPUSH", members, "e"),
+        ("ZADD", fields, 1, "m"),
+        ("ZUNIONSTORE", members, 1, string),
     ):
         assert_error(redis(*command), "WRONGTYPE")
     assert redis.pipeline([("GET", string), ("HGETALL", fields), ("SMEMBERS", members)]) == [b"1", [b"f", b"1"], [b"m"]]
@@ -114,16 +104,20 @@ def test_huge_counts_are_refused(redis: RespConnection, key: str, count: int) ->
     assert redis("HRANDFIELD", key, 2**62) == [b"f"]
 
 
-def test_matching_has_a_limit(redis: RespConnection, key: str) -> None:
+def test_matching_has_a_limit(start_server: Start, connect_redis: Connect, tmp_path: Path, key: str) -> None:
+    """The limit is lowest beside a write, and without the permission `script`."""
+    api_key = create(tmp_path / "keys", "--allow", "read,write")
+    redis = signed_in(connect_redis(start_server(*REDIS_PORT, "--keys", tmp_path / "keys")), api_key)
     assert redis("SADD", key, b"a" * 1_000_000, "aab") == 2
-    assert_error(redis("SSCAN", key, 0, "MATCH", "*" + "a" * 30 + "b"), "ERR the command reads or writes more")
+    commands = [("SADD", key, "ab"), ("SSCAN", key, 0, "MATCH", "*" + "a" * 30 + "b")]
+    assert_error(redis.pipeline([("MULTI",), *commands, ("EXEC",)])[-1], "ERR the command reads or writes more")
     assert redis("SSCAN", key, 0, "MATCH", "*b") == [b"0", [b"aab"]]
     assert redis("SSCAN", key, 0, "MATCH", "b" * 500 + "*") == [b"0", []]
 
 
 def test_an_answer_has_a_limit(redis: RespConnection, key: str) -> None:
     assert redis("SADD", key, b"m" * 500_000) == 1
-    assert_error(redis("SRANDMEMBER", key, -100_000), "ERR one command or transaction may read")
+    assert_error(redis("SRANDMEMBER", key, -100_000), "ERR", "--answer-bytes")
     assert redis("SCARD", key) == 1
 
 

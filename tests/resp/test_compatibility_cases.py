@@ -12,7 +12,7 @@ from support.resp import Error, Typed
 CASES_FILE = os.environ.get("ARMAZEM_REDIS_CASES")
 NO_CASES = "set ARMAZEM_REDIS_CASES to the file cts.json of tair-opensource/resp-compatibility"
 NEWEST = (7, 2)
-ELIGIBLE_MIN = 126  # so that a mistake in the choice of cases cannot pass for a success
+ELIGIBLE_MIN = 222  # so that a mistake in the choice of cases cannot pass for a success
 
 
 def words_of(line):

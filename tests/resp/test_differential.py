@@ -10,10 +10,14 @@ from collections import Counter
 import pytest
 
 from support import random_scripts
-from support.random_commands import KEYS, RandomCommands
+from support.own_servers import own_database
+from support.random_commands import DATA_FORMS, EXACT_FORMS, KEYS, RandomCommands, forms_of
+from support.random_large_commands import LargeCollections
+from support.rare_commands import RARE_CASES
 from support.real_redis import real_redis
-from support.redis_differences import Exchange, explanation, is_same
+from support.redis_differences import WORDS_OF_A_MEMBER, Exchange, explanation, is_same
 from support.resp import RespConnection
+from support.resp_checks import PAGE_SIZES, REDIS_PORT, walk
 from support.server import Server
 
 COMMANDS = int(os.environ.get("ARMAZEM_DIFFERENTIAL_COMMANDS", "4000"))
@@ -28,14 +32,25 @@ def peer(tmp_path_factory):
         yield running
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="module", params=PAGE_SIZES.values(), ids=PAGE_SIZES)
 def ours(request):
-    """The server, and the databases that this test may empty."""
-    if os.environ.get("ARMAZEM_URL"):
-        yield request.getfixturevalue("server"), ["12", "13", "14"]
+    """The servers of one store, and the databases that this test may empty.
+
+    A cluster has its own page size. So beside a cluster, tiny pages get two API processes on a PostgreSQL of their own.
+    """
+    is_cluster = bool(os.environ.get("ARMAZEM_URL"))
+    if is_cluster and not request.param:
+        yield [request.getfixturevalue("server")], ["12", "13", "14"]
         return
-    with contextlib.closing(Server("--redis-port", "0", "--redis-allow-flush")) as own:
-        yield own.start(), ["0", "1", "15"]
+    with contextlib.ExitStack() as stack:
+        store = ("--store", stack.enter_context(own_database()).url) if is_cluster else ()
+        options = (*REDIS_PORT, "--redis-allow-flush", *request.param, *store)
+        servers = [stack.enter_context(contextlib.closing(Server(*options))) for _ in range(2 if is_cluster else 1)]
+        yield [server.start() for server in servers], ["0", "1", "15"]
+
+
+def is_walk(command):
+    return command[0] in WORDS_OF_A_MEMBER and command[2:3] == ["0"]
 
 
 class Twin:
@@ -49,22 +64,33 @@ class Twin:
             assert connection.pipeline([["hello", protocol], ["select", database]])[1] == "OK"
 
     def exchanges(self, commands):
-        """One for each command, and for each command of an EXEC."""
-        answers = [connection.pipeline(commands) for connection in self.connections]
+        """One for each command, also of an EXEC or a script. A lone HSCAN, SSCAN or ZSCAN is followed to its end."""
+        if len(commands) == 1 and is_walk(commands[0]):
+            answers = [[walk(connection, *commands[0])] for connection in self.connections]
+        else:
+            answers = [connection.pipeline(commands) for connection in self.connections]
         for command, our, their in zip(commands, *answers, strict=True):
             if command[0].lower() == "exec" and isinstance(our, list) and isinstance(their, list):
-                yield from (Exchange(*each, self.version) for each in zip(self.queued, our, their, strict=True))
+                for each in zip(self.queued, our, their, strict=True):
+                    yield from self.parts(*each)
                 continue
             if their == "QUEUED":
                 self.queued.append(command)
             elif their == "OK" and command[0].lower() == "multi":
                 self.queued = []
-            yield Exchange(command, our, their, self.version)
+            yield from self.parts(command, our, their)
+
+    def parts(self, command, our, their):
+        inside = random_scripts.commands_inside(command)
+        has_parts = inside and isinstance(our, list) and isinstance(their, list)
+        parts = zip(inside, our, their, strict=True) if has_parts else [(command, our, their)]
+        return [Exchange(*part, self.version) for part in parts]
 
 
 class Comparison:
     def __init__(self, ours, peer, protocol):
-        self.servers, self.databases, self.protocol = (ours[0], peer), ours[1], protocol
+        self.servers, self.databases = ours  # A failure shows the logs of `servers`.
+        self.peer, self.protocol = peer, protocol
         self.counts = Counter()
         self.failures = []
         self.history = []
@@ -73,7 +99,7 @@ class Comparison:
     def round(self):
         """Three clients of empty databases."""
         with contextlib.ExitStack() as stack:
-            twins = [Twin(stack, self.servers, self.protocol, self.databases[0]) for _ in range(3)]
+            twins = [Twin(stack, (one, self.peer), self.protocol, self.databases[0]) for one in (self.servers * 3)[:3]]
             self.history = []
             emptying = [command for number in self.databases[::-1] for command in (["select", number], ["flushdb"])]
             assert self.compare(twins[0], emptying), self.failures
@@ -88,7 +114,9 @@ class Comparison:
                 continue
             known = explanation(exchange)
             if known is None:
-                self.failures.append(f"{exchange}\n    after {self.history[-SHOWN_COMMANDS:-1]}")
+                earlier = ", ".join(f"{words!r:.200}" for words in self.history[-SHOWN_COMMANDS:-1])
+                answers = f"ours   {exchange.ours!r:.1000}\n    theirs {exchange.theirs!r:.1000}"
+                self.failures.append(f"{exchange.command!r:.1000}\n    {answers}\n    after {earlier}")
                 return False
             self.counts[known.what] += 1
             if known.changes_data:
@@ -105,8 +133,18 @@ def comparison(request, ours, peer, only_writer):  # noqa: ARG001 - on a cluster
     return Comparison(ours, peer, request.param)
 
 
-def test_random_commands(comparison, seeded):
-    generator = RandomCommands(seeded, comparison.databases)
+def test_every_list_and_sorted_set_command_is_drawn(peer):
+    with RespConnection(peer.redis_address) as connection:
+        lists, sorted_sets, blocking = (
+            {name.decode() for name in connection("ACL", "CAT", kind)} for kind in ("list", "sortedset", "blocking")
+        )
+    drawn = {form.split()[0] for forms in (DATA_FORMS, EXACT_FORMS) for form in forms_of(forms)}
+    assert (lists | sorted_sets) - blocking - drawn == {"sort", "sort_ro"}
+
+
+@pytest.mark.parametrize("commands", [RandomCommands, LargeCollections])
+def test_random_commands(comparison, seeded, commands):
+    generator = commands(seeded, comparison.databases)
     while comparison.counts["answers"] < COMMANDS and len(comparison.failures) < FAILURES_MAX:
         with comparison.round() as (first, second, onlooker):
             batches = ((seeded.choice([first, first, second]), generator.batch()) for _ in range(BATCHES_OF_A_ROUND))
@@ -126,6 +164,14 @@ def test_what_aborts_a_watch(comparison, seeded):
                 steps = [(watcher, [watch]), (other, batch), (watcher, [["multi"], ["exec"]])]
                 if not all(comparison.compare(twin, commands) for twin, commands in steps):
                     break
+    comparison.conclude()
+
+
+def test_rare_arguments_of_lists_and_sorted_sets(comparison):
+    for case in RARE_CASES:
+        with comparison.round() as (twin, *_):
+            for command in case:
+                comparison.compare(twin, [command])
     comparison.conclude()
 
 

@@ -16,7 +16,10 @@ SMALL_LIMITS = ("--threads", "1", "--inflight-bytes", "64MiB", "--answer-bytes",
 
 @pytest.mark.parametrize("name", ATTACKS)
 def test_the_other_client_is_served(start_server: Start, connect_redis: Connect, tmp_path: Path, name: str) -> None:
-    hostile = create(tmp_path / "keys", "--allow", "read,write,delete,script", "--prefix", "hostile:")
+    # With the permission `script`, a command on large collections may hold up others for seconds.
+    uses_scripts = any(command in ATTACKS[name].wire for command in (b"EVAL", b"SCRIPT"))
+    rights = "read,write,delete,script" if uses_scripts else "read,write,delete"
+    hostile = create(tmp_path / "keys", "--allow", rights, "--prefix", "hostile:")
     ordinary = create(tmp_path / "keys", "--allow", "read,write,script")
     server = start_server(*REDIS_PORT, "--keys", tmp_path / "keys", *SMALL_LIMITS)
     redis, value = signed_in(connect_redis(server), ordinary), b"v" * 500_000

@@ -1,10 +1,12 @@
 """Commands that are short, but make the store read or compare many bytes."""
 
 import time
+from pathlib import Path
 
+from support.api_keys import create
 from support.metrics import fetch_metrics
 from support.resp import RespConnection
-from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error
+from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, signed_in
 
 NAMES = [f"large/{number}" for number in range(32)]
 
@@ -33,8 +35,12 @@ def test_a_client_pays_for_values_that_its_writes_only_look_at(start_server: Sta
     assert time.monotonic() - begun >= 20 * 0.028
 
 
-def test_long_members_count_as_work(redis: RespConnection, key: str) -> None:
-    members = [b"x" * 100_000 + end for end in (b"a", b"b")]
-    assert redis("SADD", key, *members) == 2
-    assert redis("SINTERSTORE", f"{key}:result", *[key] * 100) == 2
-    assert_error(redis("SINTERSTORE", f"{key}:result", *[key] * 2000), "ERR the command reads or writes more bytes")
+def test_long_members_count_as_work(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:
+    """Only the permission `script` lets a client hold up other writers for longer."""
+    plain, trusted = (create(tmp_path / "keys", "--allow", rights) for rights in ("read,write", "read,write,script"))
+    server = start_server(*REDIS_PORT, "--keys", tmp_path / "keys")
+    redis, heavy = signed_in(connect_redis(server), plain), ("SINTERSTORE", "result", *["long"] * 1000)
+    assert redis("SADD", "long", *(b"x" * 100_000 + end for end in (b"a", b"b"))) == 2
+    assert redis("SINTERSTORE", "result", *["long"] * 100) == 2
+    assert_error(redis(*heavy), "ERR the command reads or writes more bytes", "67108864", "permission 'script'")
+    assert signed_in(redis, trusted)(*heavy) == 2

@@ -19,12 +19,13 @@ from support.watching import wait_for_a_sweep
 
 MakeClient = Callable[[Server], Client]
 HEAVY_CONNECTIONS = 600
+SLOW_EDIT = ("LREM", "long", 0, "b")
 
 
-def fill_large_set(redis: RespConnection, members: int) -> None:
-    """An edit of the set is slow because of its many members, although it has few bytes."""
-    for first in range(0, members, 10_000):
-        assert redis("SADD", "large", *(number.to_bytes(2) for number in range(first, first + 10_000))) == 10_000
+def fill_long_list(redis: RespConnection, elements: int) -> None:
+    """SLOW_EDIT compares all its elements, although they have few bytes."""
+    for first in range(0, elements, 10_000):
+        assert redis("RPUSH", "long", *["a"] * 10_000) == first + 10_000
 
 
 def figure(server: Server, name: str) -> float:
@@ -45,9 +46,9 @@ def test_a_write_passes_those_that_another_client_has_queued(
     server = start_server(*REDIS_PORT, "--keys", tmp_path / "keys")
     light = signed_in(connect_redis(server), light_key)
     heavy = [signed_in(connect_redis(server), heavy_key) for _ in range(HEAVY_CONNECTIONS)]
-    fill_large_set(light, 60_000)
+    fill_long_list(light, 60_000)
     for connection in heavy:
-        connection.send(encode("SADD", "large", "0") * 3)
+        connection.send(encode(*SLOW_EDIT) * 3)
     before = until(lambda: answered(heavy), 30, "the first edits are answered", 0.001)
     assert light("SET", "mine", "1") == "OK"
     assert answered(heavy) - before < (HEAVY_CONNECTIONS - before) / 2
@@ -59,7 +60,7 @@ def writes_always_waiting(connections: list[RespConnection]) -> Iterator[None]:
 
     def edit(connection: RespConnection) -> None:
         while not ends.wait(random.uniform(0, 0.02)):  # Without pauses, all would be in one batch.
-            connection("SADD", "large", "0")
+            connection(*SLOW_EDIT)
 
     threads = [threading.Thread(target=edit, args=(connection,)) for connection in connections]
     for thread in threads:
@@ -75,7 +76,7 @@ def writes_always_waiting(connections: list[RespConnection]) -> Iterator[None]:
 def test_the_sweep_goes_on_while_writes_wait(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT)
     redis = connect_redis(server)
-    fill_large_set(redis, 60_000)
+    fill_long_list(redis, 60_000)
     with writes_always_waiting([connect_redis(server) for _ in range(32)]):
         assert set(redis.pipeline([("SET", f"short:{number}", "1", "PX", 300) for number in range(5_000)])) == {"OK"}
         until(lambda: figure(server, "armazem_expired_total") == 5_000, 30, "all expiries are announced", 0.1)

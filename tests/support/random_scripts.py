@@ -8,6 +8,24 @@ PASSING_ON = [
     "local ok, answer = pcall(redis.call, unpack(ARGV))\nreturn ok and answer or not ok and {err = answer}",
     "redis.setresp(3)\nreturn redis.call(unpack(ARGV))",
 ]
+WHOLE_WALK = """
+local all = {}
+repeat
+  local page = redis.call(unpack(ARGV))
+  for _, word in ipairs(page[2]) do all[#all + 1] = word end
+  ARGV[3] = page[1]
+until page[1] == '0'
+return {'0', all}
+"""
+# Each command in ARGV follows the number of its words.
+ONE_AFTER_ANOTHER = """
+local answers, at = {}, 1
+while at <= #ARGV do
+  answers[#answers + 1] = redis.pcall(unpack(ARGV, at + 1, at + ARGV[at]))
+  at = at + ARGV[at] + 1
+end
+return answers
+"""
 
 EXPRESSIONS = r"""
 nil ; true ; false ; 3.99 ; -3.99 ; 2^53 ; 'text' ; '' ; {} ; {1, 'a', {2, {false, true}}, nil, 5} ; {a = 1} ; type
@@ -81,14 +99,31 @@ JSON_JUNK = ["", ",", "]", "}", ":", '"', "\\", " ", "x", "-", "+1", "0x1f", "\\
 
 
 def around(random, command, keys):
-    """Declares every key that the command may name."""
-    declared = list(dict.fromkeys([*keys, *command[1:]]))
+    """Declares all of the keys, some, or none."""
+    declared = random.sample(keys, random.choice([0, 0, 3, len(keys)]))
     return [random.choice(["eval", "eval", "eval_ro"]), random.choice(PASSING_ON), len(declared), *declared, *command]
 
 
+def whole_walk(command):
+    return ["eval", WHOLE_WALK, 0, *command]
+
+
+def one_after_another(commands):
+    return ["eval", ONE_AFTER_ANOTHER, 0, *(word for command in commands for word in (len(command), *command))]
+
+
+def commands_inside(command):
+    """What `one_after_another` was given, or nothing."""
+    commands, rest = [], command[3:] if command[1:2] == [ONE_AFTER_ANOTHER] else []
+    while rest:
+        commands.append(rest[1 : 1 + rest[0]])
+        rest = rest[1 + rest[0] :]
+    return commands
+
+
 def command_inside(command):
-    """What `around` was given, or the command itself."""
-    is_around = command[0] in ("eval", "eval_ro") and command[1] in PASSING_ON
+    """What `around` or `whole_walk` was given, or the command itself."""
+    is_around = command[0] in ("eval", "eval_ro") and command[1] in (*PASSING_ON, WHOLE_WALK)
     return command[3 + command[2] :] if is_around else command
 
 

@@ -1,5 +1,6 @@
 """When two answers to a Redis command count as the same, and the list of the differences that are intended."""
 
+import itertools
 import re
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -8,8 +9,10 @@ from support.random_commands import SECONDS_APART
 from support.random_scripts import command_inside
 from support.resp import Error, Typed
 
-UNORDERED = {"keys", "hkeys", "hvals", "smembers", "sinter", "sunion", "sdiff", "spop", "srandmember", "hrandfield"}
-AT_RANDOM = {"spop", "srandmember", "hrandfield"}
+AT_RANDOM = {"spop", "srandmember", "hrandfield", "zrandmember"}
+UNORDERED = {"keys", "hkeys", "hvals", "smembers", "sinter", "sunion", "sdiff", *AT_RANDOM}
+WORDS_OF_A_MEMBER = {"sscan": 1, "hscan": 2, "zscan": 2}
+SCANS = {"scan", *WORDS_OF_A_MEMBER}
 MILLISECONDS_OF_UNIT = {"ttl": 1000, "pttl": 1, "expiretime": 1000, "pexpiretime": 1}
 YEAR_2099_MS = 4_070_908_800_000  # later times were given as such, and do not depend on a clock
 
@@ -46,15 +49,31 @@ def in_order(answer, group=1):
 
 def shape_of(answer):
     if isinstance(answer, Typed):
-        return Typed(answer.kind, shape_of(answer.value))
+        return Typed(answer.kind, None if answer.kind == "," else shape_of(answer.value))
     if isinstance(answer, list):
         return [shape_of(item) for item in answer]
     return b"" if isinstance(answer, bytes) else answer
 
 
+def with_numbers(answer, change):
+    """Applies `change` to the text of everything that may be a score."""
+    if isinstance(answer, list):
+        return [with_numbers(item, change) for item in answer]
+    if isinstance(answer, Typed) and answer.kind == ",":
+        return Typed(",", with_numbers(answer.value.encode(), change))
+    is_number = isinstance(answer, bytes) and re.fullmatch(rb"-?\d+(\.\d+)?(e[-+]\d+)?", answer)
+    return change(answer) if is_number else answer
+
+
+def members_of_page(name, page):
+    """Redis writes a score in ZSCAN with more digits if the sorted set is large."""
+    members = in_order(page, WORDS_OF_A_MEMBER.get(name, 1))
+    return [[member, float(score) + 0.0] for member, score in members] if name == "zscan" else members
+
+
 def without_order(name, answer):
-    if name in ("scan", "sscan", "hscan") and isinstance(answer, list):
-        return [answer[0], in_order(answer[1], 2 if name == "hscan" else 1)]
+    if name in SCANS and isinstance(answer, list):
+        return [answer[0], members_of_page(name, answer[1])]
     if name == "hgetall":
         return in_order(answer, 2)
     return in_order(answer) if name in UNORDERED else answer
@@ -81,22 +100,55 @@ def picks_others(exchange):
 
 
 def has_other_pages(exchange):
-    return exchange.name == "scan" and isinstance(exchange.theirs, list) and exchange.theirs[0] != b"0"
+    answers = exchange.ours, exchange.theirs
+    if exchange.name not in SCANS or not all(isinstance(answer, list) for answer in answers):
+        return False
+    return any(answer[0] != b"0" for answer in answers)
+
+
+def repeats_members(exchange):
+    name, ours, theirs = exchange.name, exchange.ours, exchange.theirs
+    if name not in SCANS or not isinstance(ours, list) or not isinstance(theirs, list):
+        return False
+    once = [member for member, _ in itertools.groupby(members_of_page(name, theirs[1]))]
+    return members_of_page(name, ours[1]) == once
+
+
+def has_same_scores(exchange, change):
+    answers = exchange.ours, exchange.theirs
+    ours, theirs = (repr(with_numbers(answer, change)) for answer in answers)
+    return exchange.name.startswith("z") and ours == theirs
 
 
 def finds_the_empty_name(exchange):
     def without_it(answer):
         names = answer if exchange.name == "keys" else answer[1]
-        step = 2 if exchange.name == "hscan" else 1
-        return sorted(names[at : at + step] for at in range(0, len(names), step) if names[at] != b"")
+        return [member for member in members_of_page(exchange.name, names) if member[0] != b""]
 
     has_stars = any(re.fullmatch(r"\*\*+", str(word)) for word in exchange.words)
     has_names = isinstance(exchange.ours, list) and isinstance(exchange.theirs, list)
-    return has_stars and has_names and without_it(exchange.ours) == without_it(exchange.theirs)
+    is_search = exchange.name in {"keys", *SCANS}
+    return is_search and has_stars and has_names and without_it(exchange.ours) == without_it(exchange.theirs)
 
 
 def has_range_beyond_ascii(exchange):
     return isinstance(exchange.ours, list) and any(re.search(r"\[.*(é-|-é)", str(word)) for word in exchange.words)
+
+
+def is_no_score(exchange):
+    return exchange.both_refuse() and exchange.we_say("not a valid float") and exchange.words[2] == "nx"
+
+
+def is_huge(exchange):
+    return abs(int(exchange.words[2])) >= 2**31
+
+
+def lacks_withscore(exchange):
+    return exchange.version < (7, 2) and exchange.name in ("zrank", "zrevrank") and len(exchange.words) > 3
+
+
+def has_negative_offset(exchange):
+    return any(word == "limit" and str(offset).startswith("-") for word, offset in itertools.pairwise(exchange.words))
 
 
 def has_other_wording(exchange):
@@ -109,14 +161,16 @@ INTENDED = [
     Difference("members are picked at random", picks_others),
     Difference("`**` matches the empty name", finds_the_empty_name),
     Difference("a range in a pattern orders bytes from 0 to 255", has_range_beyond_ascii),
-    Difference("SCAN has its own pages", has_other_pages),
+    Difference("the SCAN commands have their own pages", has_other_pages),
+    Difference("a walk gives no member twice", repeats_members),
+    Difference("the score -0 is 0", lambda it: has_same_scores(it, lambda text: b"0" if text == b"-0" else text)),
     Difference(
         "a cursor is a number that the server gave",
         lambda it: it.we_say("^ERR invalid cursor") and it.words[1 if it.name == "scan" else 2] != "0",
     ),
     Difference(
-        "SSCAN and HSCAN give all members, whatever the cursor",
-        lambda it: it.name in ("sscan", "hscan") and it.words[2] != "0" and isinstance(it.ours, list),
+        "a cursor of SSCAN, HSCAN or ZSCAN stands for other members",
+        lambda it: it.name in WORDS_OF_A_MEMBER and it.words[2] != "0" and isinstance(it.ours, list),
     ),
     Difference(
         "in MULTI, the arguments of a subcommand are checked when it runs",
@@ -128,6 +182,12 @@ INTENDED = [
         lambda it: it.we_say("^ERR invalid expire time") and "9223372036854775807" in it.words,
         changes_data=True,
     ),
+    Difference(
+        "LSET refuses a huge index, which Redis 7.2 cuts to 32 bits",
+        lambda it: it.name == "lset" and it.we_say("^ERR index out of range") and it.theirs == "OK" and is_huge(it),
+        changes_data=True,
+    ),
+    Difference("ZINCRBY takes no word for an option of ZADD", lambda it: it.name == "zincrby" and is_no_score(it)),
     Difference("values have a limit of their own", lambda it: it.both_refuse() and it.we_say("--value-max")),
     Difference("repetitions have a limit", lambda it: it.both_refuse() and it.we_say("a count with repetitions")),
     Difference(
@@ -143,6 +203,21 @@ INTENDED = [
 # Where the other server is not Redis 7.2.
 OF_OTHER_VERSIONS = [
     Difference(
+        "earlier versions write scores with 17 digits",
+        lambda it: it.version < (7, 2) and has_same_scores(it, lambda text: float(text) + 0.0),
+    ),
+    Difference(
+        "earlier versions have no WITHSCORE, and refuse it before EXEC",
+        lambda it: lacks_withscore(it) and it.ours == "QUEUED",
+        changes_data=True,
+    ),
+    Difference("earlier versions have no WITHSCORE", lacks_withscore),
+    Difference(
+        "earlier versions take the least integer in LREM and LPOS",
+        lambda it: it.version < (7, 2) and it.name in ("lrem", "lpos") and "-9223372036854775808" in it.words,
+        changes_data=True,
+    ),
+    Difference(
         "later versions word errors differently, also for pcall",
         lambda it: it.version > (7, 2) and it.name == "eval" and "pcall(redis.call, 'nosuch')" in it.words[1],
     ),
@@ -157,6 +232,16 @@ OF_OTHER_VERSIONS = [
     Difference(
         "in later versions, MULTI or WATCH inside MULTI spoil the transaction",
         lambda it: it.version > (7, 2) and it.we_say("^ERR (MULTI calls can not be nested|WATCH inside MULTI)"),
+        changes_data=True,
+    ),
+    Difference(
+        "later versions refuse more cursors, and a blank before a score",
+        lambda it: it.version > (7, 2) and re.match("ERR (invalid cursor|min or max)", getattr(it.theirs, "text", "")),
+        changes_data=True,
+    ),
+    Difference(
+        "later versions count a negative offset from the end of a large sorted set",
+        lambda it: it.version > (7, 2) and it.name.startswith("z") and has_negative_offset(it),
         changes_data=True,
     ),
     Difference("later versions word errors differently", lambda it: it.version > (7, 2) and has_other_wording(it)),

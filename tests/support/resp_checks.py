@@ -10,6 +10,8 @@ from support.server import Server
 
 MiB = 1 << 20
 REDIS_PORT = ("--redis-port", "0")
+TINY_PAGES = ("--page-size", "64")
+PAGE_SIZES = {"normal-pages": (), "tiny-pages": TINY_PAGES}
 
 # The types of fixtures.
 Start = Callable[..., Server]
@@ -41,6 +43,17 @@ def scan_pages(connection: RespConnection, *options: str, cursor: bytes = b"0") 
         pages.append(names)
         if cursor == b"0":
             return pages
+
+
+def walk(connection: RespConnection, name: str, key: str | bytes, cursor: object, *options: object) -> Any:
+    """Follows HSCAN, SSCAN or ZSCAN to its end. Returns all pages as one, or the first answer that is no page."""
+    words = []
+    while isinstance(answer := connection(name, key, cursor, *options), list):
+        cursor = answer[0]
+        words += answer[1]
+        if cursor == b"0":
+            return [cursor, words]
+    return answer
 
 
 def held_bytes(address: tuple[str, int], of: str = "inflight_body") -> float:
