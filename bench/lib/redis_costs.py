@@ -9,9 +9,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
-from itertools import islice, product
 from pathlib import Path
-from string import ascii_letters
 
 from lib import probe, redis_loads, redis_servers, rounds
 from lib.armazem import Armazem, clean_environment, directory_bytes
@@ -27,7 +25,7 @@ READS_PER_ROUND = 10_000
 NEW_KEYS = replace(LOADS["set-16"], keys=ENDLESS)
 LIST_PAUSE_SECONDS = 1.0  # The write buffer fills meanwhile, and the next list has to sort all of it.
 HEAVY_CONNECTIONS = 1_000
-HEAVY_MEMBERS = 40_000  # Their 160 KB are below the size from which a client gets only half of the time.
+HEAVY_ELEMENTS = 40_000
 LIGHT_ADDRESS = "127.0.0.2"  # Without API keys, each address is a client.
 SWEEP_PERIODS = 5
 
@@ -114,23 +112,21 @@ def ask(connection: socket.socket, command: redis_loads.Command) -> None:
 
 
 def light_client_beside_heavy(server: RedisServer, seconds: float) -> str:
-    """One client edits a large set on many connections, faster than the server can. Another one sends SET."""
-    members = ["".join(letters) for letters in islice(product(ascii_letters, repeat=3), HEAVY_MEMBERS)]
-    additions = (("SADD", "heavy", *members[first : first + 10_000]) for first in range(0, HEAVY_MEMBERS, 10_000))
-    redis_loads.send_all(server, additions)
+    """One client searches a long list on many connections, faster than the server can. Another one sends SET."""
+    redis_loads.send_all(server, [("RPUSH", "heavy", *["a"] * HEAVY_ELEMENTS)])
     address = ("127.0.0.1", server.port)
     times: list[float] = []
     with ExitStack() as stack:
         light = stack.enter_context(socket.create_connection(address, 30, (LIGHT_ADDRESS, 0)))
         heavy = [stack.enter_context(socket.create_connection(address, 30)) for _ in range(HEAVY_CONNECTIONS)]
         for connection in heavy:
-            connection.sendall(encode(("SADD", "heavy", "0")) * 30)
+            connection.sendall(encode(("LREM", "heavy", "0", "b")) * 30)
         end = time.monotonic() + seconds
         while time.monotonic() < end:
             times.append(milliseconds(lambda: ask(light, ("SET", "light", "1"))))
     times.sort()
     return (
-        f"One client sends SADD to a set of {HEAVY_MEMBERS:,} members on {HEAVY_CONNECTIONS:,} connections. Another "
+        f"One client sends LREM to a list of {HEAVY_ELEMENTS:,} elements on {HEAVY_CONNECTIONS:,} connections. Another "
         f"client's SET has a p99 of {times[len(times) * 99 // 100]:.1f} ms, and took {times[-1]:.0f} ms at most."
     )
 
