@@ -27,6 +27,7 @@ from cluster import Cluster, StartFailed  # noqa: E402
 from cluster.ports import FROM_BASE  # noqa: E402
 from faults.clients import Clients  # noqa: E402
 from faults import clock_kinds, disk_kinds, operator_kinds, order_kinds, postgres_kinds  # noqa: E402, F401 (add their kinds)
+from faults.element_movers import DEADLOCKS, ENOUGH, ElementMovers  # noqa: E402
 from faults.kinds import KINDS  # noqa: E402
 from faults.ledger_clients import LedgerClients  # noqa: E402
 from faults.programs import program  # noqa: E402
@@ -71,6 +72,7 @@ class Campaign:
             postgres_kinds.tell_apart(self.cluster.tiers["sql"].servers)
         self.calm = []       # (begin, end) of the times in which everything was well
         self.dead_seen = 0   # dead letters so far
+        self.deadlocks_seen = 0
 
     @contextlib.contextmanager
     def outage(self, cause):
@@ -95,6 +97,7 @@ class Campaign:
         ports = self.cluster.settings.ports
         apis = [ports.of("api", number) for number in range(1, self.cluster.settings.choices.apis + 1)]
         balanced, *direct = redis_ports(self.cluster)
+        self.movers = ElementMovers([("127.0.0.1", port) for port in [balanced, *direct]], self.arguments.seed)
         self.clients = Clients([ports.of("nginx")] * 5 + apis, self.histories, self.arguments, [balanced] * 5 + direct)
         self.ledger = LedgerClients([("127.0.0.1", port) for port in [ports.of("nginx"), *apis]], self.arguments.seed,
                                     [("127.0.0.1", port) for port in [balanced, *direct]])
@@ -108,6 +111,7 @@ class Campaign:
             finally:
                 self.calm.append((self.well_since, time.monotonic()))
                 self.ledger.stop()
+                self.movers.stop()
                 finished = self.clients.command("finish", 60)
                 self.report.counts, self.report.keys = finished["counts"], finished["keys"]
             self._judge_crowd(finished["crowd"])
@@ -162,6 +166,7 @@ class Campaign:
         self.well_since = time.monotonic()
         record["whole"] = round(record.get("recovery", 0) + self.well_since - whole, 2)
         self._look_for_dead_letters(record)
+        self._look_for_deadlocks(record)
         self.report.end(record)
 
     def _break_and_heal(self, kind, record):
@@ -216,6 +221,23 @@ class Campaign:
             self.report.fail(record, AssertionError(f"{count} valid writes became dead letters: {dead[-3:]}"))
         self.dead_seen = len(dead)
 
+    def _look_for_deadlocks(self, record):
+        """After each fault, because the counter does not outlive a crash or a failover."""
+        deadlocks = int(self.cluster.tiers["sql"].primary().sql(DEADLOCKS))
+        if deadlocks > self.deadlocks_seen:
+            self.report.fail(record, AssertionError(f"PostgreSQL has counted {deadlocks} deadlocks"))
+        self.deadlocks_seen = deadlocks
+
+    def _judge_movers(self, record):
+        counts, breaches = self.movers.counts(), self.movers.breaches()
+        print("elements:", ", ".join(f"{count} {job}" for job, count in counts.items()), flush=True)
+        if self.movers.errors:
+            print("their other errors:", sorted(set(self.movers.errors))[:10], flush=True)
+        if min(counts.values()) < ENOUGH:
+            breaches.append(f"too few of their scripts were answered: {counts}")
+        if breaches:
+            self.report.fail(record, AssertionError(f"the movers of elements: {breaches[:5]}"))
+
     def _judge_crowd(self, writes):
         refused = self.clients.refused_within(self.calm)
         self.report.crowd = (f"{writes} writes of one key by 32 clients, {len(self.clients.refused)} refused, "
@@ -235,7 +257,10 @@ class Campaign:
         """Nothing is under way any more: what is there now is what is left."""
         self._wait_until_whole()
         self.view.wait_until_drained(120 * patience())
-        self._look_for_dead_letters({"kind": "the end", "at": round(self.report.seconds(), 1)})
+        record = {"kind": "the end", "at": round(self.report.seconds(), 1)}
+        self._look_for_dead_letters(record)
+        self._look_for_deadlocks(record)
+        self._judge_movers(record)
         self.pause(CACHE_TTL_SECONDS)  # the longest that an entry of the cache may be wrong
         self.clients.command("finals", 600)
         self.ledger.finish(self.histories / "ledger.json")
