@@ -12,7 +12,7 @@ namespace armazem::http {
 namespace {
 
 // Each member of a hash may rewrite another page, and the writes of other clients wait for one step.
-constexpr std::size_t step_members_max = 1'000;
+constexpr std::size_t step_members_max = 250;
 constexpr std::size_t step_bytes = std::size_t{256} << 10;
 // The position of a step has the number of its part above these bits, and that of its first member in them.
 constexpr unsigned position_member_bits = 32;
