@@ -94,6 +94,11 @@ LIFTED_IN_0_3_0 = {
     "resp/test_api_keys.py::test_the_tables_of_this_file_have_every_command": "that no command is added",
     "resp/test_bad_input.py::test_a_collection_over_the_limit_changes_nothing": "that --value-max limits a whole hash",
     "resp/test_bad_input.py::test_an_unknown_command_leaves_the_connection_usable": "that LPUSH is unknown",
+    "resp/test_bad_input.py::test_an_answer_has_a_limit": "the error's old words, which name no command to use instead",
+    "resp/test_bad_input.py::test_matching_has_a_limit": "the refusal of a costly SSCAN, which now gets its answer",
+    "resp/test_api_keys.py::test_a_script_cannot_name_the_keys_of_others": (
+        "that a forbidden key is refused as undeclared; it is refused with NOPERM"
+    ),
     "resp/test_manual.py::test_the_list_of_commands_is_current": "that no command is added",
     "resp/test_script_limits.py::test_a_bad_script_changes_nothing": "that a script's undeclared key is refused",
 }
