@@ -166,6 +166,14 @@ void TransactionView::move(std::size_t from, std::size_t to) {
   stage_removal(from, Write::replacement);
 }
 
+void TransactionView::restore_as(std::size_t key, const Version& version, std::optional<std::uint64_t> expires_at_ms) {
+  const Slot& slot = slot_at(key);
+  Staged* const staged = staged_of(slot);
+  ARMAZEM_ASSERT(staged != nullptr && !staged->removes && (!slot.record || slot.record->version < version));
+  staged->restored = version;
+  staged->expires_at_ms = expires_at_ms;
+}
+
 // An expired head still owns its pages.
 void TransactionView::drop_replaced_pages(const Slot& slot, const Value& next) {
   const Staged* const staged = staged_of(slot);
@@ -219,7 +227,8 @@ void TransactionView::commit(Staged& staged) {
                                : effect_of(staged.removes ? Mutation::Kind::remove : Mutation::Kind::put, was_live);
   Record& written = slot.record ? *slot.record : slot.record.emplace();
   const Tick tick = std::max(transaction_->not_before, unread.value_or(written.version.tick()).next());
-  written.version = Version::make(tick, stamps::op_for(transaction_->op, staged.replaces, tick));
+  written.version =
+      staged.restored.value_or(Version::make(tick, stamps::op_for(transaction_->op, staged.replaces, tick)));
   transaction_->newest = std::max(transaction_->newest, tick);
   written.history.push({written.version, effect});
   written.tombstone = staged.removes;

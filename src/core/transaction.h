@@ -141,6 +141,8 @@ class TransactionView {
   void remove_if_stored(std::size_t key);
   // Replaces `to` by the value and the expiry of another key, which is live, and removes that. Pages stay as they are.
   void move(std::size_t from, std::size_t to);
+  // Gives the uncommitted value of a key this expiry and an old version, which `apply` must have accepted as a restore.
+  void restore_as(std::size_t key, const Version& version, std::optional<std::uint64_t> expires_at_ms);
 
   // Whether the transaction has written more than it may. Then it must not commit.
   [[nodiscard]] bool writes_too_much() const noexcept;
@@ -157,6 +159,7 @@ class TransactionView {
     bool replaces = false;
     std::optional<Value> value;  // nullopt: it stays
     std::optional<std::uint64_t> expires_at_ms;
+    std::optional<Version> restored;
     std::size_t bytes = 0;  // that it adds to what the store has to write
   };
   [[nodiscard]] Slot& slot_at(std::size_t key) const noexcept {

@@ -28,6 +28,14 @@ std::string upload_name(const Key& key, std::string_view upload_id) {
   return {digest.finish().data(), name_bytes};
 }
 
+// Returns false if the record is newer, or has had this version before.
+bool accepts_restore(const Record* record, const Key& key, const Version& version) {
+  std::optional<Record> copy = record != nullptr ? std::optional(*record) : std::nullopt;
+  Mutation restore{Mutation::Kind::put, key, {}, version, {}, std::nullopt};
+  restore.restores = true;
+  return apply_without_bytes(copy, restore, {}).changed;
+}
+
 }  // namespace
 
 UploadStep::UploadStep(const Key& key, std::string_view upload_id, Piece piece,
@@ -53,17 +61,29 @@ void UploadStep::run(TransactionView& view) {
   if (!has_added || view.writes_too_much() || workspace.is_void() || workspace.obstacle() != Obstacle::none) return;
 
   const std::uint64_t given_up_ms = view.now_ms() + upload_life_ms;
-  view.set_expiry(gathered_key, completion_ ? completion_->expiry_at(view.now_ms()) : given_up_ms);
-  if (completion_) {
-    result.status = view.get(uploaded_key).live ? OperationResult::Status::replaced : OperationResult::Status::created;
-    view.move(gathered_key, uploaded_key);
-    view.commit();
-    result.version = view.record(uploaded_key)->version;
-  }
+  if (completion_) complete(view, *completion_);
+  else view.set_expiry(gathered_key, given_up_ms);
   result.number = piece_.next_position;
   view.put(progress_key, {encode_receipt({&result, 1}), "application/octet-stream", ValueForm::bytes}, given_up_ms,
            TransactionView::Write::replacement);
   view.commit();
+}
+
+void UploadStep::complete(TransactionView& view, const StoreOperation& completion) {
+  const std::optional<std::uint64_t> expires_at_ms = completion.expiry_at(view.now_ms());
+  result.status = view.get(uploaded_key).live ? OperationResult::Status::replaced : OperationResult::Status::created;
+  if (completion.kind != StoreOperation::Kind::restore) {
+    view.set_expiry(gathered_key, expires_at_ms);
+    view.move(gathered_key, uploaded_key);
+  } else if (accepts_restore(view.record(uploaded_key), keys[uploaded_key].key, completion.version)) {
+    view.move(gathered_key, uploaded_key);
+    view.restore_as(uploaded_key, completion.version, expires_at_ms);
+  } else {
+    result.status = OperationResult::Status::replaced;
+    view.remove(gathered_key);
+  }
+  view.commit();
+  if (const Record* const record = view.record(uploaded_key)) result.version = record->version;
 }
 
 // Returns nullopt if it is this step's turn. The progress is a receipt with the result of the latest step.
@@ -91,7 +111,8 @@ bool UploadStep::may_complete(const TransactionView& view, const StoreOperation&
     return false;
   }
   const std::optional<std::uint64_t> expires_at_ms = completion.expiry_at(view.now_ms());
-  if (!expires_at_ms || *expires_at_ms > view.now_ms()) return true;
+  // An expired value is restored as well, because it replaces older ones.
+  if (!expires_at_ms || *expires_at_ms > view.now_ms() || completion.kind == StoreOperation::Kind::restore) return true;
   result = {OperationResult::Status::already_expired};
   return false;
 }

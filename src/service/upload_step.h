@@ -28,7 +28,8 @@ class UploadStep final : public Transaction {
     std::shared_ptr<const std::string> bytes;  // The members point into these.
   };
 
-  // `completion` is set in the last step. It has the condition and the expiry of the write.
+  // `completion` is set in the last step. It has the condition and the expiry of the write, and the version of a restore.
+  // If the key stays as it is because of its version, the result is `replaced` and has that version.
   UploadStep(const Key& key, std::string_view upload_id, Piece piece, std::optional<StoreOperation> completion);
 
   void run(TransactionView& view) override;
@@ -46,6 +47,7 @@ class UploadStep final : public Transaction {
 
  private:
   [[nodiscard]] std::optional<Answer> recall(const TransactionView& view);
+  void complete(TransactionView& view, const StoreOperation& completion);
   [[nodiscard]] bool may_complete(const TransactionView& view, const StoreOperation& completion);
 
   const Piece piece_;

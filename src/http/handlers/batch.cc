@@ -205,11 +205,7 @@ class BatchRun {
     if (operation.kind != OperationKind::restore) return std::nullopt;
     const Result<void> observed = services_.clock->check(operation.version);
     if (observed) return std::nullopt;
-    // With such a version, the key would supersede every write that was answered with 202 until that time.
-    return Problem{
-        "version-too-far-ahead",
-        observed.error().message +
-            ". If a clock was ahead when the key was written, give it a new version: armazem import --as-new"};
+    return restored_too_far_ahead(observed.error());
   }
 
   Task<void> read(std::size_t place, bool full) {

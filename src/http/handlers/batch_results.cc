@@ -104,6 +104,13 @@ Problem transaction_problem(const Error& error, OpId op, const Version& sent, co
 
 Problem expiry_in_the_past() { return {"ttl-invalid", "\"expires_at\" lies in the past; nothing was changed"}; }
 
+// With such a version, the key would supersede every write that was answered with 202 until that time.
+Problem restored_too_far_ahead(const Error& of_clock) {
+  return {"version-too-far-ahead",
+          of_clock.message +
+              ". If a clock was ahead when the key was written, give it a new version: armazem import --as-new"};
+}
+
 std::optional<Problem> check_right(const Request& request, const StoreOperation& operation) {
   using Kind = StoreOperation::Kind;
   const std::string& key = operation.key->text();  // NOLINT(bugprone-unchecked-optional-access): set by the parser

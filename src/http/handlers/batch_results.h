@@ -39,6 +39,7 @@ class BatchResults {
 // Of a transaction that the store has not decided, or not answered. `key` is one that it writes.
 [[nodiscard]] Problem transaction_problem(const Error& error, OpId op, const Version& sent, const Key& key);
 [[nodiscard]] Problem expiry_in_the_past();
+[[nodiscard]] Problem restored_too_far_ahead(const Error& of_clock);
 [[nodiscard]] std::optional<Problem> check_right(const Request& request, const StoreOperation& operation);
 
 // ---- atomic_batch.cc

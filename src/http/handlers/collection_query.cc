@@ -10,6 +10,7 @@
 #include "core/text.h"
 #include "http/protocol/field_values.h"
 #include "http/protocol/spellings.h"
+#include "http/server/access.h"
 
 namespace armazem::http {
 namespace {
@@ -65,6 +66,12 @@ std::optional<Problem> admit_upload(Request& request) {
   if (!query.is_last && (write.ttl_seconds != 0 || query.expires_at_ms || write.condition != Condition())) {
     return wrong_query("a condition or an expiry belongs to the part with 'last'");
   }
+  if (query.version) {
+    if (!query.is_last || write.condition != Condition()) {
+      return wrong_query("'version' belongs to the part with 'last', and takes no condition");
+    }
+    if (auto problem = Access::check(request, Right::admin, {})) return problem;
+  }
   request.body_bytes_max = std::max(upload_part_bytes_min, 2 * request.body_bytes_max + field_lengths_bytes);
   return std::nullopt;
 }
@@ -98,8 +105,8 @@ std::optional<Problem> parse_members_query(std::string_view query, MembersQuery&
 }
 
 std::optional<Problem> parse_upload_query(std::string_view query, UploadQuery& into) {
-  std::optional<Parameters> given = parameters_in(query, {"upload", "part", "last", "expires_at"});
-  if (!given) return wrong_query("an upload understands upload, part, last and expires_at, each once");
+  std::optional<Parameters> given = parameters_in(query, {"upload", "part", "last", "expires_at", "version"});
+  if (!given) return wrong_query("an upload understands upload, part, last, expires_at and version, each once");
   into.id = (*given)["upload"];
   if (!is_upload_id(into.id)) {
     return wrong_query("'upload' has 1 to " + std::to_string(upload_id_bytes_max) + " letters, digits, '_' or '-'");
@@ -110,6 +117,11 @@ std::optional<Problem> parse_upload_query(std::string_view query, UploadQuery& i
   const std::optional<bool> is_last = flag_in(*given, "last");
   if (!is_last) return wrong_query("'last' is true or false");
   into.is_last = *is_last;
+  if (given->contains("version")) {
+    const Result<Version> version = Version::parse((*given)["version"]);
+    if (!version) return Problem{"version-invalid", version.error().message};
+    into.version = *version;
+  }
   if (!given->contains("expires_at")) return std::nullopt;
   into.expires_at_ms = parse_time(percent_decode((*given)["expires_at"]).value_or(""));
   if (into.expires_at_ms) return std::nullopt;

@@ -25,6 +25,7 @@ struct UploadQuery {
   std::uint32_t part = 0;
   bool is_last = false;
   std::optional<std::uint64_t> expires_at_ms;
+  std::optional<Version> version;  // The collection is restored under it.
 };
 [[nodiscard]] std::optional<Problem> parse_upload_query(std::string_view query, UploadQuery& into);
 

@@ -6,6 +6,7 @@
 #include "core/text.h"
 #include "http/handlers/batch_results.h"
 #include "http/handlers/collection_query.h"
+#include "http/server/access.h"
 #include "service/upload_step.h"
 
 namespace armazem::http {
@@ -70,7 +71,23 @@ std::optional<Problem> answer_upload(const Request& request, const Key& key, con
   if (auto problem = problem_of(completion, result)) return problem;
   const bool is_new = result.status == OperationResult::Status::created;
   const WriteAnswer answer{is_new ? WriteAnswer::Kind::created : WriteAnswer::Kind::replaced, result.version};
-  return answer_write(request, key.text(), {result.version, answer}, response);
+  if (completion.kind != StoreOperation::Kind::restore) {
+    return answer_write(request, key.text(), {result.version, answer}, response);
+  }
+  response.status = status_of(answer.kind);
+  response.headers.append("Content-Type: application/json\r\nCache-Control: no-store\r\n");
+  append_key_and_version(response.body.append("{"), key.text(), result.version);
+  append_json_member(response.body, "outcome", result.version == completion.version ? "restored" : "superseded");
+  response.body.append("}\n");
+  return std::nullopt;
+}
+
+// A client chooses this version. While it lay in the future, it would hold up or supersede other writes.
+Task<std::optional<Problem>> wait_for_restored_version(HybridClock& clock, Version version) {
+  if (const Result<void> checked = clock.check(version); !checked) co_return restored_too_far_ahead(checked.error());
+  while (const auto until = clock.wait_to_stamp_above(version.tick())) co_await sleep_until(*until);
+  while (const auto until = clock.wait_to_answer(version.tick())) co_await sleep_until(*until);
+  co_return std::nullopt;
 }
 
 }  // namespace
@@ -90,6 +107,12 @@ Task<std::optional<Problem>> upload_part(const Services& services, Request& requ
   completion.condition = request.write.condition;
   completion.ttl_seconds = request.write.ttl_seconds;
   completion.expires_at_ms = query.expires_at_ms;
+  if (query.version) {
+    completion.kind = StoreOperation::Kind::restore;
+    completion.version = *query.version;
+    Access::log_admin_operation(request, "restore");
+    if (auto problem = co_await wait_for_restored_version(*services.clock, completion.version)) co_return problem;
+  }
   if (query.is_last) {
     const Deadline deadline = Deadline::after(MonotonicClock::now(), services.store_timeout);
     std::vector<DeclaredKey> keys(1, DeclaredKey{key, false});
