@@ -78,7 +78,7 @@ Findings examine_process(const Settings& settings, bool of_worker, const TimeSou
 
 Result<Findings> examine_store(const Settings& settings, const TimeSource& time, std::chrono::milliseconds timeout) {
   if (settings.store == StoreKind::sql) return examine_postgres(settings.postgres, time, timeout);
-  if (settings.store == StoreKind::rocksdb) return examine_rocksdb(settings.rocksdb, time);
+  if (settings.store == StoreKind::rocksdb) return examine_rocksdb(settings.rocksdb, time, timeout);
   Findings findings;
   findings.warning("fsync", "the memory store loses all data when the server stops", "Use it only for tests");
   return findings;

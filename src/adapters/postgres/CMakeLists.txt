@@ -1,6 +1,7 @@
 armazem_layer(postgres
   SOURCES
     change_log.cc
+    collections_check.cc
     connection.cc
     examination.cc
     fetched_rows.cc
@@ -20,7 +21,7 @@ armazem_layer(postgres
     wire.cc
     write_batch.cc
   USES armazem_ports armazem_io
-  PRIVATE_USES armazem_libpq OpenSSL::SSL)
+  PRIVATE_USES armazem_collections armazem_libpq OpenSSL::SSL)
 
 armazem_test(postgres_test
   LABEL unit

@@ -4,6 +4,7 @@
 #include <array>
 #include <limits>
 
+#include "adapters/postgres/collections_check.h"
 #include "adapters/postgres/connection.h"
 #include "adapters/postgres/probe.h"
 #include "adapters/postgres/replication_check.h"
@@ -222,7 +223,14 @@ class PgExamination {
     if (primary.cockroach()) return;
     attempt("replication", check_replication(probe, findings_));
     attempt("schema", check_tables(probe));
-    attempt("pooler", check_pooler(primary));  // last, because a pooler may hang up
+    attempt("pooler", check_pooler(primary));  // late, because a pooler may hang up
+    if (is_ok("schema") && is_ok("pooler"))
+      attempt("collections", check_collections(probe, time_, timeout_, findings_));
+  }
+
+  [[nodiscard]] bool is_ok(std::string_view check) const {
+    const auto found = std::ranges::find(findings_.all, check, &Finding::check);
+    return found != findings_.all.end() && found->severity == Severity::ok;
   }
 
   void attempt(std::string_view check, const Result<void>& done) {

@@ -4,6 +4,7 @@ armazem_layer(rocksdb
     batch_clock.cc
     blind_writes.cc
     change_log.cc
+    collections_check.cc
     damaged_files.cc
     data_directory.cc
     database.cc
@@ -23,7 +24,7 @@ armazem_layer(rocksdb
     rocksdb_store.cc
     synced_mark.cc
   USES armazem_ports armazem_io
-  PRIVATE_USES armazem_message_codec armazem_rocksdb_driver)
+  PRIVATE_USES armazem_collections armazem_message_codec armazem_rocksdb_driver)
 
 armazem_test(hash_memtable_test
   LABEL unit

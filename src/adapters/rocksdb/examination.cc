@@ -13,6 +13,8 @@
 #include <optional>
 #include <system_error>
 
+#include "adapters/common/tree_findings.h"
+#include "adapters/rocksdb/collections_check.h"
 #include "adapters/rocksdb/engine.h"
 #include "io/socket.h"
 
@@ -51,7 +53,7 @@ void check_database(const RocksdbOptions& options, Findings& findings) {
     // Unless a server has started meanwhile.
     if (!is_locked(options.path)) return report_directory_error("database", unfinished.error(), findings);
   }
-  findings.note("database", "a running server uses it, so its files were not read",
+  findings.note("database", "a running server uses it, so its log and its tables were not checked",
                 "'armazem health' asks that server, and 'armazem backup' checks every record");
 }
 
@@ -148,7 +150,7 @@ std::filesystem::path nearest_existing(const std::string& path) {
 }  // namespace
 }  // namespace rocks
 
-Findings examine_rocksdb(const RocksdbOptions& options, const TimeSource& time) {
+Findings examine_rocksdb(const RocksdbOptions& options, const TimeSource& time, std::chrono::milliseconds timeout) {
   Findings findings;
   findings.ok("version", "RocksDB " + rocksdb::GetRocksVersionAsString());
   const Result<bool> has_database = rocks::holds_database(options.path);
@@ -161,6 +163,10 @@ Findings examine_rocksdb(const RocksdbOptions& options, const TimeSource& time) 
   if (*has_database) {
     findings.ok("directory", existing.string());
     rocks::check_database(options, findings);
+    if (findings.all.back().severity != Severity::problem) {
+      const Deadline deadline = Deadline::after(time.now(), timeouts_for_collections * timeout);
+      rocks::check_collections(options, time, deadline, findings);
+    }
   } else if (std::filesystem::is_directory(existing, error) && ::access(existing.c_str(), W_OK | X_OK) == 0) {
     findings.note("directory", "'" + options.path + "' holds no database yet; 'armazem serve' creates one",
                   "If you expect data, correct --data");

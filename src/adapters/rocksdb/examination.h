@@ -1,6 +1,8 @@
-// The checks of `armazem doctor` for the embedded store. They create and change no file, and do not open a database
-// that a server uses.
+// The checks of `armazem doctor` for the embedded store. They create and change no file, and take no lock that a
+// server needs.
 #pragma once
+
+#include <chrono>
 
 #include "adapters/common/findings.h"
 #include "adapters/rocksdb/rocksdb_store.h"
@@ -8,6 +10,7 @@
 namespace armazem {
 
 // Blocks on the disk. Not in a process that has the store open: that would lose its lock.
-[[nodiscard]] Findings examine_rocksdb(const RocksdbOptions& options, const TimeSource& time);
+[[nodiscard]] Findings examine_rocksdb(const RocksdbOptions& options, const TimeSource& time,
+                                       std::chrono::milliseconds timeout);
 
 }  // namespace armazem
