@@ -10,6 +10,8 @@ armazem_layer(cli_formats
   SOURCES
     answer_formats.cc
     export_formats.cc
+    flat_parts.cc
+    gathered_parts.cc
     import/armazem_export.cc
     import/collection_json.cc
     import/consul.cc
@@ -26,6 +28,7 @@ armazem_layer(cli_formats
     import/table_layout.cc
     import/table_row.cc
     import/text_input.cc
+    spool.cc
   USES armazem_http_protocol armazem_saved_text
   PRIVATE_USES Boost::json ZLIB::ZLIB)
 
@@ -35,13 +38,16 @@ armazem_layer(cli
     command_group.cc
     files.cc
     flags.cc
+    import/collection_upload.cc
     import/dry_run.cc
     import/import_command.cc
     import/redis_address.cc
     import/redis_connection.cc
+    import/redis_part_reader.cc
     import/redis_source.cc
     import/redis_survey.cc
     key_commands.cc
+    large_value.cc
     lock_command.cc
     lock_lease.cc
     stream_commands.cc

@@ -23,6 +23,9 @@ using UseText = std::function<Result<void>(std::string_view)>;
   return line.starts_with("{\"progress\":");
 }
 
+// A list that the server cannot continue ends with such a line.
+[[nodiscard]] inline bool is_problem_line(std::string_view line) noexcept { return line.starts_with("{\"problem\":"); }
+
 // A member of a JSON object as text, so that it can be copied exactly, with every digit of a number.
 struct JsonMember {
   std::string_view name;  // without its quotes; escapes are not decoded

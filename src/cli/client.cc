@@ -127,11 +127,23 @@ Task<void> ClientSession::pause(int failures) {
   co_await sleep_until(time.now() + backoff(shortest, longest, failures, random));
 }
 
-Failure failure_of(const HttpAnswer& answer) {
-  const std::vector<JsonMember> members = split_members(answer.body).value_or(std::vector<JsonMember>());
-  std::string type = text_of(members, "type");
+std::string problem_type_of(const HttpAnswer& answer) {
+  if (answer.status < 300) return {};
+  std::string type = text_of(split_members(answer.body).value_or(std::vector<JsonMember>()), "type");
   constexpr std::string_view urn = "urn:armazem:problem:";
   if (type.starts_with(urn)) type.erase(0, urn.size());
+  return type;
+}
+
+Failure failure_in_list(std::string_view problem_line) {
+  const std::string problem = text_of(split_members(problem_line).value_or(std::vector<JsonMember>()), "problem");
+  const std::string detail = text_of(split_members(problem).value_or(std::vector<JsonMember>()), "detail");
+  return {client_exit::unavailable, "the server could not continue the list: " + printable(detail), problem};
+}
+
+Failure failure_of(const HttpAnswer& answer) {
+  const std::vector<JsonMember> members = split_members(answer.body).value_or(std::vector<JsonMember>());
+  const std::string type = problem_type_of(answer);
   std::string detail = text_of(members, find_member(members, "detail") ? "detail" : "title");
   std::string about = std::to_string(answer.status);
   Failure failure{exit_code_of(answer.status, type), {}};

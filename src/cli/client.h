@@ -71,7 +71,7 @@ struct ClientOptions : ServerAccess {
   std::string if_match;
   std::string if_none_match;
   bool create_only = false;
-  bool raw = false;  // get: the stored bytes of a hash or a set
+  bool raw = false;  // get: the flat form of a collection
   bool strong = false;
   std::string min_version;
   std::int64_t amount = 1;  // to add
@@ -121,6 +121,10 @@ struct Failure {
 };
 [[nodiscard]] Failure failure_of(const HttpAnswer& answer);  // an answer that is not a success
 [[nodiscard]] Failure failure_of(const Error& error, std::string_view url);  // no answer
+// For the last line of a list that the server could not continue. Another attempt may succeed.
+[[nodiscard]] Failure failure_in_list(std::string_view problem_line);
+// Returns a name like "not-found", or nothing if the answer is no problem of ours.
+[[nodiscard]] std::string problem_type_of(const HttpAnswer& answer);
 
 // Writes the message to standard error; with `json` also {"problem":{…}} to standard output. Returns the exit code.
 int report(const Failure& failure, bool json);

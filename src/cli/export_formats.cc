@@ -6,6 +6,7 @@
 #include "cli/answer_formats.h"
 #include "core/collection.h"
 #include "core/text.h"
+#include "http/handlers/collection_json.h"
 #include "http/handlers/json_body.h"
 #include "http/protocol/charsets.h"
 #include "io/saved_text.h"
@@ -71,14 +72,22 @@ bool survives_as_json(const ExportedEntry& entry) {
   return http::is_json(entry.bytes);
 }
 
-std::string array_element_of(const ExportedEntry& entry, bool is_first) {
+std::string element_beginning(const ExportedEntry& entry, bool is_first) {
   std::string text = is_first ? "\n  {\"key\":" : ",\n  {\"key\":";
   append_json_string(text, entry.key);
   append_json_member(text, "content_type", entry.content_type);
   if (!entry.expires_at.empty()) append_json_member(text, "expires_at", entry.expires_at);
-  text.push_back(',');
+  return text + ",";
+}
+
+std::string element_before_members(const ExportedEntry& entry, bool is_first) {
+  return element_beginning(entry, is_first) + "\"value\":";
+}
+
+std::string array_element_of(const ExportedEntry& entry, bool is_first) {
+  std::string text = element_beginning(entry, is_first);
   if (const Shape shape = shape_of(entry.content_type); shape != Shape::string) {
-    if (const auto json = collection_as_json(entry.bytes, shape)) return text + "\"value\":" + *json + "}";
+    if (const auto json = http::json_of_collection(entry.bytes, shape)) return text + "\"value\":" + *json + "}";
   }
   ValueForm form = ValueForm::bytes;
   if (is_readable(entry)) form = survives_as_json(entry) ? ValueForm::json : ValueForm::text;
@@ -89,7 +98,7 @@ std::string array_element_of(const ExportedEntry& entry, bool is_first) {
 // Without the byte order mark, Excel does not read UTF-8.
 constexpr ReadableFormat readable_formats[] = {
     {"csv", "\xEF\xBB\xBFkey,value,content_type,expires_at,value_base64\r\n", table_row_of, ""},
-    {"json", "[", array_element_of, "\n]\n"},
+    {"json", "[", array_element_of, "\n]\n", element_before_members},
 };
 
 }  // namespace

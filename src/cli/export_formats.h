@@ -23,6 +23,8 @@ struct ReadableFormat {
   std::string_view beginning;
   std::string (*entry)(const ExportedEntry& entry, bool is_first);
   std::string_view end;
+  // For a collection in parts: the text before its JSON, which a brace must follow. Null: the format cannot hold one.
+  std::string (*before_members)(const ExportedEntry& entry, bool is_first) = nullptr;
 };
 // nullptr: there is none of this name.
 [[nodiscard]] const ReadableFormat* find_readable_format(std::string_view name) noexcept;

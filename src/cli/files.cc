@@ -14,6 +14,8 @@
 #include <random>
 #include <utility>
 
+#include "cli/gathered_parts.h"
+
 namespace armazem::cli {
 namespace {
 
@@ -110,12 +112,15 @@ Result<void> OutputFile::claim_partial(const std::string& origin) {
   return {};
 }
 
-// Removes an incomplete last line, and an end line, because more entries follow.
+// Removes an incomplete last line or collection, and an end line, because more entries follow.
 Result<void> OutputFile::cut_incomplete_end() {
   std::ifstream file(name_, std::ios::binary);
   off_t complete = 0;
+  off_t read = 0;
   for (std::string line; std::getline(file, line) && !file.eof() && !is_end_line(line);) {
-    complete += static_cast<off_t>(line.size()) + 1;
+    read += static_cast<off_t>(line.size()) + 1;
+    if (is_unfinished_part(line)) continue;
+    complete = read;
     if (entries_++ == 0) first_entry_ = line;
     last_entry_ = std::move(line);
   }

@@ -97,7 +97,7 @@ Examples:
   armazem import settings.csv --prefix shop/ --dry-run             only checks, and names every wrong line
   consul kv export | armazem import
   etcdctl get '' --prefix --write-out json | armazem import
-  armazem import --from redis://old:6379                           strings, hashes and sets of all databases
+  armazem import --from redis://old:6379                           the keys of all databases
   armazem import --from rediss://reader@old/2 --from-password-file password.txt
 Of an export, versions and expiry are kept. Keys that were changed or deleted after the export stay as they are,
 unless you use --as-new. With API keys, this needs the permissions 'admin' and 'write'.
@@ -233,12 +233,12 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
     return into(options.value)(text);
   };
 
-  add(get_key, "get", "Print the value of a key, byte for byte; a hash or a set as JSON.", get_examples,
+  add(get_key, "get", "Print the value of a key, byte for byte; a collection as JSON.", get_examples,
       {key,
        or_empty({"--output", "file", "Write the value to this file", into(options.output)}),
        or_empty({"--if-none-match", "version", "Only if the key has another version than this one",
                  into(options.if_none_match, parse_header)}),
-       {"--raw", "", "Of a hash or a set: the bytes that are stored", into(options.raw)},
+       {"--raw", "", "Of a collection: its bytes instead of JSON", into(options.raw)},
        {"--strong", "", "Linearizable: the newest value, never from a cache", into(options.strong)},
        {"--min-version", "version", "This version of the key or a newer one",
         into(options.min_version, parse_header)}});
@@ -331,7 +331,7 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
        {"--skip", "number", "Skip this many lines at the beginning [0]", into(options.skip, number_from(0))},
        {"--as-new", "", "Store every entry under a new version. This restores deleted keys and overwrites newer values",
         into(options.as_new)},
-       {"--allow-incomplete", "", "Import what is there of a file that was cut off, or on one node of a Redis Cluster",
+       {"--allow-incomplete", "", "Import what is there of a file that was cut off, of one node of a Redis Cluster, or of a key that keeps changing",
         into(options.allow_incomplete)},
        {"--dry-run", "", "Store nothing, and report every line that would be refused", into(options.dry_run)},
        quiet});

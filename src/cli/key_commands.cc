@@ -8,9 +8,12 @@
 #include "cli/answer_formats.h"
 #include "cli/client.h"
 #include "cli/files.h"
+#include "cli/flat_parts.h"
+#include "cli/large_value.h"
 #include "core/collection.h"
 #include "core/limits.h"
 #include "core/text.h"
+#include "http/handlers/collection_json.h"
 #include "http/handlers/json_body.h"
 #include "http/protocol/field_values.h"
 #include "io/saved_text.h"
@@ -58,14 +61,14 @@ Result<void> write_value(const std::string& path, std::string_view bytes) {
   return (*file)->complete();
 }
 
-// A hash as an object, or a set as an array; empty: the value is printed as it is stored.
+// A collection as JSON; empty: the value is printed as it is stored.
 std::string collection_line(const ClientOptions& options, const HttpAnswer& answer) {
   const Shape shape = shape_of(answer.header("Content-Type").value_or(""));
   if (shape == Shape::string || options.raw) return {};
-  if (const std::optional<std::string> json = collection_as_json(answer.body, shape)) return *json + "\n";
-  std::fputs(decode_collection(answer.body, shape)
-                 ? "armazem: the name of a field is not UTF-8, so these are the stored bytes of the hash\n"
-                 : "armazem: the value has the type of a hash or a set, but is none; these are its bytes\n",
+  const bool has_binary_name = has_binary_field_name(answer.body, shape);
+  if (const auto json = has_binary_name ? std::nullopt : http::json_of_collection(answer.body, shape)) return *json + "\n";
+  std::fputs(has_binary_name ? "armazem: the name of a field is not UTF-8, so these are the stored bytes of the hash\n"
+                             : "armazem: the value has the type of a collection, but is none; these are its bytes\n",
              stderr);
   return {};
 }
@@ -270,7 +273,20 @@ Task<int> get_key(ClientSession& session) {
   if (!options.if_none_match.empty()) add_header(headers, "If-None-Match", as_etag(options.if_none_match));
   if (options.strong) add_header(headers, "Cache-Control", "no-cache");
   if (!options.min_version.empty()) add_header(headers, "Armazem-Min-Version", version_in(options.min_version));
-  return ask(session, "GET", target_of(options) + "?raw", std::move(headers), {}, print_value);
+  const std::string target = target_of(options) + "?raw";
+  const HttpRequest request{.target = target, .headers = headers};
+  // A large collection needs a second request, and the key may be replaced between the two.
+  constexpr int attempts_max = 5;
+  for (int attempt = 1;; ++attempt) {
+    HttpAnswer answer;
+    const Result<void> done = co_await session.exchange(request, answer);
+    if (done && answer.status < 300) co_return print_value(options, answer);
+    if (!is_large_collection(answer) || attempt == attempts_max) {
+      co_return report(session.failure(done, answer), options.json);
+    }
+    const std::optional<int> exit_code = co_await print_large_collection(session);
+    if (exit_code) co_return *exit_code;
+  }
 }
 
 Task<int> put_key(ClientSession& session) {

@@ -5,6 +5,7 @@
 #include "cli/client.h"
 #include "cli/export_formats.h"
 #include "cli/files.h"
+#include "cli/gathered_parts.h"
 #include "cli/transfer_progress.h"
 #include "core/list_cursor.h"
 #include "core/text.h"
@@ -14,12 +15,16 @@ namespace {
 
 constexpr int export_attempts_max = 10;
 
+tl::unexpected<Error> not_an_entry(std::string_view line) {
+  return fail(ErrorCode::internal, "a line is not an entry: " + std::string(line.substr(0, 100)));
+}
+
 Result<std::string> key_of(std::string_view line) {
   const auto members = split_members(line);
   const auto found = members ? find_member(*members, "key") : std::nullopt;
   auto key = found ? string_of(*found) : std::nullopt;
   if (key) return std::move(*key);
-  return fail(ErrorCode::internal, "a line is not an entry: " + std::string(line.substr(0, 100)));
+  return not_an_entry(line);
 }
 
 Failure cannot_resume(const ClientOptions& options, const std::string& why) {
@@ -84,6 +89,17 @@ class ExportWriter {
     return write(format_->entry(*entry, entries_ == 1));
   }
 
+  // A collection counts as one entry, however many lines it has.
+  Result<void> add(GatheredParts& parts) {
+    const UseText write_piece = [this](std::string_view text) { return write(text); };
+    ++entries_;
+    if (format_ == nullptr) return parts.write_lines(write_piece);
+    Result<void> written = write(format_->before_members(parts.entry(), entries_ == 1));
+    if (written) written = parts.write_json(write_piece);
+    return written ? write("}") : written;
+  }
+  [[nodiscard]] bool takes_parts() const noexcept { return format_ == nullptr || format_->before_members != nullptr; }
+
   Result<void> complete() {
     const std::string end_line = "{\"end\":true,\"entries\":" + std::to_string(entries_) + "}\n";
     if (auto written = write(format_ == nullptr ? end_line : format_->end); !written) return written;
@@ -102,6 +118,111 @@ class ExportWriter {
   std::uint64_t entries_;  // with those of the export that is resumed
 };
 
+// Copies the server's list to the writer. After an interruption, it continues behind the last key that it has written.
+class Export {
+ public:
+  Export(ClientSession& session, ExportWriter& writer, std::optional<std::string> last)
+      : session_(session), writer_(writer), last_(std::move(last)) {}
+
+  Task<int> run() {
+    const std::optional<Failure> failure = co_await copy_all();
+    progress_.clear();
+    if (failure) co_return report(*failure, options_.json);
+    if (const Result<void> complete = writer_.complete(); !complete) {
+      co_return report({client_exit::local_data, complete.error().message}, options_.json);
+    }
+    progress_.end("exported", entries_, bytes_);
+    const bool prints_count = options_.json && options_.path != "-";
+    const int code = prints_count ? print_out("{\"exported\":" + std::to_string(entries_) + "}\n") : client_exit::done;
+    co_return code == client_exit::done && has_left_out_ ? client_exit::refused : code;
+  }
+
+ private:
+  Task<std::optional<Failure>> copy_all() {
+    const std::string headers = session_.headers + "Accept: application/x-ndjson\r\nPrefer: progress\r\n";
+    std::string values = "parts";
+    while (true) {
+      std::string target = "/store?values=" + values + "&prefix=" + percent_encode_path(options_.prefix);
+      if (last_) target += "&after=" + encode_list_cursor(options_.prefix, *last_);
+      const BodySink sink = by_line([this](std::string_view line) { return take(line); });
+      const HttpRequest request{.target = target, .headers = headers, .sink = &sink, .silence_max = options_.timeout};
+      HttpAnswer answer;
+      const Result<void> done = co_await session_.exchange(request, answer);
+      if (ended_) co_return std::nullopt;
+      // A server of 0.2.0 knows no parts, and has no collection that needs them.
+      if (problem_type_of(answer) == "query-invalid" && std::exchange(values, "base64") == "parts") continue;
+      progress_.clear();
+      Failure failure = std::exchange(failure_, {}).value_or(session_.failure(done, answer, "the list was cut off"));
+      if (parts_) failure.message += "; the key is '" + printable(parts_->entry().key) + "'";
+      parts_.reset();
+      if (failure.exit_code != client_exit::unavailable || ++failures_ == export_attempts_max) co_return failure;
+      co_await session_.pause(failures_);
+    }
+  }
+
+  // Entries begin with their key, so the first comparisons do not read values.
+  Result<void> take(std::string_view line) {
+    if (is_progress_line(line)) return {};
+    if (is_end_line(line)) {
+      ended_ = !parts_ && line.find("\"next\":") == line.npos;
+      return {};
+    }
+    if (is_problem_line(line)) {
+      failure_ = failure_in_list(line);
+      return fail(ErrorCode::unavailable, "the list has ended");
+    }
+    const auto members = split_members(line).value_or(std::vector<JsonMember>());
+    std::optional<std::string> key = string_of(find_member(members, "key").value_or(""));
+    if (!key) return not_an_entry(line);
+    Result<void> written = parts_ || find_member(members, "part") ? take_part(line) : take_entry(line);
+    if (!written) {
+      failure_ = Failure{client_exit::local_data, written.error().message};
+      return written;
+    }
+    bytes_ += line.size() + 1;
+    progress_.show(entries_, bytes_);
+    if (parts_) return {};
+    last_ = std::move(key);
+    failures_ = 0;
+    return {};
+  }
+
+  Result<void> take_entry(std::string_view line) {
+    ++entries_;
+    return writer_.add(line);
+  }
+
+  Result<void> take_part(std::string_view line) {
+    GatheredParts& parts = parts_ ? *parts_ : parts_.emplace();
+    Result<void> taken = parts.add(line);
+    if (!taken || !parts.is_complete()) return taken;
+    if (writer_.takes_parts()) {
+      ++entries_;
+      taken = writer_.add(parts);
+    } else {
+      has_left_out_ = true;
+      progress_.clear();
+      print_line("armazem: left out '" + printable(parts.entry().key) +
+                 "': a table cannot hold a collection that is larger than --value-max. Use another --format");
+    }
+    parts_.reset();
+    return taken;
+  }
+
+  ClientSession& session_;
+  const ClientOptions& options_ = session_.options;
+  ExportWriter& writer_;
+  TransferProgress progress_{options_.quiet, options_.path == "-" && is_terminal(stdout)};
+  std::optional<std::string> last_;
+  std::optional<GatheredParts> parts_;  // It is set between the first and the last part of a collection.
+  std::optional<Failure> failure_;      // It says why `take` has ended the exchange.
+  int failures_ = 0;                    // They are counted since the last entry.
+  bool ended_ = false;
+  bool has_left_out_ = false;
+  std::uint64_t entries_ = 0;
+  std::uint64_t bytes_ = 0;
+};
+
 }  // namespace
 
 Task<int> export_entries(ClientSession& session) {
@@ -116,58 +237,8 @@ Task<int> export_entries(ClientSession& session) {
   if (const Result<void> begun = writer.begin(); !begun) {
     co_return report({client_exit::local_data, begun.error().message}, options.json);
   }
-  const bool to_output = options.path == "-";
-  TransferProgress progress(options.quiet, to_output && is_terminal(stdout));
-  std::string write_error;
-  int failures = 0;  // since the last entry
-  bool ended = false;
-  std::uint64_t entries = 0;
-  std::uint64_t bytes = 0;
-  // Entries begin with their key, so the first comparisons do not read values.
-  const UseText take = [&](std::string_view line) -> Result<void> {
-    if (is_progress_line(line)) return {};
-    if (is_end_line(line)) {
-      ended = line.find("\"next\":") == line.npos;
-      return {};
-    }
-    if (line.starts_with("{\"problem\":")) {
-      return fail(ErrorCode::unavailable, "the server could not continue the list");
-    }
-    Result<std::string> key = key_of(line);
-    if (!key) return fail(std::move(key.error()));
-    last = std::move(*key);
-    if (Result<void> written = writer.add(line); !written) {
-      write_error = written.error().message;
-      return written;
-    }
-    failures = 0;
-    bytes += line.size() + 1;
-    progress.show(++entries, bytes);
-    return {};
-  };
-  const std::string headers = session.headers + "Accept: application/x-ndjson\r\nPrefer: progress\r\n";
-  while (!ended) {
-    std::string target = "/store?values=base64&prefix=" + percent_encode_path(options.prefix);
-    if (last) target += "&after=" + encode_list_cursor(options.prefix, *last);
-    const BodySink sink = by_line(take);
-    const HttpRequest request{.target = target, .headers = headers, .sink = &sink, .silence_max = options.timeout};
-    HttpAnswer answer;
-    const Result<void> done = co_await session.exchange(request, answer);
-    if (ended) break;
-    progress.clear();
-    if (!write_error.empty()) co_return report({client_exit::local_data, write_error}, options.json);
-    const Failure failure = session.failure(done, answer, "the list was cut off");
-    if (failure.exit_code != client_exit::unavailable || ++failures == export_attempts_max) {
-      co_return report(failure, options.json);
-    }
-    co_await session.pause(failures);
-  }
-  if (const Result<void> complete = writer.complete(); !complete) {
-    co_return report({client_exit::local_data, complete.error().message}, options.json);
-  }
-  progress.end("exported", entries, bytes);
-  if (!options.json || to_output) co_return client_exit::done;
-  co_return print_out("{\"exported\":" + std::to_string(entries) + "}\n");
+  Export copy(session, writer, std::move(last));
+  co_return co_await copy.run();
 }
 
 }  // namespace armazem::cli

@@ -85,7 +85,7 @@ def test_a_hash_can_be_edited_in_an_export_for_people(ask, redis, key):
     redis("HSET", key, "b", "1")
     (entry,) = ask("export", "--prefix", key, "--format", "json").json()
     assert entry["value"] == {"b": "1"}
-    for wrong in ({}, {"a": 1}, ["a"], {"a": {"base64": "?"}}):
+    for wrong in ({}, {"a": None}, ["a"], {"a": {"base64": "?"}}):
         done = ask("import", given=json.dumps([{**entry, "value": wrong}]).encode())
         assert (done.code, b"a hash is an object" in done.err) == (3, True), done
     assert ask("import", given=json.dumps([{**entry, "value": {"b": "2", "a": "3"}}]).encode()).code == 0

@@ -79,6 +79,9 @@ OF_8FE25FE |= {
     f"http/{test}[{case}]": f"demands the refusal of {what}" for test, cases, what in ACCEPTED_NOW for case in cases
 }
 OF_A593AB0 = {
+    "cli/test_collections.py::test_a_hash_can_be_edited_in_an_export_for_people": (
+        "demands the refusal of a number as the value of a field; it now stands for its digits"
+    ),
     "cli/test_doctor.py::test_it_has_every_flag_of_serve": "demands that the doctor never gets a flag of its own",
     "resp/test_both_protocols.py::test_dead_records_of_a_cache_go_after_a_minute": (
         "demands that a DEL is forgotten after a minute, so that an import brings its key back"

@@ -1,4 +1,5 @@
 // Our own export: entries with their versions, and an end line with their number. Several may follow each other.
+// The lines of a collection in parts count as one entry.
 #include <utility>
 
 #include "cli/import/formats.h"
@@ -21,12 +22,15 @@ class ExportSource final : public JsonSource {
     if (const std::optional<std::string_view> end = record.take("end")) {
       const auto counted = http::parse_whole_number(unquoted(record.take("entries").value_or("")));
       complete_ = end == "true" && counted == entries_ && !record.take("next");
+      follow(std::nullopt);
       has_end_lines_ = true;
       entries_ = 0;
       return false;
     }
     complete_ = false;
-    ++entries_;
+    record.take_part();
+    follow(entry.part);
+    if (!entry.part || entry.part->number == 0) ++entries_;
     if (record.take("written_at")) has_end_lines_ = true;
     record.take_key();
     entry.version = record.take_text("version").value_or("");
@@ -40,7 +44,14 @@ class ExportSource final : public JsonSource {
     return true;
   }
 
+  // Notes whether a line is missing before this one.
+  void follow(const std::optional<ImportEntry::Part>& part) noexcept {
+    lacks_parts_ = lacks_parts_ || (part ? part->number : 0) != next_part_;
+    next_part_ = part && !part->is_last ? part->number + 1 : 0;
+  }
+
   void at_end(bool ended_early) override {
+    if (lacks_parts_) return set_cut_off("is not a complete export: a line with a part of a collection is missing");
     if (may_be_cut_off() || (complete_ && !ended_early)) return;
     if (entries_ == 0 && !has_end_lines_) return set_cut_off("is empty, so it is not a complete export");
     set_cut_off(
@@ -49,6 +60,8 @@ class ExportSource final : public JsonSource {
   }
 
   std::int64_t entries_ = 0;  // since the last end line
+  std::uint64_t next_part_ = 0;
+  bool lacks_parts_ = false;
   bool complete_ = false;
   bool has_entries_ = false;
   bool has_end_lines_ = false;

@@ -1,11 +1,11 @@
-// A hash from a JSON object and a set from an array: the reverse of `collection_as_json` (core/collection.h).
+// A collection from its JSON form (http/handlers/collection_json.h).
 #pragma once
 
 #include "cli/import/entry_source.h"
 
 namespace armazem::cli {
 
-// If the entry has JSON under the content type of a hash or a set, it gets the bytes that are stored for it, or an error.
+// If the entry has JSON under the content type of a collection, it gets the flat form, or an error.
 void encode_json_collection(ImportEntry& entry);
 
 }  // namespace armazem::cli

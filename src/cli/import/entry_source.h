@@ -17,6 +17,11 @@ namespace armazem::cli {
 
 struct ImportEntry {
   enum class Form : std::uint8_t { text, json, base64 };
+  // A large collection comes as consecutive entries. Each has some of its members, in the flat form and in base64.
+  struct Part {
+    std::uint64_t number = 0;  // The first has 0.
+    bool is_last = false;
+  };
 
   std::uint64_t line = 0;  // where it begins, from 1
   std::string error;       // why it cannot be imported; the source has further entries all the same
@@ -28,6 +33,7 @@ struct ImportEntry {
   std::optional<std::uint64_t> expires_at_ms;
   std::optional<std::int64_t> ttl_seconds;
   std::string more_members;  // for the server to judge, each like ,"form":"text"
+  std::optional<Part> part;
 };
 using NextEntry = Result<std::optional<ImportEntry>>;
 

@@ -1,4 +1,4 @@
-// armazem import: sends the entries of a source in batches.
+// armazem import: sends the entries of a source in batches, and large collections in parts.
 #include <algorithm>
 #include <boost/json/monotonic_resource.hpp>
 #include <boost/json/parse.hpp>
@@ -10,11 +10,13 @@
 
 #include "async/scope.h"
 #include "cli/client.h"
+#include "cli/import/collection_upload.h"
 #include "cli/import/dry_run.h"
 #include "cli/import/entry_fields.h"
 #include "cli/import/formats.h"
 #include "cli/import/redis_source.h"
 #include "cli/transfer_progress.h"
+#include "core/collection.h"
 #include "core/text.h"
 #include "io/passwords.h"
 
@@ -28,6 +30,7 @@ constexpr std::size_t batch_bytes_max = std::size_t{4} << 20;
 constexpr int import_connections = 4;
 constexpr int import_attempts_max = 12;
 constexpr std::uint64_t errors_shown_max = 20;
+constexpr std::size_t left_out_in_json_max = 1'000;
 
 struct ImportLine {
   std::uint64_t number = 0;   // of the line, from 1
@@ -96,19 +99,27 @@ class Import {
       : session_(session), plan_(std::move(plan)), progress_(session.options.quiet) {}
 
   Task<int> run() {
-    if (options_.dry_run) {
-      co_await check_all();
-    } else {
-      TaskScope scope(session_.loop);
-      // New versions follow the order of the writes, and a file may contain a key twice: so one connection only.
-      for (int i = 0; i < (plan_.keeps_versions ? import_connections : 1); ++i) scope.spawn(send_all());
-      co_await scope.join();
+    while (!failure_) {
+      co_await import_until_collection();
+      const std::optional<ImportEntry> collection = std::exchange(collection_, {});
+      if (!collection || failure_) break;
+      co_await import_collection(*collection);
     }
+    if (!failure_) abandon_upload();
     progress_.clear();
     co_return failure_ ? report_failure(*failure_) : report_end();
   }
 
  private:
+  // Returns when all earlier entries are stored, so that a later entry of the same key still wins.
+  Task<void> import_until_collection() {
+    if (options_.dry_run) co_return co_await check_all();
+    TaskScope scope(session_.loop);
+    // New versions follow the order of the writes, and a file may contain a key twice: so one connection only.
+    for (int i = 0; i < (plan_.keeps_versions ? import_connections : 1); ++i) scope.spawn(send_all());
+    co_await scope.join();
+  }
+
   [[nodiscard]] int report_failure(const Failure& failure) const {
     const int code = report(failure, options_.json);
     if (options_.dry_run) return code;
@@ -132,11 +143,14 @@ class Import {
     if (!options_.allow_incomplete && plan_.source.may_be_cut_off()) warn_of_missing_end_line(options_);
     print_left_out();
     if (errors_ == 0) return plan_.source.left_out().empty() ? client_exit::done : client_exit::refused;
-    const bool all_shown = options_.dry_run || errors_ <= errors_shown_max;
+    const bool all_shown = shows_all_errors() || errors_ <= errors_shown_max;
     print_line("armazem: " + std::to_string(errors_) + (plan_.redis != nullptr ? " keys" : " lines") +
                " could not be imported" + (all_shown ? "" : "; --dry-run lists them all"));
     return client_exit::refused;
   }
+
+  // The keys of a Redis server are named all, because there is no file in which the user could find them.
+  [[nodiscard]] bool shows_all_errors() const noexcept { return options_.dry_run || plan_.redis != nullptr; }
 
   void print_left_out() const {
     std::string reasons;
@@ -180,15 +194,13 @@ class Import {
       for (const auto& [why, keys] : plan_.source.left_out()) {
         reasons.append(reasons.empty() ? "" : ",").append(json_string(printable(why)) + ":" + std::to_string(keys));
       }
-      line.append(",\"left_out\":{" + reasons + "}");
+      line.append(",\"left_out\":{" + reasons + "},\"left_out_keys\":[" + left_out_json_ + "]");
     }
     print_out("{" + line.substr(1) + "}\n");
   }
 
   // One at a time, so that the errors are in the order of their lines.
   Task<void> check_all() {
-    DryRun dry_run(session_);
-    bool asked = false;
     while (true) {
       const std::optional<ImportLine> line = next_line();
       if (!line) {
@@ -196,15 +208,79 @@ class Import {
         if (goes_on) continue;
         break;
       }
-      if (!std::exchange(asked, true)) {
-        const std::string why = co_await dry_run.ask_server();
-        if (!why.empty()) print_line("armazem: warning: limits and permissions are not checked: " + why);
-      }
-      const std::string why = co_await dry_run.check(line->operation);
-      if (why.empty()) ++done_;
-      else print_error(line->number, line->key, why);
-      progress_.show(done_, bytes_, plan_.progress);
+      co_await check(*line);
     }
+  }
+
+  Task<void> check(const ImportLine& line) {
+    co_await ask_server();
+    const std::string why = co_await server_.check(line.operation);
+    if (why.empty()) ++done_;
+    else print_error(line.number, line.key, why);
+    progress_.show(done_, bytes_, plan_.progress);
+  }
+
+  Task<void> ask_server() {
+    if (std::exchange(has_asked_server_, true)) co_return;
+    const std::string why = co_await server_.ask_server();
+    if (why.empty() || !options_.dry_run) co_return;
+    print_line("armazem: warning: limits and permissions are not checked: " + why);
+  }
+
+  // The server is asked for its limit only when the first collection comes.
+  [[nodiscard]] bool may_need_upload(const ImportEntry& entry) const {
+    if (entry.part) return true;
+    if (entry.form != ImportEntry::Form::base64 || shape_of(entry.content_type) == Shape::string) return false;
+    const std::size_t digits = entry.value.find_last_not_of('=') + 1;
+    return !has_asked_server_ || digits * 3 / 4 > server_.value_bytes_max();
+  }
+
+  Task<void> import_collection(const ImportEntry& entry) {
+    co_await ask_server();
+    if (!upload_ || !upload_->is_continued_by(entry)) abandon_upload();
+    if (!may_need_upload(entry)) co_return co_await import_alone(entry);
+    CollectionUpload& upload = upload_ ? *upload_ : upload_.emplace(session_, entry, server_.value_bytes_max());
+    UploadStep step = co_await upload.take(entry);
+    if (options_.dry_run && step.kind == UploadStep::Kind::created) {
+      ImportEntry without_members = entry;
+      without_members.value.clear();
+      without_members.content_type.clear();
+      co_await import_alone(std::move(without_members));  // This checks permissions and version.
+    } else {
+      count(upload, std::move(step));
+    }
+    bytes_ += entry.value.size();
+    progress_.show(done_, bytes_, plan_.progress);
+    if (!entry.part || entry.part->is_last) upload_.reset();
+  }
+
+  Task<void> import_alone(ImportEntry entry) {
+    std::optional<ImportLine> line = line_of(std::move(entry));
+    if (!line) co_return;
+    if (options_.dry_run) co_return co_await check(*line);
+    ImportLines lines;
+    lines.push_back(std::move(*line));
+    co_await send_and_note(session_.client, std::move(lines));
+  }
+
+  void count(const CollectionUpload& upload, UploadStep step) {
+    using Kind = UploadStep::Kind;
+    if (step.kind == Kind::created || step.kind == Kind::replaced || step.kind == Kind::superseded) ++done_;
+    if (step.kind == Kind::replaced && !plan_.keeps_versions) ++replaced_;
+    if (step.kind == Kind::superseded) ++newer_;
+    if (step.kind == Kind::expired) ++expired_;
+    if (step.kind == Kind::refused) print_error(upload.first_line(), upload.key(), step.why.message);
+    if (step.kind != Kind::failed) return;
+    in_progress_.push_back(upload.first_line());
+    failure_ = std::move(step.why);
+  }
+
+  // A Redis source says itself why it gives up a collection, or begins it again.
+  void abandon_upload() {
+    if (upload_ && !upload_->is_decided() && plan_.redis == nullptr) {
+      print_error(upload_->first_line(), upload_->key(), "later parts of this collection are missing");
+    }
+    upload_.reset();
   }
 
   Task<void> send_all() {
@@ -216,25 +292,40 @@ class Import {
         if (goes_on) continue;
         break;
       }
-      const std::uint64_t first = lines.front().number;
-      in_progress_.push_back(first);
-      co_await send(client, std::move(lines));
-      if (!failure_) in_progress_.erase(std::ranges::find(in_progress_, first));
+      co_await send_and_note(client, std::move(lines));
     }
+  }
+
+  Task<void> send_and_note(HttpClient& client, ImportLines lines) {
+    const std::uint64_t first = lines.front().number;
+    in_progress_.push_back(first);
+    co_await send(client, std::move(lines));
+    if (!failure_) in_progress_.erase(std::ranges::find(in_progress_, first));
   }
 
   // After the last entry: whether a server that is the source may have further ones.
   Task<bool> read_more() {
-    if (plan_.redis == nullptr || failure_) co_return false;
+    if (plan_.redis == nullptr || failure_ || collection_) co_return false;
     const OrFailure<bool> more = co_await plan_.redis->read_more();
+    for (const LeftOutKey& key : plan_.redis->take_left_out_keys()) name_left_out(key);
     if (!more) failure_ = more.error();
     ended_ = !more.value_or(false);
     co_return !ended_;
   }
 
-  // The next entry that can be sent; nullopt at the end, and after a failure.
+  void name_left_out(const LeftOutKey& key) {
+    const std::string name = printable(key.name);
+    const std::string database = std::to_string(key.database);
+    progress_.clear();
+    print_line("armazem: left out '" + name + "' in database " + database + ": " + printable(key.reason));
+    if (++left_out_keys_ > left_out_in_json_max) return;
+    left_out_json_.append(left_out_json_.empty() ? "" : ",").append("{\"key\":" + json_string(name));
+    left_out_json_.append(",\"database\":" + database + ",\"reason\":" + json_string(printable(key.reason)) + "}");
+  }
+
+  // The next entry that can be sent in a batch; nullopt at the end, after a failure, and when `collection_` is set.
   std::optional<ImportLine> next_line() {
-    while (!ended_) {
+    while (!ended_ && !collection_) {
       NextEntry next = next_of(plan_.source);
       if (!next) failure_ = unreadable(options_, next.error());
       ended_ = !next || !*next;
@@ -242,16 +333,27 @@ class Import {
       ImportEntry& entry = **next;
       if (!entry.key.empty() && plan_.redis == nullptr) entry.key.insert(0, options_.prefix);
       if (!plan_.keeps_versions) entry.version.clear();
-      const auto expiry = plan_.keeps_versions ? std::nullopt : entry.expires_at_ms;
-      Result<std::string> operation = operation_of(entry);
-      if (!operation) {
-        print_error(entry.line, entry.key, operation.error().message);
-      } else if (expiry && *expiry <= begun_ms_) {
-        ++expired_;  // a put would remove a newer value
-      } else {
-        bytes_ += operation->size();
-        return ImportLine{entry.line, ++ordinal_, std::move(entry.key), expiry, std::move(*operation)};
+      if (may_need_upload(entry)) {
+        collection_ = std::move(entry);
+        break;
       }
+      abandon_upload();
+      if (std::optional<ImportLine> line = line_of(std::move(entry))) return line;
+    }
+    return std::nullopt;
+  }
+
+  // Returns nullopt if the entry is wrong or has expired.
+  std::optional<ImportLine> line_of(ImportEntry entry) {
+    const auto expiry = plan_.keeps_versions ? std::nullopt : entry.expires_at_ms;
+    Result<std::string> operation = operation_of(entry);
+    if (!operation) {
+      print_error(entry.line, entry.key, operation.error().message);
+    } else if (expiry && *expiry <= begun_ms_) {
+      ++expired_;  // a put would remove a newer value
+    } else {
+      bytes_ += operation->size();
+      return ImportLine{entry.line, ++ordinal_, std::move(entry.key), expiry, std::move(*operation)};
     }
     return std::nullopt;
   }
@@ -349,7 +451,7 @@ class Import {
   }
 
   void print_error(std::uint64_t number, const std::string& key, const std::string& why) {
-    if (++errors_ > errors_shown_max && !options_.dry_run) return;
+    if (++errors_ > errors_shown_max && !shows_all_errors()) return;
     progress_.clear();
     const std::string which = key.empty() ? "" : " (key " + quoted_start(key) + ")";
     const std::string where = plan_.redis != nullptr ? "" : "line " + std::to_string(number) + ": ";
@@ -365,6 +467,12 @@ class Import {
   const ClientOptions& options_ = session_.options;
   const ImportPlan plan_;
   TransferProgress progress_;
+  DryRun server_{session_};
+  bool has_asked_server_ = false;
+  std::optional<ImportEntry> collection_;  // It was read, and waits until the earlier entries are stored.
+  std::optional<CollectionUpload> upload_;  // It is set between the first and the last part of a collection.
+  std::size_t left_out_keys_ = 0;
+  std::string left_out_json_;
   std::vector<std::uint64_t> in_progress_;  // the first lines of batches
   std::optional<Failure> failure_;  // ends the import
   std::string retry_reason_;  // of the last operation that had to be sent again

@@ -5,10 +5,16 @@
 
 #include "cli/import/collection_json.h"
 #include "cli/import/entry_fields.h"
+#include "core/collection.h"
 #include "core/text.h"
 #include "http/protocol/spellings.h"
 
 namespace armazem::cli {
+namespace {
+
+constexpr std::string_view only_a_part = "it is only a part of a collection; import the file with --format armazem";
+
+}  // namespace
 
 JsonRecord::JsonRecord(const JsonItem& item, ImportEntry& entry) : entry_(entry) {
   Result<std::vector<JsonMember>> members = split_members(item.text);
@@ -57,6 +63,18 @@ void JsonRecord::take_key() {
   }
 }
 
+void JsonRecord::take_part() {
+  const std::optional<std::string_view> number = take("part");
+  if (!number) return;
+  const std::int64_t parsed = http::parse_whole_number(unquoted(*number)).value_or(-1);
+  if (parsed < 0) refuse("\"part\" must be a number from 0");
+  entry_.part = {static_cast<std::uint64_t>(parsed), take("last") == "true"};
+  // An export has its own name for the bytes of a part. The server's list has the usual one.
+  for (JsonMember& member : members_) {
+    if (http::is_spelling_of(member.name, "part_base64")) member.name = "value_base64";
+  }
+}
+
 void JsonRecord::take_value_and_expiry() {
   const std::optional<std::string_view> value = take_raw("value");
   if (std::optional<std::string> encoded = take_text("value_base64")) {
@@ -66,11 +84,17 @@ void JsonRecord::take_value_and_expiry() {
     if (value && value != "null") entry_.more_members.append(",\"value\":").append(*value);
   } else if (value) {
     set_json_value(entry_, *value);
+  } else if (take("part_base64")) {
+    refuse(std::string(only_a_part));
   } else {
     refuse("an entry needs a \"value\"");
   }
   entry_.content_type = take_text("content_type").value_or("");
   encode_json_collection(entry_);
+  if (shape_of(entry_.content_type) != Shape::string) {
+    drop({"type", "count"});
+    if (take_raw("part")) refuse(std::string(only_a_part));
+  }
   if (const std::optional<std::string> time = take_text("expires_at")) set_expiry_time(entry_, *time);
   if (const std::optional<std::string_view> ttl = take("ttl")) set_ttl(entry_, unquoted(*ttl));
 }

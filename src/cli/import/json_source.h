@@ -30,6 +30,8 @@ class JsonRecord {
   [[nodiscard]] const std::vector<JsonMember>& rest() const noexcept { return members_; }
 
   void take_key();
+  // "part" and "last", if the record has them. Call it before `take_value_and_expiry`.
+  void take_part();
   // Our own names: "value" or "value_base64", "content_type", "expires_at" and "ttl".
   void take_value_and_expiry();
   void refuse(std::string why);

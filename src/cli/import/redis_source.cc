@@ -5,9 +5,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "cli/flat_parts.h"
 #include "cli/import/entry_fields.h"
+#include "core/limits.h"
 #include "core/redis_names.h"
 #include "core/text.h"
+#include "http/handlers/collection_json.h"
 
 namespace armazem::cli {
 namespace {
@@ -30,19 +33,20 @@ std::uint64_t count_in(const RedisAnswer& answer) noexcept {
   return static_cast<std::uint64_t>(std::max<std::int64_t>(answer.number.value_or(0), 0));
 }
 
-Value value_of(std::vector<std::string> strings, Shape shape) {
-  if (shape == Shape::string) {
-    const bool is_text = is_utf8(strings.front());
-    return {std::move(strings.front()), is_text ? "text/plain; charset=utf-8" : "application/octet-stream"};
+std::optional<Value> value_of(std::vector<std::string> strings, Shape shape) {
+  if (shape != Shape::string) return flat_of_strings(strings, shape);
+  const bool is_text = is_utf8(strings.front());
+  return Value{std::move(strings.front()), is_text ? "text/plain; charset=utf-8" : "application/octet-stream"};
+}
+
+void ask_for_value(RedisConnection& redis, const RedisKey& key) {
+  switch (key.shape) {
+    case Shape::string: return redis.ask({"GET", key.name});
+    case Shape::hash: return redis.ask({"HGETALL", key.name});
+    case Shape::set: return redis.ask({"SMEMBERS", key.name});
+    case Shape::list: return redis.ask({"LRANGE", key.name, "0", "-1"});
+    case Shape::sorted_set: return redis.ask({"ZRANGE", key.name, "0", "-1", "WITHSCORES"});
   }
-  const std::size_t step = shape == Shape::hash ? 2 : 1;
-  Collection unsorted;
-  for (std::size_t i = 0; i + step <= strings.size(); i += step) {
-    unsorted.push_back({strings[i], shape == Shape::hash ? std::string_view(strings[i + 1]) : std::string_view()});
-  }
-  Collection members;
-  merge_members(members, std::move(unsorted));
-  return encode_collection(members, shape);
 }
 
 }  // namespace
@@ -59,11 +63,14 @@ Task<std::optional<Failure>> RedisSource::open() {
                    "CLUSTER NODES lists, with --allow-incomplete");
   }
   leave_out("database above 15", survey_.keys_in_higher_databases);
+  databases_.assign(survey_.databases.begin(), survey_.databases.end());
+  databases_.insert(databases_.end(), survey_.higher_databases.begin(), survey_.higher_databases.end());
   co_return redis_.failure();
 }
 
 double RedisSource::progress() const noexcept {
-  const auto done = static_cast<double>(scanned_ - unread_.size() - entries_.size());
+  const auto done =
+      static_cast<double>(scanned_ - std::min(scanned_, unread_.size() + large_.size() + entries_.size()));
   return std::min(1.0, done / static_cast<double>(std::max<std::uint64_t>(survey_.keys, 1)));
 }
 
@@ -76,29 +83,42 @@ NextEntry RedisSource::next() {
 }
 
 Task<OrFailure<bool>> RedisSource::read_more() {
-  if (unread_.empty()) {
-    if (cursor_.empty() && databases_begun_ == survey_.databases.size()) co_return false;
-    std::vector<std::string> names = co_await scan();
-    std::vector<Found> keys = co_await find_types(std::move(names));
-    co_await find_sizes(keys);
-    for (Found& key : keys) {
-      const bool fits = co_await may_fit(key);
-      if (fits) {
-        unread_.push_back(std::move(key));
-      } else {
-        leave_out_large(key.name);
-      }
-    }
+  if (!large_.empty()) {
+    co_await read_part();
+  } else {
+    if (unread_.empty() && cursor_.empty() && databases_.empty()) co_return false;
+    if (unread_.empty()) co_await find_keys();
+    co_await read_values();
   }
-  co_await read_values();
   if (const std::optional<Failure>& failure = redis_.failure()) co_return tl::unexpected(*failure);
   co_return true;
+}
+
+Task<void> RedisSource::find_keys() {
+  std::vector<std::string> names = co_await scan();
+  if (survey_.selected >= redis_databases) {
+    for (const std::string& name : names) leave_out_key(name, "database above 15");
+    co_return;
+  }
+  std::vector<RedisKey> keys = co_await find_types(std::move(names));
+  co_await find_sizes(keys);
+  for (RedisKey& key : keys) {
+    const bool fits = co_await may_fit(key);
+    if (fits) {
+      unread_.push_back(std::move(key));
+    } else if (key.shape != Shape::string && key.bytes / std::max<std::uint64_t>(key.length, 1) <= usage_max(1)) {
+      large_.push_back(std::move(key));
+    } else {
+      leave_out_large(key.name);
+    }
+  }
 }
 
 Task<std::vector<std::string>> RedisSource::scan() {
   if (cursor_.empty()) {
     cursor_ = "0";
-    const int database = survey_.databases[databases_begun_++];
+    const int database = databases_.front();
+    databases_.pop_front();
     if (std::exchange(survey_.selected, database) != database) {
       redis_.ask({"SELECT", std::to_string(database)});
       co_await redis_.needed_answer();
@@ -118,31 +138,31 @@ Task<std::vector<std::string>> RedisSource::scan() {
   co_return std::move(names);
 }
 
-Task<std::vector<RedisSource::Found>> RedisSource::find_types(std::vector<std::string> names) {
+Task<std::vector<RedisKey>> RedisSource::find_types(std::vector<std::string> names) {
   for (const std::string& name : names) redis_.ask({"TYPE", name});
-  std::vector<Found> keys;
+  std::vector<RedisKey> keys;
   for (std::string& name : names) {
     const RedisAnswer said = co_await redis_.answer();
     const std::string type = said.strings.empty() ? "unknown type" : said.strings.front();
     if (said.error && said.error->starts_with("NOPERM")) {
-      leave_out("no permission");
+      leave_out_key(name, "no permission");
     } else if (said.error) {
       redis_.give_up_for(*said.error);
-    } else if (type == "string" || type == "hash" || type == "set") {
-      keys.push_back({std::move(name), type == "string" ? Shape::string : type == "hash" ? Shape::hash : Shape::set});
+    } else if (const std::optional<Shape> shape = type == "string" ? Shape::string : http::shape_named(type)) {
+      keys.push_back({std::move(name), *shape});
     } else if (type != "none") {
-      leave_out(type);
+      leave_out_key(name, type);
     }
   }
   co_return keys;
 }
 
-Task<void> RedisSource::find_sizes(std::vector<Found>& keys) {
-  for (const Found& key : keys) {
-    redis_.ask({key.shape == Shape::string ? "STRLEN" : key.shape == Shape::hash ? "HLEN" : "SCARD", key.name});
+Task<void> RedisSource::find_sizes(std::vector<RedisKey>& keys) {
+  for (const RedisKey& key : keys) {
+    redis_.ask({length_command(key.shape), key.name});
     if (key.shape != Shape::string) redis_.ask({"MEMORY", "USAGE", key.name});
   }
-  for (Found& key : keys) {
+  for (RedisKey& key : keys) {
     const RedisAnswer length = co_await redis_.needed_answer();
     key.length = count_in(length);
     key.bytes = key.length;
@@ -152,59 +172,108 @@ Task<void> RedisSource::find_sizes(std::vector<Found>& keys) {
   }
 }
 
+// Returns the most memory that Redis needs for a value of the largest size with this number of members.
+std::uint64_t RedisSource::usage_max(std::uint64_t members) const noexcept {
+  return value_group_bytes + 4 * value_bytes_max_ + member_overhead_bytes_max * members;
+}
+
 // The estimate of a collection comes from a few members. Only an exact size may exclude it.
-Task<bool> RedisSource::may_fit(const Found& key) {
+Task<bool> RedisSource::may_fit(RedisKey& key) {
   if (key.length > value_bytes_max_) co_return false;
-  const std::uint64_t usage_max = value_group_bytes + 4 * value_bytes_max_ + member_overhead_bytes_max * key.length;
-  if (key.bytes <= usage_max) co_return true;
+  if (key.bytes <= usage_max(key.length)) co_return true;
   redis_.ask({"MEMORY", "USAGE", key.name, "SAMPLES", "0"});
   const RedisAnswer usage = co_await redis_.answer();
-  co_return count_in(usage) <= usage_max;
+  if (usage.number) key.bytes = count_in(usage);
+  co_return count_in(usage) <= usage_max(key.length);
 }
 
 Task<void> RedisSource::read_values() {
-  std::vector<Found> group;
+  std::vector<RedisKey> group;
   for (std::uint64_t bytes = 0; !unread_.empty() && bytes < value_group_bytes; unread_.pop_front()) {
-    const Found& key = group.emplace_back(std::move(unread_.front()));
+    const RedisKey& key = group.emplace_back(std::move(unread_.front()));
     bytes += key.bytes;
-    redis_.ask({key.shape == Shape::string ? "GET" : key.shape == Shape::hash ? "HGETALL" : "SMEMBERS", key.name});
+    ask_for_value(redis_, key);
     redis_.ask({"PTTL", key.name});
   }
   std::uint64_t held = 0;
-  for (Found& key : group) {
+  for (RedisKey& key : group) {
     const bool has_room = held < 4 * value_group_bytes;  // else the estimates were too low
     RedisAnswer value = co_await redis_.needed_answer(has_room ? value_bytes_max_ + 1 : 0);
     const RedisAnswer ttl = co_await redis_.needed_answer();
     for (const std::string& text : value.strings) held += sizeof(std::string) + text.size();
-    if (has_room) {
-      add_entry(key, std::move(value), ttl.number.value_or(-2));
-    } else {
+    if (!has_room) {
       unread_.push_back(std::move(key));
+    } else if (value.error) {
+      leave_out_key(key.name, "changed its type");
+    } else if (value.too_large && key.shape == Shape::string) {
+      leave_out_large(key.name);
+    } else if (value.too_large) {
+      large_.push_back(std::move(key));
+    } else if (!value.strings.empty()) {
+      add_entry(key, std::move(value.strings), ttl.number.value_or(-2));
     }
   }
 }
 
+Task<void> RedisSource::read_part() {
+  using Kind = RedisPart::Kind;
+  const RedisKey& key = large_.front();
+  RedisPartReader& reader = reader_ ? *reader_ : reader_.emplace(redis_, key, value_bytes_max_);
+  RedisPart part = co_await reader.next();
+  if (redis_.failure()) co_return;
+  bool goes_on = false;
+  if (part.kind == Kind::too_large) {
+    leave_out_large(key.name);
+  } else if (part.kind == Kind::changed_type) {
+    leave_out_key(key.name, "changed its type");
+  } else if (part.kind == Kind::last_changed && !session_.options.allow_incomplete) {
+    leave_out_key(key.name, "keeps changing");
+    note(0, "stop the writers of keys that keep changing, or copy them as they are read, with --allow-incomplete");
+  } else {
+    if (part.kind == Kind::last_changed) note(0, "the key " + quoted_start(key.name) + " changed while it was copied");
+    const bool is_last = part.kind != Kind::more;
+    goes_on = add_entry(key, std::move(part.strings), part.ttl_ms, ImportEntry::Part{part.number, is_last}) && !is_last;
+  }
+  if (goes_on) co_return;
+  reader_.reset();
+  large_.pop_front();
+}
+
 // `ttl_ms`: -1 never expires, -2 is gone. A time to live needs no agreement with the clock of the source.
-void RedisSource::add_entry(const Found& key, RedisAnswer value, std::int64_t ttl_ms) {
-  if (value.error) return leave_out("changed its type");
-  if (value.too_large) return leave_out_large(key.name);
-  if (value.strings.empty() || ttl_ms < -1) return;
-  const Value stored = value_of(std::move(value.strings), key.shape);
-  if (stored.bytes.size() > value_bytes_max_) return leave_out_large(key.name);
+bool RedisSource::add_entry(const RedisKey& key, std::vector<std::string> strings, std::int64_t ttl_ms,
+                            std::optional<ImportEntry::Part> part) {
+  if (ttl_ms < -1) return false;
+  if (std::ranges::any_of(strings, [this](const std::string& text) { return text.size() > value_bytes_max_; })) {
+    leave_out_large(key.name);
+    return false;
+  }
+  const std::optional<Value> stored = value_of(std::move(strings), key.shape);
+  if (!stored) {
+    leave_out_key(key.name, "a score is not a number");
+    return false;
+  }
   ImportEntry& entry = entries_.emplace_back();
   entry.line = ++made_;
   entry.key = key_of_redis_name(survey_.selected, session_.options.prefix + key.name, sha256_of).text();
   entry.form = ImportEntry::Form::base64;
-  append_base64(entry.value, stored.bytes);
-  entry.content_type = stored.content_type;
-  if (ttl_ms < 0) return;
-  entry.expires_at_ms = std::min(session_.time.wall_ms() + static_cast<std::uint64_t>(ttl_ms), expiry_ms_max);
+  append_base64(entry.value, stored->bytes);
+  entry.content_type = stored->content_type;
+  entry.part = part;
+  if (ttl_ms >= 0) {
+    entry.expires_at_ms = std::min(session_.time.wall_ms() + static_cast<std::uint64_t>(ttl_ms), expiry_ms_max);
+  }
+  return true;
+}
+
+void RedisSource::leave_out_key(const std::string& name, const std::string& reason) {
+  leave_out(reason);
+  left_out_keys_.push_back({name.substr(0, limits::key_bytes_max), survey_.selected, reason});
 }
 
 void RedisSource::leave_out_large(const std::string& name) {
-  leave_out("too large");
-  note(0, "the key " + quoted_start(name) + " in database " + std::to_string(survey_.selected) + " has more than " +
-              std::to_string(value_bytes_max_) + " bytes (--value-max of the server)");
+  leave_out_key(name, "too large");
+  note(0, "a string, or one member of a collection, may have " + std::to_string(value_bytes_max_) +
+              " bytes (--value-max of the server)");
 }
 
 }  // namespace armazem::cli

@@ -1,6 +1,8 @@
 #include "cli/import/redis_survey.h"
 
 #include <algorithm>
+#include <limits>
+#include <map>
 
 #include "core/redis_names.h"
 #include "core/text.h"
@@ -16,14 +18,18 @@ std::uint64_t number_after(std::string_view line, std::string_view name) {
   return parse_digits<std::uint64_t>(line.substr(0, line.find_first_not_of("0123456789"))).value_or(0);
 }
 
-void take_info(std::string_view info, std::optional<int> wanted, RedisSurvey& survey) {
+using KeysByDatabase = std::map<int, std::uint64_t>;
+
+void take_info(std::string_view info, std::optional<int> wanted, RedisSurvey& survey, KeysByDatabase& higher) {
   std::uint64_t with_expiring_fields = 0;
   for (const std::string_view line : split(info, '\n')) {
     survey.is_cluster = survey.is_cluster || line.starts_with("cluster_enabled:1");
     if (!line.starts_with("db")) continue;
     const std::uint64_t database = number_after(line, "db");
     if (wanted && database != static_cast<std::uint64_t>(*wanted)) continue;
-    if (database >= redis_databases) survey.keys_in_higher_databases += number_after(line, ":keys=");
+    if (database >= redis_databases && database <= std::uint64_t{std::numeric_limits<int>::max()}) {
+      higher[static_cast<int>(database)] = number_after(line, ":keys=");
+    }
     with_expiring_fields += number_after(line, ",subexpiry=") + number_after(line, ",keys_with_volatile_items=");
   }
   if (with_expiring_fields == 0) return;
@@ -57,7 +63,8 @@ Task<RedisSurvey> survey_redis(RedisConnection& redis) {
   const std::optional<int> wanted = redis.address().database;
   redis.ask({"INFO"});
   const RedisAnswer info = co_await redis.answer();
-  if (!info.strings.empty()) take_info(info.strings.front(), wanted, survey);
+  KeysByDatabase higher;
+  if (!info.strings.empty()) take_info(info.strings.front(), wanted, survey, higher);
   for (int database = wanted.value_or(0); database <= wanted.value_or(redis_databases - 1); ++database) {
     if (database != survey.selected) {
       const bool exists = co_await select_database(redis, database, survey);
@@ -69,6 +76,11 @@ Task<RedisSurvey> survey_redis(RedisConnection& redis) {
     if (size.number.value_or(0) <= 0) continue;
     survey.databases.push_back(database);
     survey.keys += static_cast<std::uint64_t>(size.number.value_or(0));
+  }
+  for (const auto& [database, keys] : higher) {
+    const bool exists = co_await select_database(redis, database, survey);
+    if (exists) survey.higher_databases.push_back(database);
+    else survey.keys_in_higher_databases += keys;
   }
   co_return survey;
 }

@@ -13,7 +13,8 @@ struct RedisSurvey {
   std::vector<int> databases;  // to read: those that are wanted and have keys
   int selected = 0;            // on the connection, now
   std::uint64_t keys = 0;      // in them
-  std::uint64_t keys_in_higher_databases = 0;
+  std::vector<int> higher_databases;  // Their keys can only be named.
+  std::uint64_t keys_in_higher_databases = 0;  // These cannot even be named, because SELECT is refused.
   bool is_cluster = false;
   std::vector<std::string> warnings;
 };

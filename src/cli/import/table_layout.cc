@@ -110,8 +110,9 @@ Result<TableLayout> layout_without_header(HeadLines lines, std::size_t first, st
     TableLayout layout;
     if (!has_two_columns(lines.subspan(first), separator, layout.padded)) continue;
     if (found) {
-      return fail(ErrorCode::invalid_argument, std::string("both '") + found->separator + "' and '" + separator +
-                                                   "' may separate its columns; add a header with 'key' and 'value'");
+      std::string why = "both '";
+      why.append(1, found->separator).append("' and '").append(1, separator);
+      return fail(ErrorCode::invalid_argument, why + "' may separate its columns; add a header with 'key' and 'value'");
     }
     layout.separator = separator;
     layout.lines_before = first;

@@ -1,0 +1,34 @@
+// Records that are written once and then read in their order. They go to a temporary file when they become many.
+#pragma once
+
+#include <cstdio>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/answer_formats.h"
+
+namespace armazem::cli {
+
+// Thread rule: one thread at a time. Calls may block.
+class Spool {
+ public:
+  // invalid_argument: the temporary file cannot be written.
+  Result<void> add(std::string_view record);
+  // Stops at the first error. No record may be added afterwards.
+  Result<void> for_each(const UseText& use);
+
+ private:
+  struct CloseFile {
+    void operator()(std::FILE* file) const noexcept { (void)std::fclose(file); }
+  };
+  Result<void> open_file();
+
+  std::vector<std::string> in_memory_;  // The first records.
+  std::size_t bytes_ = 0;
+  std::unique_ptr<std::FILE, CloseFile> file_;  // It has no name, so a crash leaves nothing behind.
+  std::size_t records_in_file_ = 0;
+};
+
+}  // namespace armazem::cli
