@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "core/byte_codec.h"
-#include "core/text.h"
 
 namespace armazem {
 namespace {
@@ -17,13 +16,6 @@ constexpr std::uint64_t score_sign_bit = std::uint64_t{1} << 63;
 bool may_follow(const CollectionMember& last, const CollectionMember& next, Shape shape) noexcept {
   if (shape == Shape::list) return true;
   return shape == Shape::sorted_set ? is_before_by_score(last, next) : last.name < next.name;
-}
-
-void append_text_or_base64(std::string& out, std::string_view bytes) {
-  if (is_utf8(bytes)) return append_json_string(out, bytes);
-  out.append(R"({"base64":")");
-  append_base64(out, bytes);
-  out.append("\"}");
 }
 
 }  // namespace
@@ -105,21 +97,6 @@ std::size_t erase_members(Collection& members, std::span<const std::string_view>
   std::ranges::sort(sorted);
   return std::erase_if(members,
                        [&](const CollectionMember& member) { return std::ranges::binary_search(sorted, member.name); });
-}
-
-std::optional<std::string> collection_as_json(std::string_view bytes, Shape shape) {
-  const std::optional<Collection> members = decode_collection(bytes, shape);
-  if (!members) return std::nullopt;
-  const bool is_hash = shape == Shape::hash;
-  std::string out(1, is_hash ? '{' : '[');
-  for (const CollectionMember& member : *members) {
-    if (is_hash && !is_utf8(member.name)) return std::nullopt;
-    append_text_or_base64(out, member.name);
-    if (is_hash) append_text_or_base64(out.append(":"), member.value);
-    out.push_back(',');
-  }
-  out.back() = is_hash ? '}' : ']';
-  return out;
 }
 
 }  // namespace armazem

@@ -87,8 +87,4 @@ std::size_t merge_members(Collection& members, Collection more);
 // Returns how many there were.
 std::size_t erase_members(Collection& members, std::span<const std::string_view> names);
 
-// A hash as an object and a set as an array. A value that is not UTF-8 becomes {"base64":"…"}. nullopt: the bytes are no
-// collection, or a field's name is not UTF-8.
-[[nodiscard]] std::optional<std::string> collection_as_json(std::string_view bytes, Shape shape);
-
 }  // namespace armazem

@@ -27,7 +27,7 @@ function(armazem_fuzz name)
 endfunction()
 
 armazem_fuzz(fuzz_batch_body USES armazem_http_protocol)
-armazem_fuzz(fuzz_collection USES armazem_core)
+armazem_fuzz(fuzz_collection USES armazem_http_protocol)
 armazem_fuzz(fuzz_config USES armazem_config_file)
 armazem_fuzz(fuzz_import USES armazem_cli_formats)
 armazem_fuzz(fuzz_key USES armazem_http_protocol)

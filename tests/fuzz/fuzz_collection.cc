@@ -6,6 +6,7 @@
 #include "core/assert.h"
 #include "core/collection.h"
 #include "core/text.h"
+#include "http/handlers/collection_json.h"
 
 using namespace armazem;
 
@@ -13,8 +14,8 @@ namespace {
 
 void check(std::string_view bytes, Shape shape) {
   std::optional<Collection> members = decode_collection(bytes, shape);
-  const std::optional<std::string> json = collection_as_json(bytes, shape);
-  ARMAZEM_ASSERT(json ? members && is_utf8(*json) : !members || shape == Shape::hash);
+  const std::optional<std::string> json = http::json_of_collection(bytes, shape);
+  ARMAZEM_ASSERT(json ? members && is_utf8(*json) : !members);
   if (!members) return;
   ARMAZEM_ASSERT(encode_collection(*members, shape).bytes == bytes);
   for (const CollectionMember& member : *members) ARMAZEM_ASSERT(find_member(*members, member.name) == &member);
