@@ -31,6 +31,8 @@ std::string memory_as_text(const Settings& settings) {
       {program_bytes, "the program, its threads and pages"},
       {settings.store == StoreKind::rocksdb ? settings.rocksdb.block_cache_bytes : 0,
        "blocks and write buffers of the store (--block-cache)"},
+      {settings.store == StoreKind::rocksdb ? settings.rocksdb.writer_page_bytes() : 0,
+       "pages of large collections that were written lately (grows with --block-cache)"},
       {settings.group_commit.pending_bytes_max,
        "writes that wait for the store (grows with --value-max and --inflight-bytes)"},
       {4 * settings.group_commit.transaction_bytes_max,

@@ -51,10 +51,16 @@ bool Head::have_same_id(std::string_view bytes, std::string_view other_bytes) no
 }
 
 Key PageName::key() const {
-  std::string name(page_key_prefix.substr(1));
-  name.append(collection.data(), collection.size());
-  put_u64(name, number);
-  return Key::internal(name);
+  const KeyBytes bytes = key_bytes();
+  return Key::internal({bytes.data() + 1, bytes.size() - 1});
+}
+
+PageName::KeyBytes PageName::key_bytes() const noexcept {
+  KeyBytes bytes{};
+  char* const id_at = std::ranges::copy(page_key_prefix, bytes.data()).out;
+  char* const number_at = std::ranges::copy(collection, id_at).out;
+  std::ranges::copy(std::bit_cast<std::array<char, sizeof number>>(__builtin_bswap64(number)), number_at);
+  return bytes;
 }
 
 std::optional<PageName> PageName::of_key(std::string_view key) noexcept {

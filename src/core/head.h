@@ -15,6 +15,8 @@
 #include <boost/container/static_vector.hpp>
 
 #include <array>
+#include <bit>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -48,17 +50,27 @@ struct Head {
   [[nodiscard]] std::uint64_t count() const noexcept { return trees.front().count; }
 };
 
+// The keys of all pages begin with this.
+inline constexpr std::string_view page_key_prefix = "\xFFpage ";
+
 struct PageName {
   CollectionId collection{};
   std::uint64_t number = 0;
 
+  using KeyBytes = std::array<char, page_key_prefix.size() + sizeof(CollectionId) + sizeof(std::uint64_t)>;
   [[nodiscard]] Key key() const;
+  // Returns the same without an allocation.
+  [[nodiscard]] KeyBytes key_bytes() const noexcept;
   // Returns nullopt if it is not the key of a page.
   [[nodiscard]] static std::optional<PageName> of_key(std::string_view key) noexcept;
   friend bool operator==(const PageName&, const PageName&) = default;
-};
 
-// The keys of all pages begin with this.
-inline constexpr std::string_view page_key_prefix = "\xFFpage ";
+  // The end of an id is random, and no client knows it.
+  struct Hash {
+    std::size_t operator()(const PageName& name) const noexcept {
+      return std::bit_cast<std::array<std::uint64_t, 2>>(name.collection).back() + name.number;
+    }
+  };
+};
 
 }  // namespace armazem

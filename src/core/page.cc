@@ -11,6 +11,7 @@ namespace {
 // An inner page is only split when it has eight children, so no tree can grow this high.
 constexpr unsigned page_level_max = 40;
 constexpr std::uint64_t child_count_max = std::uint64_t{1} << 48;
+constexpr std::size_t spare_page_bytes = 256;
 constexpr std::size_t short_length_end = 0x80;
 
 void store_page_number(char* at, std::size_t number) noexcept {
@@ -152,6 +153,12 @@ void insert_entry(std::string& page, std::size_t at, PageEntry entry) {
   const std::size_t offset = before.offset(at);
   const std::size_t old_bytes = page.size();
   const std::size_t growth = stored_bytes(entry);
+  // A string would double its memory, and pages are kept in memory by the thousand.
+  if (old_bytes + growth > page.capacity()) {
+    std::string larger;
+    larger.reserve(old_bytes + growth + spare_page_bytes);
+    page.swap(larger.append(page));
+  }
   page.resize(old_bytes + growth);
   char* const place = end_of_entry(page, size) + offset;
   std::memmove(place + growth, place, static_cast<std::size_t>(page.data() + old_bytes - place));

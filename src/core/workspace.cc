@@ -1,6 +1,5 @@
 #include "core/workspace.h"
 
-#include <cstring>
 #include <utility>
 
 #include "core/limits.h"
@@ -19,13 +18,6 @@ bool lacks_record_or_value(const Slot& slot) noexcept {
 }
 
 }  // namespace
-
-// The end of an id is random, and no client knows it.
-std::size_t Workspace::NameHash::operator()(const PageName& name) const noexcept {
-  std::uint64_t random = 0;
-  std::memcpy(&random, name.collection.data() + name.collection.size() - sizeof random, sizeof random);
-  return random + name.number;
-}
 
 void Workspace::begin_transaction(std::size_t bytes_max) noexcept {
   bytes_max_ = bytes_max;

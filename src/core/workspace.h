@@ -113,9 +113,6 @@ class Workspace {
     bool changed;
     PageSlot::Fate fate;
   };
-  struct NameHash {
-    std::size_t operator()(const PageName& name) const noexcept;
-  };
 
   PageSlot& slot_of(const PageName& name);
   void fetch(PageSlot& page);
@@ -127,7 +124,7 @@ class Workspace {
   RecordSource& source_;
   boost::container::deque<Opened> opened_;  // Unlike std::deque, it allocates nothing while it is empty.
   std::unordered_map<std::string_view, Slot*, TextHash> by_key_;  // It is filled when the first key is opened.
-  std::unordered_map<PageName, PageSlot, NameHash> pages_;
+  std::unordered_map<PageName, PageSlot, PageName::Hash> pages_;
 
   std::vector<Saved> journal_;
   std::string saved_bytes_;

@@ -6,7 +6,6 @@ armazem_layer(resp
     commands/command.cc
     commands/hashes.cc
     commands/keys.cc
-    commands/keyspace.cc
     commands/lists.cc
     commands/scan_options.cc
     commands/score_ranges.cc
@@ -49,6 +48,7 @@ armazem_layer(resp
     session/shares.cc
     session/spare_cursors.cc
     session_commands/connection.cc
+    session_commands/keyspace.cc
     session_commands/scripts.cc
     session_commands/server.cc
     session_commands/transactions.cc

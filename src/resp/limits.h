@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 
 namespace armazem::resp {
 
@@ -39,6 +40,10 @@ inline constexpr std::size_t watched_keys_max = 1'000;
 inline constexpr std::size_t names_asked_max = 256;
 // SCRIPT EXISTS may ask the store once for each script.
 inline constexpr std::size_t scripts_asked_max = 100;
+// HRANDFIELD and its relatives repeat members at most this often, because no collection bounds that answer.
+inline constexpr std::int64_t repetitions_max = 100'000;
+// The COUNT of HSCAN and its relatives is a hint. A page of this many members takes a few milliseconds.
+inline constexpr std::size_t scanned_members_max = 10'000;
 
 // ---- one run: the commands of a pipeline that share a transaction
 
@@ -49,6 +54,10 @@ inline constexpr std::size_t input_bytes_per_step = 256;
 // The writes of other clients wait for a run, so it takes no further command once it has this many steps or keys.
 inline constexpr std::size_t run_steps_max = 1024;
 inline constexpr std::size_t run_keys_max = 2048;
+// A run with more keys waits in its client's line, as a batch of HTTP does.
+inline constexpr std::size_t keys_without_line_max = 16;
+// Beyond this, several commands do not ask for more room, but go one after the other.
+inline constexpr std::size_t shared_room_max = std::size_t{4} << 20;
 
 // ---- one connection
 

@@ -45,6 +45,7 @@ void Run::run(TransactionView& view) {
   is_in_write_step_ = writes();
   for (std::size_t i = 0; is_in_write_step_ && i < std::min(steps.size(), steps_kept); ++i) steps[i].request.prefetch();
   perform_units(view);
+  has_missed = has_missed || view.workspace().is_void();
   charge_untimed(view.take_unwanted_bytes());
 }
 

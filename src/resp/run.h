@@ -80,6 +80,7 @@ class Run final : public Transaction {
   Stop stop = Stop::none;
   bool owes_time = false;  // It has done costly work that was not timed, and charged that to the client's ScriptTime.
   bool uses_large_collection = false;
+  bool has_missed = false;  // A pass of this attempt was void. Runner resets it.
 
  private:
   void charge_untimed(std::size_t work);

@@ -4,17 +4,13 @@
 #include <tuple>
 #include <utility>
 
+#include "resp/limits.h"
 #include "resp/store_calls.h"
 
 namespace armazem::resp {
 namespace {
 
 using RunDone = Result<Transactor::Done>;
-
-// A run with more keys waits in its client's line, as a batch of HTTP does.
-constexpr std::size_t keys_without_line_max = 16;
-// Beyond this, several commands do not ask for more room, but go one after the other.
-constexpr std::size_t shared_room_max = std::size_t{4} << 20;
 
 std::size_t middle_unit(const Run& run) noexcept {
   std::size_t step = run.end_of_unit(0);
@@ -67,7 +63,9 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
       continue;
     }
     const bool is_one_unit = run->end_of_unit(0) == run->steps.size();
-    if (has_run && run->stop == Run::Stop::needs_to_be_large) {
+    const bool took_too_many_passes = !has_run && run->has_missed && run->writes();
+    const bool may_grow = is_one_unit && !run->is_large && run->limits.may_be_large;
+    if (has_run ? run->stop == Run::Stop::needs_to_be_large : took_too_many_passes && may_grow) {
       keep_first(run->end_of_unit(0));
       run->is_large = true;
       continue;
@@ -114,8 +112,11 @@ std::string Runner::room_error(const Run& run, bool has_run, bool could_have_mor
     return "ERR the answer or the pages of this command have more than " + std::to_string(room_) +
            " bytes (--answer-bytes); read smaller ranges, or use HSCAN, SSCAN or ZSCAN";
   }
-  const std::string error = "ERR one command or transaction may read " + std::to_string(bytes_max) + " bytes of values";
-  return run.is_large && !has_run ? error + ", and must find all its keys within --store-timeout" : error;
+  if (!has_run && run.has_missed && run.writes()) {
+    return "ERR the command needs too many round trips to the database for --store-timeout; pass its keys in KEYS, or "
+           "work on smaller ranges";
+  }
+  return "ERR one command or transaction may read " + std::to_string(bytes_max) + " bytes of values";
 }
 
 Task<RunDone> Runner::execute(const std::shared_ptr<Run>& run, Progress& progress) {
@@ -130,6 +131,7 @@ Task<RunDone> Runner::execute(const std::shared_ptr<Run>& run, Progress& progres
   const ApiKey* const api_key = session_.identity.api_key();
   run->limits.may_be_large = api_key == nullptr || api_key->allows_somewhere(Right::script);
   run->steps_begun = 0;
+  run->has_missed = false;
   Task<RunDone> running = !run->writes() ? services.transactor.read(*run, room_, deadline_of(*run))
                           : run->keys.size() > keys_without_line_max
                               ? write_in_line(run)

@@ -35,6 +35,8 @@ constexpr std::chrono::seconds locked_for{5};  // after which a batch waits for 
 constexpr std::size_t locked_keys_max = 10'000;
 // After this many passes, the transactions from the first miss on wait for the next batch, unless that is the first one.
 constexpr int shared_passes_max = 8;
+// The first one may go on for this long. A large one gets two thirds of the batch's time.
+constexpr MonotonicClock::duration ordinary_passes_time = std::chrono::seconds(1);
 constexpr std::uint64_t schema_with_new_forms = 3;
 
 // Part of a batch: some of its `step_order`.
@@ -255,7 +257,7 @@ class PostgresStore::BatchWriter {
                                             has_large ? limits::large_transaction_bytes_max : batch_.bytes_max);
     std::size_t transactions_max = std::numeric_limits<std::size_t>::max();
     const MonotonicTime begun = MonotonicClock::now();
-    const MonotonicTime passes_end = begun + (deadline_.time() - begun) / 3 * 2;
+    const MonotonicTime passes_end = begun + (has_large ? (deadline_.time() - begun) / 3 * 2 : ordinary_passes_time);
     for (int passes = 1;; ++passes) {
       WriteStep& step = passes == 1 ? *step_ : begin_step(part);
       if (Result<void> loaded = declared.load_into(step); !loaded) co_return give_up(std::move(loaded.error()));

@@ -23,6 +23,7 @@ armazem_layer(rocksdb
     record_writer.cc
     rocksdb_store.cc
     synced_mark.cc
+    writer_pages.cc
   USES armazem_ports armazem_io
   PRIVATE_USES armazem_collections armazem_message_codec armazem_rocksdb_driver)
 

@@ -294,7 +294,9 @@ rocksdb::Status Engine::write(rocksdb::WriteBatch& batch) const {
   rocksdb::Status status = db->Write(options, &batch);
   for (std::size_t i = 0; i < records.keys.size(); ++i) {
     if (i % HotRecords::prefetched_keys_max == 0) hot->prefetch(std::span(records.keys).subspan(i));
-    hot->end_write(records.keys[i], status.ok() ? records.stored[i] : std::nullopt);
+    // The writer keeps its own pages (writer_pages.h). A page gets here when it is read.
+    const bool is_kept = status.ok() && !records.keys[i].starts_with(page_key_prefix);
+    hot->end_write(records.keys[i], is_kept ? records.stored[i] : std::nullopt);
   }
   return status;
 }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "adapters/rocksdb/record_codec.h"
+#include "core/page.h"
 
 namespace armazem::rocks {
 namespace {
@@ -20,12 +21,13 @@ constexpr std::size_t loaded_keys_max = 32;  // RocksDB looks up no more than th
 }  // namespace
 
 RecordWriter::RecordWriter(Database& database, BatchClock& batch_clock, const TimeSource& time,
-                           std::size_t value_bytes_max)
+                           const RocksdbOptions& options)
     : database_(database),
       batch_clock_(batch_clock),
       time_(time),
       blind_writes_(database),
-      keys_loaded_at_once_(std::clamp<std::size_t>(loaded_bytes_max / value_bytes_max, 1, loaded_keys_max)) {}
+      pages_(options.writer_page_bytes()),
+      keys_loaded_at_once_(std::clamp<std::size_t>(loaded_bytes_max / options.value_bytes_max, 1, loaded_keys_max)) {}
 
 // ---- batches
 
@@ -41,6 +43,10 @@ class RecordWriter::Source final : public EngineSource {
     const WriteStep::Load load{&slot, true};
     std::size_t room = std::numeric_limits<std::size_t>::max();
     if (Result<void> loaded = writer_.load({&load, 1}, room, false); !loaded) fail_with(std::move(loaded.error()));
+  }
+
+  void load_page(PageSlot& page) override {
+    if (!writer_.pages_.take(page)) EngineSource::load_page(page);
   }
 
  private:
@@ -68,9 +74,10 @@ Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Dea
   step.workspace().for_each_slot([this, now_ms](const Slot& slot) {
     if (slot.changed) stage_slot(slot, before_[slot.index], now_ms);
   });
-  step.workspace().for_each_page([this, now_ms](const PageSlot& page) { stage_page(page, now_ms); });
+  stage_pages(step.workspace(), now_ms);
   sweep_debt_.add_batch(std::exchange(entries_added_, 0));
   if (auto committed = commit(); !committed) co_return fail(std::move(committed.error()));
+  step.workspace().for_each_page([this](PageSlot& page) { pages_.give_back(page); });
   step.return_records(result);
   outcomes_.add(result);
   co_return result;
@@ -209,25 +216,39 @@ void RecordWriter::stage_slot(const Slot& slot, const Before& before, std::uint6
   ++entries_added_;
 }
 
-void RecordWriter::stage_page(const PageSlot& page, std::uint64_t now_ms) {
-  if (!page.changed && page.fate == PageSlot::Fate::stays) return;
-  const Key key = page.name.key();
-  if (page.fate == PageSlot::Fate::removed) {
-    if (!page.is_new) batch_.Delete(engine().records(), key.text());
-    return;
-  }
-  if (page.changed) stage_record(key.text(), record_of_page(page, now_ms), page.bytes);
-  if (page.fate == PageSlot::Fate::stays) return;
-  stage_place(key.text(), place_of_dropped_page(now_ms));
-  ++entries_added_;
+// All leaves of a batch have the same record but for their bytes, and so have all inner pages.
+void RecordWriter::stage_pages(Workspace& workspace, std::uint64_t now_ms) {
+  std::string leaf_head;
+  std::string inner_head;
+  workspace.for_each_page([&](const PageSlot& page) {
+    if (!page.changed && page.fate == PageSlot::Fate::stays) return;
+    const PageName::KeyBytes key_bytes = page.name.key_bytes();
+    const std::string_view key(key_bytes.data(), key_bytes.size());
+    if (page.fate == PageSlot::Fate::removed) {
+      if (!page.is_new) batch_.Delete(engine().records(), key);
+      return;
+    }
+    if (page.changed) {
+      std::string& head = PageView(page.bytes).is_leaf() ? leaf_head : inner_head;
+      if (head.empty()) head = encode_head(record_of_page(page, now_ms));
+      stage_parts(key, head, page.bytes);
+    }
+    if (page.fate == PageSlot::Fate::stays) return;
+    stage_place(key, place_of_dropped_page(now_ms));
+    ++entries_added_;
+  });
 }
 
 void RecordWriter::stage_record(std::string_view key, const Record& record, std::string_view bytes,
                                 std::uint64_t lead_ms) {
   head_.clear();
   append_head(head_, record, lead_ms);
+  stage_parts(key, head_, bytes);
+}
+
+void RecordWriter::stage_parts(std::string_view key, std::string_view head, std::string_view bytes) {
   const rocksdb::Slice key_part(key);
-  const std::array<rocksdb::Slice, 2> value_parts = {head_, bytes};
+  const std::array<rocksdb::Slice, 2> value_parts = {head, bytes};
   batch_.Put(engine().records(), rocksdb::SliceParts(&key_part, 1), rocksdb::SliceParts(value_parts.data(), 2));
 }
 

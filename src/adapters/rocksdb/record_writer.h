@@ -16,13 +16,14 @@
 #include "adapters/rocksdb/record_codec.h"
 #include "adapters/rocksdb/record_reads.h"
 #include "adapters/rocksdb/sweep_debt.h"
+#include "adapters/rocksdb/writer_pages.h"
 
 namespace armazem::rocks {
 
 class RecordWriter final : private ChangeSink {
  public:
   // The references must outlive the writer.
-  RecordWriter(Database& database, BatchClock& batch_clock, const TimeSource& time, std::size_t value_bytes_max);
+  RecordWriter(Database& database, BatchClock& batch_clock, const TimeSource& time, const RocksdbOptions& options);
 
   // As in ports/store.h. A step of the sweep is done in slices, and batches go between them.
   Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline);
@@ -63,7 +64,8 @@ class RecordWriter final : private ChangeSink {
   void add_change(std::string_view key, const Record& record, std::string_view bytes) override;
   void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) override;
   void stage_slot(const Slot& slot, const Before& before, std::uint64_t now_ms);
-  void stage_page(const PageSlot& page, std::uint64_t now_ms);
+  void stage_pages(Workspace& workspace, std::uint64_t now_ms);
+  void stage_parts(std::string_view key, std::string_view head, std::string_view bytes);
   void stage_record(std::string_view key, const Record& record, std::string_view bytes, std::uint64_t lead_ms = 0);
   void stage_place(std::string_view key, std::uint64_t place);
   [[nodiscard]] Result<void> commit();
@@ -72,6 +74,7 @@ class RecordWriter final : private ChangeSink {
   BatchClock& batch_clock_;
   const TimeSource& time_;
   BlindWrites blind_writes_;
+  WriterPages pages_;
   const std::size_t keys_loaded_at_once_;
   const SeededHash hash_;
   // These three are kept between calls for their memory.

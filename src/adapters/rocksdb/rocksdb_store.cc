@@ -277,7 +277,7 @@ class EmbeddedStore final : public RocksdbStore {
   const RocksdbOptions options_;
   Database database_{options_, time_};
   BatchClock batch_clock_{time_};
-  RecordWriter writer_{database_, batch_clock_, time_, options_.value_bytes_max};
+  RecordWriter writer_{database_, batch_clock_, time_, options_};
 
   using Property = rocksdb::DB::Properties;
   Counter gets_{"armazem_store_gets_total", "Reads by key."};

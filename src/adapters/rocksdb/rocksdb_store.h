@@ -39,6 +39,9 @@ struct RocksdbOptions {
   std::size_t readers_waiting_max = 1024;
   // For tests only: replaces the file system, to cut the power or to fail a sync.
   std::shared_ptr<rocksdb::FileSystem> test_file_system = nullptr;
+
+  // The writer keeps this much of the pages of large collections, besides `block_cache_bytes`.
+  [[nodiscard]] std::size_t writer_page_bytes() const noexcept { return block_cache_bytes / 16; }
 };
 
 class RocksdbStore : public Store, public ChangeLog {

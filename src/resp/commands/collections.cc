@@ -9,15 +9,13 @@
 #include "core/counter_text.h"
 #include "resp/commands/options.h"
 #include "resp/commands/scan_options.h"
+#include "resp/limits.h"
 #include "resp/protocol/words.h"
 
 namespace armazem::resp {
 namespace {
 
-constexpr std::int64_t repetitions_max = 100'000;
 constexpr std::size_t pattern_step_work = 16;
-// COUNT is a hint. A page of this many members takes a few milliseconds.
-constexpr std::size_t scanned_members_max = 10'000;
 
 template <class Kind>
 std::optional<Kind> if_usable(Call& call, Kind collection) {
