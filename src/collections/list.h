@@ -22,6 +22,8 @@ class List : public Container {
   void insert(std::uint64_t index, std::string_view element);
   void replace(std::uint64_t index, std::string_view element);
   void erase(RankRange range);
+  // Makes `save` write a new version, if the list exists.
+  void touch() noexcept { changed_ = changed_ || !empty(); }
   void save();
 
  private:

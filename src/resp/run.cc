@@ -18,6 +18,8 @@ constexpr std::size_t costly_bytes = std::size_t{256} << 10;
 constexpr std::chrono::nanoseconds byte_read_time{1};  // A fast disk reads a gigabyte in a second.
 constexpr std::size_t answers_kept_bytes = std::size_t{16} << 10;
 constexpr std::size_t steps_kept = 32;
+// A large transaction gets this beyond --script-time, so a script meets its own limit first, which has the better error.
+constexpr std::chrono::milliseconds large_unit_extra_time{200};
 // The scripts of an ordinary EXEC may take this many times the time of one.
 constexpr int short_scripts_in_exec = 10;
 
@@ -63,6 +65,10 @@ void Run::perform_units(TransactionView& view) {
   const auto script_time =
       is_large ? limits.script_time_max : std::min(limits.script_time_max, script_limits::short_time_max);
   Allowance allowance{limits.value_bytes_max, limits.answer_bytes_max, work_max, script_time};
+  if (is_large) {
+    allowance.processor_end = processor_time() + limits.script_time_max + large_unit_extra_time;
+    allowance.next_look = turn_work;
+  }
   for (std::size_t first_key = 0; steps_done < steps.size() && allowance.work < turn_work;) {
     Step& step = steps[steps_done];
     is_timed_ = is_large || is_costly(view, steps_done, first_key);
@@ -125,6 +131,7 @@ std::optional<std::string> Run::give_up_unit(TransactionView& view, const Allowa
   if (!allowance.refusal.empty()) return allowance.refusal;
   const std::string limit = has_too_many_bytes ? std::to_string(view.bytes_max()) + " bytes"
                                                : std::to_string(allowance.work_max) + " bytes of work";
+  if (is_large && !has_too_many_bytes) return too_much_error(limit + ", or --script-time");
   return too_much_error(could_be_large && !is_large ? limit + " without the permission 'script'" : limit);
 }
 

@@ -5,6 +5,7 @@
 #include "core/counter_text.h"
 #include "core/redis_names.h"
 #include "core/text.h"
+#include "resp/processor_time.h"
 #include "resp/protocol/words.h"
 
 namespace armazem::resp {
@@ -13,6 +14,12 @@ namespace {
 constexpr std::int64_t end_of_year_9999_ms = 253'402'300'799'999;  // HTTP writes times with four digits for the year
 
 }  // namespace
+
+void Call::look_at_time() noexcept {
+  constexpr std::size_t work_between_looks = std::size_t{4} << 20;
+  allowance.next_look = allowance.work + work_between_looks;
+  if (processor_time() > allowance.processor_end) allowance.work += allowance.work_max + 1;
+}
 
 bool Call::affords(std::uint64_t count, std::size_t each) noexcept {
   const bool has_enough = spend() && count <= (allowance.work_max - allowance.work) / each;

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <span>
 #include <string>
@@ -39,6 +40,10 @@ struct Allowance {
   std::size_t work = 0;  // about the bytes that were looked at
   std::chrono::nanoseconds script_time{0};  // What scripts have used. One that ends within a millisecond adds nothing.
   std::string refusal = {};  // the error of a script that exceeded a limit
+  // Work is only an estimate of time. So a large transaction also ends when its thread has used this processor time. It
+  // looks at that when `work` passes `next_look`.
+  std::chrono::nanoseconds processor_end{0};
+  std::size_t next_look = std::numeric_limits<std::size_t>::max();
   bool lacks_room = false;  // A command has seen that its answer cannot fit, and has not begun it.
   bool is_for_collection = false;  // One large collection has exceeded it, so a large transaction may help.
 };
@@ -72,6 +77,7 @@ class Call {
   // Counts work, and also what the collections have done.
   [[nodiscard]] bool spend(std::size_t work = 0) noexcept {
     allowance.work += work + std::exchange(view.workspace().work, 0);
+    if (allowance.work > allowance.next_look) look_at_time();
     return allowance.work <= allowance.work_max && reply.size() <= allowance.answer_bytes_max &&
            !allowance.lacks_room && view.workspace().obstacle() == Obstacle::none;
   }
@@ -100,6 +106,8 @@ class Call {
   void reply_value(const Entry& found);
 
  private:
+  void look_at_time() noexcept;
+
   const std::span<const std::size_t> keys_;
 };
 

@@ -41,13 +41,14 @@ void with_named_members(Call& call, Shape shape, const Use& use) {
 
 void keep_matching(Call& call, Collection& members, std::string_view pattern) {
   if (pattern == "*") return;
-  const std::size_t steps_max = call.allowance.work_max / pattern_step_work + 1;
+  // Nothing looks at the time meanwhile, so a large transaction gets no more steps than an ordinary one.
+  constexpr std::size_t steps_max = unit_work_min / pattern_step_work;
   std::size_t steps_left = steps_max;
   std::erase_if(members, [&](const CollectionMember& member) {
     steps_left -= std::min(steps_left, pattern.size() / 16);  // This pays for stars at its end.
     return !matches_pattern(pattern, member.name, steps_left);
   });
-  call.allowance.work += (steps_max - steps_left) * pattern_step_work;
+  call.allowance.work += steps_left == 0 ? call.allowance.work_max + 1 : (steps_max - steps_left) * pattern_step_work;
 }
 
 void reply_scanned(Call& call, const MemberPage& page, Shape shape) {

@@ -179,6 +179,7 @@ void ltrim(Call& call) {
   const auto last = first ? call.integer(3) : std::nullopt;
   auto list = last ? list_of(call) : std::nullopt;
   if (!first || !last || !list) return;
+  list->touch();  // As in Redis, a WATCH notices it even if nothing is removed.
   const RankRange kept = range_between(*first, *last, list->size());
   list->erase({kept.first + kept.count, list->size() - kept.first - kept.count});
   list->erase({0, kept.first});

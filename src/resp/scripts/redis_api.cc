@@ -89,6 +89,7 @@ void run_command(lua_State* lua, Reply& reply) {
     usage.exceeded = "bytes that its commands may read and write";
   }
   script.allowance.work = allowance.work;
+  script.allowance.next_look = allowance.next_look;
   check_limits(lua);
 }
 

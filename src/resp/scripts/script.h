@@ -12,6 +12,7 @@
 #include "access/key_ring.h"
 #include "core/time.h"
 #include "resp/commands/command.h"
+#include "resp/processor_time.h"
 
 namespace armazem::resp {
 
@@ -47,9 +48,6 @@ inline constexpr std::size_t memory_bytes_max = std::size_t{128} << 20;
 // the time in which Lua enlarges a table of colliding keys grows with the square of its size.
 inline constexpr std::size_t block_bytes_max = std::size_t{4} << 20;
 }  // namespace script_limits
-
-// What this thread has used so far. Limits count this time, so a throttled process does not exceed them.
-[[nodiscard]] std::chrono::nanoseconds processor_time() noexcept;
 
 // The scripts and large writes of one client may take half of the time. Thread rule: any thread.
 class ScriptTime {

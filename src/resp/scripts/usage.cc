@@ -6,7 +6,6 @@
 // use a StepMeter.
 #include <algorithm>
 #include <cstdlib>
-#include <ctime>
 
 #include "resp/scripts/lua_state.h"
 #include "resp/scripts/step_meter.h"
@@ -62,12 +61,6 @@ bool may_grow(ScriptUsage& usage, std::size_t old_size, std::size_t size) noexce
 }
 
 }  // namespace
-
-std::chrono::nanoseconds processor_time() noexcept {
-  timespec time{};
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
-}
 
 // NOLINTBEGIN(cppcoreguidelines-no-malloc): Lua's interface
 void* allocate_for_lua(void* of_usage, void* block, std::size_t old_size, std::size_t size) {
