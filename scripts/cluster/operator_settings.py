@@ -32,7 +32,7 @@ OF_APIS = (
     *OF_BOTH,
     *"keys peer-key value-max redis-allow-flush slow-log cors-origins rate-per-address rate-per-key".split(),
     *"bad-keys-per-minute queue-in-flight queue-wait confirm-timeout session-wait script-time".split(),
-    *"inflight-bytes answer-bytes watch-heartbeat connections-per-address store-confirm-reads".split(),
+    *"inflight-bytes answer-bytes watch-heartbeat connections-per-address store-confirm-reads page-size".split(),
 )
 ACCEPTED = {*OF_FRONT, *OF_APIS, *OF_WORKERS}
 OWN_OPTIONS = ("port", "redis-port", "hosts", "queue-when", "data")
