@@ -116,6 +116,7 @@ class TransactionView {
   // Returns the index of any key, which is loaded with its value.
   [[nodiscard]] std::size_t open(Key key);
   [[nodiscard]] Entry get(std::size_t key) const noexcept { return entry_of(slot_at(key)); }
+  [[nodiscard]] const Key& key_at(std::size_t key) const noexcept { return *slot_at(key).key; }
   // Returns the next page of live keys, with the writes of this batch. The range is not locked.
   [[nodiscard]] KeyListing list_keys(std::string prefix, std::string after);
   // As committed, also if it is deleted or expired; not for its value. Null: there is none.

@@ -6,6 +6,7 @@ armazem_layer(resp
     commands/command.cc
     commands/hashes.cc
     commands/keys.cc
+    commands/keyspace_events.cc
     commands/lists.cc
     commands/scan_options.cc
     commands/score_ranges.cc

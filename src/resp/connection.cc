@@ -52,6 +52,7 @@ Connection::Connection(io::FileDescriptor socket, const PeerAddress& peer, const
       proxy_line_(options.certificate == nullptr && options.trusted_proxies.contains(peer), options.trusted_proxies,
                   proxied) {
   tune_socket(socket_.descriptor());
+  session_.outlet = this;
 }
 
 Task<void> Connection::run(std::optional<NoRoom> refusal) {
@@ -69,6 +70,7 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
   }
   if (refusal && out_.buffer().empty()) Reply(out_.buffer(), Dialect::resp2).error(too_many_clients);
   if (out_.buffer().empty() && !lost_) co_await serve();
+  session_.subscriber.reset();
   out_.send();
   co_await out_.drain();
   if (!lost_) co_await linger();
@@ -217,6 +219,11 @@ bool Connection::goes_on_after(const io::IoResult& received) {
 }
 
 // ---- answers
+
+std::size_t Connection::send_pushed() {
+  out_.send();
+  return out_.unsent();
+}
 
 void Connection::on_drained() {
   if (reading_) session_.shares.release_answers();

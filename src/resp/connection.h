@@ -24,7 +24,7 @@
 
 namespace armazem::resp {
 
-class Connection final : public ClientConnection, private Output::Owner {
+class Connection final : public ClientConnection, private Output::Owner, private Outlet {
  public:
   // The references must outlive the connection.
   Connection(io::FileDescriptor socket, const PeerAddress& peer, const ListenerLoop& on, const Services& services,
@@ -55,6 +55,10 @@ class Connection final : public ClientConnection, private Output::Owner {
 
   void on_write_error() override { ending_ = lost_ = true; }
   void on_drained() override;
+
+  [[nodiscard]] std::string& push_buffer() noexcept override { return out_.buffer(); }
+  std::size_t send_pushed() override;
+  void disconnect() override { abort(); }
 
   const ListenerLoop& on_;
   const ServerOptions& options_;

@@ -69,6 +69,24 @@ inline constexpr std::size_t output_kept_bytes = std::size_t{64} << 10;
 inline constexpr std::chrono::seconds linger_timeout{1};
 inline constexpr std::size_t linger_bytes_max = std::size_t{1} << 20;
 
+// ---- pub/sub
+
+// Each pattern is compared with the channel of every message, so both must be short.
+inline constexpr std::size_t channel_bytes_max = 4'096;
+// The patterns of one client may take this many steps for one message on one loop. That is a few milliseconds.
+inline constexpr std::size_t pattern_steps_max = std::size_t{1} << 20;
+// A subscription counts this much against its client's share of --inflight-bytes, and three times its name. A pattern
+// counts more than its memory, because it costs time for each message.
+inline constexpr std::size_t channel_subscription_bytes = 512;
+inline constexpr std::size_t pattern_subscription_bytes = std::size_t{16} << 10;
+// A subscriber is closed if more than this waits for it, or twice --value-max if that is more. Redis has the same limit.
+inline constexpr std::size_t subscriber_unsent_bytes_max = std::size_t{32} << 20;
+// Messages wait for their loop. Above the first size PUBLISH pauses, and above the second the loop drops them and closes
+// its subscribers.
+inline constexpr std::size_t undelivered_bytes_pause = std::size_t{1} << 20;
+inline constexpr std::size_t undelivered_bytes_max = std::size_t{64} << 20;
+static_assert(undelivered_bytes_pause < undelivered_bytes_max);
+
 // ---- SCAN
 
 // Each page leaves a record with its cursor. A client has this long to ask for the next page.

@@ -12,6 +12,7 @@
 namespace armazem::resp {
 
 inline constexpr std::string_view no_permission_for_key = "NOPERM No permissions to access a key";
+inline constexpr std::string_view no_permission_for_channel = "NOPERM No permissions to access a channel";
 
 // `key` null: there are no API keys.
 [[nodiscard]] inline std::optional<Right> missing_right(const ApiKey* key, Needs wanted,

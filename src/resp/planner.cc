@@ -21,6 +21,13 @@ bool has_script(const Run& run, const ScriptStore::Found& script) noexcept {
                              [&script](const Step& step) { return step.script && step.script->script == script; });
 }
 
+std::string subscriber_error(const Command& command, Arguments arguments) {
+  const Subcommand* const subcommand = arguments.size() > 1 ? command.find_subcommand(arguments[1]) : nullptr;
+  return "ERR Can't execute '" + std::string(command.name) +
+         (subcommand != nullptr ? "|" + std::string(subcommand->name) : "") +
+         "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context";
+}
+
 }  // namespace
 
 bool Planner::plan(Request& request, Run& run) {
@@ -41,7 +48,8 @@ bool Planner::plan(Request& request, Run& run) {
     refuse(command, *error, run);
     return true;
   }
-  if (command->exclusive != nullptr || (command->has(flags::changes_api_key) && !run.steps.empty())) return false;
+  if (command->exclusive_for(arguments) != nullptr) return false;
+  if (command->has(flags::changes_api_key) && !run.steps.empty()) return false;
   ScriptStore::Found script;
   if (command->runs_script()) {
     script = session_.services.scripts.remembered(session_.identity.owner(), sha_of(*command, arguments),
@@ -55,9 +63,9 @@ bool Planner::plan(Request& request, Run& run) {
 Task<void> Planner::plan_exclusive(Request request, Run& run) {
   const Arguments arguments = request.arguments();
   const Command& command = *find_command(arguments.front());
-  if (command.exclusive != nullptr) {
+  if (const auto exclusive = command.exclusive_for(arguments)) {
     Reply reply = answer(&command, run);
-    co_await command.exclusive(session_, arguments, reply);
+    co_await exclusive(session_, arguments, reply);
     co_return;
   }
   if (!command.runs_script()) co_return accept({&command, std::move(request)}, run);
@@ -84,7 +92,11 @@ std::optional<std::string> Planner::refusal(const Command* command, Arguments ar
   }
   if (command == nullptr) return unknown_command_error(arguments);
   if (!command->takes(arguments.size())) return arity_error(command->name);
+  if (session_.only_listens() && !command->has(flags::while_subscribed)) return subscriber_error(*command, arguments);
   if (session_.identity.api_key() == nullptr || command->on_data == nullptr) return std::nullopt;
+  if (command->has(flags::publishes) && !session_.identity.may(needs::write, arguments[1], command->name)) {
+    return std::string(no_permission_for_channel);
+  }
   if (auto error = command->runs_script() ? session_.identity.script_refusal(command->name) : std::nullopt)
     return error;
   for (const KeyUse& use : command->key_uses(arguments)) {
@@ -124,9 +136,10 @@ void Planner::add_step(CheckedCommand checked, Run& run) {
   const Command& command = *checked.command;
   const Arguments arguments = checked.request.arguments();
   if (!checked.error.empty()) return answer(&command, run).error(checked.error);
-  if (command.on_session != nullptr) {
+  const bool answers_subscriber = command.on_subscriber != nullptr && session_.only_listens();
+  if (const auto on_session = answers_subscriber ? command.on_subscriber : command.on_session) {
     Reply reply = answer(&command, run);
-    command.on_session(session_, arguments, reply);
+    on_session(session_, arguments, reply);
     uncounted_bytes_ += reply.size();
     return;
   }

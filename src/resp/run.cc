@@ -29,7 +29,8 @@ std::string too_much_error(std::string_view limit) {
 }
 
 bool is_write(const Step& step) noexcept {
-  return step.kind == Step::Kind::command && (step.key_count > 0 || step.script) && step.command->writes();
+  if (step.kind != Step::Kind::command) return false;
+  return (step.key_count > 0 || step.script || step.command->has(flags::publishes)) && step.command->writes();
 }
 
 // An error that begins with ERR becomes the reason of an EXECABORT.
@@ -148,6 +149,8 @@ void Run::perform(TransactionView& view, const Step& step, std::size_t first_key
   call.script = step.script.get();
   if (step.script) step.script->forbidden.reset();  // A void pass may have made up a name.
   call.writes = step.command->writes();
+  call.broker = limits.broker;
+  call.notified = limits.notified;
   const MonotonicTime begun = is_timed_ ? MonotonicClock::now() : MonotonicTime();
   const std::chrono::nanoseconds script_time_before = allowance.script_time;
   step.command->on_data(call);

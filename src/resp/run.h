@@ -48,6 +48,8 @@ class Run final : public Transaction {
     std::chrono::milliseconds script_time_max = script_limits::time_default;
     bool may_be_large = false;
     std::shared_ptr<std::atomic<MonotonicTime>> scripts_paid_at;  // see ScriptTime
+    const Broker* broker = nullptr;
+    EventClasses notified = 0;
   };
   Limits limits;
   std::vector<Step> steps;

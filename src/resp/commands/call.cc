@@ -73,6 +73,18 @@ bool Call::has_passed(std::int64_t time_ms) const noexcept { return std::cmp_les
 
 void Call::reply_value(const Entry& found) { found.live ? reply.bulk(found.bytes) : reply.null(); }
 
+void Call::remove_key(std::size_t i) {
+  const bool is_notified = notified != 0 && entry(i).live;
+  view.remove_if_stored(key(i));
+  if (is_notified) notify(events::generic, "del", i);
+}
+
+void Call::change_expiry(std::optional<std::int64_t> time_ms) {
+  if (time_ms && has_passed(*time_ms)) return remove_key();
+  view.set_expiry(key(0), time_ms ? std::optional(static_cast<std::uint64_t>(*time_ms)) : std::nullopt);
+  notify(events::generic, time_ms ? "expire" : "persist");
+}
+
 Value string_value(std::string bytes) {
   if (is_utf8(bytes)) return {std::move(bytes), "text/plain; charset=utf-8", ValueForm::text};
   return {std::move(bytes), "application/octet-stream", ValueForm::bytes};

@@ -16,11 +16,13 @@
 #include "core/collection.h"
 #include "core/transaction.h"
 #include "core/workspace.h"
+#include "resp/commands/event_classes.h"
 #include "resp/protocol/reply.h"
 #include "resp/protocol/request_parser.h"
 
 namespace armazem::resp {
 
+class Broker;
 struct ScriptContext;
 
 inline constexpr std::string_view syntax_error = "ERR syntax error";
@@ -65,6 +67,8 @@ class Call {
   const ScriptContext* script = nullptr;  // of EVAL and its relatives
   int database = 0;
   bool writes = false;  // The command's row says so.
+  const Broker* broker = nullptr;  // PUBLISH counts its receivers there.
+  EventClasses notified = 0;  // It is 0 while keyspace notifications are off.
 
   [[nodiscard]] std::size_t key_count() const noexcept { return keys_.size(); }
   [[nodiscard]] std::size_t key(std::size_t i) const noexcept { return keys_[i]; }
@@ -104,9 +108,21 @@ class Call {
 
   [[nodiscard]] bool has_passed(std::int64_t time_ms) const noexcept;
   void reply_value(const Entry& found);
+  // Publishes a keyspace event about the command's key `i`. Call it after the write. If that has emptied a collection,
+  // the event `del` follows.
+  void notify(EventClasses kind, std::string_view event, std::size_t i = 0) {
+    if (notified != 0) publish_events(kind, event, i);
+  }
+
+  // ---- These write, and publish their event.
+
+  void remove_key(std::size_t i = 0);
+  // The first key must be live. A time that has passed removes it, and nullopt makes it stay.
+  void change_expiry(std::optional<std::int64_t> time_ms);
 
  private:
   void look_at_time() noexcept;
+  void publish_events(EventClasses kind, std::string_view event, std::size_t i);
 
   const std::span<const std::size_t> keys_;
 };

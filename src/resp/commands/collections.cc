@@ -99,6 +99,7 @@ bool save(Call& call, Members& members) {
 void store_result(Call& call, Shape shape, Collection members) {
   const std::size_t count = members.size();
   if (!call.affords(count * row_of(shape).trees)) return;
+  const bool replaces = call.entry().live;
   if (shape == Shape::set) {
     Members result(call.view, call.key(0), shape, Container::Start::empty);
     result.put(std::move(members));
@@ -107,6 +108,8 @@ void store_result(Call& call, Shape shape, Collection members) {
              !add_members(call.view, call.key(0), shape, std::move(members), Container::Start::empty)) {
     return;
   }
+  if (count > 0) call.notify(shape == Shape::set ? events::set : events::sorted_set, in_lower_case(call.arguments[0]));
+  if (count == 0 && replaces) call.notify(events::generic, "del");
   call.reply.integer(count);
 }
 
@@ -206,7 +209,9 @@ void remove_members(Call& call, Shape shape) {
   auto members = members_of(call, shape);
   if (!members) return;
   const std::size_t removed = members->erase(call.arguments.subspan(2));
-  if (save(call, *members)) call.reply.integer(removed);
+  if (!save(call, *members)) return;
+  if (removed > 0) shape == Shape::hash ? call.notify(events::hash, "hdel") : call.notify(events::set, "srem");
+  call.reply.integer(removed);
 }
 
 void scan_members(Call& call, Shape shape) {

@@ -78,6 +78,12 @@ bool Command::has(Flags flag, Arguments arguments) const noexcept {
   return has(flag) || (subcommand != nullptr && (subcommand->flags & flag) != 0);
 }
 
+decltype(Command::exclusive) Command::exclusive_for(Arguments arguments) const noexcept {
+  if (exclusive != nullptr || subcommands.empty() || arguments.size() < 2) return exclusive;
+  const Subcommand* const subcommand = find_subcommand(arguments[1]);
+  return subcommand != nullptr && fits_arity(subcommand->arity, arguments.size()) ? subcommand->exclusive : nullptr;
+}
+
 const Subcommand* Command::find_subcommand(std::string_view given) const noexcept {
   const auto found = std::ranges::find_if(subcommands, [given](const auto& one) { return is_word(given, one.name); });
   return found == subcommands.end() ? nullptr : &*found;

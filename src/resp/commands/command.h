@@ -73,6 +73,10 @@ inline constexpr Flags not_queued = 1 << 6;
 inline constexpr Flags not_in_multi = 1 << 7;
 // It runs the commands that MULTI has queued.
 inline constexpr Flags runs_queue = 1 << 8;
+// It sends a message to the channel that its first argument names, which needs the permission `write`.
+inline constexpr Flags publishes = 1 << 14;
+// It is allowed on a connection that speaks RESP2 and has subscriptions.
+inline constexpr Flags while_subscribed = 1 << 15;
 }  // namespace flags
 
 // An arity counts the arguments with the command's name. A negative one means at least that many.
@@ -105,6 +109,8 @@ struct Command {
 
   // Scripts may call a command of the third kind if it has this function, too.
   void (*in_script)(Call&) = nullptr;
+  // This runs instead on a connection that speaks RESP2 and has subscriptions.
+  void (*on_subscriber)(Session&, Arguments, Reply&) = nullptr;
 
   // Adds keys, or changes their needs, if these depend on the arguments. It gets the uses that `keys` describes.
   void (*adjust_keys)(Arguments, KeyUses&) = nullptr;
@@ -125,6 +131,8 @@ struct Command {
   [[nodiscard]] bool writes() const noexcept {
     return has(flags::writes) || ((keys.of_first | keys.of_others) & (needs::write | needs::removal)) != 0;
   }
+  // Returns the function of the third kind that runs this call, or null. A subcommand may have one on its own.
+  [[nodiscard]] decltype(exclusive) exclusive_for(Arguments arguments) const noexcept;
   // The number of arguments must fit.
   [[nodiscard]] KeyUses key_uses(Arguments arguments) const;
   // The name may be in any letter case. Returns null if there is no such subcommand.
@@ -149,6 +157,7 @@ struct Command {
 [[nodiscard]] std::span<const Command> sorted_set_commands();
 [[nodiscard]] std::span<const Command> sorted_set_range_commands();
 [[nodiscard]] std::span<const Command> sorted_set_combination_commands();
+[[nodiscard]] std::span<const Command> pubsub_commands();
 [[nodiscard]] std::span<const Command> transaction_commands();
 [[nodiscard]] std::span<const Command> script_commands();
 [[nodiscard]] std::span<const Command> connection_commands();

@@ -76,7 +76,9 @@ std::optional<std::size_t> set_fields(Call& call) {
   for (std::size_t i = 2; i < call.arguments.size(); i += 2)
     given.push_back({call.arguments[i], call.arguments[i + 1]});
   const std::size_t added = fields->put(std::move(given));
-  return save(call, *fields) ? std::optional(added) : std::nullopt;
+  if (!save(call, *fields)) return std::nullopt;
+  call.notify(events::hash, "hset");
+  return added;
 }
 
 void hset(Call& call) {
@@ -87,17 +89,19 @@ void hmset(Call& call) {
   if (set_fields(call)) call.reply.ok();
 }
 
-bool set_field(Call& call, Members& fields, std::string_view value) {
+bool set_field(Call& call, Members& fields, std::string_view value, std::string_view event) {
   if (!call.fits(call.arguments[2].size()) || !call.fits(value.size())) return false;
   fields.put({{call.arguments[2], value}});
-  return save(call, fields);
+  if (!save(call, fields)) return false;
+  call.notify(events::hash, event);
+  return true;
 }
 
 void hsetnx(Call& call) {
   auto fields = members_of(call, Shape::hash);
   if (!fields) return;
   const bool is_new = !fields->find(call.arguments[2]);
-  if (!is_new || set_field(call, *fields, call.arguments[3])) call.reply.integer(is_new);
+  if (!is_new || set_field(call, *fields, call.arguments[3], "hset")) call.reply.integer(is_new);
 }
 
 void hincrby(Call& call) {
@@ -108,7 +112,7 @@ void hincrby(Call& call) {
   std::int64_t sum = 0;
   if (!before) return call.reply.error("ERR hash value is not an integer");
   if (__builtin_add_overflow(*before, *amount, &sum)) return call.reply.error(would_overflow);
-  if (set_field(call, *fields, std::to_string(sum))) call.reply.integer(sum);
+  if (set_field(call, *fields, std::to_string(sum), "hincrby")) call.reply.integer(sum);
 }
 
 void hincrbyfloat(Call& call) {
@@ -121,7 +125,7 @@ void hincrbyfloat(Call& call) {
   if (!before) return call.reply.error("ERR hash value is not a float");
   if (!std::isfinite(*before + *amount)) return call.reply.error(not_finite);
   const std::string sum = decimal_text(*before + *amount);
-  if (set_field(call, *fields, sum)) call.reply.bulk(sum);
+  if (set_field(call, *fields, sum, "hincrbyfloat")) call.reply.bulk(sum);
 }
 
 template <void (*function)(Call&, Shape)>

@@ -20,7 +20,7 @@ void del(Call& call) {
   std::size_t deleted = 0;
   for (std::size_t i = 0; i < call.key_count(); ++i) {
     deleted += call.entry(i).live ? 1 : 0;
-    call.view.remove_if_stored(call.key(i));
+    call.remove_key(i);
   }
   call.reply.integer(deleted);
 }
@@ -57,21 +57,23 @@ void copy_value(Call& call) {
   call.view.put(call.key(1), source.value(), source.expires_at_ms, Call::Write::replacement);
 }
 
-void move_value(Call& call) {
+void move_value(Call& call, std::string_view source_event, std::string_view target_event) {
   call.allowance.work += call.entry(0).bytes.size();
   call.view.move(call.key(0), call.key(1));
+  call.notify(events::generic, source_event, 0);
+  call.notify(events::generic, target_event, 1);
 }
 
 void rename(Call& call) {
   if (!call.entry(0).live) return call.reply.error("ERR no such key");
-  if (!call.names_one_key_twice()) move_value(call);
+  if (!call.names_one_key_twice()) move_value(call, "rename_from", "rename_to");
   call.reply.ok();
 }
 
 void renamenx(Call& call) {
   if (!call.entry(0).live) return call.reply.error("ERR no such key");
   const bool is_free = !call.entry(1).live;
-  if (is_free) move_value(call);
+  if (is_free) move_value(call, "rename_from", "rename_to");
   call.reply.integer(is_free);
 }
 
@@ -100,7 +102,10 @@ void copy(Call& call) {
   }
   if (call.names_one_key_twice()) return call.reply.error(same_object);
   const bool copies = call.entry(0).live && (replaces || !call.entry(1).live);
-  if (copies) copy_value(call);
+  if (copies) {
+    copy_value(call);
+    call.notify(events::generic, "copy_to", 1);
+  }
   call.reply.integer(copies);
 }
 
@@ -113,7 +118,7 @@ void move_to_database(Call& call) {
   if (!database) return;
   if (*database == call.database) return call.reply.error(same_object);
   const bool moves = call.entry(0).live && !call.entry(1).live;
-  if (moves) move_value(call);
+  if (moves) move_value(call, "move_from", "move_to");
   call.reply.integer(moves);
 }
 
@@ -160,14 +165,12 @@ void expire(Call& call) {
   const Call::Entry found = call.entry();
   const bool applies = found.live && options->allow(found.expires_at_ms, *time_ms);
   call.reply.integer(applies);
-  if (!applies) return;
-  if (call.has_passed(*time_ms)) return call.view.remove(call.key(0));
-  call.view.set_expiry(call.key(0), static_cast<std::uint64_t>(*time_ms));
+  if (applies) call.change_expiry(*time_ms);
 }
 
 void persist(Call& call) {
   const bool expires = call.entry().expires_at_ms.has_value();
-  if (expires) call.view.set_expiry(call.key(0), std::nullopt);
+  if (expires) call.change_expiry(std::nullopt);
   call.reply.integer(expires);
 }
 

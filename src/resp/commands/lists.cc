@@ -140,6 +140,7 @@ void lset(Call& call) {
   if (!index) return call.reply.error("ERR index out of range");
   list->replace(*index, call.arguments[3]);
   list->save();
+  call.notify(events::list, "lset");
   call.reply.ok();
 }
 
@@ -153,6 +154,7 @@ void linsert(Call& call) {
   if (found.empty()) return call.reply.integer(-1);
   list->insert(found.front() + (is_after ? 1 : 0), call.arguments[4]);
   list->save();
+  call.notify(events::list, "linsert");
   call.reply.integer(list->size());
 }
 
@@ -171,6 +173,7 @@ void lrem(Call& call) {
     if (!call.spend()) return;
   }
   list->save();
+  if (!found.empty()) call.notify(events::list, "lrem");
   call.reply.integer(found.size());
 }
 
@@ -179,15 +182,25 @@ void ltrim(Call& call) {
   const auto last = first ? call.integer(3) : std::nullopt;
   auto list = last ? list_of(call) : std::nullopt;
   if (!first || !last || !list) return;
+  if (list->empty()) return call.reply.ok();
   list->touch();  // As in Redis, a WATCH notices it even if nothing is removed.
   const RankRange kept = range_between(*first, *last, list->size());
   list->erase({kept.first + kept.count, list->size() - kept.first - kept.count});
   list->erase({0, kept.first});
   list->save();
+  call.notify(events::list, "ltrim");
   call.reply.ok();
 }
 
 // ---- the ends
+
+void notify_push(Call& call, Direction end, std::size_t key = 0) {
+  call.notify(events::list, end == Direction::forward ? "lpush" : "rpush", key);
+}
+
+void notify_pop(Call& call, Direction end, std::size_t key = 0) {
+  call.notify(events::list, end == Direction::forward ? "lpop" : "rpop", key);
+}
 
 void push_to(List& list, Direction end, std::string_view element) {
   list.insert(end == Direction::forward ? 0 : list.size(), element);
@@ -200,15 +213,17 @@ void push(Call& call) {
   if (list->empty() && !creates) return call.reply.integer(0);
   for (const std::string_view element : call.arguments.subspan(2)) push_to(*list, end, element);
   list->save();
+  notify_push(call, end);
   call.reply.integer(list->size());
 }
 
-void pop_many(Call& call, List& list, Direction end, std::uint64_t count) {
+void pop_many(Call& call, List& list, Direction end, std::uint64_t count, std::size_t key = 0) {
   const RankRange range = range_at_end(end, count, list.size());
   if (!call.expects(range.count)) return;
   reply_elements(call, list, range, end);
   list.erase(range);
   list.save();
+  if (range.count > 0) notify_pop(call, end, key);
 }
 
 // The list must not be empty.
@@ -234,6 +249,7 @@ void pop(Call& call) {
   if (has_count) return pop_many(call, *list, end, *count);
   call.reply.bulk(pop_one(*list, end));
   list->save();
+  notify_pop(call, end);
 }
 
 void lmpop(Call& call) {
@@ -245,7 +261,7 @@ void lmpop(Call& call) {
     if (list->empty()) continue;
     call.reply.array(2);
     call.reply.bulk(call.arguments[2 + i]);
-    return pop_many(call, *list, given->direction, given->count);
+    return pop_many(call, *list, given->direction, given->count, i);
   }
   call.reply.null_array();
 }
@@ -263,6 +279,8 @@ void move_element(Call& call, Direction from, Direction to) {
   push_to(other ? *other : *source, to, element);
   source->save();
   if (other) other->save();
+  notify_push(call, to, 1);
+  notify_pop(call, from, 0);
   call.reply.bulk(element);
 }
 

@@ -17,7 +17,9 @@ void sadd(Call& call) {
   Collection given;
   for (const std::string_view name : call.arguments.subspan(2)) given.push_back({name});
   const std::size_t added = members->put(std::move(given));
-  if (save(call, *members)) call.reply.integer(added);
+  if (!save(call, *members)) return;
+  if (added > 0) call.notify(events::set, "sadd");
+  call.reply.integer(added);
 }
 
 void smembers(Call& call) {
@@ -45,10 +47,12 @@ void smove(Call& call) {
   const bool found = source->find(call.arguments[3]).has_value();
   if (found && !call.names_one_key_twice()) {
     // The target comes first. It may become too large, and then nothing has changed.
-    target->put({{call.arguments[3]}});
+    const bool is_new = target->put({{call.arguments[3]}}) > 0;
     if (!save(call, *target)) return;
     source->erase(call.arguments.subspan(3));
     source->save();
+    call.notify(events::set, "srem", 0);
+    if (is_new) call.notify(events::set, "sadd", 1);
   }
   call.reply.integer(found);
 }
@@ -68,11 +72,15 @@ void spop(Call& call) {
   if (has_count) call.reply.set(picked.size());
   if (!has_count && picked.empty()) call.reply.null();
   reply_names(call, picked);
-  if (takes_all) return call.view.remove(call.key(0), Call::Write::edit);
+  if (takes_all) {
+    call.view.remove(call.key(0), Call::Write::edit);
+    return call.notify(events::set, "spop");
+  }
   std::vector<std::string> copies;  // Erasing one member moves others in its page.
   for (const CollectionMember& member : picked) copies.emplace_back(member.name);
   members->erase(std::vector<std::string_view>(copies.begin(), copies.end()));
   members->save();
+  if (count > 0) call.notify(events::set, "spop");
 }
 
 template <void (*function)(Call&, Shape)>

@@ -7,6 +7,7 @@
 #include "resp/commands/collections.h"
 #include "resp/commands/options.h"
 #include "resp/commands/score_ranges.h"
+#include "resp/protocol/words.h"
 
 namespace armazem::resp {
 namespace {
@@ -30,6 +31,7 @@ void remove_range(Call& call) {
   if (removed.count < set->size() && !call.affords(removed.count)) return;
   set->erase(removed);
   set->save();
+  if (removed.count > 0) call.notify(events::sorted_set, in_lower_case(call.arguments[0]));
   call.reply.integer(removed.count);
 }
 

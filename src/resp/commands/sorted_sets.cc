@@ -83,6 +83,7 @@ void increment(Call& call, SortedSet& set, const AddOptions& options, std::strin
   if (old && !options.allows_change(*old, score)) return call.reply.null();
   set.put(name, old, score);
   set.save();
+  if (old != score) call.notify(events::sorted_set, "zincr");
   reply_score(call, score);
 }
 
@@ -97,15 +98,18 @@ void add_pairs(Call& call, const AddOptions& options, Arguments pairs) {
   if (!set || !elements_fit(call, pairs)) return;
   if (options.increments) return increment(call, *set, options, pairs[1], scores.front());
   std::size_t counted = 0;
+  bool has_changed = false;
   for (std::size_t i = 0; i < scores.size(); ++i) {
     if (!call.spend()) return;
     const std::string_view name = pairs[2 * i + 1];
     const std::optional<double> old = set->score(name);
     if (old ? options.if_absent || !options.allows_change(*old, scores[i]) : options.if_present) continue;
     counted += !old || (options.counts_changes && *old != scores[i]) ? 1 : 0;
+    has_changed = has_changed || old != scores[i];
     set->put(name, old, scores[i]);
   }
   set->save();
+  if (has_changed) call.notify(events::sorted_set, "zadd");
   call.reply.integer(counted);
 }
 
@@ -134,15 +138,17 @@ void zrem(Call& call) {
     removed += set->erase(name) ? 1 : 0;
   }
   set->save();
+  if (removed > 0) call.notify(events::sorted_set, "zrem");
   call.reply.integer(removed);
 }
 
-void pop_members(Call& call, SortedSet& set, Direction end, std::uint64_t count, bool in_pairs) {
+void pop_members(Call& call, SortedSet& set, Direction end, std::uint64_t count, bool in_pairs, std::size_t key = 0) {
   const RankRange range = range_at_end(end, count, set.size());
   if (!call.expects(range.count) || !call.affords(range.count)) return;
   reply_with_values(call, set.read(range, end), Shape::sorted_set, in_pairs);
   set.erase(range);
   set.save();
+  if (range.count > 0) call.notify(events::sorted_set, end == Direction::forward ? "zpopmin" : "zpopmax", key);
 }
 
 template <Direction end>
@@ -163,7 +169,7 @@ void zmpop(Call& call) {
     if (set->empty()) continue;
     call.reply.array(2);
     call.reply.bulk(call.arguments[2 + i]);
-    return pop_members(call, *set, given->direction, given->count, true);
+    return pop_members(call, *set, given->direction, given->count, true, i);
   }
   call.reply.null_array();
 }

@@ -92,6 +92,7 @@ std::optional<SetOptions> parse_set_options(Call& call, bool of_set) {
 
 void replace(Call& call, std::size_t i, std::string_view bytes, std::optional<std::uint64_t> expires_at_ms = {}) {
   call.view.put(call.key(i), string_value(std::string(bytes)), expires_at_ms, Call::Write::replacement);
+  call.notify(events::string, "set", i);
 }
 
 void set_with(Call& call, const SetOptions& options, std::string_view bytes) {
@@ -110,8 +111,9 @@ void set_with(Call& call, const SetOptions& options, std::string_view bytes) {
   }
   if (!applies) return;
   if (!time_ms) return replace(call, 0, bytes, options.keeps_expiry ? old->expires_at_ms : std::nullopt);
-  if (!call.has_passed(*time_ms)) return replace(call, 0, bytes, static_cast<std::uint64_t>(*time_ms));
-  call.view.remove_if_stored(call.key(0));
+  if (call.has_passed(*time_ms)) return call.remove_key();
+  replace(call, 0, bytes, static_cast<std::uint64_t>(*time_ms));
+  call.notify(events::generic, "expire");
 }
 
 void set(Call& call) {
@@ -155,7 +157,7 @@ void getdel(Call& call) {
   const auto found = call.entry_of(Shape::string);
   if (!found) return;
   call.reply_value(*found);
-  call.view.remove_if_stored(call.key(0));
+  call.remove_key();
 }
 
 // ---- editing
@@ -167,14 +169,13 @@ void getex(Call& call) {
   if (!found->live) return call.reply.null();
   if (options->time_argument == 0) {
     call.reply_value(*found);
-    if (options->persists && found->expires_at_ms) call.view.set_expiry(call.key(0), std::nullopt);
+    if (options->persists && found->expires_at_ms) call.change_expiry(std::nullopt);
     return;
   }
   const auto time_ms = call.expiry(options->time_argument, options->unit, true);
   if (!time_ms) return;
   call.reply_value(*found);
-  if (call.has_passed(*time_ms)) return call.view.remove(call.key(0));
-  call.view.set_expiry(call.key(0), static_cast<std::uint64_t>(*time_ms));
+  call.change_expiry(*time_ms);
 }
 
 // The type that HTTP gave the value stays. Its form is found anew, because JSON need not be JSON any more.
@@ -192,6 +193,7 @@ void append(Call& call) {
   std::string bytes = std::string(old->bytes).append(call.arguments[2]);
   call.reply.integer(bytes.size());
   edit(call, *old, std::move(bytes));
+  call.notify(events::string, "append");
 }
 
 void setrange(Call& call) {
@@ -210,6 +212,7 @@ void setrange(Call& call) {
   bytes.replace(at, part.size(), part);
   call.reply.integer(size);
   edit(call, *old, std::move(bytes));
+  call.notify(events::string, "setrange");
 }
 
 // As `add` of HTTP: a new counter is a JSON number.
@@ -223,6 +226,7 @@ void add(Call& call, std::int64_t amount) {
   Value value{std::to_string(sum), std::string(old->live ? old->content_type : "application/json"),
               old->live ? old->form : ValueForm::json};
   call.view.put(call.key(0), std::move(value), old->expires_at_ms, Call::Write::edit);
+  call.notify(events::string, "incrby");
   call.reply.integer(sum);
 }
 
@@ -250,6 +254,7 @@ void incrbyfloat(Call& call) {
   if (!call.fits(sum.size())) return;
   call.reply.bulk(sum);
   edit(call, *old, std::move(sum));
+  call.notify(events::string, "incrbyfloat");
 }
 
 constexpr KeyPositions keys_of_pairs{1, -1, 2, needs::write, needs::write};

@@ -43,6 +43,7 @@ class Reply {
 
   // Their elements follow.
   void array(std::size_t elements) { numbered('*', static_cast<std::int64_t>(elements)); }
+  void push(std::size_t elements) { numbered(is_resp3() ? '>' : '*', static_cast<std::int64_t>(elements)); }
   void set(std::size_t elements) { numbered(is_resp3() ? '~' : '*', static_cast<std::int64_t>(elements)); }
   void map(std::size_t pairs) {
     numbered(is_resp3() ? '%' : '*', static_cast<std::int64_t>(is_resp3() ? pairs : 2 * pairs));

@@ -46,6 +46,10 @@ std::optional<std::string> admit_command(const ScriptUsage& usage, const Command
   if (command->writes() && (script.script->read_only || usage.forbids_writes)) {
     return "ERR Write commands are not allowed from read-only scripts.";
   }
+  if (command->has(flags::publishes) && missing_right(script.script->api_key.get(), needs::write, arguments[1])) {
+    script.script->forbidden = ScriptContext::Forbidden{needs::write, std::string(arguments[1])};
+    return std::string(no_permission_for_channel);
+  }
   for (const KeyUse& use : command->key_uses(arguments)) {
     const std::string_view name = arguments[use.argument];
     if (missing_right(script.script->api_key.get(), use.needs, name)) {
@@ -83,6 +87,8 @@ void run_command(lua_State* lua, Reply& reply) {
   call.database = script.database;
   call.script = script.script;
   call.writes = command->writes();
+  call.broker = script.broker;
+  call.notified = script.notified;
   if (call.spend()) (command->on_data != nullptr ? command->on_data : command->in_script)(call);
   // In a void pass, the script may be waiting for a change that was ignored. Its error then means nothing.
   if (!call.spend(reply.size()) || script.view.writes_too_much() || script.view.workspace().is_stuck()) {

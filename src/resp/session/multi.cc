@@ -21,7 +21,7 @@ bool Watched::has_changed(const TransactionView& view, std::size_t index) const 
 std::optional<std::string> Multi::admit(const Command& command, const Request& request, std::size_t step_bytes) {
   const Arguments arguments = request.arguments();
   const bool changes_watching_connection = has_watches() && command.has(flags::changes_connection, arguments);
-  if (command.exclusive != nullptr || command.has(flags::not_in_multi) || changes_watching_connection) {
+  if (command.exclusive_for(arguments) != nullptr || command.has(flags::not_in_multi) || changes_watching_connection) {
     return "ERR Command not allowed inside a transaction";
   }
   if (state_ != State::queuing) return std::nullopt;

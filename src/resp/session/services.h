@@ -17,6 +17,8 @@
 
 namespace armazem::resp {
 
+class Broker;
+
 struct Services {
   Transactor& transactor;
   Lister& lister;
@@ -29,6 +31,7 @@ struct Services {
   std::chrono::milliseconds store_timeout{4'000};  // less than most clients wait before they send a command again
   std::chrono::milliseconds script_time_max = script_limits::time_default;
   bool may_flush_database_0 = false;
+  Broker* broker = nullptr;  // It must be set before the first command.
   std::function<std::uint64_t()> estimate_keys = nullptr;  // null: the store has no estimate
   MonotonicTime started = MonotonicClock::now();
   std::shared_ptr<SpareCursors> spare_cursors = std::make_shared<SpareCursors>();

@@ -31,6 +31,7 @@ void Session::reset() {
   database = 0;
   name.clear();
   multi.discard();
+  subscriber.reset();
   identity.sign_out();
 }
 

@@ -4,6 +4,7 @@
 // Thread rule: the connection's loop.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,10 +13,13 @@
 #include "resp/session/choices.h"
 #include "resp/session/identity.h"
 #include "resp/session/multi.h"
+#include "resp/session/outlet.h"
 #include "resp/session/services.h"
 #include "resp/session/shares.h"
 
 namespace armazem::resp {
+
+class Subscriber;
 
 class Session {
  public:
@@ -34,6 +38,11 @@ class Session {
   std::string library_name;
   std::string library_version;
   bool quits = false;
+  Outlet* outlet = nullptr;  // The connection sets it.
+  std::shared_ptr<Subscriber> subscriber;  // It is null while the connection has no subscription.
+
+  // RESP2 cannot tell messages from answers, so such a connection takes only a few commands.
+  [[nodiscard]] bool only_listens() const noexcept { return subscriber && dialect == Dialect::resp2; }
 
   [[nodiscard]] ConnectionChoices choices() const { return {database, name, library_name, library_version}; }
   void choose(ConnectionChoices chosen) noexcept;

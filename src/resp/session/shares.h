@@ -22,6 +22,7 @@ class Shares {
   // Follows a change of the API key or the address. The old client gets back all that the connection holds.
   void find_client();
   [[nodiscard]] const std::shared_ptr<Client>& client() const noexcept { return client_; }
+  [[nodiscard]] std::size_t loop_index() const noexcept { return loop_index_; }
   // Returns the client's turn on this loop.
   [[nodiscard]] Turn& turn() const noexcept { return *turn_; }
 

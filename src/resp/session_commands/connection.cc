@@ -20,6 +20,13 @@ void ping(Call& call) {
   call.arguments.size() == 1 ? call.reply.status("PONG") : call.reply.bulk(call.arguments[1]);
 }
 
+void ping_as_subscriber(Session& /*session*/, Arguments arguments, Reply& reply) {
+  if (arguments.size() > 2) return reply.error(arity_error("ping"));
+  reply.array(2);
+  reply.bulk("pong");
+  reply.bulk(arguments.size() == 1 ? "" : arguments[1]);
+}
+
 void echo(Call& call) { call.reply.bulk(call.arguments[1]); }
 
 void select_database(Session& session, Arguments arguments, Reply& reply) {
@@ -31,6 +38,7 @@ void select_database(Session& session, Arguments arguments, Reply& reply) {
 
 void quit(Session& session, Arguments /*arguments*/, Reply& reply) {
   session.quits = true;
+  session.subscriber.reset();
   reply.ok();
 }
 
@@ -146,14 +154,18 @@ void hello(Session& session, Arguments arguments, Reply& reply) {
 }
 
 constexpr Flags signs_in = flags::before_auth | flags::changes_api_key | flags::not_in_multi;
-constexpr Flags always_runs = flags::before_auth | flags::not_queued;
+constexpr Flags always_runs = flags::before_auth | flags::not_queued | flags::while_subscribed;
 
 constexpr auto connection_rows = std::to_array<Command>({
     {.name = "auth", .arity = -2, .on_session = auth, .flags = signs_in},
     {.name = "client", .arity = -2, .on_session = run_subcommand, .subcommands = client_rows},
     {.name = "echo", .arity = 2, .on_data = echo},
     {.name = "hello", .arity = -1, .on_session = hello, .flags = signs_in},
-    {.name = "ping", .arity = -1, .on_data = ping},
+    {.name = "ping",
+     .arity = -1,
+     .on_data = ping,
+     .on_subscriber = ping_as_subscriber,
+     .flags = flags::while_subscribed},
     {.name = "quit", .arity = -1, .on_session = quit, .flags = always_runs},
     {.name = "readonly", .arity = 1, .on_session = read_from_anywhere},
     {.name = "readwrite", .arity = 1, .on_session = read_from_anywhere},
