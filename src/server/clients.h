@@ -87,11 +87,13 @@ class [[nodiscard]] BudgetShare {
     return true;
   }
   // Touches the shared counters only when something is held: most requests have no large body.
-  void release() noexcept {
-    if (held_ == 0) return;
-    if (account_ != nullptr) account_->fetch_sub(held_, std::memory_order_relaxed);
-    budget_.given_back_.fetch_add(held_, std::memory_order_relaxed);
-    budget_.used_.fetch_sub(std::exchange(held_, 0), std::memory_order_relaxed);
+  void release() noexcept { shrink_to(0); }
+  void shrink_to(std::size_t amount) noexcept {
+    if (amount >= held_) return;
+    const std::size_t less = std::exchange(held_, amount) - amount;
+    if (account_ != nullptr) account_->fetch_sub(less, std::memory_order_relaxed);
+    budget_.given_back_.fetch_add(less, std::memory_order_relaxed);
+    budget_.used_.fetch_sub(less, std::memory_order_relaxed);
   }
   // Why `grow_to` returned false: the client has its part, else the whole is used up.
   [[nodiscard]] bool client_is_full() const noexcept { return client_is_full_; }
