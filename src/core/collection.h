@@ -1,5 +1,5 @@
-// Hashes, sets, lists and sorted sets are values of their own content types. This is their flat form, in which one
-// record holds the whole collection. Large ones have a head and pages instead (core/head.h).
+// Hashes, sets, lists, sorted sets and streams are values of their own content types. This is their flat form, in which
+// one record holds the whole collection. Large ones have a head and pages instead (core/head.h).
 //
 // The bytes are the members, of which there is at least one. Each begins with a varint length and the name.
 //
@@ -8,6 +8,7 @@
 //   set          nothing                           the same
 //   list         nothing                           as in the list
 //   sorted set   the 8 bytes of `score_bytes`      by score, then by name
+//   stream       as in a hash                      as in a hash; core/stream_members.h has the members
 //
 // Anything can be stored under these content types, so the decoder checks every byte.
 #pragma once
@@ -24,12 +25,13 @@
 
 namespace armazem {
 
-enum class Shape : std::uint8_t { string, hash, set, list, sorted_set };
+enum class Shape : std::uint8_t { string, hash, set, list, sorted_set, stream };
 
 inline constexpr std::string_view hash_content_type = "application/vnd.armazem.hash";
 inline constexpr std::string_view set_content_type = "application/vnd.armazem.set";
 inline constexpr std::string_view list_content_type = "application/vnd.armazem.list";
 inline constexpr std::string_view sorted_set_content_type = "application/vnd.armazem.zset";
+inline constexpr std::string_view stream_content_type = "application/vnd.armazem.stream";
 
 struct ShapeRow {
   Shape shape;
@@ -38,12 +40,13 @@ struct ShapeRow {
   std::size_t trees;  // of its paged form
 };
 // The rows are in the order of the enumeration.
-inline constexpr std::array<ShapeRow, 5> shape_rows{{
+inline constexpr std::array<ShapeRow, 6> shape_rows{{
     {Shape::string, "string", "", 0},
     {Shape::hash, "hash", hash_content_type, 1},
     {Shape::set, "set", set_content_type, 1},
     {Shape::list, "list", list_content_type, 1},
     {Shape::sorted_set, "zset", sorted_set_content_type, 2},
+    {Shape::stream, "stream", stream_content_type, 3},
 }};
 
 [[nodiscard]] constexpr const ShapeRow& row_of(Shape shape) noexcept {
@@ -57,6 +60,9 @@ inline constexpr std::array<ShapeRow, 5> shape_rows{{
   }
   return Shape::string;
 }
+
+// Returns whether a member has a value of any length after its name.
+[[nodiscard]] constexpr bool has_values(Shape shape) noexcept { return shape == Shape::hash || shape == Shape::stream; }
 
 // Points into the bytes that were decoded, into a page, or into a request.
 struct CollectionMember {
@@ -75,6 +81,8 @@ using ScoreBytes = std::array<char, 8>;
 [[nodiscard]] std::optional<Collection> decode_collection(std::string_view bytes, Shape shape);
 // The members must be in the order of the shape.
 [[nodiscard]] Value encode_collection(std::span<const CollectionMember> members, Shape shape);
+// Returns the number that lists show as `count`. Of a stream, only the entries count.
+[[nodiscard]] std::size_t count_of(std::span<const CollectionMember> members, Shape shape) noexcept;
 // Returns whether `a` comes before `b` in a sorted set.
 [[nodiscard]] bool is_before_by_score(const CollectionMember& a, const CollectionMember& b) noexcept;
 

@@ -9,6 +9,7 @@ namespace armazem {
 namespace {
 
 constexpr char head_format = 1;
+constexpr char head_format_with_state = 2;
 constexpr std::size_t usual_head_bytes = 40;
 // Sums and differences of these numbers cannot overflow.
 constexpr std::uint64_t head_number_max = std::uint64_t{1} << 60;
@@ -18,9 +19,10 @@ constexpr std::uint64_t head_number_max = std::uint64_t{1} << 60;
 std::string Head::encode() const {
   std::string bytes;
   bytes.reserve(usual_head_bytes);
-  bytes.push_back(head_format);
+  bytes.push_back(state.empty() ? head_format : head_format_with_state);
   bytes.append(id.data(), id.size());
   put_varint(bytes, next_page);
+  if (!state.empty()) put_text(bytes, state);
   for (const TreeRoot& tree : trees) {
     put_varint(bytes, tree.page);
     put_varint(bytes, tree.count);
@@ -30,11 +32,16 @@ std::string Head::encode() const {
 
 std::optional<Head> Head::decode(std::string_view bytes) {
   ByteReader in(bytes);
-  if (in.byte() != head_format) return std::nullopt;
+  const std::uint8_t format = in.byte();
+  if (format != head_format && format != head_format_with_state) return std::nullopt;
   Head head;
   in.take(head.id.size()).copy(head.id.data(), head.id.size());
   head.next_page = in.varint();
   if (head.next_page == 0 || head.next_page > head_number_max) return std::nullopt;
+  if (format == head_format_with_state) {
+    head.state = in.text(bytes.size());
+    if (head.state.empty()) return std::nullopt;
+  }
   do {
     const TreeRoot tree{in.varint(), in.varint()};
     const bool is_valid =

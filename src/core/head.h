@@ -3,9 +3,10 @@
 // A head has ValueForm::paged and the content type of its shape. Its bytes:
 //
 //   byte   what
-//   0      format, 0x01
+//   0      format: 0x01, or 0x02 if it has a state
 //   1..16  the collection's id
 //   -      the next page number, varint; numbers begin with 1 and are never used again
+//   -      only in format 0x02: a varint length and the state
 //   -      for each tree, the number of its root page and its number of entries, varints; both are 0 if it is empty
 //
 // A page is a record under the internal key "page ", the id, and its number in 8 bytes, big-endian. An inner page has
@@ -34,11 +35,12 @@ struct TreeRoot {
 };
 
 struct Head {
-  static constexpr std::size_t trees_max = 2;
+  static constexpr std::size_t trees_max = 3;
 
   CollectionId id{};
   std::uint64_t next_page = 1;
   boost::container::static_vector<TreeRoot, trees_max> trees;
+  std::string state = {};  // Only a stream has one (core/stream_members.h).
 
   [[nodiscard]] std::string encode() const;
   // Returns nullopt if these bytes are no head.
@@ -46,7 +48,7 @@ struct Head {
   // Returns whether both are states of the same collection.
   [[nodiscard]] static bool have_same_id(std::string_view bytes, std::string_view other_bytes) noexcept;
 
-  // Returns the number of members.
+  // Returns the number of members, or of the entries of a stream.
   [[nodiscard]] std::uint64_t count() const noexcept { return trees.front().count; }
 };
 

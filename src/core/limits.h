@@ -53,6 +53,10 @@ inline constexpr std::size_t page_bytes_max = std::size_t{8} << 10;
 // A collection stays one record up to these sizes. With other pages than the default, they change in proportion.
 inline constexpr std::size_t flat_members_max = 128;
 inline constexpr std::size_t flat_bytes_max = std::size_t{16} << 10;
+// Each pending entry of a stream repeats the names of its group and of its consumer, so they must be short.
+inline constexpr std::size_t stream_name_bytes_max = 1'024;
+// A consumer gets no new entries while it has this many pending. So one that never acknowledges cannot fill the disk.
+inline constexpr std::size_t consumer_pending_max = 100'000;
 
 // One message of the queue: small enough that a quorum copies it in one go, large enough to pay for a confirm.
 inline constexpr std::size_t message_mutations_max = 256;

@@ -26,6 +26,7 @@ std::string_view length_command(Shape shape) noexcept {
     case Shape::set: return "SCARD";
     case Shape::list: return "LLEN";
     case Shape::sorted_set: return "ZCARD";
+    case Shape::stream: return "XLEN";
   }
   return "STRLEN";
 }

@@ -46,6 +46,7 @@ void ask_for_value(RedisConnection& redis, const RedisKey& key) {
     case Shape::set: return redis.ask({"SMEMBERS", key.name});
     case Shape::list: return redis.ask({"LRANGE", key.name, "0", "-1"});
     case Shape::sorted_set: return redis.ask({"ZRANGE", key.name, "0", "-1", "WITHSCORES"});
+    case Shape::stream: break;  // It is always read in parts.
   }
 }
 

@@ -231,7 +231,7 @@ void scan_members(Call& call, Shape shape) {
 void random_members(Call& call, Shape shape, std::string_view with_values) {
   const bool has_count = call.arguments.size() > 2;
   Options options(call.arguments, 3);
-  const bool has_values = !with_values.empty() && options.take(with_values);
+  const bool wants_values = !with_values.empty() && options.take(with_values);
   if (with_values.empty() && options.has_more()) return call.reply.error(syntax_error);
   const std::optional<std::int64_t> count = has_count ? call.integer(2) : 1;
   if (!count) return;
@@ -240,14 +240,14 @@ void random_members(Call& call, Shape shape, std::string_view with_values) {
                             std::to_string(repetitions_max));
   }
   if (options.has_more()) return call.reply.error(syntax_error);
-  if (has_values && *count > std::numeric_limits<std::int64_t>::max() / 2) {
+  if (wants_values && *count > std::numeric_limits<std::int64_t>::max() / 2) {
     return call.reply.error("ERR value is out of range");
   }
   with_named_members(call, shape, [&](auto& members) {
     if (*count > 0 && !call.expects(std::min(static_cast<std::uint64_t>(*count), members.size()))) return;
     const Collection picked = members.pick(*count);
     if (!has_count) return picked.empty() ? call.reply.null() : call.reply.bulk(picked.front().name);
-    if (has_values) return reply_with_values(call, picked, shape, call.reply.is_resp3());
+    if (wants_values) return reply_with_values(call, picked, shape, call.reply.is_resp3());
     call.reply.array(picked.size());
     reply_names(call, picked);
   });

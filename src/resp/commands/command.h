@@ -92,6 +92,7 @@ struct Subcommand {
   void (*on_session)(Session&, Arguments, Reply&) = nullptr;
   Task<void> (*exclusive)(Session&, Arguments, Reply&) = nullptr;
   Flags flags = 0;
+  void (*on_data)(Call&) = nullptr;
 };
 
 struct Command {
@@ -157,6 +158,11 @@ struct Command {
 [[nodiscard]] std::span<const Command> sorted_set_commands();
 [[nodiscard]] std::span<const Command> sorted_set_range_commands();
 [[nodiscard]] std::span<const Command> sorted_set_combination_commands();
+[[nodiscard]] std::span<const Command> stream_commands();
+[[nodiscard]] std::span<const Command> stream_read_commands();
+[[nodiscard]] std::span<const Command> stream_group_commands();
+[[nodiscard]] std::span<const Command> pending_entry_commands();
+[[nodiscard]] std::span<const Command> stream_info_commands();
 [[nodiscard]] std::span<const Command> pubsub_commands();
 [[nodiscard]] std::span<const Command> transaction_commands();
 [[nodiscard]] std::span<const Command> script_commands();

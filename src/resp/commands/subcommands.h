@@ -8,6 +8,7 @@ namespace armazem::resp {
 
 // These are functions for a command's row. There must be an argument after the command's name.
 void run_subcommand(Session& session, Arguments arguments, Reply& reply);
+void run_data_subcommand(Call& call);
 Task<void> run_exclusive_subcommand(Session& session, Arguments arguments, Reply& reply);
 
 }  // namespace armazem::resp
