@@ -149,8 +149,9 @@ struct ServerNode {
   }
 
   resp::Services redis_services() {
-    resp::Services services{transactor, lister,  scripts,      access,
-                            clients,    budgets, runtime.time, settings.value_bytes_max};
+    resp::Services services{
+        transactor, *tiers.feed, lister, scripts, access, clients, budgets, runtime.time, settings.value_bytes_max};
+    services.is_alone = settings.store != StoreKind::sql;
     services.store_timeout = std::min(services.store_timeout, settings.store_timeout);
     services.script_time_max = settings.script_time;
     services.may_flush_database_0 = settings.redis_allow_flush;

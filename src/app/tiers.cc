@@ -22,6 +22,7 @@ template <class Adapter>
 Tiers tiers_of(std::unique_ptr<Adapter> store, Executor& writes) {
   Tiers tiers;
   tiers.changes = store.get();
+  tiers.feed = &store->feed();
   tiers.write_executor = &writes;
   tiers.store = std::move(store);
   return tiers;

@@ -17,6 +17,7 @@
 #include "monitoring/health.h"
 #include "ports/cache.h"
 #include "ports/changes.h"
+#include "ports/feed.h"
 #include "ports/queue.h"
 #include "ports/store.h"
 
@@ -64,6 +65,7 @@ struct Runtime {
 struct Tiers {
   std::unique_ptr<Store> store;
   ChangeLog* changes = nullptr;  // of the store
+  Feed* feed = nullptr;  // It belongs to the store, too.
   Executor* write_executor = nullptr;  // where group commit runs best
   std::unique_ptr<Cache> cache;  // may be null
   std::unique_ptr<QueuePublisher> publisher;  // may be null

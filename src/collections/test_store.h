@@ -134,6 +134,7 @@ class TestStore final : private RecordSource, private ChangeSink {
     logged.emplace_back(key);
   }
   void add_expiry(std::string_view /*key*/, const Version& /*version*/, std::uint64_t /*expired_at_ms*/) override {}
+  void add_message(const ChannelMessage& /*message*/) override {}
 
   void commit(Workspace& workspace) {
     workspace.for_each_slot([this](const Slot& slot) {

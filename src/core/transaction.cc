@@ -37,9 +37,11 @@ Ending TransactionView::run(Transaction& transaction, std::span<Slot* const> slo
   opened_.clear();
   bytes_max_ = bytes_max;
   committed_bytes_ = draws_ = 0;
+  has_published_ = false;
   workspace_.begin_transaction(bytes_max);
   transaction.run(*this);
-  const Obstacle obstacle = transaction.newest == Tick() ? workspace_.obstacle() : Obstacle::none;
+  const bool has_committed = transaction.newest != Tick() || has_published_;
+  const Obstacle obstacle = has_committed ? Obstacle::none : workspace_.obstacle();
   roll_back();
   switch (obstacle) {
     case Obstacle::reads_too_much: return Ending::reads_too_much;
@@ -174,6 +176,11 @@ void TransactionView::restore_as(std::size_t key, const Version& version, std::o
   staged->expires_at_ms = expires_at_ms;
 }
 
+void TransactionView::publish(const ChannelMessage& message) {
+  put_message(staged_messages_, message);
+  staged_bytes_ += message.channel.size() + message.payload.size() + limits::published_message_bytes;
+}
+
 // An expired head still owns its pages.
 void TransactionView::drop_replaced_pages(const Slot& slot, const Value& next) {
   const Staged* const staged = staged_of(slot);
@@ -212,6 +219,7 @@ bool TransactionView::writes_too_much() const noexcept {
 void TransactionView::commit() {
   if (workspace_.obstacle() != Obstacle::none) return;
   for (std::size_t i = 0; i < staged_count_; ++i) commit(*staged_[i]);
+  if (!staged_messages_.empty()) commit_messages();
   committed_bytes_ += staged_bytes_;
   workspace_.keep();
   clear_staged();
@@ -243,6 +251,13 @@ void TransactionView::commit(Staged& staged) {
   if (!awaited_log) awaiting_log_.push_back(&slot);
 }
 
+void TransactionView::commit_messages() {
+  ARMAZEM_ASSERT(changes_ != nullptr);
+  ByteReader reader(staged_messages_);
+  while (const std::optional<ChannelMessage> message = take_message(reader)) changes_->add_message(*message);
+  has_published_ = true;
+}
+
 void TransactionView::roll_back() {
   workspace_.undo();
   clear_staged();
@@ -254,6 +269,7 @@ void TransactionView::clear_staged() noexcept {
     staged.slot->staged = 0;
     staged = Staged();
   }
+  staged_messages_.clear();
   staged_bytes_ = 0;
 }
 

@@ -16,6 +16,7 @@
 
 #include "core/client_tag.h"
 #include "core/key.h"
+#include "core/message.h"
 #include "core/record.h"
 #include "core/slot.h"
 
@@ -68,13 +69,14 @@ enum class Ending : std::uint8_t {
   locked,
 };
 
-// Takes what a step adds to the change log (ports/changes.h), in order.
+// Takes what a step adds to the change log (ports/changes.h) and to the feed (ports/feed.h), in order.
 class ChangeSink {
  public:
   virtual ~ChangeSink() = default;
   // `bytes`: of the record's value.
   virtual void add_change(std::string_view key, const Record& record, std::string_view bytes) = 0;
   virtual void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) = 0;
+  virtual void add_message(const ChannelMessage& message) = 0;
 };
 
 // What a transaction sees and does. Keys are named by their index in Transaction::keys, or by what `open` returns. It
@@ -144,6 +146,9 @@ class TransactionView {
   void move(std::size_t from, std::size_t to);
   // Gives the uncommitted value of a key this expiry and an old version, which `apply` must have accepted as a restore.
   void restore_as(std::size_t key, const Version& version, std::optional<std::uint64_t> expires_at_ms);
+  // Stages a message like a write: the feed delivers it after the commit, and `roll_back` drops it. Its bytes count as
+  // written. Only a transaction in the write step may commit one, and only if Workspace::takes_new_forms.
+  void publish(const ChannelMessage& message);
 
   // Whether the transaction has written more than it may. Then it must not commit.
   [[nodiscard]] bool writes_too_much() const noexcept;
@@ -174,6 +179,7 @@ class TransactionView {
   Staged& stage(std::size_t key, Write write, std::size_t bytes);
   void stage_removal(std::size_t key, Write write);
   void commit(Staged& staged);
+  void commit_messages();
   void clear_staged() noexcept;
 
   Workspace& workspace_;
@@ -191,6 +197,8 @@ class TransactionView {
   std::size_t staged_count_ = 0;
   std::size_t staged_bytes_ = 0;
   std::size_t committed_bytes_ = 0;
+  std::string staged_messages_;  // They follow each other as `put_message` writes them.
+  bool has_published_ = false;
 };
 
 // The end of a value that has a time to live.

@@ -90,12 +90,14 @@ struct ChangesRequest {
 
 struct ChangePage {
   std::vector<Change> changes;  // in order
-  // Where to continue: the last change's point, or `after` when there is nothing new (yet).
+  // Where to continue: the last change's point, or `after` when there is nothing new (yet). On SQL, messages
+  // (ports/feed.h) take positions and are left out, so it can also lie after the last change.
   LogPoint next;
   // Changes after `after` are dropped already, or the log does not hold the change at `after`, because its database was
   // restored to an earlier state. Then there are no changes here, and `next` is the oldest position from which
   // nothing is lost.
   bool lost = false;
+  std::size_t left_out = 0;  // This many positions of messages were passed. They count against the limit.
 };
 
 struct ChangeLogState {

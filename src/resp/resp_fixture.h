@@ -106,8 +106,8 @@ class RespTest : public testing::Test {
   Access access_{nullptr, {}, time_};
   Clients clients_{loops_};
   Budgets budgets_{{budget_bytes, budget_bytes}, {budget_bytes, budget_bytes}};
-  Services services_{transactor_,           lister_,      scripts_, access_, clients_, budgets_, time_,
-                     transaction_bytes_max, store_timeout};
+  Services services_{transactor_, memory_.feed(),        lister_,      scripts_, access_, clients_, budgets_,
+                     time_,       transaction_bytes_max, store_timeout};
   test::TestExecutor executor_;
   TestClient client_{services_, executor_};
   TestClient other_{services_, executor_};

@@ -6,6 +6,7 @@ armazem_layer(service
     enqueuer.cc
     expirer.cc
     group_commit.cc
+    leased_entries.cc
     lister.cc
     op_ids.cc
     operation_list.cc

@@ -22,6 +22,7 @@ constexpr unsigned whole_passes_max = 3;
 struct NoChangeLog final : ChangeSink {
   void add_change(std::string_view, const Record&, std::string_view) override {}
   void add_expiry(std::string_view, const Version&, std::uint64_t) override {}
+  void add_message(const ChannelMessage&) override {}
 };
 
 // One try of a batch with transactions.

@@ -110,6 +110,7 @@ Task<Result<BatchResult>> MemoryStore::write(Batch batch, ApplyGuard guard, Dead
     mutex_.assert_held();
     store_page(page, now_ms);
   });
+  feed_.deliver(events_);
   step.return_records(result);
   return Task<Result<BatchResult>>(std::move(result));
 }
@@ -201,6 +202,7 @@ Task<Result<ExpireReport>> MemoryStore::expire(ExpireRequest request, Deadline d
       ++report.removed;
     }
   }
+  feed_.deliver(events_);
   return Task<Result<ExpireReport>>(report);
 }
 
@@ -222,6 +224,8 @@ Task<Result<PurgeReport>> MemoryStore::purge(PurgeRequest request, Deadline dead
 Task<TierHealth> MemoryStore::health(Deadline) { return Task<TierHealth>(TierHealth{true, "memory"}); }
 
 void MemoryStore::add_change(std::string_view key, const Record& record, std::string_view bytes) {
+  mutex_.assert_held();
+  events_.add(event_of_write(key, record.version, record.tombstone));
   Change change{0, *Key::parse(std::string(key)), record.version, std::nullopt};
   if (!record.tombstone) {
     change.value = {record.value.content_type, record.value.form, bytes.size(), std::nullopt, record.expires_at_ms};
@@ -231,7 +235,14 @@ void MemoryStore::add_change(std::string_view key, const Record& record, std::st
 }
 
 void MemoryStore::add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) {
+  mutex_.assert_held();
+  events_.add({.kind = FeedEvent::Kind::expired, .name = key});
   log({0, *Key::parse(std::string(key)), version, std::nullopt, expired_at_ms});
+}
+
+void MemoryStore::add_message(const ChannelMessage& message) {
+  mutex_.assert_held();
+  events_.add(event_of_message(message));
 }
 
 void MemoryStore::log(Change change) {

@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 
+#include "adapters/common/local_feed.h"
 #include "core/mutex.h"
 #include "core/time.h"
 #include "ports/changes.h"
@@ -32,6 +33,9 @@ class MemoryStore final : public Store, public ChangeLog, private ChangeSink, pr
   Task<Result<ChangePage>> read_changes(ChangesRequest request, Deadline deadline) override;
   Task<Result<ChangeLogState>> change_log_state(Deadline deadline) override;
 
+  // Its listeners are called with the store's mutex held, so they must not use the store.
+  [[nodiscard]] Feed& feed() noexcept { return feed_; }
+
   // Returns how many pages of collections it holds, also those that wait for the sweep.
   [[nodiscard]] std::size_t page_count();
 
@@ -53,6 +57,7 @@ class MemoryStore final : public Store, public ChangeLog, private ChangeSink, pr
   void set_place(Records::value_type& stored, std::optional<std::uint64_t> place) REQUIRES(mutex_);
   void add_change(std::string_view key, const Record& record, std::string_view bytes) override;
   void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) override;
+  void add_message(const ChannelMessage& message) override;
   void log(Change change);
   [[nodiscard]] LogPoint point_at(std::uint64_t position) const REQUIRES(mutex_);  // not after the last one
 
@@ -66,6 +71,8 @@ class MemoryStore final : public Store, public ChangeLog, private ChangeSink, pr
   std::deque<Change> changes_ GUARDED_BY(mutex_);  // positions follow each other without a gap
   std::size_t changes_bytes_ GUARDED_BY(mutex_) = 0;
   std::uint64_t last_position_ GUARDED_BY(mutex_) = 0;
+  FeedEvents events_ GUARDED_BY(mutex_);
+  LocalFeed feed_;
 };
 
 }  // namespace armazem

@@ -27,6 +27,7 @@
 #include <string_view>
 #include <vector>
 
+#include "adapters/common/local_feed.h"
 #include "adapters/common/store_rules.h"
 #include "core/mutex.h"
 #include "io/io_loop.h"
@@ -102,6 +103,8 @@ class PostgresStore final : public Store, public ChangeLog {
   Task<TierHealth> health(Deadline deadline) override;
   Task<Result<std::optional<std::uint64_t>>> clock_us(Deadline deadline) override;
 
+  [[nodiscard]] Feed& feed() noexcept { return feed_; }
+
  private:
   PostgresStore(const PostgresOptions& options, PgTarget target, io::LoopGroup& loops);
 
@@ -135,6 +138,7 @@ class PostgresStore final : public Store, public ChangeLog {
   std::atomic<MonotonicTime> disk_full_until_{MonotonicTime::min()};
   LockedKeys locked_keys_;
   std::atomic<bool> takes_new_forms_{false};  // See RecordSource. Once it is true, it stays so.
+  LocalFeed feed_;
   ThreadPool large_passes_{"armazem-large", 2};
 
   enum class TransactionEnd : std::uint8_t { committed, unchanged, retried };

@@ -24,6 +24,7 @@ class RowWrites final : public ChangeSink {
   void remove(std::string_view key);
   void add_change(std::string_view key, const Record& record, std::string_view bytes) override;
   void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) override;
+  void add_message(const ChannelMessage& /*message*/) override {}
 
   [[nodiscard]] bool empty() const noexcept {
     return updates_.count + inserts_.count + moves_.count + removals_.count == 0;

@@ -182,18 +182,24 @@ Result<void> RecordWriter::begin() {
   newest_staged_ = *newest_change_;
   batch_.Clear();
   chunk_.clear();
+  events_.clear();
+  if (std::exchange(has_lost_events_, false)) feed_.report_gap(FeedGap::loss);
   return {};
 }
 
 void RecordWriter::add_change(std::string_view key, const Record& record, std::string_view bytes) {
+  events_.add(event_of_write(key, record.version, record.tombstone));
   chunk_.add(key, record, bytes);
   if (chunk_.full()) newest_staged_ = chunk_.stage(engine(), batch_, newest_staged_);
 }
 
 void RecordWriter::add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) {
+  events_.add({.kind = FeedEvent::Kind::expired, .name = key});
   chunk_.add_expiry(key, version, expired_at_ms);
   if (chunk_.full()) newest_staged_ = chunk_.stage(engine(), batch_, newest_staged_);
 }
+
+void RecordWriter::add_message(const ChannelMessage& message) { events_.add(event_of_message(message)); }
 
 // A session that is renewed a thousand times changes the index once, because the sweep moves an early entry.
 void RecordWriter::stage_slot(const Slot& slot, const Before& before, std::uint64_t now_ms) {
@@ -262,13 +268,18 @@ void RecordWriter::stage_place(std::string_view key, std::uint64_t place) {
 
 Result<void> RecordWriter::commit() {
   newest_staged_ = chunk_.stage(engine(), batch_, newest_staged_);
-  if (batch_.Count() == 0) return {};
+  if (batch_.Count() == 0) {
+    feed_.deliver(events_);  // Messages alone need no sync.
+    return {};
+  }
   const MonotonicTime begun = time_.now();
   const Result<void> written = database_.write(batch_);
   batches_.add();
   sync_time_.observe(time_.now() - begun);
   if (batch_.GetDataSize() > batch_bytes_kept) batch_ = rocksdb::WriteBatch();
   newest_change_ = written ? std::optional(newest_staged_) : std::nullopt;
+  has_lost_events_ = !written && !events_.empty();
+  if (written) feed_.deliver(events_);
   return written;
 }
 

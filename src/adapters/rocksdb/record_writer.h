@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "adapters/common/local_feed.h"
 #include "adapters/common/store_rules.h"
 #include "adapters/rocksdb/batch_clock.h"
 #include "adapters/rocksdb/blind_writes.h"
@@ -29,6 +30,9 @@ class RecordWriter final : private ChangeSink {
   Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline);
   Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline);
   Task<Result<PurgeReport>> purge(PurgeRequest request, Deadline deadline);
+
+  // Any thread may use it.
+  [[nodiscard]] Feed& feed() noexcept { return feed_; }
 
  private:
   // A slot as it was stored.
@@ -63,6 +67,7 @@ class RecordWriter final : private ChangeSink {
 
   void add_change(std::string_view key, const Record& record, std::string_view bytes) override;
   void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) override;
+  void add_message(const ChannelMessage& message) override;
   void stage_slot(const Slot& slot, const Before& before, std::uint64_t now_ms);
   void stage_pages(Workspace& workspace, std::uint64_t now_ms);
   void stage_parts(std::string_view key, std::string_view head, std::string_view bytes);
@@ -94,6 +99,9 @@ class RecordWriter final : private ChangeSink {
   // be there once the database is open again.
   std::optional<std::uint64_t> newest_change_;
   std::uint64_t newest_staged_ = 0;
+  FeedEvents events_;  // They belong to the batch that is being staged.
+  LocalFeed feed_;
+  bool has_lost_events_ = false;  // A write has failed, and may still be there once the database is open again.
 
   OutcomeMetrics outcomes_;
   Counter batches_{"armazem_store_batches_total", "Batches written, one sync each."};

@@ -113,6 +113,7 @@ class EmbeddedStore final : public RocksdbStore {
 
   [[nodiscard]] Result<void> open() { return database_.open(); }
   [[nodiscard]] Executor& write_executor() noexcept override { return strand_; }
+  [[nodiscard]] Feed& feed() noexcept override { return writer_.feed(); }
 
   Task<Found> get(const Key& key, Deadline deadline) override {
     if (deadline.expired(time_.now())) return Task<Found>(too_late("the read"));

@@ -15,6 +15,7 @@
 
 #include "core/time.h"
 #include "ports/changes.h"
+#include "ports/feed.h"
 #include "ports/store.h"
 
 namespace rocksdb {
@@ -55,6 +56,8 @@ class RocksdbStore : public Store, public ChangeLog {
 
   // The one executor that writes. A batcher that runs its loop here saves a hop per batch.
   [[nodiscard]] virtual Executor& write_executor() noexcept = 0;
+  // Its listeners are called on that executor, after the sync. Messages are never stored.
+  [[nodiscard]] virtual Feed& feed() noexcept = 0;
 };
 
 struct BackupReport {

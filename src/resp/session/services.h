@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "access/access.h"
+#include "ports/feed.h"
 #include "resp/scripts/script_store.h"
 #include "resp/session/spare_cursors.h"
 #include "server/clients.h"
@@ -21,6 +22,7 @@ class Broker;
 
 struct Services {
   Transactor& transactor;
+  Feed& feed;
   Lister& lister;
   ScriptStore& scripts;
   Access& access;
@@ -32,6 +34,7 @@ struct Services {
   std::chrono::milliseconds script_time_max = script_limits::time_default;
   bool may_flush_database_0 = false;
   Broker* broker = nullptr;  // It must be set before the first command.
+  bool is_alone = true;  // No other process uses the store.
   std::function<std::uint64_t()> estimate_keys = nullptr;  // null: the store has no estimate
   MonotonicTime started = MonotonicClock::now();
   std::shared_ptr<SpareCursors> spare_cursors = std::make_shared<SpareCursors>();
