@@ -1,5 +1,6 @@
 armazem_layer(resp
   SOURCES
+    commands/blocking.cc
     commands/call.cc
     commands/collections.cc
     commands/combinations.cc

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "core/transaction.h"
+#include "resp/commands/blocking.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
 #include "resp/scripts/script.h"
@@ -53,6 +54,7 @@ class Run final : public Transaction {
   };
   Limits limits;
   std::vector<Step> steps;
+  std::shared_ptr<Blocking> blocking;  // It is set if the only step is a try of a command that may wait.
   bool is_closed = false;  // Later commands depend on whether its last EXEC succeeds, so they cannot be planned yet.
   // Earlier passes of this attempt have begun these steps, so the time of those passes does not make them wait.
   std::size_t steps_begun = 0;

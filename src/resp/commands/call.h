@@ -23,6 +23,7 @@
 namespace armazem::resp {
 
 class Broker;
+struct Blocking;
 struct ScriptContext;
 
 inline constexpr std::string_view syntax_error = "ERR syntax error";
@@ -65,6 +66,7 @@ class Call {
   Reply& reply;
   Allowance& allowance;
   const ScriptContext* script = nullptr;  // of EVAL and its relatives
+  Blocking* blocking = nullptr;  // It is null where a command cannot wait. See commands/blocking.h.
   int database = 0;
   bool writes = false;  // The command's row says so.
   const Broker* broker = nullptr;  // PUBLISH counts its receivers there.

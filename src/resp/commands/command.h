@@ -73,6 +73,12 @@ inline constexpr Flags not_queued = 1 << 6;
 inline constexpr Flags not_in_multi = 1 << 7;
 // It runs the commands that MULTI has queued.
 inline constexpr Flags runs_queue = 1 << 8;
+// It may wait for a change of its keys (commands/blocking.h).
+inline constexpr Flags blocks = 1 << 9;
+// It leaves what it finds for others, so a change wakes all who wait with it.
+inline constexpr Flags wakes_all = 1 << 10;
+// It waits only for its first key.
+inline constexpr Flags waits_for_first_key = 1 << 11;
 // It sends a message to the channel that its first argument names, which needs the permission `write`.
 inline constexpr Flags publishes = 1 << 14;
 // It is allowed on a connection that speaks RESP2 and has subscriptions.

@@ -16,6 +16,11 @@
 #include "service/lister.h"
 #include "service/transactor.h"
 
+namespace armazem {
+class HandOver;
+class WaiterLines;
+}  // namespace armazem
+
 namespace armazem::resp {
 
 class Broker;
@@ -36,6 +41,8 @@ struct Services {
   Broker* broker = nullptr;  // It must be set before the first command.
   bool is_alone = true;  // No other process uses the store.
   std::function<std::uint64_t()> estimate_keys = nullptr;  // null: the store has no estimate
+  WaiterLines* waiters = nullptr;  // Connections need it.
+  HandOver* hand_over = nullptr;  // It is null if the hand-over is turned off.
   MonotonicTime started = MonotonicClock::now();
   std::shared_ptr<SpareCursors> spare_cursors = std::make_shared<SpareCursors>();
 };

@@ -24,6 +24,7 @@ Shares::Shares(const Services& services, const Identity& identity, std::size_t l
       input_(services.budgets.bodies),
       queue_(services.budgets.bodies),
       watches_(services.budgets.bodies),
+      wait_(services.budgets.bodies),
       answers_(services.budgets.answers) {
   find_client();
 }
@@ -31,13 +32,14 @@ Shares::Shares(const Services& services, const Identity& identity, std::size_t l
 void Shares::find_client() {
   const ClientId now = client_of(identity_.caller("", {}));
   if (client_ && now == client_id_) return;
-  for (BudgetShare* const share : {&input_, &queue_, &watches_, &answers_}) share->release();
+  for (BudgetShare* const share : {&input_, &queue_, &watches_, &wait_, &answers_}) share->release();
   client_id_ = now;
   client_ = services_.clients.find(now);
   turn_ = &client_->turns[loop_index_];
   input_.belong_to(&client_->bodies);
   queue_.belong_to(&client_->bodies);
   watches_.belong_to(&client_->bodies);
+  wait_.belong_to(&client_->bodies);
   answers_.belong_to(&client_->answers);
 }
 
@@ -69,5 +71,10 @@ bool Shares::hold_answer(std::size_t bytes) {
 std::optional<std::string> Shares::hold_queue(std::size_t bytes) { return hold_commands(queue_, bytes); }
 
 std::optional<std::string> Shares::hold_watches(std::size_t bytes) { return hold_commands(watches_, bytes); }
+
+std::optional<std::string> Shares::hold_wait(std::size_t bytes) {
+  if (wait_.grow_to(bytes)) return std::nullopt;
+  return "OOM " + wait_.refusal("bytes of commands under way", "--inflight-bytes").detail;
+}
 
 }  // namespace armazem::resp

@@ -43,6 +43,9 @@ class Shares {
   // These two return the error if they fail.
   [[nodiscard]] std::optional<std::string> hold_queue(std::size_t bytes);
   [[nodiscard]] std::optional<std::string> hold_watches(std::size_t bytes);
+  // A command that waits always counts, however small it is.
+  [[nodiscard]] std::optional<std::string> hold_wait(std::size_t bytes);
+  void release_wait() noexcept { wait_.release(); }
   void release_queue() noexcept { queue_.release(); }
   void release_watches() noexcept { watches_.release(); }
 
@@ -57,6 +60,7 @@ class Shares {
   BudgetShare input_;
   BudgetShare queue_;
   BudgetShare watches_;
+  BudgetShare wait_;
   BudgetShare answers_;
 };
 

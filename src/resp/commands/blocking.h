@@ -1,0 +1,49 @@
+// What a command needs to wait for its keys (docs/adr/0032).
+//
+// A command with flags::blocks is written once, as its try. If it finds nothing, it answers as after a timeout and calls
+// `wait_for_keys`. The connection then keeps that answer back, and tries again when one of the keys changes. Inside MULTI
+// and scripts the answer stands.
+//
+// A try of a command that writes usually runs on a snapshot first, where its writes are dropped. If it waits there and
+// has written nothing, it does not enter the write step.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace armazem::resp {
+
+class Call;
+
+// It belongs to one command, for all its tries.
+struct Blocking {
+  // ---- before a try
+  bool is_first_try = true;
+  bool only_looks = false;  // The try runs on a snapshot, although its command writes.
+  std::string kept;
+  std::optional<std::string> hand_over_entry;  // What a pop takes is stored under this name until the client has it.
+
+  // ---- after a try
+  struct Outcome {
+    bool waits = false;
+    bool needs_write_step = false;  // The look has found something to write.
+    bool has_entry = false;  // It has stored `hand_over_entry`.
+    std::chrono::milliseconds timeout{0};
+    std::string kept;
+  };
+  Outcome outcome;
+};
+
+// A timeout of 0 means for ever, and only that of the first try counts. The next try gets `kept` from `kept_of_last_try`.
+void wait_for_keys(Call& call, std::chrono::milliseconds timeout, std::string kept = {});
+// Returns nullopt in the first try.
+[[nodiscard]] std::optional<std::string_view> kept_of_last_try(const Call& call) noexcept;
+
+// These have answered with Redis's error if they return nullopt.
+[[nodiscard]] std::optional<std::chrono::milliseconds> timeout_in_seconds(Call& call, std::string_view argument);
+[[nodiscard]] std::optional<std::chrono::milliseconds> timeout_in_milliseconds(Call& call, std::string_view argument);
+
+}  // namespace armazem::resp
