@@ -24,6 +24,7 @@
 #include "io/build_info.h"
 #include "io/log.h"
 #include "monitoring/overview.h"
+#include "resp/pubsub/broker.h"
 #include "resp/server.h"
 #include "service/lister.h"
 
@@ -117,6 +118,10 @@ struct ServerNode {
                       {},
                       admin_handlers};
   resp::ScriptStore scripts{transactor};
+  const std::unique_ptr<resp::Broker> broker =  // It is null without the Redis port.
+      settings.redis_port ? std::make_unique<resp::Broker>(runtime.loops, *tiers.feed, transactor, runtime.time,
+                                                           settings.store == StoreKind::sql)
+                          : nullptr;
   resp::Server redis{redis_services(), redis_options(), redis_metrics};
   std::unique_ptr<Ticker> ticker = nullptr;
   std::unique_ptr<Listener> redis_listener = nullptr;
@@ -139,6 +144,7 @@ struct ServerNode {
     if (enqueuer) enqueuer->expire(now);
     changes.expire(now);
     clock_check.tick(scope, now);
+    if (broker) broker->tick(scope, now);
     if (!enqueuer) housekeeping.tick(scope, now);  // with a queue, the workers do it
   }
 
@@ -153,6 +159,7 @@ struct ServerNode {
         transactor, *tiers.feed, lister, scripts, access, clients, budgets, runtime.time, settings.value_bytes_max};
     services.is_alone = settings.store != StoreKind::sql;
     services.store_timeout = std::min(services.store_timeout, settings.store_timeout);
+    services.broker = broker.get();
     services.script_time_max = settings.script_time;
     services.may_flush_database_0 = settings.redis_allow_flush;
     if (settings.store == StoreKind::rocksdb) {
@@ -170,6 +177,7 @@ struct ServerNode {
   }
 
   Result<void> listen_for_redis(std::uint16_t port) {
+    io::run_to_end(runtime.loops[0], broker->notifications().refresh());
     const ListenerOptions options{settings.server.address, port, {}, settings.leaves_core_to_local_clients};
     auto started = Listener::start(options, runtime.loops, connections, redis);
     if (!started) return fail(std::move(started.error()).with_context("--redis-port"));
@@ -237,6 +245,10 @@ struct ServerNode {
     if (redis_listener) redis_listener->begin_stop(settings.grace);
     std::size_t cut = server->listener().stop(settings.grace);
     if (redis_listener) cut += redis_listener->join();
+    if (broker) {
+      const Deadline soon = Deadline::after(runtime.time.now(), std::chrono::seconds(1));
+      io::run_to_end(runtime.loops[0], broker->counts().release(soon));
+    }
     if (admin_server) admin_server->listener().stop(std::chrono::milliseconds(0));
     if (cut > 0) log::warn("connections were cut at the end of the grace time", {{"connections", cut}});
   }

@@ -25,6 +25,11 @@ armazem_layer(resp
     protocol/request_parser.cc
     protocol/words.cc
     proxy_line.cc
+    pubsub/broker.cc
+    pubsub/notification_setting.cc
+    pubsub/subscriber.cc
+    pubsub/subscriber_counts.cc
+    pubsub/subscription_table.cc
     run.cc
     run_recorder.cc
     runner.cc
@@ -51,6 +56,7 @@ armazem_layer(resp
     session/spare_cursors.cc
     session_commands/connection.cc
     session_commands/keyspace.cc
+    session_commands/pubsub.cc
     session_commands/scripts.cc
     session_commands/server.cc
     session_commands/transactions.cc

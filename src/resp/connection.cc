@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "resp/limits.h"
+#include "resp/pubsub/subscriber.h"
 #include "server/handshake.h"
 
 namespace armazem::resp {
@@ -247,6 +248,7 @@ Task<void> Connection::linger() {
 // ---- from the listener
 
 void Connection::sweep(MonotonicTime now) {
+  if (session_.subscriber) session_.subscriber->sweep();
   const bool is_late_for_auth =
       !session_.identity.is_authenticated() && now >= accepted_ + options_.unauthenticated_timeout;
   if (out_.is_overdue(now) || (reading_ && is_late_for_auth) || now >= read_due_) return abort();

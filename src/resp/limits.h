@@ -75,7 +75,7 @@ inline constexpr std::size_t linger_bytes_max = std::size_t{1} << 20;
 inline constexpr std::size_t channel_bytes_max = 4'096;
 // The patterns of one client may take this many steps for one message on one loop. That is under a millisecond.
 inline constexpr std::size_t pattern_steps_max = std::size_t{1} << 18;
-// A subscription counts this much against its client's share of --inflight-bytes, and three times its name. A pattern
+// A subscription counts this much against its client's share of --inflight-bytes, and four times its name. A pattern
 // counts more than its memory, because it costs time for each message.
 inline constexpr std::size_t channel_subscription_bytes = 512;
 inline constexpr std::size_t pattern_subscription_bytes = std::size_t{16} << 10;

@@ -11,6 +11,7 @@
 
 #include "adapters/memory/memory_store.h"
 #include "resp/planner.h"
+#include "resp/pubsub/broker.h"
 #include "resp/runner.h"
 #include "service/applier.h"
 #include "support/faulty_store.h"
@@ -93,6 +94,8 @@ class RespTest : public testing::Test {
   static constexpr std::size_t budget_bytes = std::size_t{64} << 20;
   static constexpr std::chrono::seconds store_timeout{60};
 
+  RespTest() { services_.broker = &broker_; }
+
   SystemTime time_;
   io::LoopGroup loops_{"test", 1};
   MemoryStore memory_{time_};
@@ -101,6 +104,7 @@ class RespTest : public testing::Test {
   Applier applier_{store_, nullptr, time_};
   GroupCommit group_commit_{applier_, loops_[0], time_, {.transaction_bytes_max = transaction_bytes_max}};
   Transactor transactor_{store_, group_commit_, clock_, time_};
+  Broker broker_{loops_, memory_.feed(), transactor_, time_, false};
   Lister lister_{store_, time_};
   ScriptStore scripts_{transactor_};
   Access access_{nullptr, {}, time_};

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "resp/limits.h"
+#include "resp/pubsub/broker.h"
 #include "resp/store_calls.h"
 
 namespace armazem::resp {
@@ -27,6 +28,10 @@ std::shared_ptr<Run> joined(std::shared_ptr<Run> first, const std::shared_ptr<Ru
   return first;
 }
 
+bool is_publication(const Step& step) noexcept {
+  return step.command != nullptr && step.command->has(flags::publishes);
+}
+
 }  // namespace
 
 Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent) {
@@ -40,6 +45,10 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     const MonotonicTime turn = ScriptTime(session_.shares.client()->scripts_paid_at).next_turn();
     progress.waited = MonotonicClock::now() < turn;
     if (progress.waited) co_await sleep_until(turn);
+  }
+  if (session_.services.broker->is_behind() && std::ranges::any_of(run->steps, is_publication)) {
+    co_await session_.services.broker->pause_publisher();
+    progress.waited = true;
   }
   while (true) {
     const RunDone done = co_await execute(run, progress);
@@ -124,6 +133,8 @@ Task<RunDone> Runner::execute(const std::shared_ptr<Run>& run, Progress& progres
   run->limits.value_bytes_max = services.value_bytes_max;
   run->limits.answer_bytes_max = room_;
   run->limits.script_time_max = services.script_time_max;
+  run->limits.broker = services.broker;
+  run->limits.notified = services.broker->notifications().notified();
   run->client = tag_of(session_.shares.client().get());
   std::atomic<MonotonicTime>* const scripts_paid_at = &session_.shares.client()->scripts_paid_at;
   if (run->limits.scripts_paid_at.get() != scripts_paid_at)

@@ -19,7 +19,7 @@ struct CommandTable {
   std::unordered_map<std::string_view, const Command*> by_name;
 
   CommandTable() {
-    const std::array<std::pair<std::string_view, std::span<const Command>>, 14> families{{
+    const std::array<std::pair<std::string_view, std::span<const Command>>, 15> families{{
         {"strings", string_commands()},
         {"keys", key_commands()},
         {"databases", keyspace_commands()},
@@ -30,6 +30,7 @@ struct CommandTable {
         {"sorted sets", sorted_set_commands()},
         {"sorted sets", sorted_set_range_commands()},
         {"sorted sets", sorted_set_combination_commands()},
+        {"pub/sub", pubsub_commands()},
         {"transactions", transaction_commands()},
         {"scripts", script_commands()},
         {"connection", connection_commands()},

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <vector>
 
 namespace armazem::resp {
@@ -55,7 +56,10 @@ TEST(CommandTable, EachSubcommandHasOneFunctionThatItsCommandCanRun) {
     for (const Subcommand& one : command.subcommands) {
       EXPECT_EQ(command.find_subcommand(one.name), &one) << command.name << " " << one.name;
       EXPECT_NE(one.on_session != nullptr, one.exclusive != nullptr) << command.name << " " << one.name;
-      EXPECT_TRUE(one.exclusive == nullptr || command.exclusive != nullptr) << command.name << " " << one.name;
+      std::vector<std::string_view> call{command.name, one.name};
+      call.resize(static_cast<std::size_t>(std::abs(one.arity)));
+      EXPECT_TRUE(one.exclusive == nullptr || command.exclusive_for(call) != nullptr)
+          << command.name << " " << one.name;
     }
   }
 }

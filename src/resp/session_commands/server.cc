@@ -8,11 +8,14 @@
 #include "io/build_info.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
+#include "resp/commands/keyspace_events.h"
 #include "resp/commands/subcommands.h"
 #include "resp/limits.h"
 #include "resp/protocol/redis_version.h"
 #include "resp/protocol/words.h"
+#include "resp/pubsub/broker.h"
 #include "resp/session/session.h"
+#include "resp/store_calls.h"
 
 namespace armazem::resp {
 namespace {
@@ -49,6 +52,8 @@ void info(Session& session, Arguments arguments, Reply& reply) {
   reply.text(text);
 }
 
+constexpr std::string_view notification_setting = "notify-keyspace-events";
+
 void config_get(Session& session, Arguments arguments, Reply& reply) {
   const Arguments patterns = arguments.subspan(2);
   if (patterns.size() > names_asked_max) return reply.error(arity_error("config|get"));
@@ -58,7 +63,7 @@ void config_get(Session& session, Arguments arguments, Reply& reply) {
       {"databases", std::to_string(redis_databases)},
       {"maxmemory", "0"},
       {"maxmemory-policy", "noeviction"},
-      {"notify-keyspace-events", ""},
+      {notification_setting, event_classes_text(session.services.broker->notifications().classes())},
       {"proto-max-bulk-len", std::to_string(session.services.value_bytes_max)},
       {"save", ""},
       {"timeout", "0"},
@@ -75,13 +80,30 @@ void config_get(Session& session, Arguments arguments, Reply& reply) {
   }
 }
 
-void config_set(Session& /*session*/, Arguments /*arguments*/, Reply& reply) {
-  reply.error("ERR CONFIG SET is not supported: settings are those of the server");
+Task<void> config_set(Session& session, Arguments arguments, Reply& reply) {
+  if (arguments.size() != 4 || !is_word(arguments[2], notification_setting)) {
+    co_return reply.error(
+        "ERR CONFIG SET is not supported, except for notify-keyspace-events: settings are those of the server");
+  }
+  const std::optional<EventClasses> classes = parse_event_classes(arguments[3]);
+  if (!classes) {
+    co_return reply.error(
+        "ERR CONFIG SET failed (possibly related to argument 'notify-keyspace-events') - Invalid event class character. "
+        "Use 'Ag$lshzxeKEtd'.");
+  }
+  NotificationSetting& setting = session.services.broker->notifications();
+  if (!session.identity.may_somewhere(Right::admin, "config")) {
+    co_return reply.error("NOPERM this API key has no permissions to run the 'config|set' command; it needs 'admin'");
+  }
+  session.identity.log_operation("config set");
+  const Result<bool> changed = co_await setting.change(*classes, session.deadline());
+  if (!changed) co_return reply.error(store_error(changed.error()));
+  *changed ? reply.ok() : reply.error(upgrade_before_messages);
 }
 
 constexpr auto config_rows = std::to_array<Subcommand>({
     {"get", -3, "GET <pattern> [<pattern> ...]", config_get},
-    {"set", -2, "", config_set},
+    {"set", -4, "SET notify-keyspace-events <classes>", nullptr, config_set},
 });
 
 // ---- COMMAND

@@ -1,0 +1,87 @@
+// The subscriptions of one connection, and the messages that wait for its client.
+//
+// Messages are appended to the connection's output, and sent together. A subscriber that would miss one is disconnected
+// instead, so that its client knows. The one exception is a message that its API key may not read.
+//
+// Thread rule: the connection's loop.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "resp/pubsub/broker.h"
+#include "resp/pubsub/rendered_message.h"
+#include "resp/pubsub/subscription_table.h"
+#include "resp/session/session.h"
+
+namespace armazem::resp {
+
+class Subscriber : public std::enable_shared_from_this<Subscriber> {
+ public:
+  using Names = std::set<std::string, std::less<>>;
+
+  // The session owns the subscriber.
+  explicit Subscriber(Session& session);
+  Subscriber(const Subscriber&) = delete;
+  Subscriber& operator=(const Subscriber&) = delete;
+  ~Subscriber();
+
+  // ---- for the commands
+
+  // Subscribes to all names and confirms each. If the client's share is too small, it returns the error instead.
+  // The confirmations and all later messages are held back until `release`.
+  [[nodiscard]] std::optional<std::string> subscribe(SubscriptionKind kind, Arguments names, std::string_view word);
+  void release();
+  void unsubscribe(SubscriptionKind kind, std::string_view name);
+
+  [[nodiscard]] const Names& names(SubscriptionKind kind) const noexcept {
+    return names_[static_cast<std::size_t>(kind)];
+  }
+  // Returns the number in a confirmation. Channels and patterns count together.
+  [[nodiscard]] std::size_t count_for(SubscriptionKind kind) const noexcept;
+  [[nodiscard]] bool empty() const noexcept { return name_bytes_ == 0; }
+
+  // ---- for the broker. None of these changes a subscription or destroys the subscriber.
+
+  // Returns true for the first message since `flush`, which the caller must then call soon.
+  [[nodiscard]] bool take(RenderedMessage& message);
+  void flush();
+  void close(Closing why);
+
+  // Call it regularly. It notices a change of the API key, and gives back the share of messages that have been sent.
+  void sweep();
+
+ private:
+  void follow_api_key();
+  [[nodiscard]] bool is_permitted() const;
+  void send();
+
+  Session& session_;
+  const FeedDemand demand_;
+  const std::shared_ptr<Client> client_;  // It has the accounts of the shares, also after an AUTH with another API key.
+  BudgetShare for_names_;
+  BudgetShare for_messages_;
+  std::shared_ptr<const ApiKey> api_key_;
+  std::array<Names, subscription_kinds> names_;
+  std::size_t name_bytes_ = 0;
+  std::string held_;
+  std::string* out_;  // It points to `held_` or to the connection's output.
+  std::size_t bytes_since_send_ = 0;
+  bool has_counted_messages_ = false;
+  bool awaits_flush_ = false;
+  bool is_closed_ = false;
+};
+
+// Returns the name on which an API key needs `read` to subscribe, or nullopt if `read` on any name is enough.
+[[nodiscard]] std::optional<std::string_view> guarded_subscription(SubscriptionKind kind,
+                                                                   std::string_view name) noexcept;
+// `key` null: there are no API keys.
+[[nodiscard]] bool may_subscribe(const ApiKey* key, SubscriptionKind kind, std::string_view name) noexcept;
+
+}  // namespace armazem::resp

@@ -1,0 +1,185 @@
+// The commands of pub/sub. pubsub/broker.h describes the way of a message.
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "resp/commands/call.h"
+#include "resp/commands/command.h"
+#include "resp/commands/scan_options.h"
+#include "resp/commands/subcommands.h"
+#include "resp/limits.h"
+#include "resp/permissions.h"
+#include "resp/protocol/words.h"
+#include "resp/pubsub/broker.h"
+#include "resp/pubsub/subscriber.h"
+#include "resp/store_calls.h"
+
+namespace armazem::resp {
+namespace {
+
+bool is_usable_channel(std::string_view channel, Reply& reply) {
+  if (channel.size() <= channel_bytes_max) return true;
+  reply.error("ERR a channel may have " + std::to_string(channel_bytes_max) + " bytes");
+  return false;
+}
+
+// Returns false if it has answered with an error.
+bool check_subscriptions(Session& session, SubscriptionKind kind, Arguments names, std::string_view command,
+                         Reply& reply) {
+  if (names.size() > command_keys_max) {
+    reply.error("ERR a command may have " + std::to_string(command_keys_max) + " channels");
+    return false;
+  }
+  return std::ranges::all_of(names, [&](std::string_view name) {
+    if (!(kind == SubscriptionKind::pattern ? is_usable_pattern(name, reply) : is_usable_channel(name, reply)))
+      return false;
+    const std::optional<std::string_view> guarded = guarded_subscription(kind, name);
+    const bool is_allowed = guarded ? session.identity.may(needs::sight, *guarded, command)
+                                    : session.identity.may_somewhere(Right::read, command);
+    if (!is_allowed) reply.error(no_permission_for_channel);
+    return is_allowed;
+  });
+}
+
+// ---- publishing
+
+// The planner and scripts check the permission.
+template <bool is_sharded>
+void publish(Call& call) {
+  const std::string_view channel = call.arguments[1];
+  if (!is_usable_channel(channel, call.reply) || !call.fits(call.arguments[2].size())) return;
+  if (!call.view.workspace().takes_new_forms()) return call.reply.error(upgrade_before_messages);
+  call.view.publish({is_sharded ? ChannelKind::sharded : ChannelKind::plain, channel, call.arguments[2]});
+  call.reply.integer(call.broker->receivers(channel, is_sharded, call.allowance.work));
+}
+
+// ---- subscribing
+
+void leave_if_empty(Session& session) {
+  if (session.subscriber && session.subscriber->empty()) session.subscriber.reset();
+}
+
+// A client that has its confirmation gets every later message, and PUBSUB NUMSUB of any process counts it.
+template <SubscriptionKind kind>
+Task<void> subscribe(Session& session, Arguments arguments, Reply& reply) {
+  const std::string word = in_lower_case(arguments[0]);
+  if (!check_subscriptions(session, kind, arguments.subspan(1), word, reply)) co_return;
+  Broker& broker = *session.services.broker;
+  const Deadline deadline = session.deadline();
+  if (!session.subscriber) session.subscriber = std::make_shared<Subscriber>(session);
+  const Result<void> listening = co_await session.services.feed.ready(deadline);
+  co_await broker.catch_up(session.shares.loop_index());
+  const std::optional<std::string> error =
+      listening ? session.subscriber->subscribe(kind, arguments.subspan(1), word) : store_error(listening.error());
+  if (error) {
+    leave_if_empty(session);
+    co_return reply.error(*error);
+  }
+  co_await broker.counts().share(deadline);
+  session.subscriber->release();
+}
+
+template <SubscriptionKind kind>
+Task<void> unsubscribe(Session& session, Arguments arguments, Reply& reply) {
+  Broker& broker = *session.services.broker;
+  co_await broker.catch_up(session.shares.loop_index());
+  const MonotonicTime begun = MonotonicClock::now();
+  const std::string word = in_lower_case(arguments[0]);
+  Subscriber* const subscriber = session.subscriber.get();
+  std::vector<std::string> names(arguments.begin() + 1, arguments.end());
+  if (names.empty() && subscriber != nullptr)
+    names.assign(subscriber->names(kind).begin(), subscriber->names(kind).end());
+  for (std::size_t i = 0; i < std::max<std::size_t>(names.size(), 1); ++i) {
+    if (subscriber != nullptr && !names.empty()) subscriber->unsubscribe(kind, names[i]);
+    reply.push(3);
+    reply.bulk(word);
+    names.empty() ? reply.null() : reply.bulk(names[i]);
+    reply.integer(subscriber != nullptr ? subscriber->count_for(kind) : 0);
+  }
+  leave_if_empty(session);
+  session.shares.turn().spend(MonotonicClock::now() - begun);
+  if (subscriber != nullptr) co_await broker.counts().share(session.deadline());
+}
+
+// ---- PUBSUB
+
+template <SubscriptionKind kind>
+Task<void> pubsub_numsub(Session& session, Arguments arguments, Reply& reply) {
+  const Arguments channels = arguments.subspan(2);
+  if (!check_subscriptions(session, kind, channels, "pubsub", reply)) co_return;
+  const Result<std::vector<std::uint64_t>> counts =
+      co_await session.services.broker->counts().count(kind, channels, session.deadline());
+  if (!counts) co_return reply.error(store_error(counts.error()));
+  reply.array(2 * channels.size());
+  for (std::size_t i = 0; i < channels.size(); ++i) {
+    reply.bulk(channels[i]);
+    reply.integer((*counts)[i]);
+  }
+}
+
+template <SubscriptionKind kind>
+Task<void> pubsub_channels(Session& session, Arguments arguments, Reply& reply) {
+  if (arguments.size() > 3) {
+    co_return reply.error("ERR unknown subcommand or wrong number of arguments for '" + excerpt(arguments[1]) +
+                          "'. Try PUBSUB HELP.");
+  }
+  const std::string_view pattern = arguments.size() == 3 ? arguments[2] : "*";
+  if (!is_usable_pattern(pattern, reply)) co_return;
+  if (!session.identity.may_somewhere(Right::read, "pubsub")) co_return reply.error(no_permission_for_channel);
+  const Deadline deadline = session.deadline();
+  Result<std::vector<std::string>> names = co_await session.services.broker->counts().list(kind, deadline);
+  if (!names) co_return reply.error(store_error(names.error()));
+  std::vector<std::string> shown;
+  std::size_t work = 0;
+  for (std::string& name : *names) {
+    work += (name.size() + 1) * pattern.size();
+    if (work > pattern_steps_max) {
+      if (deadline.expired(MonotonicClock::now())) co_return reply.error("ERR too many channels for this pattern");
+      co_await others_first(&session.shares.turn());
+      work = 0;
+    }
+    if (may_subscribe(session.identity.api_key(), kind, name) && matches_pattern(pattern, name))
+      shown.push_back(std::move(name));
+  }
+  reply.array(shown.size());
+  for (const std::string& name : shown) reply.bulk(name);
+}
+
+Task<void> pubsub_numpat(Session& session, Arguments /*arguments*/, Reply& reply) {
+  if (!session.identity.may_somewhere(Right::read, "pubsub")) co_return reply.error(no_permission_for_channel);
+  const Result<std::vector<std::string>> patterns =
+      co_await session.services.broker->counts().list(SubscriptionKind::pattern, session.deadline());
+  patterns ? reply.integer(patterns->size()) : reply.error(store_error(patterns.error()));
+}
+
+constexpr auto pubsub_subcommand_rows = std::to_array<Subcommand>({
+    {"channels", -2, "CHANNELS [<pattern>]", nullptr, pubsub_channels<SubscriptionKind::channel>},
+    {"numpat", 2, "NUMPAT", nullptr, pubsub_numpat},
+    {"numsub", -2, "NUMSUB [<channel> ...]", nullptr, pubsub_numsub<SubscriptionKind::channel>},
+    {"shardchannels", -2, "SHARDCHANNELS [<pattern>]", nullptr, pubsub_channels<SubscriptionKind::shard>},
+    {"shardnumsub", -2, "SHARDNUMSUB [<channel> ...]", nullptr, pubsub_numsub<SubscriptionKind::shard>},
+});
+
+constexpr Command subscription_row(std::string_view name, int arity, decltype(Command::exclusive) function) {
+  return {.name = name, .arity = arity, .exclusive = function, .flags = flags::while_subscribed};
+}
+
+constexpr auto pubsub_rows = std::to_array<Command>({
+    subscription_row("psubscribe", -2, subscribe<SubscriptionKind::pattern>),
+    {.name = "publish", .arity = 3, .on_data = publish<false>, .flags = flags::writes | flags::publishes},
+    {.name = "pubsub", .arity = -2, .exclusive = run_exclusive_subcommand, .subcommands = pubsub_subcommand_rows},
+    subscription_row("punsubscribe", -1, unsubscribe<SubscriptionKind::pattern>),
+    {.name = "spublish", .arity = 3, .on_data = publish<true>, .flags = flags::writes | flags::publishes},
+    subscription_row("ssubscribe", -2, subscribe<SubscriptionKind::shard>),
+    subscription_row("subscribe", -2, subscribe<SubscriptionKind::channel>),
+    subscription_row("sunsubscribe", -1, unsubscribe<SubscriptionKind::shard>),
+    subscription_row("unsubscribe", -1, unsubscribe<SubscriptionKind::channel>),
+});
+
+}  // namespace
+
+std::span<const Command> pubsub_commands() { return pubsub_rows; }
+
+}  // namespace armazem::resp
