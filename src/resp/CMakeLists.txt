@@ -69,6 +69,7 @@ armazem_test(resp_test LABEL unit
     commands/command_test.cc
     commands/options_test.cc
     planner_test.cc
+    pubsub/broker_test.cc
     run_test.cc
     runner_test.cc
     session/multi_test.cc

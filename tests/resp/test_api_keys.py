@@ -68,6 +68,8 @@ NEEDS = {
 CASES = [(command.split(), needs) for needs, commands in NEEDS.items() for command in commands.split(", ")]
 # Other tests of this file cover these.
 WITHOUT_FIXED_KEYS = "dbsize flushall flushdb keys scan eval eval_ro evalsha evalsha_ro script"
+# test_pubsub_permissions.py covers these.
+ON_CHANNELS = "publish spublish pubsub subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe"
 WITHOUT_DATA = (
     "auth client command config discard echo exec hello info multi ping quit readonly readwrite reset select time "
     "unwatch"
@@ -138,6 +140,7 @@ def test_a_stranger_cannot_stay(start_server: Start, connect_redis: Connect, tmp
 
 def test_the_tables_of_this_file_have_every_command(sign_in: SignIn) -> None:
     listed = {command[0] for command, _ in CASES} | {*WITHOUT_FIXED_KEYS.split(), *WITHOUT_DATA.split()}
+    listed |= set(ON_CHANNELS.split())
     assert {row[0].decode() for row in sign_in("nothing")("COMMAND")} == listed
 
 

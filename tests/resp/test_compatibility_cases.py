@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from support.resp import Error, Typed
+from support.wait import until
 
 CASES_FILE = os.environ.get("ARMAZEM_REDIS_CASES")
 NO_CASES = "set ARMAZEM_REDIS_CASES to the file cts.json of tair-opensource/resp-compatibility"
@@ -41,6 +42,8 @@ def in_order(value):
 def failure_of(case, redis):
     assert not {"command_binary", "float_result"} & case.keys(), f"this test cannot judge {case['name']} yet"
     assert redis.pipeline([["RESET"], ["FLUSHALL"]]) == ["RESET", "OK"]
+    subscriptions = [["PUBSUB", "CHANNELS"], ["PUBSUB", "SHARDCHANNELS"], ["PUBSUB", "NUMPAT"]]
+    until(lambda: redis.pipeline(subscriptions) == [[], [], 0], 20, "the subscriber of the last case is gone")
     arrange = in_order if case.get("sort_result") else lambda value: value
     for line, expected in zip(case["command"], case["result"], strict=False):
         answer = redis(*words_of(line))
