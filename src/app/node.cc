@@ -26,7 +26,9 @@
 #include "monitoring/overview.h"
 #include "resp/pubsub/broker.h"
 #include "resp/server.h"
+#include "service/hand_over.h"
 #include "service/lister.h"
+#include "service/waiter_lines.h"
 
 namespace armazem {
 namespace {
@@ -41,6 +43,24 @@ CommandKinds command_kinds() {
 }
 
 constexpr std::size_t admin_connections_max = 256;  // enough for a browser and a few scrapers
+
+// If the store does not answer in this time at the end, the next process finishes the hand-over.
+constexpr std::chrono::seconds hand_over_close_timeout{2};
+
+HandOverOptions hand_over_options(const Settings& settings) {
+  HandOverOptions options;
+  options.lease.is_alone = settings.store != StoreKind::sql;
+  options.on_drop = [](std::uint64_t elements) {
+    log::warn("elements of blocking pops could not return, because their key has another type now",
+              {{"elements", elements}});
+  };
+  return options;
+}
+
+Task<void> warn_if_failed(Task<Result<void>> work, std::string_view message) {
+  const Result<void> done = co_await std::move(work);
+  if (!done) log::warn(message, {{"error", done.error().message}});
+}
 
 // What `armazem serve` consists of. Members are destroyed from the last to the first.
 struct ServerNode {
@@ -122,6 +142,8 @@ struct ServerNode {
       settings.redis_port ? std::make_unique<resp::Broker>(runtime.loops, *tiers.feed, transactor, runtime.time,
                                                            settings.store == StoreKind::sql)
                           : nullptr;
+  WaiterLines waiters{*tiers.feed};
+  HandOver hand_over{transactor, runtime.time, hand_over_options(settings)};
   resp::Server redis{redis_services(), redis_options(), redis_metrics};
   std::unique_ptr<Ticker> ticker = nullptr;
   std::unique_ptr<Listener> redis_listener = nullptr;
@@ -145,6 +167,7 @@ struct ServerNode {
     changes.expire(now);
     clock_check.tick(scope, now);
     if (broker) broker->tick(scope, now);
+    if (settings.redis_port) hand_over.tick(scope, now);
     if (!enqueuer) housekeeping.tick(scope, now);  // with a queue, the workers do it
   }
 
@@ -160,6 +183,8 @@ struct ServerNode {
     services.is_alone = settings.store != StoreKind::sql;
     services.store_timeout = std::min(services.store_timeout, settings.store_timeout);
     services.broker = broker.get();
+    services.waiters = &waiters;
+    services.hand_over = settings.redis_pop_at_most_once ? nullptr : &hand_over;
     services.script_time_max = settings.script_time;
     services.may_flush_database_0 = settings.redis_allow_flush;
     if (settings.store == StoreKind::rocksdb) {
@@ -178,6 +203,10 @@ struct ServerNode {
 
   Result<void> listen_for_redis(std::uint16_t port) {
     io::run_to_end(runtime.loops[0], broker->notifications().refresh());
+    // After a crash, the first client finds the unfinished pops in their places again.
+    if (settings.store != StoreKind::sql) {
+      io::run_to_end(runtime.loops[0], warn_if_failed(hand_over.recover(), "blocking pops could not be undone yet"));
+    }
     const ListenerOptions options{settings.server.address, port, {}, settings.leaves_core_to_local_clients};
     auto started = Listener::start(options, runtime.loops, connections, redis);
     if (!started) return fail(std::move(started.error()).with_context("--redis-port"));
@@ -249,6 +278,8 @@ struct ServerNode {
       const Deadline soon = Deadline::after(runtime.time.now(), std::chrono::seconds(1));
       io::run_to_end(runtime.loops[0], broker->counts().release(soon));
     }
+    const Deadline deadline = Deadline::after(runtime.time.now(), hand_over_close_timeout);
+    io::run_to_end(runtime.loops[0], warn_if_failed(hand_over.close(deadline), "the last blocking pops may repeat"));
     if (admin_server) admin_server->listener().stop(std::chrono::milliseconds(0));
     if (cut > 0) log::warn("connections were cut at the end of the grace time", {{"connections", cut}});
   }

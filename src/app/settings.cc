@@ -223,6 +223,9 @@ constexpr Setting table[] = {
      "certificate, API keys and limits as HTTP."},
     {"redis-allow-flush", "false", "flag", for_serve, PUT { return put_flag(s.redis_allow_flush, v); },
      "Let FLUSHDB and FLUSHALL delete all of database 0, which is also the store of HTTP."},
+    {"redis-pop-at-most-once", "false", "flag", for_serve, PUT { return put_flag(s.redis_pop_at_most_once, v); },
+     "Do not keep the element of a blocking pop until its client has it. As in Redis, a crash can then lose a job, but "
+     "never delivers one twice."},
     {"script-time", "2s", "duration", for_serve, put_script_time,
      "Processor time for one Lua script, or for all scripts of one EXEC; from 10ms to 4s. Other writes wait while a "
      "script runs."},

@@ -52,6 +52,7 @@ struct Settings {
   std::optional<std::uint16_t> redis_port;
   bool leaves_core_to_local_clients = false;  // See ListenerOptions.
   bool redis_allow_flush = false;
+  bool redis_pop_at_most_once = false;
   std::chrono::milliseconds script_time{2'000};
   ExpirerOptions expirer;
   PurgeOptions purger;

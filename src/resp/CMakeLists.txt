@@ -1,5 +1,6 @@
 armazem_layer(resp
   SOURCES
+    blocking_runner.cc
     commands/blocking.cc
     commands/call.cc
     commands/collections.cc

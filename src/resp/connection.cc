@@ -1,7 +1,9 @@
 #include "resp/connection.h"
 
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -22,6 +24,7 @@ constexpr std::string_view too_many_clients = "ERR max number of clients reached
 constexpr std::chrono::microseconds waiting_run_cost{10};
 constexpr std::chrono::microseconds waiting_command_cost{1};
 constexpr std::chrono::seconds idle_before_shrinking{1};
+constexpr std::chrono::milliseconds acknowledgement_poll{10};
 
 std::size_t counted_input(std::size_t capacity) noexcept {
   return capacity <= uncounted_bytes_max ? 0 : std::max(capacity, 4 * std::min(capacity, Input::pipeline_capacity));
@@ -34,6 +37,17 @@ void tune_socket(int descriptor) noexcept {
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   ::setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, &idle_seconds, sizeof idle_seconds);
+}
+
+bool has_unread_reset(int descriptor) noexcept {
+  int error = 0;
+  socklen_t size = sizeof error;
+  return ::getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &error, &size) == 0 && error == ECONNRESET;
+}
+
+bool may_wait(const Run& run) noexcept {
+  const Step& step = run.steps.front();
+  return step.kind == Step::Kind::command && step.command->has(flags::blocks);
 }
 
 }  // namespace
@@ -74,8 +88,10 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
   session_.subscriber.reset();
   out_.send();
   co_await out_.drain();
+  if (!deliveries_.empty()) co_await end_deliveries();
   if (!lost_) co_await linger();
   socket_.close();
+  co_await blocking_runner_.close();
   metrics_.connections.subtract();
 }
 
@@ -99,7 +115,8 @@ Task<void> Connection::serve() {
       out_.send();
       const MonotonicTime exclusive_begun = MonotonicClock::now();
       co_await planner_.plan_exclusive(std::move(request_), *run_);
-      co_await finish_run(exclusive_begun);
+      Task<void> finishing = may_wait(*run_) ? finish_blocking_run() : finish_run(exclusive_begun);
+      co_await std::move(finishing);
     }
     session_.multi.release_memory();
     if (gathered == Gathered::all && out_.unsent() <= uncounted_bytes_max && on_.loop.has_more_events())
@@ -155,9 +172,8 @@ Connection::Gathered Connection::gather() {
 Task<void> Connection::finish_run(MonotonicTime begun) {
   const auto commands = static_cast<std::size_t>(std::ranges::count(run_->steps, true, &Step::is_counted));
   if (!session_.shares.counts(commands, begun)) {
-    out_.send();
-    co_await session_.shares.pay_for(commands);
-    if (ending_) co_return run_->refuse("TRYAGAIN the server is shutting down", out_.buffer());
+    const bool has_paid = co_await pay_for_run(commands);
+    if (!has_paid) co_return;
     begun = MonotonicClock::now();
   }
   for (std::shared_ptr<Run> next = run_; next && !lost_;) {
@@ -178,6 +194,37 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
     begun = MonotonicClock::now();
   }
   run_->clear();
+}
+
+Task<void> Connection::finish_blocking_run() {
+  if (!session_.shares.counts(1, MonotonicClock::now())) {
+    const bool has_paid = co_await pay_for_run(1);
+    if (!has_paid) co_return;
+  }
+  const BlockingRunner::Finished finished = co_await blocking_runner_.finish(run_);
+  const MonotonicTime now = MonotonicClock::now();
+  account_for(*run_, now - finished.busy, finished.progress);
+  run_->clear();
+  if (!finished.answer) {
+    ending_ = true;
+    co_return;
+  }
+  out_.buffer().append(*finished.answer);
+  if (finished.entry) deliveries_.add(*finished.entry, out_.written() + out_.unsent(), now);
+  out_.send();
+}
+
+Task<bool> Connection::pay_for_run(std::size_t commands) {
+  out_.send();
+  co_await session_.shares.pay_for(commands);
+  if (ending_) run_->refuse("TRYAGAIN the server is shutting down", out_.buffer());
+  co_return !ending_;
+}
+
+// As in Redis, a waiting client counts as gone when it closes its sending side. A proxy shows no more than that.
+BlockingRunner::Interruption Connection::interruption() const noexcept {
+  if (lost_ || socket_.hung_up()) return BlockingRunner::Interruption::client_is_gone;
+  return ending_ ? BlockingRunner::Interruption::server_stops : BlockingRunner::Interruption::none;
 }
 
 void Connection::account_for(const Run& done, MonotonicTime begun, const Runner::Progress& progress) {
@@ -213,6 +260,8 @@ bool Connection::goes_on_after(const io::IoResult& received) {
     out_.shrink();
     return true;
   }
+  was_reset_ = received.error == ECONNRESET;
+  if (received.bytes > 0 && !deliveries_.empty()) deliveries_.confirm(arrived_position());
   last_input_ = on_.coarse_now;
   out_.restart_timeout();
   // A client that has only closed its sending side still gets its answers.
@@ -229,6 +278,24 @@ std::size_t Connection::send_pushed() {
 void Connection::on_drained() {
   if (reading_) session_.shares.release_answers();
   if (reading_ && ending_) socket_.cancel();
+}
+
+std::uint64_t Connection::arrived_position() const noexcept {
+  int unacknowledged = 0;
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-vararg)
+  if (::ioctl(socket_.descriptor(), SIOCOUTQ, &unacknowledged) != 0) return 0;
+  return out_.written() - std::min(out_.written(), static_cast<std::uint64_t>(unacknowledged));
+}
+
+// Jedis and HAProxy end every connection with a reset, which acknowledges nothing. So after a reset, all that was written
+// counts as arrived.
+Task<void> Connection::end_deliveries() {
+  const MonotonicTime end = MonotonicClock::now() + linger_timeout;
+  while (!lost_ && !socket_.hung_up() && arrived_position() < out_.written() && MonotonicClock::now() < end) {
+    co_await sleep_until(MonotonicClock::now() + acknowledgement_poll);
+  }
+  deliveries_.confirm(was_reset_ || has_unread_reset(socket_.descriptor()) ? out_.written() : arrived_position());
+  deliveries_.give_back_all();
 }
 
 // Lets the client read the last answer: closing at once while it still sends would reset the connection and drop it.
@@ -249,6 +316,8 @@ Task<void> Connection::linger() {
 
 void Connection::sweep(MonotonicTime now) {
   if (session_.subscriber) session_.subscriber->sweep();
+  blocking_runner_.nudge();
+  if (!deliveries_.empty()) deliveries_.confirm(arrived_position(), now - hand_over_grace);
   const bool is_late_for_auth =
       !session_.identity.is_authenticated() && now >= accepted_ + options_.unauthenticated_timeout;
   if (out_.is_overdue(now) || (reading_ && is_late_for_auth) || now >= read_due_) return abort();
@@ -262,11 +331,13 @@ void Connection::sweep(MonotonicTime now) {
 
 void Connection::begin_stop() {
   ending_ = true;
+  blocking_runner_.nudge();
   if (reading_ && !out_.is_waiting()) socket_.cancel();
 }
 
 void Connection::abort() {
   ending_ = lost_ = true;
+  blocking_runner_.nudge();
   out_.abandon();
   socket_.cancel();
 }

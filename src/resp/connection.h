@@ -4,7 +4,7 @@
 // over a command that has begun: most clients would send that again, and an INCR would count twice.
 //
 // Requests own their bytes and the output sends without the connection's help. So a command that waits holds neither
-// buffer.
+// buffer. Nothing is read meanwhile; the loop still learns when the client closes.
 //
 // Thread rule: the loop that owns the socket.
 #pragma once
@@ -14,6 +14,8 @@
 #include <string>
 
 #include "io/io_handle.h"
+#include "resp/blocking_runner.h"
+#include "resp/deliveries.h"
 #include "resp/input.h"
 #include "resp/output.h"
 #include "resp/planner.h"
@@ -47,10 +49,18 @@ class Connection final : public ClientConnection, private Output::Owner, private
   [[nodiscard]] RequestLimits request_limits() const noexcept;
   // Runs all steps of `run_`, and appends their answers to the output.
   Task<void> finish_run(MonotonicTime begun);
+  // The same for a run whose only step may wait for its keys.
+  Task<void> finish_blocking_run();
+  // Returns false, and refuses the run, if the connection ends before the client's rate allows its commands.
+  Task<bool> pay_for_run(std::size_t commands);
+  [[nodiscard]] BlockingRunner::Interruption interruption() const noexcept;
   void account_for(const Run& done, MonotonicTime begun, const Runner::Progress& progress);
   // Returns the space for the next read. It is empty if there is no memory for the rest of a request.
   [[nodiscard]] std::span<char> space_to_read();
   [[nodiscard]] bool goes_on_after(const io::IoResult& received);
+  // Returns the position in the output up to which the client's system has acknowledged it, or a lower one.
+  [[nodiscard]] std::uint64_t arrived_position() const noexcept;
+  Task<void> end_deliveries();
   Task<void> linger();
 
   void on_write_error() override { ending_ = lost_ = true; }
@@ -69,6 +79,8 @@ class Connection final : public ClientConnection, private Output::Owner, private
   Session session_;
   Planner planner_{session_};
   Runner runner_{session_};
+  BlockingRunner blocking_runner_{session_, runner_, on_.loop, [this] { return interruption(); }};
+  Deliveries deliveries_{session_.services.hand_over};
   RunRecorder recorder_{metrics_, options_.slow_requests, session_.identity};
   ProxyLine proxy_line_;
   Input in_;
@@ -78,6 +90,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   std::shared_ptr<Run> run_ = std::make_shared<Run>();
 
   bool reading_ = false;
+  bool was_reset_ = false;  // A read has met ECONNRESET.
   bool wakes_to_shrink_ = false;
   const MonotonicTime accepted_ = on_.coarse_now;
   MonotonicTime last_input_ = accepted_;

@@ -69,6 +69,17 @@ inline constexpr std::size_t output_kept_bytes = std::size_t{64} << 10;
 inline constexpr std::chrono::seconds linger_timeout{1};
 inline constexpr std::size_t linger_bytes_max = std::size_t{1} << 20;
 
+// ---- blocking commands
+
+// A waiting command counts this much against its client's share of --inflight-bytes, and twice its own size.
+inline constexpr std::size_t waiter_bytes = 2'048;
+inline constexpr std::size_t waited_key_bytes = 192;
+// While the store fails, a waiting command tries again after this time.
+inline constexpr std::chrono::milliseconds failed_try_pause{250};
+// The element of a pop is kept this long if its client stays silent. Celery first copies a job to another key, on another
+// connection, and forgets the job if that fails.
+inline constexpr std::chrono::seconds hand_over_grace{2};
+
 // ---- pub/sub
 
 // Each pattern is compared with the channel of every message, so both must be short.

@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -38,6 +39,8 @@ class Output {
   // The reference stays valid, but `send` takes the contents.
   [[nodiscard]] std::string& buffer() noexcept { return gathered_; }
   [[nodiscard]] std::size_t unsent() const noexcept { return gathered_.size() + sending_.size(); }
+  // Returns the bytes of all writes that have succeeded.
+  [[nodiscard]] std::uint64_t written() const noexcept { return written_; }
   // Begins to send the buffer. It does not wait.
   void send();
   // Waits until all that `send` has begun is written, or has failed. Only one coroutine may wait at a time, and one must
@@ -68,6 +71,7 @@ class Output {
   std::optional<io::WriteAll> write_;
   TaskScope writer_;
   MonotonicTime write_due_ = MonotonicTime::max();
+  std::uint64_t written_ = 0;
   bool is_abandoned_ = false;
 };
 

@@ -49,6 +49,7 @@ bool Planner::plan(Request& request, Run& run) {
     return true;
   }
   if (command->exclusive_for(arguments) != nullptr) return false;
+  if (command->has(flags::blocks) && !multi.queues(*command)) return false;
   if (command->has(flags::changes_api_key) && !run.steps.empty()) return false;
   ScriptStore::Found script;
   if (command->runs_script()) {

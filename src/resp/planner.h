@@ -22,7 +22,8 @@ class Planner {
   // Takes the request and returns true, unless it must wait for all that is in `run`. In that case, finish the run and
   // then call `plan_exclusive`.
   [[nodiscard]] bool plan(Request& request, Run& run);
-  // Runs an exclusive command, or plans one that first needs the store, such as an EVAL of a new script.
+  // Runs an exclusive command, or plans one that first needs the store, such as an EVAL of a new script. A command
+  // that may wait becomes the only step of the run.
   Task<void> plan_exclusive(Request request, Run& run);
 
   // Returns the size of the answers and scripts that have been put into runs since `begin_run`. No share counts them,

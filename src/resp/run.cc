@@ -95,7 +95,7 @@ void Run::perform_units(TransactionView& view) {
       Reply(answers, step.dialect).error(*error);
       allowance.work = turn_work;
     }
-    view.commit();
+    only_looks() ? view.roll_back() : view.commit();
     first_key += keys_of(steps_done, end_of_unit(steps_done));
     steps_done = end_of_unit(steps_done);
   }
@@ -153,7 +153,13 @@ void Run::perform(TransactionView& view, const Step& step, std::size_t first_key
   call.notified = limits.notified;
   const MonotonicTime begun = is_timed_ ? MonotonicClock::now() : MonotonicTime();
   const std::chrono::nanoseconds script_time_before = allowance.script_time;
+  call.blocking = blocking.get();
+  if (blocking) blocking->outcome = {};
   step.command->on_data(call);
+  if (only_looks()) {
+    const auto is_written = [&view](std::size_t key) { return view.is_uncommitted(key); };
+    blocking->outcome.needs_write_step = std::ranges::any_of(indexes, is_written);
+  }
   allowance.work += std::exchange(view.workspace().work, 0);
   if (!is_timed_) return;
   const bool was_heavy = !allowance.refusal.empty() || allowance.work > turn_work;
@@ -219,7 +225,7 @@ std::size_t Run::keys_of(std::size_t first_step, std::size_t end_step) const noe
   return count;
 }
 
-bool Run::writes() const noexcept { return std::ranges::any_of(steps, is_write); }
+bool Run::writes() const noexcept { return !only_looks() && std::ranges::any_of(steps, is_write); }
 
 std::shared_ptr<Run> Run::split_off(std::size_t step) {
   auto rest = std::make_shared<Run>();
@@ -248,6 +254,7 @@ void Run::refuse(std::string_view error, std::string& out) const {
 void Run::clear() {
   keys.clear();
   steps.clear();
+  blocking.reset();
   argument_bytes = 0;
   is_closed = is_large = false;
   if (answers.capacity() > answers_kept_bytes) free_buffer(answers);

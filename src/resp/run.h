@@ -87,6 +87,7 @@ class Run final : public Transaction {
   bool has_missed = false;  // A pass of this attempt was void. Runner resets it.
 
  private:
+  [[nodiscard]] bool only_looks() const noexcept { return blocking && blocking->only_looks; }
   void charge_untimed(std::size_t work);
   void perform_units(TransactionView& view);
   [[nodiscard]] bool has_exceeded(const TransactionView& view, const Allowance& allowance) const noexcept;

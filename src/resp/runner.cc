@@ -55,6 +55,7 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     if (!done) {
       run->refuse(store_error(done.error()), out);
       progress.failed = true;
+      progress.failure = done.error().code;
       break;
     }
     const bool has_run = *done == Transactor::Done::yes;

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "resp/run.h"
@@ -23,6 +24,7 @@ class Runner {
     std::shared_ptr<Run> rest;  // null: `run` had no more steps
     bool waited = false;  // others had the loop meanwhile
     bool failed = false;  // the store did
+    std::optional<ErrorCode> failure = {};  // It says why.
     bool awaits_client = false;  // `rest` has no room until the client has taken the earlier answers
   };
   // Answers the first steps, usually all, into `out`, and leaves only these in `run`. After `failed`, the store may

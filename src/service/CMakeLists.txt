@@ -6,6 +6,7 @@ armazem_layer(service
     enqueuer.cc
     expirer.cc
     group_commit.cc
+    hand_over.cc
     leased_entries.cc
     lister.cc
     op_ids.cc
@@ -18,6 +19,7 @@ armazem_layer(service
     store_clock.cc
     transactor.cc
     upload_step.cc
+    waiter_lines.cc
     writer.cc
   USES armazem_ports armazem_collections
   PRIVATE_USES OpenSSL::Crypto)

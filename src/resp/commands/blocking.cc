@@ -33,8 +33,8 @@ void wait_for_keys(Call& call, std::chrono::milliseconds timeout, std::string ke
 }
 
 std::optional<std::string_view> kept_of_last_try(const Call& call) noexcept {
-  if (call.blocking == nullptr || call.blocking->is_first_try) return std::nullopt;
-  return call.blocking->kept;
+  if (call.blocking == nullptr || !call.blocking->kept) return std::nullopt;
+  return *call.blocking->kept;
 }
 
 std::optional<std::chrono::milliseconds> timeout_in_seconds(Call& call, std::string_view argument) {

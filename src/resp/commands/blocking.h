@@ -10,31 +10,35 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#include "service/hand_over.h"
 
 namespace armazem::resp {
 
 class Call;
 
-// It belongs to one command, for all its tries.
+// One try of a command that may wait.
 struct Blocking {
-  // ---- before a try
-  bool is_first_try = true;
   bool only_looks = false;  // The try runs on a snapshot, although its command writes.
-  std::string kept;
-  std::optional<std::string> hand_over_entry;  // What a pop takes is stored under this name until the client has it.
+  std::optional<std::string> kept = {};  // It is nullopt in the first try.
+  std::optional<HandOver::Ticket> ticket = {};  // A pop stores what it takes with this.
 
-  // ---- after a try
+  struct Taken {
+    std::size_t key = 0;  // It is an index among the command's keys.
+    std::uint64_t left = 0;  // The key still has this many elements.
+  };
   struct Outcome {
     bool waits = false;
     bool needs_write_step = false;  // The look has found something to write.
-    bool has_entry = false;  // It has stored `hand_over_entry`.
     std::chrono::milliseconds timeout{0};
-    std::string kept;
+    std::string kept = {};
+    std::optional<Taken> taken = {};
   };
-  Outcome outcome;
+  Outcome outcome = {};
 };
 
 // A timeout of 0 means for ever, and only that of the first try counts. The next try gets `kept` from `kept_of_last_try`.

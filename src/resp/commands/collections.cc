@@ -151,13 +151,18 @@ void add_counted_keys(Arguments arguments, std::size_t count_at, Needs each, Key
 
 void keys_of_multi_pop(Arguments arguments, KeyUses& uses) { add_counted_keys(arguments, 1, needs::update, uses); }
 
-std::optional<MultiPop> parse_multi_pop(Call& call, std::string_view front, std::string_view back) {
+void keys_of_blocking_multi_pop(Arguments arguments, KeyUses& uses) {
+  add_counted_keys(arguments, 2, needs::update, uses);
+}
+
+std::optional<MultiPop> parse_multi_pop(Call& call, std::string_view front, std::string_view back,
+                                        std::size_t count_at) {
   const auto refuse = [&call](std::string_view error) {
     call.reply.error(error);
     return std::nullopt;
   };
-  if (parse_counter(call.arguments[1]).value_or(0) <= 0) return refuse("ERR numkeys should be greater than 0");
-  Options options(call.arguments, 2 + call.key_count());
+  if (parse_counter(call.arguments[count_at]).value_or(0) <= 0) return refuse("ERR numkeys should be greater than 0");
+  Options options(call.arguments, count_at + 1 + call.key_count());
   MultiPop pop;
   if (call.key_count() == 0) return refuse(syntax_error);
   if (options.take(back)) {

@@ -54,7 +54,10 @@ struct MultiPop {
   std::uint64_t count = 1;
 };
 void keys_of_multi_pop(Arguments arguments, KeyUses& uses);
-[[nodiscard]] std::optional<MultiPop> parse_multi_pop(Call& call, std::string_view front, std::string_view back);
+void keys_of_blocking_multi_pop(Arguments arguments, KeyUses& uses);
+// The number of keys is the argument `count_at`.
+[[nodiscard]] std::optional<MultiPop> parse_multi_pop(Call& call, std::string_view front, std::string_view back,
+                                                      std::size_t count_at = 1);
 
 // ---- answers
 

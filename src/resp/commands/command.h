@@ -79,6 +79,8 @@ inline constexpr Flags blocks = 1 << 9;
 inline constexpr Flags wakes_all = 1 << 10;
 // It waits only for its first key.
 inline constexpr Flags waits_for_first_key = 1 << 11;
+// Its answer has the only copy of what it takes, so that stays in the store until the client has it.
+inline constexpr Flags hands_over = 1 << 12;
 // It sends a message to the channel that its first argument names, which needs the permission `write`.
 inline constexpr Flags publishes = 1 << 14;
 // It is allowed on a connection that speaks RESP2 and has subscriptions.

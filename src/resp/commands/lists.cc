@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "resp/commands/blocking_pop.h"
 #include "resp/commands/collections.h"
 #include "resp/commands/options.h"
 #include "resp/protocol/words.h"
@@ -298,7 +299,87 @@ void lmove(Call& call) {
 
 void rpoplpush(Call& call) { move_element(call, Direction::backward, Direction::forward); }
 
+// ---- waiting for an element
+
+template <Direction end>
+void blocking_pop(Call& call) {
+  const auto timeout = timeout_in_seconds(call, call.arguments.back());
+  if (!timeout) return;
+  pop_or_wait(call, {Shape::list, end, 1, *timeout}, list_of, [&call](List& list, std::size_t key) {
+    call.reply.array(2);
+    call.reply.bulk(call.arguments[1 + key]);
+    call.reply.bulk(pop_one(list, end));
+    list.save();
+    notify_pop(call, end, key);
+  });
+}
+
+void blmpop(Call& call) {
+  const std::optional<MultiPop> given = parse_multi_pop(call, "left", "right", 2);
+  const auto timeout = given ? timeout_in_seconds(call, call.arguments[1]) : std::nullopt;
+  if (!given || !timeout) return;
+  const BlockingPop wanted{Shape::list, given->direction, given->count, *timeout};
+  pop_or_wait(call, wanted, list_of, [&](List& list, std::size_t key) {
+    call.reply.array(2);
+    call.reply.bulk(call.arguments[3 + key]);
+    pop_many(call, list, wanted.end, wanted.count, key);
+  });
+}
+
+void move_or_wait(Call& call, Direction from, Direction to) {
+  const auto timeout = timeout_in_seconds(call, call.arguments.back());
+  if (!timeout) return;
+  if (is_worth_opening(call, Shape::list, 0)) {
+    const auto source = list_of(call);
+    if (!source) return;
+    if (!source->empty()) {
+      if (call.blocking != nullptr && call.blocking->only_looks) return;
+      if (call.blocking != nullptr) call.blocking->outcome.taken = {0, source->size() - 1};
+      return move_element(call, from, to);
+    }
+  }
+  // Redis has two kinds of nil here: one after a timeout, and one where the command cannot wait.
+  call.blocking != nullptr ? call.reply.null_array() : call.reply.null();
+  wait_for_keys(call, *timeout);
+}
+
+void blmove(Call& call) {
+  const std::optional<Direction> from = end_named(call.arguments[3]);
+  const std::optional<Direction> to = end_named(call.arguments[4]);
+  if (!from || !to) return call.reply.error(syntax_error);
+  move_or_wait(call, *from, *to);
+}
+
+void brpoplpush(Call& call) { move_or_wait(call, Direction::backward, Direction::forward); }
+
+constexpr Flags blocking_move_flags = flags::blocks | flags::waits_for_first_key;
+
 constexpr auto list_rows = std::to_array<Command>({
+    {.name = "blmove",
+     .arity = 6,
+     .keys = two_keys(needs::update, needs::edit),
+     .on_data = blmove,
+     .flags = blocking_move_flags},
+    {.name = "blmpop",
+     .arity = -5,
+     .on_data = blmpop,
+     .adjust_keys = keys_of_blocking_multi_pop,
+     .flags = blocking_pop_flags},
+    {.name = "blpop",
+     .arity = -3,
+     .keys = keys_before_timeout,
+     .on_data = blocking_pop<Direction::forward>,
+     .flags = blocking_pop_flags},
+    {.name = "brpop",
+     .arity = -3,
+     .keys = keys_before_timeout,
+     .on_data = blocking_pop<Direction::backward>,
+     .flags = blocking_pop_flags},
+    {.name = "brpoplpush",
+     .arity = 4,
+     .keys = two_keys(needs::update, needs::edit),
+     .on_data = brpoplpush,
+     .flags = blocking_move_flags},
     {"lindex", 3, one_key(needs::read), lindex},
     {"linsert", 5, one_key(needs::edit), linsert},
     {"llen", 2, one_key(needs::read), llen},

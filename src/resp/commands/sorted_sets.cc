@@ -3,6 +3,7 @@
 #include <cmath>
 #include <optional>
 
+#include "resp/commands/blocking_pop.h"
 #include "resp/commands/collections.h"
 #include "resp/commands/options.h"
 #include "resp/commands/score_ranges.h"
@@ -142,13 +143,17 @@ void zrem(Call& call) {
   call.reply.integer(removed);
 }
 
+void erase_popped(Call& call, SortedSet& set, Direction end, RankRange range, std::size_t key) {
+  set.erase(range);
+  set.save();
+  if (range.count > 0) call.notify(events::sorted_set, end == Direction::forward ? "zpopmin" : "zpopmax", key);
+}
+
 void pop_members(Call& call, SortedSet& set, Direction end, std::uint64_t count, bool in_pairs, std::size_t key = 0) {
   const RankRange range = range_at_end(end, count, set.size());
   if (!call.expects(range.count) || !call.affords(range.count)) return;
   reply_with_values(call, set.read(range, end), Shape::sorted_set, in_pairs);
-  set.erase(range);
-  set.save();
-  if (range.count > 0) call.notify(events::sorted_set, end == Direction::forward ? "zpopmin" : "zpopmax", key);
+  erase_popped(call, set, end, range, key);
 }
 
 template <Direction end>
@@ -174,6 +179,36 @@ void zmpop(Call& call) {
   call.reply.null_array();
 }
 
+// ---- waiting for a member
+
+template <Direction end>
+void blocking_zpop(Call& call) {
+  const auto timeout = timeout_in_seconds(call, call.arguments.back());
+  if (!timeout) return;
+  pop_or_wait(call, {Shape::sorted_set, end, 1, *timeout}, sorted_set_of, [&call](SortedSet& set, std::size_t key) {
+    const RankRange range = range_at_end(end, 1, set.size());
+    call.reply.array(3);
+    call.reply.bulk(call.arguments[1 + key]);
+    for (const CollectionMember& member : set.read(range, end)) {
+      call.reply.bulk(member.name);
+      reply_score(call, score_in(member.value));
+    }
+    erase_popped(call, set, end, range, key);
+  });
+}
+
+void bzmpop(Call& call) {
+  const std::optional<MultiPop> given = parse_multi_pop(call, "min", "max", 2);
+  const auto timeout = given ? timeout_in_seconds(call, call.arguments[1]) : std::nullopt;
+  if (!given || !timeout) return;
+  const BlockingPop wanted{Shape::sorted_set, given->direction, given->count, *timeout};
+  pop_or_wait(call, wanted, sorted_set_of, [&](SortedSet& set, std::size_t key) {
+    call.reply.array(2);
+    call.reply.bulk(call.arguments[3 + key]);
+    pop_members(call, set, wanted.end, wanted.count, true, key);
+  });
+}
+
 // With INCR, the answer reveals the score.
 void keys_of_zadd(Arguments arguments, KeyUses& uses) {
   for (std::size_t i = 2; i < arguments.size() && !parse_score(arguments[i]); ++i) {
@@ -182,6 +217,21 @@ void keys_of_zadd(Arguments arguments, KeyUses& uses) {
 }
 
 constexpr auto sorted_set_rows = std::to_array<Command>({
+    {.name = "bzmpop",
+     .arity = -5,
+     .on_data = bzmpop,
+     .adjust_keys = keys_of_blocking_multi_pop,
+     .flags = blocking_pop_flags},
+    {.name = "bzpopmax",
+     .arity = -3,
+     .keys = keys_before_timeout,
+     .on_data = blocking_zpop<Direction::backward>,
+     .flags = blocking_pop_flags},
+    {.name = "bzpopmin",
+     .arity = -3,
+     .keys = keys_before_timeout,
+     .on_data = blocking_zpop<Direction::forward>,
+     .flags = blocking_pop_flags},
     {.name = "zadd", .arity = -4, .keys = one_key(needs::edit), .on_data = zadd, .adjust_keys = keys_of_zadd},
     {"zcard", 2, one_key(needs::read), zcard},
     {"zincrby", 4, one_key(needs::update), zincrby},

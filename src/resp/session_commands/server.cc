@@ -117,6 +117,7 @@ void describe_command(const Command& command, Reply& reply) {
   } else if (command.has_keys()) {
     shown.emplace_back(command.writes() ? "write" : "readonly");
   }
+  if (command.has(flags::blocks)) shown.emplace_back("blocking");
   if (command.has(flags::before_auth)) shown.emplace_back("no_auth");
   if (finds_own_keys) shown.emplace_back("movablekeys");
   reply.array(fields);

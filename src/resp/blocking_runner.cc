@@ -1,0 +1,187 @@
+#include "resp/blocking_runner.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "resp/limits.h"
+#include "resp/permissions.h"
+
+namespace armazem::resp {
+namespace {
+
+// A loop cannot cancel a timer. So one is only set for a time that comes before the next nudge, with some margin.
+constexpr std::chrono::milliseconds alarm_horizon{300};
+// The clock counts nanoseconds, and would overflow after 292 years.
+constexpr std::chrono::years longest_timeout{100};
+
+// It reads only what no try changes, because the store may still be running `run`.
+std::shared_ptr<Run> copy_of_command(const Run& run) {
+  const Step& step = run.steps.front();
+  auto copy = std::make_shared<Run>();
+  copy->keys.assign(run.keys.begin(), run.keys.begin() + static_cast<std::ptrdiff_t>(step.key_count));
+  copy->argument_bytes = run.argument_bytes;
+  copy->steps.push_back({Step::Kind::command, step.command, step.dialect, step.database, step.key_count});
+  copy->steps.front().request = Request(step.request.arguments());
+  return copy;
+}
+
+}  // namespace
+
+Task<BlockingRunner::Finished> BlockingRunner::finish(std::shared_ptr<Run>& run) {
+  Wait wait;
+  checked_key_ = session_.identity.shared_api_key();
+  // Without room it may still find an element, so the error has time until the command would wait.
+  if (std::exchange(has_waited_, false)) std::ignore = join_lines(wait, *run);
+  std::optional<Finished> finished;
+  while (!finished) {
+    if (wait.waiter) wait.waiter->begin_try();
+    const bool looks_first = !std::exchange(has_left_elements_, false) && run->steps.front().command->writes();
+    Try tried = co_await run_try(run, wait, looks_first);
+    if (tried.outcome.needs_write_step) tried = co_await run_try(run, wait, false);
+    if (tried.outcome.waits) {
+      note_empty_try(wait, tried);
+      if (const auto error = wait.waiter ? std::nullopt : join_lines(wait, *run)) {
+        finished = finished_with_error(*run, *error);
+        break;
+      }
+    } else if (tried.may_be_repeated && wait.kept) {
+      wait.retry_at = MonotonicClock::now() + failed_try_pause;
+    } else {
+      const std::optional<Blocking::Taken>& taken = tried.outcome.taken;
+      if (taken && wait.waiter) wait.waiter->found_more(taken->key, taken->left);
+      has_left_elements_ = taken && taken->left > 0;
+      finished = std::move(tried.finished);
+      break;
+    }
+    finished = co_await sleep(wait, *run);
+  }
+  session_.shares.release_wait();
+  co_return std::move(*finished);
+}
+
+// ---- waiting
+
+std::optional<std::string> BlockingRunner::join_lines(Wait& wait, const Run& run) {
+  const Step& step = run.steps.front();
+  const std::size_t bytes = waiter_bytes + 2 * run.size_bytes() + step.key_count * waited_key_bytes;
+  if (auto error = session_.shares.hold_wait(bytes)) return error;
+  std::vector<const Key*> keys;
+  const std::size_t count = step.command->has(flags::waits_for_first_key) ? 1 : step.key_count;
+  for (const DeclaredKey& declared : std::span(run.keys).first(count)) keys.push_back(&declared.key);
+  const WaiterLines::Interest interest{step.command->family, step.command->has(flags::wakes_all)};
+  wait.waiter.emplace(*session_.services.waiters, keys, interest, event_);
+  return std::nullopt;
+}
+
+void BlockingRunner::note_empty_try(Wait& wait, Try& empty) {
+  const std::chrono::milliseconds timeout = empty.outcome.timeout;
+  if (!wait.kept && timeout.count() > 0 && timeout < longest_timeout) wait.timeout_at = MonotonicClock::now() + timeout;
+  if (wait.waiter) wait.waiter->found_nothing();
+  wait.kept = std::move(empty.outcome.kept);
+  wait.timeout_answer = std::move(empty.finished.answer).value_or("");
+  wait.retry_at = MonotonicTime::max();
+  has_waited_ = true;
+  runner_.forget_room();
+}
+
+Task<std::optional<BlockingRunner::Finished>> BlockingRunner::sleep(Wait& wait, const Run& run) {
+  while (true) {
+    const Interruption interruption = interruption_();
+    if (interruption == Interruption::client_is_gone) co_return Finished();
+    if (const auto error = permission_error(run)) co_return finished_with_error(run, *error);
+    const MonotonicTime now = MonotonicClock::now();
+    if (interruption == Interruption::server_stops || now >= wait.timeout_at) {
+      co_return Finished{std::move(wait.timeout_answer)};
+    }
+    const bool pauses = wait.retry_at != MonotonicTime::max();
+    if (pauses ? now >= wait.retry_at : wait.waiter && wait.waiter->is_woken()) co_return std::nullopt;
+    set_alarm(std::min(wait.timeout_at, wait.retry_at), now);
+    co_await event_.wait();
+  }
+}
+
+std::optional<std::string> BlockingRunner::permission_error(const Run& run) {
+  Identity& identity = session_.identity;
+  if (identity.api_key() == nullptr && identity.is_authenticated()) return std::nullopt;
+  session_.renew_api_key();
+  const Step& step = run.steps.front();
+  if (!identity.is_authenticated()) return identity.refuse_unauthenticated(step.command->name);
+  if (identity.shared_api_key() == checked_key_) return std::nullopt;
+  checked_key_ = identity.shared_api_key();
+  const Arguments arguments = step.request.arguments();
+  for (const KeyUse& use : step.command->key_uses(arguments)) {
+    if (!identity.may(use.needs, arguments[use.argument], step.command->name))
+      return std::string(no_permission_for_key);
+  }
+  return std::nullopt;
+}
+
+BlockingRunner::Finished BlockingRunner::finished_with_error(const Run& run, std::string_view error) {
+  Finished finished;
+  Reply(finished.answer.emplace(), run.steps.front().dialect).error(error);
+  return finished;
+}
+
+void BlockingRunner::nudge() {
+  if (event_.awaited()) event_.signal();
+}
+
+void BlockingRunner::set_alarm(MonotonicTime time, MonotonicTime now) {
+  if (time > now + alarm_horizon || time >= next_alarm_) return;
+  next_alarm_ = time;
+  alarms_.spawn(ring_at(time));
+}
+
+Task<void> BlockingRunner::ring_at(MonotonicTime time) {
+  co_await sleep_until(time);
+  if (next_alarm_ == time) next_alarm_ = MonotonicTime::max();
+  nudge();
+}
+
+// ---- one try
+
+Task<BlockingRunner::Try> BlockingRunner::run_try(std::shared_ptr<Run>& run, const Wait& wait, bool only_looks) {
+  const bool hands_over = !only_looks && run->steps.front().command->has(flags::hands_over);
+  HandOver* const hand_over = hands_over ? session_.services.hand_over : nullptr;
+  const auto blocking = std::make_shared<Blocking>(Blocking{only_looks, wait.kept});
+  if (hand_over != nullptr) run->keys.push_back({blocking->ticket.emplace(hand_over->begin_try()).key()});
+  run->blocking = blocking;
+  run->is_large = false;
+
+  Try tried;
+  std::string& answer = tried.finished.answer.emplace();
+  const MonotonicTime begun = MonotonicClock::now();
+  // Earlier answers do not count here: a try must not wait for its client while others are behind it in line.
+  tried.finished.progress = co_await runner_.advance(run, answer, 0);
+  tried.finished.busy = MonotonicClock::now() - begun;
+  const std::optional<ErrorCode> failure = tried.finished.progress.failure;
+  const bool is_unknown = failure == ErrorCode::outcome_unknown;
+  if (failure) {
+    run = copy_of_command(*run);
+    const bool lasts = failure == ErrorCode::data_damaged || failure == ErrorCode::internal;
+    tried.may_be_repeated = !lasts && (!is_unknown || hand_over != nullptr);
+  } else {
+    if (!answer.starts_with('-')) tried.outcome = std::move(blocking->outcome);
+    if (only_looks && !tried.outcome.waits) tried.outcome.needs_write_step = true;
+    if (hand_over != nullptr) run->keys.pop_back();
+  }
+  if (blocking->ticket) end_hand_over(*blocking->ticket, is_unknown, tried);
+  co_return tried;
+}
+
+void BlockingRunner::end_hand_over(const HandOver::Ticket& ticket, bool is_unknown, Try& tried) {
+  using Stored = HandOver::Stored;
+  HandOver& hand_over = *session_.services.hand_over;
+  if (!tried.outcome.taken) return hand_over.end_try(ticket, is_unknown ? Stored::unknown : Stored::no);
+  hand_over.end_try(ticket, Stored::yes);
+  if (interruption_() == Interruption::client_is_gone) {
+    hand_over.give_back(ticket.id());
+    tried.finished.answer.reset();
+  } else {
+    tried.finished.entry = ticket.id();
+  }
+}
+
+}  // namespace armazem::resp

@@ -1,0 +1,52 @@
+// The answers of blocking pops that one connection has sent, and whose elements are still kept (service/hand_over.h).
+//
+// An answer has arrived when the client's system has acknowledged its last byte. It is confirmed when the client then
+// sends more or closes, or after `hand_over_grace`. One that has not arrived when the connection ends is given back.
+//
+// A position counts the bytes of the connection's output from its beginning.
+//
+// Thread rule: the connection's loop.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "core/time.h"
+#include "service/hand_over.h"
+
+namespace armazem::resp {
+
+class Deliveries {
+ public:
+  // `hand_over` must outlive them. If it is null, nothing may be added.
+  explicit Deliveries(HandOver* hand_over) noexcept : hand_over_(hand_over) {}
+
+  [[nodiscard]] bool empty() const noexcept { return open_.empty(); }
+  // The answer ends at the position `end`.
+  void add(HandOver::EntryId entry, std::uint64_t end, MonotonicTime now) { open_.push_back({entry, end, now}); }
+
+  // Confirms the answers that end at or before the position `arrived`, and were added at or before that time.
+  void confirm(std::uint64_t arrived, MonotonicTime added_until = MonotonicTime::max()) {
+    std::erase_if(open_, [&](const Delivery& one) {
+      const bool is_confirmed = one.end <= arrived && one.added <= added_until;
+      if (is_confirmed) hand_over_->confirm(one.entry);
+      return is_confirmed;
+    });
+  }
+  void give_back_all() {
+    for (const Delivery& one : open_) hand_over_->give_back(one.entry);
+    open_.clear();
+  }
+
+ private:
+  struct Delivery {
+    HandOver::EntryId entry;
+    std::uint64_t end;
+    MonotonicTime added;
+  };
+
+  HandOver* const hand_over_;
+  std::vector<Delivery> open_;
+};
+
+}  // namespace armazem::resp

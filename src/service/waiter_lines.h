@@ -1,0 +1,103 @@
+// The clients of this process that wait for a key to change (docs/adr/0032).
+//
+// Each key has a line. A wake-up is only a hint to try again: the store decides who gets an element. A change wakes the
+// first in line, who keeps its place if it finds nothing. A waiter that leaves wakes the next ones, unless its last try
+// found nothing and no wake-up has come since. So no element stays in the store while all who want it sleep.
+//
+// A waiter must try once after it has joined, because an earlier change wakes nobody.
+//
+// Thread rule: any thread. A Waiter belongs to one coroutine.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "async/event.h"
+#include "core/key.h"
+#include "core/metrics.h"
+#include "core/mutex.h"
+#include "ports/feed.h"
+
+namespace armazem {
+
+class WaiterLines final : private FeedListener {
+ public:
+  class Waiter;
+
+  // `feed` must outlive the lines, and they must outlive their waiters.
+  explicit WaiterLines(Feed& feed);
+  WaiterLines(const WaiterLines&) = delete;
+  WaiterLines& operator=(const WaiterLines&) = delete;
+  ~WaiterLines();
+
+  struct Interest {
+    // Each group has its own line at a key. So a waiter for a list does not hold up one for a sorted set. The text must
+    // outlive the lines.
+    std::string_view group;
+    bool wakes_all = false;  // Such waiters leave what they find, so a change wakes all of them.
+  };
+
+  [[nodiscard]] std::size_t size() const noexcept { return size_.load(std::memory_order_relaxed); }
+
+ private:
+  struct KeyLine {
+    Interest interest;
+    std::list<Waiter*> waiters = {};
+  };
+  using Lines = std::multimap<std::string, KeyLine, std::less<>>;
+
+  void on_events(std::span<const FeedEvent> events) override;
+  void on_gap(FeedGap gap) override;
+  static void wake(const KeyLine& line, std::uint64_t count, Wakeups& woken);
+
+  Feed& feed_;
+  Mutex mutex_;
+  Lines lines_ GUARDED_BY(mutex_);
+  std::atomic<std::size_t> size_{0};
+  Reading waiting_{"armazem_resp_waiting_clients", "Redis clients that wait in a blocking command.",
+                   [this] { return static_cast<double>(size()); }};
+};
+
+// It is in the lines of its keys while it lives.
+class [[nodiscard]] WaiterLines::Waiter {
+ public:
+  // `event` is signalled with each wake-up, and must outlive the waiter. A key may repeat.
+  Waiter(WaiterLines& lines, std::span<const Key* const> keys, Interest interest, Event& event);
+  Waiter(const Waiter&) = delete;
+  Waiter& operator=(const Waiter&) = delete;
+  ~Waiter();
+
+  // A new waiter counts as woken.
+  [[nodiscard]] bool is_woken() const noexcept { return is_woken_.load(); }
+  // Uses up the wake-up. One that comes during the try is remembered.
+  void begin_try() noexcept;
+  // The try has found nothing in any key.
+  void found_nothing() noexcept { owes_wake_up_ = false; }
+  // The try has left `count` elements in `keys[key]`. That many waiters are woken together, so a burst shares batches.
+  void found_more(std::size_t key, std::uint64_t count) noexcept { places_[key].left = count; }
+
+ private:
+  friend class WaiterLines;
+
+  struct Place {
+    Lines::iterator line;
+    std::list<Waiter*>::iterator position;
+    std::uint64_t left = 0;
+  };
+
+  WaiterLines& lines_;
+  const FeedDemand demand_;
+  Event& event_;
+  std::vector<Place> places_;
+  std::atomic<bool> is_woken_{true};
+  bool owes_wake_up_ = false;
+};
+
+}  // namespace armazem
