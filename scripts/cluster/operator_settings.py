@@ -33,6 +33,7 @@ OF_APIS = (
     *"keys peer-key value-max redis-allow-flush slow-log cors-origins rate-per-address rate-per-key".split(),
     *"bad-keys-per-minute queue-in-flight queue-wait confirm-timeout session-wait script-time".split(),
     *"inflight-bytes answer-bytes watch-heartbeat connections-per-address store-confirm-reads page-size".split(),
+    "redis-pop-at-most-once",
 )
 ACCEPTED = {*OF_FRONT, *OF_APIS, *OF_WORKERS}
 OWN_OPTIONS = ("port", "redis-port", "hosts", "queue-when", "data")
@@ -50,7 +51,7 @@ WITHOUT_EFFECT = {
 }
 KNOWN = {*ACCEPTED, *OWN_OPTIONS, *WITHOUT_EFFECT}
 FILES = ("keys", "tls-certificate", "tls-key")
-FLAGS = ("without-keys", "redis-allow-flush")
+FLAGS = ("without-keys", "redis-allow-flush", "redis-pop-at-most-once")
 OPTIONS = ("listen", "keys", "without-keys", "tls-certificate", "tls-key", "value-max")
 
 UNITS = {"": 1, "b": 1, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "kb": 10**3, "mb": 10**6, "gb": 10**9}

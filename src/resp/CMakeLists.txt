@@ -67,6 +67,7 @@ armazem_layer(resp
 
 armazem_test(resp_test LABEL unit
   SOURCES
+    blocking_runner_test.cc
     commands/command_test.cc
     commands/options_test.cc
     planner_test.cc

@@ -18,8 +18,9 @@ from cluster.settings import ROOT
 from support.client import Client
 from support.cluster_view import ClusterView
 from support.metrics import fetch_metrics
-from support.resp import NULL, Error, RespConnection, encode
+from support.resp import NULL, NULL_ARRAY, Error, RespConnection, encode
 from support.wait import until
+from support.waiting import waiting_clients
 from support.watching import EventStream
 
 
@@ -115,6 +116,27 @@ def test_watch_notices_a_write_at_another_process(started: Started, key: str) ->
         assert [one("WATCH", key), other("SET", key, "theirs")] == ["OK", "OK"]
         assert one.pipeline([["MULTI"], ["SET", key, "mine"], ["EXEC"]])[-1].value is None
         assert one("GET", key) == b"theirs"
+
+
+def test_a_wait_outlasts_the_timeouts_of_the_proxy(started: Started, key: str) -> None:
+    """HAProxy ends a silent connection after 10 s, unless it counts as a tunnel."""
+    with started.balanced() as waiter, started.balanced() as subscriber, started.balanced() as writer:
+        waiter.send(encode("BLPOP", key, 0))
+        assert subscriber("SUBSCRIBE", key)[2] == 1
+        assert writer("BLPOP", f"{key}-pause", 11) == NULL_ARRAY
+        writer.pipeline([("RPUSH", key, "job"), ("PUBLISH", key, "news")])
+        assert waiter.read() == [key.encode(), b"job"]
+        assert subscriber.read() == [b"message", key.encode(), b"news"]
+
+
+def test_the_proxy_shows_that_a_waiting_client_has_closed(started: Started, key: str) -> None:
+    def waiting() -> float:
+        return sum(waiting_clients(started.view.api(number)) for number in (1, 2))
+
+    with started.balanced() as waiter:
+        waiter.send(encode("BLPOP", key, 0))
+        until(lambda: waiting() == 1, 20, "the client to wait")
+    until(lambda: waiting() == 0, 20, "its API to notice the close")
 
 
 def test_the_api_learns_the_address_of_the_client(started: Started) -> None:

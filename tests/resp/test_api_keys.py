@@ -55,13 +55,15 @@ NEEDS = {
     "write/write": "mset K v L v, msetnx K v L v",
     "read write": "set K v GET, getset K v, getex K, incr K, decr K, incrby K 1, decrby K 1, incrbyfloat K 1, "
     "hincrby K f 1, hincrbyfloat K f 1, spop K, lpop K, rpop K, zadd K incr 1 m, zincrby K 1 m, zpopmax K, zpopmin K",
-    "read write/read write": "lmpop 2 K L left, zmpop 2 K L min",
+    "read write/read write": "lmpop 2 K L left, zmpop 2 K L min, blpop K L .001, brpop K L .001, bzpopmin K L .001, "
+    "bzpopmax K L .001, blmpop .001 2 K L left, bzmpop .001 2 K L min",
     "delete/delete": "del K L, unlink K L",
     "read delete": "getdel K",
     "read delete write": "move K 1",
     "read/write": "copy K L, copy K L DB 1",
     "read delete/write": "rename K L, renamenx K L",
-    "read write/write": "smove K L m, lmove K L left left, rpoplpush K L",
+    "read write/write": "smove K L m, lmove K L left left, rpoplpush K L, blmove K L left left .001, "
+    "brpoplpush K L .001",
     "write/read": "sdiffstore K L, sinterstore K L, sunionstore K L, zdiffstore K 1 L, zinterstore K 1 L, "
     "zunionstore K 1 L, zrangestore K L 0 1",
 }

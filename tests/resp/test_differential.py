@@ -11,7 +11,7 @@ import pytest
 
 from support import random_scripts
 from support.own_servers import own_database
-from support.random_commands import DATA_FORMS, EXACT_FORMS, KEYS, RandomCommands, forms_of
+from support.random_commands import BLOCKING_FORMS, DATA_FORMS, EXACT_FORMS, KEYS, RandomCommands, forms_of
 from support.random_large_commands import LargeCollections
 from support.rare_commands import RARE_CASES
 from support.real_redis import real_redis
@@ -135,11 +135,9 @@ def comparison(request, ours, peer, only_writer):  # noqa: ARG001 - on a cluster
 
 def test_every_list_and_sorted_set_command_is_drawn(peer):
     with RespConnection(peer.redis_address) as connection:
-        lists, sorted_sets, blocking = (
-            {name.decode() for name in connection("ACL", "CAT", kind)} for kind in ("list", "sortedset", "blocking")
-        )
-    drawn = {form.split()[0] for forms in (DATA_FORMS, EXACT_FORMS) for form in forms_of(forms)}
-    assert (lists | sorted_sets) - blocking - drawn == {"sort", "sort_ro"}
+        lists, sorted_sets = ({name.decode() for name in connection("ACL", "CAT", of)} for of in ("list", "sortedset"))
+    drawn = {form.split()[0] for forms in (DATA_FORMS, EXACT_FORMS, BLOCKING_FORMS) for form in forms_of(forms)}
+    assert (lists | sorted_sets) - drawn == {"sort", "sort_ro"}
 
 
 @pytest.mark.parametrize("commands", [RandomCommands, LargeCollections])

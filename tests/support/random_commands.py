@@ -91,6 +91,12 @@ zinter 2 <scored> <scored> [aggregate <aggregate>] weights <weight> <weight> wit
 zunionstore <zset> 3 <scored> <scored> <scored> [weights <weight> <weight> <weight>] aggregate <extreme>
 zinterstore <zset> 3 <scored> <scored> <scored> [weights <weight> <weight> <weight>] aggregate <extreme>
 """
+# These are not spoiled either, because a timeout could become 0, which means for ever.
+BLOCKING_FORMS = """
+blpop {<list>} .001 | brpop {<list>} .001 | blmove <list> <list> <end> <end> .001 | brpoplpush <list> <list> .001
+blmpop .001 2 <list> <list> <end> [count <count>] | bzpopmin {<zset>} .001 | bzpopmax {<zset>} .001
+bzmpop .001 2 <zset> <zset> <extreme> [count <count>]
+"""
 DATA_FORMS = "|".join(
     forms.strip() for forms in (STRING_FORMS, KEY_FORMS, HASH_AND_SET_FORMS, LIST_FORMS, SORTED_SET_FORMS)
 )
@@ -171,6 +177,8 @@ class RandomCommands:
     def on_data(self):
         if self.random.random() < 0.12:
             return self.of(forms_of(EXACT_FORMS))
+        if self.random.random() < 0.025:
+            return self.of(forms_of(BLOCKING_FORMS))
         return self.sometimes_spoiled(self.of(forms_of(self.data_forms)))
 
     def of_a_script(self):

@@ -22,6 +22,16 @@ CASES = [
     rpush l a | expireat l 4102444800 | rpoplpush l l | expiretime l | lmove l l left left | expiretime l
     set a 1 | lmove l a left left | lmove absent a left left | lmpop 2 a l left | lmpop 2 l a left | exists l
     """,
+    # Timeouts, and which mistake a blocking command reports first.
+    f"""
+    rpush l a b c d e f g h | zadd z 1 a 2 b 3 c | set a 1 | blpop l x | blpop l '' | blpop l -1 | blpop l nan
+    blpop l ' 1' | blpop l 0 | blpop l 1e3 | brpop l 0x10 | brpop absent l a 0 | brpop a l 0 | brpop a x | blpop l
+    blmove l l up left x | blmove l l left left x | blmove l a left left 0 | blmove absent a left left .001
+    brpoplpush l l 0 | brpoplpush l l -1 | blmpop x 0 l left | blmpop x 1 l up | blmpop x 1 l left | blmpop 0 2 l left
+    blmpop 0 {LARGEST} l left | blmpop 0 1 l left count 0 | blmpop 0 1 l right count {LARGEST} | exists l
+    bzpopmin z -1 | bzpopmin a z 0 | bzpopmax absent z 0 | bzmpop x 1 z middle | bzmpop x 1 z min
+    bzmpop 0 2 absent z min count 5 | bzmpop .001 1 z max | multi | blpop l 0 | brpoplpush l l 0 | bzpopmin z 0 | exec
+    """,
     # What is a score, and how it is written.
     """
     zadd z 1e308 a 1e-308 b 123456789012345678 c 0.30000000000000004 d 1e15 e 1e17 f 1e21 g .5 h 5. i +3 j 1E2 k

@@ -1,0 +1,76 @@
+"""Blocking commands and their hand-over with two API processes on one PostgreSQL."""
+
+import contextlib
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from support.metrics import fetch_metrics
+from support.own_servers import Database
+from support.resp import NULL_ARRAY, RespConnection, encode
+from support.resp_checks import REDIS_PORT
+from support.server import Server
+from support.wait import until
+from support.waiting import LARGE_JOB, begin_wait, deaf_client
+
+
+class Api:
+    def __init__(self, database: Database, stack: contextlib.ExitStack) -> None:
+        self.server = stack.enter_context(contextlib.closing(Server("--store", database.url, *REDIS_PORT))).start()
+        self._stack = stack
+
+    def connect(self) -> RespConnection:
+        return self._stack.enter_context(RespConnection(self.server.redis_address))
+
+    def wait(self, *command: object) -> RespConnection:
+        return begin_wait(self.server.address, self.connect(), *command)
+
+
+@pytest.fixture
+def apis(database: Database) -> Iterator[list[Api]]:
+    with contextlib.ExitStack() as stack:
+        yield [Api(database, stack) for _ in range(2)]
+
+
+def test_a_write_wakes_a_waiter_of_another_process(apis: list[Api]) -> None:
+    of_list, of_set = apis[0].wait("BLMOVE", "list", "active", "LEFT", "LEFT", 0), apis[0].wait("BZPOPMIN", "set", 0)
+    writer = apis[1].connect()
+    writer("EVAL", "return redis.call('rpush', 'list', 'job')", 0)
+    assert of_list.read() == b"job"
+    writer.pipeline([("MULTI",), ("ZADD", "set", 1, "marker"), ("EXEC",)])
+    assert of_set.read() == [b"set", b"marker", b"1"]
+
+
+def test_each_job_goes_to_one_worker_and_a_stop_repeats_none(apis: list[Api]) -> None:
+    workers, jobs = 8, [b"%d" % number for number in range(400)]
+
+    def work(connection: RespConnection) -> list[bytes]:
+        return list(iter(lambda: connection("BRPOP", "queue", 0)[1], b"stop"))
+
+    producers = [api.connect() for api in apis]
+    with ThreadPoolExecutor(workers) as pool:
+        done = pool.map(work, [apis[number % 2].connect() for number in range(workers)])
+        for number, job in enumerate(jobs[:100]):
+            producers[number % 2]("LPUSH", "queue", job)
+        producers[0]("LPUSH", "queue", *jobs[100:], *["stop"] * workers)
+        assert sorted(job for share in done for job in share) == sorted(jobs)
+    apis[0].server.stop()
+    assert producers[1]("EXISTS", "queue") == 0
+
+
+def test_empty_polls_never_enter_the_write_step(apis: list[Api]) -> None:
+    assert apis[0].connect().pipeline([("BRPOP", "a", "b", "0.01")] * 10) == [NULL_ARRAY] * 10
+    assert fetch_metrics(apis[0].server.address).value("armazem_batcher_batches_total") == 0
+
+
+def test_another_process_returns_the_job_of_one_that_was_killed(apis: list[Api]) -> None:
+    """That takes the 30 s of a lease."""
+    survivor = apis[1].connect()
+    survivor("RPUSH", "queue", LARGE_JOB)
+    with deaf_client(apis[0].server.redis_address) as client:
+        client.sendall(encode("BRPOP", "queue", 0))
+        until(lambda: survivor("EXISTS", "queue") == 0, 20, "the pop is durable")
+        apis[0].server.kill()
+    survivor.socket.settimeout(120)
+    assert survivor("BRPOP", "queue", 0) == [b"queue", LARGE_JOB]

@@ -1,0 +1,128 @@
+"""The element of a blocking pop stays in the store until its client has it."""
+
+import socket
+import struct
+import time
+
+import pytest
+
+from support.metrics import fetch_metrics
+from support.resp import NULL_ARRAY, RespConnection, encode
+from support.resp_checks import REDIS_PORT, Connect, Start, log_lines
+from support.server import Server
+from support.slow_disk import slow_syncs
+from support.wait import until
+from support.waiting import LARGE_JOB, begin_wait, deaf_client, has_answer
+
+
+def count(server: Server, name: str) -> float:
+    return float(fetch_metrics(server.address).value(f"armazem_{name}_total"))
+
+
+def pop_without_reading(client: socket.socket, redis: RespConnection, *command: object) -> None:
+    """The command must empty its key, which is `queue`."""
+    client.sendall(encode(*command))
+    until(lambda: redis("EXISTS", "queue") == 0, 20, "the pop is durable")
+
+
+@pytest.mark.parametrize(("options", "left"), [((), [LARGE_JOB]), (("--redis-pop-at-most-once",), [])], ids=["on", "off"])
+def test_kill_between_pop_and_answer(
+    start_server: Start, connect_redis: Connect, options: tuple[str, ...], left: list[bytes]
+) -> None:
+    server = start_server(*REDIS_PORT, *options)
+    redis = connect_redis(server)
+    redis("RPUSH", "queue", LARGE_JOB)
+    with deaf_client(server.redis_address) as client:
+        pop_without_reading(client, redis, "BRPOP", "queue", 0)
+        server.kill()
+    for _ in range(2):
+        assert connect_redis(server.restart())("LRANGE", "queue", 0, -1) == left
+        server.kill()
+
+
+def test_elements_return_to_their_end_in_their_order(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    redis.pipeline([("RPUSH", "list", LARGE_JOB, *"abcdef"), ("ZADD", "queue", 1, "x", 2, "y"), ("EXPIRE", "queue", 9000)])
+    expiry = redis("PEXPIRETIME", "queue")
+    with deaf_client(server.redis_address) as client:
+        client.sendall(encode("BLPOP", "list", 0) + encode("BLMPOP", 0, 1, "list", "LEFT", "COUNT", 2))
+        client.sendall(encode("BLMPOP", 0, 1, "list", "RIGHT", "COUNT", 2))
+        pop_without_reading(client, redis, "BZMPOP", 0, 1, "queue", "MAX", "COUNT", 2)
+        assert redis("LRANGE", "list", 0, -1) == [b"c", b"d"]
+        server.kill()
+    redis = connect_redis(server.restart())
+    assert redis("LRANGE", "list", 0, -1) == [LARGE_JOB, b"a", b"b", b"c", b"d", b"e", b"f"]
+    assert redis("ZRANGE", "queue", 0, -1, "WITHSCORES") == [b"x", b"1", b"y", b"2"]
+    assert redis("PEXPIRETIME", "queue") == expiry
+    assert count(server, "resp_returned_elements") == 7
+
+
+def test_a_key_of_another_type_stays_and_the_loss_is_logged(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    redis("RPUSH", "queue", LARGE_JOB)
+    with deaf_client(server.redis_address) as client:
+        pop_without_reading(client, redis, "BRPOP", "queue", 0)
+        redis("SET", "queue", "text")
+        server.kill()
+    assert connect_redis(server.restart())("GET", "queue") == b"text"
+    assert count(server, "resp_dropped_elements") == 1
+    until(lambda: any("could not return" in line["msg"] for line in log_lines(server)), 20, "the log says so")
+
+
+def test_a_client_that_closes_during_the_pop_leaves_the_job(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    redis, leaving = connect_redis(server), connect_redis(server)
+    redis("RPUSH", "queue", "job")
+    with slow_syncs(server, 1000):
+        before = count(server, "batcher_batches")
+        leaving.send(encode("BLPOP", "queue", 0))
+        until(lambda: count(server, "batcher_batches") > before, 20, "the pop has begun")
+        assert not has_answer(leaving)
+        leaving.close()
+    until(lambda: count(server, "resp_returned_elements") == 1, 20, "the job is given back")
+    assert redis("BLPOP", "queue", 0) == [b"queue", b"job"]
+
+
+def test_a_client_that_does_not_take_its_answer_leaves_the_job(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    redis("RPUSH", "queue", LARGE_JOB)
+    with deaf_client(server.redis_address) as client:
+        pop_without_reading(client, redis, "BRPOP", "queue", 0)
+        begin_wait(server.address, redis, "BRPOP", "queue", 0)
+        client.shutdown(socket.SHUT_WR)
+        assert redis.read() == [b"queue", LARGE_JOB]
+
+
+@pytest.mark.parametrize("ending", ["next command", "close", "reset", "silence", "stop"])
+def test_a_job_that_has_arrived_never_returns(start_server: Start, connect_redis: Connect, ending: str) -> None:
+    server = start_server(*REDIS_PORT)
+    worker = connect_redis(server)
+    worker("RPUSH", "queue", "job")
+    before = count(server, "batcher_batches")
+    assert worker("BLPOP", "queue", 0) == [b"queue", b"job"]
+    if ending == "next command":
+        worker("PING")
+    if ending == "reset":  # Jedis closes every connection so.
+        worker.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    if ending in ("close", "reset"):
+        worker.close()
+    if ending == "stop":
+        server.stop()
+    else:
+        until(lambda: count(server, "batcher_batches") == before + 2, 20, "the entry is being erased")
+        connect_redis(server)("SET", "later", "write")
+        server.kill()
+    assert connect_redis(server.restart())("BLPOP", "queue", "0.01") == NULL_ARRAY
+
+
+def test_a_job_needs_no_batch_besides_its_pop(start_server: Start, connect_redis: Connect) -> None:
+    """Only the five ticks of a second may add one each."""
+    server, jobs = start_server(*REDIS_PORT), 200
+    worker = connect_redis(server)
+    worker("RPUSH", "queue", *range(jobs))
+    before, begun = count(server, "batcher_batches"), time.monotonic()
+    assert [int(worker("BLPOP", "queue", 0)[1]) for _ in range(jobs)] == list(range(jobs))
+    assert count(server, "batcher_batches") - before <= jobs + 5 * (time.monotonic() - begun) + 1
