@@ -76,7 +76,7 @@ Task<bool> ChangeHub::read_new() {
     if (!page->lost) {
       if (page->next == request.after) co_return false;
       keep(render_page(log_id, request.after, *page));
-      co_return page->changes.size() >= request.limit;
+      co_return page->changes.size() + page->left_out >= request.limit;
     }
   }
   co_await start_at_newest();
@@ -109,6 +109,7 @@ ChangeHub::PagePointer ChangeHub::render_page(std::string_view log_id, const Log
   auto rendered = std::make_shared<Page>();
   rendered->after = after;
   rendered->next = page.next;
+  if (page.changes.empty()) rendered->bytes = sizeof(Page);  // It has only passed messages, and must count all the same.
   rendered->changes.reserve(page.changes.size());
   for (const Change& change : page.changes) {
     ChangeText text = render_(log_id, change);

@@ -23,6 +23,11 @@ armazem_test(change_log_contract_test
   SOURCES change_log_contract_test.cc ${change_log_contract_cases}
   USES armazem_test_doubles armazem_rocksdb)
 
+armazem_test(feed_contract_test
+  LABEL contract
+  SOURCES feed_contract_test.cc feed_contract.cc
+  USES armazem_test_doubles armazem_rocksdb)
+
 armazem_test(faulty_store_test
   LABEL contract
   SOURCES faulty_store_test.cc
@@ -55,6 +60,11 @@ armazem_test(postgres_contract_test
 armazem_test(postgres_changes_test
   LABEL contract
   SOURCES postgres_changes_test.cc ${change_log_contract_cases}
+  USES armazem_postgres armazem_libpq)
+
+armazem_test(postgres_feed_test
+  LABEL contract
+  SOURCES postgres_feed_test.cc feed_contract.cc
   USES armazem_postgres armazem_libpq)
 
 # Beyond the contract: concurrency, faults through a proxy, migration, bounds.

@@ -4,8 +4,10 @@ armazem_layer(postgres
     collections_check.cc
     connection.cc
     examination.cc
+    feed_cursor.cc
     fetched_rows.cc
     pool.cc
+    postgres_feed.cc
     postgres_store.cc
     primary_check.cc
     probe.cc

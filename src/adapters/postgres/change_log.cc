@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <set>
 
+#include "adapters/postgres/message_rows.h"
 #include "adapters/postgres/pool.h"
 
 namespace armazem {
@@ -29,12 +30,10 @@ tl::unexpected<Error> missing_log_row() {
   return fail(ErrorCode::data_damaged, "the row 'changes' of armazem_meta is missing");
 }
 
-Result<Change> decode_change(const PgResult& rows, int row) {
+Result<Change> decode_change(const PgResult& rows, int row, const Version& version) {
   Result<Key> key = Key::parse(std::string(rows.bytes(row, Column::key)));
   if (!key) return damaged_change("wrong key");
-  const auto version = Version::from_bytes(rows.bytes(row, Column::version));
-  if (!version) return damaged_change("wrong version");
-  Change change{rows.integer(row, Column::position), std::move(*key), *version, std::nullopt};
+  Change change{rows.integer(row, Column::position), std::move(*key), version, std::nullopt};
   if (rows.boolean(row, Column::removed)) {
     if (!rows.is_null(row, Column::expires_at_ms)) change.expired_at_ms = rows.integer(row, Column::expires_at_ms);
     return change;
@@ -79,13 +78,20 @@ Result<ChangePage> decode_page(const PgResult& rows, const ChangesRequest& reque
   }
   std::size_t bytes = 0;
   for (int row = 0; row < rows.rows() && !rows.is_null(row, Column::position) && bytes < request.bytes_max; ++row) {
-    Result<Change> change = decode_change(rows, row);
-    if (!change) return fail(std::move(change.error()));
-    if (change->position > page.next.position + 1 && (row > 0 || change->point() != final_gap_end)) {
-      if (row == 0) gap_end = change->point();
+    const auto version = Version::from_bytes(rows.bytes(row, Column::version));
+    if (!version) return damaged_change("wrong version");
+    const LogPoint point(rows.integer(row, Column::position), LogPoint::check_of(*version));
+    if (point.position > page.next.position + 1 && (row > 0 || point != final_gap_end)) {
+      if (row == 0) gap_end = point;
       break;
     }
-    page.next = change->point();
+    page.next = point;
+    if (rows.bytes(row, Column::key).starts_with(first_part_key)) {
+      ++page.left_out;
+      continue;
+    }
+    Result<Change> change = decode_change(rows, row, *version);
+    if (!change) return fail(std::move(change.error()));
     bytes += change->size_bytes();
     page.changes.push_back(std::move(*change));
   }

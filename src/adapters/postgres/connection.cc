@@ -262,6 +262,20 @@ Task<bool> PgConnection::idle(MonotonicTime until) {
   co_return !heard;
 }
 
+bool PgConnection::take_notifications() {
+  bool has_any = false;
+  while (PGnotify* const notification = PQnotifies(connection_.get())) {
+    PQfreemem(notification);
+    has_any = true;
+  }
+  return has_any;
+}
+
+void PgConnection::forget_notifications() {
+  if (!receive(connection_.get())) broken_ = true;
+  (void)take_notifications();
+}
+
 bool PgConnection::wake() {
   if (!std::exchange(idle_, false)) return false;
   interrupt();
@@ -327,7 +341,7 @@ Task<Result<void>> PgConnection::start_session(Deadline deadline) {
   } else {
     statements.insert(statements.end(), {sql::log_changes, sql::find_change_writers, sql::describe_replication,
                                          sql::find_write_obstacle, sql::ask_need_for_standby, sql::ask_standing,
-                                         sql::commit_nothing});
+                                         sql::commit_nothing, sql::listen, sql::notify});
   }
   for (const PgStatement& one : statements) {
     if (PQsendPrepare(connection_.get(), one.name, one.text, 0, nullptr) != 1) broken_ = true;

@@ -71,6 +71,10 @@ class PgConnection {
 
   // Waits for `wake` or `interrupt`. False: the server hung up, or sent something unasked, which usually announces it.
   Task<bool> idle(MonotonicTime until);
+  // These are for a connection that listens. The first returns whether a notification came with the last answers. The
+  // second drops all that have arrived, also those that are still in the socket.
+  [[nodiscard]] bool take_notifications();
+  void forget_notifications();
   // False: it was not idle.
   bool wake();
   // Ends whatever waits for the server now; `finish` then has timed out.
@@ -90,6 +94,7 @@ class PgConnection {
   [[nodiscard]] const std::string& server() const noexcept { return server_; }
   [[nodiscard]] bool pooled() const noexcept { return pooled_; }
   [[nodiscard]] bool cockroach() const noexcept { return is_cockroach(server_); }
+  [[nodiscard]] bool can_listen() const noexcept { return !pooled_ && !cockroach(); }
 
   PgStanding standing;  // `close` forgets it.
 

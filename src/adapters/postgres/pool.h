@@ -65,6 +65,9 @@ class PgPool {
   Task<Result<PgResult>> read(const PgStatement& statement, std::vector<std::string> parameters, Deadline deadline,
                               PgErrorKind* failure = nullptr, PgUse use = PgUse::any_data);
 
+  // Connects to one of the hosts. The owner of a connection that is not the pool's must end its late waits.
+  Task<Result<void>> open(PgConnection& connection);
+
   // Counts it. If the server is shutting down or does not accept writes, other hosts are tried first for a while.
   PgErrorKind note_failure(const PgConnection& connection, const PgFailure& failure);
   // Counts a call that ended by its deadline.
@@ -106,7 +109,6 @@ class PgPool {
   [[nodiscard]] GathererOptions waiting_calls();
   static void wake_one(Connections& connections);
   Task<void> keep_open(PgConnection& connection, Use use);
-  Task<Result<void>> open(PgConnection& connection);
   // Returns the average size of the values. `doubt`: why the rows may be old; then only the health check is answered.
   std::size_t answer(GetRequests::Batch& gets, const PgResult& rows, const std::optional<PgFailure>& doubt);
   Task<void> answer(SnapshotRequests::Batch& requests, PgConnection& connection);  // in snapshots.cc

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "adapters/postgres/pool.h"
+#include "adapters/postgres/postgres_feed.h"
 #include "adapters/postgres/renewals.h"
 #include "adapters/postgres/scan_rows.h"
 #include "adapters/postgres/schema.h"
@@ -174,11 +175,19 @@ PostgresStore::PostgresStore(const PostgresOptions& options, PgTarget target, io
     pools_.push_back(std::make_unique<PgPool>(loops_[i], own_writers, options_, target_, resolver_));
   }
   for (const auto& pool : pools_) io::run_to_end(pool->loop, pool->start());
+  const auto notify = [this](Deadline deadline) {
+    return run_on_pool("the notification", deadline, [=](PgPool& pool) { return pool.read(sql::notify, {}, deadline); });
+  };
+  feed_ = std::make_unique<PostgresFeed>(*pools_.front(), *this, target_, options_, notify);
 }
 
 PostgresStore::~PostgresStore() {
+  feed_->begin_close();
   for (const auto& pool : pools_) io::run_to_end(pool->loop, pool->close());
+  feed_.reset();
 }
+
+Feed& PostgresStore::feed() noexcept { return *feed_; }
 
 PgPool& PostgresStore::pool_here() noexcept {
   const std::size_t here = loops_.index_here();

@@ -27,13 +27,13 @@
 #include <string_view>
 #include <vector>
 
-#include "adapters/common/local_feed.h"
 #include "adapters/common/store_rules.h"
 #include "core/mutex.h"
 #include "io/io_loop.h"
 #include "io/socket.h"
 #include "io/thread_pool.h"
 #include "ports/changes.h"
+#include "ports/feed.h"
 #include "ports/store.h"
 
 namespace armazem {
@@ -50,6 +50,8 @@ struct PostgresOptions {
   std::size_t waiters_max = 4096;
   std::chrono::milliseconds connect_timeout{3000};
   bool confirms_reads = false;  // A standby confirms every round of reads; see primary_check.h.
+  // Without a notification, the feed reads the change log after this time.
+  std::chrono::milliseconds feed_poll_interval{50};
 };
 
 // The URL, parsed.
@@ -67,6 +69,7 @@ struct PgTarget {
 [[nodiscard]] Result<PgTarget> parse_postgres_url(std::string_view url);
 
 class PgPool;
+class PostgresFeed;
 
 // Keys that were found locked a moment ago. The next batches need not wait for them again.
 class LockedKeys {
@@ -103,7 +106,8 @@ class PostgresStore final : public Store, public ChangeLog {
   Task<TierHealth> health(Deadline deadline) override;
   Task<Result<std::optional<std::uint64_t>>> clock_us(Deadline deadline) override;
 
-  [[nodiscard]] Feed& feed() noexcept { return feed_; }
+  // While it has demand, it keeps one more connection open.
+  [[nodiscard]] Feed& feed() noexcept;
 
  private:
   PostgresStore(const PostgresOptions& options, PgTarget target, io::LoopGroup& loops);
@@ -134,11 +138,11 @@ class PostgresStore final : public Store, public ChangeLog {
   io::LoopGroup& loops_;
   io::Resolver resolver_;
   std::vector<std::unique_ptr<PgPool>> pools_;  // one per loop
+  std::unique_ptr<PostgresFeed> feed_;
   const std::string purger_name_;
   std::atomic<MonotonicTime> disk_full_until_{MonotonicTime::min()};
   LockedKeys locked_keys_;
   std::atomic<bool> takes_new_forms_{false};  // See RecordSource. Once it is true, it stays so.
-  LocalFeed feed_;
   ThreadPool large_passes_{"armazem-large", 2};
 
   enum class TransactionEnd : std::uint8_t { committed, unchanged, retried };

@@ -1,5 +1,10 @@
 #include "adapters/postgres/row_writes.h"
 
+#include <random>
+
+#include "adapters/postgres/message_rows.h"
+#include "core/collection.h"
+
 namespace armazem {
 
 void RowWrites::Rows::add_record(std::string_view key, const Record& record, std::string_view bytes,
@@ -34,6 +39,21 @@ void RowWrites::add_change(std::string_view key, const Record& record, std::stri
   const bool logged = !record.tombstone && logged_whole(bytes);
   changes_.add(key, bytes_of(record.version), record.tombstone, record.value.form, record.value.content_type,
                bytes.size(), logged ? std::optional(bytes) : std::nullopt, record.expires_at_ms);
+  const Shape shape = shape_of(record.value.content_type);
+  if (shape == Shape::list || shape == Shape::sorted_set || shape == Shape::stream) awaitable_keys_.add({.name = key});
+}
+
+void RowWrites::add_message(const ChannelMessage& message) {
+  thread_local std::mt19937_64 random{std::uint64_t{std::random_device{}()} << 32U | std::random_device{}()};
+  const Version version = Version::make(Tick::from_ms(SystemTime().wall_ms()), OpId(random()));
+  std::string whole;
+  put_message(whole, message);
+  for (std::size_t at = 0; at < whole.size(); at += limits::change_value_bytes_max) {
+    const std::string_view part = std::string_view(whole).substr(at, limits::change_value_bytes_max);
+    changes_.add(at == 0 ? first_part_key : later_part_key, bytes_of(version), false, ValueForm::bytes,
+                 std::string_view(""), whole.size(), std::optional(part), std::optional<std::uint64_t>());
+  }
+  has_messages_ = true;
 }
 
 // A removal with a time. Earlier programs take it for a delete.

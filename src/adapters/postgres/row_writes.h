@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "adapters/common/feed_events.h"
 #include "adapters/postgres/connection.h"
 #include "core/transaction.h"
 
@@ -24,10 +25,15 @@ class RowWrites final : public ChangeSink {
   void remove(std::string_view key);
   void add_change(std::string_view key, const Record& record, std::string_view bytes) override;
   void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) override;
-  void add_message(const ChannelMessage& /*message*/) override {}
+  void add_message(const ChannelMessage& message) override;
+
+  // Returns the lists, sorted sets and streams that were written, because clients may wait for them.
+  [[nodiscard]] FeedEvents& awaitable_keys() noexcept { return awaitable_keys_; }
+  // Whether other processes should read the change log at once after the commit.
+  [[nodiscard]] bool is_urgent() const noexcept { return has_messages_ || !awaitable_keys_.empty(); }
 
   [[nodiscard]] bool empty() const noexcept {
-    return updates_.count + inserts_.count + moves_.count + removals_.count == 0;
+    return updates_.count + inserts_.count + moves_.count + removals_.count + changes_.count == 0;
   }
   [[nodiscard]] std::size_t updated() const noexcept { return updates_.count; }
   [[nodiscard]] std::size_t inserted() const noexcept { return inserts_.count - held_; }
@@ -61,6 +67,8 @@ class RowWrites final : public ChangeSink {
   Rows removals_;
   Rows changes_;
   std::size_t held_ = 0;
+  FeedEvents awaitable_keys_;
+  bool has_messages_ = false;
 };
 
 }  // namespace armazem

@@ -328,6 +328,21 @@ SQL(find_change_writers,
     "AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) "
     "AND mode = 'RowExclusiveLock' AND granted");
 
+// --- The feed ---
+
+// As `read_changes`, but only the rows from the key $3 on come with their values. Those are the parts of messages.
+SQL(read_feed,
+    "SELECT c.position, c.key, c.version, c.removed, c.size, CASE WHEN c.key >= $3::bytea THEN c.value END, "
+    "c.expires_at_ms, m.number AS dropped, (SELECT max(position) FROM armazem_changes) AS newest, "
+    "(SELECT version FROM armazem_changes WHERE position = $1::bigint) AS known "
+    "FROM armazem_meta AS m LEFT JOIN "
+    "(SELECT * FROM armazem_changes WHERE position > $1::bigint ORDER BY position LIMIT $2::bigint) AS c ON true "
+    "WHERE m.name = 'changes' ORDER BY c.position");
+
+// CockroachDB has neither of these. A transaction that only notifies waits for no disk and no standby.
+SQL(listen, "LISTEN armazem_feed");
+SQL(notify, "NOTIFY armazem_feed");
+
 // --- The sweep ---
 
 // $1, $2, $3: where the lanes `expiry` and `release` begin, and where the latter ends. The database's clock, the trusted
@@ -391,7 +406,7 @@ SQL(move_change_log_begin,
 #undef SQL
 
 // Prepared by every connection, once the tables exist; besides these, `log_changes`, `find_change_writers`,
-// `describe_replication`, `find_write_obstacle` and those of primary_check.h, or for CockroachDB
+// `describe_replication`, `find_write_obstacle`, `listen`, `notify` and those of primary_check.h, or for CockroachDB
 // `log_counted_changes`.
 inline constexpr PgStatement prepared[] = {begin_read_committed,
                                            begin_serializable,
@@ -410,6 +425,7 @@ inline constexpr PgStatement prepared[] = {begin_read_committed,
                                            scan_rows,
                                            read_changes,
                                            read_change_log,
+                                           read_feed,
                                            take_purge_lease,
                                            find_old_rows,
                                            delete_old_rows,

@@ -21,6 +21,7 @@
 
 #include "adapters/postgres/fetched_rows.h"
 #include "adapters/postgres/pool.h"
+#include "adapters/postgres/postgres_feed.h"
 #include "adapters/postgres/row_writes.h"
 
 namespace armazem {
@@ -403,6 +404,7 @@ class PostgresStore::BatchWriter {
       co_return end_alone(part.front(), Verdict::locked, Ending::locked);
     }
     if (failure) co_return after_failure(connection, *failure, part);
+    store_.feed_->after_commit(writes, !connection.cockroach());
     store_.transactions_[TransactionEnd::committed].add();
     store_.rows_[RowChange::updated].add(writes.updated());
     store_.rows_[RowChange::inserted].add(writes.inserted());
