@@ -23,12 +23,12 @@ case $url in
 esac
 
 [ -f build/release/build.ninja ] || cmake --preset release >/dev/null || exit
-cmake --build --preset release --target armazem postgres_contract_test postgres_changes_test >&2 || exit
+cmake --build --preset release --target armazem postgres_contract_test postgres_changes_test postgres_feed_test >&2 || exit
 
 output=$(mktemp)
 trap 'rm -f "$output"' EXIT
 # The other tests are for PostgreSQL alone.
-for program in postgres_contract_test postgres_changes_test; do
+for program in postgres_contract_test postgres_changes_test postgres_feed_test; do
   echo "Running $program …" >&2
   ARMAZEM_TEST_POSTGRES=$url "build/release/bin/$program" --gtest_color=no --gtest_filter='PostgresServer.*:Stores/*/postgres' >>"$output" 2>&1
   echo "exit code of $program: $?" >>"$output"

@@ -20,6 +20,8 @@ class LeasedEntriesTest : public testing::Test {
  protected:
   static constexpr std::chrono::seconds life{30};
 
+  void SetUp() override { time_.hold_still(); }
+
   // A process writes the entries that it takes over to the keys of their names.
   std::unique_ptr<LeasedEntries> start(bool is_alone = false) {
     LeaseOptions options;
@@ -106,7 +108,7 @@ TEST_F(LeasedEntriesTest, ARenewedLeaseIsNotTakenOver) {
   const auto other = start();
   put_entry(*holder, "job", "1");
   for (int round = 0; round < 20; ++round) {
-    time_.advance(life / 6);
+    time_.pass(life / 6);
     look_after(*other);
     look_after(*holder);
   }
@@ -117,7 +119,7 @@ TEST_F(LeasedEntriesTest, ARenewedLeaseIsNotTakenOver) {
 
 TEST_F(LeasedEntriesTest, AnEndedLeaseIsHiddenAndTakenOverOnce) {
   put_entry(*start(), "job", "1");
-  time_.advance(life);
+  time_.pass(life);
   const auto other = start();
   EXPECT_EQ(everywhere(*other), EntryTexts());
   look_after(*other);
@@ -130,12 +132,12 @@ TEST_F(LeasedEntriesTest, AStalledProcessLearnsOfItAndRegistersAgain) {
   const auto stalled = start();
   put_entry(*stalled, "old", "1");
   look_after(*stalled);
-  time_.advance(life);
+  time_.pass(life);
   look_after(*start());
   put_entry(*stalled, "new", "2");
   look_after(*stalled);
   EXPECT_EQ(losses_, 1);
-  time_.advance(life);
+  time_.pass(life);
   look_after(*start());
   EXPECT_EQ(taken("old") + taken("new"), "12");
 }
@@ -147,7 +149,7 @@ TEST_F(LeasedEntriesTest, ASingleServerTakesOverAtOnceAndNeverLosesItsOwn) {
   EXPECT_EQ(everywhere(*restarted), EntryTexts({"new2"}));
   look_after(*restarted);
   EXPECT_EQ(taken("old"), "1");
-  time_.advance(10 * life);
+  time_.pass(10 * life);
   look_after(*restarted);
   EXPECT_EQ(everywhere(*restarted), EntryTexts({"new2"}));
   EXPECT_EQ(losses_, 0);
@@ -160,7 +162,7 @@ TEST_F(LeasedEntriesTest, AProcessWithoutEntriesLeavesTheRegister) {
     const std::string_view name = "job";
     return std::to_string(idle->holder()->erase(view, {&name, 1}));
   });
-  time_.advance(life / 2);
+  time_.pass(life / 2);
   look_after(*idle);
   EXPECT_FALSE(is_anybody_registered());
 }

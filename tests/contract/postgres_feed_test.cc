@@ -59,7 +59,7 @@ class PostgresFeedTest : public PostgresTest {
 
   static Script pushing(const std::string& name) {
     return script({name}, [](TransactionView& view) {
-      view.put(0, encode_collection({{"job"}}, Shape::list), std::nullopt, TransactionView::Write::edit);
+      view.put(0, encode_collection(Collection{{"job"}}, Shape::list), std::nullopt, TransactionView::Write::edit);
       view.commit();
       return "";
     });

@@ -26,6 +26,7 @@ SUBJECTS = {
     "API keys and TLS": ("armazem_access_", "armazem_keys", "armazem_tls_"),
     "Store": ("armazem_store_", "armazem_batcher_", "armazem_purged_", "armazem_expired_", "armazem_sweep_"),
     "Watches": ("armazem_watch",),
+    "Feed and leases": ("armazem_feed_", "armazem_lease_"),
     "SQL store": ("armazem_sql_",),
     "Cache": ("armazem_cache_", "armazem_reader_", "armazem_redis_"),
     "Queue": ("armazem_enqueuer_", "armazem_queue_"),
