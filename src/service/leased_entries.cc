@@ -92,7 +92,11 @@ std::size_t LeaseHolder::erase(TransactionView& view, std::span<const std::strin
   fields.reserve(names.size());
   for (const std::string_view name : names) fields.push_back(field_of_entry(name));
   const std::vector<std::string_view> views(fields.begin(), fields.end());
-  Members hash(view, view.open(key_), Shape::hash);
+  const std::size_t hash_key = view.open(key_);
+  // On SQL, an absent key has no row to lock. A first `put` whose COMMIT is still on its way must not come after this
+  // call. The row of a tombstone makes its INSERT fail.
+  if (view.record(hash_key) == nullptr && !view.is_uncommitted(hash_key)) view.remove(hash_key);
+  Members hash(view, hash_key, Shape::hash);
   const std::size_t erased = hash.erase(views);
   hash.save();
   return erased;

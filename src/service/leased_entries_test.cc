@@ -103,6 +103,16 @@ TEST_F(LeasedEntriesTest, EachProcessHasItsOwnEntriesAndSeesThoseOfAll) {
   EXPECT_EQ(found, "112");
 }
 
+TEST_F(LeasedEntriesTest, ErasingLeavesARecordThatALatePutWouldMeet) {
+  const auto process = start();
+  run([&](TransactionView& view) {
+    const std::string_view name = "in doubt";
+    return std::to_string(process->holder()->erase(view, {&name, 1}));
+  });
+  EXPECT_TRUE(executor_.run(store_.get(process->holder()->key(), Deadline::none())).value().has_value());
+  EXPECT_FALSE(is_anybody_registered());
+}
+
 TEST_F(LeasedEntriesTest, ARenewedLeaseIsNotTakenOver) {
   const auto holder = start();
   const auto other = start();

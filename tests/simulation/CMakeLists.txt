@@ -18,6 +18,9 @@ armazem_program(simulation
     element_jobs.cc
     errands.cc
     fault_injector.cc
+    job_ledger.cc
+    job_run.cc
+    job_server.cc
     ledger_clients.cc
     ledger_run.cc
     main.cc
@@ -26,6 +29,7 @@ armazem_program(simulation
     real_world.cc
     run.cc
     shrink.cc
+    simulated_feed.cc
     store_server.cc
     stored_pages.cc
     world.cc

@@ -27,6 +27,8 @@ enum class Seen : std::uint8_t {
   elements_moved, elements_audited, collections_rebuilt, void_passes, postponed_after_misses, pages_swept,
   // of the order of accepted writes
   order_judged, store_clock_step, future_token, started_without_store,
+  // of jobs
+  jobs_added, jobs_delivered, jobs_repeated, jobs_given_back, pops_unanswered, waiters_served, messages_received, feed_losses,
   count
 };
 
@@ -46,7 +48,9 @@ inline constexpr std::array<std::string_view, seen_count> seen_names{
     "transfers", "snapshots of all accounts", "adds", "locks held", "pairs won", "answered by a receipt",
     "lost commit: found", "lost commit: run again", "queued write applied after an edit",
     "elements moved", "elements audited", "collections rebuilt", "void passes", "batches cut short after misses", "dropped pages swept",
-    "runs whose order of 202s is judged", "the store's clock steps", "tokens from the future", "API started without the store"};
+    "runs whose order of 202s is judged", "the store's clock steps", "tokens from the future", "API started without the store",
+    "jobs added", "jobs delivered", "jobs delivered again after a crash", "jobs whose worker was gone", "pops with an unknown outcome",
+    "jobs for workers that waited", "messages received", "feed: position lost"};
 static_assert(!seen_names.back().empty(), "one name each");
 
 class Coverage {

@@ -25,6 +25,7 @@ void Deployment::start_api(std::size_t i) {
   const std::int64_t ahead = apis[i] != nullptr ? apis[i]->process.clock_ahead_ms() : settings.api_clock_ms[i];
   apis[i] = new Api(world, tiers, settings, name, ahead);
   trace("starts", apis[i]->process);
+  if (on_api_start) on_api_start(i);
 }
 
 void Deployment::start_worker(std::size_t i) {

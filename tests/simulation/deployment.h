@@ -1,6 +1,7 @@
 // All that runs in one run: the tiers, and our processes, which begin again some time after a crash.
 #pragma once
 
+#include <functional>
 #include <vector>
 
 #include "simulation/processes.h"
@@ -32,6 +33,7 @@ class Deployment {
   std::vector<Api*> apis;
   std::vector<WorkerProcess*> workers;
   Microseconds crash_span = 0;
+  std::function<void(std::size_t api)> on_api_start;  // It is called for each new life of an API.
 
  private:
   void start_api(std::size_t i);

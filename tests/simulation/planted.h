@@ -33,13 +33,17 @@ enum class Bug : std::uint8_t {
   forget_time_before_step,
   commit_void_pass,
   forget_dropped_pages,
+  lose_wake_up,
+  forget_unanswered_pop,
+  message_before_commit,
 };
-inline constexpr std::array<std::string_view, 24> bug_names{
+inline constexpr std::array<std::string_view, 27> bug_names{
     "none", "answer-before-commit", "no-version-guard", "versions-as-doubles", "no-op-id", "restamp-without-proof",
     "publish-not-mandatory", "ignore-nacks", "lease-never-destroyed", "fill-from-stale-read", "ack-before-commit",
     "cache-before-store", "no-ttl", "unlisted-error-refuses", "overtaken-write-refused", "process-clock-decides-age",
     "no-lock-on-absent-keys", "repeat-after-lost-commit", "edit-supersedes-queued-write",
-    "stamp-with-machine-clock", "no-commit-wait", "forget-time-before-step", "commit-void-pass", "forget-dropped-pages"};
+    "stamp-with-machine-clock", "no-commit-wait", "forget-time-before-step", "commit-void-pass", "forget-dropped-pages",
+    "lose-wake-up", "forget-unanswered-pop", "message-before-commit"};
 
 #ifdef ARMAZEM_PLANTED_BUGS
 inline Bug planted_bug = Bug::none;  // chosen once, before anything runs

@@ -72,6 +72,7 @@ class Api {
   Task<Result<OperationState>> look_up(const Key& key, Version operation);
   // Ends its connections: clients that wait learn that no answer will come.
   void cut_clients();
+  [[nodiscard]] Transactor& transactor() noexcept { return transactor_; }
 
   Process process;
   SimStore store;

@@ -11,6 +11,7 @@
 #include "simulation/arena.h"
 #include "simulation/clients.h"
 #include "simulation/fault_injector.h"
+#include "simulation/job_run.h"
 #include "simulation/ledger_run.h"
 
 namespace armazem::sim {
@@ -250,7 +251,10 @@ RunResult run(const Plan& plan, Coverage& coverage, bool trace) {
   if (!result.ok) return result;
   RunResult errands = run_errands(plan, coverage, trace);
   result.errands_digest = errands.digest;
-  return errands.ok ? result : errands;
+  if (!errands.ok) return errands;
+  RunResult jobs = run_jobs(plan, coverage, trace);
+  result.jobs_digest = jobs.digest;
+  return jobs.ok ? result : jobs;
 }
 
 }  // namespace armazem::sim

@@ -18,13 +18,14 @@ struct RunResult {
   std::uint64_t events = 0;
   std::uint64_t memory = 0;
   std::uint64_t errands_digest = 0;
+  std::uint64_t jobs_digest = 0;
 
   [[nodiscard]] bool same_steps(const RunResult& other) const noexcept {
-    return digest == other.digest && errands_digest == other.errands_digest;
+    return digest == other.digest && errands_digest == other.errands_digest && jobs_digest == other.jobs_digest;
   }
 };
 
-// The operations, then the errands. With `trace`, every step is printed.
+// The operations, then the errands, then the jobs. With `trace`, every step is printed.
 [[nodiscard]] RunResult run(const Plan& plan, Coverage& coverage, bool trace);
 
 }  // namespace armazem::sim

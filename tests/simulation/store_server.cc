@@ -19,18 +19,25 @@ constexpr Microseconds sync_delay = 20'000;
 // it happens often.
 constexpr unsigned whole_passes_max = 3;
 
-struct NoChangeLog final : ChangeSink {
-  void add_change(std::string_view, const Record&, std::string_view) override {}
+struct EventsOfPass final : ChangeSink {
+  void add_change(std::string_view key, const Record& record, std::string_view) override {
+    events.add(event_of_write(key, record.version, record.tombstone));
+  }
   void add_expiry(std::string_view, const Version&, std::uint64_t) override {}
-  void add_message(const ChannelMessage&) override {}
+  void add_message(const ChannelMessage& message) override { events.add(event_of_message(message)); }
+
+  FeedEvents events;
 };
 
-// One try of a batch with transactions.
-struct Claim {
-  std::vector<Key> read_as_absent;
-  std::optional<BatchResult> committed = {};
-  bool given_up = false;  // it can no longer commit
-};
+bool share_a_key(const Batch& a, const Batch& b) {
+  std::set<Key> keys;
+  for (const auto& transaction : a.transactions) {
+    for (const DeclaredKey& declared : transaction->keys) keys.insert(declared.key);
+  }
+  return std::ranges::any_of(b.transactions, [&keys](const auto& transaction) {
+    return std::ranges::any_of(transaction->keys, [&keys](const DeclaredKey& one) { return keys.contains(one.key); });
+  });
+}
 
 // What an adapter may make of an error that it does not know. The write was rolled back.
 Error unlisted_error(Random& random) {
@@ -39,6 +46,14 @@ Error unlisted_error(Random& random) {
 }
 
 }  // namespace
+
+// One try of a batch with transactions.
+struct SimStore::Claim {
+  const Batch* batch;
+  std::vector<Key> read_as_absent;
+  std::optional<BatchResult> committed = {};
+  bool given_up = false;  // it can no longer commit
+};
 
 // It answers "later" for much that it has not fetched. Locks are not modelled, because all passes share one instant.
 class StoreServer::LateSource final : public RecordSource {
@@ -90,6 +105,9 @@ BatchResult StoreServer::commit(Batch batch, ApplyGuard guard, std::span<const K
   guard = guard.at(wall_ms());
   std::vector<Outcome> outcomes = commit_mutations(std::exchange(batch.mutations, {}), guard);
   const std::vector<std::uint32_t> order = step_order(batch);
+  for (const auto& transaction : batch.transactions) {
+    if (serves_jobs && transaction->seed == 0) transaction->seed = world_.random.next() | 1;
+  }
   LateSource source(*this);
   std::size_t transactions_max = batch.transactions.size();
   for (unsigned pass = 1;; ++pass) {
@@ -103,8 +121,8 @@ BatchResult StoreServer::commit(Batch batch, ApplyGuard guard, std::span<const K
       const bool unnoticed = planted(Bug::no_lock_on_absent_keys) && std::ranges::count(read_as_absent, *slot.key) > 0;
       if (!unnoticed) slot.record = row(*slot.key).record;
     }
-    NoChangeLog no_log;
-    if (!step.decide(guard, source, no_log, result) && !(planted(Bug::commit_void_pass) && pass > 1)) {
+    EventsOfPass changes;
+    if (!step.decide(guard, source, changes, result) && !(planted(Bug::commit_void_pass) && pass > 1)) {
       source.fetch_missed();
       const std::size_t complete = std::max<std::size_t>(step.transactions_before_miss(), 1);
       if (pass >= whole_passes_max && complete < std::exchange(transactions_max, complete)) {
@@ -120,6 +138,7 @@ BatchResult StoreServer::commit(Batch batch, ApplyGuard guard, std::span<const K
       result = commit(batch, guard);
     } else {
       store_changes(step.workspace());
+      add_to_log(std::move(changes.events));
       step.return_records(result);
     }
     result.outcomes = std::move(outcomes);
@@ -137,6 +156,12 @@ void StoreServer::store_changes(Workspace& workspace) {
     has_pages = true;
   });
   if (has_pages) sweep_pages(world_.random.below(4));
+}
+
+void StoreServer::add_to_log(FeedEvents events) {
+  if (!serves_jobs || events.empty()) return;
+  log.push_back(std::move(events));
+  for (const auto& notify : on_logged) notify();
 }
 
 void StoreServer::sweep_pages(std::size_t steps) {
@@ -326,9 +351,11 @@ Task<Result<BatchResult>> SimStore::transact(Batch batch, ApplyGuard guard, Dead
     const auto read = [server, kept] { return server->absent_keys(*kept); };
     Result<std::vector<Key>> absent = co_await call<std::vector<Key>>(read, deadline, false);
     if (!absent) co_return fail(absent.error());
-    auto* const claim = new Claim{std::move(*absent)};
-    const auto commit = [server, kept, guard, claim]() -> Result<BatchResult> {
+    auto* const claim = new Claim{kept, std::move(*absent)};
+    claims_.push_back(claim);
+    const auto commit = [this, server, kept, guard, claim]() -> Result<BatchResult> {
       if (claim->given_up) return fail(ErrorCode::unavailable, "rolled back");
+      if (server->serves_jobs) end_earlier_claims(*claim);
       return claim->committed.emplace(server->commit(*kept, guard, claim->read_as_absent));
     };
     // The faults of a plan hardly ever hit this moment.
@@ -342,6 +369,14 @@ Task<Result<BatchResult>> SimStore::transact(Batch batch, ApplyGuard guard, Dead
     if (!found) co_return fail(unknown);
     world_.count(claim->committed ? Seen::commit_found : Seen::commit_repeated);
     if (claim->committed) co_return *claim->committed;
+  }
+}
+
+// A try holds its locks from its read on. So a later one with the same key can only commit after it has ended.
+void SimStore::end_earlier_claims(const Claim& claim) {
+  for (Claim* const earlier : claims_) {
+    if (earlier == &claim) return;
+    if (!earlier->committed && share_a_key(*earlier->batch, *claim.batch)) earlier->given_up = true;
   }
 }
 

@@ -5,8 +5,10 @@
 // finds out what became of the commit. What a transaction did not declare often comes "later", so it runs in several passes.
 #pragma once
 
+#include <functional>
 #include <vector>
 
+#include "adapters/common/feed_events.h"
 #include "checker/history.h"
 #include "ports/store.h"
 #include "simulation/link.h"
@@ -57,10 +59,16 @@ class StoreServer {
   Microseconds fails_until = 0;    // every write is rolled back, with an error that is on no list
   std::optional<std::string> fault_of_pages;  // It is the first one that was found.
 
+  // With this, it keeps a log for feeds, draws the seeds of transactions, and orders a process's commits as locks would.
+  bool serves_jobs = false;
+  std::vector<FeedEvents> log;  // It has the events of each commit.
+  std::vector<std::function<void()>> on_logged;
+
  private:
   class LateSource;
 
   void store_changes(Workspace& workspace);
+  void add_to_log(FeedEvents events);
   [[nodiscard]] std::vector<Outcome> commit_mutations(std::vector<Mutation> mutations, ApplyGuard guard);
 
   struct Undo {
@@ -98,11 +106,14 @@ class SimStore final : public Store {
   template <class T, class Execute>
   Task<Result<T>> call(Execute execute, Deadline deadline, bool writes);
 
+  struct Claim;
   Task<Result<BatchResult>> transact(Batch batch, ApplyGuard guard, Deadline deadline);
+  void end_earlier_claims(const Claim& claim);
 
   StoreServer& server_;
   World& world_;
   Process& process_;
+  std::vector<Claim*> claims_;  // They are in the order of their tries.
 };
 
 // Values of simulated clients are numbers in text.
