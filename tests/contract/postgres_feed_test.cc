@@ -26,10 +26,10 @@ class TwoPostgresStores final : public FeedUnderTest {
   std::unique_ptr<PostgresStore> reader_ = open();
 };
 
-template <SqlDialect Dialect>
+template <SqlDialect dialect>
 std::unique_ptr<FeedUnderTest> make_two_stores(const TimeSource& /*time*/) {
   if (!postgres_url()) return nullptr;
-  return std::make_unique<TwoPostgresStores>(Dialect);
+  return std::make_unique<TwoPostgresStores>(dialect);
 }
 
 INSTANTIATE_TEST_SUITE_P(Stores, FeedContract,

@@ -153,6 +153,7 @@ Task<void> JobServer::run_pop(OpenPop& open) {
 
 Task<JobServer::Tried> JobServer::wait_for_job(OpenPop& open) {
   std::vector<const Key*> keys;
+  keys.reserve(open.request.queues.size());
   for (const Key& queue : open.request.queues) keys.push_back(&queue);
   const WaiterLines::Interest lists{"list"};
   std::optional<WaiterLines::Waiter> waiter;
