@@ -87,6 +87,7 @@ TEST_F(BlockingRunnerTest, APopWithAnUnknownOutcomeIsUndone) {
   EXPECT_THAT(end().answer.value_or(""), testing::StartsWith("-ERR the command may or may not"));
   EXPECT_NE(queue(), before);
   store_.lose_answers(1);
+  EXPECT_FALSE(flush());
   EXPECT_TRUE(flush());
   EXPECT_EQ(queue(), before);
   crash();
@@ -106,7 +107,7 @@ TEST_F(BlockingRunnerTest, AClientThatIsGoneGetsNoElement) {
   interruption_ = Interruption::client_is_gone;
   begin("blpop queue 0");
   EXPECT_EQ(end().answer, std::nullopt);
-  store_.fail_next(2, {ErrorCode::unavailable, "down"});
+  store_.fail_next(1, {ErrorCode::unavailable, "down"});
   EXPECT_FALSE(flush());
   EXPECT_TRUE(flush());
   EXPECT_EQ(queue(), "*1\r\n" + bulk_of("job"));
@@ -131,6 +132,23 @@ TEST_F(BlockingRunnerTest, AConfirmationSurvivesAPopThatFindsNothing) {
   EXPECT_EQ(end().answer, "*-1\r\n");
   EXPECT_TRUE(flush());
   crash();
+  EXPECT_EQ(queue(), "*0\r\n");
+}
+
+TEST_F(BlockingRunnerTest, EntriesThatExceedOneTransactionAreSettledInSeveral) {
+  constexpr std::size_t jobs = 12;
+  const std::string filler(transaction_bytes_max / 4, 'j');
+  for (std::size_t i = 0; i < jobs; ++i) other_.ask("rpush queue " + std::to_string(i) + filler);
+  for (std::size_t i = 0; i < jobs; ++i) {
+    begin("blpop queue 0");
+    const HandOver::EntryId entry = end().entry.value_or(0);
+    i < jobs / 2 ? hand_over_.confirm(entry, filler.size()) : hand_over_.give_back(entry);
+  }
+  EXPECT_TRUE(flush());
+  crash();
+  for (std::size_t i = jobs / 2; i < jobs; ++i) {
+    EXPECT_TRUE(other_.ask("lpop queue") == bulk_of(std::to_string(i) + filler)) << i;
+  }
   EXPECT_EQ(queue(), "*0\r\n");
 }
 

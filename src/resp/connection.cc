@@ -210,7 +210,7 @@ Task<void> Connection::finish_blocking_run() {
     co_return;
   }
   out_.buffer().append(*finished.answer);
-  if (finished.entry) deliveries_.add(*finished.entry, out_.written() + out_.unsent(), now);
+  if (finished.entry) deliveries_.add(*finished.entry, finished.answer->size(), out_.written() + out_.unsent(), now);
   out_.send();
 }
 
@@ -287,7 +287,7 @@ std::uint64_t Connection::arrived_position() const noexcept {
   return out_.written() - std::min(out_.written(), static_cast<std::uint64_t>(unacknowledged));
 }
 
-// Jedis and HAProxy end every connection with a reset, which acknowledges nothing. So after a reset, all that was written
+// Jedis ends every connection with a reset, which acknowledges nothing. So after a reset, all that was written
 // counts as arrived.
 Task<void> Connection::end_deliveries() {
   const MonotonicTime end = MonotonicClock::now() + linger_timeout;

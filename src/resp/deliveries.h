@@ -8,6 +8,7 @@
 // Thread rule: the connection's loop.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <vector>
 
@@ -22,14 +23,16 @@ class Deliveries {
   explicit Deliveries(HandOver* hand_over) noexcept : hand_over_(hand_over) {}
 
   [[nodiscard]] bool empty() const noexcept { return open_.empty(); }
-  // The answer ends at the position `end`.
-  void add(HandOver::EntryId entry, std::uint64_t end, MonotonicTime now) { open_.push_back({entry, end, now}); }
+  // The answer has `bytes`, and ends at the position `end`.
+  void add(HandOver::EntryId entry, std::size_t bytes, std::uint64_t end, MonotonicTime now) {
+    open_.push_back({entry, bytes, end, now});
+  }
 
   // Confirms the answers that end at or before the position `arrived`, and were added at or before that time.
   void confirm(std::uint64_t arrived, MonotonicTime added_until = MonotonicTime::max()) {
     std::erase_if(open_, [&](const Delivery& one) {
       const bool is_confirmed = one.end <= arrived && one.added <= added_until;
-      if (is_confirmed) hand_over_->confirm(one.entry);
+      if (is_confirmed) hand_over_->confirm(one.entry, one.bytes);
       return is_confirmed;
     });
   }
@@ -41,6 +44,7 @@ class Deliveries {
  private:
   struct Delivery {
     HandOver::EntryId entry;
+    std::size_t bytes;
     std::uint64_t end;
     MonotonicTime added;
   };

@@ -17,9 +17,9 @@ namespace {
 
 using EntryIds = std::vector<HandOver::EntryId>;
 
-constexpr std::size_t erased_at_once_max = 1'024;
+constexpr std::size_t settled_at_once_max = 1'024;
 constexpr std::size_t erased_by_pop_max = 16;
-constexpr std::size_t returned_at_once_max = 64;
+constexpr std::size_t erased_by_pop_bytes_max = std::size_t{16} << 10;  // It holds for each entry.
 
 // The place to which the elements of an entry return. The numbers are stored.
 enum class PoppedFrom : std::uint8_t { left_of_list = 1, right_of_list = 2, sorted_set = 3 };
@@ -128,18 +128,17 @@ class HandOver::Settlement final : public Transaction {
     keys = {{holder_->key()}};
   }
 
-  EntryIds confirmed;
-  EntryIds given_back;  // They ascend.
+  EntryIds entries;  // They ascend.
+  bool gives_back = false;
   bool is_too_large = false;
 
   // The last pop is undone first, so a list gets its order back.
   void run(TransactionView& view) override {
-    for (const EntryId id : std::views::reverse(given_back)) {
-      const std::optional<std::string_view> entry = holder_->find(view, name_of_entry(id));
+    for (const EntryId id : std::views::reverse(entries)) {
+      const auto entry = gives_back ? holder_->find(view, name_of_entry(id)) : std::nullopt;
       if (entry) counts_->give_back(view, std::string(*entry));
     }
-    erase_entries(view, *holder_, given_back);
-    erase_entries(view, *holder_, confirmed);
+    erase_entries(view, *holder_, entries);
     is_too_large = view.writes_too_much();
     if (!is_too_large) view.commit();
   }
@@ -199,9 +198,9 @@ void HandOver::end_try(const Ticket& ticket, Stored stored) {
   if (stored == Stored::unknown) given_back_.push_back(ticket.id_);
 }
 
-void HandOver::confirm(EntryId entry) {
+void HandOver::confirm(EntryId entry, std::size_t bytes) {
   const MutexLock lock(mutex_);
-  confirmed_.push_back(entry);
+  (bytes > erased_by_pop_bytes_max ? confirmed_large_ : confirmed_).push_back(entry);
 }
 
 void HandOver::give_back(EntryId entry) {
@@ -213,7 +212,7 @@ void HandOver::give_back(EntryId entry) {
 
 bool HandOver::has_work() {
   const MutexLock lock(mutex_);
-  return !confirmed_.empty() || !given_back_.empty();
+  return !confirmed_.empty() || !confirmed_large_.empty() || !given_back_.empty();
 }
 
 void HandOver::tick(TaskScope& scope, MonotonicTime now) {
@@ -236,32 +235,42 @@ Task<Result<void>> HandOver::flush(Deadline deadline) {
   {
     const MutexLock lock(mutex_);
     confirmed.swap(confirmed_);
+    append_ids(confirmed, std::exchange(confirmed_large_, {}));
     given_back.swap(given_back_);
   }
-  std::ranges::sort(given_back);
-  EntryIds failed_confirmed;
-  EntryIds failed_given_back;
+  const Result<void> returned = co_await settle(given_back, true, deadline);
+  const Result<void> erased = co_await settle(confirmed, false, deadline);
+  const MutexLock lock(mutex_);
+  append_ids(confirmed_large_, confirmed);
+  append_ids(given_back_, given_back);
+  co_return returned ? erased : returned;
+}
+
+// It takes fewer at a time if they are too large. So it also singles out a damaged key, which must not hold up others.
+Task<Result<void>> HandOver::settle(EntryIds& entries, bool gives_back, Deadline deadline) {
+  std::ranges::sort(entries);
+  EntryIds failed;
   Result<void> result;
-  // After a failure the entries go one by one, so a damaged or locked key does not hold up the others.
-  for (bool one_by_one = false; (!confirmed.empty() || !given_back.empty()) && !deadline.expired(time_.now());) {
+  for (std::size_t count = settled_at_once_max; !entries.empty();) {
     const auto step = std::make_shared<Settlement>(*this);
-    step->confirmed = take_last(confirmed, erased_at_once_max);
-    if (step->confirmed.empty()) step->given_back = take_last(given_back, one_by_one ? 1 : returned_at_once_max);
-    step->is_large = one_by_one;
+    step->entries = take_last(entries, count);
+    step->gives_back = gives_back;
+    step->is_large = count == 1;
     const Result<Transactor::Done> done = co_await transactor_.write(step, deadline);
     if (done && *done == Transactor::Done::yes && !step->is_too_large) continue;
-    const bool goes_again = !std::exchange(one_by_one, true);
-    append_ids(goes_again ? confirmed : failed_confirmed, step->confirmed);
-    append_ids(goes_again ? given_back : failed_given_back, step->given_back);
-    if (!done) result = fail(done.error());
+    const bool store_fails = !done && done.error().code != ErrorCode::data_damaged;
+    if (!store_fails && count > 1) {
+      append_ids(entries, step->entries);
+      count = std::max<std::size_t>(step->entries.size() / 8, 1);
+      continue;
+    }
+    append_ids(failed, step->entries);
+    result =
+        done ? fail(ErrorCode::internal, "the elements of a pop do not fit into a transaction") : fail(done.error());
+    if (store_fails) break;
   }
-  append_ids(confirmed, failed_confirmed);
-  append_ids(given_back, failed_given_back);
-  if (confirmed.empty() && given_back.empty()) co_return Result<void>();
-  const MutexLock lock(mutex_);
-  append_ids(confirmed_, confirmed);
-  append_ids(given_back_, given_back);
-  co_return result ? fail(ErrorCode::unavailable, "some entries of blocking pops could not be settled") : result;
+  append_ids(entries, failed);
+  co_return result;
 }
 
 Task<Result<void>> HandOver::close(Deadline deadline) {

@@ -9,6 +9,7 @@
 // Thread rule: `tick`, `recover`, `flush` and `close` on one executor; the rest from any thread.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -56,8 +57,9 @@ class HandOver {
   enum class Stored : std::uint8_t { yes, no, unknown };
   // After `yes`, call `confirm` or `give_back`. After `unknown`, the elements return if they were taken.
   void end_try(const Ticket& ticket, Stored stored);
-  // These two take effect with a later transaction, which is repeated until it succeeds.
-  void confirm(EntryId entry);
+  // These two take effect with a later transaction, which is repeated until it succeeds. `bytes` is about the size of
+  // the elements.
+  void confirm(EntryId entry, std::size_t bytes = 0);
   void give_back(EntryId entry);
 
   // To be called a few times per second.
@@ -75,6 +77,8 @@ class HandOver {
 
   [[nodiscard]] LeaseOptions with_take_over(LeaseOptions lease) const;
   [[nodiscard]] bool has_work();
+  // Leaves in `entries` those that it could not settle.
+  Task<Result<void>> settle(std::vector<EntryId>& entries, bool gives_back, Deadline deadline);
   Task<void> flush_in_background();
 
   Transactor& transactor_;
@@ -87,6 +91,7 @@ class HandOver {
   Mutex mutex_;
   EntryId last_id_ GUARDED_BY(mutex_) = 0;
   std::vector<EntryId> confirmed_ GUARDED_BY(mutex_);
+  std::vector<EntryId> confirmed_large_ GUARDED_BY(mutex_);  // Erasing them would load too much for a pop.
   std::vector<EntryId> given_back_ GUARDED_BY(mutex_);
 };
 

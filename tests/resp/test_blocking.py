@@ -187,7 +187,7 @@ def test_empty_polls_write_nothing(start_server: Start, connect_redis: Connect) 
 
 
 def test_no_timeout_of_the_server_ends_a_wait(start_server: Start, connect_redis: Connect) -> None:
-    brief = (word for name in ("idle", "body", "header") for word in (f"--{name}-timeout", "200ms"))
+    brief = (word for name in ("idle", "body", "header", "send") for word in (f"--{name}-timeout", "200ms"))
     server = start_server(*REDIS_PORT, *brief)
     waiter, writer = connect_redis(server), connect_redis(server)
     waiter.send(encode("BLPOP", "queue", "1e12") + encode("PING")[:5])

@@ -3,12 +3,14 @@
 import socket
 import struct
 import time
+from pathlib import Path
 
 import pytest
 
+from support.api_keys import create
 from support.metrics import fetch_metrics
 from support.resp import NULL_ARRAY, RespConnection, encode
-from support.resp_checks import REDIS_PORT, Connect, Start, log_lines
+from support.resp_checks import REDIS_PORT, Connect, Start, is_error, log_lines, signed_in
 from support.server import Server
 from support.slow_disk import slow_syncs
 from support.wait import until
@@ -126,3 +128,19 @@ def test_a_job_needs_no_batch_besides_its_pop(start_server: Start, connect_redis
     before, begun = count(server, "batcher_batches"), time.monotonic()
     assert [int(worker("BLPOP", "queue", 0)[1]) for _ in range(jobs)] == list(range(jobs))
     assert count(server, "batcher_batches") - before <= jobs + 5 * (time.monotonic() - begun) + 1
+
+
+def test_large_jobs_of_many_workers_do_not_make_a_pop_too_large(
+    start_server: Start, connect_redis: Connect, tmp_path: Path
+) -> None:
+    """Without the permission `script`, a pop may load 16 MiB."""
+    api_key = create(tmp_path / "keys", "--allow", "read,write")
+    server = start_server(*REDIS_PORT, "--keys", tmp_path / "keys")
+    workers, job = [signed_in(connect_redis(server), api_key) for _ in range(20)], b"j" * (1 << 20)
+    for _ in range(3):
+        for _ in range(len(workers) + 1):
+            workers[0]("RPUSH", "queue", job)
+        assert all(worker("BLPOP", "queue", 0) == [b"queue", job] for worker in workers)
+        assert all(worker("PING") == "PONG" for worker in workers)
+        answer = workers[0]("BLPOP", "queue", 0)
+        assert not is_error(answer), answer
