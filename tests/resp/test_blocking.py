@@ -166,7 +166,9 @@ def test_a_move_that_fails_passes_its_wake_up_on(wait: Wait, writer: RespConnect
 # ---- what ends a wait, and what it costs
 
 
-def test_a_client_that_closes_leaves_the_job_to_the_next(own: Server, wait: Wait, writer: RespConnection, key: str) -> None:
+def test_a_client_that_closes_leaves_the_job_to_the_next(
+    own: Server, wait: Wait, writer: RespConnection, key: str
+) -> None:
     gone, staying = wait("BLPOP", key, 0), wait("BLPOP", key, 0)
     gone.close()
     writer("RPUSH", key, "job")

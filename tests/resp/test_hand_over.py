@@ -27,7 +27,9 @@ def pop_without_reading(client: socket.socket, redis: RespConnection, *command: 
     until(lambda: redis("EXISTS", "queue") == 0, 20, "the pop is durable")
 
 
-@pytest.mark.parametrize(("options", "left"), [((), [LARGE_JOB]), (("--redis-pop-at-most-once",), [])], ids=["on", "off"])
+@pytest.mark.parametrize(
+    ("options", "left"), [((), [LARGE_JOB]), (("--redis-pop-at-most-once",), [])], ids=["on", "off"]
+)
 def test_kill_between_pop_and_answer(
     start_server: Start, connect_redis: Connect, options: tuple[str, ...], left: list[bytes]
 ) -> None:
@@ -45,7 +47,9 @@ def test_kill_between_pop_and_answer(
 def test_elements_return_to_their_end_in_their_order(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT)
     redis = connect_redis(server)
-    redis.pipeline([("RPUSH", "list", LARGE_JOB, *"abcdef"), ("ZADD", "queue", 1, "x", 2, "y"), ("EXPIRE", "queue", 9000)])
+    redis.pipeline(
+        [("RPUSH", "list", LARGE_JOB, *"abcdef"), ("ZADD", "queue", 1, "x", 2, "y"), ("EXPIRE", "queue", 9000)]
+    )
     expiry = redis("PEXPIRETIME", "queue")
     with deaf_client(server.redis_address) as client:
         client.sendall(encode("BLPOP", "list", 0) + encode("BLMPOP", 0, 1, "list", "LEFT", "COUNT", 2))
