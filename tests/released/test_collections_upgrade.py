@@ -115,6 +115,8 @@ def test_both_releases_share_a_database_until_the_finish(
         assert_refused(database, database.url)
         for command in ("LPUSH", "list", "a"), ("ZADD", "sorted", 1, "a"):
             assert_error(redis(*command), "ERR", "armazem migrate --finish")
+        for message in ("PUBLISH", "news", "a"), ("CONFIG", "SET", "notify-keyspace-events", "KEA"):
+            assert_error(redis(*message), "ERR", "armazem migrate --finish")
         assert max(forms()) <= FLAT_FORMS_MAX
         with RespConnection(old.redis_address) as old_redis:
             add_one_more(old_redis, b"old")
