@@ -45,6 +45,7 @@ armazem_layer(cli
     import/redis_connection.cc
     import/redis_part_reader.cc
     import/redis_source.cc
+    import/redis_stream_reader.cc
     import/redis_survey.cc
     key_commands.cc
     large_value.cc

@@ -51,12 +51,12 @@ Result<std::vector<std::string>> split_flat(std::string_view flat, Shape shape, 
 }
 
 std::optional<Value> flat_of_strings(std::span<const std::string> strings, Shape shape) {
-  const std::size_t step = shape == Shape::hash || shape == Shape::sorted_set ? 2 : 1;
+  const std::size_t step = has_values(shape) || shape == Shape::sorted_set ? 2 : 1;
   std::deque<ScoreBytes> scores;  // The members point into it.
   Collection given;
   for (std::size_t i = 0; i + step <= strings.size(); i += step) {
     CollectionMember& member = given.emplace_back(CollectionMember{strings[i]});
-    if (shape == Shape::hash) member.value = strings[i + 1];
+    if (has_values(shape)) member.value = strings[i + 1];
     if (shape != Shape::sorted_set) continue;
     const std::optional<ScoreBytes> score = score_of_text(strings[i + 1]);
     if (!score) return std::nullopt;

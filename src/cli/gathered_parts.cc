@@ -48,7 +48,7 @@ Result<void> GatheredParts::add(std::string_view line) {
   const std::optional<Collection> added = shape == Shape::string ? std::nullopt : decode_collection(part->bytes, shape);
   if (!added) return not_a_part();
   ++parts_;
-  members_ += added->size();
+  members_ += count_of(*added, shape);
   bytes_ += part->bytes.size();
   has_binary_name_ = has_binary_name_ || has_binary_field_name(part->bytes, shape);
   is_complete_ = !number || find_member(*members, "last") == "true";

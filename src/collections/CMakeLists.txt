@@ -1,6 +1,6 @@
 armazem_layer(collections
-  SOURCES any_shape.cc container.cc list.cc member_walk.cc members.cc name_hash.cc sorted_set.cc tree.cc
-          tree_check.cc tree_edits.cc
+  SOURCES any_shape.cc container.cc list.cc member_walk.cc members.cc name_hash.cc sorted_set.cc stream.cc
+          stream_groups.cc stream_progress.cc stream_sections.cc tree.cc tree_check.cc tree_edits.cc
   USES armazem_core)
 
 armazem_test(collections_model_test

@@ -34,6 +34,11 @@ std::size_t scaled_to_page(std::size_t limit, std::size_t page_bytes) noexcept {
 
 }  // namespace
 
+bool fits_shape(const Head& head, Shape shape) noexcept {
+  if (head.trees.size() != row_of(shape).trees) return false;
+  return shape == Shape::stream ? !head.state.empty() : head.state.empty() && head.count() > 0;
+}
+
 Container::Container(TransactionView& view, std::size_t key, Shape shape, Start start)
     : view_(&view), changed_(start == Start::empty), key_(key), shape_(shape), start_(start) {
   const TransactionView::Entry entry = view.get(key);
@@ -42,8 +47,9 @@ Container::Container(TransactionView& view, std::size_t key, Shape shape, Start 
     problem_ = Problem::other_shape;
   } else if (entry.form == ValueForm::paged) {
     head_ = Head::decode(entry.bytes);
-    const bool is_whole = head_ && head_->trees.size() == row_of(shape).trees && head_->count() > 0 &&
-                          (head_->trees.back().count == head_->count() || view.workspace().is_void());
+    const bool is_whole = head_ && fits_shape(*head_, shape) &&
+                          (shape != Shape::sorted_set || head_->trees.back().count == head_->count() ||
+                           view.workspace().is_void());
     if (is_whole) return;
     head_.reset();
     view.workspace().note(Obstacle::damaged);
@@ -54,6 +60,11 @@ Container::Container(TransactionView& view, std::size_t key, Shape shape, Start 
     view.workspace().work += entry.bytes.size();
     problem_ = Problem::malformed;
   }
+}
+
+void Container::refuse_as_malformed() noexcept {
+  flat_.clear();
+  problem_ = Problem::malformed;
 }
 
 // ---- the two forms
@@ -70,8 +81,8 @@ std::size_t Container::unpageable_bytes() const {
   return bytes > view_->get(key_).bytes.size() ? bytes : 0;
 }
 
-bool Container::has_too_many_flat_members() const noexcept {
-  return flat_.size() > scaled_to_page(limits::flat_members_max, view_->page_bytes()) &&
+bool Container::is_too_many_for_flat(std::size_t members) const noexcept {
+  return members > scaled_to_page(limits::flat_members_max, view_->page_bytes()) &&
          view_->workspace().takes_new_forms();
 }
 
@@ -118,12 +129,14 @@ void Container::store() {
     view_->workspace().work += work_of_flat(flat_.size(), value.bytes.size());
     view_->put(key_, std::move(value), expires_at_ms, write);
   }
-  if (!empty()) return;
+  if (!empty() || shape_ == Shape::stream) return;
   if (replaces) return view_->remove_if_stored(key_);
   if (view_->get(key_).live) view_->remove(key_, write);
 }
 
 // NOLINTBEGIN(bugprone-unchecked-optional-access): These are only called for a paged collection.
+Head& Container::head() noexcept { return *head_; }
+
 Tree Container::tree(std::size_t which, Tree::Order order) noexcept {
   return {view_->workspace(), *head_, which, order, view_->page_bytes()};
 }

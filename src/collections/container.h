@@ -1,5 +1,5 @@
-// A collection under one key, while a transaction works on it. Members, List and SortedSet hide whether it is flat
-// (core/collection.h) or paged (core/head.h), and know no protocol.
+// A collection under one key, while a transaction works on it. Members, List, SortedSet and Stream hide whether it is
+// flat (core/collection.h) or paged (core/head.h), and know no protocol.
 //
 // Changes take effect with `save`, which must follow them before anything else uses the key. The texts that were given
 // must live until then. Members that are returned point into the view, until the next change. In a void pass, or after an
@@ -27,6 +27,8 @@ struct MemberPage {
   std::uint64_t cursor = 0;  // It is 0 after the last page.
 };
 
+[[nodiscard]] bool fits_shape(const Head& head, Shape shape) noexcept;
+
 class Container {
  public:
   enum class Start : std::uint8_t {
@@ -51,13 +53,15 @@ class Container {
   Container(TransactionView& view, std::size_t key, Shape shape, Start start);
 
   [[nodiscard]] bool is_paged() const noexcept { return head_.has_value(); }
-  [[nodiscard]] bool has_too_many_flat_members() const noexcept;
+  void refuse_as_malformed() noexcept;
+  [[nodiscard]] bool is_too_many_for_flat(std::size_t members) const noexcept;
+  [[nodiscard]] bool has_too_many_flat_members() const noexcept { return is_too_many_for_flat(flat_.size()); }
   [[nodiscard]] bool should_be_paged() const noexcept;
   // Gives it an empty head, and returns the members, which the caller must add again.
   [[nodiscard]] Collection begin_pages();
   // Returns what Workspace::work may be after these members were moved. It happens once, and must never be refused.
   [[nodiscard]] std::size_t work_after_paging(const Collection& members) const noexcept;
-  // Does nothing if it has not changed. Without members, the key is deleted.
+  // Does nothing if it has not changed. Without members, the key is deleted, unless it is a stream.
   void store();
 
   // These are for a flat collection.
@@ -65,6 +69,7 @@ class Container {
   void erase_flat(RankRange range);
 
   // These are for a paged collection.
+  [[nodiscard]] Head& head() noexcept;
   [[nodiscard]] Tree tree(std::size_t which, Tree::Order order) noexcept;
   // The first tree of a hash, set or sorted set is ordered by collections/name_hash.h.
   [[nodiscard]] Tree names() noexcept { return tree(0, Tree::Order::by_key); }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "collections/name_hash.h"
+#include "collections/stream.h"
 #include "core/byte_codec.h"
 #include "core/limits.h"
 
@@ -19,6 +20,33 @@ std::size_t size_with_length(std::string_view text) noexcept {
 }
 
 bool has_order(Shape shape) noexcept { return shape == Shape::list || shape == Shape::sorted_set; }
+
+bool is_piece_full(const WalkedMembers& found, const WalkRequest& request, const TransactionView& view) noexcept {
+  return found.members.size() >= request.members_max || found.bytes >= request.bytes_max ||
+         view.workspace().loaded_bytes() >= request.loaded_bytes_max;
+}
+
+std::optional<WalkedMembers> walk_stream(TransactionView& view, std::size_t key, const WalkRequest& request) {
+  Stream stream(view, key);
+  if (stream.problem() != Container::Problem::none) return std::nullopt;
+  WalkedMembers found;
+  found.count = stream.length();
+  const std::uint64_t total = request.only_entries ? found.count : stream.member_count();
+  if (request.cursor >= total) return found;
+  const auto take = [&](CollectionMember member) {
+    found.members.push_back(member);
+    found.bytes += flat_size_of(member, Shape::stream);
+    return !is_piece_full(found, request, view);
+  };
+  const RankRange range{request.direction == Direction::forward ? request.cursor : 0, total - request.cursor};
+  if (request.only_entries) {
+    stream.walk_entry_members(range, request.direction, Extent::may_stop_early, take);
+  } else {
+    stream.walk_members(request.cursor, Extent::may_stop_early, take);
+  }
+  if (found.members.size() < range.count) found.next = request.cursor + found.members.size();
+  return found;
+}
 
 // A flat hash or set is walked by position, and a paged one by the hashes of its names. Cursors of positions begin at
 // `name_hash_end`, so a walk starts again if the collection has changed its form.
@@ -42,10 +70,7 @@ class MemberWalk : public Container {
   }
 
  private:
-  [[nodiscard]] bool is_full() const noexcept {
-    return found_.members.size() >= request_.members_max || found_.bytes >= request_.bytes_max ||
-           view_->workspace().loaded_bytes() >= request_.loaded_bytes_max;
-  }
+  [[nodiscard]] bool is_full() const noexcept { return is_piece_full(found_, request_, *view_); }
 
   bool take(CollectionMember member) {
     found_.members.push_back(member);
@@ -101,6 +126,7 @@ class MemberWalk : public Container {
 std::optional<WalkedMembers> walk_members(TransactionView& view, std::size_t key, const WalkRequest& request) {
   const Shape shape = shape_of(view.get(key).content_type);
   if (shape == Shape::string) return std::nullopt;
+  if (shape == Shape::stream) return walk_stream(view, key, request);
   MemberWalk walk(view, key, shape, request);
   if (walk.problem() != Container::Problem::none) return std::nullopt;
   return std::move(walk).run();
@@ -112,7 +138,7 @@ Value encode_walked(Collection members, Shape shape) {
 }
 
 std::size_t flat_size_of(const CollectionMember& member, Shape shape) noexcept {
-  return size_with_length(member.name) + (shape == Shape::hash ? size_with_length(member.value) : member.value.size());
+  return size_with_length(member.name) + (has_values(shape) ? size_with_length(member.value) : member.value.size());
 }
 
 std::optional<Value> assembled_value(TransactionView& view, std::size_t key, std::size_t bytes_max) {

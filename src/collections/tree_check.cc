@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "collections/name_hash.h"
+#include "collections/stream.h"
 
 namespace armazem {
 namespace {
@@ -16,6 +17,11 @@ std::uint64_t digest_of_member(const CollectionId& id, std::string_view score, s
   return sip_hash(id, std::string(score).append(name));
 }
 
+std::optional<StreamState> state_in(const Head& head) {
+  const std::optional<StreamMember> member = decode_stream_member({stream_prefix(StreamKind::state), head.state});
+  return member ? std::optional(std::get<StreamState>(*member)) : std::nullopt;
+}
+
 }  // namespace
 
 // ---- taking records
@@ -24,7 +30,7 @@ void TreeCheck::add_head(std::string_view key, std::string_view content_type, st
   ++report_.collections;
   const Shape shape = shape_of(content_type);
   const std::optional<Head> head = Head::decode(bytes);
-  if (!head || head->trees.size() != row_of(shape).trees || head->count() == 0) {
+  if (!head || !fits_shape(*head, shape) || (shape == Shape::stream && !state_in(*head))) {
     return note_damage(key, "its head is malformed");
   }
   if (!owners_.emplace(head->id, Owner{std::string(key), shape, *head}).second) {
@@ -64,6 +70,7 @@ void TreeCheck::summarize_leaf(const PageView& leaf, Summary& summary) const {
   summary.last_key = shortened_key(leaf.entry(leaf.size() - 1).key);
   const auto owner = owners_.find(id_);
   if (owner == owners_.end() || owner->second.shape == Shape::list) return;
+  if (owner->second.shape == Shape::stream) return summarize_stream_leaf(leaf, owner->second.head, summary);
   const bool is_sorted_set = owner->second.shape == Shape::sorted_set;
   summary.has_names = true;
   summary.has_scores = is_sorted_set;
@@ -79,9 +86,29 @@ void TreeCheck::summarize_leaf(const PageView& leaf, Summary& summary) const {
   }
 }
 
+void TreeCheck::summarize_stream_leaf(const PageView& leaf, const Head& head, Summary& summary) const {
+  const StreamId last_id = state_in(head).value_or(StreamState()).last_id;
+  summary.has_stream_entries = summary.has_stream_groups = true;
+  for (std::size_t i = 0; i < leaf.size(); ++i) {
+    const auto [key, value] = leaf.entry(i);
+    summary.digest_as_index += sip_hash(id_, key);
+    // A state belongs in no tree.
+    const StreamMember member = decode_stream_member({key, value}).value_or(StreamState());
+    const auto* const entry = std::get_if<StreamEntry>(&member);
+    if (entry == nullptr || entry->id > last_id) summary.has_stream_entries = false;
+    if (entry != nullptr || std::holds_alternative<StreamState>(member)) summary.has_stream_groups = false;
+    if (const auto* const pending = std::get_if<PendingEntry>(&member)) {
+      summary.digest_as_groups += sip_hash(id_, Stream::index_name(*pending));
+    }
+  }
+}
+
 TreeReport TreeCheck::finish() {
   end_collection();
-  for (const auto& [id, owner] : owners_) note_damage(owner.key, "all its pages are missing");
+  const auto has_pages = [](const TreeRoot& root) { return root.page != 0; };
+  for (const auto& [id, owner] : owners_) {
+    if (std::ranges::any_of(owner.head.trees, has_pages)) note_damage(owner.key, "all its pages are missing");
+  }
   owners_.clear();
   return report_;
 }
@@ -99,19 +126,30 @@ void TreeCheck::end_collection() {
 }
 
 void TreeCheck::check_collection(const Owner& owner) {
-  std::optional<Total> first;
-  for (const TreeRoot& root : owner.head.trees) {
-    const Content first_content = owner.shape == Shape::list ? Content::elements : Content::names;
-    const Total total = check_page(root.page, std::nullopt, first ? Content::scores : first_content, {});
-    if (total.entries != root.count) note_fault(root.page, "has another number of members below it than the head says");
-    if (first && (first->entries != total.entries || first->digest != total.digest)) {
-      note_fault(root.page, "has other members or scores below it than the tree of names");
+  const auto& roots = owner.head.trees;
+  if (owner.shape == Shape::stream) {
+    check_tree(roots[0], Content::stream_entries);
+    const Total groups = check_tree(roots[1], Content::stream_groups);
+    if (check_tree(roots[2], Content::stream_index).digest != groups.digest) {
+      note_fault(roots[1].page, "has other pending entries below it than the index of consumers");
     }
-    first = total;
+  } else {
+    const Total first = check_tree(roots[0], owner.shape == Shape::list ? Content::elements : Content::names);
+    const Total second = roots.size() > 1 ? check_tree(roots[1], Content::scores) : first;
+    if (first.entries != second.entries || first.digest != second.digest) {
+      note_fault(roots[1].page, "has other members or scores below it than the tree of names");
+    }
   }
   const std::uint64_t highest = pages_.rbegin()->first;
   if (highest >= owner.head.next_page) note_fault(highest, "has a number that the head has not given out");
   if (!fault_.empty()) note_damage(owner.key, std::exchange(fault_, {}));
+}
+
+TreeCheck::Total TreeCheck::check_tree(const TreeRoot& root, Content content) {
+  if (root.page == 0) return {};
+  const Total total = check_page(root.page, std::nullopt, content, {});
+  if (total.entries != root.count) note_fault(root.page, "has another number of members below it than the head says");
+  return total;
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): Each call is one level lower.
@@ -149,14 +187,22 @@ TreeCheck::Total TreeCheck::check_page(std::uint64_t number, std::optional<unsig
 }
 
 TreeCheck::Total TreeCheck::check_leaf(std::uint64_t number, const Summary& leaf, Content content, Bounds bounds) {
-  const bool fits = content == Content::elements ? leaf.last_key.empty()
-                    : content == Content::names  ? leaf.has_names
-                                                 : leaf.has_scores;
+  const auto [fits, digest] = [&]() -> std::pair<bool, std::uint64_t> {
+    switch (content) {
+      case Content::elements: return {leaf.last_key.empty(), 0};
+      case Content::names: return {leaf.has_names, leaf.digest_as_names};
+      case Content::scores: return {leaf.has_scores, leaf.digest_as_scores};
+      case Content::stream_entries: return {leaf.has_stream_entries, 0};
+      case Content::stream_groups: return {leaf.has_stream_groups, leaf.digest_as_groups};
+      case Content::stream_index: break;
+    }
+    return {true, leaf.digest_as_index};
+  }();
   if (!fits) note_fault(number, "has an entry that does not fit its tree");
   if (leaf.first_key < bounds.lower || leaf.last_key > bounds.upper.value_or(leaf.last_key)) {
     note_fault(number, "has members that no search would find there");
   }
-  return {leaf.entries, content == Content::scores ? leaf.digest_as_scores : leaf.digest_as_names};
+  return {leaf.entries, digest};
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): Each call is one level lower.

@@ -67,15 +67,19 @@ class TreeCheck {
     bool is_reached = false;
     bool has_names = false;  // Every entry of the leaf is valid in a tree of names.
     bool has_scores = false;  // Every entry of the leaf is valid in a tree of scores.
+    bool has_stream_entries = false;  // These two say the same for the first two trees of a stream.
+    bool has_stream_groups = false;
     unsigned level = 0;
     std::uint64_t entries = 0;
     std::uint64_t digest_as_names = 0;  // These two are sums over the members, so their order does not matter.
     std::uint64_t digest_as_scores = 0;
+    std::uint64_t digest_as_groups = 0;  // These two are sums over the pending entries of a stream.
+    std::uint64_t digest_as_index = 0;
     std::string first_key;
     std::string last_key;
     std::vector<Child> children;
   };
-  enum class Content : std::uint8_t { elements, names, scores };
+  enum class Content : std::uint8_t { elements, names, scores, stream_entries, stream_groups, stream_index };
   struct Bounds {
     std::string_view lower;
     std::optional<std::string_view> upper;
@@ -86,8 +90,10 @@ class TreeCheck {
   };
 
   void summarize_leaf(const PageView& leaf, Summary& summary) const;
+  void summarize_stream_leaf(const PageView& leaf, const Head& head, Summary& summary) const;
   void end_collection();
   void check_collection(const Owner& owner);
+  Total check_tree(const TreeRoot& root, Content content);
   Total check_page(std::uint64_t number, std::optional<unsigned> level, Content content, Bounds bounds);
   Total check_leaf(std::uint64_t number, const Summary& leaf, Content content, Bounds bounds);
   void mark_dropped(std::uint64_t number, std::optional<unsigned> level);

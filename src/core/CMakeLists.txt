@@ -1,6 +1,6 @@
 armazem_layer(core
   SOURCES agreed_time.cc apply.cc clock_guard.cc collection.cc head.cc hybrid_clock.cc key.cc list_cursor.cc metrics.cc
-          page.cc record.cc redis_names.cc result.cc sweep.cc text.cc time_bounds.cc transaction.cc units.cc version.cc
+          page.cc record.cc redis_names.cc result.cc stream_members.cc sweep.cc text.cc time_bounds.cc transaction.cc units.cc version.cc
           workspace.cc write_step.cc
   USES armazem_expected Boost::container)
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/byte_codec.h"
+#include "core/stream_members.h"
 
 namespace armazem {
 namespace {
@@ -49,9 +50,10 @@ std::optional<Collection> decode_collection(std::string_view bytes, Shape shape)
   ByteReader in(bytes);
   do {
     CollectionMember member{in.text(bytes.size())};
-    if (shape == Shape::hash) member.value = in.text(bytes.size());
+    if (has_values(shape)) member.value = in.text(bytes.size());
     if (shape == Shape::sorted_set) member.value = in.take(sizeof(ScoreBytes));
     if (!in.ok() || (shape == Shape::sorted_set && !is_score(member.value))) return std::nullopt;
+    if (shape == Shape::stream && !decode_stream_member(member)) return std::nullopt;
     if (!members.empty() && !may_follow(members.back(), member, shape)) return std::nullopt;
     members.push_back(member);
   } while (!in.rest().empty());
@@ -65,10 +67,16 @@ Value encode_collection(std::span<const CollectionMember> members, Shape shape) 
   value.bytes.reserve(bytes);
   for (const CollectionMember& member : members) {
     put_text(value.bytes, member.name);
-    if (shape == Shape::hash) put_text(value.bytes, member.value);
+    if (has_values(shape)) put_text(value.bytes, member.value);
     if (shape == Shape::sorted_set) value.bytes.append(member.value);
   }
   return value;
+}
+
+std::size_t count_of(std::span<const CollectionMember> members, Shape shape) noexcept {
+  if (shape != Shape::stream) return members.size();
+  const auto is_entry = [](const CollectionMember& member) { return has_kind(member, StreamKind::entry); };
+  return static_cast<std::size_t>(std::ranges::count_if(members, is_entry));
 }
 
 const CollectionMember* find_member(const Collection& members, std::string_view name) noexcept {

@@ -3,6 +3,7 @@ armazem_layer(http_protocol
   SOURCES
     handlers/collection_json.cc
     handlers/json_body.cc
+    handlers/stream_json.cc
     handlers/value_text.cc
     protocol/charsets.cc
     protocol/digests.cc

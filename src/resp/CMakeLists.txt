@@ -10,11 +10,17 @@ armazem_layer(resp
     commands/keys.cc
     commands/keyspace_events.cc
     commands/lists.cc
+    commands/pending_entries.cc
     commands/scan_options.cc
     commands/score_ranges.cc
     commands/sets.cc
     commands/sorted_set_ranges.cc
     commands/sorted_sets.cc
+    commands/stream_entries.cc
+    commands/stream_groups.cc
+    commands/stream_info.cc
+    commands/stream_reads.cc
+    commands/streams.cc
     commands/strings.cc
     commands/subcommands.cc
     connection.cc

@@ -39,6 +39,7 @@ class UploadStep final : public Transaction {
     decided,  // It was the last step. See `result`.
     // After these, nothing was changed.
     out_of_order,  // An earlier step is missing or has expired, or the upload has another shape or is complete.
+                   // A member of a stream may also have come before its group or its consumer.
     store_too_old,  // See RecordSource::takes_new_forms.
     writes_too_much,
   };

@@ -4,6 +4,7 @@
 
 #include "core/assert.h"
 #include "core/limits.h"
+#include "core/stream_members.h"
 #include "core/text.h"
 #include "http/handlers/collection_json.h"
 #include "http/handlers/json_body.h"
@@ -39,6 +40,8 @@ void check_collection(const Value& value, Shape shape) {
   const std::optional<std::string> json = http::json_of_collection(value.bytes, shape);
   ARMAZEM_ASSERT(json && http::is_json(*json));
   const Result<Value> again = http::collection_from_json(*json, shape);
+  // A stream that came as bytes may lack a group, like a part of a large one.
+  if (shape == Shape::stream && !is_whole_stream(decode_collection(value.bytes, shape).value())) return;
   ARMAZEM_ASSERT(again && (*again == value || (shape == Shape::sorted_set && again->bytes.size() < value.bytes.size())));
 }
 

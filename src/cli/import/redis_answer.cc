@@ -41,13 +41,13 @@ Result<void> RedisAnswerParser::take_line(std::string_view line) {
     return {};
   }
   if (kind == '+') {
-    begin_string(text.size());
-    if (!answer_.too_large) answer_.strings.back() = text;
+    add_string(text);
     return {};
   }
   std::int64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc() || end != text.data() + text.size()) return not_redis();
+  if (form_ == Form::outline && (kind != '$' || number == -1)) add_string(text);
   if (kind == ':') answer_.number = number;
   if (kind == ':' || number == -1) return {};
   if (number < 0 || number > resp_length_max || missing_ > std::uint64_t{resp_length_max}) return not_redis();
@@ -59,6 +59,11 @@ Result<void> RedisAnswerParser::take_line(std::string_view line) {
     string_left_ = length + resp_line_end.size();
   }
   return {};
+}
+
+void RedisAnswerParser::add_string(std::string_view text) {
+  begin_string(text.size());
+  if (!answer_.too_large) answer_.strings.back() = text;
 }
 
 void RedisAnswerParser::begin_string(std::uint64_t size) {

@@ -23,8 +23,13 @@ struct RedisAnswer {
 // Of one answer.
 class RedisAnswerParser {
  public:
+  enum class Form : std::uint8_t {
+    strings,
+    outline,  // Numbers and the lengths of arrays become strings, too. A null becomes "-1".
+  };
   // Each string counts one byte more than it has.
-  explicit RedisAnswerParser(std::size_t bytes_max) noexcept : room_(bytes_max) {}
+  explicit RedisAnswerParser(std::size_t bytes_max, Form form = Form::strings) noexcept
+      : room_(bytes_max), form_(form) {}
 
   // Takes what belongs to the answer off the front. internal: it is not RESP2.
   Result<void> feed(std::string_view& bytes);
@@ -34,10 +39,12 @@ class RedisAnswerParser {
  private:
   Result<void> take_line(std::string_view line);
   Result<void> take_string_bytes(std::string_view& bytes);
+  void add_string(std::string_view text);
   void begin_string(std::uint64_t size);
 
   RedisAnswer answer_;
   std::size_t room_;
+  Form form_;
   std::uint64_t missing_ = 1;      // elements that have not begun
   std::uint64_t string_left_ = 0;  // with its CRLF
   std::string line_;

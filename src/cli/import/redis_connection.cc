@@ -108,7 +108,7 @@ void RedisConnection::ask(std::initializer_list<std::string_view> command) {
   }
 }
 
-Task<RedisAnswer> RedisConnection::answer(std::size_t bytes_max) {
+Task<RedisAnswer> RedisConnection::answer(std::size_t bytes_max, RedisAnswerParser::Form form) {
   if (failure_ || !socket_) co_return RedisAnswer();
   io::IoHandle& socket = *socket_;
   begin_wait();
@@ -118,7 +118,7 @@ Task<RedisAnswer> RedisConnection::answer(std::size_t bytes_max) {
     if (sent.error != 0) lost("cannot send", sent.error);
     unsent_.clear();
   }
-  RedisAnswerParser parser(bytes_max);
+  RedisAnswerParser parser(bytes_max, form);
   while (!failure_) {
     if (const Result<void> fed = parser.feed(unread_); !fed) {
       give_up(client_exit::refused, fed.error().message);
@@ -135,6 +135,11 @@ Task<RedisAnswer> RedisConnection::answer(std::size_t bytes_max) {
     }
   }
   co_return RedisAnswer();
+}
+
+std::uint64_t RedisConnection::time_before(std::uint64_t age_ms) const {
+  const std::uint64_t now_ms = session_.time.wall_ms();
+  return now_ms > age_ms ? now_ms - age_ms : 0;
 }
 
 Task<RedisAnswer> RedisConnection::needed_answer(std::size_t bytes_max) {

@@ -29,7 +29,8 @@ class RedisConnection final : private Sweepable {
   Task<void> open();
   void ask(std::initializer_list<std::string_view> command);
   // The next one, within --timeout. After a failure it is empty.
-  Task<RedisAnswer> answer(std::size_t bytes_max = small_answer_bytes_max);
+  Task<RedisAnswer> answer(std::size_t bytes_max = small_answer_bytes_max,
+                           RedisAnswerParser::Form form = RedisAnswerParser::Form::strings);
   // The same, but an error is a failure, unless it says that a key has another type by now.
   Task<RedisAnswer> needed_answer(std::size_t bytes_max = small_answer_bytes_max);
 
@@ -38,6 +39,8 @@ class RedisConnection final : private Sweepable {
   void give_up_for(const std::string& error_of_redis);
   [[nodiscard]] const std::optional<Failure>& failure() const noexcept { return failure_; }
   [[nodiscard]] const RedisAddress& address() const noexcept { return address_; }
+  // Turns an age that Redis has told into Unix milliseconds. So the clocks need not agree.
+  [[nodiscard]] std::uint64_t time_before(std::uint64_t age_ms) const;
 
  private:
   void sweep(MonotonicTime now) override;

@@ -55,6 +55,7 @@ Task<void> RedisPartReader::begin() {
   ++attempts_;
   elements_ = 0;
   cursor_ = "0";
+  if (key_.shape == Shape::stream) stream_.emplace(redis_, key_.name, members_at_once_, answer_bytes_max_);
   redis_.ask({"UNWATCH"});
   redis_.ask({"WATCH", key_.name});
   redis_.ask({length_command(key_.shape), key_.name});
@@ -68,6 +69,11 @@ Task<void> RedisPartReader::begin() {
 Task<RedisAnswer> RedisPartReader::read_members() {
   const bool is_list = key_.shape == Shape::list;
   RedisAnswer members;
+  if (stream_) {
+    members = co_await stream_->next();
+    if (stream_->is_done()) cursor_.clear();
+    co_return members;
+  }
   while (true) {
     if (is_list) {
       redis_.ask({"LRANGE", key_.name, std::to_string(elements_), std::to_string(elements_ + members_at_once_ - 1)});

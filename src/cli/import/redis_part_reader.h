@@ -8,10 +8,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "cli/import/redis_connection.h"
+#include "cli/import/redis_stream_reader.h"
 #include "core/collection.h"
 
 namespace armazem::cli {
@@ -47,6 +49,7 @@ class RedisPartReader {
   // The result means nothing after a failure of the connection.
   Task<RedisPart> next();
   [[nodiscard]] const RedisKey& key() const noexcept { return key_; }
+  [[nodiscard]] bool has_begun_again() const noexcept { return attempts_ > 1; }
 
  private:
   Task<void> begin();
@@ -63,6 +66,7 @@ class RedisPartReader {
   std::uint64_t elements_ = 0;  // So are those of a list.
   std::string cursor_;  // It is empty after the last member.
   bool is_watched_ = false;
+  std::optional<RedisStreamReader> stream_;
 };
 
 }  // namespace armazem::cli

@@ -107,7 +107,8 @@ Task<void> RedisSource::find_keys() {
     const bool fits = co_await may_fit(key);
     if (fits) {
       unread_.push_back(std::move(key));
-    } else if (key.shape != Shape::string && key.bytes / std::max<std::uint64_t>(key.length, 1) <= usage_max(1)) {
+    } else if (key.shape == Shape::stream ||
+               (key.shape != Shape::string && key.bytes / std::max<std::uint64_t>(key.length, 1) <= usage_max(1))) {
       large_.push_back(std::move(key));
     } else {
       leave_out_large(key.name);
@@ -180,7 +181,7 @@ std::uint64_t RedisSource::usage_max(std::uint64_t members) const noexcept {
 
 // The estimate of a collection comes from a few members. Only an exact size may exclude it.
 Task<bool> RedisSource::may_fit(RedisKey& key) {
-  if (key.length > value_bytes_max_) co_return false;
+  if (key.shape == Shape::stream || key.length > value_bytes_max_) co_return false;
   if (key.bytes <= usage_max(key.length)) co_return true;
   redis_.ask({"MEMORY", "USAGE", key.name, "SAMPLES", "0"});
   const RedisAnswer usage = co_await redis_.answer();
@@ -233,7 +234,10 @@ Task<void> RedisSource::read_part() {
   } else {
     if (part.kind == Kind::last_changed) note(0, "the key " + quoted_start(key.name) + " changed while it was copied");
     const bool is_last = part.kind != Kind::more;
-    goes_on = add_entry(key, std::move(part.strings), part.ttl_ms, ImportEntry::Part{part.number, is_last}) && !is_last;
+    // A small stream needs no upload, so it can share a batch with other keys.
+    const bool is_whole = key.shape == Shape::stream && is_last && part.number == 0 && !reader.has_begun_again();
+    const auto place = is_whole ? std::nullopt : std::optional(ImportEntry::Part{part.number, is_last});
+    goes_on = add_entry(key, std::move(part.strings), part.ttl_ms, place) && !is_last;
   }
   if (goes_on) co_return;
   reader_.reset();

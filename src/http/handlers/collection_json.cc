@@ -13,18 +13,12 @@
 
 #include "core/text.h"
 #include "http/handlers/json_events.h"
+#include "http/handlers/stream_json.h"
 
 namespace armazem::http {
 namespace {
 
 // ---- Writing JSON
-
-void append_member_text(std::string& out, std::string_view bytes) {
-  if (is_utf8(bytes)) return append_json_string(out, bytes);
-  out.append(R"({"base64":")");
-  append_base64(out, bytes);
-  out.append("\"}");
-}
 
 // A finite score has the fewest digits that give the same number again.
 void append_member_score(std::string& out, double score) {
@@ -152,7 +146,15 @@ std::optional<Shape> shape_named(std::string_view name) noexcept {
   return found == shape_rows.end() || found->shape == Shape::string ? std::nullopt : std::optional(found->shape);
 }
 
+void append_member_text(std::string& out, std::string_view bytes) {
+  if (is_utf8(bytes)) return append_json_string(out, bytes);
+  out.append(R"({"base64":")");
+  append_base64(out, bytes);
+  out.append("\"}");
+}
+
 void append_members(std::string& out, std::span<const CollectionMember> members, Shape shape) {
+  if (shape == Shape::stream) return append_stream_members(out, members);
   out.push_back('[');
   for (const CollectionMember& member : members) {
     if (&member != members.data()) out.push_back(',');
@@ -193,6 +195,7 @@ std::optional<std::string> json_of_collection(std::string_view flat, Shape shape
 }
 
 Result<Value> collection_from_json(std::string_view json, Shape shape) {
+  if (shape == Shape::stream) return stream_from_json(json);
   boost::json::basic_parser<JsonTokens> parser(boost::json::parse_options{});
   boost::system::error_code error;
   const std::size_t used = parser.write_some(false, json.data(), json.size(), error);

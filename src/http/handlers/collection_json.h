@@ -3,6 +3,7 @@
 //   hash         {"name":text,…}, or [[text,text],…] if a name is not UTF-8
 //   set, list    [text,…]
 //   sorted set   [[text,score],…], where a score is a number, "inf" or "-inf"
+//   stream       see stream_json.h
 #pragma once
 
 #include <optional>
@@ -18,6 +19,7 @@ namespace armazem::http {
 // Returns the shape of a collection whose row has this name.
 [[nodiscard]] std::optional<Shape> shape_named(std::string_view name) noexcept;
 
+void append_member_text(std::string& out, std::string_view bytes);
 void append_collection(std::string& out, std::span<const CollectionMember> members, Shape shape);
 // Appends an array, also for a hash.
 void append_members(std::string& out, std::span<const CollectionMember> members, Shape shape);

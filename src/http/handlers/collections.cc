@@ -118,7 +118,7 @@ Task<std::optional<Problem>> read_members(const Services& services, Request& req
     if (!arrived) co_return problem_of(arrived.error());
   }
   const Direction direction = query.reverse ? Direction::backward : Direction::forward;
-  MembersRead read(key, {query.cursor, direction, query.limit, members_page_bytes});
+  MembersRead read(key, {query.cursor, direction, query.limit, members_page_bytes, WalkRequest::unlimited, true});
   const Result<Transactor::Done> done = co_await read_in_turn(services, request, read, query.limit, deadline);
   if (!done) co_return problem_of(done.error());
   if (*done != Transactor::Done::yes) co_return Problem{"internal", "a member is much larger than --value-max allows"};

@@ -233,7 +233,7 @@ OptionalProblem take_value(Members& given, StoreOperation& made) {
   const Shape declared = type ? shape_of(type->text) : Shape::string;
   if (given.type) {
     const std::optional<Shape> shape = shape_named(given.type->text);
-    if (!shape) return wrong("type", R"("type" is "hash", "set", "list" or "zset"; leave it out for other values)");
+    if (!shape) return wrong("type", R"("type" is "hash", "set", "list", "zset" or "stream"; leave it out for other values)");
     if (type && declared != *shape) return wrong("content_type", R"("content_type" is not that of this "type")");
     return take_collection(given, *shape, made);
   }
@@ -545,7 +545,7 @@ bool append_collection_members(std::string& out, const Value& value) {
   const Shape shape = shape_of(value.content_type);
   const auto members = shape == Shape::string ? std::nullopt : decode_collection(value.bytes, shape);
   if (!members) return false;
-  append_type_and_count(out, shape, members->size());
+  append_type_and_count(out, shape, count_of(*members, shape));
   if (value.bytes.size() <= converted_value_bytes_max) append_collection(out.append(",\"value\":"), *members, shape);
   append_value_member(out.append(","), value.bytes, ValueForm::bytes);
   return true;

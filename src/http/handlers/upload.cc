@@ -32,7 +32,7 @@ std::size_t end_of_step(const Collection& members, std::size_t first) noexcept {
 
 std::optional<Problem> check_uploaded(const Collection& members, Shape shape, std::size_t value_bytes_max) {
   for (const CollectionMember& member : members) {
-    const std::size_t size = std::max(member.name.size(), shape == Shape::hash ? member.value.size() : 0);
+    const std::size_t size = std::max(member.name.size(), has_values(shape) ? member.value.size() : 0);
     if (size > value_bytes_max) return value_too_large(value_bytes_max, size);
   }
   return std::nullopt;

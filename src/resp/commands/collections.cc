@@ -79,10 +79,15 @@ std::optional<SortedSet> sorted_set_of(Call& call, std::size_t i) {
   return if_usable(call, SortedSet(call.view, call.key(i)));
 }
 
+std::optional<Stream> stream_of(Call& call, std::size_t i) {
+  if (call.writes && !takes_new_forms(call)) return std::nullopt;
+  return if_usable(call, Stream(call.view, call.key(i)));
+}
+
 bool takes_new_forms(Call& call) {
   if (call.view.workspace().takes_new_forms()) return true;
   call.reply.error(
-      "ERR lists and sorted sets can be written after the upgrade is finished: run 'armazem migrate --finish'");
+      "ERR lists, sorted sets and streams can be written after the upgrade is finished: run 'armazem migrate --finish'");
   return false;
 }
 

@@ -1,4 +1,4 @@
-// What the commands of the four kinds of collection have in common.
+// What the commands of the five kinds of collection have in common.
 #pragma once
 
 #include <cstddef>
@@ -9,6 +9,7 @@
 #include "collections/list.h"
 #include "collections/members.h"
 #include "collections/sorted_set.h"
+#include "collections/stream.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
 
@@ -21,10 +22,11 @@ inline constexpr std::string_view must_be_positive = "ERR value is out of range,
 [[nodiscard]] std::optional<Members> members_of(Call& call, Shape shape, std::size_t i = 0);
 [[nodiscard]] std::optional<List> list_of(Call& call, std::size_t i = 0);
 [[nodiscard]] std::optional<SortedSet> sorted_set_of(Call& call, std::size_t i = 0);
+[[nodiscard]] std::optional<Stream> stream_of(Call& call, std::size_t i = 0);
 
 // ---- These have answered with an error if they return false or nullopt.
 
-// Checks that the store may hold lists and sorted sets.
+// Checks that the store may hold lists, sorted sets and streams.
 [[nodiscard]] bool takes_new_forms(Call& call);
 // Checks each against --value-max.
 [[nodiscard]] bool elements_fit(Call& call, Arguments elements);

@@ -19,7 +19,7 @@ struct CommandTable {
   std::unordered_map<std::string_view, const Command*> by_name;
 
   CommandTable() {
-    const std::array<std::pair<std::string_view, std::span<const Command>>, 15> families{{
+    const std::vector<std::pair<std::string_view, std::span<const Command>>> families{
         {"strings", string_commands()},
         {"keys", key_commands()},
         {"databases", keyspace_commands()},
@@ -30,12 +30,17 @@ struct CommandTable {
         {"sorted sets", sorted_set_commands()},
         {"sorted sets", sorted_set_range_commands()},
         {"sorted sets", sorted_set_combination_commands()},
+        {"streams", stream_commands()},
+        {"streams", stream_read_commands()},
+        {"streams", stream_group_commands()},
+        {"streams", pending_entry_commands()},
+        {"streams", stream_info_commands()},
         {"pub/sub", pubsub_commands()},
         {"transactions", transaction_commands()},
         {"scripts", script_commands()},
         {"connection", connection_commands()},
         {"server", server_commands()},
-    }};
+    };
     for (const auto& [family, commands] : families) {
       for (Command command : commands) {
         command.family = family;

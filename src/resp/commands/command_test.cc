@@ -9,11 +9,11 @@
 namespace armazem::resp {
 namespace {
 
-// Returns what the command needs of its keys in any call whose arguments are all "1" or all "2". These serve as names
-// and as counts of keys.
+// Returns what the command needs of its keys in any call whose arguments are all "1", all "2" or all "streams". These
+// serve as names, as counts of keys, and as the word before the keys of XREAD.
 Needs needs_in_sample_calls(const Command& command) {
   Needs all = 0;
-  for (const std::string_view filler : {"1", "2"}) {
+  for (const std::string_view filler : {"1", "2", "streams"}) {
     for (std::vector<std::string_view> arguments{command.name}; arguments.size() <= 10; arguments.push_back(filler)) {
       if (!command.takes(arguments.size())) continue;
       for (const KeyUse& use : command.key_uses(arguments)) all |= use.needs;
@@ -55,7 +55,8 @@ TEST(CommandTable, EachSubcommandHasOneFunctionThatItsCommandCanRun) {
   for (const Command& command : all_commands()) {
     for (const Subcommand& one : command.subcommands) {
       EXPECT_EQ(command.find_subcommand(one.name), &one) << command.name << " " << one.name;
-      EXPECT_NE(one.on_session != nullptr, one.exclusive != nullptr) << command.name << " " << one.name;
+      EXPECT_EQ((one.on_session != nullptr) + (one.exclusive != nullptr) + (one.on_data != nullptr), 1) << one.name;
+      EXPECT_EQ(one.on_data != nullptr, command.on_data != nullptr) << command.name << " " << one.name;
       std::vector<std::string_view> call{command.name, one.name};
       call.resize(static_cast<std::size_t>(std::abs(one.arity)));
       EXPECT_TRUE(one.exclusive == nullptr || command.exclusive_for(call) != nullptr)

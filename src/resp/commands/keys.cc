@@ -42,9 +42,9 @@ void type(Call& call) {
 void copy_pages(Call& call) {
   const Call::Entry source = call.entry(0);
   const Shape shape = shape_of(source.content_type);
-  const std::optional<std::uint64_t> count = count_of_members(source.bytes, source.content_type, source.form);
+  const std::optional<std::uint64_t> count = count_of_page_entries(source.bytes);
   if (!count) return call.view.workspace().note(Obstacle::damaged);
-  if (!call.affords(*count * row_of(shape).trees)) return;
+  if (!call.affords(*count)) return;
   Collection members = all_members(call.view, call.key(0));
   if (!call.spend() || !add_members(call.view, call.key(1), shape, std::move(members), Container::Start::empty)) return;
   if (call.entry(1).live) call.view.set_expiry(call.key(1), source.expires_at_ms);

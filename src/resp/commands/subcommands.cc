@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "resp/commands/call.h"
 #include "resp/protocol/reply.h"
 #include "resp/protocol/words.h"
 
@@ -43,6 +44,10 @@ const Subcommand* choose_subcommand(Arguments arguments, Reply& reply) {
 
 void run_subcommand(Session& session, Arguments arguments, Reply& reply) {
   if (const Subcommand* const found = choose_subcommand(arguments, reply)) found->on_session(session, arguments, reply);
+}
+
+void run_data_subcommand(Call& call) {
+  if (const Subcommand* const found = choose_subcommand(call.arguments, call.reply)) found->on_data(call);
 }
 
 Task<void> run_exclusive_subcommand(Session& session, Arguments arguments, Reply& reply) {
