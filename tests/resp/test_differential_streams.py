@@ -1,0 +1,130 @@
+"""Sends the same random commands on streams to us and to a real Redis, and compares each answer."""
+
+import contextlib
+import os
+import random
+import re
+import time
+from collections import Counter
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from support.random_stream_commands import KEYS, NAMES_OF_7_2, Command, StreamCommands, without_clocks
+from support.real_redis import RealRedis, real_redis
+from support.resp import Error, RespConnection
+from support.resp_checks import PAGE_SIZES, REDIS_PORT
+from support.server import Server
+
+COMMANDS = int(os.environ.get("ARMAZEM_DIFFERENTIAL_COMMANDS", "4000"))
+COMMANDS_OF_A_ROUND = 300
+IN_SCRIPT = "redis.setresp(tonumber(ARGV[1])) return redis.pcall(unpack(ARGV, 2))"
+# Redis 7.0 words these errors differently.
+REWORDED_IN_7_2 = re.compile("ERR Unbalanced|ERR Wrong number of args")
+
+
+@pytest.fixture(scope="module")
+def peer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealRedis]:
+    with real_redis(tmp_path_factory.mktemp("redis")) as running:
+        yield running
+
+
+@pytest.fixture(scope="module", params=PAGE_SIZES.values(), ids=PAGE_SIZES)
+def ours(request: pytest.FixtureRequest) -> Iterator[Server]:
+    with contextlib.closing(Server(*REDIS_PORT, *request.param)) as server:
+        yield server.start()
+
+
+class StreamTwin:
+    def __init__(self, ours: RespConnection, theirs: RespConnection, version: tuple[int, int], protocol: int) -> None:
+        self.ours, self.theirs, self.version, self.protocol = ours, theirs, version, protocol
+        self.answered: Counter[str] = Counter()
+        self.history: list[Command] = []
+        # Later versions have corrected the rules for these two.
+        later = {b"entries-read", b"lag"} if version > (7, 2) else set()
+        self.ignored = NAMES_OF_7_2 if version < (7, 2) else later
+        for connection in (ours, theirs):
+            connection("HELLO", protocol)
+
+    def compare(self, command: Command, in_script: bool = False) -> None:
+        sent = ["eval", IN_SCRIPT, 0, self.protocol, *command] if in_script else command
+        self.history.append(command)
+        our, their = self.ours(*sent), self.theirs(*sent)
+        if isinstance(our, Error) and isinstance(their, Error) and self.may_be_reworded(our):
+            our, their = our.text.split()[0], their.text.split()[0]
+        elif not isinstance(our, Error):
+            self.answered[command[0]] += 1
+            self.add_consumer(command)
+        now_ms = round(time.time() * 1000)
+        our, their = (without_clocks(command, answer, self.ignored, now_ms) for answer in (our, their))
+        assert our == their, f"{sent!r} after {self.history[-12:-1]!r}"
+
+    def may_be_reworded(self, ours: Error) -> bool:
+        return self.version > (7, 2) or (self.version < (7, 2) and REWORDED_IN_7_2.match(ours.text) is not None)
+
+    def add_consumer(self, command: Command) -> None:
+        """Before 7.2, a consumer is created only when it gets something."""
+        if self.version >= (7, 2):
+            return
+        if command[0] in ("xclaim", "xautoclaim"):
+            self.theirs("xgroup", "createconsumer", *command[1:4])
+        elif command[0] == "xreadgroup":
+            rest = command[command.index("streams", 4) + 1 :]
+            for key in rest[: len(rest) // 2]:
+                self.theirs("xgroup", "createconsumer", key, *command[2:4])
+
+
+@pytest.fixture(params=[2, 3], ids=["RESP2", "RESP3"])
+def twin(request: pytest.FixtureRequest, ours: Server, peer: RealRedis) -> Iterator[StreamTwin]:
+    with RespConnection(ours.redis_address) as our, RespConnection(peer.redis_address) as their:
+        yield StreamTwin(our, their, peer.version, request.param)
+
+
+def is_comparable(command: Command) -> bool:
+    """What "~" keeps depends on Redis's nodes. A tiny idle time depends on the clock, and so does BLOCK."""
+    words: list[Any] = [str(word) for word in command]
+    has_tiny_idle_time = command[0] in ("xclaim", "xautoclaim") and words[4:5] not in (["0"], ["-1"], ["86400000"])
+    has_tiny_idle_filter = command[0] == "xpending" and words[3:4] == ["idle"] and words[4:5] not in (["0"], ["86400000"])
+    return "~" not in words and not has_tiny_idle_time and not has_tiny_idle_filter
+
+
+def test_random_commands(twin: StreamTwin, seeded: random.Random) -> None:
+    for _ in range(COMMANDS // COMMANDS_OF_A_ROUND):
+        for connection in (twin.ours, twin.theirs):
+            connection("DEL", *KEYS, *twin.theirs("KEYS", "*"))
+        generator = StreamCommands(seeded)
+        for command in generator.setup():
+            twin.compare(command)
+        for _ in range(COMMANDS_OF_A_ROUND):
+            if is_comparable(command := generator.next()):
+                twin.compare(command, in_script=seeded.random() < 0.1 and command[0] != "xinfo")
+        for command in generator.look_at_everything():
+            twin.compare(command)
+    names = "xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim"
+    assert [name for name in names.split() if twin.answered[name] == 0] == []
+
+
+@pytest.mark.parametrize(
+    "rule",
+    ["maxlen ~ 555", "maxlen ~ 0", "maxlen ~ 10 limit 250", "maxlen ~ 10 limit 30", "minid ~ 777", "minid ~ 2000 limit 0"],
+)
+def test_approximate_trimming_of_small_entries(twin: StreamTwin, key: str, rule: str) -> None:
+    for connection in (twin.ours, twin.theirs):
+        connection.pipeline([("XADD", key, number, "f", "v") for number in range(1, 1001)])
+    twin.compare(["xtrim", key, *rule.split()])
+    twin.compare(["xadd", key, *rule.split(), 1001, "f", "v"])
+    twin.compare(["xrange", key, "-", "+", "count", 1])
+
+
+def test_the_ends_of_ids(twin: StreamTwin, key: str) -> None:
+    highest = 2**64 - 1
+    commands = (
+        f"xadd K 0-* f v, xadd K 5-{highest} f v, xadd K 5-* f v, xadd K {highest - 1}-{highest} f v, xadd K * f v,"
+        f"xadd K {highest}-{highest} f v, xadd K * f v, xadd K 1 f v, xrange K ({highest}-{highest} +, xrange K - (0-0,"
+        f"xrange K (5-{highest} ({highest}-0, xread streams K {highest}-{highest}, xgroup create K g 0,"
+        f"xreadgroup group g c streams K {highest}-{highest}, xreadgroup group g c streams K >, xpending K g,"
+        f"xautoclaim K g d 0 {highest} justid, xdel K {highest}-{highest}, xreadgroup group g d streams K 0"
+    )
+    for command in commands.split(","):
+        twin.compare([key if word == "K" else word for word in command.split()])
