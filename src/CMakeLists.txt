@@ -1,7 +1,8 @@
-# Arrows point one way: core <- collections, async <- io; core, async <- ports <- service <- http, resp, worker;
+# Arrows point one way: core <- collections, algorithms, async <- io; core, async <- ports <- service <- http, resp, worker;
 # io <- access <- server, monitoring <- http, resp; adapters see ports; app sees all.
 add_subdirectory(core)
 add_subdirectory(collections)
+add_subdirectory(algorithms)
 add_subdirectory(async)
 add_subdirectory(io)
 add_subdirectory(ports)

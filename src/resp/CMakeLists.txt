@@ -1,21 +1,26 @@
 armazem_layer(resp
   SOURCES
     blocking_runner.cc
+    commands/bitmaps.cc
     commands/blocking.cc
     commands/call.cc
     commands/collections.cc
     commands/combinations.cc
     commands/command.cc
     commands/hashes.cc
+    commands/hyperloglogs.cc
     commands/keys.cc
     commands/keyspace_events.cc
     commands/lists.cc
     commands/pending_entries.cc
+    commands/place_searches.cc
+    commands/places.cc
     commands/scan_options.cc
     commands/score_ranges.cc
     commands/sets.cc
     commands/sorted_set_ranges.cc
     commands/sorted_sets.cc
+    commands/sorting.cc
     commands/stream_entries.cc
     commands/stream_groups.cc
     commands/stream_info.cc
@@ -23,6 +28,7 @@ armazem_layer(resp
     commands/streams.cc
     commands/strings.cc
     commands/subcommands.cc
+    commands/subsequences.cc
     connection.cc
     metrics.cc
     name_digest.cc
@@ -69,7 +75,7 @@ armazem_layer(resp
     session_commands/transactions.cc
     store_calls.cc
   USES armazem_service armazem_server armazem_monitoring Boost::headers
-  PRIVATE_USES PkgConfig::ARMAZEM_LUA OpenSSL::Crypto)
+  PRIVATE_USES armazem_algorithms PkgConfig::ARMAZEM_LUA OpenSSL::Crypto)
 
 armazem_test(resp_test LABEL unit
   SOURCES

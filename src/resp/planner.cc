@@ -107,6 +107,10 @@ std::optional<std::string> Planner::refusal(const Command* command, Arguments ar
                                                 : session_.identity.may(use.needs, name, command->name);
     if (!allowed) return std::string(no_permission_for_key);
   }
+  if (command->read_prefixes == nullptr) return std::nullopt;
+  for (const std::string_view prefix : command->read_prefixes(arguments)) {
+    if (!session_.identity.may(needs::sight, prefix, command->name)) return std::string(no_permission_for_key);
+  }
   return std::nullopt;
 }
 

@@ -21,6 +21,12 @@ struct CommandTable {
   CommandTable() {
     const std::vector<std::pair<std::string_view, std::span<const Command>>> families{
         {"strings", string_commands()},
+        {"strings", subsequence_commands()},
+        {"bitmaps", bitmap_commands()},
+        {"hyperloglogs", hyperloglog_commands()},
+        {"geo", place_commands()},
+        {"geo", place_search_commands()},
+        {"keys", sort_commands()},
         {"keys", key_commands()},
         {"databases", keyspace_commands()},
         {"hashes", hash_commands()},
@@ -67,6 +73,17 @@ bool is_left_out(std::string_view name) {
   return std::ranges::any_of(names, [name](std::string_view one) { return is_word(name, one); });
 }
 
+// These commands are missing on purpose.
+std::optional<std::string_view> advice_for_missing(std::string_view name) noexcept {
+  if (is_word(name, "dump") || is_word(name, "restore")) {
+    return "Armazem has no DUMP or RESTORE; use COPY, 'armazem export' or 'armazem import --from redis://...'";
+  }
+  if (is_word(name, "function") || is_word(name, "fcall") || is_word(name, "fcall_ro")) {
+    return "Armazem has no functions; use EVAL";
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 KeyUses Command::key_uses(Arguments arguments) const {
@@ -110,6 +127,7 @@ std::string unknown_command_error(Arguments arguments) {
   constexpr std::size_t shown_max = 128;
   const std::string error = "ERR unknown command '" + excerpt(arguments.front()) + "'";
   if (is_left_out(arguments.front())) return error + ": Armazem has no blocking commands, streams or pub/sub";
+  if (const auto advice = advice_for_missing(arguments.front())) return error + ": " + std::string(*advice);
   std::string shown;
   for (const std::string_view argument : arguments.subspan(1)) {
     if (shown.size() >= shown_max) break;

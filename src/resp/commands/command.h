@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "async/task.h"
 #include "resp/protocol/request_parser.h"
@@ -123,6 +124,8 @@ struct Command {
 
   // Adds keys, or changes their needs, if these depend on the arguments. It gets the uses that `keys` describes.
   void (*adjust_keys)(Arguments, KeyUses&) = nullptr;
+  // Returns the beginnings of the names that it opens while it runs. It needs `read` for all names that begin so.
+  std::vector<std::string_view> (*read_prefixes)(Arguments) = nullptr;
   Flags flags = 0;
   // The command's function runs them with commands/subcommands.h.
   std::span<const Subcommand> subcommands = {};
@@ -157,6 +160,12 @@ struct Command {
 
 // The families.
 [[nodiscard]] std::span<const Command> string_commands();
+[[nodiscard]] std::span<const Command> subsequence_commands();
+[[nodiscard]] std::span<const Command> bitmap_commands();
+[[nodiscard]] std::span<const Command> hyperloglog_commands();
+[[nodiscard]] std::span<const Command> place_commands();
+[[nodiscard]] std::span<const Command> place_search_commands();
+[[nodiscard]] std::span<const Command> sort_commands();
 [[nodiscard]] std::span<const Command> key_commands();
 [[nodiscard]] std::span<const Command> keyspace_commands();
 [[nodiscard]] std::span<const Command> hash_commands();

@@ -9,11 +9,11 @@
 namespace armazem::resp {
 namespace {
 
-// Returns what the command needs of its keys in any call whose arguments are all "1", all "2" or all "streams". These
-// serve as names, as counts of keys, and as the word before the keys of XREAD.
+// Returns what the command needs of its keys in any call whose arguments are all the same word. The words serve as
+// names, as counts of keys, as the word before the keys of XREAD, and as the option that adds a destination.
 Needs needs_in_sample_calls(const Command& command) {
   Needs all = 0;
-  for (const std::string_view filler : {"1", "2", "streams"}) {
+  for (const std::string_view filler : {"1", "2", "streams", "store"}) {
     for (std::vector<std::string_view> arguments{command.name}; arguments.size() <= 10; arguments.push_back(filler)) {
       if (!command.takes(arguments.size())) continue;
       for (const KeyUse& use : command.key_uses(arguments)) all |= use.needs;

@@ -1,4 +1,6 @@
 // Strings and counters.
+#include "resp/commands/strings.h"
+
 #include <algorithm>
 #include <array>
 #include <cmath>
@@ -178,21 +180,12 @@ void getex(Call& call) {
   call.change_expiry(*time_ms);
 }
 
-// The type that HTTP gave the value stays. Its form is found anew, because JSON need not be JSON any more.
-void edit(Call& call, const Call::Entry& old, std::string bytes) {
-  Value value = string_value(std::move(bytes));
-  const bool has_own_type =
-      old.live && old.content_type != string_value("").content_type && old.content_type != "application/octet-stream";
-  if (has_own_type) value.content_type = old.content_type;
-  call.view.put(call.key(0), std::move(value), old.expires_at_ms, Call::Write::edit);
-}
-
 void append(Call& call) {
   const auto old = call.entry_of(Shape::string);
   if (!old || !call.fits(old->bytes.size() + call.arguments[2].size())) return;
   std::string bytes = std::string(old->bytes).append(call.arguments[2]);
   call.reply.integer(bytes.size());
-  edit(call, *old, std::move(bytes));
+  edit_string(call, *old, std::move(bytes));
   call.notify(events::string, "append");
 }
 
@@ -211,7 +204,7 @@ void setrange(Call& call) {
   bytes.resize(size);
   bytes.replace(at, part.size(), part);
   call.reply.integer(size);
-  edit(call, *old, std::move(bytes));
+  edit_string(call, *old, std::move(bytes));
   call.notify(events::string, "setrange");
 }
 
@@ -253,7 +246,7 @@ void incrbyfloat(Call& call) {
   std::string sum = decimal_text(*before + *amount);
   if (!call.fits(sum.size())) return;
   call.reply.bulk(sum);
-  edit(call, *old, std::move(sum));
+  edit_string(call, *old, std::move(sum));
   call.notify(events::string, "incrbyfloat");
 }
 
@@ -285,6 +278,15 @@ constexpr auto string_rows = std::to_array<Command>({
 });
 
 }  // namespace
+
+// The form is found anew, because JSON need not be JSON any more.
+void edit_string(Call& call, const Call::Entry& old, std::string bytes) {
+  Value value = string_value(std::move(bytes));
+  const bool has_own_type =
+      old.live && old.content_type != string_value("").content_type && old.content_type != "application/octet-stream";
+  if (has_own_type) value.content_type = old.content_type;
+  call.view.put(call.key(0), std::move(value), old.expires_at_ms, Call::Write::edit);
+}
 
 std::span<const Command> string_commands() { return string_rows; }
 

@@ -58,6 +58,12 @@ std::optional<std::string> admit_command(const ScriptUsage& usage, const Command
     }
     keys.push_back(key_for_script(script, name, use.database.value_or(script.database)));
   }
+  if (command->read_prefixes == nullptr) return std::nullopt;
+  for (const std::string_view prefix : command->read_prefixes(arguments)) {
+    if (!missing_right(script.script->api_key.get(), needs::sight, prefix)) continue;
+    script.script->forbidden = ScriptContext::Forbidden{needs::sight, std::string(prefix)};
+    return std::string(no_permission_for_key);
+  }
   return std::nullopt;
 }
 

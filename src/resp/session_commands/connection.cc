@@ -98,12 +98,17 @@ void client_setname(Session& session, Arguments arguments, Reply& reply) {
   reply.ok();
 }
 
+void client_tracking(Session& /*session*/, Arguments /*arguments*/, Reply& reply) {
+  reply.error("ERR Armazem has no CLIENT TRACKING; turn off client-side caching");
+}
+
 constexpr auto client_rows = std::to_array<Subcommand>({
     {"getname", 2, "GETNAME", client_getname},
     {"id", 2, "ID", client_id},
     {"info", 2, "INFO", client_info},
     {"setinfo", 4, "SETINFO LIB-NAME|LIB-VER <value>", client_setinfo, nullptr, flags::changes_connection},
     {"setname", 3, "SETNAME <name>", client_setname, nullptr, flags::changes_connection},
+    {"tracking", -2, "", client_tracking},
 });
 
 void describe_server(const Session& session, Reply& reply) {

@@ -2,6 +2,7 @@
 // read.
 #include <algorithm>
 #include <array>
+#include <random>
 #include <utility>
 
 #include "async/turns.h"
@@ -185,6 +186,45 @@ Task<void> dbsize(Session& session, Arguments /*arguments*/, Reply& reply) {
   reply.integer(count);
 }
 
+// ---- RANDOMKEY
+
+// Returns a position after this key, by raising one of its characters. The position is valid UTF-8.
+std::string leap_from(std::string key, std::minstd_rand& random) {
+  constexpr int rise_max = 8;
+  constexpr int ascii_max = 127;
+  const std::size_t at = random() % key.size();
+  const int raised = static_cast<unsigned char>(key[at]) + std::uniform_int_distribution(1, rise_max)(random);
+  if (raised > ascii_max) return key;
+  key.resize(at);
+  return key + static_cast<char>(raised);
+}
+
+// The store cannot find a key by its rank. So this draws among the first page and those after a few random leaps.
+Task<void> randomkey(Session& session, Arguments /*arguments*/, Reply& reply) {
+  if (!session.identity.may_somewhere(Right::read, "randomkey")) co_return reply.error(no_permission_for_key);
+  constexpr int pages_max = 6;
+  const Deadline deadline = session.deadline();
+  std::minstd_rand random(std::random_device{}());
+  std::optional<std::string> drawn;
+  std::size_t seen = 0;
+  std::string position;
+  std::string last_key;
+  for (int page = 0; page < pages_max; page += drawn ? 1 : 0) {
+    KeyPages pages(session, session.database, needs::sight, "", position);
+    auto found = co_await pages.next("*", deadline);
+    if (!found) co_return reply.error(store_error(found.error()));
+    for (KeyPages::Found& one : *found) {
+      if (random() % ++seen == 0) drawn = std::move(one.name);
+    }
+    if (pages.ended() && (page == 0 || !found->empty())) break;
+    if (!found->empty()) last_key = found->back().key.text();
+    // A page that is not full is the end of one of the API key's prefixes.
+    const bool leaps = pages.ended() || found->size() == limits::scan_entries_max;
+    position = leaps ? leap_from(last_key, random) : pages.position();
+  }
+  drawn ? reply.bulk(*drawn) : reply.null();
+}
+
 // ---- FLUSHDB and FLUSHALL
 
 // Takes the keys of one transaction from the front. The store may have to read their values while other writes wait.
@@ -238,6 +278,7 @@ constexpr auto keyspace_rows = std::to_array<Command>({
     {.name = "flushall", .arity = -1, .exclusive = flush<true>, .flags = flags::writes},
     {.name = "flushdb", .arity = -1, .exclusive = flush<false>, .flags = flags::writes},
     {.name = "keys", .arity = 2, .exclusive = keys, .in_script = keys_in_script},
+    {.name = "randomkey", .arity = 1, .exclusive = randomkey},
     {.name = "scan", .arity = -2, .exclusive = scan, .in_script = scan_in_script},
 });
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "core/counter_text.h"
 #include "core/redis_names.h"
 #include "io/build_info.h"
 #include "resp/commands/call.h"
@@ -178,11 +179,21 @@ void command(Session& session, Arguments arguments, Reply& reply) {
   arguments.size() == 1 ? describe_all_commands(reply) : run_subcommand(session, arguments, reply);
 }
 
+// Every write that was answered is already as durable as the store makes it. The store's standbys are no replicas that
+// this server could count, so it claims none.
+void wait_for_replicas(Session& /*session*/, Arguments arguments, Reply& reply) {
+  if (!parse_counter(arguments[1])) return reply.error(not_an_integer);
+  const std::optional<std::int64_t> timeout = parse_counter(arguments[2]);
+  if (!timeout) return reply.error("ERR timeout is not an integer or out of range");
+  *timeout < 0 ? reply.error("ERR timeout is negative") : reply.integer(0);
+}
+
 constexpr auto server_rows = std::to_array<Command>({
     {.name = "command", .arity = -1, .on_session = command, .subcommands = command_rows},
     {.name = "config", .arity = -2, .on_session = run_subcommand, .subcommands = config_rows},
     {.name = "info", .arity = -1, .on_session = info},
     {.name = "time", .arity = 1, .on_data = time_of_store},
+    {.name = "wait", .arity = 3, .on_session = wait_for_replicas},
 });
 
 }  // namespace
