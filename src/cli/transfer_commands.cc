@@ -14,6 +14,8 @@ namespace armazem::cli {
 namespace {
 
 constexpr int export_attempts_max = 10;
+// After this many attempts, a collection that keeps changing is left out, so that the later keys are exported.
+constexpr int changing_attempts_max = 5;
 
 tl::unexpected<Error> not_an_entry(std::string_view line) {
   return fail(ErrorCode::internal, "a line is not an entry: " + std::string(line.substr(0, 100)));
@@ -29,6 +31,11 @@ Result<std::string> key_of(std::string_view line) {
 
 Failure cannot_resume(const ClientOptions& options, const std::string& why) {
   return {client_exit::local_data, options.path + ".partial " + why + "; remove it, or leave out --resume"};
+}
+
+bool is_about_a_change(const Failure& failure) {
+  const auto members = split_members(failure.problem).value_or(std::vector<JsonMember>());
+  return text_of(members, "type").ends_with(":precondition-failed");
 }
 
 // The flags that decide what an export holds.
@@ -153,6 +160,12 @@ class Export {
       if (problem_type_of(answer) == "query-invalid" && std::exchange(values, "base64") == "parts") continue;
       progress_.clear();
       Failure failure = std::exchange(failure_, {}).value_or(session_.failure(done, answer, "the list was cut off"));
+      if (parts_ && is_about_a_change(failure) && ++changes_ == changing_attempts_max) {
+        leave_out(parts_->entry().key, "it is too large for one snapshot, and keeps changing. Pause its writers, or make a backup");
+        go_on_after(parts_->entry().key);
+        parts_.reset();
+        continue;
+      }
       if (parts_) failure.message += "; the key is '" + printable(parts_->entry().key) + "'";
       parts_.reset();
       if (failure.exit_code != client_exit::unavailable || ++failures_ == export_attempts_max) co_return failure;
@@ -181,10 +194,20 @@ class Export {
     }
     bytes_ += line.size() + 1;
     progress_.show(entries_, bytes_);
-    if (parts_) return {};
+    if (!parts_) go_on_after(std::move(*key));
+    return {};
+  }
+
+  void go_on_after(std::string key) {
     last_ = std::move(key);
     failures_ = 0;
-    return {};
+    changes_ = 0;
+  }
+
+  void leave_out(std::string_view key, const std::string& why) {
+    has_left_out_ = true;
+    progress_.clear();
+    print_line("armazem: left out '" + printable(key) + "': " + why);
   }
 
   Result<void> take_entry(std::string_view line) {
@@ -200,10 +223,7 @@ class Export {
       ++entries_;
       taken = writer_.add(parts);
     } else {
-      has_left_out_ = true;
-      progress_.clear();
-      print_line("armazem: left out '" + printable(parts.entry().key) +
-                 "': a table cannot hold a collection that is larger than --value-max. Use another --format");
+      leave_out(parts.entry().key, "a table cannot hold a collection that is larger than --value-max. Use another --format");
     }
     parts_.reset();
     return taken;
@@ -217,6 +237,7 @@ class Export {
   std::optional<GatheredParts> parts_;  // It is set between the first and the last part of a collection.
   std::optional<Failure> failure_;      // It says why `take` has ended the exchange.
   int failures_ = 0;                    // They are counted since the last entry.
+  int changes_ = 0;                     // It counts those at which a collection had changed.
   bool ended_ = false;
   bool has_left_out_ = false;
   std::uint64_t entries_ = 0;

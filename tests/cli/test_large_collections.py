@@ -316,6 +316,28 @@ def test_an_export_begins_a_collection_again_that_has_changed(fake_server: Any) 
     assert entry["value"] == ["a", "b"]
 
 
+def test_an_export_goes_on_without_a_collection_that_keeps_changing(fake_server: Any) -> None:
+    later = '{"key":"z","value_base64":""}\n'
+    done = command(
+        "export", fake_server(lambda request: http_answer(later + END) if b"after=" in request else GIVEN_UP)
+    )
+    assert (done.code, done.out, "left out 'q'" in done.err) == (3, later + END, True), done
+
+
+def test_an_import_asks_again_for_the_limit(fake_server: Any) -> None:
+    access = {"value_max_bytes": 4, "scopes": [{"prefix": "", "permissions": ["write", "admin"]}]}
+    answers = [http_answer(problem("overloaded"), 503), http_answer(json.dumps(access))]
+
+    def answer(request: bytes) -> bytes:
+        if request.startswith(b"GET /access"):
+            return answers.pop(0)
+        return http_answer("{}", 201) if b"?upload=" in request else http_answer(problem("value-too-large"), 413)
+
+    entry = {"key": "q", "version": VERSION, "content_type": "application/vnd.armazem.list", "value_base64": "AWEBYgFj"}
+    counts = json.loads(output("import", fake_server(answer), "--json", given=json.dumps(entry) + "\n" + END))
+    assert (counts["imported"], answers) == (1, [])
+
+
 def test_get_prints_nothing_of_a_collection_that_keeps_changing(fake_server: Any) -> None:
     too_large = http_answer(problem("collection-too-large"), 409)
     done = command("get", fake_server(lambda request: too_large if b"?raw" in request else GIVEN_UP), "q")

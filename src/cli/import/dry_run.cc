@@ -8,6 +8,8 @@
 namespace armazem::cli {
 namespace {
 
+constexpr int asking_attempts_max = 12;
+
 // Of a Date header, which has whole seconds: the latest time that it may stand for.
 std::optional<std::int64_t> latest_ms_of(std::string_view date) {
   std::tm time{};
@@ -27,19 +29,26 @@ bool grants(const boost::json::value& scope, std::string_view right) {
 
 }  // namespace
 
-Task<std::string> DryRun::ask_server() {
+Task<std::optional<Failure>> DryRun::ask_server() {
   const HttpRequest request{.target = "/access", .headers = session_.headers};
   HttpAnswer answer;
-  const Result<void> done = co_await session_.exchange(request, answer);
-  if (!done || answer.status != 200) co_return session_.failure(done, answer).message;
+  for (int attempt = 1;; ++attempt) {
+    answer = {};
+    const Result<void> done = co_await session_.exchange(request, answer);
+    if (done && answer.status == 200) break;
+    Failure failure = session_.failure(done, answer);
+    const bool may_retry = failure.exit_code == client_exit::unavailable && !session_.options.dry_run;
+    if (!may_retry || attempt == asking_attempts_max) co_return failure;
+    co_await session_.pause(attempt);
+  }
   boost::system::error_code ec;
   const boost::json::value access = boost::json::parse(answer.body, ec);
   const boost::json::value* const limit = access.find_pointer("/value_max_bytes", ec);
   const boost::json::value* const scopes = access.find_pointer("/scopes", ec);
   if (limit == nullptr || !limit->is_int64() || scopes == nullptr || !scopes->is_array()) {
-    co_return "the answer does not come from Armazém";
+    co_return Failure{client_exit::refused, "the answer does not come from Armazém"};
   }
-  if (scopes->get_array().empty()) co_return "the server needs an API key";
+  if (scopes->get_array().empty()) co_return Failure{client_exit::refused, "the server needs an API key"};
   value_bytes_max_ = static_cast<std::size_t>(limit->get_int64());
   if (const auto now_ms = latest_ms_of(answer.header("Date").value_or(""))) {
     clock_lead_ms_ = *now_ms - static_cast<std::int64_t>(session_.time.wall_ms());
@@ -53,7 +62,7 @@ Task<std::string> DryRun::ask_server() {
     }
     is_admin_ = is_admin_ || grants(scope, "admin");
   }
-  co_return "";
+  co_return std::nullopt;
 }
 
 Task<std::string> DryRun::check(std::string_view operation) {

@@ -222,9 +222,10 @@ class Import {
 
   Task<void> ask_server() {
     if (std::exchange(has_asked_server_, true)) co_return;
-    const std::string why = co_await server_.ask_server();
-    if (why.empty() || !options_.dry_run) co_return;
-    print_line("armazem: warning: limits and permissions are not checked: " + why);
+    std::optional<Failure> failure = co_await server_.ask_server();
+    if (!failure) co_return;
+    if (options_.dry_run) print_line("armazem: warning: limits and permissions are not checked: " + failure->message);
+    else if (failure->exit_code == client_exit::unavailable) failure_ = std::move(failure);
   }
 
   // The server is asked for its limit only when the first collection comes.
@@ -237,6 +238,10 @@ class Import {
 
   Task<void> import_collection(const ImportEntry& entry) {
     co_await ask_server();
+    if (failure_) {
+      in_progress_.push_back(entry.line);
+      co_return;
+    }
     if (!upload_ || !upload_->is_continued_by(entry)) abandon_upload();
     if (!may_need_upload(entry)) co_return co_await import_alone(entry);
     CollectionUpload& upload = upload_ ? *upload_ : upload_.emplace(session_, entry, server_.value_bytes_max());
@@ -514,9 +519,12 @@ Task<int> import_from_redis(ClientSession& session) {
   const ClientOptions& options = session.options;
   const OrFailure<RedisAddress> address = redis_address_of(options);
   if (!address) co_return report(address.error(), options.json);
-  // If the server does not tell its limit, the first batch finds out why.
+  // If the server refuses to tell its limit, the first batch finds out why.
   DryRun server(session);
-  co_await server.ask_server();
+  const std::optional<Failure> unasked = co_await server.ask_server();
+  if (unasked && unasked->exit_code == client_exit::unavailable && !options.dry_run) {
+    co_return report(*unasked, options.json);
+  }
   RedisSource source(session, *address, server.value_bytes_max());
   const std::optional<Failure> failure = co_await source.open();
   if (failure) co_return report(*failure, options.json);
