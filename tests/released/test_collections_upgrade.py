@@ -130,6 +130,16 @@ def test_both_releases_share_a_database_until_the_finish(
         assert_whole(redis, b"old", b"new", b"after")
 
 
+def test_an_older_release_keeps_a_list_that_http_has_stored(
+    database: Database, start_server: Start, make_client: Callable[..., Client], older: list[str]
+) -> None:
+    old, new = (make_client(serve(start_server, database.url, prefix)) for prefix in (older, []))
+    assert new.put_json("list", ["a", "b"], type="list").status == 201
+    read = old.get_raw("list")
+    assert old.put("copy", read.body, {"Content-Type": read.header("Content-Type")}).status == 201
+    assert new.get("copy").json()["value"] == ["a", "b"]
+
+
 def test_there_is_a_way_back_until_the_finish(database: Database, start_server: Start, older: list[str]) -> None:
     assert run_to_exit("migrate", "--store", database.url)[0] == 0
     new = serve(start_server, database.url, [])
