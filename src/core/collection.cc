@@ -7,16 +7,12 @@
 #include <utility>
 
 #include "core/byte_codec.h"
+#include "core/member_reader.h"
 
 namespace armazem {
 namespace {
 
 constexpr std::uint64_t score_sign_bit = std::uint64_t{1} << 63;
-
-bool may_follow(const CollectionMember& last, const CollectionMember& next, Shape shape) noexcept {
-  if (shape == Shape::list) return true;
-  return shape == Shape::sorted_set ? is_before_by_score(last, next) : last.name < next.name;
-}
 
 }  // namespace
 
@@ -46,15 +42,12 @@ std::optional<Collection> decode_collection(std::string_view bytes, Shape shape)
   constexpr std::size_t usual_members = 16;
   Collection members;
   members.reserve(usual_members);
-  ByteReader in(bytes);
+  MemberReader reader(bytes, shape);
   do {
-    CollectionMember member{in.text(bytes.size())};
-    if (shape == Shape::hash) member.value = in.text(bytes.size());
-    if (shape == Shape::sorted_set) member.value = in.take(sizeof(ScoreBytes));
-    if (!in.ok() || (shape == Shape::sorted_set && !is_score(member.value))) return std::nullopt;
-    if (!members.empty() && !may_follow(members.back(), member, shape)) return std::nullopt;
-    members.push_back(member);
-  } while (!in.rest().empty());
+    const std::optional<CollectionMember> member = reader.next();
+    if (!member) return std::nullopt;
+    members.push_back(*member);
+  } while (!reader.is_at_end());
   return members;
 }
 

@@ -23,7 +23,7 @@ using ViewEntry = TransactionView::Entry;
 constexpr auto receipt_life_ms = static_cast<std::uint64_t>(std::chrono::milliseconds(limits::receipt_life).count());
 
 // In units of Workspace::work. It is enough for the most members that fit 1 MiB, and other writes wait that long.
-constexpr std::size_t assembling_work_max = 50'000'000;
+constexpr std::size_t assembling_work_max = 130'000'000;
 
 // Whether an atomic batch ends with it.
 bool is_failure(const StoreOperation& operation, OperationStatus status) noexcept {

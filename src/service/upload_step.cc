@@ -97,6 +97,10 @@ std::optional<UploadStep::Answer> UploadStep::recall(const TransactionView& view
   const std::int64_t next = latest.number.value_or(0);
   if (piece_.position == next && view.get(gathered_key).live) return std::nullopt;
   if (piece_.position >= next) return Answer::out_of_order;
+  if (next < piece_.next_position) {
+    result.number = next;
+    return Answer::partly_added;
+  }
   if (!completion_) return Answer::added;
   if (!latest.wrote() || piece_.next_position != next) return Answer::out_of_order;
   result = std::move(latest);

@@ -38,6 +38,7 @@ class UploadStep final : public Transaction {
     added,  // This step has been applied, now or earlier.
     decided,  // It was the last step. See `result`.
     // After these, nothing was changed.
+    partly_added,  // An earlier attempt had shorter steps. `result.number` is the position at which to continue.
     out_of_order,  // An earlier step is missing or has expired, or the upload has another shape or is complete.
     store_too_old,  // See RecordSource::takes_new_forms.
     writes_too_much,

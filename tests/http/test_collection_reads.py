@@ -45,7 +45,7 @@ def listed(client: Client, query: str) -> list[dict[str, Any]]:
     entries: list[dict[str, Any]] = []
     after: str | None = ""
     while after is not None:
-        page = client.request("GET", f"/store?{query}&after={after}").json()
+        page = client.request("GET", f"/store?{query}&after={after}", {"Prefer": "omit-large"}).json()
         entries += page["entries"]
         after = page.get("next")
     return entries
@@ -224,6 +224,15 @@ def test_lists_assemble_what_fits(client: Client, key: str) -> None:
         assert (large["type"], large["count"], large["size"]) == ("list", 1100, 0)
         assert not {"value", "value_base64"} & large.keys() and "type" not in text
     assert client.request("GET", f"/store?prefix={key}&count").json() == {"count": 3, "value_bytes": 4}
+
+
+def test_a_page_of_bytes_lacks_no_value_unless_the_client_allows_it(client: Client, key: str) -> None:
+    upload(client, key, "list", above_the_limit("list"))
+    refused = client.request("GET", f"/store?prefix={key}&values=base64")
+    assert_problem(refused, 409, "collection-too-large")
+    assert key in refused.json()["detail"] and "Prefer: omit-large" in refused.json()["detail"]
+    for query in ("values=readable", "values=base64&keys_only"):
+        assert client.request("GET", f"/store?prefix={key}&{query}").json()["entries"][0]["count"] == 1100
 
 
 def test_assembled_values_count_against_the_size_of_a_page(client: Client, key: str) -> None:

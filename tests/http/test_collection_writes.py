@@ -3,6 +3,7 @@
 import base64
 import json
 import math
+import re
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
@@ -170,6 +171,55 @@ def test_a_part_with_many_members_of_a_large_sorted_set(client: Client, key: str
     assert put_part(client, key, "zset", members[::2], "upload=a&part=0").status == 204
     assert put_part(client, key, "zset", members[1::2], "upload=a&part=1&last").status == 201
     assert client.get_raw(key).body == flat("zset", members)
+
+
+def test_a_part_is_not_held_as_decoded_members(start_server: Start, make_client: Any) -> None:
+    server = start_server()
+    client = make_client(server)
+
+    def peak_after(part: bytes) -> int:
+        answer = client.request("PUT", "/store/k?upload=a&part=1", content_type("list"), part)
+        assert_problem(answer, 409, "upload-broken")
+        return int(re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{server.pid}/status").read_text())[0]) * 1024
+
+    before = peak_after(flat("list", [b"x" * MiB] * 2))
+    assert peak_after(bytes(2 * MiB)) - before < 32 * MiB
+
+
+def test_steps_shrink_among_large_members_and_may_be_repeated(client: Client, key: str) -> None:
+    """The first attempt stops at its condition, in the middle of the second attempt's last step."""
+    small = sample("hash", 260)
+    for number, (name, _) in enumerate(small[:40]):
+        assert put_part(client, key, "hash", [(name, b"x" * MiB)], f"upload=a&part={number}").status == 204
+    last = "upload=a&part=40&last"
+    assert_problem(put_part(client, key, "hash", small, last, If_Match="*"), 412, "precondition-failed")
+    # Its progress is beyond these 251 members only if the steps were shorter than usual.
+    assert_problem(put_part(client, key, "hash", small[:251], last), 409, "upload-broken")
+    for _ in range(2):
+        assert put_part(client, key, "hash", small, last).status == 201
+    assert client.get_raw(key).body == flat("hash", small)
+
+
+def test_a_snapshot_counts_the_memory_of_tiny_members(start_server: Start, make_client: Any) -> None:
+    server = start_server(*REDIS_PORT, "--answer-bytes", "8MiB", "--value-max", "64KiB")
+    with RespConnection(server.redis_address) as redis:
+        redis.pipeline([("RPUSH", "list", *[b""] * 5000)] * 20)
+    answer = make_client(server).request("GET", "/store?values=parts", {"Accept": "application/x-ndjson"})
+    members = [json.loads(line)["size"] for line in answer.body.splitlines()[:-1]]
+    assert sum(members) == 100_000 and 32 * max(members) <= MiB
+
+
+def test_an_atomic_batch_can_read_the_most_members_that_fit(start_server: Start, make_client: Any) -> None:
+    server = start_server(*REDIS_PORT)
+    client = make_client(server)
+    assert client.put("list", bytes(MiB - 1), content_type("list")).status == 201
+    with RespConnection(server.redis_address) as redis:
+        assert redis("RPUSH", "list", b"") == MiB
+    operations = [{"op": "get", "key": "list"}, {"op": "put", "key": "other", "value": 1}]
+    body = json.dumps({"atomic": True, "operations": operations}).encode()
+    answer = client.request("POST", "/batch", {"Content-Type": "application/json"}, body)
+    assert answer.status == 200, answer
+    assert answer.json()["results"][0]["count"] == MiB
 
 
 def test_permissions(start_server: Start, make_client: Any, tmp_path: Path) -> None:

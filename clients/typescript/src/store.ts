@@ -198,9 +198,10 @@ export class Store {
 
   async* #list(prefix: string, form: string): AsyncGenerator<Listed> {
     const path = `/store?${form}&limit=1000&prefix=${encodeURIComponent(textOf('prefix', prefix))}`;
+    const headers = { Prefer: 'omit-large' };
     let after = '';
     do {
-      const { response, body } = await this.#session.http.request({ path: path + after });
+      const { response, body } = await this.#session.http.request({ path: path + after, headers });
       headerOf(response, 'Armazem-Source');
       const page = JSON.parse(new TextDecoder().decode(body));
       yield* page.entries;

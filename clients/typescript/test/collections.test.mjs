@@ -80,6 +80,7 @@ test('members() pages through a large list from both ends', async () => {
   const uploaded = await fetch(`${url}/store/${key}?upload=a&part=0&last`, { method: 'PUT', headers, body });
   await store.touch(key, null, { ifVersion: (await uploaded.json()).version });
   await assert.rejects(store.get(key), { type: 'urn:armazem:problem:collection-too-large' });
+  assert.deepEqual((await all(store.entries(key))).map(([name, entry]) => [name, entry.value]), [[key, undefined]]);
   assert.deepEqual(await all(store.members(key)), elements);
   assert.deepEqual(await all(store.members(key, { reverse: true })), elements.reverse());
 });

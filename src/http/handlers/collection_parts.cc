@@ -1,6 +1,7 @@
 #include "http/handlers/collection_parts.h"
 
 #include "core/text.h"
+#include "http/handlers/collections.h"
 #include "http/server/no_room.h"
 #include "service/collection_reads.h"
 
@@ -8,30 +9,39 @@ namespace armazem::http {
 namespace {
 
 constexpr std::size_t part_bytes = std::size_t{256} << 10;
-// In base64 this fits a client's part of the default --answer-bytes.
-constexpr std::size_t snapshot_bytes_max = std::size_t{32} << 20;
-// A member takes 32 bytes of memory besides its texts.
-constexpr std::size_t snapshot_bytes_per_member = 16;
+// For each byte of its members, a snapshot holds that byte, up to one of CollectionMember, and up to two of pages. The
+// lines later take the place of the pages.
+constexpr std::size_t held_per_snapshot_byte = 4;
+// What it holds then fits a client's part of the default --answer-bytes.
+constexpr std::size_t snapshot_bytes_max = std::size_t{16} << 20;
 
 }  // namespace
 
 // Returns the bytes of members that the next snapshot may have.
-std::size_t CollectionParts::reserve_room() const {
+std::size_t CollectionParts::reserve_room() {
   std::size_t bytes = snapshot_bytes_max;
-  while (bytes > part_bytes && count_answer(request_, bytes + bytes / 2)) bytes /= 2;
+  for (; bytes > part_bytes; bytes /= 2) {
+    const std::size_t held = held_per_snapshot_byte * bytes;
+    std::optional<Problem> refusal = count_answer(request_, held);
+    if (!refusal) break;
+    if (held <= request_.answer_share->limit()) no_room_ = std::move(refusal);
+  }
   return bytes;
 }
 
 Task<std::optional<Problem>> CollectionParts::append_next(std::string& out) {
   const std::size_t bytes = reserve_room();
-  MembersRead read(key_, {cursor_, Direction::forward, bytes / snapshot_bytes_per_member, bytes, 2 * bytes});
-  read.client = request_.client;
+  const std::size_t members = bytes / sizeof(CollectionMember);
+  MembersRead read(key_, {cursor_, Direction::forward, members, bytes, 2 * bytes});
+  read.is_large = true;
   const Deadline deadline = Deadline::after(MonotonicClock::now(), services_.store_timeout);
   const std::size_t loaded_bytes_max = 2 * (bytes + services_.transactor->bytes_max());
-  const Result<Transactor::Done> done = co_await services_.transactor->read(read, loaded_bytes_max, deadline);
+  const Result<Transactor::Done> done =
+      co_await read_in_turn(services_, request_, read, members, loaded_bytes_max, deadline);
   if (!done) co_return problem_of(done.error());
   if (*done != Transactor::Done::yes) co_return Problem{"internal", "a member is much larger than --value-max allows"};
   if (parts_ > 0 && (!read.record || read.record->version != version_)) {
+    if (no_room_) co_return no_room_;  // It may fit one snapshot later.
     co_return Problem{"precondition-failed", "the collection " + json_string(key_.text()) +
                                                  " is too large for one snapshot, and has changed while it was read; "
                                                  "pause its writers, or make a backup"};

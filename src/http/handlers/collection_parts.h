@@ -30,13 +30,14 @@ class CollectionParts {
   [[nodiscard]] State state() const noexcept { return state_; }
 
  private:
-  [[nodiscard]] std::size_t reserve_room() const;
+  [[nodiscard]] std::size_t reserve_room();
   Task<void> append_parts(std::string& out, Record record, const WalkedMembers& found);
 
   const Services& services_;
   const Request& request_;
   const Key key_;
   State state_ = State::more;
+  std::optional<Problem> no_room_;  // It is set if other answers have made a snapshot smaller.
   Version version_;
   std::uint64_t cursor_ = 0;
   std::uint64_t parts_ = 0;

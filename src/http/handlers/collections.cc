@@ -24,26 +24,15 @@ std::uint64_t count_in_head(const Record& head) {
   return count_of_members(head.value.bytes, head.value.content_type, head.value.form).value_or(0);
 }
 
-Task<Result<Transactor::Done>> read_in_turn(const Services& services, const Request& request, Transaction& read,
-                                            std::uint64_t members, Deadline deadline) {
-  std::optional<Line::Places> place;
-  if (members > members_without_turn_max && request.list_pages != nullptr) {
-    place.emplace(*request.list_pages, 1);
-    co_await place->free();
-    if (deadline.expired(MonotonicClock::now())) {
-      co_return fail(ErrorCode::overloaded, "earlier reads of this client took too long");
-    }
-  }
-  read.client = request.client;
-  // A member of a sorted set can be in its leaf and in the separators above it, and pages may be nearly empty.
-  co_return co_await services.transactor->read(read, 2 * services.transactor->bytes_max(), deadline);
-}
+// A member of a sorted set can be in its leaf and in the separators above it, and pages may be nearly empty.
+std::size_t loaded_for_one_value(const Services& services) noexcept { return 2 * services.transactor->bytes_max(); }
 
 // `members` decides whether it waits for the client's turn.
 Task<Result<ReadAnswer>> read_assembled(const Services& services, const Request& request, const Key& key,
                                         const Record& head, std::uint64_t members, Deadline deadline) {
   AssemblingRead read(key, services.value_bytes_max);
-  const Result<Transactor::Done> done = co_await read_in_turn(services, request, read, members, deadline);
+  const Result<Transactor::Done> done =
+      co_await read_in_turn(services, request, read, members, loaded_for_one_value(services), deadline);
   if (!done) co_return fail(done.error());
   ReadAnswer answer;
   answer.record = *done == Transactor::Done::yes ? std::move(read.record) : head;
@@ -67,6 +56,20 @@ void append_members_page(std::string& out, const WalkedMembers& page, Shape shap
 }
 
 }  // namespace
+
+Task<Result<Transactor::Done>> read_in_turn(const Services& services, const Request& request, Transaction& read,
+                                            std::uint64_t members, std::size_t loaded_bytes_max, Deadline deadline) {
+  std::optional<Line::Places> place;
+  if (members > members_without_turn_max && request.list_pages != nullptr) {
+    place.emplace(*request.list_pages, 1);
+    co_await place->free();
+    if (deadline.expired(MonotonicClock::now())) {
+      co_return fail(ErrorCode::overloaded, "earlier reads of this client took too long");
+    }
+  }
+  read.client = request.client;
+  co_return co_await services.transactor->read(read, loaded_bytes_max, deadline);
+}
 
 Task<Result<ReadAnswer>> assemble(const Services& services, const Request& request, const Key& key, const Record& head,
                                   Deadline deadline) {
@@ -119,7 +122,8 @@ Task<std::optional<Problem>> read_members(const Services& services, Request& req
   }
   const Direction direction = query.reverse ? Direction::backward : Direction::forward;
   MembersRead read(key, {query.cursor, direction, query.limit, members_page_bytes});
-  const Result<Transactor::Done> done = co_await read_in_turn(services, request, read, query.limit, deadline);
+  const Result<Transactor::Done> done =
+      co_await read_in_turn(services, request, read, query.limit, loaded_for_one_value(services), deadline);
   if (!done) co_return problem_of(done.error());
   if (*done != Transactor::Done::yes) co_return Problem{"internal", "a member is much larger than --value-max allows"};
 

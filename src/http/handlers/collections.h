@@ -18,6 +18,10 @@ namespace armazem::http {
   return found && found->record && has_head(*found->record);
 }
 
+// Runs a read of up to `members` members. If these are many, it first waits for one of the client's places for a page.
+Task<Result<Transactor::Done>> read_in_turn(const Services& services, const Request& request, Transaction& read,
+                                            std::uint64_t members, std::size_t loaded_bytes_max, Deadline deadline);
+
 // Reads the key again from the store, which is at least as new as `head`, wherever that came from.
 Task<Result<ReadAnswer>> assemble(const Services& services, const Request& request, const Key& key, const Record& head,
                                   Deadline deadline);

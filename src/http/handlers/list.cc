@@ -60,6 +60,22 @@ void add_list_headers(std::string_view type, Response& response) {
   response.headers.append("Cache-Control: no-cache\r\nVary: Accept, Accept-Encoding\r\nArmazem-Source: store\r\n");
 }
 
+// With values=base64, a client expects all bytes of every key. It might take a missing value for an empty one.
+Problem too_large_to_list(const ScanEntry& entry, std::size_t limit, std::string_view alternative) {
+  Problem problem = collection_too_large(entry.record, limit);
+  problem.detail = "key " + json_string(entry.key.text()) + ": " + problem.detail + ", or " + std::string(alternative);
+  return problem;
+}
+
+std::optional<Problem> check_values(const Request& request, const ListPage& page, std::size_t limit) {
+  if (!request.list.base64 || request.list.keys_only) return std::nullopt;
+  const auto large = std::ranges::find_if(page.entries, [](const ScanEntry& one) { return has_head(one.record); });
+  if (large == page.entries.end() || parse_prefer(request.head.header(Header::prefer).value_or("")).omit_large) {
+    return std::nullopt;
+  }
+  return too_large_to_list(*large, limit, "list it without its value, with 'Prefer: omit-large'");
+}
+
 // A whole list as lines of JSON, made page by page while it is sent: memory is one piece, however long the list is.
 //
 //   {"key":…}                               one entry per line
@@ -143,10 +159,8 @@ class ListStream final : public BodyStream {
 
   Task<std::optional<Problem>> read_large() {
     if (!query_.parts) {
-      Problem problem = collection_too_large(large_->record, services_.value_bytes_max);
-      problem.detail = "key " + json_string(large_->key.text()) + ": " + problem.detail +
-                       ", or list it with values=parts, as 'armazem export' does since 0.3.0";
-      co_return problem;
+      co_return too_large_to_list(*large_, services_.value_bytes_max,
+                                  "list it with values=parts, as 'armazem export' does since 0.3.0");
     }
     if (stopped_) co_return Problem{"shutting-down", "the server stops; the list is not complete"};
     if (!parts_) parts_.emplace(services_, request_, large_->key);
@@ -178,6 +192,7 @@ Task<std::optional<Problem>> answer_page(const Services& services, Request& requ
   const Deadline deadline = Deadline::after(request.begun, services.store_timeout);
   const Result<ListPage> page = co_await read_list_page(services, request, std::move(asked), deadline);
   if (!page) co_return problem_of(page.error());
+  if (auto problem = check_values(request, *page, services.value_bytes_max)) co_return problem;
   if (auto problem = co_await prepare_answer(request, bytes_of(*page))) co_return problem;
   add_list_headers("application/json", response);
   std::string& body = response.body;

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "core/member_reader.h"
 #include "core/text.h"
 #include "http/handlers/batch_results.h"
 #include "http/handlers/collection_query.h"
@@ -15,6 +16,7 @@ namespace {
 // Each member of a hash may rewrite another page, and the writes of other clients wait for one step.
 constexpr std::size_t step_members_max = 250;
 constexpr std::size_t step_bytes = std::size_t{256} << 10;
+constexpr std::size_t members_checked_in_a_row = 65'536;
 // The position of a step has the number of its part above these bits, and that of its first member in them.
 constexpr unsigned position_member_bits = 32;
 
@@ -22,48 +24,60 @@ std::int64_t upload_position(std::uint64_t part, std::size_t member) noexcept {
   return static_cast<std::int64_t>(part << position_member_bits | member);
 }
 
-std::size_t end_of_step(const Collection& members, std::size_t first) noexcept {
-  std::size_t end = first;
-  for (std::size_t bytes = 0; end < members.size() && end - first < step_members_max && bytes < step_bytes; ++end) {
-    bytes += members[end].name.size() + members[end].value.size();
-  }
-  return end;
-}
-
-std::optional<Problem> check_uploaded(const Collection& members, Shape shape, std::size_t value_bytes_max) {
-  for (const CollectionMember& member : members) {
-    const std::size_t size = std::max(member.name.size(), shape == Shape::hash ? member.value.size() : 0);
-    if (size > value_bytes_max) return value_too_large(value_bytes_max, size);
-  }
-  return std::nullopt;
-}
-
-// Returns nullopt if the step is applied or decided.
-Task<std::optional<Problem>> run_upload_step(const Services& services, const Key& key,
-                                             const std::shared_ptr<UploadStep>& step) {
-  const OpId op = services.ops->next();
-  step->op = op;
-  for (const bool is_large : {false, true}) {
-    step->is_large = is_large;
-    const Version sent = services.clock->stamp(OpId());
-    const Deadline deadline = Deadline::after(MonotonicClock::now(), services.store_timeout);
-    const Result<Transactor::Done> done = co_await services.transactor->write(step, deadline);
-    if (!done) co_return transaction_problem(done.error(), op, sent, key);
-    if (*done != Transactor::Done::yes) continue;
-    switch (step->answer) {
-      case UploadStep::Answer::added:
-      case UploadStep::Answer::decided: co_return std::nullopt;
-      case UploadStep::Answer::out_of_order:
-        co_return Problem{"upload-broken",
-                          "the part does not continue this upload, or the upload has expired; begin again with another "
-                          "id and part 0"};
-      case UploadStep::Answer::store_too_old:
-        co_return Problem{"upgrade-unfinished",
-                          "the cluster stores large collections only after 'armazem migrate --finish'"};
-      case UploadStep::Answer::writes_too_much: break;
+// A decoded member takes 32 bytes, and a member of a part may have only one. So only those of one step are kept.
+Task<std::optional<Problem>> check_uploaded(const Services& services, const Request& request, std::string_view bytes,
+                                            Shape shape) {
+  MemberReader reader(bytes, shape);
+  for (std::size_t count = 1;; ++count) {
+    const std::optional<CollectionMember> member = reader.next();
+    if (!member) {
+      co_return Problem{"body-invalid", "the body is not the flat form of a " + std::string(row_of(shape).name)};
     }
+    const std::size_t size = std::max(member->name.size(), shape == Shape::hash ? member->value.size() : 0);
+    if (size > services.value_bytes_max) co_return value_too_large(services.value_bytes_max, size);
+    if (reader.is_at_end()) co_return std::nullopt;
+    if (count % members_checked_in_a_row == 0) co_await others_first(request.turn);
   }
-  co_return Problem{"internal", "the store can never take this part; the key was not changed"};
+}
+
+// Divides a part that was checked into the pieces of its steps.
+class PartPieces {
+ public:
+  PartPieces(std::shared_ptr<const std::string> bytes, Shape shape, std::uint64_t part) noexcept
+      : bytes_(std::move(bytes)), shape_(shape), part_(part), rest_(*bytes_, shape) {}
+
+  [[nodiscard]] bool is_at_end() const noexcept { return rest_.is_at_end(); }
+  [[nodiscard]] std::int64_t end_position() const noexcept { return upload_position(part_ + 1, 0); }
+
+  // Returns the first members that were not passed yet.
+  [[nodiscard]] UploadStep::Piece next(std::size_t members_max) const {
+    MemberReader reader = rest_;
+    Collection members;
+    for (std::size_t bytes = 0; members.size() < members_max && bytes < step_bytes;) {
+      const std::optional<CollectionMember> member = reader.next();
+      if (!member) break;
+      bytes += member->name.size() + member->value.size();
+      members.push_back(*member);
+    }
+    const std::int64_t end = reader.is_at_end() ? end_position() : upload_position(part_, passed_ + members.size());
+    return {upload_position(part_, passed_), end, shape_, std::move(members), bytes_};
+  }
+
+  void pass_to(std::int64_t position) noexcept {
+    while (upload_position(part_, passed_) < position && rest_.next()) ++passed_;
+  }
+
+ private:
+  std::shared_ptr<const std::string> bytes_;
+  Shape shape_;
+  std::uint64_t part_;
+  MemberReader rest_;
+  std::size_t passed_ = 0;
+};
+
+Problem broken_upload() {
+  return {"upload-broken",
+          "the part does not continue this upload, or the upload has expired; begin again with another id and part 0"};
 }
 
 std::optional<Problem> answer_upload(const Request& request, const Key& key, const StoreOperation& completion,
@@ -90,6 +104,53 @@ Task<std::optional<Problem>> wait_for_restored_version(HybridClock& clock, Versi
   co_return std::nullopt;
 }
 
+// Only the last part uses `completion`.
+Task<std::optional<Problem>> add_part(const Services& services, const Request& request, const Key& key,
+                                      const UploadQuery& query, PartPieces pieces, const StoreOperation& completion,
+                                      Response& response) {
+  using Answer = UploadStep::Answer;
+  std::size_t members_max = step_members_max;
+  bool is_large = false;
+  while (!pieces.is_at_end()) {
+    UploadStep::Piece piece = pieces.next(members_max);
+    const std::size_t members = piece.members.size();
+    const std::int64_t end = piece.next_position;
+    const bool completes = query.is_last && end == pieces.end_position();
+    const auto step = std::make_shared<UploadStep>(key, query.id, std::move(piece),
+                                                   completes ? std::optional(completion) : std::nullopt);
+    const OpId op = services.ops->next();
+    step->op = op;
+    step->client = request.client;
+    step->is_large = std::exchange(is_large, false);
+    const Version sent = services.clock->stamp(OpId());
+    const Deadline deadline = Deadline::after(MonotonicClock::now(), services.store_timeout);
+    const Result<Transactor::Done> done = co_await services.transactor->write(step, deadline);
+    if (!done) co_return transaction_problem(done.error(), op, sent, key);
+    switch (*done == Transactor::Done::yes ? step->answer : Answer::writes_too_much) {
+      case Answer::added: pieces.pass_to(end); break;
+      case Answer::decided: co_return answer_upload(request, key, completion, step->result, response);
+      case Answer::partly_added:
+        pieces.pass_to(step->result.number.value_or(end));
+        if (pieces.is_at_end()) co_return broken_upload();  // The earlier attempt had other members.
+        break;
+      case Answer::out_of_order: co_return broken_upload();
+      case Answer::store_too_old:
+        co_return Problem{"upgrade-unfinished",
+                          "the cluster stores large collections only after 'armazem migrate --finish'"};
+      case Answer::writes_too_much:
+        // Small members can lie in large pages. A large transaction delays all other writes, so it gets only one.
+        if (step->is_large)
+          co_return Problem{"internal", "the store can never take this part; the key was not changed"};
+        is_large = members == 1;
+        members_max = std::max<std::size_t>(members / 2, 1);
+        break;
+    }
+    co_await others_first(request.turn);
+  }
+  response.status = 204;
+  co_return std::nullopt;
+}
+
 }  // namespace
 
 Task<std::optional<Problem>> upload_part(const Services& services, Request& request, Response& response) {
@@ -98,11 +159,7 @@ Task<std::optional<Problem>> upload_part(const Services& services, Request& requ
   const Key& key = *request.key;  // NOLINT(bugprone-unchecked-optional-access): The router has set it.
   const Shape shape = shape_of(request.head.header(Header::content_type).value_or(""));
   const auto bytes = std::make_shared<const std::string>(std::move(request.body));
-  const std::optional<Collection> members = decode_collection(*bytes, shape);
-  if (!members) {
-    co_return Problem{"body-invalid", "the body is not the flat form of a " + std::string(row_of(shape).name)};
-  }
-  if (auto problem = check_uploaded(*members, shape, services.value_bytes_max)) co_return problem;
+  if (auto problem = co_await check_uploaded(services, request, *bytes, shape)) co_return problem;
   StoreOperation completion;
   completion.condition = request.write.condition;
   completion.ttl_seconds = request.write.ttl_seconds;
@@ -118,23 +175,8 @@ Task<std::optional<Problem>> upload_part(const Services& services, Request& requ
     std::vector<DeclaredKey> keys(1, DeclaredKey{key, false});
     if (auto problem = co_await wait_for_token(services, request, std::move(keys), deadline)) co_return problem;
   }
-  for (std::size_t first = 0; first < members->size();) {
-    const std::size_t end = end_of_step(*members, first);
-    const bool ends_part = end == members->size();
-    const std::span<const CollectionMember> some = std::span(*members).subspan(first, end - first);
-    const std::int64_t next = ends_part ? upload_position(query.part + 1, 0) : upload_position(query.part, end);
-    UploadStep::Piece piece{upload_position(query.part, first), next, shape, {some.begin(), some.end()}, bytes};
-    const bool completes = ends_part && query.is_last;
-    const auto step = std::make_shared<UploadStep>(key, query.id, std::move(piece),
-                                                   completes ? std::optional(completion) : std::nullopt);
-    step->client = request.client;
-    if (auto problem = co_await run_upload_step(services, key, step)) co_return problem;
-    if (completes) co_return answer_upload(request, key, completion, step->result, response);
-    first = end;
-    co_await others_first(request.turn);
-  }
-  response.status = 204;
-  co_return std::nullopt;
+  const PartPieces pieces(bytes, shape, query.part);
+  co_return co_await add_part(services, request, key, query, pieces, completion, response);
 }
 
 }  // namespace armazem::http

@@ -218,6 +218,7 @@ Preferences parse_prefer(std::string_view list) {
     const std::string_view value = unquote(trim(preference.substr(std::min(equals + 1, preference.size()))));
     if (equal_ignoring_case(name, "respond-async")) preferences.respond_async = true;
     if (equal_ignoring_case(name, "progress")) preferences.progress = true;
+    if (equal_ignoring_case(name, "omit-large")) preferences.omit_large = true;
     if (equal_ignoring_case(name, "return") && !preferences.minimal) preferences.minimal = value == "minimal";
     if (!equal_ignoring_case(name, "wait") || preferences.wait_seconds) continue;
     const auto seconds = parse_digits<unsigned>(value);

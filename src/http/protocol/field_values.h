@@ -69,6 +69,7 @@ struct MediaType {
 struct Preferences {
   bool respond_async = false;
   bool progress = false;  // our own, for lists as lines
+  bool omit_large = false;  // Our own: a page with values=base64 may lack the value of a large collection.
   std::optional<bool> minimal;  // return=minimal, not another return
   std::optional<int> wait_seconds;  // 0 .. 30, cut to that
 };

@@ -161,7 +161,9 @@ class Pages:
         self._with_values = with_values
 
     async def next(self) -> list[dict[str, Any]]:
-        answer = await self._session.transport.request(Request("GET", self._path + self._after, {}))
+        answer = await self._session.transport.request(
+            Request("GET", self._path + self._after, {"Prefer": "omit-large"})
+        )
         answer.header("Armazem-Source")
         page = json.loads(answer.body)
         self.is_done = "next" not in page
