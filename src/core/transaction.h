@@ -55,6 +55,8 @@ class Transaction {
   ClientTag client = ClientTag::none;  // It is charged with the store's time.
   // It may load and write limits::large_transaction_bytes_max, and may run for seconds, so it is kept off the I/O loops.
   bool is_large = false;
+  // The SQL store sets this if it postpones the transaction for its many passes. Only the first of a batch gets more.
+  bool goes_first = false;
   std::uint64_t seed = 0;  // All its passes draw the same random numbers from this. If it is 0, the first draw sets it.
 };
 

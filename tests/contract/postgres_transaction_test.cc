@@ -1,4 +1,7 @@
 // Transactions on PostgreSQL: races for keys without a row, and commits whose answer is lost.
+#include <array>
+#include <atomic>
+#include <latch>
 #include <thread>
 
 #include "contract/postgres_fixture.h"
@@ -102,6 +105,49 @@ TEST_F(PostgresRaceTest, KeysThatAreOpenedOutOfOrderCauseNoDeadlock) {
   value_of(run_task(first_->read(*sum, limits::transaction_bytes_max, soon())));
   EXPECT_EQ(sum->answer, "200 9900");
   EXPECT_EQ(metric_value("armazem_sql_failures_total", "conflict"), 0);
+}
+
+// Opens the keys "0" to "11", each of which needs a pass of its own.
+Script follow_chain() {
+  return script({}, [](TransactionView& view) {
+    for (int link = 0; link < 12 && !view.workspace().is_void(); ++link) (void)view.open(key(std::to_string(link)));
+    return "reached its end";
+  });
+}
+
+TEST_F(PostgresRaceTest, ATransactionThatWasPostponedForItsPassesIsNotPostponedAgain) {
+  const Script chain = follow_chain();
+  const auto ending_behind_another = [&] {
+    return run_task(first_->write({{}, {increment("other"), chain}}, {}, soon())).value().endings.back();
+  };
+  EXPECT_EQ(ending_behind_another(), Ending::postponed);
+  EXPECT_EQ(ending_behind_another(), Ending::done);
+}
+
+TEST_F(PostgresRaceTest, ALargeWriteDoesNotWaitForLargeReads) {
+  PostgresOptions four_connections = options();
+  four_connections.write_connections = 4;
+  const auto store = PostgresStore::open(four_connections, second_loops_).value();
+  std::atomic<int> reading = 0;
+  std::latch written(1);
+  const auto read_until_written = [&] {
+    const Script slow = script({"a"}, [&](TransactionView&) {
+      ++reading;
+      written.wait();
+      return "read";
+    });
+    slow->is_large = true;
+    EXPECT_TRUE(run_task(store->read(*slow, limits::transaction_bytes_max, soon())).has_value());
+  };
+  std::array<std::jthread, 4> readers;
+  for (std::jthread& reader : readers) reader = std::jthread(read_until_written);
+  EXPECT_TRUE(eventually([&] { return reading == 2; }));
+  const Script write = increment("b");
+  write->is_large = true;
+  std::atomic<bool> is_written = false;
+  const std::jthread writer([&] { is_written = run_script(*store, write).has_value(); });
+  EXPECT_TRUE(eventually([&] { return is_written.load(); }));
+  written.count_down();
 }
 
 // The reader takes its snapshot and waits for the row "a". Then it gets the new "a", but not the new row "b".

@@ -88,6 +88,17 @@ def test_a_write_to_an_undeclared_key_ends_a_watch(redis: RespConnection, key: s
     assert redis.pipeline([("WATCH", key), write, ("MULTI",), ("EXEC",)]) == ["OK", 1, "OK", NULL_ARRAY]
 
 
+def test_trimming_nothing_ends_a_watch(redis: RespConnection, key: str) -> None:
+    commands = [("RPUSH", key, "a"), ("WATCH", key), ("LTRIM", key, 0, -1), ("MULTI",), ("EXEC",)]
+    assert redis.pipeline(commands) == [1, "OK", "OK", "OK", NULL_ARRAY]
+
+
+def test_a_script_may_choose_a_key_at_random(redis: RespConnection, key: str) -> None:
+    create = "local name = ARGV[1] .. math.random(1e15) redis.call('set', name, 'x') return name"
+    names = {redis("EVAL", create, 0, key) for _ in range(3)}
+    assert redis("MGET", *names) == [b"x"] * 3
+
+
 def test_a_script_that_may_only_read_cannot_write_undeclared_keys(redis: RespConnection, key: str) -> None:
     assert_error(redis("EVAL_RO", "redis.call('set', ARGV[1], 1)", 0, key), "ERR Write commands are not allowed")
     assert redis("EXISTS", key) == 0

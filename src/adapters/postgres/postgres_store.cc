@@ -243,9 +243,10 @@ Task<Result<Snapshot>> PostgresStore::get_many(std::span<const DeclaredKey> keys
 }
 
 Task<Result<Ending>> PostgresStore::read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) {
-  return run_on_pool("the read", deadline, [this, &transaction, bytes_max, deadline](PgPool& pool) {
-    return read_in_passes(pool, transaction, bytes_max, deadline);
-  });
+  std::optional<Line::Places> place;
+  if (transaction.is_large) co_await place.emplace(large_read_line_, 1).free();
+  const auto read = [&](PgPool& pool) { return read_in_passes(pool, transaction, bytes_max, deadline); };
+  co_return co_await run_on_pool("the read", deadline, read);
 }
 
 Task<Result<BatchResult>> PostgresStore::write(Batch batch, ApplyGuard guard, Deadline deadline) {

@@ -28,6 +28,7 @@
 #include <vector>
 
 #include "adapters/common/store_rules.h"
+#include "async/line.h"
 #include "core/mutex.h"
 #include "io/io_loop.h"
 #include "io/socket.h"
@@ -135,7 +136,11 @@ class PostgresStore final : public Store, public ChangeLog {
   std::atomic<MonotonicTime> disk_full_until_{MonotonicTime::min()};
   LockedKeys locked_keys_;
   std::atomic<bool> takes_new_forms_{false};  // See RecordSource. Once it is true, it stays so.
-  ThreadPool large_passes_{"armazem-large", 2};
+  // A batch holds its locks while it waits for a thread, so it never waits behind a read.
+  ThreadPool large_writes_{"armazem-write", 1};
+  ThreadPool large_reads_{"armazem-large", 2};
+  // A large read keeps its connection for seconds, so half of the connections are kept for others.
+  Line large_read_line_{std::max<std::size_t>(options_.write_connections / 2, 1)};
 
   enum class TransactionEnd : std::uint8_t { committed, unchanged, retried };
   Counters<3> transactions_{

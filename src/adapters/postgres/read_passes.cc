@@ -56,7 +56,7 @@ class PostgresStore::PassReader {
       if (is_first && !keeps_time_) now_ms_ = round.now_ms;
       Ending ending = Ending::postponed;
       if (transaction_.is_large) {
-        ending = co_await run_at(store_.large_passes_, run_pass_later(fetched));
+        ending = co_await run_at(store_.large_reads_, run_pass_later(fetched));
       } else {
         ending = run_on_source(transaction_, fetched, now_ms_, bytes_max_);
       }

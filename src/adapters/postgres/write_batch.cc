@@ -42,6 +42,16 @@ constexpr std::uint64_t schema_with_new_forms = 3;
 // Part of a batch: some of its `step_order`.
 using BatchPart = std::span<const std::uint32_t>;
 
+// Returns `step_order`, in which the transactions that ask for it come before the others.
+std::vector<std::uint32_t> order_of(const Batch& batch) {
+  std::vector<std::uint32_t> order = step_order(batch);
+  const std::size_t mutations = batch.mutations.size();
+  const auto goes_first = [&](std::uint32_t item) { return batch.transactions[item - mutations]->goes_first; };
+  std::ranges::stable_partition(std::span(order).subspan(mutations), goes_first);
+  for (const auto& transaction : batch.transactions) transaction->goes_first = false;
+  return order;
+}
+
 // `rows` as sql::lock_rows returns them. `keys` are those that exist, if locked rows were skipped.
 Result<void> load_rows(std::span<Slot> slots, const PgResult& rows, const PgResult* keys) {
   int row = 0;
@@ -265,7 +275,7 @@ class PostgresStore::BatchWriter {
       writes = RowWrites();
       bool is_complete = false;
       if (has_large) {
-        is_complete = co_await run_at(store_.large_passes_, run_pass_later(step, declared.now_ms, writes));
+        is_complete = co_await run_at(store_.large_writes_, run_pass_later(step, declared.now_ms, writes));
       } else {
         is_complete = run_pass(step, declared.now_ms, writes);
       }
@@ -276,6 +286,7 @@ class PostgresStore::BatchWriter {
         const bool is_hopeless = fetched.is_overfull() || MonotonicClock::now() > passes_end;
         const bool misses_first = step.transactions_before_miss() == 0;
         transactions_max = misses_first && !is_hopeless ? 1 : step.transactions_before_miss();
+        if (!misses_first) transaction_at(part, step.transactions_before_miss()).goes_first = true;
         if (!misses_first || is_hopeless) {
           fetched.forget_misses();
           continue;
@@ -288,6 +299,12 @@ class PostgresStore::BatchWriter {
       // The time must not lie before the lock on a row that has expired since (renewals.h).
       if (round.met_expiry) declared.now_ms = round.now_ms;
     }
+  }
+
+  [[nodiscard]] Transaction& transaction_at(BatchPart part, std::size_t position) const {
+    const std::size_t mutations = batch_.mutations.size();
+    const auto of_mutations = std::ranges::count_if(part, [mutations](std::uint32_t item) { return item < mutations; });
+    return *batch_.transactions[part[static_cast<std::size_t>(of_mutations) + position] - mutations];
   }
 
   bool run_pass(WriteStep& step, std::uint64_t now_ms, RowWrites& writes) {
@@ -474,7 +491,7 @@ class PostgresStore::BatchWriter {
   const Batch batch_;
   const ApplyGuard guard_;
   const Deadline deadline_;
-  std::vector<std::uint32_t> order_ = step_order(batch_);
+  std::vector<std::uint32_t> order_ = order_of(batch_);
   BatchResult result_{batch_};
   std::vector<Key> expected_;  // Earlier attempts at this part have opened these keys.
   std::optional<FetchedRows> fetched_;

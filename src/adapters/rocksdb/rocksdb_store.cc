@@ -222,21 +222,27 @@ class EmbeddedStore final : public RocksdbStore {
       rocksdb::ManagedSnapshot moment(engine.db);
       return run_on_engine(engine, transaction, bytes_max, {.snapshot = moment.snapshot()}, time);
     };
-    Result<ReadOutcome> done = co_await on_reader(deadline, run);
+    ThreadPool& threads = transaction.is_large ? large_read_threads_ : read_threads_;
+    Result<ReadOutcome> done = co_await on_thread_of(threads, deadline, run);
     if (done && done->in_doubt) {
       const Result<void> waited = co_await batch_clock_.wait_for_batch_before(time.now_ms, deadline);
       if (!waited) co_return fail(waited.error());
-      done = co_await on_reader(deadline, run);
+      done = co_await on_thread_of(threads, deadline, run);
     }
     if (!done) co_return fail(std::move(done.error()));
     if (done->ending == Ending::postponed) co_return fail(ErrorCode::internal, "a full read was incomplete");
     co_return done->ending;
   }
 
-  // Runs `work(engine)` on a reader thread, unless too many reads wait for one or the deadline passes before its turn.
   template <class Work, class Answer = std::invoke_result_t<Work, const Engine&>>
   Task<Answer> on_reader(Deadline deadline, Work work) {
-    if (read_threads_.waiting() >= options_.readers_waiting_max) {
+    return on_thread_of(read_threads_, deadline, std::move(work));
+  }
+
+  // Runs `work(engine)` there, unless too many reads wait for a thread or the deadline passes before its turn.
+  template <class Work, class Answer = std::invoke_result_t<Work, const Engine&>>
+  Task<Answer> on_thread_of(ThreadPool& threads, Deadline deadline, Work work) {
+    if (threads.waiting() >= options_.readers_waiting_max) {
       reads_refused_.add();
       co_return fail(ErrorCode::overloaded, "too many reads wait for the disk");
     }
@@ -249,7 +255,7 @@ class EmbeddedStore final : public RocksdbStore {
       if (engine == nullptr) co_return fail(ErrorCode::unavailable, "the database could not be opened again");
       co_return work(*engine);
     };
-    co_return co_await run_at(read_threads_, read());
+    co_return co_await run_at(threads, read());
   }
 
   void count_read(const Found& found) {
@@ -301,6 +307,7 @@ class EmbeddedStore final : public RocksdbStore {
 
   // Last, so that they end first: the calls that still run on them use everything above.
   ThreadPool read_threads_{"armazem-read", std::max<std::size_t>(options_.reader_threads, 1)};
+  ThreadPool large_read_threads_{"armazem-large", 2};  // Such a read may compute for seconds.
   io::Strand strand_{"armazem-write"};
   Reading waiting_{"armazem_store_readers_waiting", "Reads waiting for a reader thread.",
                    [this] { return static_cast<double>(read_threads_.waiting()); }};

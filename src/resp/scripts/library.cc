@@ -5,9 +5,8 @@
 #include <cstdint>
 #include <initializer_list>
 #include <limits>
-#include <memory>
-#include <random>
 
+#include "core/random_numbers.h"
 #include "resp/scripts/lua_state.h"
 #include "resp/scripts/script.h"
 #include "resp/scripts/step_meter.h"
@@ -151,25 +150,24 @@ int guarded_sort(lua_State* lua) {
   return call_original(lua);
 }
 
-// Lua's own has one state for the whole process, which one client's script could set for another's. This is in the
-// interpreter's registry.
-constexpr const char* generator_name = "generator";
-
-std::minstd_rand& generator_of(lua_State* lua) {
-  lua_getfield(lua, LUA_REGISTRYINDEX, generator_name);
-  auto* const generator = static_cast<std::minstd_rand*>(lua_touserdata(lua, -1));
-  lua_pop(lua, 1);
-  return *generator;
-}
-
+// Lua's own generator has one state for the whole process, which one client's script could set for another's.
 int own_randomseed(lua_State* lua) {
-  std::seed_seq mixed{static_cast<std::uint32_t>(luaL_checkinteger(lua, 1))};
-  generator_of(lua).seed(mixed);
+  ScriptUsage& usage = usage_of(lua);
+  usage.random_seed = nth_random_number(static_cast<std::uint32_t>(luaL_checkinteger(lua, 1)), 0);
+  usage.random_draws = 0;
   return 0;
 }
 
+// The seed is the transaction's, so a key that is chosen at random is the same in every pass.
+double draw_fraction(ScriptUsage& usage) {
+  if (!usage.random_seed) usage.random_seed = usage.call->view.random();
+  constexpr int digits = std::numeric_limits<double>::digits;
+  const std::uint64_t bits = nth_random_number(*usage.random_seed, ++usage.random_draws) >> unsigned{64 - digits};
+  return std::ldexp(static_cast<double>(bits), -digits);
+}
+
 int own_random(lua_State* lua) {
-  const double fraction = std::uniform_real_distribution<double>()(generator_of(lua));
+  const double fraction = draw_fraction(usage_of(lua));
   if (lua_gettop(lua) == 0) {
     lua_pushnumber(lua, fraction);
     return 1;
@@ -290,9 +288,6 @@ void push_globals(lua_State* lua) {
                 {"random", own_random},
                 {"randomseed", own_randomseed}});
   add_library(lua, "math");
-  std::construct_at(static_cast<std::minstd_rand*>(lua_newuserdata(lua, sizeof(std::minstd_rand))),
-                    std::random_device()());
-  lua_setfield(lua, LUA_REGISTRYINDEX, generator_name);
 
   push_bit_table(lua);
   add_library(lua, "bit");
