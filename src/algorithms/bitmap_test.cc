@@ -15,8 +15,8 @@ TEST(Bitmap, CountsAndFindsInEveryRangeAsSingleBitsDo) {
     std::optional<std::uint64_t> first_one;
     for (std::uint64_t end = begin; end <= 8 * bytes.size(); ++end) {
       ASSERT_EQ(count_ones(bytes, {begin, end}), ones);
-      ASSERT_EQ(find(bytes, {begin, end}, false), first_zero);
-      ASSERT_EQ(find(bytes, {begin, end}, true), first_one);
+      ASSERT_EQ(bitmap::find(bytes, {begin, end}, false), first_zero);
+      ASSERT_EQ(bitmap::find(bytes, {begin, end}, true), first_one);
       const bool is_one = Field{end}.read(bytes) == 1;
       ones += is_one ? 1 : 0;
       std::optional<std::uint64_t>& first = is_one ? first_one : first_zero;
