@@ -15,12 +15,11 @@ UNSUPPORTED = {
         "test_watch_exec_no_unwatch": "unknown command 'MONITOR'",
         "test_watch_reset_unwatch": "unknown command 'MONITOR'",
         "test_exec_error_in_pipeline_redacts_credentials": "unknown command 'ACL'",
-        "test_pipeline_with_bitfield": "unknown command 'BITFIELD'",
     },
     "lock": {},
     "scripting": {},
 }
-PASSING = {"pipeline": 30, "lock": 42, "scripting": 18}
+PASSING = {"pipeline": 31, "lock": 42, "scripting": 18}
 
 
 @pytest.mark.parametrize("protocol", [2, 3], ids=["resp2", "resp3"])

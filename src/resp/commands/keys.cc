@@ -1,13 +1,16 @@
-// Commands for keys of any type: deleting, renaming, and their expiry.
+// Commands for keys of any type: deleting, renaming, their size and their expiry.
+#include <algorithm>
 #include <array>
 #include <utility>
 
 #include "collections/any_shape.h"
+#include "collections/member_walk.h"
 #include "core/counter_text.h"
 #include "core/redis_names.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
 #include "resp/commands/options.h"
+#include "resp/commands/subcommands.h"
 #include "resp/protocol/words.h"
 
 namespace armazem::resp {
@@ -35,6 +38,49 @@ void type(Call& call) {
   const Call::Entry found = call.entry();
   call.reply.status(found.live ? row_of(shape_of(found.content_type)).name : "none");
 }
+
+// ---- size
+
+constexpr std::size_t size_samples_default = 5;  // as in Redis
+constexpr std::size_t size_samples_max = 1'000;
+constexpr std::size_t size_samples_bytes_max = 1'000'000;
+
+// Returns nullopt if it has answered with an error.
+std::optional<std::size_t> parse_size_samples(Call& call) {
+  std::size_t samples = size_samples_default;
+  for (Options options(call.arguments, 3); options.has_more();) {
+    const std::optional<std::int64_t> count = options.take_value("samples") ? call.integer(options.position() - 1) : -1;
+    if (!count) return std::nullopt;
+    if (*count < 0) {
+      call.reply.error(syntax_error);
+      return std::nullopt;
+    }
+    samples = *count == 0 ? size_samples_max : std::min(static_cast<std::size_t>(*count), size_samples_max);
+  }
+  return samples;
+}
+
+// The members of a paged collection are taken to be as large as its first ones.
+std::uint64_t estimated_member_bytes(Call& call, std::size_t samples) {
+  const WalkRequest request{.members_max = samples, .bytes_max = size_samples_bytes_max, .only_entries = true};
+  const std::optional<WalkedMembers> first = walk_members(call.view, call.key(0), request);
+  if (!first) call.view.workspace().note(Obstacle::damaged);
+  return first && !first->members.empty() ? first->bytes * first->count / first->members.size() : 0;
+}
+
+void memory_usage(Call& call) {
+  const std::optional<std::size_t> samples = parse_size_samples(call);
+  if (!samples) return;
+  const Call::Entry found = call.entry();
+  if (!found.live) return call.reply.null();
+  const std::uint64_t bytes =
+      found.form == ValueForm::paged ? estimated_member_bytes(call, *samples) : found.bytes.size();
+  if (call.spend()) call.reply.integer(call.arguments[2].size() + bytes);
+}
+
+constexpr auto memory_rows = std::to_array<Subcommand>({
+    {.name = "usage", .arity = -3, .usage = "USAGE key [SAMPLES count]", .on_data = memory_usage},
+});
 
 // ---- from the first key to the second
 
@@ -195,6 +241,11 @@ constexpr auto key_rows = std::to_array<Command>({
     {"expire", -3, one_key(needs::edit), expire<in_seconds>},
     {"expireat", -3, one_key(needs::edit), expire<at_second>},
     {"expiretime", 2, one_key(needs::sight), time_to_live<at_second>},
+    {.name = "memory",
+     .arity = -2,
+     .on_data = run_data_subcommand,
+     .adjust_keys = key_of_subcommand<needs::read>,
+     .subcommands = memory_rows},
     {.name = "move", .arity = 3, .keys = one_key(takes_away), .on_data = move_to_database, .adjust_keys = keys_of_move},
     {"persist", 2, one_key(needs::edit), persist},
     {"pexpire", -3, one_key(needs::edit), expire<in_milliseconds>},

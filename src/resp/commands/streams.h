@@ -47,11 +47,6 @@ inline constexpr std::size_t delivery_work = 3 * Tree::operation_work;
 
 // ---- groups
 
-// It adds the argument 2, which HELP does not have.
-template <Needs wanted>
-void key_of_subcommand(Arguments arguments, KeyUses& uses) {
-  if (arguments.size() > 2) uses.push_back({2, wanted});
-}
 [[nodiscard]] std::string no_key_or_group_error(std::string_view key, std::string_view group);
 [[nodiscard]] std::string subcommand_syntax_error(std::string_view command, std::string_view subcommand);
 

@@ -11,4 +11,10 @@ void run_subcommand(Session& session, Arguments arguments, Reply& reply);
 void run_data_subcommand(Call& call);
 Task<void> run_exclusive_subcommand(Session& session, Arguments arguments, Reply& reply);
 
+// It adds the argument 2, which HELP does not have.
+template <Needs wanted>
+void key_of_subcommand(Arguments arguments, KeyUses& uses) {
+  if (arguments.size() > 2) uses.push_back({2, wanted});
+}
+
 }  // namespace armazem::resp
