@@ -31,10 +31,17 @@ MALFORMED = {
 def test_an_unknown_command_leaves_the_connection_usable(redis: RespConnection) -> None:
     assert_error(redis("FLY", "a\r\n+OK"), "ERR unknown command 'FLY', with args beginning with: 'a  +OK'")
     assert len(redis("x" * 100_000, "y" * 100_000).text) < 400
-    assert_error(redis("XADD", "a", "b"), "ERR unknown command 'XADD'", "streams")
     assert_error(redis("GET"), "ERR wrong number of arguments for 'get' command")
     redis.send(b"\r\n*0\r\n*-1\r\n")
     assert redis("PING") == "PONG"
+
+
+def test_a_command_that_is_left_out_says_so(redis: RespConnection) -> None:
+    for name in ("DUMP", "restore"):
+        assert_error(redis(name, "a"), f"ERR unknown command '{name}'", "no DUMP or RESTORE", "armazem export")
+    for name in ("FUNCTION", "FCALL", "fcall_ro"):
+        assert_error(redis(name, "list"), f"ERR unknown command '{name}'", "no functions; use EVAL")
+    assert_error(redis("CLIENT", "TRACKING", "ON"), "ERR Armazem has no CLIENT TRACKING", "client-side caching")
 
 
 @pytest.mark.parametrize("wire", MALFORMED.values(), ids=MALFORMED.keys())

@@ -12,7 +12,7 @@
 namespace armazem::resp {
 namespace {
 
-constexpr std::size_t command_name_max = 16;
+constexpr std::size_t command_name_max = std::string_view("georadiusbymember_ro").size();
 
 struct CommandTable {
   std::vector<Command> rows;
@@ -61,16 +61,6 @@ struct CommandTable {
 const CommandTable& command_table() {
   static const CommandTable table;
   return table;
-}
-
-// These commands block, or belong to streams and pub/sub.
-bool is_left_out(std::string_view name) {
-  static const std::vector<std::string_view> names = split(
-      "blpop brpop blmove blmpop brpoplpush bzmpop bzpopmax bzpopmin xack xadd xautoclaim xclaim xdel xgroup xinfo xlen "
-      "xpending xrange xread xreadgroup xrevrange xsetid xtrim publish spublish pubsub subscribe psubscribe ssubscribe "
-      "unsubscribe punsubscribe sunsubscribe",
-      ' ');
-  return std::ranges::any_of(names, [name](std::string_view one) { return is_word(name, one); });
 }
 
 // These commands are missing on purpose.
@@ -126,7 +116,6 @@ const Command* find_command(std::string_view name) {
 std::string unknown_command_error(Arguments arguments) {
   constexpr std::size_t shown_max = 128;
   const std::string error = "ERR unknown command '" + excerpt(arguments.front()) + "'";
-  if (is_left_out(arguments.front())) return error + ": Armazem has no blocking commands, streams or pub/sub";
   if (const auto advice = advice_for_missing(arguments.front())) return error + ": " + std::string(*advice);
   std::string shown;
   for (const std::string_view argument : arguments.subspan(1)) {

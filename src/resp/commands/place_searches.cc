@@ -95,7 +95,8 @@ class PlaceQueryParser {
 
   bool take_geosearch_option() {
     if (syntax_.stores && given_.take_flag("storedist", query_.stores_distance)) return true;
-    if (const auto name = given_.take_value("frommember")) return has_point_ ? refuse(syntax_error) : from_member(*name);
+    if (const auto name = given_.take_value("frommember"))
+      return has_point_ ? refuse(syntax_error) : from_member(*name);
     if (const auto pair = given_.take_values("fromlonlat", 2)) {
       return has_member_ ? refuse(syntax_error) : from_point(*pair);
     }
@@ -220,7 +221,8 @@ void arrange_places(std::vector<FoundPlace>& found, const PlaceQuery& query) {
 }
 
 void reply_places(Call& call, const std::vector<FoundPlace>& found, const PlaceQuery& query) {
-  const std::size_t details = (query.with_distance ? 1U : 0U) + (query.with_score ? 1U : 0U) + (query.with_point ? 1U : 0U);
+  const std::size_t details =
+      (query.with_distance ? 1U : 0U) + (query.with_score ? 1U : 0U) + (query.with_point ? 1U : 0U);
   call.reply.array(found.size());
   for (const FoundPlace& place : found) {
     if (!call.spend(query.with_point ? place_coordinates_work : 0)) return;

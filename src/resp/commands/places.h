@@ -10,7 +10,8 @@
 namespace armazem::resp {
 
 // These two have answered with an error if they return nullopt.
-[[nodiscard]] std::optional<geo::Point> parse_point(Reply& reply, std::string_view longitude, std::string_view latitude);
+[[nodiscard]] std::optional<geo::Point> parse_point(Reply& reply, std::string_view longitude,
+                                                    std::string_view latitude);
 // Returns the metres of the unit.
 [[nodiscard]] std::optional<double> parse_distance_unit(Reply& reply, std::string_view name);
 

@@ -150,7 +150,8 @@ std::optional<Collection> sorted_elements(Call& call, SortOptions options) {
     elements = shape == Shape::list ? read_for_sort(call, list_of(call), options)
                                     : read_for_sort(call, sorted_set_of(call), options);
     if (options.keeps_order) return elements;
-  } else if (auto members = members_of(call, Shape::set); members && call.affords(members->size(), sorted_element_work)) {
+  } else if (auto members = members_of(call, Shape::set);
+             members && call.affords(members->size(), sorted_element_work)) {
     elements = members->all();
     // A set has no order to keep. As Redis does for scripts and for STORE, it is sorted as text.
     if (options.keeps_order) options.by.reset();
@@ -205,7 +206,11 @@ constexpr auto sort_rows = std::to_array<Command>({
      .adjust_keys = keys_of_sort,
      .read_prefixes = prefixes_of_sort,
      .flags = flags::writes},
-    {.name = "sort_ro", .arity = -2, .keys = one_key(needs::read), .on_data = sort_key, .read_prefixes = prefixes_of_sort},
+    {.name = "sort_ro",
+     .arity = -2,
+     .keys = one_key(needs::read),
+     .on_data = sort_key,
+     .read_prefixes = prefixes_of_sort},
 });
 
 }  // namespace
