@@ -47,9 +47,9 @@ Container::Container(TransactionView& view, std::size_t key, Shape shape, Start 
     problem_ = Problem::other_shape;
   } else if (entry.form == ValueForm::paged) {
     head_ = Head::decode(entry.bytes);
-    const bool is_whole = head_ && fits_shape(*head_, shape) &&
-                          (shape != Shape::sorted_set || head_->trees.back().count == head_->count() ||
-                           view.workspace().is_void());
+    const bool is_whole =
+        head_ && fits_shape(*head_, shape) &&
+        (shape != Shape::sorted_set || head_->trees.back().count == head_->count() || view.workspace().is_void());
     if (is_whole) return;
     head_.reset();
     view.workspace().note(Obstacle::damaged);

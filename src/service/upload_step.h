@@ -40,7 +40,7 @@ class UploadStep final : public Transaction {
     // After these, nothing was changed.
     partly_added,  // An earlier attempt had shorter steps. `result.number` is the position at which to continue.
     out_of_order,  // An earlier step is missing or has expired, or the upload has another shape or is complete.
-                   // A member of a stream may also have come before its group or its consumer.
+    // A member of a stream may also have come before its group or its consumer.
     store_too_old,  // See RecordSource::takes_new_forms.
     writes_too_much,
   };

@@ -54,6 +54,8 @@ class Outline {
   std::span<const std::string> rest_;
 };
 
-[[nodiscard]] inline StreamId id_in_outline(std::string_view text) noexcept { return StreamId::of_text(text).value_or(StreamId()); }
+[[nodiscard]] inline StreamId id_in_outline(std::string_view text) noexcept {
+  return StreamId::of_text(text).value_or(StreamId());
+}
 
 }  // namespace armazem::cli

@@ -21,7 +21,8 @@ namespace armazem::cli {
 
 class RedisStreamReader {
  public:
-  RedisStreamReader(RedisConnection& redis, std::string key, std::uint64_t entries_at_once, std::size_t answer_bytes_max);
+  RedisStreamReader(RedisConnection& redis, std::string key, std::uint64_t entries_at_once,
+                    std::size_t answer_bytes_max);
 
   // The strings are the names and values of members (core/stream_members.h), in turn. There is an error if the key is no
   // stream any more, and it is too large if an entry or a name is.

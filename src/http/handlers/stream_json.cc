@@ -169,14 +169,16 @@ class StreamMemberReader {
     } else if (const boost::json::array* const pairs = given.if_array()) {
       for (const boost::json::value& pair : *pairs) {
         const bool is_pair = pair.is_array() && pair.get_array().size() == 2;
-        for (std::size_t i = 0; i < 2; ++i) texts.push_back(is_pair ? stream_text_in(pair.get_array()[i]) : std::nullopt);
+        for (std::size_t i = 0; i < 2; ++i)
+          texts.push_back(is_pair ? stream_text_in(pair.get_array()[i]) : std::nullopt);
       }
     }
     std::vector<std::string_view> views;
     for (const std::optional<std::string>& one : texts) {
       if (one) views.emplace_back(*one);
     }
-    expect(!views.empty() && views.size() == texts.size(), "fields", "an object or an array of [name, value], not empty");
+    expect(!views.empty() && views.size() == texts.size(), "fields",
+           "an object or an array of [name, value], not empty");
     fields_ = encode_fields(views);
     return fields_;
   }
@@ -221,7 +223,8 @@ Result<Value> stream_from_json(std::string_view json) {
   Collection members;
   merge_members(members, std::move(given));
   if (!is_whole_stream(members)) {
-    return fail(ErrorCode::invalid_argument, "the stream lacks the group of a consumer, or the consumer of a pending entry");
+    return fail(ErrorCode::invalid_argument,
+                "the stream lacks the group of a consumer, or the consumer of a pending entry");
   }
   return encode_collection(members, Shape::stream);
 }

@@ -198,8 +198,9 @@ bool take_claim_option(Call& call, Options& options, ClaimRequest& request) {
     call.reply.error("ERR Unrecognized XCLAIM option '" + excerpt(options.take_any()) + "'");
     return false;
   }
-  const std::optional<std::int64_t> ms = integer_in(
-      call, *given, idle ? "ERR Invalid IDLE option argument for XCLAIM" : "ERR Invalid TIME option argument for XCLAIM");
+  const std::optional<std::int64_t> ms =
+      integer_in(call, *given,
+                 idle ? "ERR Invalid IDLE option argument for XCLAIM" : "ERR Invalid TIME option argument for XCLAIM");
   if (!ms) return false;
   // A time before 1970 or in the future counts as now.
   const std::uint64_t now_ms = call.view.now_ms();

@@ -77,7 +77,8 @@ std::uint64_t count_to_trim(Stream& stream, const TrimRule& rule) {
   std::uint64_t count = length - std::min(length, rule.length_max.value_or(length));
   if (rule.id_min) count = stream.ranks_of({*rule.id_min}).first;
   if (!rule.is_approximate || count == 0) return count;
-  if (const std::uint64_t limit = rule.limit.value_or(approximate_trim_limit); limit > 0) count = std::min(count, limit);
+  if (const std::uint64_t limit = rule.limit.value_or(approximate_trim_limit); limit > 0)
+    count = std::min(count, limit);
   if (count == length) return count;
   const std::optional<StreamEntry> oldest = stream.entry_at(0);
   if (!oldest) return 0;
@@ -238,7 +239,8 @@ void xsetid(Call& call) {
   if (wanted->entries_added.value_or(length) < length) {
     return call.reply.error("ERR The entries_added specified in XSETID is smaller than the target stream length");
   }
-  stream->set_state({wanted->last_id, wanted->max_deleted_id != StreamId() ? wanted->max_deleted_id : old.max_deleted_id,
+  stream->set_state({wanted->last_id,
+                     wanted->max_deleted_id != StreamId() ? wanted->max_deleted_id : old.max_deleted_id,
                      wanted->entries_added.value_or(old.entries_added)});
   stream->save();
   call.notify(events::stream, "xsetid");
@@ -254,7 +256,8 @@ void xlen(Call& call) {
 template <Direction direction>
 void xrange(Call& call) {
   constexpr bool is_forward = direction == Direction::forward;
-  const std::optional<IdRange> ids = range_in(call, call.arguments[is_forward ? 2 : 3], call.arguments[is_forward ? 3 : 2]);
+  const std::optional<IdRange> ids =
+      range_in(call, call.arguments[is_forward ? 2 : 3], call.arguments[is_forward ? 3 : 2]);
   if (!ids) return;
   std::uint64_t count = stream_number_max;
   for (Options options(call.arguments, 4); options.has_more();) {

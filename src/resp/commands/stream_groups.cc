@@ -49,7 +49,8 @@ void xgroup_create(Call& call) {
   if (!stream) return;
   if (call.arguments.size() > arguments_max) return refuse_group_syntax(call);
   const std::string_view name = call.arguments[3];
-  const std::optional<StreamId> id = call.arguments[4] == "$" ? stream->state().last_id : id_in(call, call.arguments[4]);
+  const std::optional<StreamId> id =
+      call.arguments[4] == "$" ? stream->state().last_id : id_in(call, call.arguments[4]);
   if (!id || !name_fits(call, name)) return;
   if (stream->find_group(name)) return call.reply.error("BUSYGROUP Consumer Group name already exists");
   stream->put_group({std::string(name), *id, options->entries_read});

@@ -86,9 +86,10 @@ std::optional<StreamRead> parse_stream_read(Call& call, bool is_for_group) {
   const Arguments rest = call.arguments.subspan(options.position());
   if (rest.empty()) return refuse(syntax_error);
   if (rest.size() % 2 != 0) {
-    return refuse(is_for_group
-                      ? "ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified."
-                      : "ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified.");
+    return refuse(
+        is_for_group
+            ? "ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified."
+            : "ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified.");
   }
   if (is_for_group && !read.has_group) return refuse("ERR Missing GROUP option for XREADGROUP");
   read.keys = rest.first(rest.size() / 2);
