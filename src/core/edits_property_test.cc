@@ -18,6 +18,7 @@ namespace {
 struct NoChanges final : ChangeSink {
   void add_change(std::string_view, const Record&, std::string_view) override {}
   void add_expiry(std::string_view, const Version&, std::uint64_t) override {}
+  void add_message(const ChannelMessage&) override {}
 };
 
 class OneKey {

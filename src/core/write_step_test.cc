@@ -41,6 +41,7 @@ class WriteStepTest : public testing::Test, private ChangeSink {
     changes_.push_back(std::string(name) + "=" + std::string(bytes));
   }
   void add_expiry(std::string_view, const Version&, std::uint64_t) override {}
+  void add_message(const ChannelMessage&) override {}
 };
 
 TEST_F(WriteStepTest, SlotsAreInKeyOrderAndLoadsInTheOrderOfNeed) {
