@@ -1,4 +1,4 @@
-// Lists, sorted sets and large collections in the console. test_console_collections.py has stored them.
+// Lists, sorted sets, streams and large collections in the console. test_console_collections.py has stored them.
 import assert from 'node:assert/strict';
 import { assertAccessible, assertFits, base, picture, until, visit } from './browser.mjs';
 
@@ -23,6 +23,20 @@ await visit('/#/keys', {}, async (/** @type {Page} */ page) => {
   await open(page, 'small-zset');
   await shows(page, '.members tbody tr > *', ['-inf', 'low', '1.5', 'middle']);
   assert.equal(await button(page, 'Edit').count(), 0);
+
+  await open(page, 'small-stream');
+  await shows(page, '.members tbody tr > *', ['1-0', '<i>n</i> <b>b</b>\nraw \\xffbinary, 1 B']);
+  await assertAccessible(page, 'a stream');
+  await picture(page, 'console-stream');
+  assert.equal(await button(page, 'Edit').count(), 0);
+  await open(page, 'wide-stream');
+  await shows(page, '.members tbody small', ['… 51 fields']);
+  await open(page, 'empty-stream');
+  await shows(page, '.members tr > *', ['Entry', 'Fields']);
+  await open(page, 'events');
+  await showsPage(page, '1 to 100 of 1,001', ['1-0', 'n 1']);
+  await button(page, 'From the end').click();
+  await showsPage(page, '1 to 100 of 1,001', ['1001-0', 'n 1001']);
 
   await open(page, 'queue');
   await shows(page, '.row[aria-selected=true] .c-size > *', ['1,250', 'list']);

@@ -1,4 +1,4 @@
-"""Lists, sorted sets and large collections in the console."""
+"""Lists, sorted sets, streams and large collections in the console."""
 
 from pathlib import Path
 from typing import Any
@@ -17,6 +17,15 @@ def test_in_the_browser(
     client = make_client(server)
     client.put_json("small-list", ["<b>b</b>", {"base64": "/w=="}], type="list")
     client.put_json("small-zset", {"middle": 1.5, "low": "-inf"}, type="zset")
+    group = {"kind": "group", "group": "g", "last_id": "0-0"}
+    streams: dict[str, list[Any]] = {
+        "small-stream": [{"id": "1-0", "fields": {"<i>n</i>": "<b>b</b>", "raw": {"base64": "/w=="}}}],
+        "wide-stream": [{"id": "1-0", "fields": [["n", "v"]] * 51}],
+        "empty-stream": [],
+        "events": [{"id": f"{number}-0", "fields": {"n": number}} for number in range(1, 1002)],
+    }
+    for name, entries in streams.items():
+        client.put_json(name, [*entries, group], type="stream")
     upload(client, "queue", "list", sample("list", 1250))
     upload(client, "a//ranks", "zset", sample("zset", 1001))
     upload(client, "large-hash", "hash", sample("hash", 1100, padding=1000))

@@ -1,12 +1,15 @@
 // Collections as the API shows them in JSON (docs/use/api.md). No page in here.
 import { fromBase64, toBase64 } from './base64.js';
 
-/** @typedef {{name: Uint8Array, value: Uint8Array, score?: string}} Member The value is empty except in a hash. */
-/** @typedef {'hash' | 'set' | 'list' | 'zset'} Shape */
+/**
+ * The value is empty except in a hash. The name of an entry of a stream is its id.
+ * @typedef {{name: Uint8Array, value: Uint8Array, score?: string, fields?: Member[]}} Member
+ */
+/** @typedef {'hash' | 'set' | 'list' | 'zset' | 'stream'} Shape */
 /** @typedef {string | {base64: string}} JsonText */
 
 /** @type {Shape[]} */
-const SHAPES = ['hash', 'set', 'list', 'zset'];
+const SHAPES = ['hash', 'set', 'list', 'zset', 'stream'];
 const encoder = new TextEncoder();
 
 export const MEMBERS_MAX = 1000; // A collection with more is shown in pages.
@@ -21,9 +24,10 @@ function compareBytes(a, b) {
 }
 
 const bytesOf = (/** @type {JsonText} */ text) => (typeof text === 'string' ? encoder.encode(text) : fromBase64(text.base64));
+const fieldOf = (/** @type {[JsonText, JsonText]} */ [name, value]) => ({ name: bytesOf(name), value: bytesOf(value) });
 
 /**
- * The members in the value of a collection, or in a page of it.
+ * The members in the value of a collection, or in a page of it. Of a stream, only the entries count.
  * @param {any[] | Record<string, JsonText>} json
  * @param {Shape} shape
  * @returns {Member[]}
@@ -33,8 +37,11 @@ export function membersOf(json, shape) {
   const all = Array.isArray(json) ? json : Object.entries(json);
   if (shape === 'list') return all.map((text) => ({ name: bytesOf(text), value: none }));
   if (shape === 'zset') return all.map(([text, score]) => ({ name: bytesOf(text), value: none, score: String(score) }));
-  const members = shape === 'set' ? all.map((text) => ({ name: bytesOf(text), value: none }))
-    : all.map(([name, value]) => ({ name: bytesOf(name), value: bytesOf(value) }));
+  if (shape === 'stream') {
+    const entries = all.filter(({ kind }) => kind === 'entry');
+    return entries.map(({ id, fields }) => ({ name: bytesOf(id), value: none, fields: fields.map(fieldOf) }));
+  }
+  const members = shape === 'set' ? all.map((text) => ({ name: bytesOf(text), value: none })) : all.map(fieldOf);
   return members.sort((a, b) => compareBytes(a.name, b.name));
 }
 

@@ -48,7 +48,7 @@ export function memberPages(key, shape, { onpage, onfailure }) {
     return [
       el('div.pager',
         el('span.range', members.length ? t('{from} to {to} of {count}', range) : t('No more members')),
-        (shape === 'list' || shape === 'zset') && choice(t('Order'), ends, reverse ? 'last' : 'first', turn),
+        ['list', 'zset', 'stream'].includes(shape) && choice(t('Order'), ends, reverse ? 'last' : 'first', turn),
         button('', t('Previous'), () => go({ places: places.slice(0, -1), reverse }), { disabled: places.length === 1 }),
         button('', t('Next'), () => go({ places: [...places, later], reverse }), { disabled: next === null })),
       membersBody(membersTable(members, shape, (place) => (reverse ? count - 1 - passed - place : passed + place))),

@@ -8,6 +8,7 @@ import { t } from './words.js';
 
 const TEXT_MAX = 4000; // characters of one that are shown
 const BINARY_MAX = 200; // bytes
+const ENTRY_FIELDS_MAX = 50;
 
 /** The size of a value as a measure. That of a large collection is not known, so its members are counted. */
 export const extentOf = (/** @type {{size: number, count: number | null, type: string}} */ { size, count, type }) =>
@@ -26,6 +27,13 @@ export function memberText(/** @type {Uint8Array} */ bytes) {
 const heads = (/** @type {string[]} */ ...names) => names.map((name) => el('th', { scope: 'col' }, name));
 export const fieldHeads = () => heads(t('Field'), t('Value'));
 
+function entryRow(/** @type {Member} */ { name: id, fields = [] }) {
+  const shown = fields.slice(0, ENTRY_FIELDS_MAX);
+  const lines = shown.map(({ name, value }) => el('div', el('b', memberText(name)), ' ', memberText(value)));
+  const rest = fields.length > shown.length && el('small', t('… {n} fields', { n: number(fields.length) }));
+  return el('tr', el('th', { scope: 'row' }, memberText(id)), el('td', lines, rest));
+}
+
 /**
  * @param {Member[]} members
  * @param {import('./collection.js').Shape} shape
@@ -33,12 +41,15 @@ export const fieldHeads = () => heads(t('Field'), t('Value'));
  */
 export function membersTable(members, shape, indexOf = (place) => place) {
   if (shape === 'set') return el('ul.members', members.map(({ name }) => el('li', memberText(name))));
+  const table = (/** @type {unknown} */ titles, /** @type {unknown} */ rows) =>
+    el(`table.members.of-${shape}`, el('thead', el('tr', titles)), el('tbody', rows));
+  if (shape === 'stream') return table(heads(t('Entry'), t('Fields')), members.map(entryRow));
   const row = (/** @type {unknown} */ head, /** @type {Uint8Array} */ content) =>
     el('tr', el('th', { scope: 'row' }, head), el('td', memberText(content)));
   const rows = members.map(({ name, value, score }, place) =>
     (shape === 'hash' ? row(memberText(name), value) : row(score ?? number(indexOf(place)), name)));
   const titles = { hash: fieldHeads(), list: heads(t('Index'), t('Value')), zset: heads(t('Score'), t('Member')) };
-  return el(`table.members.of-${shape}`, el('thead', el('tr', titles[shape])), el('tbody', rows));
+  return table(titles[shape], rows);
 }
 
 export const membersBody = (/** @type {unknown} */ content) =>

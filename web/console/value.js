@@ -100,7 +100,7 @@ export function valueView(pane, first) {
     return el('div.facts', el('dl',
       (size > 0 || !value.count) && fact('Size', flat(sizeOf(size))),
       fact('Type', el('span', { title: type }, shapeOf(type) ?? shortType(type))),
-      value.count > 0 && fact(isHash() ? 'Fields' : 'Members', number(value.count)),
+      value.count > 0 && fact(isHash() ? 'Fields' : shapeOf(type) === 'stream' ? 'Entries' : 'Members', number(value.count)),
       fact('Written', el('span.ago', { title: `${day(written)}, ${clock(written)}` })),
       fact('Expires', el('span.left', { title: expires ? `${day(expires)}, ${clock(expires)}` : '' }), change),
       fact('Version', shortVersion, copyButton(version, t('Copy the version')))),
