@@ -118,3 +118,14 @@ def test_members_of_a_large_collection(store: Store, server: Server, client: Cli
 def test_members_that_json_cannot_hold(store: Store, key: str) -> None:
     store.put(key, VALUES["zset"][0])
     assert list(store.members(key)) == [(b"\xff", -math.inf), ("a", -0.1), ("b", -0.1), ("top", math.inf)]
+
+
+def test_a_stream_is_bytes_and_its_members_are_its_entries(store: Store, client: Client, key: str) -> None:
+    entries = [{"id": f"{number}-1", "fields": [["n", number], ["n", {"base64": "/w=="}]]} for number in range(1200)]
+    client.put_json(key, [*entries, {"kind": "group", "group": "g", "last_id": "0-0"}], type="stream")
+    expected = [(f"{number}-1", [("n", str(number)), ("n", b"\xff")]) for number in range(1200)]
+    assert list(store.members(key)) == expected == list(store.members(key, reverse=True))[::-1]
+    stored = client.get_raw(key).body
+    assert [value_of(store, key), store.get_many([key])[key].value, next(store.items(key))[1].value] == [stored] * 3
+    store.update(key, lambda old: old)
+    assert list(store.members(key)) == expected

@@ -59,6 +59,10 @@ export function decodeCollection(type: string, body: Uint8Array): unknown {
 }
 
 type JsonText = string | { base64: string };
+interface JsonEntry {
+  id: string;
+  fields: JsonText[][];
+}
 export interface MembersPage {
   type: string;
   members: unknown[];
@@ -70,6 +74,7 @@ export function membersIn({ type, members }: MembersPage): unknown[] {
   const textIn = (text: JsonText): Member => (typeof text === 'string' ? text : fromBase64(text.base64));
   const scoreIn = (score: number | string): number => Number(String(score).replace('inf', 'Infinity'));
   if (type === 'set' || type === 'list') return (members as JsonText[]).map(textIn);
+  if (type === 'stream') return (members as JsonEntry[]).map(({ id, fields }) => [id, fields.map((pair) => pair.map(textIn))]);
   if (type === 'zset') return (members as [JsonText, number][]).map(([name, score]) => [textIn(name), scoreIn(score)]);
   return (members as [JsonText, JsonText][]).map(([name, value]) => [nameOf(textIn(name)), textIn(value)]);
 }

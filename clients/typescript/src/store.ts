@@ -123,10 +123,11 @@ export class Store {
   }
 
   /**
-   * The members of a collection of any size: pairs of name and value for a hash, and of member and score for a sorted
-   * set. `reverse` begins at the end of a list or sorted set. The pages are not a snapshot.
+   * The members of a collection of any size: pairs of name and value for a hash, of member and score for a sorted
+   * set, and of id and fields for a stream. `reverse` begins at the end of a list, sorted set or stream. The pages are
+   * not a snapshot.
    */
-  async* members<T = Member | [Member, Member | number]>(
+  async* members<T = Member | [Member, Member | number] | [string, [Member, Member][]]>(
     key: string, options: { reverse?: boolean } = {},
   ): AsyncGenerator<T> {
     checkOptions('members()', options, ['reverse']);

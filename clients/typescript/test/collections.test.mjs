@@ -84,3 +84,16 @@ test('members() pages through a large list from both ends', async () => {
   assert.deepEqual(await all(store.members(key)), elements);
   assert.deepEqual(await all(store.members(key, { reverse: true })), elements.reverse());
 });
+
+test('a stream is bytes, and its members are its entries', async () => {
+  const key = newKey();
+  const value = [{ id: '1-0', fields: [['n', 'a'], ['n', inBase64]] }, { id: '2-0', fields: { n: 'b' } },
+    { kind: 'group', group: 'g', last_id: '0-0' }];
+  await fetch(`${url}/store`, { method: 'PUT', headers: { 'If-None-Match': '*' }, body: JSON.stringify({ key, type: 'stream', value }) });
+  const entries = [['1-0', [['n', 'a'], ['n', binary]]], ['2-0', [['n', 'b']]]];
+  assert.deepEqual(await all(store.members(key)), entries);
+  assert.ok(await valueOf(key) instanceof Uint8Array);
+  assert.deepEqual((await store.getMany([key])).get(key)?.value, await valueOf(key));
+  await store.update(key, (old) => old);
+  assert.deepEqual(await all(store.members(key, { reverse: true })), entries.reverse());
+});

@@ -1,6 +1,7 @@
 """Hashes, sets, lists and sorted sets as Python values, and their stored bytes (docs/internals/formats.md).
 
-A name, value or member is a `str` if it is UTF-8, and otherwise `bytes`."""
+A name, value or member is a `str` if it is UTF-8, and otherwise `bytes`. A whole stream stays bytes, because it also
+holds its consumer groups."""
 
 from __future__ import annotations
 
@@ -86,6 +87,8 @@ def members_in(page: dict[str, Any]) -> Iterator[Any]:
     for member in page["members"]:
         if page["type"] in ("set", "list"):
             yield _text_in(member)
+        elif page["type"] == "stream":
+            yield member["id"], [(_text_in(name), _text_in(value)) for name, value in member["fields"]]
         else:
             yield _text_in(member[0]), _text_in(member[1]) if page["type"] == "hash" else float(member[1])
 

@@ -99,8 +99,9 @@ class Store:
             yield from ((entry["key"], entry_of(entry)) for entry in run(pages.next()))
 
     def members(self, key: str, *, reverse: bool = False) -> Iterator[Any]:
-        """The members of a collection of any size: pairs of name and value for a hash, and of member and score for a
-        sorted set. `reverse` begins at the end of a list or sorted set. The pages are not a snapshot."""
+        """The members of a collection of any size: pairs of name and value for a hash, of member and score for a
+        sorted set, and of id and fields for a stream. `reverse` begins at the end of a list, sorted set or stream. The
+        pages are not a snapshot."""
         pages = MemberPages(self._session, key, reverse)
         while not pages.is_done:
             yield from run(pages.next())
