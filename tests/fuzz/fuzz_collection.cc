@@ -1,4 +1,5 @@
-// Hashes and sets: any bytes are refused, or are the one encoding of their members. Edits keep them valid.
+// Hashes, sets and streams: any bytes are refused, or are the one encoding of their members. Edits keep the first two
+// valid.
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -19,6 +20,7 @@ void check(std::string_view bytes, Shape shape) {
   if (!members) return;
   ARMAZEM_ASSERT(encode_collection(*members, shape).bytes == bytes);
   for (const CollectionMember& member : *members) ARMAZEM_ASSERT(find_member(*members, member.name) == &member);
+  if (shape == Shape::stream) return;
 
   const std::string_view name = bytes.substr(bytes.size() / 2, 2);
   const bool is_new = find_member(*members, name) == nullptr;
@@ -35,5 +37,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
   check(bytes, Shape::hash);
   check(bytes, Shape::set);
+  check(bytes, Shape::stream);
   return 0;
 }

@@ -1,5 +1,7 @@
 // Heads and pages of any bytes. The input is a head and then its pages, each after its length as a varint. Commands on
-// such a collection may find it damaged, but they never crash, and write only pages that are well formed.
+// such a collection may find it damaged, but they never crash, and write only pages that are well formed. The head is
+// also tried as a flat stream.
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -9,6 +11,8 @@
 #include "collections/list.h"
 #include "collections/members.h"
 #include "collections/sorted_set.h"
+#include "collections/stream.h"
+#include "collections/stream_progress.h"
 #include "core/assert.h"
 #include "core/byte_codec.h"
 #include "core/sweep.h"
@@ -57,12 +61,32 @@ void use_hash(TransactionView& view) {
   hash.save();
 }
 
+void use_stream(TransactionView& view) {
+  Stream stream(view, 0);
+  if (stream.problem() != Container::Problem::none) return;
+  stream.walk_members(0, Extent::whole, [](CollectionMember) { return true; });
+  const StreamProgress progress(stream);
+  for (const StreamGroup& group : stream.groups()) (void)progress.lag_of(group);
+  (void)stream.last_pending("g");
+  if (const std::optional<StreamId> id = stream.state().last_id.next()) {
+    stream.append({*id, "\1f\1v"});
+    stream.put_pending({"g", *id, "c", 1, 1});
+  }
+  stream.erase_pending("g", {1, 0});
+  stream.erase_consumer("g", "c");
+  stream.erase_group("g");
+  stream.erase_entry({2, 0});
+  stream.trim(stream.ranks_of({{2, 0}}).first);
+  stream.save();
+}
+
 struct Commands final : Transaction {
   void run(TransactionView& view) override {
     const Shape shape = shape_of(view.get(0).content_type);
     if (shape == Shape::list) use_list(view);
     if (shape == Shape::sorted_set) use_sorted_set(view);
     if (shape == Shape::hash) use_hash(view);
+    if (shape == Shape::stream) use_stream(view);
     if (view.workspace().obstacle() != Obstacle::none) return;
     view.workspace().for_each_page([](const PageSlot& page) {
       ARMAZEM_ASSERT(!page.changed || page.fate == PageSlot::Fate::removed || is_well_formed_page(page.bytes));
@@ -70,11 +94,11 @@ struct Commands final : Transaction {
   }
 };
 
-void run_commands(std::string_view head, Shape shape, GivenPages& pages) {
+void run_commands(std::string_view head, Shape shape, GivenPages& pages, ValueForm form = ValueForm::paged) {
   const Key name = Key::parse("k").value();
   Slot slot;
   slot.key = &name;
-  slot.record.emplace().value = {std::string(head), std::string(row_of(shape).content_type), ValueForm::paged};
+  slot.record.emplace().value = {std::string(head), std::string(row_of(shape).content_type), form};
   Slot* const used = &slot;
   Workspace workspace({&slot, 1}, pages);
   Commands commands;
@@ -98,7 +122,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   const std::optional<Head> head = Head::decode(head_bytes);
   ARMAZEM_ASSERT(!head || head->encode() == head_bytes);
-  if (head && head->count() > members_max) return 0;
-  for (const Shape shape : {Shape::list, Shape::hash, Shape::sorted_set}) run_commands(head_bytes, shape, source);
+  run_commands(head_bytes, Shape::stream, source, ValueForm::bytes);
+  if (head && std::ranges::any_of(head->trees, [](const TreeRoot& root) { return root.count > members_max; })) return 0;
+  for (const Shape shape : {Shape::list, Shape::hash, Shape::sorted_set, Shape::stream}) {
+    run_commands(head_bytes, shape, source);
+  }
   return 0;
 }
