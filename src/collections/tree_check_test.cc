@@ -6,6 +6,7 @@
 #include <initializer_list>
 
 #include "collections/name_hash.h"
+#include "collections/stream.h"
 
 namespace armazem {
 namespace {
@@ -53,6 +54,19 @@ class TreeCheckTest : public testing::Test {
     put_head("zset", Shape::sorted_set, {{1, 1}, {2, 1}});
     put_leaf(1, {{key_of_name(id_, "m"), text(score_by_name)}});
     put_leaf(2, {{text(score_by_rank) + "m", ""}});
+  }
+  // Its only entry is 5-0, which is pending for the consumer "c".
+  void put_stream(StreamId last_id, const std::string& consumer_in_index) {
+    const auto leaf_entry = [](const StreamMember& member) {
+      const EncodedMember encoded = encode_stream_member(member);
+      return std::pair(encoded.name, encoded.value);
+    };
+    const StreamId id{5, 0};
+    const Head head{id_, 100, {{1, 1}, {2, 1}, {3, 1}}, encode_stream_member(StreamState{last_id, {}, 1}).value};
+    heads_["stream"] = {head.encode(), std::string(stream_content_type), ValueForm::paged};
+    put_leaf(1, {leaf_entry(StreamEntry{id, "\1f\1v"})});
+    put_leaf(2, {leaf_entry(PendingEntry{"g", id, "c", 1, 1})});
+    put_leaf(3, {{Stream::index_name({"g", id, consumer_in_index, 1, 1}), ""}});
   }
 
   [[nodiscard]] std::string key_of(std::uint64_t number) const { return PageName{id_, number}.key().text(); }
@@ -165,6 +179,15 @@ TEST_F(TreeCheckTest, FindsMembersThatASearchWouldMiss) {
 TEST_F(TreeCheckTest, BothTreesOfASortedSetMustAgree) {
   put_sorted_set(1, 2);
   EXPECT_EQ(damage(), "zset: page 2 has other members or scores below it than the tree of names");
+}
+
+TEST_F(TreeCheckTest, TheTreesAndTheStateOfAStreamMustAgree) {
+  put_stream({5, 0}, "c");
+  EXPECT_EQ(damage(), "");
+  put_stream({4, 0}, "c");
+  EXPECT_EQ(damage(), "stream: page 1 has an entry that does not fit its tree");
+  put_stream({5, 0}, "other");
+  EXPECT_EQ(damage(), "stream: page 2 has other pending entries below it than the index of consumers");
 }
 
 TEST_F(TreeCheckTest, CountsAllDamageAndNamesTheFirst) {

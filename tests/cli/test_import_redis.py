@@ -119,19 +119,18 @@ def test_expiry_times_are_kept(start_redis, copy, ours):
 @pytest.mark.parametrize("dry_run", [False, True])
 def test_what_cannot_be_copied_is_named_and_counted(start_redis, copy, ours, dry_run):
     redis, theirs = start_redis("--databases", 20)
-    fill(theirs, *(("XADD", f"x{i}\n", "*", "a", 1) for i in range(40)))
     fill(theirs, ("SET", "fits", b"v" * VALUE_MAX), ("SET", "string", b"v" * (VALUE_MAX + 1)))
     fill(theirs, ("HSET", "huge", "a", b"v" * (20 * VALUE_MAX)))
-    fill(theirs, ("SELECT", 17), ("SET", "high", 1), ("CONFIG", "RESETSTAT"))
+    fill(theirs, ("SELECT", 17), *(("SET", f"x{i}\n", 1) for i in range(40)), ("CONFIG", "RESETSTAT"))
 
     done = copy(redis.url, "--json", *(["--dry-run"] if dry_run else []))
 
     assert done.code == 3, done
     assert done.json()["imported"] == 1
-    assert done.json()["left_out"] == {"stream": 40, "too large": 2, "database above 15": 1}
-    assert "stream: 40, too large: 2" in done.err
-    named = [(f"x{i}\\x0a", 0, "stream") for i in range(40)]
-    named += [("string", 0, "too large"), ("huge", 0, "too large"), ("high", 17, "database above 15")]
+    assert done.json()["left_out"] == {"too large": 2, "database above 15": 40}
+    assert "database above 15: 40, too large: 2" in done.err
+    named = [(f"x{i}\\x0a", 17, "database above 15") for i in range(40)]
+    named += [("string", 0, "too large"), ("huge", 0, "too large")]
     assert sorted(tuple(one.values()) for one in done.json()["left_out_keys"]) == sorted(named)
     assert all(f"left out '{key}' in database {database}: {why}" in done.err for key, database, why in named)
     assert "may have 1048576 bytes" in done.err

@@ -53,7 +53,10 @@ def test_get_prints_every_member_and_counts_the_entries(source: Server, name: st
     ids = [member["id"] for member in entry["value"] if member["kind"] == "entry"]
     assert ids == [f"{number}-0" for number in range(2, SIZES[name] + 1)]
     assert (entry["type"], entry["count"]) == ("stream", len(ids))
-    assert [member["group"] for member in entry["value"] if member["kind"] == "group"] == ["workers", {"base64": "/w=="}]
+    assert [member["group"] for member in entry["value"] if member["kind"] == "group"] == [
+        "workers",
+        {"base64": "/w=="},
+    ]
 
 
 @pytest.mark.parametrize("file", ["copy.ndjson", "copy.json"])
@@ -76,7 +79,9 @@ def test_a_backup_keeps_streams_and_the_sweep_removes_their_pages(
     assert contents(restored) == contents(source)
     with RespConnection(restored.redis_address) as redis:
         assert redis.pipeline([("DEL", "empty", "flat"), ("PEXPIRE", "paged", 1)]) == [2, 1]
-        redis.pipeline([("XTRIM", "large", "MAXLEN", 0), *(("XGROUP", "DESTROY", "large", g) for g in ("workers", b"\xff"))])
+        redis.pipeline(
+            [("XTRIM", "large", "MAXLEN", 0), *(("XGROUP", "DESTROY", "large", g) for g in ("workers", b"\xff"))]
+        )
     until(lambda: page_counts(doctor("--data", copy)) == (1, 0, 0), 60, "the end of the clean-up")
 
 
@@ -96,3 +101,14 @@ def test_import_from_redis_copies_groups(start_server: Start, options: tuple[obj
         for name in (*SIZES, "wide"):
             assert copied_content(ours, name, now_ms) == copied_content(theirs, name, now_ms), name
         assert ours("PTTL", "large") > 0
+
+
+def test_import_from_redis_names_a_stream_that_does_not_fit(start_server: Start, tmp_path: Path) -> None:
+    target = start_server(*OPTIONS)
+    with contextlib.closing(RedisServer(tmp_path, "--maxmemory", "100mb")) as redis, redis.connect() as theirs:
+        theirs.pipeline([("XADD", name, 1, "f", "v") for name in ("fits", "entry", "group")])
+        theirs.pipeline([("XADD", "entry", 2, "f", "v" * 70_000), ("XGROUP", "CREATE", "group", "g" * 1025, 0)])
+        done = finish(start("import", "--url", url_of(target), "--from", redis.url, "--json"))
+    assert (done.code, done.json()["left_out"]) == (3, {"too large": 2})
+    with RespConnection(target.redis_address) as ours:
+        assert ours("KEYS", "*") == [b"fits"]

@@ -42,6 +42,17 @@ def test_a_write_wakes_a_waiter_of_another_process(apis: list[Api]) -> None:
     assert of_set.read() == [b"set", b"marker", b"1"]
 
 
+def test_an_entry_wakes_the_readers_of_another_process(apis: list[Api]) -> None:
+    writer = apis[1].connect()
+    writer.pipeline([("XADD", "s", number, "f", "v") for number in range(1, 301)])
+    writer("XGROUP", "CREATE", "s", "g", "$")
+    plain = apis[0].wait("XREAD", "BLOCK", 0, "STREAMS", "s", "$")
+    consumer = apis[0].wait("XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "STREAMS", "s", ">")
+    writer("XADD", "s", 301, "f", "new")
+    assert plain.read() == consumer.read() == [[b"s", [[b"301-0", [b"f", b"new"]]]]]
+    assert writer("XPENDING", "s", "g") == [1, b"301-0", b"301-0", [[b"c", b"1"]]]
+
+
 def test_each_job_goes_to_one_worker_and_a_stop_repeats_none(apis: list[Api]) -> None:
     workers, jobs = 8, [b"%d" % number for number in range(400)]
 

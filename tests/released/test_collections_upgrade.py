@@ -113,7 +113,8 @@ def test_both_releases_share_a_database_until_the_finish(
     with RespConnection(new.redis_address) as redis:
         fill(redis)
         assert_refused(database, database.url)
-        for command in ("LPUSH", "list", "a"), ("ZADD", "sorted", 1, "a"):
+        of_streams = ("XADD", "stream", 1, "f", "v"), ("XGROUP", "CREATE", "stream", "g", 0, "MKSTREAM")
+        for command in ("LPUSH", "list", "a"), ("ZADD", "sorted", 1, "a"), *of_streams:
             assert_error(redis(*command), "ERR", "armazem migrate --finish")
         for message in ("PUBLISH", "news", "a"), ("CONFIG", "SET", "notify-keyspace-events", "KEA"):
             assert_error(redis(*message), "ERR", "armazem migrate --finish")
@@ -127,6 +128,7 @@ def test_both_releases_share_a_database_until_the_finish(
         code, printed = finish(database.url)
         assert code == 0 and "finished the upgrade" in printed
         assert redis.pipeline([("LPUSH", "list", "a"), ("ZADD", "sorted", 1, "a")]) == [1, 1]
+        assert redis.pipeline(of_streams) == [b"1-0", "OK"]
         add_one_more(redis, b"after")
         assert max(forms()) > FLAT_FORMS_MAX
         assert_whole(redis, b"old", b"new", b"after")

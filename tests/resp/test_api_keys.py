@@ -67,7 +67,19 @@ NEEDS = {
     "write/read": "sdiffstore K L, sinterstore K L, sunionstore K L, zdiffstore K 1 L, zinterstore K 1 L, "
     "zunionstore K 1 L, zrangestore K L 0 1",
 }
-CASES = [(command.split(), needs) for needs, commands in NEEDS.items() for command in commands.split(", ")]
+NEEDS_ON_STREAMS = {
+    "read": "xlen K, xrange K - +, xrevrange K + -, xpending K g, xinfo stream K, xinfo groups K, xinfo consumers K g",
+    "read/read": "xread count 1 block 1 streams K L 0 0",
+    "write": "xadd K * f v, xdel K 1, xtrim K maxlen 0, xsetid K 1, xack K g 1, xgroup create K g 0, "
+    "xgroup setid K g 0, xgroup createconsumer K g c, xgroup delconsumer K g c, xgroup destroy K g",
+    "read write": "xclaim K g c 0 1, xautoclaim K g c 0 0",
+    "read write/read write": "xreadgroup group streams streams noack streams K L > >",
+}
+CASES = [
+    (command.split(), needs)
+    for needs, commands in (*NEEDS.items(), *NEEDS_ON_STREAMS.items())
+    for command in commands.split(", ")
+]
 # Other tests of this file cover these.
 WITHOUT_FIXED_KEYS = "dbsize flushall flushdb keys scan eval eval_ro evalsha evalsha_ro script"
 # test_pubsub_permissions.py covers these.

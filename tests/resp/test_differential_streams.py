@@ -11,10 +11,12 @@ from typing import Any
 
 import pytest
 
+from support.own_servers import own_database
+from support.pubsub import MARK, messages_until_mark, subscribed
 from support.random_stream_commands import KEYS, NAMES_OF_7_2, Command, StreamCommands, without_clocks
 from support.real_redis import RealRedis, real_redis
 from support.resp import Error, RespConnection
-from support.resp_checks import PAGE_SIZES, REDIS_PORT
+from support.resp_checks import PAGE_SIZES, REDIS_PORT, Connect
 from support.server import Server
 
 COMMANDS = int(os.environ.get("ARMAZEM_DIFFERENTIAL_COMMANDS", "4000"))
@@ -32,8 +34,10 @@ def peer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealRedis]:
 
 @pytest.fixture(scope="module", params=PAGE_SIZES.values(), ids=PAGE_SIZES)
 def ours(request: pytest.FixtureRequest) -> Iterator[Server]:
-    with contextlib.closing(Server(*REDIS_PORT, *request.param)) as server:
-        yield server.start()
+    """Beside a cluster, it has a PostgreSQL of its own."""
+    with contextlib.ExitStack() as stack:
+        store = ("--store", stack.enter_context(own_database()).url) if os.environ.get("ARMAZEM_URL") else ()
+        yield stack.enter_context(contextlib.closing(Server(*REDIS_PORT, *request.param, *store))).start()
 
 
 class StreamTwin:
@@ -85,7 +89,9 @@ def is_comparable(command: Command) -> bool:
     """What "~" keeps depends on Redis's nodes. A tiny idle time depends on the clock, and so does BLOCK."""
     words: list[Any] = [str(word) for word in command]
     has_tiny_idle_time = command[0] in ("xclaim", "xautoclaim") and words[4:5] not in (["0"], ["-1"], ["86400000"])
-    has_tiny_idle_filter = command[0] == "xpending" and words[3:4] == ["idle"] and words[4:5] not in (["0"], ["86400000"])
+    has_tiny_idle_filter = (
+        command[0] == "xpending" and words[3:4] == ["idle"] and words[4:5] not in (["0"], ["86400000"])
+    )
     return "~" not in words and not has_tiny_idle_time and not has_tiny_idle_filter
 
 
@@ -107,7 +113,14 @@ def test_random_commands(twin: StreamTwin, seeded: random.Random) -> None:
 
 @pytest.mark.parametrize(
     "rule",
-    ["maxlen ~ 555", "maxlen ~ 0", "maxlen ~ 10 limit 250", "maxlen ~ 10 limit 30", "minid ~ 777", "minid ~ 2000 limit 0"],
+    [
+        "maxlen ~ 555",
+        "maxlen ~ 0",
+        "maxlen ~ 10 limit 250",
+        "maxlen ~ 10 limit 30",
+        "minid ~ 777",
+        "minid ~ 2000 limit 0",
+    ],
 )
 def test_approximate_trimming_of_small_entries(twin: StreamTwin, key: str, rule: str) -> None:
     for connection in (twin.ours, twin.theirs):
@@ -128,3 +141,23 @@ def test_the_ends_of_ids(twin: StreamTwin, key: str) -> None:
     )
     for command in commands.split(","):
         twin.compare([key if word == "K" else word for word in command.split()])
+
+
+def test_keyspace_events(ours: Server, peer: RealRedis, connect_redis: Connect, key: str) -> None:
+    commands = (
+        "xgroup create K g 0 mkstream, xadd K 1 f v, xadd K 1 f v, xadd K 2 f v, xadd K maxlen 2 3 f v, xdel K 9,"
+        "xtrim K maxlen 5, xreadgroup group g a count 1 streams K >, xreadgroup group g a streams K >,"
+        "xclaim K g b 0 2, xautoclaim K g c 0 0, xack K g 2, xgroup createconsumer K g d, xgroup createconsumer K g d,"
+        "xgroup delconsumer K g d, xgroup delconsumer K g d, xgroup setid K g 0, xsetid K 9, xdel K 3,"
+        "xtrim K minid 5, xgroup destroy K g, xgroup destroy K g, del K"
+    )
+    found = []
+    for server in (ours, peer):
+        writer = connect_redis(server)
+        subscriber = subscribed(connect_redis(server), "subscribe", f"__keyspace@0__:{key}", MARK)
+        assert writer("config", "set", "notify-keyspace-events", "Kgt") == "OK"
+        writer.pipeline([[key if word == "K" else word for word in one.split()] for one in commands.split(",")])
+        found.append([message[2] for message in messages_until_mark(subscriber, writer)])
+        assert writer("config", "set", "notify-keyspace-events", "") == "OK"
+    assert found[0] == found[1]
+    assert len(found[0]) == 16

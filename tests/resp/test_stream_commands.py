@@ -29,7 +29,9 @@ def test_ids_come_from_the_clock_and_ascend(redis: RespConnection, key: str) -> 
 
 
 @pytest.mark.parametrize(("size", "excess_max"), [(10, 99), (5000, 0)])
-def test_approximate_trimming_keeps_a_bounded_excess(redis: RespConnection, key: str, size: int, excess_max: int) -> None:
+def test_approximate_trimming_keeps_a_bounded_excess(
+    redis: RespConnection, key: str, size: int, excess_max: int
+) -> None:
     commands = [("XADD", key, "MAXLEN", "~", 20, "*", "f", "v" * size), ("XLEN", key)] * 300
     lengths = redis.pipeline(commands)[1::2]
     assert (min(lengths[20:]), max(lengths)) == (20, 20 + excess_max)
@@ -138,6 +140,20 @@ def test_a_reader_from_the_end_gets_the_entries_that_come_later(
 
     until(is_woken, 20, "the reader answers")
     assert {entry[1][1] for entry in reader.read()[0][1]} == {b"later"}
+
+
+@pytest.mark.parametrize(
+    ("change", "error"), [(("DEL",), "NOGROUP"), (("PEXPIRE", 1), "NOGROUP"), (("SET", "text"), "WRONGTYPE")]
+)
+def test_a_consumer_stops_waiting_when_its_stream_is_gone(
+    server: Server, connect_redis: Connect, redis: RespConnection, key: str, change: tuple[object, ...], error: str
+) -> None:
+    redis("XGROUP", "CREATE", key, "g", "$", "MKSTREAM")
+    consumer = connect_redis(server)
+    consumer.send(encode("XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "STREAMS", key, ">"))
+    until(lambda: redis("XINFO", "CONSUMERS", key, "g"), 20, "it waits")
+    redis(change[0], key, *change[1:])
+    assert_error(consumer.read(), error)
 
 
 def test_nothing_waits_in_multi_or_in_a_script(redis: RespConnection, key: str) -> None:
