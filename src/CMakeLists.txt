@@ -1,5 +1,5 @@
-# Arrows point one way: core <- collections, algorithms, async <- io; core, async <- ports <- service <- http, resp, worker;
-# io <- access <- server, monitoring <- http, resp; adapters see ports; app sees all.
+# Arrows point one way: core <- collections, algorithms, async <- io; core, async <- ports <- service <- http,
+# resp, worker; io <- access <- server, monitoring <- http, resp; adapters see ports; app sees all.
 add_subdirectory(core)
 add_subdirectory(collections)
 add_subdirectory(algorithms)
