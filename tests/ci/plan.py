@@ -47,7 +47,7 @@ STAGES = (
     Stage("cluster", 22, f"{CLUSTER} {DRIVERS} {SERVING} scripts/first_start/* start.sh stop.sh tests/cluster/*"),
     Stage("failover", 10, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/e2e/*"),
     Stage("machines", 14, f"{CLUSTER} deploy/package/armazem-cluster* cmake/install.cmake tests/machines/*"),
-    Stage("asan", 10, f"{SERVING} src/io/* src/adapters/* src/async/* tests/contract/*"),
+    Stage("asan", 10, f"{SERVING} src/algorithms/* src/io/* src/adapters/* src/async/* tests/contract/*"),
     Stage("tsan", 14, "src/io/* src/async/* src/*server/* src/adapters/rabbitmq/* tests/tsan.supp"),
     Stage("faults", 9, f"{CLUSTER} {DRIVERS} src/service/* src/worker/* tests/faults/* tests/checker/*"),
     Stage("deploy", 4, "deploy/kubernetes/* deploy/prometheus/* deploy/grafana/* tests/deploy/*"),

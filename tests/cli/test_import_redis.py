@@ -140,6 +140,20 @@ def test_what_cannot_be_copied_is_named_and_counted(start_redis, copy, ours, dry
     assert int(sent[1]) < 3 * VALUE_MAX, "what is far too large is not asked for"
 
 
+def test_hyperloglogs_bitmaps_and_places_answer_as_before(start_redis, copy, ours):
+    redis, theirs = start_redis()
+    fill(theirs, ("PFADD", "sparse", *range(300)), ("PFADD", "dense", *range(200, 20_000)))
+    fill(theirs, ("SETBIT", "bits", 1000, 1), ("GEOADD", "places", -9.14, 38.72, "Lisboa", -8.61, 41.15, "Porto"))
+    questions = [("PFCOUNT", "sparse"), ("PFCOUNT", "dense"), ("PFCOUNT", "sparse", "dense"), ("BITPOS", "bits", 1)]
+    questions += [("GEODIST", "places", "Lisboa", "Porto", "km"), ("PFADD", "dense", 200), ("PFADD", "sparse", 0)]
+    answers = theirs.pipeline(questions)
+
+    done = copy(redis.url)
+
+    assert done.code == 0, done
+    assert ours.pipeline(questions) == answers
+
+
 def test_one_database_into_a_prefix(start_redis, copy, ours):
     redis, theirs = start_redis()
     fill(theirs, ("SET", "zero", 0), ("SELECT", 2), ("SET", b"two\xff", 2))

@@ -102,6 +102,9 @@ LIFTED_IN_0_3_0 = {
     "resp/test_api_keys.py::test_a_script_cannot_name_the_keys_of_others": (
         "that a forbidden key is refused as undeclared; it is refused with NOPERM"
     ),
+    "resp/test_compatibility_cases.py::test_every_case_with_our_commands_passes": (
+        "that there are no geo commands, whose cases it cannot judge"
+    ),
     "resp/test_manual.py::test_the_list_of_commands_is_current": "that no command is added",
     "resp/test_script_limits.py::test_a_bad_script_changes_nothing": "that a script's undeclared key is refused",
 }

@@ -76,17 +76,28 @@ NEEDS_ON_STREAMS = {
     "read write/read write": "xreadgroup group streams streams noack streams K L > >",
 }
 CASES = [
+NEEDS_OF_ALGORITHMS = {
+    "read": "getbit K 0, bitcount K, bitpos K 1, bitfield_ro K get u8 0, pfcount K, sort K, sort_ro K, geopos K m, "
+    "geodist K m m, geohash K m, georadius K 0 0 1 m, georadius_ro K 0 0 1 m, georadiusbymember K m 1 m, "
+    "georadiusbymember_ro K m 1 m, geosearch K frommember m byradius 1 m",
+    "read/read": "lcs K L, pfcount K L",
+    "write": "pfadd K e, pfmerge K, geoadd K 0 0 m",
+    "read write": "setbit K 0 1, bitfield K set u8 0 1",
+    "read/write": "sort K store L, georadius K 0 0 1 m store L, georadiusbymember K m 1 m storedist L",
+    "write/read": "bitop or K L, pfmerge K L, geosearchstore K L frommember m byradius 1 m",
+}
+CASES = [
     (command.split(), needs)
-    for needs, commands in (*NEEDS.items(), *NEEDS_ON_STREAMS.items())
+    for needs, commands in (*NEEDS.items(), *NEEDS_ON_STREAMS.items(), *NEEDS_OF_ALGORITHMS.items())
     for command in commands.split(", ")
 ]
 # Other tests of this file cover these.
-WITHOUT_FIXED_KEYS = "dbsize flushall flushdb keys scan eval eval_ro evalsha evalsha_ro script"
+WITHOUT_FIXED_KEYS = "dbsize flushall flushdb keys randomkey scan eval eval_ro evalsha evalsha_ro script"
 # test_pubsub_permissions.py covers these.
 ON_CHANNELS = "publish spublish pubsub subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe"
 WITHOUT_DATA = (
     "auth client command config discard echo exec hello info multi ping quit readonly readwrite reset select time "
-    "unwatch"
+    "unwatch wait"
 )
 
 
@@ -181,6 +192,21 @@ def test_each_key_of_a_command_must_have_the_prefix(sign_in: SignIn, key: str, d
             assert_error(redis(*with_keys(command, own, key)), "NOPERM")
 
 
+@pytest.mark.parametrize("before", [(), ("EVAL", PASS_ON, 0)], ids=["plain", "in-script"])
+def test_the_patterns_of_sort_must_have_the_prefix(sign_in: SignIn, key: str, before: tuple[object, ...]) -> None:
+    mine, own = sign_in("mine"), f"mine/{key}"
+    assert sign_in("all")("MSET", key, "secret", f"{own}:{key}", "own") == "OK"
+    assert mine("RPUSH", own, key) == 1
+    for name in ("SORT", "SORT_RO"):
+        for pattern in ("*", "mine*", "*->field", "other/*"):
+            for option in ("BY", "GET"):
+                assert_error(mine(*before, name, own, "ALPHA", option, pattern, "GET", f"{own}:*"), "NOPERM")
+        # A pattern without a star reads nothing.
+        permitted = ("ALPHA", "BY", "mine/*", "GET", f"{own}:*", "GET", "#", "GET", key)
+        assert mine(*before, name, own, *permitted) == [b"own", key.encode(), NULL]
+    assert_error(mine(*before, "SORT", own, "ALPHA", "STORE", own, "STORE", key), "NOPERM")
+
+
 def test_a_forbidden_command_ends_its_transaction(sign_in: SignIn, key: str) -> None:
     answers = sign_in("mine").pipeline([("MULTI",), ("SET", f"mine/{key}", "1"), ("SET", key, "1"), ("EXEC",)])
     assert_error(answers[2], "NOPERM")
@@ -202,9 +228,11 @@ def test_lists_and_flushes_stay_within_the_prefix(sign_in: SignIn) -> None:
         assert mine("KEYS", "*") == sum(scan_pages(mine), []) == [b"mine/1", b"mine/2"]
         assert mine("KEYS", "other/*") == []
         assert mine("DBSIZE") == 2
+        assert set(mine.pipeline([("RANDOMKEY",)] * 50)) == {b"mine/1", b"mine/2"}
         assert mine("FLUSHDB") == "OK"
         assert everything("KEYS", "mine*") == [b"mine", b"minefield"]
-    for command in (("KEYS", "*"), ("SCAN", 0), ("DBSIZE",)):
+        assert mine("RANDOMKEY") == NULL
+    for command in (("KEYS", "*"), ("SCAN", 0), ("DBSIZE",), ("RANDOMKEY",)):
         assert_error(sign_in("no-read")(*command), "NOPERM")
     for name in ("FLUSHDB", "FLUSHALL"):
         assert_error(sign_in("no-delete")(name), "NOPERM")

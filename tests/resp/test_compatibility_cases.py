@@ -13,7 +13,7 @@ from support.wait import until
 CASES_FILE = os.environ.get("ARMAZEM_REDIS_CASES")
 NO_CASES = "set ARMAZEM_REDIS_CASES to the file cts.json of tair-opensource/resp-compatibility"
 NEWEST = (7, 2)
-ELIGIBLE_MIN = 222  # so that a mistake in the choice of cases cannot pass for a success
+ELIGIBLE_MIN = 335  # so that a mistake in the choice of cases cannot pass for a success
 
 
 def words_of(line):
@@ -40,7 +40,8 @@ def in_order(value):
 
 
 def failure_of(case, redis):
-    assert not {"command_binary", "float_result"} & case.keys(), f"this test cannot judge {case['name']} yet"
+    # Cases with `float_result` allow a tolerance, but our digits are the same.
+    assert "command_binary" not in case, f"this test cannot judge {case['name']} yet"
     assert redis.pipeline([["RESET"], ["FLUSHALL"]]) == ["RESET", "OK"]
     subscriptions = [["PUBSUB", "CHANNELS"], ["PUBSUB", "SHARDCHANNELS"], ["PUBSUB", "NUMPAT"]]
     until(lambda: redis.pipeline(subscriptions) == [[], [], 0], 20, "the subscriber of the last case is gone")

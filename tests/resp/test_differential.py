@@ -137,7 +137,7 @@ def test_every_list_and_sorted_set_command_is_drawn(peer):
     with RespConnection(peer.redis_address) as connection:
         lists, sorted_sets = ({name.decode() for name in connection("ACL", "CAT", of)} for of in ("list", "sortedset"))
     drawn = {form.split()[0] for forms in (DATA_FORMS, EXACT_FORMS, BLOCKING_FORMS) for form in forms_of(forms)}
-    assert (lists | sorted_sets) - drawn == {"sort", "sort_ro"}
+    assert (lists | sorted_sets) - drawn == {"sort", "sort_ro"}  # test_differential_algorithms.py has these.
 
 
 @pytest.mark.parametrize("commands", [RandomCommands, LargeCollections])

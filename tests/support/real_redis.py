@@ -34,7 +34,11 @@ def real_redis(folder):
     log = folder / "redis.log"
     options = ["--bind", address[0], "--port", str(address[1]), "--save", "", "--maxmemory", "64mb"]
     options += ["--hz", "200"]  # It looks at the timeouts of blocking commands only this often.
-    with log.open("w") as output, subprocess.Popen([program, *options], cwd=folder, stdout=output) as process:
+    environment = {**os.environ, "LC_ALL": "C"}  # Its SORT orders texts by the locale.
+    with (
+        log.open("w") as output,
+        subprocess.Popen([program, *options], cwd=folder, stdout=output, env=environment) as process,
+    ):
         try:
             until(lambda: "Ready to accept" in log.read_text() or process.poll() is not None, 30, "Redis starts")
             assert process.poll() is None, log.read_text()
