@@ -43,9 +43,10 @@ NEEDS = {
     "read": "get K, getrange K 0 1, substr K 0 1, strlen K, mget K, exists K, touch K, type K, ttl K, pttl K, "
     "expiretime K, pexpiretime K, watch K, hexists K f, hget K f, hgetall K, hkeys K, hlen K, hmget K f, "
     "hrandfield K, hscan K 0, hstrlen K f, hvals K, scard K, sismember K m, smembers K, smismember K m, "
-    "srandmember K, sscan K 0, lindex K 0, llen K, lpos K e, lrange K 0 1, zcard K, zcount K 0 1, zlexcount K - +, "
-    "zmscore K m, zrandmember K, zrange K 0 1, zrangebylex K - +, zrangebyscore K 0 1, zrank K m, zrevrange K 0 1, "
-    "zrevrangebylex K + -, zrevrangebyscore K 1 0, zrevrank K m, zscan K 0, zscore K m",
+    "memory usage K, srandmember K, sscan K 0, lindex K 0, llen K, lpos K e, lrange K 0 1, zcard K, "
+    "zcount K 0 1, zlexcount K - +, zmscore K m, zrandmember K, zrange K 0 1, zrangebylex K - +, "
+    "zrangebyscore K 0 1, zrank K m, zrevrange K 0 1, zrevrangebylex K + -, zrevrangebyscore K 1 0, zrevrank K m, "
+    "zscan K 0, zscore K m",
     "read/read": "mget K L, exists K L, watch K L, sdiff K L, sinter K L, sunion K L, sintercard 2 K L, zdiff 2 K L, "
     "zinter 2 K L, zunion 2 K L, zintercard 2 K L",
     "write": "set K v, setex K 9 v, psetex K 9000 v, setnx K v, append K v, setrange K 0 v, expire K 9, "
@@ -75,7 +76,6 @@ NEEDS_ON_STREAMS = {
     "read write": "xclaim K g c 0 1, xautoclaim K g c 0 0",
     "read write/read write": "xreadgroup group streams streams noack streams K L > >",
 }
-CASES = [
 NEEDS_OF_ALGORITHMS = {
     "read": "getbit K 0, bitcount K, bitpos K 1, bitfield_ro K get u8 0, pfcount K, sort K, sort_ro K, geopos K m, "
     "geodist K m m, geohash K m, georadius K 0 0 1 m, georadius_ro K 0 0 1 m, georadiusbymember K m 1 m, "
@@ -142,7 +142,7 @@ def test_the_password_is_the_api_key(guarded: Guarded, connect_redis: Connect) -
 
 def test_nothing_is_revealed_before_auth(guarded: Guarded, sign_in: SignIn, connect_redis: Connect) -> None:
     stranger = connect_redis(guarded.server)
-    names = {row[0] for row in sign_in("all")("COMMAND")} - {b"auth", b"hello", b"quit", b"reset"} | {b"fly", b"xadd"}
+    names = {row[0] for row in sign_in("all")("COMMAND")} - {b"auth", b"hello", b"quit", b"reset"} | {b"fly", b"dump"}
     answers = {stranger(name, *["a"] * count) for name in names for count in (0, 1, 2)}
     assert len(answers) == 1
     assert_error(answers.pop(), "NOAUTH Authentication required.")
