@@ -294,7 +294,7 @@ Task<void> Connection::end_deliveries() {
   while (!lost_ && !socket_.hung_up() && arrived_position() < out_.written() && MonotonicClock::now() < end) {
     co_await sleep_until(MonotonicClock::now() + acknowledgement_poll);
   }
-  deliveries_.confirm(was_reset_ || has_unread_reset(socket_.descriptor()) ? out_.written() : arrived_position());
+  deliveries_.presume(was_reset_ || has_unread_reset(socket_.descriptor()) ? out_.written() : arrived_position());
   deliveries_.give_back_all();
 }
 
@@ -317,7 +317,7 @@ Task<void> Connection::linger() {
 void Connection::sweep(MonotonicTime now) {
   if (session_.subscriber) session_.subscriber->sweep();
   blocking_runner_.nudge();
-  if (!deliveries_.empty()) deliveries_.confirm(arrived_position(), now - hand_over_grace);
+  if (!deliveries_.empty()) deliveries_.presume(arrived_position(), now - hand_over_grace);
   const bool is_late_for_auth =
       !session_.identity.is_authenticated() && now >= accepted_ + options_.unauthenticated_timeout;
   if (out_.is_overdue(now) || (reading_ && is_late_for_auth) || now >= read_due_) return abort();

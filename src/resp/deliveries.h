@@ -1,7 +1,8 @@
 // The answers of blocking pops that one connection has sent, and whose elements are still kept (service/hand_over.h).
 //
 // An answer has arrived when the client's system has acknowledged its last byte. It is confirmed when the client then
-// sends more or closes, or after `hand_over_grace`. One that has not arrived when the connection ends is given back.
+// sends more, and presumed when it closes or after `hand_over_grace`. One that has not arrived when the connection ends
+// is given back.
 //
 // A position counts the bytes of the connection's output from its beginning.
 //
@@ -28,12 +29,19 @@ class Deliveries {
     open_.push_back({entry, bytes, end, now});
   }
 
-  // Confirms the answers that end at or before the position `arrived`, and were added at or before that time.
-  void confirm(std::uint64_t arrived, MonotonicTime added_until = MonotonicTime::max()) {
+  // Confirms the answers that end at or before the position `arrived`.
+  void confirm(std::uint64_t arrived) {
     std::erase_if(open_, [&](const Delivery& one) {
-      const bool is_confirmed = one.end <= arrived && one.added <= added_until;
-      if (is_confirmed) hand_over_->confirm(one.entry, one.bytes);
-      return is_confirmed;
+      if (one.end <= arrived) hand_over_->confirm(one.entry, one.bytes);
+      return one.end <= arrived;
+    });
+  }
+  // Presumes those of them that were added at or before that time.
+  void presume(std::uint64_t arrived, MonotonicTime added_until = MonotonicTime::max()) {
+    std::erase_if(open_, [&](const Delivery& one) {
+      const bool is_presumed = one.end <= arrived && one.added <= added_until;
+      if (is_presumed) hand_over_->presume(one.entry);
+      return is_presumed;
     });
   }
   void give_back_all() {

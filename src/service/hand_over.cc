@@ -208,11 +208,16 @@ void HandOver::give_back(EntryId entry) {
   given_back_.push_back(entry);
 }
 
+void HandOver::presume(EntryId entry) {
+  const MutexLock lock(mutex_);
+  presumed_.push_back(entry);
+}
+
 // ---- in the background
 
 bool HandOver::has_work() {
   const MutexLock lock(mutex_);
-  return !confirmed_.empty() || !confirmed_large_.empty() || !given_back_.empty();
+  return !confirmed_.empty() || !confirmed_large_.empty() || !presumed_.empty() || !given_back_.empty();
 }
 
 void HandOver::tick(TaskScope& scope, MonotonicTime now) {
@@ -231,17 +236,23 @@ Task<void> HandOver::flush_in_background() {
 
 Task<Result<void>> HandOver::flush(Deadline deadline) {
   EntryIds confirmed;
+  EntryIds presumed;
   EntryIds given_back;
   {
     const MutexLock lock(mutex_);
     confirmed.swap(confirmed_);
     append_ids(confirmed, std::exchange(confirmed_large_, {}));
+    presumed.swap(presumed_);
     given_back.swap(given_back_);
   }
+  std::ranges::sort(presumed);
+  append_ids(confirmed, presumed);
   const Result<void> returned = co_await settle(given_back, true, deadline);
   const Result<void> erased = co_await settle(confirmed, false, deadline);
   const MutexLock lock(mutex_);
-  append_ids(confirmed_large_, confirmed);
+  for (const EntryId id : confirmed) {
+    (std::ranges::binary_search(presumed, id) ? given_back_ : confirmed_large_).push_back(id);
+  }
   append_ids(given_back_, given_back);
   co_return returned ? erased : returned;
 }

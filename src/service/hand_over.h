@@ -55,12 +55,15 @@ class HandOver {
 
   [[nodiscard]] Ticket begin_try();
   enum class Stored : std::uint8_t { yes, no, unknown };
-  // After `yes`, call `confirm` or `give_back`. After `unknown`, the elements return if they were taken.
+  // After `yes`, call `confirm`, `presume` or `give_back`. After `unknown`, the elements return if they were taken.
   void end_try(const Ticket& ticket, Stored stored);
   // These two take effect with a later transaction, which is repeated until it succeeds. `bytes` is about the size of
   // the elements.
   void confirm(EntryId entry, std::size_t bytes = 0);
   void give_back(EntryId entry);
+  // Confirms the entry of a client that has only closed or stayed silent. If the store fails to erase it, it is given
+  // back: the client may have failed to write, too, and Celery forgets a job that it cannot copy to another key.
+  void presume(EntryId entry);
 
   // To be called a few times per second.
   void tick(TaskScope& scope, MonotonicTime now);
@@ -92,6 +95,7 @@ class HandOver {
   EntryId last_id_ GUARDED_BY(mutex_) = 0;
   std::vector<EntryId> confirmed_ GUARDED_BY(mutex_);
   std::vector<EntryId> confirmed_large_ GUARDED_BY(mutex_);  // Erasing them would load too much for a pop.
+  std::vector<EntryId> presumed_ GUARDED_BY(mutex_);
   std::vector<EntryId> given_back_ GUARDED_BY(mutex_);
 };
 

@@ -85,3 +85,32 @@ def test_another_process_returns_the_job_of_one_that_was_killed(apis: list[Api])
         apis[0].server.kill()
     survivor.socket.settimeout(120)
     assert survivor("BRPOP", "queue", 0) == [b"queue", LARGE_JOB]
+
+
+@pytest.mark.parametrize(("ending", "left"), [("close", [LARGE_JOB]), ("next command", [])], ids=["close", "command"])
+def test_a_job_returns_if_its_worker_closes_while_the_store_fails(
+    database: Database, apis: list[Api], ending: str, left: list[bytes]
+) -> None:
+    """Celery closes when it cannot note the job that it has just popped, and forgets the job."""
+    api, answer = apis[0].server, encode("queue", LARGE_JOB)
+    redis = apis[0].connect()
+    redis("RPUSH", "queue", LARGE_JOB)
+
+    def batches() -> float:
+        return float(fetch_metrics(api.address).value("armazem_batcher_batches_total"))
+
+    with deaf_client(api.redis_address) as client, client.makefile("rb") as answers:
+        client.sendall(encode("BRPOP", "queue", 0))
+        assert answers.read(1) == answer[:1]
+        database.restart_as_standby()
+        before = batches()
+        assert answers.read(len(answer) - 1) == answer[1:]
+        if ending == "next command":
+            client.sendall(encode("PING"))
+            assert answers.readline() == b"+PONG\r\n"
+    until(lambda: batches() > before + 1, 60, "the API has failed to erase the entry")
+    database.promote()
+    until(lambda: redis("SET", "written", "again") == "OK", 60, "the store takes writes")
+    api.stop()
+    other = apis[1].connect()
+    until(lambda: other("LRANGE", "queue", 0, -1) == left, 60, f"{len(left)} jobs are left")
