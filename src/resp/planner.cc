@@ -16,6 +16,9 @@ std::string sha_of(const Command& command, Arguments arguments) {
   return command.has(flags::names_script) ? in_lower_case(excerpt(arguments[1])) : sha1_text(arguments[1]);
 }
 
+// A run keeps its scripts in memory, and no share counts them. Those of BullMQ have up to 40 KB each.
+constexpr std::size_t run_script_bytes_max = script_limits::source_bytes_max;
+
 bool has_script(const Run& run, const ScriptStore::Found& script) noexcept {
   return std::ranges::any_of(run.steps.rbegin(), run.steps.rend(),
                              [&script](const Step& step) { return step.script && step.script->script == script; });
@@ -132,7 +135,8 @@ void Planner::accept(CheckedCommand checked, Run& run) {
   } else if (command.has(flags::runs_queue) && session_.multi.is_open()) {
     add_exec(command, run);
   } else {
-    if (checked.script && !has_script(run, checked.script)) uncounted_bytes_ += checked.script->source.size();
+    if (checked.script && !has_script(run, checked.script)) script_bytes_ += checked.script->source.size();
+    if (script_bytes_ > run_script_bytes_max) run.is_closed = true;
     add_step(std::move(checked), run);
   }
 }

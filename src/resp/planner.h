@@ -26,10 +26,10 @@ class Planner {
   // that may wait becomes the only step of the run.
   Task<void> plan_exclusive(Request request, Run& run);
 
-  // Returns the size of the answers and scripts that have been put into runs since `begin_run`. No share counts them,
-  // so the connection ends a run when they are many.
+  // Returns the size of the answers that have been put into runs since `begin_run`. No share counts them, so the
+  // connection ends a run when they are many.
   [[nodiscard]] std::size_t uncounted_bytes() const noexcept { return uncounted_bytes_; }
-  void begin_run() noexcept { uncounted_bytes_ = 0; }
+  void begin_run() noexcept { uncounted_bytes_ = script_bytes_ = 0; }
 
  private:
   // Returns the error if the command is unknown, has a wrong arity, or is not permitted.
@@ -44,6 +44,7 @@ class Planner {
 
   Session& session_;
   std::size_t uncounted_bytes_ = 0;
+  std::size_t script_bytes_ = 0;  // It counts each different script of the run once.
 };
 
 }  // namespace armazem::resp

@@ -55,7 +55,8 @@ class Run final : public Transaction {
   Limits limits;
   std::vector<Step> steps;
   std::shared_ptr<Blocking> blocking;  // It is set if the only step is a try of a command that may wait.
-  bool is_closed = false;  // Later commands depend on whether its last EXEC succeeds, so they cannot be planned yet.
+  // It takes no more commands: they depend on whether its last EXEC succeeds, or it has enough scripts.
+  bool is_closed = false;
   // Earlier passes of this attempt have begun these steps, so the time of those passes does not make them wait.
   std::size_t steps_begun = 0;
 

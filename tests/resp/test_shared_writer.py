@@ -119,3 +119,12 @@ def test_a_repeated_put_does_not_undo_a_later_set(
     again = http.put("k", b"put", once)
     assert (again.status, again.header("ETag")) == (first.status, first.header("ETag"))
     assert redis("GET", "k") == b"set"
+
+
+def test_a_pipeline_of_long_scripts_shares_its_syncs(start_server: Start, connect_redis: Connect) -> None:
+    """BullMQ sends such scripts, all on one connection. A busy machine can make the server end a run early."""
+    server, calls = start_server(*REDIS_PORT), 500
+    redis = connect_redis(server)
+    sha = redis("SCRIPT", "LOAD", f"return redis.call('incr', KEYS[1]) --{'.' * 40_000}")
+    assert redis.pipeline([("EVALSHA", sha, 1, "count")] * calls) == list(range(1, calls + 1))
+    assert fetch_metrics(server.address).value("armazem_batcher_batches_total") < calls / 2
