@@ -34,15 +34,28 @@ std::size_t key_for_script(Call& script, std::string_view name, int database) {
   return script.view.open(key_of_redis_name(database, name, name_digest));
 }
 
+constexpr std::string_view unknown_in_script = "ERR Unknown Redis command called from script";
+constexpr std::string_view wrong_arity_in_script = "ERR Wrong number of args calling Redis command from script";
+
+// In a script, Redis words a mistake in a subcommand like one in a command.
+std::optional<std::string_view> subcommand_error(const Command& command, Arguments arguments) {
+  if (command.subcommands.empty() || arguments.size() < 2 || is_word(arguments[1], "help")) return std::nullopt;
+  const Subcommand* const found = command.find_subcommand(arguments[1]);
+  if (found == nullptr) return unknown_in_script;
+  if (!fits_arity(found->arity, arguments.size())) return wrong_arity_in_script;
+  return std::nullopt;
+}
+
 // The error, if the script may not run this command. `keys` gets their indexes in the view.
 std::optional<std::string> admit_command(const ScriptUsage& usage, const Command* command, Arguments arguments,
                                          boost::container::small_vector<std::size_t, 2>& keys) {
   Call& script = *usage.call;
-  if (command == nullptr) return "ERR Unknown Redis command called from script";
-  if (!command->takes(arguments.size())) return "ERR Wrong number of args calling Redis command from script";
+  if (command == nullptr) return std::string(unknown_in_script);
+  if (!command->takes(arguments.size())) return std::string(wrong_arity_in_script);
   if ((command->on_data == nullptr && command->in_script == nullptr) || command->runs_script()) {
     return "ERR This Redis command is not allowed from script";
   }
+  if (const auto error = subcommand_error(*command, arguments)) return std::string(*error);
   if (command->writes() && (script.script->read_only || usage.forbids_writes)) {
     return "ERR Write commands are not allowed from read-only scripts.";
   }
