@@ -64,10 +64,10 @@ def test_export_and_import_keep_everything(
     source: Server, start_server: Start, options: tuple[object, ...], tmp_path: Path, file: str
 ) -> None:
     target = start_server(*options)
-    output("export", source, "--output", tmp_path / file, *(["--format", "json"] if file == "copy.json" else []))
+    output("export", source, "--to", tmp_path / file, *(["--format", "json"] if file == "copy.json" else []))
     output("import", target, tmp_path / file)
     assert contents(target) == contents(source)
-    assert page_counts(doctor("--data", target.data))[0] >= 2
+    assert page_counts(doctor("--data", target.data))[0] == 1, "only the stream above --value-max arrives in parts"
 
 
 def test_a_backup_keeps_streams_and_the_sweep_removes_their_pages(

@@ -17,7 +17,7 @@ def test_a_stream_is_written_in_any_order_and_read_whole(client: Client, key: st
     assert client.put_json(key, [PENDING, CONSUMER, GROUP, ENTRY, STATE], type="stream").status == 201
     read = client.get(key).json()
     assert (read["type"], read["count"], read["value"]) == ("stream", 1, [STATE, ENTRY, GROUP, CONSUMER, PENDING])
-    (listed,) = client.request("GET", f"/store?prefix={key}&keys_only=true").json()["entries"]
+    (listed,) = client.request("GET", f"/store?prefix={key}").json()["entries"]
     assert (listed["type"], listed["count"]) == ("stream", 1)
 
 

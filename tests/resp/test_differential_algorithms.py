@@ -22,7 +22,7 @@ COMMANDS_OF_A_ROUND = 250
 COMMANDS_AT_ONCE = 10
 IN_SCRIPT = "return redis.pcall(unpack(ARGV))"
 SETTING = "notify-keyspace-events"
-FRACTION = re.compile(rb"-?\d+\.(\d+)(e-\d+)?")
+FRACTION = re.compile(rb"-?\d+\.(\d+)(e[-+]\d+)?")
 
 # Each of these is sent with every word left out or replaced. Those that write leave the keys of the others alone.
 SPOILED_SETUP = """

@@ -24,6 +24,10 @@ COMMANDS_OF_A_ROUND = 300
 IN_SCRIPT = "redis.setresp(tonumber(ARGV[1])) return redis.pcall(unpack(ARGV, 2))"
 # Redis 7.0 words these errors differently.
 REWORDED_IN_7_2 = re.compile("ERR Unbalanced|ERR Wrong number of args")
+# Redis 7.0 says this if a millisecond has no sequence number left.
+WRONG_REASON_IN_7_0 = Error("ERR Elements are too large to be stored")
+# Redis 7.0 lacks this check, and may carry the command out.
+CHECKED_SINCE_7_2 = Error("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
 
 
 @pytest.fixture(scope="module")
@@ -54,8 +58,11 @@ class StreamTwin:
     def compare(self, command: Command, in_script: bool = False) -> None:
         sent = ["eval", IN_SCRIPT, 0, self.protocol, *command] if in_script else command
         self.history.append(command)
-        our, their = self.ours(*sent), self.theirs(*sent)
-        if isinstance(our, Error) and isinstance(their, Error) and self.may_be_reworded(our):
+        our = self.ours(*sent)
+        if self.version < (7, 2) and our == CHECKED_SINCE_7_2:
+            return
+        their = self.theirs(*sent)
+        if isinstance(our, Error) and isinstance(their, Error) and self.may_be_reworded(our, their):
             our, their = our.text.split()[0], their.text.split()[0]
         elif not isinstance(our, Error):
             self.answered[command[0]] += 1
@@ -64,7 +71,9 @@ class StreamTwin:
         our, their = (without_clocks(command, answer, self.ignored, now_ms) for answer in (our, their))
         assert our == their, f"{sent!r} after {self.history[-12:-1]!r}"
 
-    def may_be_reworded(self, ours: Error) -> bool:
+    def may_be_reworded(self, ours: Error, theirs: Error) -> bool:
+        if self.version < (7, 2) and theirs == WRONG_REASON_IN_7_0:
+            return True
         return self.version > (7, 2) or (self.version < (7, 2) and REWORDED_IN_7_2.match(ours.text) is not None)
 
     def add_consumer(self, command: Command) -> None:
@@ -141,6 +150,12 @@ def test_the_ends_of_ids(twin: StreamTwin, key: str) -> None:
     )
     for command in commands.split(","):
         twin.compare([key if word == "K" else word for word in command.split()])
+
+
+@pytest.mark.parametrize("command", ["xgroup destroy s g x", "xgroup create s", "xgroup fly s", "xinfo groups"])
+def test_mistakes_in_subcommands(twin: StreamTwin, command: str) -> None:
+    twin.compare(command.split())
+    twin.compare(command.split(), in_script=True)
 
 
 def test_keyspace_events(ours: Server, peer: RealRedis, connect_redis: Connect, key: str) -> None:

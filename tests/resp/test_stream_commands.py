@@ -90,11 +90,11 @@ def test_a_consumer_that_never_acknowledges_is_stopped_alone(start_server: Start
 
 def test_an_empty_poll_writes_nothing(redis: RespConnection, client: Client, key: str) -> None:
     redis.pipeline([("XGROUP", "CREATE", key, "g", "$", "MKSTREAM"), ("XGROUP", "CREATECONSUMER", key, "g", "c")])
-    before = client.get(key).headers["ETag"]
+    before = client.get(key).header("ETag")
     polls = [("XREADGROUP", "GROUP", "g", "c", *block, "STREAMS", key, ">") for block in ((), ("BLOCK", 1))]
     assert redis.pipeline(polls) == [NULL_ARRAY] * 2
     assert redis.pipeline([("XAUTOCLAIM", key, "g", "c", 0, 0), ("XTRIM", key, "MAXLEN", 5)]) == [[b"0-0", [], []], 0]
-    assert client.get(key).headers["ETag"] == before
+    assert client.get(key).header("ETag") == before
 
 
 def test_a_consumer_has_the_times_of_redis_7_2(redis: RespConnection, key: str) -> None:
