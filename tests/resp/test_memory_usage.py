@@ -3,12 +3,12 @@
 import pytest
 
 from support.large_collections import TYPES, fill
-from support.resp import RespConnection
+from support.resp import NULL, RespConnection
 from support.resp_checks import assert_error
 
 
 def test_a_string_counts_its_name_and_its_value(redis: RespConnection, key: str) -> None:
-    assert redis("MEMORY", "USAGE", key) is None
+    assert redis("MEMORY", "USAGE", key) == NULL
     assert redis("SET", key, "x" * 1000) == "OK"
     assert redis("MEMORY", "USAGE", key) == len(key) + 1000
     assert redis("EVAL", "return redis.call('memory', 'usage', ARGV[1])", 0, key) == len(key) + 1000
