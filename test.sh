@@ -33,7 +33,8 @@ resp, web, cli, clients, scripts and compatibility, a few rounds of kill -9, and
   simulation    our code with simulated servers, time and crashes, and planted bugs that it must find.
                 --seeds N (default 100000)
   cluster       the servers of a cluster, the HTTP contract through NGINX, and the Redis protocol through HAProxy
-  applications  clients and libraries for Redis, unchanged, on a single server and on a cluster
+  applications  clients, libraries and job queues for Redis, unchanged, on a single server and on a cluster.
+                ARMAZEM_JOBS=100000 gives the tests that kill servers under job queues that many jobs
   failover      a cluster under load loses a tier or a node, or is restarted
   machines      three machines in namespaces: the guide's commands, and the loss of each machine under load
   current       contract tests, HTTP contract and the loss of each tier on RabbitMQ 4, Valkey and PostgreSQL 18
@@ -218,13 +219,13 @@ stage_cluster() {
   through_nginx "Redis protocol through HAProxy" tests/resp
 }
 stage_applications() {
-  # Without Java, Maven, PHP or Go their tests are skipped, with the reason.
-  need_packages load php-cli php-redis php-symfony-cache || true
+  # Without Java, Maven, PHP, Ruby or Go their tests are skipped, with the reason.
+  need_packages load php-cli php-redis php-symfony-cache php-laravel-framework ruby-sidekiq || true
   build_release
   pytests "software for Redis" release tests/applications
   wait_for_cluster
   ARMAZEM_URL="$ARMAZEM_CLUSTER_URL" ARMAZEM_REDIS_URL="$ARMAZEM_CLUSTER_REDIS_URL" \
-    pytests "software for Redis on a cluster" release tests/applications -k "not with-key and not kill_9"
+    pytests "software for Redis on a cluster" release tests/applications -k "not with-key and not two-apis and not kill_9"
 }
 stage_failover() { build_release; wait_for_cluster; pytests "the cluster loses tiers and nodes" release tests/e2e; }
 stage_machines() { need_packages machines; build_release; stop_cluster; pytests "several machines" release tests/machines; }

@@ -16,11 +16,15 @@ class Endpoint:
     port: int
     password: str | None = None
     prefix: str = field(default_factory=lambda: f"t-{uuid.uuid4().hex}:")  # of this test's keys
+    worker_port: int | None = None  # of another API process, for workers and subscribers
 
     @property
     def url(self) -> str:
+        return self._url_of(self.port)
+
+    def _url_of(self, port: int) -> str:
         credentials = f":{quote(self.password, safe='')}@" if self.password else ""
-        return f"redis://{credentials}{self.host}:{self.port}"
+        return f"redis://{credentials}{self.host}:{port}"
 
     @property
     def environment(self) -> dict[str, str]:
@@ -30,6 +34,8 @@ class Endpoint:
             "REDIS_HOST": self.host,
             "REDIS_PORT": str(self.port),
             "REDIS_URL": self.url,
+            "REDIS_WORKER_PORT": str(self.worker_port or self.port),
+            "REDIS_WORKER_URL": self._url_of(self.worker_port or self.port),
             "KEY_PREFIX": self.prefix,
             **({"REDIS_PASSWORD": self.password, "REDISCLI_AUTH": self.password} if self.password else {}),
         }
@@ -40,3 +46,6 @@ class Endpoint:
         )
         assert done.returncode == 0, (done.stdout + done.stderr).decode(errors="replace")
         return done.stdout.decode()
+
+    def assert_passes(self, command: list[str | Path], check: str) -> None:
+        assert f"passed {check}" in self.run(*command, check).splitlines()

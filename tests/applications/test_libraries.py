@@ -21,33 +21,29 @@ PYTHON = [
 ]
 
 
-def assert_passes(endpoint, command, check):
-    assert f"passed {check}" in endpoint.run(*command, check).splitlines()
-
-
 @pytest.mark.parametrize("check", PYTHON)
 def test_python(endpoint, check):
-    assert_passes(endpoint, [*toolchains.python(), toolchains.PROGRAMS / "python/checks.py"], check)
+    endpoint.assert_passes([*toolchains.python(), toolchains.PROGRAMS / "python/checks.py"], check)
 
 
 @pytest.mark.parametrize("check", ["ioredis", "node-redis", "connect-redis", "redlock", "rate-limiter-flexible"])
 def test_node(endpoint, check):
-    assert_passes(endpoint, toolchains.node("checks.mjs"), check)
+    endpoint.assert_passes(toolchains.node("checks.mjs"), check)
 
 
 @pytest.mark.parametrize("check", ["symfony-tags", "symfony-large-tag"])
 def test_php(endpoint, check):
-    assert_passes(endpoint, toolchains.php(), check)
+    endpoint.assert_passes(toolchains.php(), check)
 
 
 @pytest.mark.parametrize("check", ["go-redis", "redsync"])
 def test_go(endpoint, check):
-    assert_passes(endpoint, toolchains.go(), check)
+    endpoint.assert_passes(toolchains.go(), check)
 
 
 @pytest.mark.parametrize("check", ["jedis", "lettuce", "spring-cache", "spring-redis-template", "spring-session"])
 def test_java(endpoint, check):
-    assert_passes(endpoint, toolchains.java(), check)
+    endpoint.assert_passes(toolchains.java(), check)
 
 
 def test_redis_cli(endpoint):

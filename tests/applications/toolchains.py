@@ -20,6 +20,7 @@ PROGRAMS = Path(__file__).resolve().parent / "programs"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "armazem/applications"
 BUILD_SECONDS = 900 * SCALE
 LEFT_BY_TOOLS = {"target", "node_modules", "__pycache__"}
+LOCKED = ["--require-hashes", "--requirement", "requirements.txt"]
 # The optimizing compiler costs a short run more than it saves.
 JAVA_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m"]
 
@@ -65,14 +66,17 @@ def built(source: Path, build: Callable[[Path], object], inputs: str = "*") -> P
     return folder
 
 
+def install_requirements(folder: Path) -> None:
+    step(folder, sys.executable, "-m", "venv", "venv")
+    step(folder, "venv/bin/pip", "install", "--only-binary=:all:", "--no-compile", *LOCKED)
+
+
 def python_folder() -> Path:
     """It has the libraries in venv/, and the tests of redis-py's source package in tests/."""
 
     def install(folder: Path) -> None:
-        locked = ["--require-hashes", "--requirement", "requirements.txt"]
-        step(folder, sys.executable, "-m", "venv", "venv")
-        step(folder, "venv/bin/pip", "install", "--only-binary=:all:", "--no-compile", *locked)
-        step(folder, "venv/bin/pip", "download", "--no-binary=redis", "--dest", "packages", *locked)
+        install_requirements(folder)
+        step(folder, "venv/bin/pip", "download", "--no-binary=redis", "--dest", "packages", *LOCKED)
         (source,) = folder.glob("packages/redis-*.tar.gz")
         step(folder, "tar", "--extract", "--file", source, "--strip-components=1", "--wildcards", "redis-*/tests")
         shutil.rmtree(folder / "packages")
@@ -84,11 +88,36 @@ def python() -> list[str | Path]:
     return [python_folder() / "venv/bin/python", "-I"]
 
 
-def node(program: str) -> list[str | Path]:
+def python_jobs(program: str) -> list[str | Path]:
+    """The program runs from the checkout, so that only a change of the libraries installs them again."""
+    folder = built(PROGRAMS / "python-jobs", install_requirements, "requirements.txt")
+    return [folder / "venv/bin/python", PROGRAMS / "python-jobs" / program]
+
+
+def node(program: str, source: Path = PROGRAMS / "node") -> list[str | Path]:
     need("npm")
     need_version((20,), "node", "--version")
-    folder = built(PROGRAMS / "node", lambda folder: step(folder, "npm", "ci", "--ignore-scripts", "--no-audit"))
+    folder = built(source, lambda folder: step(folder, "npm", "ci", "--ignore-scripts", "--no-audit"))
     return ["node", folder / program]
+
+
+def node_jobs(program: str) -> list[str | Path]:
+    return node(program, PROGRAMS / "node-jobs")
+
+
+def sidekiq(program: str) -> list[str | Path]:
+    """The library is the distribution's."""
+    need("ruby", "sidekiq")
+    return ["ruby", PROGRAMS / "ruby" / program]
+
+
+def laravel() -> list[str | Path]:
+    """The libraries are the distribution's."""
+    need("php")
+    probe = "echo extension_loaded('redis') && stream_resolve_include_path('Illuminate/autoload.php');"
+    if step(PROGRAMS, "php", "-r", probe) != "1":
+        pytest.skip("phpredis or Laravel is not installed (Debian packages php-redis and php-laravel-framework)")
+    return ["php", PROGRAMS / "php/laravel.php"]
 
 
 def php() -> list[str | Path]:
@@ -100,9 +129,13 @@ def php() -> list[str | Path]:
     return ["php", PROGRAMS / "php/checks.php"]
 
 
-def go() -> list[str | Path]:
+def go(source: Path = PROGRAMS / "go") -> list[str | Path]:
     need_version((1, 26), "go", "version")
-    return [built(PROGRAMS / "go", lambda folder: step(folder, "go", "build", "-o", "checks", ".")) / "checks"]
+    return [built(source, lambda folder: step(folder, "go", "build", "-o", "checks", ".")) / "checks"]
+
+
+def asynq() -> list[str | Path]:
+    return go(PROGRAMS / "asynq")
 
 
 def download_or_skip(folder: Path, *modules: str) -> None:

@@ -41,7 +41,7 @@ STAGES = (
     Stage("hygiene", 6, "src/* .clang-tidy tests/hygiene/tidy.py"),
     Stage("simulation", 4, "src/core/* src/service/* src/worker/* src/ports/* tests/simulation/* tests/checker/*"),
     Stage("released", 7, f"{SERVING} src/cli/* src/app/* web/openapi.json tests/released/*"),
-    Stage("applications", 8, "src/resp/* tests/applications/* examples/spring-session/*"),
+    Stage("applications", 18, "src/resp/* tests/applications/* examples/spring-session/* examples/job-queue/*"),
     Stage("docker", 30, f"{IMAGES} {CONTAINERS} {IN_CONTAINERS} CMakeLists.txt CMakePresets.json cmake/*"),
     Stage("current", 10, f"{CLUSTER} {DRIVERS} tests/current/* tests/support/current_servers.py"),
     Stage("cluster", 22, f"{CLUSTER} {DRIVERS} {SERVING} scripts/first_start/* start.sh stop.sh tests/cluster/*"),

@@ -9,6 +9,8 @@ public class Checks {
     static final int PORT = Integer.parseInt(System.getenv("REDIS_PORT"));
     static final String PASSWORD = System.getenv("REDIS_PASSWORD");
     static final String URL = System.getenv("REDIS_URL");
+    static final int WORKER_PORT = Integer.parseInt(System.getenv("REDIS_WORKER_PORT"));
+    static final String WORKER_URL = System.getenv("REDIS_WORKER_URL");
     static final String PREFIX = System.getenv("KEY_PREFIX");
 
     static void expect(Object got, Object wanted) {
@@ -23,7 +25,9 @@ public class Checks {
                 "lettuce", Clients::lettuce,
                 "spring-cache", Spring::cache,
                 "spring-redis-template", Spring::template,
-                "spring-session", Spring::session);
+                "spring-session", Spring::session,
+                "spring-indexed-session", IndexedSessions::check,
+                "redisson", RedissonObjects::check);
         try {
             checks.get(arguments[0]).run();
         } catch (Throwable failure) {

@@ -1,0 +1,54 @@
+"""The producer or the worker of test_no_job_is_lost.py."""
+
+import os
+import sys
+import time
+
+from celery import Celery
+from common import NAME, URL
+from kombu.exceptions import OperationalError
+from redis import RedisError
+
+app = Celery(broker=URL)
+app.conf.update(
+    task_default_queue=NAME,
+    task_acks_late=True,
+    worker_prefetch_multiplier=32,
+    broker_channel_error_retry=True,
+    broker_transport_options={
+        "retry_on_timeout": True,  # It also repeats a command whose connection breaks.
+        # A job that the worker had fetched when its connection broke returns after an hour by default.
+        "visibility_timeout": 5,
+        "unacked_restore_interval": 1,
+        "unacked_restore_throttle": 1,
+        "unacked_mutex_expire": 2,
+    },
+)
+
+
+def append(variable, number):
+    with open(os.environ[variable], "a") as file:
+        file.write(f"{number}\n")
+
+
+@app.task(name="note")
+def note(number):
+    append("DONE_FILE", number)
+
+
+def add(number):
+    while True:
+        try:
+            note.delay(number)
+            return append("ADDED_FILE", number)
+        except (OperationalError, RedisError) as error:
+            print(error, flush=True)
+            time.sleep(0.2)
+
+
+if __name__ == "__main__":
+    if sys.argv[1] == "work":
+        app.worker_main(["worker", "--pool=solo", "--without-mingle", "--without-gossip"])
+    else:
+        for line in sys.stdin:
+            add(int(line))

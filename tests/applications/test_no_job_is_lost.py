@@ -1,0 +1,169 @@
+"""Sidekiq, BullMQ and Celery do every acknowledged job, although their server is killed again and again.
+
+ARMAZEM_JOBS sets the number of jobs (try 100000), and ARMAZEM_CRASH_ROUNDS the kills. The producers and the workers
+are never killed. They note each job's number in a file.
+"""
+
+import contextlib
+import os
+import subprocess
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+
+import pytest
+
+import toolchains
+from cluster import Cluster, ports
+from endpoint import Endpoint
+from killing import kill_and_restart
+from support.cluster_view import ClusterView
+from support.scratch import scratch_directory
+from support.wait import until
+
+JOBS = int(os.environ.get("ARMAZEM_JOBS", "1200"))
+KILLS = int(os.environ.get("ARMAZEM_CRASH_ROUNDS", "3"))
+SILENCE_SECONDS = 120  # Longer than a failover, or than the lease of a dead API's hand-over records.
+LIBRARIES = {
+    "sidekiq": lambda: toolchains.sidekiq("ledger.rb"),
+    "bullmq": lambda: toolchains.node_jobs("ledger.mjs"),
+    "celery": lambda: toolchains.python_jobs("celery_ledger.py"),
+}
+
+
+class Numbers:
+    """A file to which other processes append numbers, one on each line."""
+
+    def __init__(self, path: Path) -> None:
+        path.touch()
+        self.path = path
+        self._offset = 0
+        self._counts: Counter[int] = Counter()
+
+    def counts(self) -> Counter[int]:
+        with self.path.open("rb") as file:
+            file.seek(self._offset)
+            lines, end, _ = file.read().rpartition(b"\n")
+        self._offset += len(lines + end)
+        self._counts.update(map(int, lines.split()))
+        return self._counts
+
+    def __len__(self) -> int:
+        return len(self.counts())
+
+
+class Application:
+    """A producer, which adds a job for each number on its input until that is acknowledged, and a worker."""
+
+    def __init__(self, library: str, endpoint: Endpoint, folder: Path, stack: contextlib.ExitStack) -> None:
+        self.library = library
+        self.added, self.done = (Numbers(folder / f"{library}-{name}") for name in ("added", "done"))
+        self._log = folder / f"{library}.log"
+        environment = {**endpoint.environment, "ADDED_FILE": str(self.added.path), "DONE_FILE": str(self.done.path)}
+        log = stack.enter_context(self._log.open("a"))
+        self._processes = []
+        for role in ("produce", "work"):
+            command = [*LIBRARIES[library](), role]
+            process = subprocess.Popen(command, env=environment, stdin=subprocess.PIPE, stdout=log, stderr=log)
+            stack.enter_context(process)
+            stack.callback(process.kill)
+            self._processes.append(process)
+
+    def order(self, numbers: range) -> None:
+        self._processes[0].stdin.write("".join(f"{number}\n" for number in numbers).encode())
+        self._processes[0].stdin.flush()
+
+    def await_count(self, numbers: Numbers, count: int, seconds: float = SILENCE_SECONDS) -> None:
+        """Fails if the numbers stand still for that long."""
+        while (before := len(numbers)) < count:
+            what = f"{numbers.path.name} grows from {before} to {count}; see {self._log}"
+            until(lambda: self._runs() and len(numbers) > before, seconds, what, every=0.005)
+
+    def _runs(self) -> bool:
+        assert all(process.poll() is None for process in self._processes), self._log.read_text()[-4000:]
+        return True
+
+    def missing(self) -> set[int]:
+        return self.added.counts().keys() - self.done.counts().keys()
+
+
+def work_through(application: Application, faults: Sequence[Callable[[], None]]) -> None:
+    """Each fault comes while jobs are added and done."""
+    share = JOBS // len(faults)
+    for turn, fault in enumerate(faults):
+        first = turn * share
+        application.await_count(application.done, first // 2)
+        done_before = len(application.done)
+        application.order(range(first, first + share // 2))
+        application.await_count(application.done, min(done_before + share // 10, first + share // 2))
+        application.order(range(first + share // 2, first + share))
+        application.await_count(application.added, first + share * 6 // 10)
+        fault()
+    application.order(range(share * len(faults), JOBS))
+    application.await_count(application.added, JOBS)
+
+
+def assert_all_are_done(application: Application, faults: str, capsys: pytest.CaptureFixture[str]) -> None:
+    application.await_count(application.done, JOBS)
+    assert not application.missing()
+    repeated = sum(count > 1 for count in application.done.counts().values())
+    with capsys.disabled():
+        print(f"\n{application.library}: {JOBS:,} jobs, {faults}: none lost, {repeated} done more than once")
+
+
+@pytest.mark.parametrize("library", LIBRARIES)
+def test_through_kill_9(start_server, tmp_path, capsys, library):
+    server = start_server("--redis-port", "0")
+    with contextlib.ExitStack() as stack:
+        application = Application(library, Endpoint(*server.redis_address), tmp_path, stack)
+        work_through(application, [lambda: kill_and_restart(server)] * KILLS)
+        assert_all_are_done(application, f"{KILLS} kills of the server", capsys)
+
+
+def test_kill_9_of_a_server_without_a_disk_loses_jobs(start_server, tmp_path):
+    """Shows that the test above can fail."""
+    server = start_server("--redis-port", "0", "--store", "memory")
+    with contextlib.ExitStack() as stack:
+        application = Application("sidekiq", Endpoint(*server.redis_address), tmp_path, stack)
+        application.order(range(5000))
+        application.await_count(application.added, 5000)
+        kill_and_restart(server)
+        application.order(range(5000, 5100))
+        until(lambda: 5099 in application.done.counts(), SILENCE_SECONDS, "the last job is done")
+        assert min(application.missing()) < 5000
+
+
+@pytest.fixture(scope="module")
+def cluster(server) -> Iterator[ClusterView]:
+    if not server.owned:
+        pytest.skip("ARMAZEM_URL is set: this test needs its own cluster")
+    with scratch_directory() as path:
+        made = Cluster.make(
+            path / "data", free_ports=True, apis=2, workers=1, sql="patroni", redis_port=ports.FROM_BASE
+        )
+        try:
+            made.start()
+            yield ClusterView(made)
+        finally:
+            made.stop(say=lambda text: None)
+
+
+@pytest.mark.parametrize("library", LIBRARIES)
+def test_through_kill_9_of_each_api_and_of_the_primary(cluster, tmp_path, capsys, library):
+    sql = cluster.cluster.tiers["sql"]
+
+    def kill_api(name: str) -> None:
+        cluster.cluster.kill(name)
+        cluster.cluster.start(name)
+
+    def kill_primary() -> None:
+        before = sql.primary()
+        cluster.cluster.kill(before.name)
+        until(lambda: sql.primary() not in (None, before), SILENCE_SECONDS, "a new primary", every=0.5)
+
+    cluster.heal()
+    endpoint = Endpoint("127.0.0.1", cluster.cluster.settings.choices.redis_port)
+    with contextlib.ExitStack() as stack:
+        application = Application(library, endpoint, tmp_path, stack)
+        work_through(application, [lambda: kill_api("api-1"), lambda: kill_api("api-2"), kill_primary])
+        assert_all_are_done(application, "kills of two APIs and of the primary", capsys)
