@@ -6,6 +6,7 @@ import re
 import shutil
 import socket
 import subprocess
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -75,18 +76,20 @@ def start_armazem(processes: Processes, program: Path, directory: Path, *options
     return port_of(Armazem(processes, program, directory, ("--redis-port", "0", *options)))
 
 
-def start_peer(processes: Processes, name: str, command: list[str], port: int) -> RedisServer:
-    process = processes.start(name.lower(), ["prlimit", f"--data={PEER_MEMORY_BYTES_MAX}", *command])
+def start_peer(
+    processes: Processes, name: str, command: list[str], port: int, memory_bytes: int = PEER_MEMORY_BYTES_MAX
+) -> RedisServer:
+    process = processes.start(name.lower(), ["prlimit", f"--data={memory_bytes}", *command])
     process.wait_ready(lambda: answers_ping(port))
     return RedisServer(name, port, process)
 
 
-def start_valkey(processes: Processes, directory: Path) -> RedisServer:
+def start_valkey(processes: Processes, directory: Path, memory_bytes: int = PEER_MEMORY_BYTES_MAX) -> RedisServer:
     directory.mkdir()
     port = free_port()
     command = [find_program("valkey-server"), "--bind", "127.0.0.1", "--port", str(port), "--dir", str(directory)]
     command += ["--save", "", "--appendonly", "yes", "--appendfsync", "always"]
-    return start_peer(processes, "Valkey", [*command, "--maxmemory", str(PEER_MEMORY_BYTES_MAX // 2)], port)
+    return start_peer(processes, "Valkey", [*command, "--maxmemory", str(memory_bytes // 2)], port, memory_bytes)
 
 
 def start_kvrocks(processes: Processes, directory: Path) -> RedisServer:
@@ -97,7 +100,7 @@ def start_kvrocks(processes: Processes, directory: Path) -> RedisServer:
     return start_peer(processes, "Kvrocks", [*command, "--rocksdb.block_cache_size", "256"], port)
 
 
-PEERS = {"valkey": start_valkey, "kvrocks": start_kvrocks}
+PEERS: dict[str, Callable[[Processes, Path], RedisServer]] = {"valkey": start_valkey, "kvrocks": start_kvrocks}
 
 
 def settings_of_peers(names: list[str]) -> str:

@@ -1,0 +1,177 @@
+"""The measurements of job queues. Each starts its own servers, and returns its part of the page."""
+
+import itertools
+import statistics
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+
+from lib import cpu, job_libraries, redis_servers, rounds, waiting_clients
+from lib.armazem import Armazem
+from lib.collection_figures import processor_seconds
+from lib.hot_key import own_postgres
+from lib.job_libraries import LIBRARIES, VERBS
+from lib.processes import Processes
+from lib.redis_loads import VALUE, Sample
+from lib.redis_servers import PEERS, RedisServer
+from lib.redis_table import Results, markdown, table
+from lib.rounds import Contestant
+
+IDLE_WORKERS = 1000
+SUBSCRIBERS = 100
+BLOCK_CACHE = "128MiB"
+BACKLOG_MEMORY_BYTES_MAX = 16 << 30  # of Valkey
+SETTLE_SECONDS = 120
+
+
+@dataclass(frozen=True)
+class Setup:
+    processes: Processes
+    program: Path
+    peers: list[str]
+    rounds: int
+    seconds: float
+    jobs: int
+    cluster_jobs: int
+    backlog: int
+
+    def method(self) -> str:
+        return f"{redis_servers.settings_of_peers(self.peers)}Medians of {self.rounds} rounds."
+
+    def folder(self) -> Path:
+        return self.processes.scratch / f"data-{self.processes.started}"
+
+    def armazem(self, *options: str) -> RedisServer:
+        return redis_servers.start_armazem(self.processes, self.program, self.folder(), *options)
+
+    def start_peers(self) -> list[RedisServer]:
+        return [PEERS[name](self.processes, self.folder()) for name in self.peers]
+
+    def servers(self) -> list[RedisServer]:
+        return [self.armazem(), *self.start_peers()]
+
+    def in_turns(self, servers: list[RedisServer], load: Callable[[int], Sample]) -> Results:
+        """`load` gets a server's port."""
+
+        def contestant(server: RedisServer) -> Contestant:
+            return Contestant(server.name, server.name, server.groups, lambda _: load(server.port))
+
+        return rounds.run([contestant(server) for server in servers], self.rounds)
+
+
+def rates(setup: Setup) -> str:
+    servers, tables = setup.servers(), []
+    for library in LIBRARIES:
+        able = [server for server in servers if (server.name, library) != ("Kvrocks", "BullMQ")]
+        rows = {}
+        for verb, participle in VERBS.items():
+            entrants = [
+                job_libraries.contestant(setup.processes, server.name, [server], library, verb, setup.jobs)
+                for server in able
+            ]
+            rows[f"{library}, jobs {participle}"] = rounds.run(entrants, setup.rounds)
+        tables.append(table(rows))
+    method = f"{setup.jobs:,} jobs of 200 bytes, 50 at once, from one process. BullMQ refuses Kvrocks."
+    return "\n\n".join([f"{setup.method()}\n{method}", *tables])
+
+
+def milliseconds(result: dict[str, dict[str, float]]) -> list[str]:
+    return [f"{result[name]['median'] / 1000:.2f} ms" for name in ("p50_us", "p99_us")]
+
+
+def wake_up(setup: Setup) -> str:
+    results = setup.in_turns(setup.servers(), lambda port: waiting_clients.wake_ups(port, port, setup.seconds))
+    ours = results["Armazém"]["p50_us"]["median"]
+    rows = [[name, *milliseconds(one), f"{ours / one['p50_us']['median']:.2f}"] for name, one in results.items()]
+    head = ["from RPUSH to the answer of a waiting BLPOP", "median", "p99", "Armazém's median, relative"]
+    return f"{setup.method()}\n\n{markdown(head, rows)}"
+
+
+def backlog(setup: Setup) -> str:
+    def run(server: RedisServer, queue: str, verb: str, jobs: int) -> float:
+        cpu.settle(server.groups, SETTLE_SECONDS)
+        return job_libraries.run(setup.processes, "BullMQ", [server.port], queue, verb, jobs)["per_second"]
+
+    def rates_of(server: RedisServer, queue: str) -> list[float]:
+        samples = [[run(server, queue, verb, setup.jobs) for verb in VERBS] for _ in range(setup.rounds)]
+        return [statistics.median(of_verb) for of_verb in zip(*samples, strict=True)]
+
+    servers = [setup.armazem("--block-cache", BLOCK_CACHE)]
+    if "valkey" in setup.peers:
+        servers.append(redis_servers.start_valkey(setup.processes, setup.folder(), BACKLOG_MEMORY_BYTES_MAX))
+    rows = []
+    for server in servers:
+        empty = rates_of(server, "empty")
+        run(server, "backlog", "fill", setup.backlog)
+        full = rates_of(server, "backlog")
+        cells = (f"{after:,.0f} ({after / before:.2f})" for before, after in zip(empty, full, strict=True))
+        rows.append([server.name, f"{server.resident_bytes() / 2**20:,.0f} MiB", *cells])
+    head = [
+        f"{setup.backlog:,} waiting BullMQ jobs",
+        "resident memory",
+        *(f"{verb} per second" for verb in VERBS.values()),
+    ]
+    method = (
+        f"Armazém has `--block-cache {BLOCK_CACHE}`, and Valkey `appendfsync always`. A script fills the backlog with "
+        f"copies of a job, each with other data.\nBullMQ then adds and finishes {setup.jobs:,} jobs; medians of "
+        f"{setup.rounds} rounds. In brackets is the rate relative to an empty queue."
+    )
+    return f"{method}\n\n{markdown(head, rows)}"
+
+
+def idle(setup: Setup) -> str:
+    ours = Armazem(setup.processes, setup.program, setup.folder(), ("--redis-port", "0"))
+
+    def share_of_a_core(server: RedisServer) -> str:
+        with waiting_clients.connections(server.port, IDLE_WORKERS) as workers:
+            cpu.settle(server.groups, SETTLE_SECONDS)
+            used, begun = processor_seconds(server), time.monotonic()
+            waiting_clients.poll_idly(workers, setup.rounds * setup.seconds)
+            return f"{server.name} {100 * (processor_seconds(server) - used) / (time.monotonic() - begun):.1f} %"
+
+    syncs = partial(ours.metric, "armazem_store_batches_total")
+    before = syncs()
+    shares = [share_of_a_core(redis_servers.port_of(ours))]
+    synced = syncs() - before
+    shares += map(share_of_a_core, setup.start_peers())
+    return (
+        f"{IDLE_WORKERS:,} idle workers, each with a BRPOP of {waiting_clients.POLL_SECONDS} s, cost this much of a "
+        f"core: {', '.join(shares)}.\nArmazém synced {synced:.0f} times meanwhile."
+    )
+
+
+def messages(setup: Setup) -> str:
+    servers, rows = setup.servers(), {}
+    for label, pipeline in {"PUBLISH": 1, "PUBLISH in pipelines of 100": 100}.items():
+        load = partial(waiting_clients.fan_out, subscribers=SUBSCRIBERS, pipeline=pipeline, seconds=setup.seconds)
+        rows[label] = setup.in_turns(servers, load)
+    method = f"Each message has {len(VALUE)} bytes and reaches {SUBSCRIBERS} subscribers."
+    return f"{setup.method()}\n{method}\n\n{table(rows)}"
+
+
+def cluster(setup: Setup) -> str:
+    jobs = setup.cluster_jobs
+    with own_postgres(setup.processes) as url:
+        apis, rows = [setup.armazem("--store", url) for _ in range(2)], []
+        for library, (verb, participle) in itertools.product(LIBRARIES, VERBS.items()):
+            entrants = [
+                job_libraries.contestant(setup.processes, f"{count} API", apis[:count], library, verb, jobs)
+                for count in (1, 2)
+            ]
+            results = rounds.run(entrants, setup.rounds).values()
+            rows.append([f"{library}, jobs {participle}", *(f"{one['per_second']['median']:,.0f}" for one in results)])
+        places = [RedisServer(name, api.port, None) for name, api in zip(("the same", "another"), apis, strict=True)]
+        waits = setup.in_turns(places, lambda port: waiting_clients.wake_ups(apis[0].port, port, setup.seconds))
+    return "\n\n".join(
+        [
+            f"{jobs:,} jobs of 200 bytes in one queue. Each API process has one client, with 50 jobs at once. "
+            f"PostgreSQL has no standby. Medians of {setup.rounds} rounds.",
+            markdown(["per second", "one API process", "two API processes"], rows),
+            markdown(
+                ["from RPUSH to the answer of a waiting BLPOP", "median", "p99"],
+                [[f"at {name} API process", *milliseconds(one)] for name, one in waits.items()],
+            ),
+        ]
+    )

@@ -1,0 +1,57 @@
+"""Runs BullMQ and asynq against a server. The programs are those of tests/applications."""
+
+import os
+import sys
+from functools import cache
+from pathlib import Path
+
+from lib.processes import Processes, last_json_object
+from lib.redis_loads import Sample
+from lib.redis_servers import RedisServer
+from lib.rounds import Contestant
+
+LOAD_COMMAND = Path(__file__).resolve().parents[2] / "tests/applications/load_command.py"
+BUILD_SECONDS_MAX = 1200
+RUN_SECONDS_MAX = 7200
+LIBRARIES = ("BullMQ", "asynq")
+# Of two workers, the faster takes some jobs beyond its share. Without spare ones, the other would wait for these.
+SPARE_JOBS = 1000
+VERBS = {"add": "added", "finish": "finished"}
+
+
+@cache
+def command_of(processes: Processes, library: str) -> list[str]:
+    said = processes.run("build", [sys.executable, LOAD_COMMAND, library.lower()], BUILD_SECONDS_MAX)
+    return last_json_object(said)["command"]
+
+
+def run(processes: Processes, library: str, ports: list[int], queue: str, verb: str, jobs: int) -> Sample:
+    """One client process for each port, each with its share of the jobs, all on the same queue."""
+    command, share = command_of(processes, library), jobs // len(ports)
+    clients = []
+    for port in ports:
+        address = {"REDIS_HOST": "127.0.0.1", "REDIS_PORT": str(port), "REDIS_WORKER_PORT": str(port)}
+        environment = {**os.environ, **address, "REDIS_PASSWORD": "", "KEY_PREFIX": queue}
+        clients.append(processes.start(library, [*command, verb, share], environment))
+    seconds = 0.0
+    for client in clients:
+        if (code := client.wait(RUN_SECONDS_MAX)) != 0:
+            raise client.failure(f"exit code {code}")
+        seconds = max(seconds, last_json_object(client.log())["seconds"])
+        processes.stop(client)
+    done = share * len(ports)
+    return {"per_second": done / seconds, "p99_us": 0, "requests": done, "invalid": None}
+
+
+def contestant(
+    processes: Processes, name: str, servers: list[RedisServer], library: str, verb: str, jobs: int
+) -> Contestant:
+    """The servers share one store. Each round has its own queue, which `add` fills and `finish` empties."""
+    ports = [server.port for server in servers]
+
+    def measure(number: int) -> Sample:
+        queue = f"{library}-{len(ports)}-{number}"
+        spare = SPARE_JOBS if verb == "add" and len(ports) > 1 else 0
+        return run(processes, library, ports, queue, verb, jobs + spare)
+
+    return Contestant(name, name, [group for server in servers for group in server.groups], measure)

@@ -1,0 +1,14 @@
+"""Builds the load program of `bullmq` or `asynq` for bench/job_queues.py, and prints its command as JSON."""
+
+import json
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+
+import toolchains
+
+PROGRAMS = {"bullmq": lambda: toolchains.node_jobs("load.mjs"), "asynq": toolchains.asynq}
+
+if __name__ == "__main__":
+    print(json.dumps({"command": [str(word) for word in PROGRAMS[sys.argv[1]]()]}))
