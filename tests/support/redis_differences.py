@@ -117,7 +117,11 @@ def repeats_members(exchange):
 def has_same_scores(exchange, change):
     answers = exchange.ours, exchange.theirs
     ours, theirs = (repr(with_numbers(answer, change)) for answer in answers)
-    return exchange.name.startswith("z") and ours == theirs
+    return exchange.name.startswith(("z", "bz")) and ours == theirs
+
+
+def without_exponent_if_huge(score):
+    return float(score) if abs(float(score)) >= 2**62 else score
 
 
 def finds_the_empty_name(exchange):
@@ -205,6 +209,10 @@ OF_OTHER_VERSIONS = [
     Difference(
         "earlier versions write scores with 17 digits",
         lambda it: it.version < (7, 2) and has_same_scores(it, lambda text: float(text) + 0.0),
+    ),
+    Difference(
+        "later versions write a score near 2**63 without an exponent",
+        lambda it: it.version > (7, 2) and has_same_scores(it, without_exponent_if_huge),
     ),
     Difference(
         "earlier versions have no WITHSCORE, and refuse it before EXEC",
