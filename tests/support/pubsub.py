@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import uuid
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
@@ -55,10 +56,12 @@ def subscribed(connection: RespConnection, command: str, *names: str | bytes) ->
 
 def messages_until_mark(subscriber: RespConnection, publisher: RespConnection, mark: bytes = MARK) -> list[Any]:
     """Returns all messages that were published so far. The subscriber must have the channel `mark`."""
-    assert isinstance(publisher("PUBLISH", mark, ""), int)
+    token = uuid.uuid4().hex.encode()
+    assert isinstance(publisher("PUBLISH", mark, token), int)
     messages = []
-    while (message := items(subscriber.read()))[-2] != mark:
-        messages.append(message)
+    while (message := items(subscriber.read()))[-2:] != [mark, token]:
+        if message[-2] != mark:  # A new subscriber can get a mark from a moment before it subscribed.
+            messages.append(message)
     return messages
 
 
