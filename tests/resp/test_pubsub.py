@@ -192,6 +192,16 @@ def test_a_subscriber_that_does_not_read_is_closed(
     until(lambda: held_bytes(server.address, "held_answer") == 0, 20, "its memory is given back")
 
 
+def test_a_large_message_is_copied_only_within_the_share(start_server: Start, connect_redis: Connect) -> None:
+    size, budget = 8 * MiB, 64 * MiB
+    server = start_server(*REDIS_PORT, "--threads", "1", "--value-max", "8MiB", "--answer-bytes", "64MiB")
+    stuck = [subscribed(connect_redis(server), "SUBSCRIBE", "news") for _ in range(16)]
+    assert connect_redis(server)("PUBLISH", "news", b"x" * size) == len(stuck)
+    # A subscriber has either the beginning of its copy, or the end of its connection.
+    copies = sum(len(subscriber.socket.recv(1)) for subscriber in stuck)
+    assert 0 < copies * size <= budget
+
+
 def test_patterns_that_take_too_long_close_their_subscriber(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT)
     costly = subscribed(connect_redis(server), "PSUBSCRIBE", "*" + "a" * 1000 + "b")

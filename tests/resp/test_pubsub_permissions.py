@@ -73,6 +73,15 @@ def test_a_pattern_gets_only_what_its_key_may_read(sign_in: SignIn) -> None:
     ]
 
 
+def test_a_channel_that_a_key_may_not_read_cannot_close_its_patterns(sign_in: SignIn) -> None:
+    subscriber = subscribed(sign_in("mine"), "PSUBSCRIBE", *(f"*:room-{i}" for i in range(100)))
+    subscribed(subscriber, "SUBSCRIBE", OWN_MARK)
+    publisher = sign_in("writer")
+    assert isinstance(publisher("PUBLISH", "theirs/" + "a" * 4000, "x"), int)
+    publisher("PUBLISH", "mine/a:room-7", "x")
+    assert [message[2] for message in messages_until_mark(subscriber, publisher, OWN_MARK)] == [b"mine/a:room-7"]
+
+
 def test_pubsub_shows_only_what_the_key_may_read(sign_in: SignIn) -> None:
     subscribed(sign_in("all"), "SUBSCRIBE", "mine/listed", "theirs/listed")
     mine = sign_in("mine")

@@ -165,11 +165,13 @@ class Broker::OnLoop {
     matches_.clear();
     std::size_t work = receiver_work + table_.match(message.channel, is_sharded, matches_);
     for (const SubscriptionTable::Match& match : matches_) {
+      rendered_.assign(message.channel, message.payload, is_sharded, match.pattern);
       if (match.is_too_costly) {
-        for (Subscriber* const subscriber : *match.subscribers) subscriber->close(Closing::patterns);
+        for (Subscriber* const subscriber : *match.subscribers) {
+          if (subscriber->may_get(rendered_)) subscriber->close(Closing::patterns);
+        }
         continue;
       }
-      rendered_.assign(message.channel, message.payload, is_sharded, match.pattern);
       for (Subscriber* const subscriber : *match.subscribers) {
         if (subscriber->take(rendered_)) unflushed_.push_back(subscriber->weak_from_this());
       }

@@ -90,10 +90,19 @@ std::size_t Subscriber::count_for(SubscriptionKind kind) const noexcept {
 
 // ---- messages
 
-bool Subscriber::take(RenderedMessage& message) {
+bool Subscriber::may_get(const RenderedMessage& message) {
   if (!awaits_flush_) follow_api_key();
-  if (is_closed_ || (api_key_ && !api_key_->allows(Right::read, message.guarded()))) return false;
+  return !is_closed_ && (!api_key_ || api_key_->allows(Right::read, message.guarded()));
+}
+
+bool Subscriber::take(RenderedMessage& message) {
+  if (!may_get(message)) return false;
   const std::string_view bytes = message.in(session_.dialect);
+  // The share comes first, because a closed connection frees its copy only after all others have got theirs.
+  if (bytes.size() > output_kept_bytes && !for_messages_.grow_to(counted_bytes_ + bytes.size())) {
+    close(Closing::slow);
+    return false;
+  }
   out_->append(bytes);
   bytes_since_send_ += bytes.size();
   if (bytes_since_send_ >= gathered_message_bytes) send();
@@ -109,11 +118,10 @@ void Subscriber::send() {
   if (is_closed_) return;
   bytes_since_send_ = 0;
   const std::size_t unsent = session_.outlet->send_pushed() + held_.size();
-  const std::size_t counted = unsent > output_kept_bytes ? unsent : 0;
+  counted_bytes_ = unsent > output_kept_bytes ? unsent : 0;
   const std::size_t unsent_max = std::max(subscriber_unsent_bytes_max, 2 * session_.services.value_bytes_max);
-  has_counted_messages_ = counted > 0;
-  for_messages_.shrink_to(counted);
-  if (unsent > unsent_max || !for_messages_.grow_to(counted)) close(Closing::slow);
+  for_messages_.shrink_to(counted_bytes_);
+  if (unsent > unsent_max || !for_messages_.grow_to(counted_bytes_)) close(Closing::slow);
 }
 
 void Subscriber::close(Closing why) {
@@ -124,7 +132,7 @@ void Subscriber::close(Closing why) {
 
 void Subscriber::sweep() {
   follow_api_key();
-  if (has_counted_messages_) send();
+  if (counted_bytes_ > 0) send();
 }
 
 // ---- permissions

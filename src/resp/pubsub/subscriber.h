@@ -49,6 +49,8 @@ class Subscriber : public std::enable_shared_from_this<Subscriber> {
 
   // ---- for the broker. None of these changes a subscription or destroys the subscriber.
 
+  // Whether the connection is open, and its API key may read the message.
+  [[nodiscard]] bool may_get(const RenderedMessage& message);
   // Returns true for the first message since `flush`, which the caller must then call soon.
   [[nodiscard]] bool take(RenderedMessage& message);
   void flush();
@@ -73,7 +75,7 @@ class Subscriber : public std::enable_shared_from_this<Subscriber> {
   std::string held_;
   std::string* out_;  // It points to `held_` or to the connection's output.
   std::size_t bytes_since_send_ = 0;
-  bool has_counted_messages_ = false;
+  std::size_t counted_bytes_ = 0;  // The last `send` has left this much in `for_messages_`.
   bool awaits_flush_ = false;
   bool is_closed_ = false;
 };
