@@ -22,6 +22,16 @@ def back_up(data: Path, copy: Path) -> Path:
     return copy
 
 
+def test_the_pages_of_expired_collections_are_removed_without_a_restart(start_server: Start) -> None:
+    server = start_server("--redis-port", "0")
+    with RespConnection(server.redis_address) as redis:
+        for kind in TYPES:
+            fill(redis, kind, kind, 500)
+        assert page_counts(doctor("--data", server.data))[0] == len(TYPES)
+        assert redis.pipeline([("PEXPIRE", kind, 50) for kind in TYPES]) == [1] * len(TYPES)
+    until(lambda: page_counts(doctor("--data", server.data)) == (0, 0, 0), 60, "the end of the clean-up")
+
+
 @pytest.mark.parametrize("page_size", [64, 1900])
 def test_a_backup_keeps_collections_and_finishes_their_clean_up(
     start_server: Start, tmp_path: Path, page_size: int

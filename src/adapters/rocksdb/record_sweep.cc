@@ -1,5 +1,6 @@
 // The sweep and the purge of RecordWriter: they follow the index of what is due (record_codec.h).
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <utility>
 
@@ -13,6 +14,7 @@ namespace {
 
 constexpr std::size_t sweep_bytes_max = std::size_t{16} << 20;  // Writes wait while a slice reads this much.
 constexpr std::size_t swept_record_bytes_kept = std::size_t{64} << 10;
+constexpr std::array swept_lanes = {Lane::expiry, Lane::release, Lane::retention};
 
 struct IndexEntry {
   std::uint64_t place;
@@ -56,9 +58,16 @@ Result<ExpireReport> RecordWriter::sweep_slice(const ExpireRequest& request) {
   const std::uint64_t trusted_ms = trusted_time(clock_ms, *noted_ms, request.trusted_limit_ms);
 
   Sweeping sweeping{{clock_ms, trusted_ms, request.has_queue}, request.limit, 0, {clock_ms, trusted_ms}};
+  // All lanes advance before the first is swept, and `stage_place` may lower them again. An expiry adds pages to the
+  // release lane that are due at once, but an iterator sees them only after the commit.
+  const auto starts = sweep_from_;
+  for (const Lane lane : swept_lanes) {
+    std::string& from = sweep_from_[static_cast<std::size_t>(lane)];
+    from = std::max(from, numbered_key(due_in(lane, sweeping.time).last + 1));
+  }
   Result<void> done;
-  for (const Lane lane : {Lane::expiry, Lane::release, Lane::retention}) {
-    if (done) done = sweep_lane(lane, sweeping);
+  for (const Lane lane : swept_lanes) {
+    if (done) done = sweep_lane(lane, starts[static_cast<std::size_t>(lane)], sweeping);
   }
   if (swept_record_.capacity() > swept_record_bytes_kept) free_buffer(swept_record_);
   const bool notes = note_is_due(trusted_ms, *noted_ms);
@@ -76,17 +85,16 @@ Result<ExpireReport> RecordWriter::sweep_slice(const ExpireRequest& request) {
   return sweeping.report;
 }
 
-Result<void> RecordWriter::sweep_lane(Lane lane, Sweeping& sweeping) {
+Result<void> RecordWriter::sweep_lane(Lane lane, const std::string& start, Sweeping& sweeping) {
   const PlaceRange due = due_in(lane, sweeping.time);
   std::string& from = sweep_from_[static_cast<std::size_t>(lane)];
-  const std::string first = std::max(from, numbered_key(due.first));
+  const std::string first = std::max(start, numbered_key(due.first));
   const std::string end = numbered_key(due.last + 1);
   if (first >= end) return {};
   const rocksdb::Slice end_slice(end);
   rocksdb::ReadOptions read;
   read.iterate_upper_bound = &end_slice;
   const std::unique_ptr<rocksdb::Iterator> at(engine().db->NewIterator(read, engine().purge_entries()));
-  from = end;  // `stage_place` may lower it again
   at->Seek(first);
   if (at->Valid()) {
     sweeping.report.lag_ms = std::max(sweeping.report.lag_ms, lag_of(get_u64(at->key().ToStringView()), sweeping.time));

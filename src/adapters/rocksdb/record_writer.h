@@ -54,7 +54,7 @@ class RecordWriter final : private ChangeSink {
 
   // These are in record_sweep.cc.
   [[nodiscard]] Result<ExpireReport> sweep_slice(const ExpireRequest& request);
-  [[nodiscard]] Result<void> sweep_lane(Lane lane, Sweeping& sweeping);
+  [[nodiscard]] Result<void> sweep_lane(Lane lane, const std::string& start, Sweeping& sweeping);
   [[nodiscard]] Result<void> sweep_entry(std::string_view entry, Sweeping& sweeping);
   void sweep_pages(const Swept& swept, Sweeping& sweeping);
   [[nodiscard]] rocksdb::Status read_record(std::string_view key, std::string& stored) const;
