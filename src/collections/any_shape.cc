@@ -11,7 +11,7 @@ namespace armazem {
 namespace {
 
 template <class Kind>
-bool put_and_save(Kind collection, Collection members) {
+bool put_and_save(Kind collection, Collection&& members) {
   if (collection.problem() != Container::Problem::none) return false;
   collection.put(std::move(members));
   collection.save();

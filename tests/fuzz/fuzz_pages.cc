@@ -44,7 +44,7 @@ void use_sorted_set(TransactionView& view) {
   set.put("new", set.score("new"), 2);
   (void)set.read({0, set.rank_at(2, SortedSet::Side::after)}, Direction::backward);
   set.erase("m1");
-  set.erase({0, set.size() / 2});
+  set.erase(RankRange{0, set.size() / 2});
   set.save();
 }
 

@@ -24,6 +24,7 @@ def test_in_the_browser(
     host, port = server.address
     code, printed = run_node("console_collections.mjs", f"http://{host}:{port}", screenshots)
     assert code == 0, printed
+    client = make_client(server)  # The server may have closed the first connection, which was idle meanwhile.
     assert client.get("paged-hash").json()["value"] == dict(as_json("hash", sample("hash", 130))) | {
         "000007": "changed"
     }

@@ -22,9 +22,8 @@ struct ReadDouble {
 // strtod also takes a plus sign, leading blanks and hexadecimal numbers, as Redis does. But it is slow.
 ReadDouble read_double(std::string_view text) {
   double number = 0;
-  const char* const text_end = text.data() + text.size();
-  if (const auto [stop, error] = std::from_chars(text.data(), text_end, number);
-      stop == text_end && error == std::errc()) {
+  if (const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+      stop == text.data() + text.size() && error == std::errc()) {
     return {number, true};
   }
   const std::string terminated(text);
