@@ -148,7 +148,8 @@ TEST(RecordCodec, FormsThatWeNeverWriteAreRefused) {
   EXPECT_FALSE(decode(with_byte(stored, 1, 0x04)).has_value()) << "no history";
   EXPECT_FALSE(decode(with_byte(stored, 1, 0x94)).has_value()) << "a length that is not there";
   EXPECT_FALSE(decode(with_byte(stored, 1, 0xB4)).has_value()) << "no such length";
-  EXPECT_EQ(decode(with_byte(stored, 1, 0x1C)).value().value.form, ValueForm::paged) << "value form 3 is a head";
+  const unsigned as_head = static_cast<unsigned char>(tombstone[1]) | 0x0CU;
+  EXPECT_FALSE(decode(with_byte(tombstone, 1, as_head)).has_value()) << "a tombstone that is a head";
   EXPECT_FALSE(decode(with_byte(stored, 2, 0x7F)).has_value()) << "unknown content type";
   EXPECT_FALSE(decode(with_byte(stored, 3 + 6, 0x40)).has_value()) << "no version 7 UUID";
   EXPECT_FALSE(decode(with_byte(stored, 3 + 16, 5)).has_value()) << "unknown effect";

@@ -69,6 +69,7 @@ def test_a_seed_repeats_random_numbers(redis):
     script = "math.randomseed(ARGV[1]) return {math.random(1e9), math.random(1e9)}"
     first, other, again = (redis("EVAL", script, 0, seed) for seed in (1, 2, 1))
     assert first == again != other
+    assert redis("EVAL", script, 0, 7) == [298179468, 474525992], "version 0.2.0 draws these numbers"
 
 
 @pytest.mark.parametrize(

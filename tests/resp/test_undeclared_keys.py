@@ -99,6 +99,12 @@ def test_a_script_may_choose_a_key_at_random(redis: RespConnection, key: str) ->
     assert redis("MGET", *names) == [b"x"] * 3
 
 
+def test_a_script_moves_a_key_to_another_database(redis: RespConnection, key: str) -> None:
+    move = ("EVAL", "return redis.call('move', ARGV[1], 1)", 0, key)
+    commands = [("SET", key, "v"), move, ("GET", key), ("SELECT", 1), ("GETDEL", key), ("SELECT", 0)]
+    assert redis.pipeline(commands) == ["OK", 1, NULL, "OK", b"v", "OK"]
+
+
 def test_a_script_that_may_only_read_cannot_write_undeclared_keys(redis: RespConnection, key: str) -> None:
     assert_error(redis("EVAL_RO", "redis.call('set', ARGV[1], 1)", 0, key), "ERR Write commands are not allowed")
     assert redis("EXISTS", key) == 0

@@ -310,7 +310,7 @@ class EmbeddedStore final : public RocksdbStore {
   ThreadPool large_read_threads_{"armazem-large", 2};  // Such a read may compute for seconds.
   io::Strand strand_{"armazem-write"};
   Reading waiting_{"armazem_store_readers_waiting", "Reads waiting for a reader thread.",
-                   [this] { return static_cast<double>(read_threads_.waiting()); }};
+                   [this] { return static_cast<double>(read_threads_.waiting() + large_read_threads_.waiting()); }};
 };
 
 }  // namespace

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <initializer_list>
 #include <limits>
+#include <random>
 
-#include "core/random_numbers.h"
 #include "resp/scripts/lua_state.h"
 #include "resp/scripts/script.h"
 #include "resp/scripts/step_meter.h"
@@ -152,18 +152,16 @@ int guarded_sort(lua_State* lua) {
 
 // Lua's own generator has one state for the whole process, which one client's script could set for another's.
 int own_randomseed(lua_State* lua) {
-  ScriptUsage& usage = usage_of(lua);
-  usage.random_seed = nth_random_number(static_cast<std::uint32_t>(luaL_checkinteger(lua, 1)), 0);
-  usage.random_draws = 0;
+  std::seed_seq mixed{static_cast<std::uint32_t>(luaL_checkinteger(lua, 1))};
+  usage_of(lua).seeded_generator.emplace(mixed);
   return 0;
 }
 
-// The seed is the transaction's, so a key that is chosen at random is the same in every pass.
+// Without a seed, the numbers are the transaction's, so a key that is chosen at random is the same in every pass.
 double draw_fraction(ScriptUsage& usage) {
-  if (!usage.random_seed) usage.random_seed = usage.call->view.random();
+  if (usage.seeded_generator) return std::uniform_real_distribution<double>()(*usage.seeded_generator);
   constexpr int digits = std::numeric_limits<double>::digits;
-  const std::uint64_t bits = nth_random_number(*usage.random_seed, ++usage.random_draws) >> unsigned{64 - digits};
-  return std::ldexp(static_cast<double>(bits), -digits);
+  return std::ldexp(static_cast<double>(usage.call->view.random() >> unsigned{64 - digits}), -digits);
 }
 
 int own_random(lua_State* lua) {

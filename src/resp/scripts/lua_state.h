@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <optional>
+#include <random>
 #include <string>
 #include <string_view>
 
@@ -32,8 +33,7 @@ struct ScriptUsage {
   int error_line = 0;
   Dialect dialect = Dialect::resp2;  // of the answers that the script gets; it may choose
   bool forbids_writes = false;  // by its first line
-  std::optional<std::uint64_t> random_seed;  // It is set by the first use of `math.random`.
-  std::uint64_t random_draws = 0;
+  std::optional<std::minstd_rand> seeded_generator;  // It is set by `math.randomseed`.
 };
 
 // ---- usage.cc
