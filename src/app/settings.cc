@@ -207,7 +207,7 @@ Result<void> put_redis_port(Settings& settings, std::string_view text) {
 // A script runs inside a transaction, and a SQL session ends a transaction that is idle for 5 s.
 Result<void> put_script_time(Settings& settings, std::string_view value) {
   constexpr std::chrono::seconds most{4};
-  const Result<void> done = put_timeout(settings.script_time, value);
+  Result<void> done = put_timeout(settings.script_time, value);
   if (!done || settings.script_time <= most) return done;
   return wrong(value, "is too long; at most " + std::to_string(most.count()) + "s");
 }
