@@ -71,7 +71,8 @@ def poll_idly(workers: list[socket.socket], seconds: float) -> None:
         end = time.monotonic() + seconds
         while (left := end - time.monotonic()) > 0:
             for ready, _ in selector.select(left):
-                expect(ready.data, b"*-1\r\n")
+                ready.data.recv(1)  # Kvrocks answers with a null string, and the others with a null array.
+                expect(ready.data, b"-1\r\n")
                 ready.data.sendall(poll)
 
 
