@@ -56,6 +56,7 @@ Task<BlockingRunner::Finished> BlockingRunner::finish(std::shared_ptr<Run>& run)
       break;
     }
     finished = co_await sleep(wait, *run);
+    if (!finished) co_await owner_.await_turn();
   }
   session_.shares.release_wait();
   co_return std::move(*finished);
@@ -65,12 +66,13 @@ Task<BlockingRunner::Finished> BlockingRunner::finish(std::shared_ptr<Run>& run)
 
 std::optional<std::string> BlockingRunner::join_lines(Wait& wait, const Run& run) {
   const Step& step = run.steps.front();
-  const std::size_t bytes = waiter_bytes + 2 * run.size_bytes() + step.key_count * waited_key_bytes;
+  const std::size_t bytes = waiter_bytes + 2 * run.size_bytes() + step.key_count * (waited_key_bytes + line_.size());
   if (auto error = session_.shares.hold_wait(bytes)) return error;
   std::vector<const Key*> keys;
   const std::size_t count = step.command->has(flags::waits_for_first_key) ? 1 : step.key_count;
   for (const DeclaredKey& declared : std::span(run.keys).first(count)) keys.push_back(&declared.key);
-  const WaiterLines::Interest interest{step.command->family, step.command->has(flags::wakes_all)};
+  const WaiterLines::Interest interest{std::string(step.command->family) + " " + line_,
+                                       step.command->has(flags::wakes_all)};
   wait.waiter.emplace(*session_.services.waiters, keys, interest, event_);
   return std::nullopt;
 }
@@ -78,17 +80,22 @@ std::optional<std::string> BlockingRunner::join_lines(Wait& wait, const Run& run
 void BlockingRunner::note_empty_try(Wait& wait, Try& empty) {
   const std::chrono::milliseconds timeout = empty.outcome.timeout;
   if (!wait.kept && timeout.count() > 0 && timeout < longest_timeout) wait.timeout_at = MonotonicClock::now() + timeout;
+  if (empty.outcome.line != line_) {
+    wait.waiter.reset();  // It has joined the lines of an earlier command, and passes their wake-up on.
+    line_ = std::move(empty.outcome.line);
+  }
   if (wait.waiter) wait.waiter->found_nothing();
   wait.kept = std::move(empty.outcome.kept);
   wait.timeout_answer = std::move(empty.finished.answer).value_or("");
   wait.retry_at = MonotonicTime::max();
   has_waited_ = true;
   runner_.forget_room();
+  owner_.on_empty_try(empty.finished);
 }
 
 Task<std::optional<BlockingRunner::Finished>> BlockingRunner::sleep(Wait& wait, const Run& run) {
   while (true) {
-    const Interruption interruption = interruption_();
+    const Interruption interruption = owner_.interruption();
     if (interruption == Interruption::client_is_gone) co_return Finished();
     if (const auto error = permission_error(run)) co_return finished_with_error(run, *error);
     const MonotonicTime now = MonotonicClock::now();
@@ -125,7 +132,7 @@ BlockingRunner::Finished BlockingRunner::finished_with_error(const Run& run, std
 }
 
 void BlockingRunner::nudge() {
-  if (event_.awaited()) event_.signal();
+  if (is_asleep()) event_.signal();
 }
 
 void BlockingRunner::set_alarm(MonotonicTime time, MonotonicTime now) {
@@ -176,7 +183,7 @@ void BlockingRunner::end_hand_over(const HandOver::Ticket& ticket, bool is_unkno
   HandOver& hand_over = *session_.services.hand_over;
   if (!tried.outcome.taken) return hand_over.end_try(ticket, is_unknown ? Stored::unknown : Stored::no);
   hand_over.end_try(ticket, Stored::yes);
-  if (interruption_() == Interruption::client_is_gone) {
+  if (owner_.is_client_gone_now()) {
     hand_over.give_back(ticket.id());
     tried.finished.answer.reset();
   } else {

@@ -9,12 +9,10 @@
 
 #include <chrono>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "async/event.h"
 #include "async/scope.h"
@@ -28,21 +26,40 @@ class BlockingRunner {
  public:
   enum class Interruption : std::uint8_t { none, server_stops, client_is_gone };
 
-  // The references must outlive it. `interruption` is asked before and after each try, and after each `nudge`.
-  BlockingRunner(Session& session, Runner& runner, Executor& loop, std::function<Interruption()> interruption)
-      : session_(session), runner_(runner), interruption_(std::move(interruption)), alarms_(loop) {}
-
   struct Finished {
     std::optional<std::string> answer;  // There is none if the client is gone.
     std::optional<HandOver::EntryId> entry = {};  // The caller must confirm it or give it back.
     Runner::Progress progress = {};  // It is that of the last try.
     std::chrono::nanoseconds busy{0};  // The last try has taken this time.
   };
+
+  // The connection.
+  class Owner {
+   public:
+    // It is asked between two tries and after each `nudge`, so it must be cheap.
+    [[nodiscard]] virtual Interruption interruption() const noexcept = 0;
+    // It is asked after a pop, and must not rely on what the loop has seen before.
+    [[nodiscard]] virtual bool is_client_gone_now() const noexcept = 0;
+    // The command has found nothing, and is going to wait.
+    virtual void on_empty_try(const Finished& empty) = 0;
+    // Returns when the client may have the loop for another try.
+    virtual Task<void> await_turn() = 0;
+
+   protected:
+    ~Owner() = default;
+  };
+
+  // The references must outlive it.
+  BlockingRunner(Session& session, Runner& runner, Executor& loop, Owner& owner)
+      : session_(session), runner_(runner), owner_(owner), alarms_(loop) {}
+
   // The only step of `run` is a command with flags::blocks. `run` is replaced by a copy if the store may still have it.
   Task<Finished> finish(std::shared_ptr<Run>& run);
 
   // Makes a waiting command check its client, its API key and its timeout. To be called at least every 200 ms.
   void nudge();
+  // A command waits between two tries.
+  [[nodiscard]] bool is_asleep() const noexcept { return event_.awaited(); }
   // It must have ended before the runner is destroyed.
   Task<void> close() { return alarms_.join(); }
 
@@ -76,7 +93,7 @@ class BlockingRunner {
 
   Session& session_;
   Runner& runner_;
-  const std::function<Interruption()> interruption_;
+  Owner& owner_;
   Event event_;
   TaskScope alarms_;
   MonotonicTime next_alarm_ = MonotonicTime::max();
@@ -84,6 +101,7 @@ class BlockingRunner {
   // A worker's next command usually meets what its last one met. These two save it a read.
   bool has_waited_ = false;
   bool has_left_elements_ = false;
+  std::string line_;  // It is Blocking::Outcome::line of the last empty try.
 };
 
 }  // namespace armazem::resp

@@ -6,7 +6,7 @@
 namespace armazem::resp {
 namespace {
 
-class BlockingRunnerTest : public RespTest {
+class BlockingRunnerTest : public RespTest, private BlockingRunner::Owner {
  protected:
   using Interruption = BlockingRunner::Interruption;
 
@@ -56,9 +56,16 @@ class BlockingRunnerTest : public RespTest {
   WaiterLines waiters_{memory_.feed()};
   HandOver hand_over_{transactor_, time_, {}};
   Interruption interruption_ = Interruption::none;
-  BlockingRunner blocking_{client_.session, client_.runner, executor_, [this] { return interruption_; }};
+  BlockingRunner blocking_{client_.session, client_.runner, executor_, *this};
 
  private:
+  [[nodiscard]] Interruption interruption() const noexcept override { return interruption_; }
+  [[nodiscard]] bool is_client_gone_now() const noexcept override {
+    return interruption_ == Interruption::client_is_gone;
+  }
+  void on_empty_try(const BlockingRunner::Finished& /*empty*/) override {}
+  Task<void> await_turn() override { co_return; }
+
   Task<void> run_command() { finished_ = co_await blocking_.finish(run_); }
 
   std::shared_ptr<resp::Run> run_;

@@ -3,11 +3,13 @@
 #include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cerrno>
 #include <utility>
 
@@ -30,10 +32,11 @@ std::size_t counted_input(std::size_t capacity) noexcept {
   return capacity <= uncounted_bytes_max ? 0 : std::max(capacity, 4 * std::min(capacity, Input::pipeline_capacity));
 }
 
-// Idle connections stay open, so the system must find those whose client is gone.
+// Idle connections stay open, so the system must find those whose client is gone. The probes also keep a NAT from
+// forgetting a worker that waits; some do that after four minutes.
 void tune_socket(int descriptor) noexcept {
   const int on = 1;
-  const int idle_seconds = 300;
+  const int idle_seconds = 60;
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   ::setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, &idle_seconds, sizeof idle_seconds);
@@ -43,6 +46,25 @@ bool has_unread_reset(int descriptor) noexcept {
   int error = 0;
   socklen_t size = sizeof error;
   return ::getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &error, &size) == 0 && error == ECONNRESET;
+}
+
+bool is_retransmitting(int descriptor) noexcept {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  return ::getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 || info.tcpi_retransmits > 0;
+}
+
+// `queue` is the ioctl that counts the bytes to leave out. With TLS it counts more than they were before encryption.
+std::uint64_t position_before_queue(int descriptor, unsigned long queue, std::uint64_t written) noexcept {
+  int queued = 0;
+  if (::ioctl(descriptor, queue, &queued) != 0) return 0;  // NOLINT(cppcoreguidelines-pro-type-vararg)
+  return written - std::min(written, static_cast<std::uint64_t>(queued));
+}
+
+// The system then drops what it has not delivered yet.
+void reset_at_close(int descriptor) noexcept {
+  const ::linger none{.l_onoff = 1, .l_linger = 0};
+  ::setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &none, sizeof none);
 }
 
 bool may_wait(const Run& run) noexcept {
@@ -210,7 +232,7 @@ Task<void> Connection::finish_blocking_run() {
     co_return;
   }
   out_.buffer().append(*finished.answer);
-  if (finished.entry) deliveries_.add(*finished.entry, finished.answer->size(), out_.written() + out_.unsent(), now);
+  if (finished.entry) deliveries_.add(*finished.entry, finished.answer->size(), out_.end_position(), now);
   out_.send();
 }
 
@@ -227,12 +249,41 @@ BlockingRunner::Interruption Connection::interruption() const noexcept {
   return ending_ ? BlockingRunner::Interruption::server_stops : BlockingRunner::Interruption::none;
 }
 
+// The loop does not look at its sockets while it runs a short sync itself. A proxy whose client has closed meanwhile
+// would still acknowledge the answer.
+bool Connection::is_client_gone_now() const noexcept {
+  pollfd state{.fd = socket_.descriptor(), .events = POLLRDHUP, .revents = 0};
+  return lost_ || ::poll(&state, 1, 0) > 0;
+}
+
+// A wait can last for days, so it must not keep what earlier commands needed.
+void Connection::on_empty_try(const BlockingRunner::Finished& empty) {
+  spend_turn(*run_, empty.busy, empty.progress);
+  if (out_.unsent() == 0) session_.shares.release_answers();
+  shrink_input();
+}
+
+Task<void> Connection::await_turn() {
+  if (session_.shares.turn().over()) co_await others_first(&session_.shares.turn());
+}
+
 void Connection::account_for(const Run& done, MonotonicTime begun, const Runner::Progress& progress) {
   const MonotonicTime now = MonotonicClock::now();
-  const std::chrono::nanoseconds spent = now - begun;
+  spend_turn(done, now - begun, progress);
+  recorder_.record(done, progress, begun, now);
+}
+
+void Connection::spend_turn(const Run& done, std::chrono::nanoseconds spent, const Runner::Progress& progress) {
   const auto steps = static_cast<std::int64_t>(done.steps.size());
   session_.shares.turn().spend(progress.waited ? waiting_run_cost + steps * waiting_command_cost : spent);
-  recorder_.record(done, progress, begun, now);
+}
+
+void Connection::shrink_input() {
+  const std::size_t capacity = std::max(Input::first_capacity, std::bit_ceil(in_.unread().size() + 1));
+  if (capacity >= in_.capacity()) return;
+  (void)in_.prepare(capacity);
+  (void)session_.shares.hold_input(0);
+  (void)session_.shares.hold_input(counted_input(capacity));
 }
 
 std::span<char> Connection::space_to_read() {
@@ -276,26 +327,39 @@ std::size_t Connection::send_pushed() {
 }
 
 void Connection::on_drained() {
-  if (reading_) session_.shares.release_answers();
+  if (reading_ || blocking_runner_.is_asleep()) session_.shares.release_answers();
   if (reading_ && ending_) socket_.cancel();
 }
 
 std::uint64_t Connection::arrived_position() const noexcept {
-  int unacknowledged = 0;
-  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-vararg)
-  if (::ioctl(socket_.descriptor(), SIOCOUTQ, &unacknowledged) != 0) return 0;
-  return out_.written() - std::min(out_.written(), static_cast<std::uint64_t>(unacknowledged));
+  return position_before_queue(socket_.descriptor(), SIOCOUTQ, out_.written());
 }
 
-// Jedis ends every connection with a reset, which acknowledges nothing. So after a reset, all that was written
-// counts as arrived.
+std::uint64_t Connection::sent_position() const noexcept {
+  return position_before_queue(socket_.descriptor(), SIOCOUTQNSD, out_.written());
+}
+
+// The system may have taken the whole answer, so the timeout of the output is not enough. After the grace, only answers
+// that have not arrived are open.
+bool Connection::is_delivery_overdue(MonotonicTime now) const noexcept {
+  const MonotonicTime since = now - std::max<std::chrono::milliseconds>(options_.write_timeout, hand_over_grace);
+  return last_input_ <= since && deliveries_.has_any_since(since);
+}
+
+// Jedis ends every connection with a reset, which can come before the delayed acknowledgement. So after a reset, all
+// that was sent counts as arrived, unless the acknowledgement was already overdue.
 Task<void> Connection::end_deliveries() {
   const MonotonicTime end = MonotonicClock::now() + linger_timeout;
   while (!lost_ && !socket_.hung_up() && arrived_position() < out_.written() && MonotonicClock::now() < end) {
     co_await sleep_until(MonotonicClock::now() + acknowledgement_poll);
   }
-  deliveries_.presume(was_reset_ || has_unread_reset(socket_.descriptor()) ? out_.written() : arrived_position());
+  const int descriptor = socket_.descriptor();
+  const bool reset_acknowledges = (was_reset_ || has_unread_reset(descriptor)) && !is_retransmitting(descriptor);
+  deliveries_.presume(reset_acknowledges ? sent_position() : arrived_position());
+  if (deliveries_.empty()) co_return;
   deliveries_.give_back_all();
+  reset_at_close(descriptor);
+  lost_ = true;
 }
 
 // Lets the client read the last answer: closing at once while it still sends would reset the connection and drop it.
@@ -318,6 +382,7 @@ void Connection::sweep(MonotonicTime now) {
   if (session_.subscriber) session_.subscriber->sweep();
   blocking_runner_.nudge();
   if (!deliveries_.empty()) deliveries_.presume(arrived_position(), now - hand_over_grace);
+  if (is_delivery_overdue(now)) return abort();
   const bool is_late_for_auth =
       !session_.identity.is_authenticated() && now >= accepted_ + options_.unauthenticated_timeout;
   if (out_.is_overdue(now) || (reading_ && is_late_for_auth) || now >= read_due_) return abort();

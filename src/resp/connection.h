@@ -26,7 +26,7 @@
 
 namespace armazem::resp {
 
-class Connection final : public ClientConnection, private Output::Owner, private Outlet {
+class Connection final : public ClientConnection, private Output::Owner, private BlockingRunner::Owner, private Outlet {
  public:
   // The references must outlive the connection.
   Connection(io::FileDescriptor socket, const PeerAddress& peer, const ListenerLoop& on, const Services& services,
@@ -53,18 +53,28 @@ class Connection final : public ClientConnection, private Output::Owner, private
   Task<void> finish_blocking_run();
   // Returns false, and refuses the run, if the connection ends before the client's rate allows its commands.
   Task<bool> pay_for_run(std::size_t commands);
-  [[nodiscard]] BlockingRunner::Interruption interruption() const noexcept;
   void account_for(const Run& done, MonotonicTime begun, const Runner::Progress& progress);
+  void spend_turn(const Run& done, std::chrono::nanoseconds spent, const Runner::Progress& progress);
+  // Keeps only as much of the input buffer as the unread bytes need.
+  void shrink_input();
   // Returns the space for the next read. It is empty if there is no memory for the rest of a request.
   [[nodiscard]] std::span<char> space_to_read();
   [[nodiscard]] bool goes_on_after(const io::IoResult& received);
   // Returns the position in the output up to which the client's system has acknowledged it, or a lower one.
   [[nodiscard]] std::uint64_t arrived_position() const noexcept;
+  // The same for the bytes that have left this system.
+  [[nodiscard]] std::uint64_t sent_position() const noexcept;
+  [[nodiscard]] bool is_delivery_overdue(MonotonicTime now) const noexcept;
   Task<void> end_deliveries();
   Task<void> linger();
 
   void on_write_error() override { ending_ = lost_ = true; }
   void on_drained() override;
+
+  [[nodiscard]] BlockingRunner::Interruption interruption() const noexcept override;
+  [[nodiscard]] bool is_client_gone_now() const noexcept override;
+  void on_empty_try(const BlockingRunner::Finished& empty) override;
+  Task<void> await_turn() override;
 
   [[nodiscard]] std::string& push_buffer() noexcept override { return out_.buffer(); }
   std::size_t send_pushed() override;
@@ -79,7 +89,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   Session session_;
   Planner planner_{session_};
   Runner runner_{session_};
-  BlockingRunner blocking_runner_{session_, runner_, on_.loop, [this] { return interruption(); }};
+  BlockingRunner blocking_runner_{session_, runner_, on_.loop, *this};
   Deliveries deliveries_{session_.services.hand_over};
   RunRecorder recorder_{metrics_, options_.slow_requests, session_.identity};
   ProxyLine proxy_line_;

@@ -24,6 +24,10 @@ class Deliveries {
   explicit Deliveries(HandOver* hand_over) noexcept : hand_over_(hand_over) {}
 
   [[nodiscard]] bool empty() const noexcept { return open_.empty(); }
+  // Returns true if an answer that was added at or before that time is still open.
+  [[nodiscard]] bool has_any_since(MonotonicTime time) const noexcept {
+    return !open_.empty() && open_.front().added <= time;
+  }
   // The answer has `bytes`, and ends at the position `end`.
   void add(HandOver::EntryId entry, std::size_t bytes, std::uint64_t end, MonotonicTime now) {
     open_.push_back({entry, bytes, end, now});

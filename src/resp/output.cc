@@ -35,7 +35,7 @@ bool Output::begin_write() {
 void Output::end_write(const io::IoResult& result) {
   write_.reset();
   write_due_ = MonotonicTime::max();
-  if (result.error == 0) written_ += sending_.size();
+  written_ += result.bytes;
   sending_.clear();
   if (sending_.capacity() > output_kept_bytes) free_buffer(sending_);
   if (result.error == 0) return;

@@ -39,8 +39,12 @@ class Output {
   // The reference stays valid, but `send` takes the contents.
   [[nodiscard]] std::string& buffer() noexcept { return gathered_; }
   [[nodiscard]] std::size_t unsent() const noexcept { return gathered_.size() + sending_.size(); }
-  // Returns the bytes of all writes that have succeeded.
-  [[nodiscard]] std::uint64_t written() const noexcept { return written_; }
+  // Returns how many bytes the socket has taken, also of a write that still waits or has failed.
+  [[nodiscard]] std::uint64_t written() const noexcept {
+    return written_ + (write_ ? write_->await_resume().bytes : 0);
+  }
+  // Returns the value that `written` will have when the whole buffer is sent.
+  [[nodiscard]] std::uint64_t end_position() const noexcept { return written_ + unsent(); }
   // Begins to send the buffer. It does not wait.
   void send();
   // Waits until all that `send` has begun is written, or has failed. Only one coroutine may wait at a time, and one must
@@ -71,7 +75,7 @@ class Output {
   std::optional<io::WriteAll> write_;
   TaskScope writer_;
   MonotonicTime write_due_ = MonotonicTime::max();
-  std::uint64_t written_ = 0;
+  std::uint64_t written_ = 0;  // It counts the writes that have ended.
   bool is_abandoned_ = false;
 };
 

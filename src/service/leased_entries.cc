@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <random>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -11,6 +12,8 @@
 
 namespace armazem {
 namespace {
+
+using SkippedNames = std::set<std::string, std::less<>>;
 
 constexpr std::string_view lease_field;
 constexpr char entry_mark = '.';
@@ -138,12 +141,18 @@ class LeasedEntries::Survey final : public Transaction {
 
   void run(TransactionView& view) override {
     gone.clear();
+    damaged.reset();
     is_registered = must_renew = false;
     for (std::string& holder : holders_in(view, own_.register_key_)) {
+      if (holder == own_.name_) is_registered = true;
+      if (skipped.contains(holder)) continue;
       Members hash(view, view.open(own_.key_of(holder)), Shape::hash);
       const std::uint64_t end_ms = lease_end_ms(hash);
+      if (view.workspace().obstacle() == Obstacle::damaged) {
+        damaged = std::move(holder);
+        return;
+      }
       if (holder == own_.name_) {
-        is_registered = true;
         must_renew =
             !own_.is_alone_ && end_ms <= view.now_ms() + static_cast<std::uint64_t>(own_.life_.count()) / 3 * 2;
       } else if (own_.is_alone_ || end_ms <= view.now_ms()) {
@@ -152,6 +161,8 @@ class LeasedEntries::Survey final : public Transaction {
     }
   }
 
+  SkippedNames skipped;
+  std::optional<std::string> damaged;  // The hash of this holder has made the survey fail.
   std::vector<std::string> gone;
   bool is_registered = false;
   bool must_renew = false;
@@ -184,25 +195,28 @@ class LeasedEntries::Renewal final : public Transaction {
 // Takes over some entries of one process, unless it has renewed its lease meanwhile.
 class LeasedEntries::TakeOver final : public Transaction {
  public:
-  TakeOver(const LeasedEntries& service, std::string holder, std::size_t count)
-      : own_(service.holder_), take_over_(service.options_.take_over), holder_(std::move(holder)), count_(count) {
+  TakeOver(const LeasedEntries& service, std::string holder, std::size_t count, SkippedNames skipped)
+      : own_(service.holder_),
+        take_over_(service.options_.take_over),
+        holder_(std::move(holder)),
+        count_(count),
+        skipped_(std::move(skipped)) {
     keys = {{own_->key_of(holder_)}};
     is_large = count == 1;
   }
 
   enum class Progress : std::uint8_t { finished, more, too_large };
   Progress progress = Progress::finished;
+  std::vector<std::string> tried_fields;
 
   void run(TransactionView& view) override {
     progress = Progress::finished;
+    tried_fields.clear();
     Members hash(view, 0, Shape::hash);
     if (!own_->is_alone_ && holder_ != own_->name_ && lease_end_ms(hash) > view.now_ms()) return;
     take_entries(view, hash);
-    if (hash.size() > 1) {
-      progress = Progress::more;
-    } else {
-      remove_holder(view, own_->register_key_, holder_, 0);
-    }
+    if (hash.size() > 1 + skipped_.size()) progress = Progress::more;
+    if (hash.size() <= 1) remove_holder(view, own_->register_key_, holder_, 0);
     if (view.writes_too_much()) {
       progress = Progress::too_large;
       return;
@@ -211,15 +225,17 @@ class LeasedEntries::TakeOver final : public Transaction {
   }
 
  private:
-  void take_entries(TransactionView& view, Members& hash) const {
+  void take_entries(TransactionView& view, Members& hash) {
     std::vector<std::pair<std::string, std::string>> fields;
-    for (const CollectionMember& field : hash.scan(0, count_ + 1).members) {
-      if (!field.name.empty()) fields.emplace_back(field.name, field.value);
+    for (const CollectionMember& field : hash.scan(0, count_ + 1 + skipped_.size()).members) {
+      if (!field.name.empty() && !skipped_.contains(field.name)) fields.emplace_back(field.name, field.value);
     }
     std::ranges::sort(fields);
+    if (fields.size() > count_) fields.erase(fields.begin(), fields.end() - static_cast<std::ptrdiff_t>(count_));
     std::vector<std::string_view> names;
     Collection entries;
     for (const auto& [name, value] : fields) {
+      tried_fields.push_back(name);
       names.emplace_back(name);
       entries.push_back({names.back().substr(1), value});
     }
@@ -232,6 +248,7 @@ class LeasedEntries::TakeOver final : public Transaction {
   const std::function<void(TransactionView&, std::span<const CollectionMember>)> take_over_;
   const std::string holder_;
   const std::size_t count_;
+  const SkippedNames skipped_;
 };
 
 // ---- the service
@@ -267,8 +284,7 @@ Task<void> LeasedEntries::run_round() {
 // A process that has stalled renews first, so that it loses no more than it must.
 Task<Result<void>> LeasedEntries::look_after() {
   Survey survey(*holder_);
-  Result<void> done =
-      without_size_problem(co_await transactor_.read(survey, transactor_.bytes_max(), store_deadline()));
+  Result<void> done = co_await run_survey(survey, store_deadline());
   if (!done) co_return done;
   if (survey.must_renew) done = co_await renew();
   for (std::string& holder : survey.gone) {
@@ -280,7 +296,19 @@ Task<Result<void>> LeasedEntries::look_after() {
   const bool has_stalled = looked_at_ && now - *looked_at_ > options_.life / 2;
   if (done || !survey.must_renew) looked_at_ = now;
   if (has_stalled && looked_at_ == now && !options_.is_alone && options_.on_loss) options_.on_loss();
+  if (done && !survey.skipped.empty())
+    co_return fail(ErrorCode::data_damaged, "the leased entries of a process are damaged");
   co_return done;
+}
+
+// The damaged hash of one process must not keep the others from being renewed or taken over.
+Task<Result<void>> LeasedEntries::run_survey(Survey& survey, Deadline deadline) {
+  while (true) {
+    Result<void> done = without_size_problem(co_await transactor_.read(survey, transactor_.bytes_max(), deadline));
+    const std::optional<std::string> damaged = std::exchange(survey.damaged, std::nullopt);
+    if (done || !damaged) co_return done;
+    survey.skipped.insert(*damaged);
+  }
 }
 
 Task<Result<void>> LeasedEntries::renew() {
@@ -289,21 +317,28 @@ Task<Result<void>> LeasedEntries::renew() {
 
 Task<Result<void>> LeasedEntries::release(Deadline deadline) {
   Survey survey(*holder_);
-  Result<void> done = without_size_problem(co_await transactor_.read(survey, transactor_.bytes_max(), deadline));
+  Result<void> done = co_await run_survey(survey, deadline);
   if (!done || !survey.is_registered) co_return done;
   co_return co_await take_over(holder_->name_, deadline);
 }
 
+// It takes fewer at a time if they fail. So it singles out an entry that is too large or meets a damaged key. That one
+// stays for the next round, and does not hold up the others.
 Task<Result<void>> LeasedEntries::take_over(std::string holder, Deadline deadline) {
+  SkippedNames skipped;
+  Result<void> result;
   for (std::size_t count = entries_taken_at_once;;) {
-    const auto step = std::make_shared<TakeOver>(*this, holder, count);
-    const Result<Transactor::Done> done = co_await transactor_.write(step, deadline);
-    if (!done) co_return fail(done.error());
-    if (*done == Transactor::Done::reads_too_much || step->progress == TakeOver::Progress::too_large) {
-      if (count == 1) co_return without_size_problem(Transactor::Done::reads_too_much);
+    const auto step = std::make_shared<TakeOver>(*this, holder, count, skipped);
+    Result<Transactor::Done> done = co_await transactor_.write(step, deadline);
+    if (!done && done.error().code != ErrorCode::data_damaged) co_return fail(done.error());
+    if (done && step->progress == TakeOver::Progress::too_large) done = Transactor::Done::reads_too_much;
+    if (done && *done == Transactor::Done::yes) {
+      if (step->progress == TakeOver::Progress::finished) co_return result;
+    } else if (count > 1) {
       count = std::max<std::size_t>(count / 8, 1);
-    } else if (step->progress == TakeOver::Progress::finished) {
-      co_return Result<void>();
+    } else {
+      result = without_size_problem(std::move(done));
+      if (step->tried_fields.empty() || !skipped.insert(step->tried_fields.front()).second) co_return result;
     }
   }
 }

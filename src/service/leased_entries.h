@@ -83,7 +83,8 @@ class LeasedEntries {
 
   // To be called a few times per second. It starts `look_after` when that is due.
   void tick(TaskScope& scope, MonotonicTime now);
-  // Renews the lease if necessary, and takes over the entries of processes that have gone.
+  // Renews the lease if necessary, and takes over the entries of processes that have gone. After damage it fails, but
+  // has done all that the damage allows.
   Task<Result<void>> look_after();
   // Takes over this process's own entries, at its end. If that fails, others do it when the lease has ended.
   Task<Result<void>> release(Deadline deadline);
@@ -94,6 +95,7 @@ class LeasedEntries {
   class TakeOver;
 
   Task<void> run_round();
+  Task<Result<void>> run_survey(Survey& survey, Deadline deadline);
   Task<Result<void>> renew();
   Task<Result<void>> take_over(std::string holder, Deadline deadline);
   [[nodiscard]] Deadline store_deadline() const noexcept;

@@ -31,6 +31,7 @@ class LeasedEntriesTest : public testing::Test {
     options.take_over = [](TransactionView& view, std::span<const CollectionMember> entries) {
       for (const CollectionMember& entry : entries) {
         const std::size_t index = view.open(key("taken " + std::string(entry.name)));
+        if (view.get(index).bytes == "damaged") view.workspace().note(Obstacle::damaged);
         const std::string value = std::string(view.get(index).bytes).append(entry.value);
         view.put(index, text_value(value), std::nullopt, TransactionView::Write::edit);
       }
@@ -66,6 +67,12 @@ class LeasedEntriesTest : public testing::Test {
   }
   std::string taken(const std::string& name) {
     return run([&](TransactionView& view) { return std::string(view.get(view.open(key("taken " + name))).bytes); });
+  }
+  void overwrite(const Key& target, const Value& value) {
+    run([&](TransactionView& view) {
+      view.put(view.open(target), value, std::nullopt, TransactionView::Write::edit);
+      return "";
+    });
   }
   bool is_anybody_registered() {
     const auto look = [](TransactionView& view) {
@@ -175,6 +182,28 @@ TEST_F(LeasedEntriesTest, AProcessWithoutEntriesLeavesTheRegister) {
   time_.pass(life / 2);
   look_after(*idle);
   EXPECT_FALSE(is_anybody_registered());
+}
+
+TEST_F(LeasedEntriesTest, AnEntryThatMeetsADamagedKeyWaitsAndHoldsUpNoOther) {
+  const auto crashed = start(true);
+  for (const char* const name : {"a", "b", "c", "d", "e"}) put_entry(*crashed, name, "1");
+  for (const char* const name : {"taken b", "taken e"}) overwrite(key(name), text_value("damaged"));
+  const auto restarted = start(true);
+  EXPECT_FALSE(executor_.run(restarted->look_after()).has_value());
+  EXPECT_EQ(taken("a") + taken("c") + taken("d"), "111");
+  for (const char* const name : {"taken b", "taken e"}) overwrite(key(name), text_value(""));
+  look_after(*restarted);
+  EXPECT_EQ(taken("a") + taken("b") + taken("e"), "111");
+  EXPECT_FALSE(is_anybody_registered());
+}
+
+TEST_F(LeasedEntriesTest, TheDamagedHashOfOneProcessHoldsUpNoOther) {
+  const auto damaged = start(true);
+  put_entry(*damaged, "lost", "1");
+  put_entry(*start(true), "job", "1");
+  overwrite(damaged->holder()->key(), {"no head", std::string(hash_content_type), ValueForm::paged});
+  EXPECT_FALSE(executor_.run(start(true)->look_after()).has_value());
+  EXPECT_EQ(taken("job"), "1");
 }
 
 TEST_F(LeasedEntriesTest, ReleasesMoreThanOneTransactionHolds) {

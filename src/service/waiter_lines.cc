@@ -41,7 +41,8 @@ void WaiterLines::wake(const KeyLine& line, std::uint64_t count, Wakeups& woken)
 
 // ---- one waiter
 
-WaiterLines::Waiter::Waiter(WaiterLines& lines, std::span<const Key* const> keys, Interest interest, Event& event)
+WaiterLines::Waiter::Waiter(WaiterLines& lines, std::span<const Key* const> keys, const Interest& interest,
+                            Event& event)
     : lines_(lines), demand_(lines.feed_), event_(event) {
   places_.reserve(keys.size());
   const MutexLock lock(lines_.mutex_);

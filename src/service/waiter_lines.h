@@ -16,7 +16,6 @@
 #include <map>
 #include <span>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "async/event.h"
@@ -38,9 +37,8 @@ class WaiterLines final : private FeedListener {
   ~WaiterLines();
 
   struct Interest {
-    // Each group has its own line at a key. So a waiter for a list does not hold up one for a sorted set. The text must
-    // outlive the lines.
-    std::string_view group;
+    // Each group has its own line at a key. So a waiter for a list does not hold up one for a sorted set.
+    std::string group;
     bool wakes_all = false;  // Such waiters leave what they find, so a change wakes all of them.
   };
 
@@ -69,7 +67,7 @@ class WaiterLines final : private FeedListener {
 class [[nodiscard]] WaiterLines::Waiter {
  public:
   // `event` is signalled with each wake-up, and must outlive the waiter. A key may repeat.
-  Waiter(WaiterLines& lines, std::span<const Key* const> keys, Interest interest, Event& event);
+  Waiter(WaiterLines& lines, std::span<const Key* const> keys, const Interest& interest, Event& event);
   Waiter(const Waiter&) = delete;
   Waiter& operator=(const Waiter&) = delete;
   ~Waiter();

@@ -35,7 +35,8 @@ class WaiterLinesTest : public testing::Test {
   using Waiter = WaiterLines::Waiter;
 
   // Adds waiters that have tried once.
-  void add_sleepers(int count, const std::vector<std::string>& names, WaiterLines::Interest interest = {"lists"}) {
+  void add_sleepers(int count, const std::vector<std::string>& names,
+                    const WaiterLines::Interest& interest = {"lists"}) {
     std::vector<Key> keys;
     keys.reserve(names.size());
     std::vector<const Key*> pointers;

@@ -12,7 +12,7 @@ from support.resp import NULL_ARRAY, RespConnection, encode
 from support.resp_checks import REDIS_PORT
 from support.server import Server
 from support.wait import until
-from support.waiting import LARGE_JOB, begin_wait, deaf_client
+from support.waiting import LARGE_JOB, begin_wait, check_that_a_kept_job_is_invisible, deaf_client
 
 
 class Api:
@@ -73,6 +73,10 @@ def test_each_job_goes_to_one_worker_and_a_stop_repeats_none(apis: list[Api]) ->
 def test_empty_polls_never_enter_the_write_step(apis: list[Api]) -> None:
     assert apis[0].connect().pipeline([("BRPOP", "a", "b", "0.01")] * 10) == [NULL_ARRAY] * 10
     assert fetch_metrics(apis[0].server.address).value("armazem_batcher_batches_total") == 0
+
+
+def test_a_kept_job_is_invisible(apis: list[Api]) -> None:
+    check_that_a_kept_job_is_invisible(apis[0].server, apis[1].connect())
 
 
 def test_another_process_returns_the_job_of_one_that_was_killed(apis: list[Api]) -> None:

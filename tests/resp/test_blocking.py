@@ -16,7 +16,7 @@ from support.resp import NULL, NULL_ARRAY, RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, Start, assert_error, held_bytes, signed_in
 from support.server import Server
 from support.wait import until
-from support.waiting import await_waiters, begin_wait, has_answer, waiting_clients
+from support.waiting import LARGE_JOB, await_waiters, begin_wait, has_answer, waiting_clients
 
 Wait = Callable[..., RespConnection]
 
@@ -39,8 +39,8 @@ def words(line: str, key: str) -> list[str]:
 
 @pytest.fixture(scope="module")
 def own() -> Iterator[Server]:
-    """The tests read its metrics, which a cluster's address does not offer."""
-    with contextlib.closing(Server(*REDIS_PORT)) as server:
+    """The tests read its metrics, which a cluster's address does not offer. On one thread, no try overtakes another."""
+    with contextlib.closing(Server(*REDIS_PORT, "--threads", "1")) as server:
         yield server.start()
 
 
@@ -163,6 +163,34 @@ def test_a_move_that_fails_passes_its_wake_up_on(wait: Wait, writer: RespConnect
     assert last.read() == [f"{key}-next".encode(), b"job"]
 
 
+def test_an_entry_wakes_one_consumer_of_each_group(own: Server, wait: Wait, writer: RespConnection, key: str) -> None:
+    def read_of(group: str, consumer: object) -> tuple[object, ...]:
+        return "XREADGROUP", "GROUP", group, consumer, "COUNT", 1, "BLOCK", 0, "STREAMS", key, ">"
+
+    def entry(number: int) -> list[object]:
+        return [[key.encode(), [[b"%d-0" % number, [b"f", b"v"]]]]]
+
+    def writes() -> float:
+        return float(fetch_metrics(own.address).value("armazem_store_transactions_total", ending="done"))
+
+    for group in ("many", "few"):
+        writer("XGROUP", "CREATE", key, group, "$", "MKSTREAM")
+        writer.pipeline([("XGROUP", "CREATECONSUMER", key, group, number) for number in range(10)])
+    first, *others = (wait(*read_of("many", number)) for number in range(10))
+    of_other_group = wait(*read_of("few", 0))
+    before = writes()
+    writer("XADD", key, 1, "f", "v")
+    assert first.read() == of_other_group.read() == entry(1)
+    assert writes() - before == 3
+
+    begin_wait(own.address, first, *read_of("few", 0))
+    writer("XADD", key, 2, "f", "v")
+    assert first.read() == others[0].read() == entry(2)
+    writer("XGROUP", "DESTROY", key, "many")
+    for consumer in others[1:]:
+        assert_error(consumer.read(), "NOGROUP")
+
+
 # ---- what ends a wait, and what it costs
 
 
@@ -218,6 +246,18 @@ def test_revocation_ends_a_wait(start_server: Start, connect_redis: Connect, tmp
     assert_error(revoked.read(), "NOAUTH")
     signed_in(connect_redis(server), other)("RPUSH", "queue", "job")
     assert staying.read() == [b"queue", b"job"]
+
+
+def test_a_waiter_keeps_no_memory_of_earlier_commands(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    worker = connect_redis(server)
+    worker.send(encode("RPUSH", "queue", LARGE_JOB) + encode("BLPOP", "queue", 0) * 2 + encode("ECHO", "after"))
+    assert [worker.read(), worker.read()] == [1, [b"queue", LARGE_JOB]]
+    await_waiters(server.address, 1)
+    until(lambda: held_bytes(server.address, "held_answer") == 0, 20, "the room for answers is given back")
+    until(lambda: held_bytes(server.address) < 10_000, 20, "the input buffer is given back")
+    connect_redis(server)("RPUSH", "queue", LARGE_JOB)
+    assert [worker.read(), worker.read()] == [[b"queue", LARGE_JOB], b"after"]
 
 
 def test_waiters_count_against_their_clients_share(start_server: Start, connect_redis: Connect) -> None:

@@ -1,7 +1,6 @@
 """The element of a blocking pop stays in the store until its client has it."""
 
 import socket
-import struct
 import time
 from pathlib import Path
 
@@ -14,11 +13,26 @@ from support.resp_checks import REDIS_PORT, Connect, Start, is_error, log_lines,
 from support.server import Server
 from support.slow_disk import slow_syncs
 from support.wait import until
-from support.waiting import LARGE_JOB, begin_wait, deaf_client, has_answer
+from support.waiting import (
+    LARGE_JOB,
+    begin_wait,
+    check_that_a_kept_job_is_invisible,
+    deaf_client,
+    drop_all_packets,
+    has_answer,
+    reset_at_close,
+)
 
 
 def count(server: Server, name: str) -> float:
     return float(fetch_metrics(server.address).value(f"armazem_{name}_total"))
+
+
+def timeouts_towards(client: socket.socket) -> int:
+    """How often the server's system has waited in vain for the acknowledgement that it still lacks."""
+    ports = f":{client.getpeername()[1]:04X}", f":{client.getsockname()[1]:04X}"
+    rows = (line.split() for line in Path("/proc/net/tcp").read_text().splitlines())
+    return sum(int(row[6], 16) for row in rows if row[1].endswith(ports[0]) and row[2].endswith(ports[1]))
 
 
 def pop_without_reading(client: socket.socket, redis: RespConnection, *command: object) -> None:
@@ -77,29 +91,68 @@ def test_a_key_of_another_type_stays_and_the_loss_is_logged(start_server: Start,
     until(lambda: any("could not return" in line["msg"] for line in log_lines(server)), 20, "the log says so")
 
 
-def test_a_client_that_closes_during_the_pop_leaves_the_job(start_server: Start, connect_redis: Connect) -> None:
-    server = start_server(*REDIS_PORT)
+@pytest.mark.parametrize("way", ["directly", "through a proxy"])
+def test_a_client_that_closes_during_the_pop_leaves_the_job(
+    start_server: Start, connect_redis: Connect, way: str
+) -> None:
+    """A proxy only closes its sending side, and acknowledges whatever it gets afterwards."""
+    server = start_server(*REDIS_PORT, "--threads", "1")
     redis, leaving = connect_redis(server), connect_redis(server)
     redis("RPUSH", "queue", "job")
-    with slow_syncs(server, 1000):
-        before = count(server, "batcher_batches")
+    with slow_syncs(server, 60_000) as has_begun:
         leaving.send(encode("BLPOP", "queue", 0))
-        until(lambda: count(server, "batcher_batches") > before, 20, "the pop has begun")
+        until(has_begun, 20, "the pop has begun")
         assert not has_answer(leaving)
-        leaving.close()
+        if way == "directly":
+            leaving.close()
+        else:
+            leaving.socket.shutdown(socket.SHUT_WR)
+    assert way == "directly" or leaving.rest() == b""
     until(lambda: count(server, "resp_returned_elements") == 1, 20, "the job is given back")
     assert redis("BLPOP", "queue", 0) == [b"queue", b"job"]
 
 
-def test_a_client_that_does_not_take_its_answer_leaves_the_job(start_server: Start, connect_redis: Connect) -> None:
+def test_a_reset_in_the_middle_of_the_answer_leaves_the_job(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT)
     redis = connect_redis(server)
     redis("RPUSH", "queue", LARGE_JOB)
     with deaf_client(server.redis_address) as client:
-        pop_without_reading(client, redis, "BRPOP", "queue", 0)
-        begin_wait(server.address, redis, "BRPOP", "queue", 0)
-        client.shutdown(socket.SHUT_WR)
-        assert redis.read() == [b"queue", LARGE_JOB]
+        client.sendall(encode("BRPOP", "queue", 0))
+        assert client.recv(1) == b"*"
+    assert redis("BRPOP", "queue", 0) == [b"queue", LARGE_JOB]
+
+
+@pytest.mark.parametrize("ending", ["silence", "reset"])
+def test_a_job_that_is_lost_in_the_network_returns(start_server: Start, connect_redis: Connect, ending: str) -> None:
+    """The reset is that of a machine that has started again."""
+    server = start_server(*REDIS_PORT, "--send-timeout", "200ms" if ending == "silence" else "10m")
+    redis, cut_off = connect_redis(server), begin_wait(server.address, connect_redis(server), "BRPOP", "queue", 0)
+    drop_all_packets(cut_off.socket)
+    redis("RPUSH", "queue", "job")
+    until(lambda: redis("EXISTS", "queue") == 0 or count(server, "resp_returned_elements"), 20, "the pop is durable")
+    if ending == "reset":
+        until(lambda: timeouts_towards(cut_off.socket) > 0, 20, "the server repeats the answer")
+        reset_at_close(cut_off.socket)
+        cut_off.close()
+    assert redis("BRPOP", "queue", 0) == [b"queue", b"job"]
+
+
+@pytest.mark.parametrize("ending", ["close", "silence"])
+def test_a_client_that_does_not_take_its_answer_leaves_the_job(
+    start_server: Start, connect_redis: Connect, ending: str
+) -> None:
+    """It cannot read the job later either, so only one worker gets it."""
+    server = start_server(*REDIS_PORT, "--send-timeout", "2s")
+    redis = connect_redis(server)
+    redis("RPUSH", "queue", LARGE_JOB)
+    with deaf_client(server.redis_address) as client:
+        client.sendall(encode("BRPOP", "queue", 0))
+        assert client.recv(1) == b"*"
+        if ending == "close":
+            client.shutdown(socket.SHUT_WR)
+        assert redis("BRPOP", "queue", 0) == [b"queue", LARGE_JOB]
+        with client.makefile("rb") as rest, pytest.raises(ConnectionResetError):
+            rest.read(len(LARGE_JOB))
 
 
 @pytest.mark.parametrize("ending", ["next command", "close", "reset", "silence", "stop"])
@@ -112,7 +165,7 @@ def test_a_job_that_has_arrived_never_returns(start_server: Start, connect_redis
     if ending == "next command":
         worker("PING")
     if ending == "reset":  # Jedis closes every connection so.
-        worker.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        reset_at_close(worker.socket)
     if ending in ("close", "reset"):
         worker.close()
     if ending == "stop":
@@ -148,3 +201,21 @@ def test_large_jobs_of_many_workers_do_not_make_a_pop_too_large(
         assert all(worker("PING") == "PONG" for worker in workers)
         answer = workers[0]("BLPOP", "queue", 0)
         assert not is_error(answer), answer
+
+
+def test_a_job_that_has_arrived_stays_when_a_later_answer_times_out(
+    start_server: Start, connect_redis: Connect
+) -> None:
+    server = start_server(*REDIS_PORT, "--send-timeout", "500ms")
+    worker = connect_redis(server)
+    worker.pipeline([("SET", "large", LARGE_JOB), ("RPUSH", "queue", "job")])
+    worker.send(encode("BLPOP", "queue", 0) + encode("GET", "large") * 40)
+    assert worker.read() == [b"queue", b"job"]
+    until(lambda: fetch_metrics(server.address).value("armazem_resp_connections") == 0, 20, "the worker is closed")
+    server.stop()
+    assert connect_redis(server.restart())("EXISTS", "queue") == 0
+
+
+def test_a_kept_job_is_invisible(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    check_that_a_kept_job_is_invisible(server, connect_redis(server))

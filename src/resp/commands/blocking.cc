@@ -32,6 +32,10 @@ void wait_for_keys(Call& call, std::chrono::milliseconds timeout, std::string ke
   outcome.kept = std::move(kept);
 }
 
+void wait_in_line(Call& call, std::string_view name) {
+  if (call.blocking != nullptr) call.blocking->outcome.line = name;
+}
+
 std::optional<std::string_view> kept_of_last_try(const Call& call) noexcept {
   if (call.blocking == nullptr || !call.blocking->kept) return std::nullopt;
   return *call.blocking->kept;

@@ -36,6 +36,7 @@ struct Blocking {
     bool needs_write_step = false;  // The look has found something to write.
     std::chrono::milliseconds timeout{0};
     std::string kept = {};
+    std::string line = {};  // See `wait_in_line`.
     std::optional<Taken> taken = {};
   };
   Outcome outcome = {};
@@ -43,6 +44,9 @@ struct Blocking {
 
 // A timeout of 0 means for ever, and only that of the first try counts. The next try gets `kept` from `kept_of_last_try`.
 void wait_for_keys(Call& call, std::chrono::milliseconds timeout, std::string kept = {});
+// Among the commands of its family, this one competes only with those that name the same line. A change wakes the first of
+// each line. All tries of a command must name the same.
+void wait_in_line(Call& call, std::string_view name);
 // Returns nullopt in the first try.
 [[nodiscard]] std::optional<std::string_view> kept_of_last_try(const Call& call) noexcept;
 

@@ -256,6 +256,7 @@ void xreadgroup(Call& call) {
   for (std::size_t i = 0; i < starts.size(); ++i) {
     if (!deliver_from(call, *read, i, starts[i], served)) return;
   }
+  if (served.empty()) wait_in_line(call, read->group);
   reply_served(call, *read, served);
 }
 
@@ -269,7 +270,7 @@ constexpr auto stream_read_rows = std::to_array<Command>({
      .arity = -7,
      .on_data = xreadgroup,
      .adjust_keys = keys_of_stream_read<needs::update>,
-     .flags = flags::writes | flags::blocks | flags::wakes_all},
+     .flags = flags::writes | flags::blocks},
 });
 
 }  // namespace
