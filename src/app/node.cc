@@ -24,6 +24,7 @@
 #include "io/build_info.h"
 #include "io/log.h"
 #include "monitoring/overview.h"
+#include "resp/introspection/introspection.h"
 #include "resp/pubsub/broker.h"
 #include "resp/server.h"
 #include "service/hand_over.h"
@@ -144,6 +145,7 @@ struct ServerNode {
                           : nullptr;
   WaiterLines waiters{*tiers.feed};
   HandOver hand_over{transactor, runtime.time, hand_over_options(settings)};
+  resp::Introspection introspection{runtime.loops, lister, runtime.time, redis_metrics, introspection_options()};
   resp::Server redis{redis_services(), redis_options(), redis_metrics};
   std::unique_ptr<Ticker> ticker = nullptr;
   std::unique_ptr<Listener> redis_listener = nullptr;
@@ -168,6 +170,7 @@ struct ServerNode {
     clock_check.tick(scope, now);
     if (broker) broker->tick(scope, now);
     if (settings.redis_port) hand_over.tick(scope, now);
+    if (settings.redis_port) introspection.tick(scope, now);
     if (!enqueuer) housekeeping.tick(scope, now);  // with a queue, the workers do it
   }
 
@@ -177,12 +180,21 @@ struct ServerNode {
     return options;
   }
 
+  resp::IntrospectionOptions introspection_options() {
+    resp::IntrospectionOptions options{connections.places.max(), settings.slow_log, settings.store == StoreKind::sql};
+    if (settings.store == StoreKind::rocksdb) {
+      options.accepts_writes = [] { return metric_value("armazem_store_healthy") > 0; };
+    }
+    return options;
+  }
+
   resp::Services redis_services() {
     resp::Services services{
         transactor, *tiers.feed, lister, scripts, access, clients, budgets, runtime.time, settings.value_bytes_max};
     services.is_alone = settings.store != StoreKind::sql;
     services.store_timeout = std::min(services.store_timeout, settings.store_timeout);
     services.broker = broker.get();
+    services.introspection = &introspection;
     services.waiters = &waiters;
     services.hand_over = settings.redis_pop_at_most_once ? nullptr : &hand_over;
     services.script_time_max = settings.script_time;

@@ -30,6 +30,10 @@ armazem_layer(resp
     commands/subcommands.cc
     commands/subsequences.cc
     connection.cc
+    introspection/introspection.cc
+    introspection/key_census.cc
+    introspection/monitors.cc
+    introspection/shown_commands.cc
     metrics.cc
     name_digest.cc
     output.cc
@@ -67,12 +71,16 @@ armazem_layer(resp
     session/session.cc
     session/shares.cc
     session/spare_cursors.cc
+    session_commands/clients.cc
     session_commands/connection.cc
+    session_commands/diagnostics.cc
+    session_commands/info.cc
     session_commands/keyspace.cc
     session_commands/pubsub.cc
     session_commands/scripts.cc
     session_commands/server.cc
     session_commands/transactions.cc
+    socket_ends.cc
     store_calls.cc
   USES armazem_service armazem_server armazem_monitoring Boost::headers
   PRIVATE_USES armazem_algorithms PkgConfig::ARMAZEM_LUA OpenSSL::Crypto)

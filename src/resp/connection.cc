@@ -11,8 +11,10 @@
 #include <cerrno>
 #include <utility>
 
+#include "resp/introspection/introspection.h"
 #include "resp/limits.h"
 #include "resp/pubsub/subscriber.h"
+#include "resp/socket_ends.h"
 #include "server/handshake.h"
 
 namespace armazem::resp {
@@ -63,15 +65,18 @@ Connection::Connection(io::FileDescriptor socket, const PeerAddress& peer, const
       options_(options),
       metrics_(metrics),
       socket_(std::move(socket), on.loop),
-      session_(services, peer, on.index, ending_),
+      session_(services, services.introspection->next_connection_id(), peer, on.index, ending_),
       proxy_line_(options.certificate == nullptr && options.trusted_proxies.contains(peer), options.trusted_proxies,
                   proxied) {
   tune_socket(socket_.descriptor());
   session_.outlet = this;
+  session_.activity.accepted = session_.activity.last_input = on.coarse_now;
+  note_socket_ends(socket_.descriptor(), session_.activity);
 }
 
 Task<void> Connection::run(std::optional<NoRoom> refusal) {
   metrics_.connections.add();
+  if (!refusal) metrics_.accepted.add();
   if (options_.certificate != nullptr) {
     reading_ = true;
     read_due_ = on_.coarse_now + options_.handshake_timeout;
@@ -84,12 +89,16 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
       Reply(out_.buffer(), Dialect::resp2).error("ERR this port speaks TLS; use rediss://");
   }
   if (refusal && out_.buffer().empty()) Reply(out_.buffer(), Dialect::resp2).error(too_many_clients);
+  session_.services.introspection->connections.add(session_);
   if (out_.buffer().empty() && !lost_) co_await serve();
+  session_.services.introspection->connections.remove(session_);
   session_.subscriber.reset();
+  session_.monitor.reset();
   out_.send();
   co_await out_.drain();
   if (!deliveries_.empty()) co_await end_deliveries();
   if (!lost_) co_await linger();
+  count_output();
   socket_.close();
   co_await blocking_runner_.close();
   metrics_.connections.subtract();
@@ -180,7 +189,8 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
     Runner::Progress progress;
     if (next->steps.size() == 1 && next->steps.front().kind == Step::Kind::answered) {
       out_.buffer().append(next->steps.front().answer);  // It may be large, so it is not copied twice.
-      progress.waited = next->steps.front().command != nullptr && next->steps.front().command->exclusive != nullptr;
+      const Command* const command = next->steps.front().command;
+      progress.waited = command != nullptr && (command->exclusive != nullptr || command->prepare != nullptr);
     } else {
       progress = co_await runner_.advance(next, out_.buffer(), out_.unsent());
     }
@@ -201,7 +211,9 @@ Task<void> Connection::finish_blocking_run() {
     const bool has_paid = co_await pay_for_run(1);
     if (!has_paid) co_return;
   }
+  session_.activity.is_blocked = true;
   const BlockingRunner::Finished finished = co_await blocking_runner_.finish(run_);
+  session_.activity.is_blocked = false;
   const MonotonicTime now = MonotonicClock::now();
   account_for(*run_, now - finished.busy, finished.progress);
   run_->clear();
@@ -252,6 +264,7 @@ std::span<char> Connection::space_to_read() {
 
 bool Connection::goes_on_after(const io::IoResult& received) {
   in_.commit(received.bytes);
+  metrics_.input_bytes.add(received.bytes);
   const bool shrinks = std::exchange(wakes_to_shrink_, false) && received.error == ECANCELED && !lost_;
   if (shrinks) {
     in_.free();
@@ -262,7 +275,7 @@ bool Connection::goes_on_after(const io::IoResult& received) {
   }
   was_reset_ = received.error == ECONNRESET;
   if (received.bytes > 0 && !deliveries_.empty()) deliveries_.confirm(arrived_position());
-  last_input_ = on_.coarse_now;
+  session_.activity.last_input = on_.coarse_now;
   out_.restart_timeout();
   // A client that has only closed its sending side still gets its answers.
   return received.error == 0;
@@ -273,6 +286,17 @@ bool Connection::goes_on_after(const io::IoResult& received) {
 std::size_t Connection::send_pushed() {
   out_.send();
   return out_.unsent();
+}
+
+void Connection::count_output() noexcept {
+  metrics_.output_bytes.add(out_.written() - counted_output_bytes_);
+  counted_output_bytes_ = out_.written();
+}
+
+// A client that does not read its answers is a reason for CLIENT KILL, so it gets no time for them.
+void Connection::end_after_answers() {
+  if (reading_ || session_.activity.is_blocked || out_.is_waiting()) return abort();
+  ending_ = true;
 }
 
 void Connection::on_drained() {
@@ -315,14 +339,15 @@ Task<void> Connection::linger() {
 // ---- from the listener
 
 void Connection::sweep(MonotonicTime now) {
+  count_output();
   if (session_.subscriber) session_.subscriber->sweep();
   blocking_runner_.nudge();
   if (!deliveries_.empty()) deliveries_.confirm(arrived_position(), now - hand_over_grace);
   const bool is_late_for_auth =
-      !session_.identity.is_authenticated() && now >= accepted_ + options_.unauthenticated_timeout;
+      !session_.identity.is_authenticated() && now >= session_.activity.accepted + options_.unauthenticated_timeout;
   if (out_.is_overdue(now) || (reading_ && is_late_for_auth) || now >= read_due_) return abort();
-  const bool is_idle =
-      reading_ && !out_.is_waiting() && in_.unread().empty() && now >= last_input_ + idle_before_shrinking;
+  const bool is_idle = reading_ && !out_.is_waiting() && in_.unread().empty() &&
+                       now >= session_.activity.last_input + idle_before_shrinking;
   if (is_idle && in_.capacity() > Input::first_capacity) {
     wakes_to_shrink_ = true;
     socket_.cancel();

@@ -62,6 +62,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   [[nodiscard]] std::uint64_t arrived_position() const noexcept;
   Task<void> end_deliveries();
   Task<void> linger();
+  void count_output() noexcept;
 
   void on_write_error() override { ending_ = lost_ = true; }
   void on_drained() override;
@@ -69,6 +70,8 @@ class Connection final : public ClientConnection, private Output::Owner, private
   [[nodiscard]] std::string& push_buffer() noexcept override { return out_.buffer(); }
   std::size_t send_pushed() override;
   void disconnect() override { abort(); }
+  void end_after_answers() override;
+  [[nodiscard]] std::size_t unsent() const noexcept override { return out_.unsent(); }
 
   const ListenerLoop& on_;
   const ServerOptions& options_;
@@ -81,7 +84,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   Runner runner_{session_};
   BlockingRunner blocking_runner_{session_, runner_, on_.loop, [this] { return interruption(); }};
   Deliveries deliveries_{session_.services.hand_over};
-  RunRecorder recorder_{metrics_, options_.slow_requests, session_.identity};
+  RunRecorder recorder_{metrics_, options_.slow_requests, session_};
   ProxyLine proxy_line_;
   Input in_;
   Output out_{socket_, on_, options_.write_timeout, *this};
@@ -92,8 +95,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   bool reading_ = false;
   bool was_reset_ = false;  // A read has met ECONNRESET.
   bool wakes_to_shrink_ = false;
-  const MonotonicTime accepted_ = on_.coarse_now;
-  MonotonicTime last_input_ = accepted_;
+  std::uint64_t counted_output_bytes_ = 0;
   MonotonicTime read_due_ = MonotonicTime::max();
 };
 

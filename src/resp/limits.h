@@ -100,6 +100,19 @@ inline constexpr std::size_t undelivered_bytes_pause = std::size_t{1} << 20;
 inline constexpr std::size_t undelivered_bytes_max = std::size_t{64} << 20;
 static_assert(undelivered_bytes_pause < undelivered_bytes_max);
 
+// ---- SLOWLOG and MONITOR
+
+// An entry of SLOWLOG shows this many arguments, and this much of each. Redis has the same three limits.
+inline constexpr std::size_t slow_commands_max = 128;
+inline constexpr std::size_t slow_arguments_max = 32;
+inline constexpr std::size_t slow_argument_bytes_max = 128;
+// The sender's loop renders a line of MONITOR, so that shows only this many arguments, and this much of each.
+inline constexpr std::size_t monitored_arguments_max = 128;
+inline constexpr std::size_t monitored_bytes_max = 4'096;
+// A monitor is closed if more than this waits for it. No share counts these bytes, so there are few monitors.
+inline constexpr std::size_t monitor_unsent_bytes_max = std::size_t{16} << 20;
+inline constexpr std::size_t monitors_max = 8;
+
 // ---- SCAN
 
 // Each page leaves a record with its cursor. A client has this long to ask for the next page.

@@ -14,14 +14,24 @@ struct alignas(64) LoopMetrics {
   std::vector<LatencyHistogram> commands = std::vector<LatencyHistogram>(all_commands().size() + 1);  // last: unknown
   LoopCounter failed;  // commands, by the store
   LoopCounter connections;  // open now
+  LoopCounter accepted;  // connections
   LoopCounter refused;  // connections
   LoopCounter malformed;
+  LoopCounter input_bytes;
+  LoopCounter output_bytes;
+  LoopCounter hits;  // See Run::Lookups.
+  LoopCounter misses;
 
   void count(const Command* command, std::uint64_t nanoseconds) noexcept {
     commands[command != nullptr ? command->index : commands.size() - 1].observe(nanoseconds);
   }
 };
 using ServerMetrics = std::deque<LoopMetrics>;
+
+// These add up the loops.
+[[nodiscard]] std::uint64_t sum_of(const ServerMetrics& server, LoopCounter LoopMetrics::* counter) noexcept;
+[[nodiscard]] LatencyTotal latency_of(const ServerMetrics& server, std::size_t command_index) noexcept;
+[[nodiscard]] std::uint64_t command_count_of(const ServerMetrics& server);
 
 void report_commands(const ServerMetrics& server, std::vector<LabelledMetric>& to);
 

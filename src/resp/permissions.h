@@ -14,6 +14,11 @@ namespace armazem::resp {
 inline constexpr std::string_view no_permission_for_key = "NOPERM No permissions to access a key";
 inline constexpr std::string_view no_permission_for_channel = "NOPERM No permissions to access a channel";
 
+[[nodiscard]] inline std::string no_permission_for_command(std::string_view command, std::string_view needed) {
+  return "NOPERM this API key has no permissions to run the '" + std::string(command) + "' command; it needs " +
+         std::string(needed);
+}
+
 // `key` null: there are no API keys.
 [[nodiscard]] inline std::optional<Right> missing_right(const ApiKey* key, Needs wanted,
                                                         std::string_view name) noexcept {

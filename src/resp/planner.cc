@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "resp/introspection/introspection.h"
 #include "resp/limits.h"
 #include "resp/permissions.h"
 #include "resp/protocol/words.h"
@@ -33,6 +34,7 @@ std::string subscriber_error(const Command& command, Arguments arguments) {
 bool Planner::plan(Request& request, Run& run) {
   const Arguments arguments = request.arguments();
   const Command* const command = find_command(arguments.front());
+  session_.activity.note(command, arguments);
   if (command != nullptr && arguments.size() > 1 && command->has(flags::runs_queue) &&
       session_.identity.is_authenticated()) {
     session_.multi.discard();
@@ -48,7 +50,7 @@ bool Planner::plan(Request& request, Run& run) {
     refuse(command, *error, run);
     return true;
   }
-  if (command->exclusive_for(arguments) != nullptr) return false;
+  if (command->exclusive_for(arguments) != nullptr || command->prepare != nullptr) return false;
   if (command->has(flags::blocks) && !multi.queues(*command)) return false;
   if (command->has(flags::changes_api_key) && !run.steps.empty()) return false;
   ScriptStore::Found script;
@@ -65,10 +67,13 @@ Task<void> Planner::plan_exclusive(Request request, Run& run) {
   const Arguments arguments = request.arguments();
   const Command& command = *find_command(arguments.front());
   if (const auto exclusive = command.exclusive_for(arguments)) {
+    session_.services.introspection->monitors.show(session_, command, arguments);
     Reply reply = answer(&command, run);
     co_await exclusive(session_, arguments, reply);
+    run.steps.back().request = std::move(request);  // SLOWLOG may show it.
     co_return;
   }
+  if (command.prepare != nullptr) co_await command.prepare(session_, arguments);
   if (!command.runs_script()) co_return accept({&command, std::move(request)}, run);
   ScriptStore& scripts = session_.services.scripts;
   const std::string owner(session_.identity.owner());
@@ -131,6 +136,7 @@ void Planner::accept(CheckedCommand checked, Run& run) {
     run.steps.back().is_counted = false;
   } else if (command.has(flags::runs_queue) && session_.multi.is_open()) {
     add_exec(command, run);
+    session_.services.introspection->monitors.show(session_, command, checked.request.arguments());
   } else {
     if (checked.script && !has_script(run, checked.script)) uncounted_bytes_ += checked.script->source.size();
     add_step(std::move(checked), run);
@@ -141,6 +147,7 @@ void Planner::add_step(CheckedCommand checked, Run& run) {
   const Command& command = *checked.command;
   const Arguments arguments = checked.request.arguments();
   if (!checked.error.empty()) return answer(&command, run).error(checked.error);
+  session_.services.introspection->monitors.show(session_, command, arguments);
   const bool answers_subscriber = command.on_subscriber != nullptr && session_.only_listens();
   if (const auto on_session = answers_subscriber ? command.on_subscriber : command.on_session) {
     Reply reply = answer(&command, run);

@@ -69,7 +69,7 @@ TEST_F(PlannerTest, TheApiKeyChangesOnlyAtTheBeginningOfARun) {
 }
 
 TEST_F(PlannerTest, ItCountsTheAnswersThatItMakes) {
-  const auto run = client_.plan_all({"GET a", "INFO"});
+  const auto run = client_.plan_all({"GET a", "COMMAND LIST"});
   EXPECT_EQ(client_.planner.uncounted_bytes(), run->steps.back().answer.size());
   client_.planner.begin_run();
   EXPECT_EQ(client_.planner.uncounted_bytes(), 0U);

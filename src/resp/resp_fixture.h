@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "adapters/memory/memory_store.h"
+#include "resp/introspection/introspection.h"
 #include "resp/planner.h"
 #include "resp/pubsub/broker.h"
 #include "resp/runner.h"
@@ -37,7 +38,7 @@ class TestClient {
  public:
   // Both must outlive the client.
   TestClient(const Services& services, test::TestExecutor& executor)
-      : session(services, {}, 0, ending), executor_(executor) {}
+      : session(services, 1, {}, 0, ending), executor_(executor) {}
 
   bool ending = false;
   Session session;
@@ -94,7 +95,10 @@ class RespTest : public testing::Test {
   static constexpr std::size_t budget_bytes = std::size_t{64} << 20;
   static constexpr std::chrono::seconds store_timeout{60};
 
-  RespTest() { services_.broker = &broker_; }
+  RespTest() {
+    services_.broker = &broker_;
+    services_.introspection = &introspection_;
+  }
 
   SystemTime time_;
   io::LoopGroup loops_{"test", 1};
@@ -106,6 +110,8 @@ class RespTest : public testing::Test {
   Transactor transactor_{store_, group_commit_, clock_, time_};
   Broker broker_{loops_, memory_.feed(), transactor_, time_, false};
   Lister lister_{store_, time_};
+  ServerMetrics metrics_{1};
+  Introspection introspection_{loops_, lister_, time_, metrics_, {}};
   ScriptStore scripts_{transactor_};
   Access access_{nullptr, {}, time_};
   Clients clients_{loops_};

@@ -42,6 +42,7 @@ void discard_exec(Allowance& allowance) {
 
 void Run::run(TransactionView& view) {
   answers.clear();
+  lookups = {};
   steps_done = 0;
   stop = Stop::none;
   uses_large_collection = owes_time = false;
@@ -81,6 +82,7 @@ void Run::perform_units(TransactionView& view) {
     if (is_new) steps_begun = steps_done + 1;
     const std::size_t begin = answers.size();
     const std::size_t work_before = allowance.work;
+    const Lookups lookups_before = lookups;
     if (step.kind == Step::Kind::exec) {
       step.has_succeeded = perform_exec(view, steps_done, first_key, allowance);
     } else {
@@ -91,6 +93,7 @@ void Run::perform_units(TransactionView& view) {
       step.has_succeeded = false;
       const std::optional<std::string> error = give_up_unit(view, allowance);
       answers.resize(begin);
+      lookups = lookups_before;
       if (!error) return;
       Reply(answers, step.dialect).error(*error);
       allowance.work = turn_work;
@@ -156,6 +159,9 @@ void Run::perform(TransactionView& view, const Step& step, std::size_t first_key
   call.blocking = blocking.get();
   if (blocking) blocking->outcome = {};
   step.command->on_data(call);
+  if (!call.writes && !step.script) {
+    for (const std::size_t key : indexes) ++(view.get(key).live ? lookups.hits : lookups.misses);
+  }
   if (only_looks()) {
     const auto is_written = [&view](std::size_t key) { return view.is_uncommitted(key); };
     blocking->outcome.needs_write_step = std::ranges::any_of(indexes, is_written);
@@ -255,6 +261,7 @@ void Run::clear() {
   keys.clear();
   steps.clear();
   blocking.reset();
+  lookups = {};
   argument_bytes = 0;
   is_closed = is_large = false;
   if (answers.capacity() > answers_kept_bytes) free_buffer(answers);

@@ -79,6 +79,12 @@ class Run final : public Transaction {
     needs_to_be_large,  // Its first command has exceeded a limit that Transaction::is_large would raise.
     scripts_must_wait,  // or other costly commands
   };
+  // The keys that commands which only read have found, and those that they have not. Scripts do not count.
+  struct Lookups {
+    std::size_t hits = 0;
+    std::size_t misses = 0;
+  };
+  Lookups lookups;
   std::string answers;
   std::size_t steps_done = 0;
   Stop stop = Stop::none;

@@ -12,14 +12,12 @@ from support.wait import SCALE
 # The tests that need what Armazém does not have, each with a part of the error that it must fail with.
 UNSUPPORTED = {
     "pipeline": {
-        "test_watch_exec_no_unwatch": "unknown command 'MONITOR'",
-        "test_watch_reset_unwatch": "unknown command 'MONITOR'",
         "test_exec_error_in_pipeline_redacts_credentials": "unknown command 'ACL'",
     },
     "lock": {},
     "scripting": {},
 }
-PASSING = {"pipeline": 31, "lock": 42, "scripting": 18}
+PASSING = {"pipeline": 33, "lock": 42, "scripting": 18}
 
 
 @pytest.mark.parametrize("protocol", [2, 3], ids=["resp2", "resp3"])

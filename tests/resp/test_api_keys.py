@@ -43,7 +43,7 @@ NEEDS = {
     "read": "get K, getrange K 0 1, substr K 0 1, strlen K, mget K, exists K, touch K, type K, ttl K, pttl K, "
     "expiretime K, pexpiretime K, watch K, hexists K f, hget K f, hgetall K, hkeys K, hlen K, hmget K f, "
     "hrandfield K, hscan K 0, hstrlen K f, hvals K, scard K, sismember K m, smembers K, smismember K m, "
-    "memory usage K, srandmember K, sscan K 0, lindex K 0, llen K, lpos K e, lrange K 0 1, zcard K, "
+    "memory usage K, object encoding K, srandmember K, sscan K 0, lindex K 0, llen K, lpos K e, lrange K 0 1, zcard K, "
     "zcount K 0 1, zlexcount K - +, zmscore K m, zrandmember K, zrange K 0 1, zrangebylex K - +, "
     "zrangebyscore K 0 1, zrank K m, zrevrange K 0 1, zrevrangebylex K + -, zrevrangebyscore K 1 0, zrevrank K m, "
     "zscan K 0, zscore K m",
@@ -95,6 +95,8 @@ CASES = [
 WITHOUT_FIXED_KEYS = "dbsize flushall flushdb keys randomkey scan eval eval_ro evalsha evalsha_ro script"
 # test_pubsub_permissions.py covers these.
 ON_CHANNELS = "publish spublish pubsub subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe"
+# test_introspection_permissions.py covers these.
+ON_OTHER_CLIENTS = "monitor slowlog"
 WITHOUT_DATA = (
     "auth client command config discard echo exec hello info multi ping quit readonly readwrite reset select time "
     "unwatch wait"
@@ -165,7 +167,7 @@ def test_a_stranger_cannot_stay(start_server: Start, connect_redis: Connect, tmp
 
 def test_the_tables_of_this_file_have_every_command(sign_in: SignIn) -> None:
     listed = {command[0] for command, _ in CASES} | {*WITHOUT_FIXED_KEYS.split(), *WITHOUT_DATA.split()}
-    listed |= set(ON_CHANNELS.split())
+    listed |= {*ON_CHANNELS.split(), *ON_OTHER_CLIENTS.split()}
     assert {row[0].decode() for row in sign_in("nothing")("COMMAND")} == listed
 
 

@@ -4,6 +4,7 @@ import os
 import select
 import signal
 
+from support.introspection import client_info
 from support.resp import NULL, RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, Start, assert_error
 
@@ -12,19 +13,19 @@ CHOICES = [("SELECT", 3), ("CLIENT", "SETNAME", "chosen"), ("CLIENT", "SETINFO",
 
 def test_a_discarded_exec_leaves_the_connection_as_it_was(redis: RespConnection, key: str) -> None:
     too_large = ("EVAL", "return ('x'):rep(2^30)", 0)
-    before = redis("CLIENT", "INFO")
+    before = client_info(redis)
     *_, discarded, written = redis.pipeline([("MULTI",), *CHOICES, too_large, ("EXEC",), ("SET", key, "1")])
     assert_error(discarded, "EXECABORT")
-    assert (written, redis("CLIENT", "INFO")) == ("OK", before)
+    assert (written, client_info(redis)) == ("OK", before)
     assert redis.pipeline([("SELECT", 0), ("GET", key)]) == ["OK", b"1"]
 
 
 def test_an_exec_that_the_store_refuses_leaves_it_too(start_server: Start, connect_redis: Connect) -> None:
     redis = connect_redis(start_server(*REDIS_PORT, "--store-reserve", "1024GiB"))
-    before = redis("CLIENT", "INFO")
-    *_, refused, after = redis.pipeline([("MULTI",), *CHOICES, ("SET", "a", "1"), ("EXEC",), ("CLIENT", "INFO")])
+    before = client_info(redis)
+    *_, refused, name = redis.pipeline([("MULTI",), *CHOICES, ("SET", "a", "1"), ("EXEC",), ("CLIENT", "GETNAME")])
     assert_error(refused, "TRYAGAIN")
-    assert after == before
+    assert (name, client_info(redis)) == (NULL, before)
 
 
 def test_the_choices_of_an_exec_hold_for_the_rest_of_its_pipeline(redis: RespConnection, key: str) -> None:

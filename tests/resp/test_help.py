@@ -11,7 +11,7 @@ import pytest
 from support.wait import until
 
 
-@pytest.mark.parametrize("command", ["CLIENT", "COMMAND", "CONFIG", "SCRIPT"])
+@pytest.mark.parametrize("command", ["CLIENT", "COMMAND", "CONFIG", "OBJECT", "SCRIPT", "SLOWLOG"])
 def test_the_help_that_an_error_recommends_lists_subcommands_that_exist(redis, command):
     assert redis(command, "nonsense").text.endswith(f"Try {command} HELP.")
     _, *usages = redis(command, "HELP")

@@ -28,7 +28,7 @@ def test_with_a_certificate_it_speaks_only_tls(start_server: Start, connect_redi
 def test_a_trusted_proxy_names_its_client_once(start_server: Start, connect_redis: Connect) -> None:
     redis = connect_redis(start_server(*REDIS_PORT, "--trusted-proxies", "127.0.0.0/8"))
     redis.send(PROXY_LINE)
-    assert b" addr=192.0.2.7:" in redis("CLIENT", "INFO")
+    assert b" addr=192.0.2.7:4000 " in redis("CLIENT", "INFO")
     redis.send(PROXY_LINE.replace(b".7", b".8"))
     assert_error(redis.read(), "ERR unknown command 'PROXY'")
     assert b" addr=192.0.2.7:" in redis("CLIENT", "INFO")

@@ -46,6 +46,8 @@ struct CommandTable {
         {"scripts", script_commands()},
         {"connection", connection_commands()},
         {"server", server_commands()},
+        {"server", info_commands()},
+        {"server", diagnostic_commands()},
     };
     for (const auto& [family, commands] : families) {
       for (Command command : commands) {

@@ -119,6 +119,8 @@ struct Command {
 
   // Scripts may call a command of the third kind if it has this function, too.
   void (*in_script)(Call&) = nullptr;
+  // This is awaited before the function of the second kind, after all earlier commands of the connection.
+  Task<void> (*prepare)(Session&, Arguments) = nullptr;
   // This runs instead on a connection that speaks RESP2 and has subscriptions.
   void (*on_subscriber)(Session&, Arguments, Reply&) = nullptr;
 
@@ -185,5 +187,7 @@ struct Command {
 [[nodiscard]] std::span<const Command> script_commands();
 [[nodiscard]] std::span<const Command> connection_commands();
 [[nodiscard]] std::span<const Command> server_commands();
+[[nodiscard]] std::span<const Command> info_commands();
+[[nodiscard]] std::span<const Command> diagnostic_commands();
 
 }  // namespace armazem::resp

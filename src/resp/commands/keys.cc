@@ -82,6 +82,31 @@ constexpr auto memory_rows = std::to_array<Subcommand>({
     {.name = "usage", .arity = -3, .usage = "USAGE key [SAMPLES count]", .on_data = memory_usage},
 });
 
+// ---- OBJECT
+
+// The names are those of this store's forms. Redis's names would promise its sizes and costs.
+void object_encoding(Call& call) {
+  const Call::Entry found = call.entry();
+  if (!found.live) return call.reply.null();
+  if (shape_of(found.content_type) == Shape::string) return call.reply.bulk("raw");
+  call.reply.bulk(found.form == ValueForm::paged ? "paged" : "flat");
+}
+
+void object_refcount(Call& call) { call.entry().live ? call.reply.integer(1) : call.reply.null(); }
+
+// The time since the last write would not do: tools delete keys that seem idle.
+void object_access(Call& call) {
+  if (!call.entry().live) return call.reply.null();
+  call.reply.error("ERR Armazem does not record reads, so a key has no idle time and no access frequency");
+}
+
+constexpr auto object_rows = std::to_array<Subcommand>({
+    {.name = "encoding", .arity = 3, .usage = "ENCODING <key>", .on_data = object_encoding},
+    {.name = "freq", .arity = 3, .on_data = object_access},
+    {.name = "idletime", .arity = 3, .on_data = object_access},
+    {.name = "refcount", .arity = 3, .usage = "REFCOUNT <key>", .on_data = object_refcount},
+});
+
 // ---- from the first key to the second
 
 // The copy gets its own pages, so this takes time for each member.
@@ -247,6 +272,11 @@ constexpr auto key_rows = std::to_array<Command>({
      .adjust_keys = key_of_subcommand<needs::read>,
      .subcommands = memory_rows},
     {.name = "move", .arity = 3, .keys = one_key(takes_away), .on_data = move_to_database, .adjust_keys = keys_of_move},
+    {.name = "object",
+     .arity = -2,
+     .on_data = run_data_subcommand,
+     .adjust_keys = key_of_subcommand<needs::sight>,
+     .subcommands = object_rows},
     {"persist", 2, one_key(needs::edit), persist},
     {"pexpire", -3, one_key(needs::edit), expire<in_milliseconds>},
     {"pexpireat", -3, one_key(needs::edit), expire<at_millisecond>},

@@ -24,6 +24,8 @@ class KeptOutlet final : public Outlet {
     return bytes.size();
   }
   void disconnect() override { is_closed = true; }
+  void end_after_answers() override { is_closed = true; }
+  [[nodiscard]] std::size_t unsent() const noexcept override { return bytes.size(); }
 
   std::string bytes;
   int sends = 0;

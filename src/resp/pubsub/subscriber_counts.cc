@@ -83,7 +83,7 @@ SubscriberCounts::SubscriberCounts(Transactor& transactor, const TimeSource& tim
 void SubscriberCounts::add(SubscriptionKind kind, std::string_view name) {
   std::string field = field_of(kind, name);
   const MutexLock lock(mutex_);
-  ++entries_[field].subscribers;
+  if (++entries_[field].subscribers == 1) ++names_here_[static_cast<std::size_t>(kind)];
   ++changes_;
   if (leased_) changed_.insert(std::move(field));
 }
@@ -93,7 +93,8 @@ void SubscriberCounts::remove(SubscriptionKind kind, std::string_view name) {
   const MutexLock lock(mutex_);
   Entry& entry = entries_[field];
   ++changes_;
-  if (--entry.subscribers == 0 && !entry.may_be_stored) {
+  if (--entry.subscribers == 0) --names_here_[static_cast<std::size_t>(kind)];
+  if (entry.subscribers == 0 && !entry.may_be_stored) {
     entries_.erase(field);
     changed_.erase(field);
   } else if (leased_) {
@@ -216,6 +217,11 @@ Task<Result<std::vector<std::string>>> SubscriberCounts::list(SubscriptionKind k
   const Result<void> read = co_await read_from_store(reading, deadline);
   if (!read) co_return fail(read.error());
   co_return std::move(reading.names);
+}
+
+std::size_t SubscriberCounts::names_here(SubscriptionKind kind) const {
+  const MutexLock lock(mutex_);
+  return names_here_[static_cast<std::size_t>(kind)];
 }
 
 std::uint64_t SubscriberCounts::count_here(const std::string& field) const {

@@ -7,6 +7,7 @@
 // Thread rule: any thread, but `tick` and `release` on one executor.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -37,6 +38,8 @@ class SubscriberCounts {
   Task<Result<std::vector<std::uint64_t>>> count(SubscriptionKind kind, Arguments names, Deadline deadline);
   // Returns the names that have a subscriber, in order.
   Task<Result<std::vector<std::string>>> list(SubscriptionKind kind, Deadline deadline);
+  // Returns how many names have a subscriber in this process.
+  [[nodiscard]] std::size_t names_here(SubscriptionKind kind) const;
 
   // Call it a few times per second.
   void tick(TaskScope& scope, MonotonicTime now);
@@ -67,6 +70,7 @@ class SubscriberCounts {
   mutable Mutex mutex_;
   // A field is a letter for the kind, and the name.
   std::map<std::string, Entry> entries_ GUARDED_BY(mutex_);
+  std::array<std::size_t, subscription_kinds> names_here_ GUARDED_BY(mutex_){};
   std::set<std::string> changed_ GUARDED_BY(mutex_);
   std::uint64_t changes_ GUARDED_BY(mutex_) = 0;
   std::uint64_t stored_changes_ GUARDED_BY(mutex_) = 0;

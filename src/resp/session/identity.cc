@@ -39,7 +39,7 @@ std::string Identity::refuse_unauthenticated(std::string_view command) {
 
 std::optional<std::string> Identity::script_refusal(std::string_view command) {
   if (may_somewhere(Right::script, command)) return std::nullopt;
-  return "NOPERM this API key has no permissions to run the '" + std::string(command) + "' command; it needs 'script'";
+  return no_permission_for_command(command, "'script'");
 }
 
 bool Identity::may(Needs wanted, std::string_view key_name, std::string_view command) {

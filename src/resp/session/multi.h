@@ -49,6 +49,7 @@ class Multi {
   // ---- the queue
 
   [[nodiscard]] bool is_open() const noexcept { return state_ != State::closed; }
+  [[nodiscard]] std::size_t queued() const noexcept { return commands_.size(); }
   // It must not be open.
   void open() noexcept { state_ = State::queuing; }
   [[nodiscard]] bool queues(const Command& command) const noexcept {

@@ -1,4 +1,4 @@
-// The way to a client for the messages of its subscriptions, which are no answers to commands.
+// The way to a client for what is no answer to its commands: messages, the lines of MONITOR, and CLIENT KILL.
 //
 // Thread rule: the connection's loop.
 #pragma once
@@ -16,6 +16,9 @@ class Outlet {
   virtual std::size_t send_pushed() = 0;
   // Drops what is unsent and closes the connection. The session is not destroyed during this call.
   virtual void disconnect() = 0;
+  // The same, except that commands which the store is running get their answers first.
+  virtual void end_after_answers() = 0;
+  [[nodiscard]] virtual std::size_t unsent() const noexcept = 0;
 
  protected:
   ~Outlet() = default;

@@ -24,6 +24,7 @@ class WaiterLines;
 namespace armazem::resp {
 
 class Broker;
+class Introspection;
 
 struct Services {
   Transactor& transactor;
@@ -39,6 +40,7 @@ struct Services {
   std::chrono::milliseconds script_time_max = script_limits::time_default;
   bool may_flush_database_0 = false;
   Broker* broker = nullptr;  // It must be set before the first command.
+  Introspection* introspection = nullptr;  // It must be set before the first connection.
   bool is_alone = true;  // No other process uses the store.
   std::function<std::uint64_t()> estimate_keys = nullptr;  // null: the store has no estimate
   WaiterLines* waiters = nullptr;  // Connections need it.

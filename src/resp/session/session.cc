@@ -1,23 +1,15 @@
 #include "resp/session/session.h"
 
-#include <atomic>
 #include <utility>
 
 #include "core/redis_names.h"
 #include "resp/name_digest.h"
 
 namespace armazem::resp {
-namespace {
 
-std::uint64_t next_session_id() noexcept {
-  static std::atomic<std::uint64_t> last{0};
-  return last.fetch_add(1, std::memory_order_relaxed) + 1;
-}
-
-}  // namespace
-
-Session::Session(const Services& used, const PeerAddress& peer, std::size_t loop_index, const bool& ending)
-    : services(used), id(next_session_id()), identity(used.access, peer), shares(used, identity, loop_index, ending) {}
+Session::Session(const Services& used, std::uint64_t number, const PeerAddress& peer, std::size_t loop_index,
+                 const bool& ending)
+    : services(used), id(number), identity(used.access, peer), shares(used, identity, loop_index, ending) {}
 
 void Session::choose(ConnectionChoices chosen) noexcept {
   database = chosen.database;
@@ -32,6 +24,7 @@ void Session::reset() {
   name.clear();
   multi.discard();
   subscriber.reset();
+  monitor.reset();
   identity.sign_out();
 }
 

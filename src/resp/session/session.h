@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "resp/protocol/reply.h"
+#include "resp/session/activity.h"
 #include "resp/session/choices.h"
 #include "resp/session/identity.h"
 #include "resp/session/multi.h"
@@ -19,12 +20,14 @@
 
 namespace armazem::resp {
 
+class Monitor;
 class Subscriber;
 
 class Session {
  public:
   // `ending` becomes true when the server stops or the client is gone. It and `used` must outlive the session.
-  Session(const Services& used, const PeerAddress& peer, std::size_t loop_index, const bool& ending);
+  Session(const Services& used, std::uint64_t number, const PeerAddress& peer, std::size_t loop_index,
+          const bool& ending);
 
   const Services& services;
   const std::uint64_t id;
@@ -40,6 +43,8 @@ class Session {
   bool quits = false;
   Outlet* outlet = nullptr;  // The connection sets it.
   std::shared_ptr<Subscriber> subscriber;  // It is null while the connection has no subscription.
+  std::shared_ptr<Monitor> monitor;  // It is null unless the connection has sent MONITOR.
+  Activity activity;
 
   // RESP2 cannot tell messages from answers, so such a connection takes only a few commands.
   [[nodiscard]] bool only_listens() const noexcept { return subscriber && dialect == Dialect::resp2; }

@@ -11,6 +11,7 @@
 #include "resp/protocol/redis_version.h"
 #include "resp/protocol/words.h"
 #include "resp/session/session.h"
+#include "resp/session_commands/clients.h"
 
 namespace armazem::resp {
 namespace {
@@ -39,6 +40,7 @@ void select_database(Session& session, Arguments arguments, Reply& reply) {
 void quit(Session& session, Arguments /*arguments*/, Reply& reply) {
   session.quits = true;
   session.subscriber.reset();
+  session.monitor.reset();
   reply.ok();
 }
 
@@ -77,20 +79,11 @@ void client_setinfo(Session& session, Arguments arguments, Reply& reply) {
   reply.ok();
 }
 
-std::string client_line(const Session& session) {
-  return "id=" + std::to_string(session.id) + " addr=" + to_text(session.identity.peer()) + ":0 name=" + session.name +
-         " db=" + std::to_string(session.database) +
-         " user=default resp=" + std::to_string(static_cast<int>(session.dialect)) +
-         " lib-name=" + session.library_name + " lib-ver=" + session.library_version + "\n";
-}
-
 void client_getname(Session& session, Arguments /*arguments*/, Reply& reply) {
   session.name.empty() ? reply.null() : reply.bulk(session.name);
 }
 
 void client_id(Session& session, Arguments /*arguments*/, Reply& reply) { reply.integer(session.id); }
-
-void client_info(Session& session, Arguments /*arguments*/, Reply& reply) { reply.text(client_line(session)); }
 
 void client_setname(Session& session, Arguments arguments, Reply& reply) {
   if (!is_usable_name(arguments[2])) return reply.error(unusable_name);
@@ -106,6 +99,9 @@ constexpr auto client_rows = std::to_array<Subcommand>({
     {"getname", 2, "GETNAME", client_getname},
     {"id", 2, "ID", client_id},
     {"info", 2, "INFO", client_info},
+    {"kill", -3, "KILL <ip:port> | [ID <id>] [TYPE <type>] [USER <api-key>] [ADDR|LADDR <ip:port>] [SKIPME YES|NO]",
+     nullptr, client_kill},
+    {"list", -2, "LIST [TYPE <type> | ID <id> ...]", nullptr, client_list},
     {"setinfo", 4, "SETINFO LIB-NAME|LIB-VER <value>", client_setinfo, nullptr, flags::changes_connection},
     {"setname", 3, "SETNAME <name>", client_setname, nullptr, flags::changes_connection},
     {"tracking", -2, "", client_tracking},

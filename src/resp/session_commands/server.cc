@@ -1,18 +1,17 @@
-// What clients ask about the server. Only what is true here is answered, and nothing is counted for it: some clients ask
-// on every connection.
+// What clients ask about the server. Only what is true here is answered. INFO has its own file.
 #include <algorithm>
 #include <array>
 #include <utility>
 
 #include "core/counter_text.h"
 #include "core/redis_names.h"
-#include "io/build_info.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
 #include "resp/commands/keyspace_events.h"
 #include "resp/commands/subcommands.h"
+#include "resp/introspection/introspection.h"
 #include "resp/limits.h"
-#include "resp/protocol/redis_version.h"
+#include "resp/permissions.h"
 #include "resp/protocol/words.h"
 #include "resp/pubsub/broker.h"
 #include "resp/session/session.h"
@@ -27,46 +26,25 @@ void time_of_store(Call& call) {
   call.reply.bulk(std::to_string(call.view.now_ms() % 1000 * 1000));
 }
 
-void info(Session& session, Arguments arguments, Reply& reply) {
-  const auto uptime =
-      std::chrono::duration_cast<std::chrono::seconds>(MonotonicClock::now() - session.services.started);
-  const std::array<std::pair<std::string_view, std::string>, 6> sections{{
-      {"Server",
-       "redis_version:" + std::string(redis_version) + "\r\narmazem_version:" + std::string(build::version) +
-           "\r\nredis_mode:standalone\r\narch_bits:64\r\nuptime_in_seconds:" + std::to_string(uptime.count()) + "\r\n"},
-      {"Memory", "maxmemory:0\r\nmaxmemory_policy:noeviction\r\n"},
-      {"Persistence", "loading:0\r\naof_enabled:1\r\n"},
-      {"Replication", "role:master\r\nconnected_slaves:0\r\n"},
-      {"Cluster", "cluster_enabled:0\r\n"},
-      {"Keyspace", ""},
-  }};
-  const auto is_asked = [&](std::string_view name) {
-    return std::ranges::any_of(arguments.subspan(1), [name](std::string_view asked) { return is_word(asked, name); });
-  };
-  const bool all = arguments.size() == 1 || is_asked("all") || is_asked("default") || is_asked("everything");
-  std::string text;
-  for (const auto& [name, lines] : sections) {
-    if (all || is_asked(in_lower_case(name))) {
-      text.append(text.empty() ? "# " : "\r\n# ").append(name).append("\r\n").append(lines);
-    }
-  }
-  reply.text(text);
-}
-
 constexpr std::string_view notification_setting = "notify-keyspace-events";
 
 void config_get(Session& session, Arguments arguments, Reply& reply) {
   const Arguments patterns = arguments.subspan(2);
   if (patterns.size() > names_asked_max) return reply.error(arity_error("config|get"));
+  const IntrospectionOptions& options = session.services.introspection->options;
+  const std::int64_t slow_us = options.slow_time / std::chrono::microseconds(1);
   std::vector<std::pair<std::string_view, std::string>> settings{
       {"appendfsync", "always"},
       {"appendonly", "yes"},
       {"databases", std::to_string(redis_databases)},
+      {"maxclients", std::to_string(options.connections_max)},
       {"maxmemory", "0"},
       {"maxmemory-policy", "noeviction"},
       {notification_setting, event_classes_text(session.services.broker->notifications().classes())},
       {"proto-max-bulk-len", std::to_string(session.services.value_bytes_max)},
       {"save", ""},
+      {"slowlog-log-slower-than", std::to_string(slow_us > 0 ? slow_us : -1)},
+      {"slowlog-max-len", std::to_string(slow_commands_max)},
       {"timeout", "0"},
   };
   std::erase_if(settings, [&](const auto& setting) {
@@ -94,7 +72,7 @@ Task<void> config_set(Session& session, Arguments arguments, Reply& reply) {
   }
   NotificationSetting& setting = session.services.broker->notifications();
   if (!session.identity.may_somewhere(Right::admin, "config")) {
-    co_return reply.error("NOPERM this API key has no permissions to run the 'config|set' command; it needs 'admin'");
+    co_return reply.error(no_permission_for_command("config|set", "'admin'"));
   }
   session.identity.log_operation("config set");
   const Result<bool> changed = co_await setting.change(*classes, session.deadline());
@@ -191,7 +169,6 @@ void wait_for_replicas(Session& /*session*/, Arguments arguments, Reply& reply) 
 constexpr auto server_rows = std::to_array<Command>({
     {.name = "command", .arity = -1, .on_session = command, .subcommands = command_rows},
     {.name = "config", .arity = -2, .on_session = run_subcommand, .subcommands = config_rows},
-    {.name = "info", .arity = -1, .on_session = info},
     {.name = "time", .arity = 1, .on_data = time_of_store},
     {.name = "wait", .arity = 3, .on_session = wait_for_replicas},
 });

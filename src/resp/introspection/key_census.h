@@ -1,0 +1,94 @@
+// Counts the keys of each database for INFO. The store keeps no counts, because a SET would then have to read its key.
+//
+// A small database is counted while the client waits. One that turns out to be large is left to the background: that
+// counts it for a tenth of the time, only after a client has asked, and then rests. Meanwhile INFO gets the last count.
+//
+// Thread rule: any loop, but `tick` on one executor.
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "async/line.h"
+#include "async/scope.h"
+#include "core/mutex.h"
+#include "core/redis_names.h"
+#include "service/lister.h"
+
+namespace armazem::resp {
+
+class KeyCensus {
+ public:
+  struct Count {
+    std::uint64_t keys = 0;
+    std::uint64_t expiring = 0;
+    double expiry_sum_ms = 0;  // It adds up Unix times.
+    MonotonicTime begun = {};
+    bool is_complete = false;  // Otherwise the database has at least these keys.
+  };
+  // A database has no count until the store has answered for it.
+  using Counts = std::array<std::optional<Count>, redis_databases>;
+
+  // Both must outlive the census.
+  KeyCensus(Lister& lister, const TimeSource& time) noexcept : lister_(lister), time_(time) {}
+
+  // Counts the small databases again. Concurrent calls share the work. If the store fails, the old counts stay.
+  Task<void> refresh(Deadline deadline);
+  // Whether a client that did not ask for the keyspace by name should get the counts as they are.
+  [[nodiscard]] bool is_recent() const;
+  // It also notes that the large databases are of interest.
+  [[nodiscard]] Counts counts();
+
+  // Call it a few times per second.
+  void tick(TaskScope& scope, MonotonicTime now);
+
+ private:
+  // One pass through a database.
+  struct Walk {
+    int database = 0;
+    Count count = {};
+    std::optional<std::string> position = {};
+    std::size_t pages = 0;
+    std::uint64_t value_bytes = 0;
+    MonotonicClock::duration busy = {};
+
+    [[nodiscard]] bool is_large() const noexcept;
+  };
+  struct Database {
+    std::optional<Count> count;
+    bool is_large = false;
+    bool is_wanted = false;
+    MonotonicTime rests_until = MonotonicTime::min();
+  };
+
+  Task<bool> count_page(Walk& walk, Deadline deadline);
+  // It may name databases that are empty.
+  Task<std::optional<std::array<bool, redis_databases>>> find_used_databases(Deadline deadline);
+  Task<void> count_small_databases(Deadline deadline);
+  Task<void> take_turn();
+  void publish(const Walk& walk);
+  [[nodiscard]] bool is_large(int database) const;
+  [[nodiscard]] bool has_refreshed_since(MonotonicTime time) const;
+  void note_refresh(std::optional<MonotonicTime> ended_one_begun, MonotonicTime recent_until);
+  [[nodiscard]] bool has_walks() const noexcept;
+
+  Lister& lister_;
+  const TimeSource& time_;
+  Line refreshing_{1};
+
+  // These three belong to the executor of `tick`.
+  std::array<std::optional<Walk>, redis_databases> walks_;
+  std::size_t next_walk_ = 0;
+  MonotonicTime next_turn_ = MonotonicTime::min();
+
+  mutable Mutex mutex_;
+  std::array<Database, redis_databases> databases_ GUARDED_BY(mutex_);
+  std::optional<MonotonicTime> refresh_begun_ GUARDED_BY(mutex_);  // It is that of the last one that ended.
+  MonotonicTime recent_until_ GUARDED_BY(mutex_) = MonotonicTime::min();
+};
+
+}  // namespace armazem::resp
