@@ -21,10 +21,13 @@ namespace armazem::resp {
 namespace {
 
 constexpr std::string_view too_many_clients = "ERR max number of clients reached";
+constexpr std::string_view no_memory_for_request = "OOM too many bytes of commands are under way (--inflight-bytes)";
 
 // A run that waits for the store costs the loop about this much. Measuring it would cost as much again.
 constexpr std::chrono::microseconds waiting_run_cost{10};
 constexpr std::chrono::microseconds waiting_command_cost{1};
+// Receiving and dropping a request that is too large costs about this much for each byte.
+constexpr std::chrono::nanoseconds dropped_byte_cost{1};
 constexpr std::chrono::seconds idle_before_shrinking{1};
 constexpr std::chrono::milliseconds acknowledgement_poll{10};
 
@@ -142,7 +145,7 @@ RequestLimits Connection::request_limits() const noexcept {
   if (!session_.identity.is_authenticated()) return {unauthenticated_arguments_max, unauthenticated_bytes_max, true};
   const Services& services = session_.services;
   const std::size_t bytes = std::max(request_bytes_min, services.value_bytes_max + services.value_bytes_max / 2);
-  return {request_arguments_max, bytes};
+  return {request_arguments_max, bytes, false, services.value_bytes_max};
 }
 
 Connection::Gathered Connection::gather() {
@@ -155,6 +158,10 @@ Connection::Gathered Connection::gather() {
                            planner_.uncounted_bytes() > uncounted_bytes_max;
     if (is_enough || run_->is_closed) return Gathered::enough;
     const RequestParser::Step step = parser_.next(in_.unread(), request_limits(), request_);
+    if (step.kind == Kind::dropped || parser_.is_dropping()) {
+      session_.shares.turn().spend(static_cast<std::int64_t>(step.used) * dropped_byte_cost);
+    }
+    in_.consume(step.used);
     if (step.kind == Kind::incomplete) break;
     read_due_ = MonotonicTime::max();
     if (step.kind == Kind::malformed || step.kind == Kind::http) {
@@ -163,7 +170,6 @@ Connection::Gathered Connection::gather() {
       step.kind == Kind::http ? run_->clear() : Reply(run_->steps.emplace_back().answer, session_.dialect).error(error);
       return Gathered::last;
     }
-    in_.consume(step.used);
     if (step.kind == Kind::nothing) continue;
     const ProxyLine::Outcome proxied = proxy_line_.take(request_.arguments(), session_);
     if (proxied == ProxyLine::Outcome::taken) continue;
@@ -172,7 +178,11 @@ Connection::Gathered Connection::gather() {
       Reply(run_->steps.emplace_back().answer, session_.dialect).error(too_many_clients);
       return Gathered::last;
     }
-    if (!planner_.plan(request_, *run_)) return Gathered::exclusive;
+    if (step.kind == Kind::dropped) {
+      planner_.refuse_dropped(request_.arguments().front(), step.error, *run_);
+    } else if (!planner_.plan(request_, *run_)) {
+      return Gathered::exclusive;
+    }
     if (session_.quits) return Gathered::last;
   }
   return Gathered::all;
@@ -248,13 +258,14 @@ void Connection::account_for(const Run& done, MonotonicTime begun, const Runner:
 }
 
 std::span<char> Connection::space_to_read() {
-  const bool continues = !in_.unread().empty();
+  const bool continues = !in_.unread().empty() || parser_.is_dropping();
   if (continues && read_due_ == MonotonicTime::max()) read_due_ = on_.coarse_now + options_.request_timeout;
   std::size_t capacity = in_.wanted_capacity(request_limits().bytes_max);
   if (capacity < in_.capacity()) (void)session_.shares.hold_input(0);
   if (!session_.shares.hold_input(counted_input(capacity))) {
+    if (in_.is_full()) in_.consume(parser_.give_up(in_.unread(), no_memory_for_request));
     if (in_.is_full()) {
-      Reply(out_.buffer(), session_.dialect).error("OOM too many bytes of commands are under way (--inflight-bytes)");
+      Reply(out_.buffer(), session_.dialect).error(no_memory_for_request);
       return {};
     }
     capacity = std::min(capacity, in_.capacity());

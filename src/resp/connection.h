@@ -55,7 +55,8 @@ class Connection final : public ClientConnection, private Output::Owner, private
   Task<bool> pay_for_run(std::size_t commands);
   [[nodiscard]] BlockingRunner::Interruption interruption() const noexcept;
   void account_for(const Run& done, MonotonicTime begun, const Runner::Progress& progress);
-  // Returns the space for the next read. It is empty if there is no memory for the rest of a request.
+  // Returns the space for the next read. A request for whose rest there is no memory is dropped. The space is empty if
+  // that is not possible.
   [[nodiscard]] std::span<char> space_to_read();
   [[nodiscard]] bool goes_on_after(const io::IoResult& received);
   // Returns the position in the output up to which the client's system has acknowledged it, or a lower one.

@@ -14,6 +14,10 @@ namespace armazem::resp {
 inline constexpr std::size_t request_arguments_max = std::size_t{1} << 17;
 // A request may have this size, or one and a half times --value-max if that is more.
 inline constexpr std::size_t request_bytes_min = std::size_t{8} << 20;
+// A request above these limits is read and dropped, and gets an error. One that announces more than Redis would take is
+// malformed, as it is there.
+inline constexpr std::int64_t announced_arguments_max = (std::int64_t{1} << 31) - 1;
+inline constexpr std::int64_t announced_bytes_max = std::int64_t{512} << 20;
 // Before AUTH, a request needs to hold no more than a HELLO with all its options. Redis has the same numbers.
 inline constexpr std::size_t unauthenticated_arguments_max = 10;
 inline constexpr std::size_t unauthenticated_bytes_max = std::size_t{16} << 10;

@@ -50,7 +50,9 @@ bool Planner::plan(Request& request, Run& run) {
     refuse(command, *error, run);
     return true;
   }
-  if (command->exclusive_for(arguments) != nullptr || command->prepare != nullptr) return false;
+  const bool is_queued_as_it_is = multi.queues(*command) && command->in_transaction != nullptr;
+  if (command->exclusive_for(arguments) != nullptr && !is_queued_as_it_is) return false;
+  if (command->prepare != nullptr) return false;
   if (command->has(flags::blocks) && !multi.queues(*command)) return false;
   if (command->has(flags::changes_api_key) && !run.steps.empty()) return false;
   ScriptStore::Found script;
@@ -68,8 +70,11 @@ Task<void> Planner::plan_exclusive(Request request, Run& run) {
   const Command& command = *find_command(arguments.front());
   if (const auto exclusive = command.exclusive_for(arguments)) {
     session_.services.introspection->monitors.show(session_, command, arguments);
-    Reply reply = answer(&command, run);
+    const bool is_queued = session_.multi.queues(command);
+    CheckedCommand queued{&command};
+    Reply reply = is_queued ? Reply(queued.answer, session_.dialect) : answer(&command, run);
     co_await exclusive(session_, arguments, reply);
+    if (is_queued) co_return accept(std::move(queued), run);
     run.steps.back().request = std::move(request);  // SLOWLOG may show it.
     co_return;
   }
@@ -90,6 +95,13 @@ Task<void> Planner::plan_exclusive(Request request, Run& run) {
   if (!found) co_return refuse(&command, store_error(found.error()), run);
   if (!*found) co_return accept({&command, {}, nullptr, "NOSCRIPT No matching script. Please use EVAL."}, run);
   accept({&command, std::move(request), std::move(*found)}, run);
+}
+
+void Planner::refuse_dropped(std::string_view name, std::string_view error, Run& run) {
+  const Command* const command = find_command(name);
+  refuse(command, error, run);
+  // This is WATCH. A client that overlooks the error must not get its EXEC.
+  if (command != nullptr && command->has(flags::not_queued) && command->has_keys()) session_.multi.fail_watch();
 }
 
 std::optional<std::string> Planner::refusal(const Command* command, Arguments arguments) {
@@ -147,6 +159,13 @@ void Planner::add_step(CheckedCommand checked, Run& run) {
   const Command& command = *checked.command;
   const Arguments arguments = checked.request.arguments();
   if (!checked.error.empty()) return answer(&command, run).error(checked.error);
+  if (!checked.answer.empty()) {
+    run.steps.emplace_back(Step{Step::Kind::answered, &command}).answer = std::move(checked.answer);
+    return;
+  }
+  if (const auto error = command.admit != nullptr ? command.admit(session_, arguments) : std::nullopt) {
+    return answer(&command, run).error(*error);
+  }
   session_.services.introspection->monitors.show(session_, command, arguments);
   const bool answers_subscriber = command.on_subscriber != nullptr && session_.only_listens();
   if (const auto on_session = answers_subscriber ? command.on_subscriber : command.on_session) {
@@ -167,7 +186,7 @@ void Planner::add_step(CheckedCommand checked, Run& run) {
   Step& step =
       run.steps.emplace_back(Step{Step::Kind::command, &command, session_.dialect, session_.database, uses.size()});
   step.request = std::move(checked.request);
-  if (!checked.script) return;
+  if (!checked.script && command.in_transaction == nullptr) return;
   step.script = std::make_unique<ScriptContext>(
       ScriptContext{std::move(checked.script), session_.identity.shared_api_key(), !command.writes()});
 }

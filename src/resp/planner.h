@@ -25,6 +25,8 @@ class Planner {
   // Runs an exclusive command, or plans one that first needs the store, such as an EVAL of a new script. A command
   // that may wait becomes the only step of the run.
   Task<void> plan_exclusive(Request request, Run& run);
+  // Answers a request that the parser has dropped.
+  void refuse_dropped(std::string_view name, std::string_view error, Run& run);
 
   // Returns the size of the answers and scripts that have been put into runs since `begin_run`. No share counts them,
   // so the connection ends a run when they are many.

@@ -23,9 +23,9 @@ constexpr std::chrono::milliseconds large_unit_extra_time{200};
 // The scripts of an ordinary EXEC may take this many times the time of one.
 constexpr int short_scripts_in_exec = 10;
 
-std::string too_much_error(std::string_view limit) {
-  return "ERR the command reads or writes more bytes than one transaction may (" + std::string(limit) +
-         "); work on smaller ranges, or use HSCAN, SSCAN or ZSCAN";
+std::string too_much_error(std::string_view limit, std::string_view advice) {
+  return "ERR the command reads or writes more bytes than one transaction may (" + std::string(limit) + "); " +
+         std::string(advice);
 }
 
 bool is_write(const Step& step) noexcept {
@@ -135,8 +135,10 @@ std::optional<std::string> Run::give_up_unit(TransactionView& view, const Allowa
   if (!allowance.refusal.empty()) return allowance.refusal;
   const std::string limit = has_too_many_bytes ? std::to_string(view.bytes_max()) + " bytes"
                                                : std::to_string(allowance.work_max) + " bytes of work";
-  if (is_large && !has_too_many_bytes) return too_much_error(limit + ", or --script-time");
-  return too_much_error(could_be_large && !is_large ? limit + " without the permission 'script'" : limit);
+  const std::string_view advice =
+      lists_keys() ? send_outside_multi : "work on smaller ranges, or use HSCAN, SSCAN or ZSCAN";
+  if (is_large && !has_too_many_bytes) return too_much_error(limit + ", or --script-time", advice);
+  return too_much_error(could_be_large && !is_large ? limit + " without the permission 'script'" : limit, advice);
 }
 
 void Run::perform(TransactionView& view, const Step& step, std::size_t first_key, Allowance& allowance) {
@@ -158,7 +160,7 @@ void Run::perform(TransactionView& view, const Step& step, std::size_t first_key
   const std::chrono::nanoseconds script_time_before = allowance.script_time;
   call.blocking = blocking.get();
   if (blocking) blocking->outcome = {};
-  step.command->on_data(call);
+  step.command->on_view()(call);
   if (!call.writes && !step.script) {
     for (const std::size_t key : indexes) ++(view.get(key).live ? lookups.hits : lookups.misses);
   }
@@ -229,6 +231,11 @@ std::size_t Run::keys_of(std::size_t first_step, std::size_t end_step) const noe
   std::size_t count = 0;
   for (std::size_t i = first_step; i < end_step; ++i) count += steps[i].key_count;
   return count;
+}
+
+bool Run::lists_keys() const noexcept {
+  return std::ranges::any_of(std::span(steps).first(end_of_unit(0)),
+                             [](const Step& step) { return step.script && !step.script->script; });
 }
 
 bool Run::writes() const noexcept { return !only_looks() && std::ranges::any_of(steps, is_write); }

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/transaction.h"
@@ -19,6 +20,8 @@
 #include "resp/session/multi.h"
 
 namespace armazem::resp {
+
+inline constexpr std::string_view send_outside_multi = "send KEYS, SCAN, DBSIZE and FLUSHDB outside MULTI";
 
 struct Step {
   enum class Kind : std::uint8_t {
@@ -62,6 +65,8 @@ class Run final : public Transaction {
   void run(TransactionView& view) override;
 
   [[nodiscard]] bool writes() const noexcept;
+  // Whether its first unit is an EXEC with a command such as KEYS.
+  [[nodiscard]] bool lists_keys() const noexcept;
   // Where the command, or the EXEC with its commands, ends that begins at this step.
   [[nodiscard]] std::size_t end_of_unit(std::size_t step) const noexcept { return step + 1 + steps[step].members; }
   // Takes the steps from this one on.

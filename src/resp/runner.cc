@@ -118,6 +118,9 @@ std::size_t Runner::room_limit(const Run& run, bool has_run) const noexcept {
 std::string Runner::room_error(const Run& run, bool has_run, bool could_have_more) const {
   const std::size_t bytes_max = session_.services.transactor.bytes_max();
   if (could_have_more) return "TRYAGAIN too many bytes of answers were not taken yet (--answer-bytes)";
+  if (run.lists_keys()) {
+    return "ERR the database has too many keys for one transaction; " + std::string(send_outside_multi);
+  }
   if (has_run && run.uses_large_collection) {
     return "ERR the answer or the pages of this command have more than " + std::to_string(room_) +
            " bytes (--answer-bytes); read smaller ranges, or use HSCAN, SSCAN or ZSCAN";

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/assert.h"
@@ -29,6 +30,7 @@ std::vector<Parsed> parse(std::string_view input, RequestLimits limits, std::siz
   std::vector<Parsed> all;
   RequestParser parser;
   std::vector<char> unread;
+  std::size_t used = 0;  // A request that is dropped uses its bytes in several steps.
   while (!input.empty()) {
     const std::string_view piece = input.substr(0, piece_bytes);
     input.remove_prefix(piece.size());
@@ -36,15 +38,16 @@ std::vector<Parsed> parse(std::string_view input, RequestLimits limits, std::siz
     while (!unread.empty()) {
       Request request;
       const RequestParser::Step step = parser.next({unread.data(), unread.size()}, limits, request);
-      if (step.kind == Kind::incomplete) break;
       if (step.kind == Kind::malformed || step.kind == Kind::http) {
         all.push_back({step.kind, 0, {std::string(step.error)}});
         return all;
       }
-      ARMAZEM_ASSERT(step.used > 0 && step.used <= unread.size());
-      ARMAZEM_ASSERT(request.arguments().empty() == (step.kind == Kind::nothing));
+      ARMAZEM_ASSERT(step.used <= unread.size());
       unread.erase(unread.begin(), unread.begin() + static_cast<std::ptrdiff_t>(step.used));
-      all.push_back({step.kind, step.used, {request.arguments().begin(), request.arguments().end()}});
+      used += step.used;
+      if (step.kind == Kind::incomplete) break;
+      ARMAZEM_ASSERT(step.used > 0 && request.arguments().empty() == (step.kind == Kind::nothing));
+      all.push_back({step.kind, std::exchange(used, 0), {request.arguments().begin(), request.arguments().end()}});
     }
     ARMAZEM_ASSERT(unread.size() <= limits.bytes_max + length_line_max);
   }
@@ -63,7 +66,7 @@ std::string as_array(const std::vector<std::string>& words) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (size == 0) return 0;
   constexpr RequestLimits wide{100'000, 1'000'000};
-  const RequestLimits limits = data[0] >= 128 ? RequestLimits{4, 64, true} : wide;
+  const RequestLimits limits = data[0] >= 128 ? RequestLimits{4, 64, data[0] >= 192} : wide;
   const std::string_view input(reinterpret_cast<const char*>(data) + 1, size - 1);
   const std::vector<Parsed> whole = parse(input, limits, size);
   ARMAZEM_ASSERT(parse(input, limits, 1) == whole);

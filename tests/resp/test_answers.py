@@ -71,10 +71,25 @@ def test_dbsize_counts_the_live_keys_of_its_database(start_server, connect_redis
     assert redis.pipeline([["DBSIZE"], ["SELECT", 1], ["SADD", "s", 1, 2], ["DBSIZE"]]) == [1, "OK", 2, 2]
 
 
-def test_a_key_can_expire_up_to_the_year_9999(redis, key):
-    assert redis("SET", key, 1, "PXAT", END_OF_9999_MS) == "OK"
-    assert redis("PEXPIREAT", key, END_OF_9999_MS + 1) == Error("ERR invalid expire time in 'pexpireat' command")
-    assert redis("PEXPIRETIME", key) == END_OF_9999_MS
+def test_a_key_expires_in_the_year_9999_at_the_latest(redis, key):
+    far = 1_798_321_234_000  # It is in milliseconds, where seconds were meant.
+    for name, *words in (
+        ("PEXPIREAT", END_OF_9999_MS),
+        ("PEXPIREAT", END_OF_9999_MS + 1),
+        ("PEXPIREAT", 2**63 - 1),
+        ("EXPIREAT", far),
+        ("EXPIREAT", 2**63 // 1000),
+        ("EXPIRE", far),
+        ("PEXPIRE", far * 1000),
+        ("SET", 1, "EX", far),
+        ("SET", 1, "PXAT", 2**63 - 1),
+        ("SETEX", far, 1),
+        ("PSETEX", far * 1000, 1),
+        ("GETEX", "EXAT", far),
+    ):
+        answers = redis.pipeline([("SET", key, 0), (name, key, *words), ("PEXPIRETIME", key)])
+        assert answers[2] == END_OF_9999_MS, (name, words, answers)
+    assert redis("EXPIREAT", key, 2**63 // 1000 + 1) == Error("ERR invalid expire time in 'expireat' command")
 
 
 def test_a_set_with_a_time_that_has_passed_deletes(redis, key):

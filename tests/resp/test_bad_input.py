@@ -1,6 +1,5 @@
 """Bad input gets a clear error, changes nothing, and takes a bounded amount of memory."""
 
-import contextlib
 import socket
 from pathlib import Path
 
@@ -17,12 +16,14 @@ MALFORMED = {
     "count-is-no-number": b"*x\r\n",
     "count-without-return": b"*1\n",
     "count-without-end": b"*" + b"1" * 40,
-    "too-many-arguments": b"*200000\r\n",
+    "too-many-arguments": b"*2147483648\r\n",
     "no-bulk-string": b"*1\r\n:1\r\n",
     "negative-length": b"*1\r\n$-1\r\n",
     "huge-length": b"*1\r\n$9223372036854775807\r\n",
     "length-beyond-64-bits": b"*1\r\n$18446744073709551617\r\n",
     "longer-than-its-length": b"*1\r\n$3\r\nPING\r\n",
+    "longer-than-redis-allows": b"*1\r\n$536870913\r\n",
+    "malformed-while-it-is-dropped": b"*200000\r\n$3\r\nDEL\r\n$1\r\nab\r\n",
     "open-quote": b'SET a "b\r\n',
     "endless-line": b"a" * 70_000,
 }
@@ -138,13 +139,6 @@ def test_keys_and_queued_commands_have_limits(redis: RespConnection, key: str) -
     assert redis("GET", key) == NULL
 
 
-def test_a_watched_transaction_cannot_change_its_connection(redis: RespConnection, key: str) -> None:
-    for command in (("SELECT", 1), ("CLIENT", "SETNAME", "changed")):
-        answers = redis.pipeline([("WATCH", key), ("INCR", key), ("MULTI",), command, ("EXEC",)])
-        assert_error(answers[3], "ERR Command not allowed inside a transaction")
-    assert redis.pipeline([("GET", key), ("CLIENT", "GETNAME")]) == [b"2", NULL]
-
-
 def test_a_set_that_a_transaction_has_just_made_can_be_moved_from(redis: RespConnection, key: str) -> None:
     """Its bytes are in the transaction's own memory, which grows with the second key."""
     moves = [("SADD", key, "a", "b"), ("SMOVE", key, f"{key}-2", "a"), ("SMEMBERS", key)]
@@ -165,12 +159,21 @@ def test_memory_is_counted_as_bytes_arrive(start_server: Start, connect_redis: C
 
 def test_unfinished_commands_cannot_take_all_memory(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT, "--inflight-bytes", "32MiB")
-    for _ in range(12):
-        with contextlib.suppress(ConnectionError):
-            connect_redis(server).send(b"*2\r\n$4\r\nECHO\r\n$8000000\r\n" + b"x" * 3 * MiB)
-    until(lambda: fetch_metrics(server.address).value("armazem_resp_connections") <= 4, 20, "the others are closed")
-    assert 0 < held_bytes(server.address) <= 16 * MiB
+    senders, wire = [connect_redis(server) for _ in range(12)], encode("EXISTS", b"x" * 3 * MiB)
+    for sender in senders:
+        sender.send(wire[:-1])
+    until(lambda: held_bytes(server.address) >= 8 * MiB, 20, "the bytes are counted")
     assert connect_redis(server)("SET", "small", "1") == "OK"
+    assert held_bytes(server.address) <= 16 * MiB
+    answers = []
+    for sender in senders:
+        sender.send(wire[-1:])
+        answers.append(sender.read())
+        assert sender("GET", "small") == b"1"
+    refused = [answer for answer in answers if answer != 0]
+    assert refused
+    for answer in refused:
+        assert_error(answer, "OOM", "--inflight-bytes")
 
 
 def test_a_command_has_its_time_but_an_idle_connection_stays(start_server: Start, connect_redis: Connect) -> None:

@@ -1,7 +1,7 @@
 """RANDOMKEY, which draws among a few pages of keys, and WAIT, which counts no replica."""
 
 from support.resp import NULL, RespConnection
-from support.resp_checks import REDIS_PORT, Connect, Start, assert_error, fill
+from support.resp_checks import REDIS_PORT, Connect, Start, fill
 from support.wait import until
 
 
@@ -26,12 +26,6 @@ def test_randomkey_reaches_beyond_the_first_page(start_server: Start, connect_re
     drawn = set(redis.pipeline([("RANDOMKEY",)] * 60))
     assert drawn <= set(names)
     assert max(drawn) > names[3000]
-
-
-def test_randomkey_is_refused_in_transactions_and_scripts(redis: RespConnection) -> None:
-    answers = redis.pipeline([("MULTI",), ("RANDOMKEY",), ("EXEC",)])
-    assert_error(answers[1], "ERR Command not allowed inside a transaction")
-    assert_error(redis("EVAL", "return redis.pcall('randomkey')", 0), "ERR This Redis command is not allowed")
 
 
 def test_wait_claims_no_replica_and_does_not_wait(redis: RespConnection, key: str) -> None:

@@ -79,9 +79,25 @@ def without_order(name, answer):
     return in_order(answer) if name in UNORDERED else answer
 
 
+def without_named_command(answer):
+    """Our errors of scripts go on after the words of Redis."""
+    if not isinstance(answer, Error):
+        return answer
+    return Error(re.sub(r"(@user_script:\d+\.) Command '.*", r"\1", answer.text))
+
+
+def expires_after_9999(exchange):
+    """Both servers give the same answer, but they keep different times."""
+    words = [str(word).lower() for word in exchange.words]
+    is_absolute = exchange.name == "pexpireat" or "pxat" in words
+    return is_absolute and "9223372036854775807" in words and not exchange.both_refuse()
+
+
 def is_same(exchange):
     """But for what Redis does not promise: the order of members, and the time between two servers' answers."""
-    name, ours, theirs = exchange.name, exchange.ours, exchange.theirs
+    name, ours, theirs = exchange.name, without_named_command(exchange.ours), exchange.theirs
+    if expires_after_9999(exchange):
+        return False
     unit = MILLISECONDS_OF_UNIT.get(name)
     if unit and all(isinstance(time, int) and 0 < time * unit < YEAR_2099_MS for time in (ours, theirs)):
         return abs(ours - theirs) * unit < SECONDS_APART * 1000 / 4
@@ -178,8 +194,8 @@ INTENDED = [
         changes_data=True,
     ),
     Difference(
-        "keys expire up to the year 9999",
-        lambda it: it.we_say("^ERR invalid expire time") and "9223372036854775807" in it.words,
+        "keys expire in the year 9999 at the latest",
+        lambda it: expires_after_9999(it) and it.ours == it.theirs,
         changes_data=True,
     ),
     Difference(
@@ -192,10 +208,7 @@ INTENDED = [
     Difference("repetitions have a limit", lambda it: it.both_refuse() and it.we_say("a count with repetitions")),
     Difference(
         "some commands are not allowed in MULTI",
-        lambda it: (
-            it.we_say("^ERR Command not allowed inside a transaction")
-            and it.name in ("scan", "keys", "dbsize", "flushdb", "script", "select", "client")
-        ),
+        lambda it: it.we_say("^ERR Command not allowed inside a transaction") and it.name == "script",
         changes_data=True,
     ),
 ]

@@ -1,5 +1,6 @@
 #include "resp/commands/call.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/counter_text.h"
@@ -64,7 +65,7 @@ std::optional<std::int64_t> Call::expiry(std::size_t argument, TimeUnit unit, bo
   std::int64_t time_ms = 0;
   const bool overflows = __builtin_mul_overflow(*given, unit.ms, &time_ms) ||
                          __builtin_add_overflow(time_ms, unit.from_now ? view.now_ms() : 0, &time_ms);
-  if (!overflows && time_ms <= end_of_year_9999_ms && (*given > 0 || !must_be_positive)) return time_ms;
+  if (!overflows && (*given > 0 || !must_be_positive)) return std::min(time_ms, end_of_year_9999_ms);
   reply.error("ERR invalid expire time in '" + in_lower_case(arguments[0]) + "' command");
   return std::nullopt;
 }

@@ -103,7 +103,7 @@ class Call {
     std::int64_t ms = 1;
     bool from_now = true;
   };
-  // In Unix milliseconds; it may have passed.
+  // In Unix milliseconds; it may have passed. A time after the year 9999 becomes the end of that year.
   [[nodiscard]] std::optional<std::int64_t> expiry(std::size_t argument, TimeUnit unit, bool must_be_positive);
 
   // ----

@@ -82,6 +82,9 @@ inline constexpr Flags wakes_all = 1 << 10;
 inline constexpr Flags waits_for_first_key = 1 << 11;
 // Its answer has the only copy of what it takes, so that stays in the store until the client has it.
 inline constexpr Flags hands_over = 1 << 12;
+// It is of the third kind, but uses no key, and DISCARD has nothing to undo. So it runs when MULTI queues it, and EXEC
+// gives its answer.
+inline constexpr Flags runs_when_queued = 1 << 13;
 // It sends a message to the channel that its first argument names, which needs the permission `write`.
 inline constexpr Flags publishes = 1 << 14;
 // It is allowed on a connection that speaks RESP2 and has subscriptions.
@@ -114,11 +117,13 @@ struct Command {
   void (*on_data)(Call&) = nullptr;
   // The second concerns the connection or the server. It runs as soon as it is planned.
   void (*on_session)(Session&, Arguments, Reply&) = nullptr;
-  // The third makes its own calls to the store, while no other command of the connection runs. It cannot be queued.
+  // The third makes its own calls to the store, while no other command of the connection runs.
   Task<void> (*exclusive)(Session&, Arguments, Reply&) = nullptr;
 
-  // Scripts may call a command of the third kind if it has this function, too.
-  void (*in_script)(Call&) = nullptr;
+  // A command of the third kind can run inside MULTI and scripts if it has this function, too.
+  void (*in_transaction)(Call&) = nullptr;
+  // Returns the error if the session may not run `in_transaction`. A script has no session, so it cannot call the command.
+  std::optional<std::string> (*admit)(Session&, Arguments) = nullptr;
   // This is awaited before the function of the second kind, after all earlier commands of the connection.
   Task<void> (*prepare)(Session&, Arguments) = nullptr;
   // This runs instead on a connection that speaks RESP2 and has subscriptions.
@@ -141,6 +146,8 @@ struct Command {
   // Also looks at the row of the subcommand that the arguments name.
   [[nodiscard]] bool has(Flags flag, Arguments arguments) const noexcept;
   [[nodiscard]] bool has_keys() const noexcept { return keys.first != 0 || adjust_keys != nullptr; }
+  // Returns the function that runs it on a TransactionView, or null.
+  [[nodiscard]] decltype(on_data) on_view() const noexcept { return on_data != nullptr ? on_data : in_transaction; }
   [[nodiscard]] bool runs_script() const noexcept { return has(flags::script); }
   [[nodiscard]] bool writes() const noexcept {
     return has(flags::writes) || ((keys.of_first | keys.of_others) & (needs::write | needs::removal)) != 0;

@@ -1,10 +1,12 @@
 #include "resp/protocol/request_parser.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/counter_text.h"
 #include "core/text.h"
 #include "resp/limits.h"
+#include "resp/protocol/words.h"
 
 namespace armazem::resp {
 namespace {
@@ -16,12 +18,15 @@ constexpr std::size_t pieces_kept = 1024;
 
 ParserStep malformed(std::string_view error) { return {ParserStep::Kind::malformed, 0, error}; }
 
-ParserStep too_many_arguments(RequestLimits limits) {
-  return malformed(limits.before_auth ? "unauthenticated multibulk length" : "invalid multibulk length");
-}
+constexpr std::string_view unauthenticated_length = "unauthenticated bulk length";
+constexpr std::string_view longer_than_announced = "a bulk string is longer than its length";
 
-ParserStep too_many_bytes(RequestLimits limits) {
-  return malformed(limits.before_auth ? "unauthenticated bulk length" : "invalid bulk length");
+std::string over_limit_error(std::size_t arguments, RequestLimits limits) {
+  if (arguments > limits.arguments_max) {
+    return "ERR a request may have " + std::to_string(limits.arguments_max) + " arguments";
+  }
+  return "ERR a request may have " + std::to_string(limits.bytes_max) + " bytes, and a value " +
+         std::to_string(limits.value_bytes_max) + " (--value-max)";
 }
 
 // A line such as "$5\r\n".
@@ -45,6 +50,22 @@ LengthLine read_length_line(std::string_view input) noexcept {
   if (end == start.size()) return {start.size() == length_line_max ? length_line_max : 0};
   if (end < 2 || start[end - 1] != '\r') return {end + 1};
   return {end + 1, parse_counter(start.substr(1, end - 2))};
+}
+
+// The line before a bulk string.
+struct BulkLine {
+  std::size_t size = 0;  // 0: it is incomplete or malformed
+  std::size_t length = 0;
+  std::string_view error = {};
+};
+
+BulkLine read_bulk_line(std::string_view input) noexcept {
+  if (input.empty()) return {};
+  if (input.front() != '$') return {.error = "expected '$'"};
+  const auto [size, length] = read_length_line(input);
+  if (size == 0) return {};
+  if (!length || *length < 0 || *length > announced_bytes_max) return {.error = "invalid bulk length"};
+  return {size, static_cast<std::size_t>(*length)};
 }
 
 bool is_blank(char c) noexcept { return c == ' ' || (c >= '\t' && c <= '\r'); }
@@ -106,7 +127,9 @@ void Request::prefetch() const noexcept {
 }
 
 ParserStep RequestParser::next(std::string_view input, RequestLimits limits, Request& into) {
-  const Step step = input.front() == '*' ? next_array(input, limits, into) : next_inline(input, limits, into);
+  const Step step = is_dropping()          ? next_dropped(input, limits, into)
+                    : input.front() == '*' ? next_array(input, limits, into)
+                                           : next_inline(input, limits, into);
   if (step.kind == Step::Kind::incomplete) return step;
   at_ = announced_ = 0;
   pieces_.clear();
@@ -114,29 +137,65 @@ ParserStep RequestParser::next(std::string_view input, RequestLimits limits, Req
   return step;
 }
 
+std::size_t RequestParser::give_up(std::string_view input, std::string_view error) {
+  if (announced_ == 0 || is_dropping()) return 0;
+  begin_to_drop(input, std::string(error));
+  return std::exchange(at_, 0);
+}
+
+void RequestParser::begin_to_drop(std::string_view input, std::string error) {
+  const Piece name = pieces_.empty() ? Piece{} : pieces_.front();
+  dropped_ = std::make_unique<Dropped>(
+      Dropped{excerpt(input.substr(name.begin, name.size)), std::move(error), announced_ - pieces_.size()});
+  pieces_ = std::vector<Piece>();
+}
+
+ParserStep RequestParser::next_dropped(std::string_view input, RequestLimits limits, Request& into) {
+  if (limits.before_auth) return malformed(unauthenticated_length);
+  Dropped& dropped = *dropped_;
+  std::size_t at = std::exchange(at_, 0);
+  for (; dropped.arguments_left > 0; --dropped.arguments_left) {
+    const BulkLine line = dropped.bytes_left ? BulkLine() : read_bulk_line(input.substr(at));
+    if (!line.error.empty()) return malformed(line.error);
+    if (!dropped.bytes_left && line.size == 0) return {Step::Kind::incomplete, at};
+    const std::size_t end = at + line.size + dropped.bytes_left.value_or(line.length);
+    at = std::min(end, input.size());
+    dropped.bytes_left = end - at;
+    if (end + 2 > input.size()) return {Step::Kind::incomplete, at};
+    if (input.substr(end, 2) != "\r\n") return malformed(longer_than_announced);
+    at += 2;
+    dropped.bytes_left.reset();
+  }
+  const std::string_view name = dropped.name;
+  into.assign({&name, 1});
+  return {Step::Kind::dropped, at, dropped.error};
+}
+
 ParserStep RequestParser::next_array(std::string_view input, RequestLimits limits, Request& into) {
   if (announced_ == 0) {
     const auto [size, count] = read_length_line(input);
     if (size == 0) return {};
-    if (!count) return malformed("invalid multibulk length");
+    if (!count || *count > announced_arguments_max) return malformed("invalid multibulk length");
     if (*count <= 0) return {Step::Kind::nothing, size};
     at_ = size;
     announced_ = static_cast<std::size_t>(*count);
   }
-  if (announced_ > limits.arguments_max) return too_many_arguments(limits);
-  if (at_ > limits.bytes_max + 2) return too_many_bytes(limits);
+  const bool has_too_many = announced_ > limits.arguments_max;
+  if (limits.before_auth && has_too_many) return malformed("unauthenticated multibulk length");
+  if (limits.before_auth && at_ > limits.bytes_max + 2) return malformed(unauthenticated_length);
   while (pieces_.size() < announced_) {
-    if (at_ == input.size()) return {};
-    if (input[at_] != '$') return malformed("expected '$'");
-    const auto [size, length] = read_length_line(input.substr(at_));
-    if (size == 0) return {};
-    if (!length || *length < 0) return malformed("invalid bulk length");
-    const std::size_t begin = at_ + size;
-    const std::size_t end = begin + static_cast<std::size_t>(*length);
-    if (end > limits.bytes_max) return too_many_bytes(limits);
+    const BulkLine line = read_bulk_line(input.substr(at_));
+    if (line.size == 0) return line.error.empty() ? Step() : malformed(line.error);
+    const std::size_t begin = at_ + line.size;
+    const std::size_t end = begin + line.length;
+    // The command's name is read in any case.
+    if (end > limits.bytes_max || (has_too_many && !pieces_.empty())) {
+      begin_to_drop(input, over_limit_error(announced_, limits));
+      return next_dropped(input, limits, into);
+    }
     if (end + 2 > input.size()) return {};
-    if (input[end] != '\r' || input[end + 1] != '\n') return malformed("a bulk string is longer than its length");
-    pieces_.push_back({static_cast<std::uint32_t>(begin), static_cast<std::uint32_t>(*length)});
+    if (input[end] != '\r' || input[end + 1] != '\n') return malformed(longer_than_announced);
+    pieces_.push_back({static_cast<std::uint32_t>(begin), static_cast<std::uint32_t>(line.length)});
     at_ = end + 2;
   }
   boost::container::small_vector<std::string_view, 8> arguments;

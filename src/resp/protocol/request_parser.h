@@ -41,10 +41,12 @@ class Request {
 struct RequestLimits {
   std::size_t arguments_max = 0;
   std::size_t bytes_max = 0;  // of a whole request
-  bool before_auth = false;  // errors say so
+  bool before_auth = false;  // A request above the limits is then malformed.
+  std::size_t value_bytes_max = 0;  // Only errors need it.
 };
 
-// Each byte of a request that arrives in pieces is looked at once.
+// Each byte of a request that arrives in pieces is looked at once. An array above the limits is dropped as it arrives, so
+// it needs no memory, and the requests after it can be read.
 class RequestParser {
  public:
   struct Step {
@@ -52,28 +54,42 @@ class RequestParser {
       incomplete,
       nothing,  // an empty line or array
       request,
+      dropped,  // The request has only its command's name, which may be empty. `error` is its answer.
       malformed,  // nothing after it can be trusted
       http,  // a web page may have sent it: close without an answer
     };
     Kind kind = Kind::incomplete;
-    std::size_t used = 0;  // bytes at the front of the input
-    std::string_view error = {};  // of `malformed`
+    std::size_t used = 0;  // bytes at the front of the input; `incomplete` uses some only while `is_dropping`
+    std::string_view error = {};  // of `malformed` and `dropped`; valid until the next call
   };
-  // `input` is all that is unread, and not empty. After `incomplete`, the next call must have the same beginning. It may
-  // have lower limits.
+  // `input` is all that is unread, and not empty. After `incomplete`, the next call must begin with the bytes that were
+  // not used. It may have lower limits.
   [[nodiscard]] Step next(std::string_view input, RequestLimits limits, Request& into);
+  // After `incomplete`: drops that request, which will get this error. Returns the bytes that it has used of `input`. If
+  // that is 0, the request cannot be dropped, and nothing has changed.
+  [[nodiscard]] std::size_t give_up(std::string_view input, std::string_view error);
+  [[nodiscard]] bool is_dropping() const noexcept { return dropped_ && dropped_->arguments_left > 0; }
 
  private:
   struct Piece {
     std::uint32_t begin;
     std::uint32_t size;
   };
+  struct Dropped {
+    std::string name;
+    std::string error;
+    std::size_t arguments_left = 0;
+    std::optional<std::size_t> bytes_left = {};  // of the current argument, once its length has been read
+  };
+  void begin_to_drop(std::string_view input, std::string error);
+  [[nodiscard]] Step next_dropped(std::string_view input, RequestLimits limits, Request& into);
   [[nodiscard]] Step next_array(std::string_view input, RequestLimits limits, Request& into);
   [[nodiscard]] Step next_inline(std::string_view input, RequestLimits limits, Request& into);
 
   std::size_t at_ = 0;  // how far the request has been read
   std::size_t announced_ = 0;  // arguments; 0: the array's first line is still missing
   std::vector<Piece> pieces_;
+  std::unique_ptr<Dropped> dropped_;  // It is the last request that was dropped.
 };
 
 // The words of an inline command, with the quotes and escapes of redis-cli. nullopt: a quote is not closed.

@@ -128,7 +128,9 @@ class Interpreter {
       limit = std::to_string(usage_.time_max.count()) + " ms of " + limit;
       limit += usage_.call != nullptr ? " (--script-time)" : " to compile it";
     }
-    return "ERR the script exceeded its limit of " + limit + "; its writes were dropped";
+    const bool is_of_command = usage_.error_of_command.empty() && !usage_.failed_command.empty();
+    return "ERR the script exceeded its limit of " + limit + "; its writes were dropped" +
+           (is_of_command ? "." + usage_.failed_command : "");
   }
 
   // Or returns the error.
@@ -182,8 +184,9 @@ class Interpreter {
     if (failed == 0) return reply_with_value(lua, call);
     const bool has_code = lua_istable(lua, -1) && push_member(lua, -1, "err") == LUA_TSTRING;
     const std::string_view message = lua_isstring(lua, -1) != 0 ? lua_text(lua, -1) : name_of_other_error(lua);
-    call.reply.error((has_code ? "" : "ERR ") + std::string(message) + " script: " + script.sha +
-                     ", on @user_script:" + std::to_string(usage_.error_line) + ".");
+    const bool is_of_command = !usage_.error_of_command.empty() && message.ends_with(usage_.error_of_command);
+    call.reply.error((has_code ? "" : "ERR ") + std::string(message) + " script: " + script.sha + ", on @user_script:" +
+                     std::to_string(usage_.error_line) + "." + (is_of_command ? usage_.failed_command : ""));
   }
 
   ScriptUsage usage_;

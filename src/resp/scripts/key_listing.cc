@@ -1,15 +1,18 @@
 #include "resp/scripts/key_listing.h"
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "core/limits.h"
 #include "core/redis_names.h"
 #include "resp/commands/scan_options.h"
 #include "resp/cursors.h"
 #include "resp/limits.h"
+#include "resp/name_digest.h"
 #include "resp/permissions.h"
 #include "resp/protocol/words.h"
 #include "resp/scripts/script.h"
@@ -24,29 +27,40 @@ struct ListedNames {
   std::string position;  // It is empty at the end.
 };
 
+struct NameSearch {
+  int database = 0;
+  ScanOptions options = {};
+  Needs wanted = needs::sight;
+};
+
 // Returns false if the page has left the database, or the allowance is exceeded.
-bool take_names(Call& call, const KeyListing& listing, const ScanOptions& options, std::vector<std::string>& names) {
+bool take_names(Call& call, const KeyListing& listing, const NameSearch& search, std::vector<std::string>& names) {
+  const ScanOptions& options = search.options;
   for (const KeyListing::Entry& entry : listing.entries) {
-    if (!is_in_redis_database(call.database, entry.key)) return false;
-    std::string name = redis_name_of_key(call.database, entry.key);
+    if (!is_in_redis_database(search.database, entry.key)) return false;
+    std::string name = redis_name_of_key(search.database, entry.key);
     if (!call.spend(listed_key_work + name.size() * options.pattern.size())) return false;
     const bool matches =
         (!options.type || options.type == row_of(entry.shape).name) && matches_pattern(options.pattern, name);
-    if (matches && !missing_right(call.script->api_key.get(), needs::sight, name)) names.push_back(std::move(name));
+    if (matches && !missing_right(call.script->api_key.get(), search.wanted, name)) names.push_back(std::move(name));
   }
   const std::optional<std::string>& next = listing.next_after;
-  return call.spend() && (!next || is_in_redis_database(call.database, *next));
+  // A page that ends early has passed many deleted keys, which take as long.
+  const std::size_t passed =
+      next ? limits::scan_entries_max - std::min(limits::scan_entries_max, listing.entries.size()) : 0;
+  return call.spend(passed * listed_key_work) && (!next || is_in_redis_database(search.database, *next));
 }
 
-ListedNames list_names(Call& call, const ScanOptions& options, const std::string& after, bool goes_to_the_end) {
+ListedNames list_names(Call& call, const NameSearch& search, const std::string& after = {},
+                       bool goes_to_the_end = true) {
   ListedNames listed;
-  const std::string beginning = literal_beginning(options.pattern);
+  const std::string beginning = literal_beginning(search.options.pattern);
   for (const std::string& prefix :
-       permitted_prefixes(call.script->api_key.get(), needs::sight, call.database, beginning)) {
+       permitted_prefixes(call.script->api_key.get(), search.wanted, search.database, beginning)) {
     if (prefix + '\xFF' <= after) continue;  // Keys are UTF-8, so none with this prefix is greater.
     for (std::optional<std::string> next = after.starts_with(prefix) ? after : ""; next;) {
       KeyListing listing = call.view.list_keys(prefix, *next);
-      if (!take_names(call, listing, options, listed.names)) return listed;
+      if (!take_names(call, listing, search, listed.names)) return listed;
       next = std::move(listing.next_after);
       if (!next || goes_to_the_end) continue;
       listed.position = std::move(*next);
@@ -54,6 +68,16 @@ ListedNames list_names(Call& call, const ScanOptions& options, const std::string
     }
   }
   return listed;
+}
+
+void remove_all(Call& call, int database) {
+  const ListedNames listed = list_names(call, {.database = database, .wanted = needs::removal});
+  for (const std::string& name : listed.names) {
+    if (!call.spend(listed_key_work)) return;
+    const std::size_t key = call.view.open(key_of_redis_name(database, name, name_digest));
+    if (!call.spend(call.view.get(key).bytes.size())) return;
+    call.view.remove_if_stored(key);
+  }
 }
 
 // Otherwise it has answered with an error. An empty list would let a script that clears keys report success.
@@ -77,12 +101,12 @@ std::size_t open_cursor(Call& call, std::uint64_t cursor) {
 
 }  // namespace
 
-void keys_in_script(Call& call) {
+void keys_in_transaction(Call& call) {
   if (!is_usable_pattern(call.arguments[1], call.reply) || !may_list(call)) return;
-  reply_listed(call, list_names(call, {call.arguments[1]}, {}, true));
+  reply_listed(call, list_names(call, {call.database, {call.arguments[1]}}));
 }
 
-void scan_in_script(Call& call) {
+void scan_in_transaction(Call& call) {
   const std::optional<std::uint64_t> given = parse_cursor(call.arguments[1], call.reply);
   const auto options = given ? parse_scan_options(call.arguments.subspan(2), true, call.reply) : std::nullopt;
   if (!given || !options || !may_list(call)) return;
@@ -92,7 +116,7 @@ void scan_in_script(Call& call) {
     if (!known.live) return call.reply.error("ERR invalid cursor");
     after = known.bytes;
   }
-  const ListedNames listed = list_names(call, *options, after, call.script->read_only);
+  const ListedNames listed = list_names(call, {call.database, *options}, after, call.script->read_only);
   const std::uint64_t cursor = listed.position.empty() ? 0 : cursor_at(listed.position);
   if (cursor != 0) {
     const auto life_ms = static_cast<std::uint64_t>(std::chrono::milliseconds(cursor_life).count());
@@ -102,6 +126,29 @@ void scan_in_script(Call& call) {
   call.reply.array(2);
   call.reply.bulk(std::to_string(cursor));
   reply_listed(call, listed);
+}
+
+void dbsize_in_transaction(Call& call) {
+  if (may_list(call)) call.reply.integer(list_names(call, {call.database}).names.size());
+}
+
+void randomkey_in_transaction(Call& call) {
+  if (!may_list(call)) return;
+  ListedNames listed = list_names(call, {call.database}, {}, false);
+  while (listed.names.empty() && !listed.position.empty()) {
+    listed = list_names(call, {call.database}, listed.position, false);
+  }
+  listed.names.empty() ? call.reply.null() : call.reply.bulk(listed.names[call.view.random() % listed.names.size()]);
+}
+
+void flushdb_in_transaction(Call& call) {
+  remove_all(call, call.database);
+  call.reply.ok();
+}
+
+void flushall_in_transaction(Call& call) {
+  for (int database = 0; database < redis_databases && call.spend(); ++database) remove_all(call, database);
+  call.reply.ok();
 }
 
 }  // namespace armazem::resp

@@ -1,13 +1,20 @@
-// KEYS and SCAN inside a script. They see the script's own writes, and only the keys that its API key may read. They lock
-// no range, so on a cluster a key that another process creates meanwhile may be missing.
+// The commands for all keys of a database, inside a script or MULTI. They see the transaction's own writes, and only the
+// keys that its API key permits. They lock no range, so on a cluster they may miss a key that another process creates
+// meanwhile.
 #pragma once
 
 #include "resp/commands/call.h"
 
 namespace armazem::resp {
 
-void keys_in_script(Call& call);
-// A script that cannot write cannot store a cursor either, so it gets all remaining keys at once.
-void scan_in_script(Call& call);
+void keys_in_transaction(Call& call);
+// A caller that cannot write cannot store a cursor either, so it gets all remaining keys at once.
+void scan_in_transaction(Call& call);
+void dbsize_in_transaction(Call& call);
+// It draws among the first page that has a key.
+void randomkey_in_transaction(Call& call);
+// The planner has checked that the client may do this.
+void flushdb_in_transaction(Call& call);
+void flushall_in_transaction(Call& call);
 
 }  // namespace armazem::resp

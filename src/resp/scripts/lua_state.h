@@ -30,6 +30,10 @@ struct ScriptUsage {
   ProcessorStopwatch stopwatch;
   std::string_view exceeded;  // the limit
   int error_line = 0;
+  // The error that ends a script names the command that caused it. The script itself sees only the words of Redis, because
+  // it may compare them.
+  std::string failed_command;  // It is a sentence that begins with a blank.
+  std::string error_of_command;  // It is empty if the command has exceeded a limit.
   Dialect dialect = Dialect::resp2;  // of the answers that the script gets; it may choose
   bool forbids_writes = false;  // by its first line
   std::optional<std::uint64_t> random_seed;  // It is set by the first use of `math.random`.

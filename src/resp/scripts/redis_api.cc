@@ -2,8 +2,10 @@
 #include <algorithm>
 #include <array>
 #include <utility>
+#include <vector>
 
 #include "core/redis_names.h"
+#include "core/text.h"
 #include "resp/commands/command.h"
 #include "resp/name_digest.h"
 #include "resp/permissions.h"
@@ -40,7 +42,7 @@ std::optional<std::string> admit_command(const ScriptUsage& usage, const Command
   Call& script = *usage.call;
   if (command == nullptr) return "ERR Unknown Redis command called from script";
   if (!command->takes(arguments.size())) return "ERR Wrong number of args calling Redis command from script";
-  if ((command->on_data == nullptr && command->in_script == nullptr) || command->runs_script()) {
+  if (command->on_view() == nullptr || command->admit != nullptr || command->runs_script()) {
     return "ERR This Redis command is not allowed from script";
   }
   if (command->writes() && (script.script->read_only || usage.forbids_writes)) {
@@ -65,6 +67,43 @@ std::optional<std::string> admit_command(const ScriptUsage& usage, const Command
     return std::string(no_permission_for_key);
   }
   return std::nullopt;
+}
+
+// Clients decode an error as text, so the bytes of a binary name appear as escapes.
+std::string quoted_name(std::string_view name) {
+  constexpr std::size_t shown_bytes_max = 128;
+  const bool is_text = is_utf8(name);
+  const std::string_view shown = is_text ? utf8_prefix(name, shown_bytes_max) : name.substr(0, shown_bytes_max);
+  std::string quoted = "'";
+  for (const char c : shown) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte >= ' ' && (is_text || byte <= '~')) {
+      quoted.push_back(c);
+    } else {
+      append_hex(quoted.append("\\x"), {&c, 1});
+    }
+  }
+  return quoted + (shown.size() < name.size() ? "...'" : "'");
+}
+
+// Returns a sentence with the name and the first keys of the command on the stack, which has failed with this error.
+std::string describe_command(lua_State* lua, std::string_view error) {
+  constexpr std::size_t shown_keys_max = 3;
+  std::vector<std::string_view> texts;
+  for (int i = 1; i <= lua_gettop(lua) && lua_type(lua, i) == LUA_TSTRING; ++i) texts.push_back(lua_text(lua, i));
+  if (texts.empty()) return {};
+  std::string sentence = " Command " + quoted_name(texts.front());
+  const std::optional<ScriptContext::Forbidden>& forbidden = usage_of(lua).call->script->forbidden;
+  if (error == no_permission_for_key && forbidden && !forbidden->name.empty()) {
+    return sentence + ", key " + quoted_name(forbidden->name) + ".";
+  }
+  const Command* const command = find_command(texts.front());
+  const KeyUses uses = command != nullptr && command->takes(texts.size()) ? command->key_uses(texts) : KeyUses();
+  for (std::size_t i = 0; i < std::min(uses.size(), shown_keys_max); ++i) {
+    sentence += (i > 0 ? ", " : uses.size() > 1 ? ", keys " : ", key ") + quoted_name(texts[uses[i].argument]);
+  }
+  if (uses.size() > shown_keys_max) sentence += " and " + std::to_string(uses.size() - shown_keys_max) + " more";
+  return sentence + ".";
 }
 
 void run_command(lua_State* lua, Reply& reply) {
@@ -95,13 +134,17 @@ void run_command(lua_State* lua, Reply& reply) {
   call.writes = command->writes();
   call.broker = script.broker;
   call.notified = script.notified;
-  if (call.spend()) (command->on_data != nullptr ? command->on_data : command->in_script)(call);
+  if (call.spend()) command->on_view()(call);
   // In a void pass, the script may be waiting for a change that was ignored. Its error then means nothing.
   if (!call.spend(reply.size()) || script.view.writes_too_much() || script.view.workspace().is_stuck()) {
     usage.exceeded = "bytes that its commands may read and write";
   }
   script.allowance.work = allowance.work;
   script.allowance.next_look = allowance.next_look;
+  if (!usage.exceeded.empty()) {
+    usage.error_of_command.clear();
+    usage.failed_command = describe_command(lua, {});
+  }
   check_limits(lua);
 }
 
@@ -110,9 +153,15 @@ int call_command(lua_State* lua) {
   std::string answer;
   Reply reply(answer, usage_of(lua).dialect);
   run_command(lua, reply);
+  const bool fails = raises && answer.starts_with('-');
+  if (fails) {
+    ScriptUsage& usage = usage_of(lua);
+    usage.error_of_command = without_line_ends(std::string_view(answer).substr(1));
+    usage.failed_command = describe_command(lua, usage.error_of_command);
+  }
   std::string_view rest = answer;
   push_answer(lua, rest);
-  return raises && answer.starts_with('-') ? lua_error(lua) : 1;
+  return fails ? lua_error(lua) : 1;
 }
 
 // ---- the other functions

@@ -23,8 +23,9 @@ struct Script {
 
 [[nodiscard]] std::string sha1_text(std::string_view bytes);
 
+// A command such as KEYS has one inside MULTI, too: it finds its keys as a script does, and has the same limits.
 struct ScriptContext {
-  std::shared_ptr<const Script> script;
+  std::shared_ptr<const Script> script;  // It is null for such a command.
   std::shared_ptr<const ApiKey> api_key;  // null: there are no API keys
   bool read_only = false;
 

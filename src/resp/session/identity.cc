@@ -12,10 +12,7 @@ Caller Identity::caller(std::string_view command, MonotonicTime now) const noexc
 }
 
 std::optional<std::string> Identity::authenticate(std::string_view password) {
-  if (!access_.needs_keys()) {
-    return "ERR AUTH <password> called without any password configured for the default user. Are you sure your "
-           "configuration is correct?";
-  }
+  if (!access_.needs_keys()) return std::nullopt;
   Access::Authenticated key = access_.authenticate(caller("auth"), password, "the password is an API key");
   if (key) {
     api_key_ = std::move(*key);

@@ -32,7 +32,8 @@ class Identity {
 
   // ---- Call these through Session, which also tells MULTI and WATCH of the change.
 
-  // Returns the error if the password is no API key. The identity is then unchanged.
+  // Returns the error if the password is no API key. The identity is then unchanged. A server without API keys takes any
+  // password, as a user without one does in Redis.
   [[nodiscard]] std::optional<std::string> authenticate(std::string_view password);
   enum class Renewal : std::uint8_t { same_permissions, other_permissions, revoked };
   // Looks the API key up again, because the file of keys may have changed.

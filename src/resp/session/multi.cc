@@ -20,10 +20,9 @@ bool Watched::has_changed(const TransactionView& view, std::size_t index) const 
 
 std::optional<std::string> Multi::admit(const Command& command, const Request& request, std::size_t step_bytes) {
   const Arguments arguments = request.arguments();
-  const bool changes_watching_connection = has_watches() && command.has(flags::changes_connection, arguments);
-  if (command.exclusive_for(arguments) != nullptr || command.has(flags::not_in_multi) || changes_watching_connection) {
-    return "ERR Command not allowed inside a transaction";
-  }
+  const bool has_a_way = command.exclusive_for(arguments) == nullptr || command.in_transaction != nullptr ||
+                         command.has(flags::runs_when_queued, arguments);
+  if (!has_a_way || command.has(flags::not_in_multi)) return "ERR Command not allowed inside a transaction";
   if (state_ != State::queuing) return std::nullopt;
   const std::size_t keys = command.key_uses(arguments).size();
   weight_ += command.on_session != nullptr ? session_command_weight : std::max<std::size_t>(keys, 1);
@@ -37,6 +36,7 @@ std::optional<std::string> Multi::admit(const Command& command, const Request& r
 std::optional<std::string> Multi::enqueue(CheckedCommand checked) {
   if (state_ != State::queuing) return std::nullopt;
   if (checked.script) bytes_ += checked.script->source.size();
+  bytes_ += checked.answer.size();
   if (auto error = shares_.hold_queue(bytes_)) return error;
   commands_.push_back(std::move(checked));
   return std::nullopt;

@@ -39,6 +39,7 @@ struct CheckedCommand {
   Request request = {};
   std::shared_ptr<const Script> script = nullptr;
   std::string error = {};  // If it is not empty, the command does not run, and this is its answer.
+  std::string answer = {};  // The same for one that has run when it was queued. It is in the protocol's form.
 };
 
 class Multi {

@@ -19,7 +19,7 @@ TEST_F(MultiTest, NothingReachesTheStoreBeforeExec) {
 }
 
 TEST_F(MultiTest, ACommandThatIsRefusedAbortsExec) {
-  for (const char* const line : {"FLY", "GET", "DBSIZE", "AUTH secret", "HELLO 3"}) {
+  for (const char* const line : {"FLY", "GET", "SCRIPT FLUSH", "AUTH secret", "HELLO 3"}) {
     EXPECT_THAT(client_.ask_in_turn({"MULTI", "INCR a", line}), testing::StartsWith("-ERR")) << line;
     EXPECT_EQ(client_.ask_in_turn({"INCR a", "EXEC"}), exec_aborted) << line;
   }
@@ -105,9 +105,11 @@ TEST_F(MultiTest, SelectLastsOnlyIfExecSucceeds) {
   EXPECT_EQ(other_.ask("EXISTS a"), ":0\r\n");
 }
 
-TEST_F(MultiTest, AConnectionThatWatchesCannotQueueSelect) {
-  EXPECT_EQ(client_.ask_in_turn({"WATCH a", "MULTI", "CLIENT GETNAME"}), "+QUEUED\r\n");
-  EXPECT_EQ(client_.ask("SELECT 1"), "-ERR Command not allowed inside a transaction\r\n");
+TEST_F(MultiTest, SelectDoesNotLastIfAWatchFails) {
+  EXPECT_EQ(client_.ask_in_turn({"WATCH a", "INCR a", "MULTI", "SELECT 1", "EXEC"}), "*-1\r\n");
+  EXPECT_EQ(client_.session.database, 0);
+  EXPECT_EQ(client_.ask_in_turn({"WATCH a", "MULTI", "SELECT 1", "EXEC"}), "*1\r\n+OK\r\n");
+  EXPECT_EQ(client_.session.database, 1);
 }
 
 }  // namespace

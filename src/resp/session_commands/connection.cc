@@ -55,6 +55,12 @@ void read_from_anywhere(Session& /*session*/, Arguments /*arguments*/, Reply& re
 // The password is the API key. The user's name means nothing.
 void auth(Session& session, Arguments arguments, Reply& reply) {
   if (arguments.size() > 3) return reply.error(syntax_error);
+  // Redis refuses only this form, and clients look for its words.
+  if (arguments.size() == 2 && !session.services.access.needs_keys()) {
+    return reply.error(
+        "ERR AUTH <password> called without any password configured for the default user. Are you sure your "
+        "configuration is correct?");
+  }
   if (const auto error = session.authenticate(arguments.back())) return reply.error(*error);
   reply.ok();
 }

@@ -1,5 +1,5 @@
 // Commands for all keys of a database. They go page by page, so they are not atomic, and show only what the API key may
-// read.
+// read. scripts/key_listing.h has their forms for MULTI and scripts.
 #include <algorithm>
 #include <array>
 #include <random>
@@ -252,20 +252,26 @@ Task<Result<void>> empty_database(Session& session, int database) {
   co_return Result<void>();
 }
 
+// Logs the operation if it may begin.
 template <bool all>
-Task<void> flush(Session& session, Arguments arguments, Reply& reply) {
-  if (!has_only_flush_mode(arguments, 1)) co_return reply.error(syntax_error);
+std::optional<std::string> admit_flush(Session& session, Arguments arguments) {
+  if (!has_only_flush_mode(arguments, 1)) return std::string(syntax_error);
   const std::string_view name = all ? "flushall" : "flushdb";
-  if (!session.identity.may_somewhere(Right::remove, name)) co_return reply.error(no_permission_for_key);
-  const int first = all ? 0 : session.database;
+  if (!session.identity.may_somewhere(Right::remove, name)) return std::string(no_permission_for_key);
   // Django's cache.clear() is a FLUSHDB.
-  if (first == 0 && !session.services.may_flush_database_0 &&
+  if ((all || session.database == 0) && !session.services.may_flush_database_0 &&
       !missing_right(session.identity.api_key(), needs::removal, "")) {
-    co_return reply.error(
-        "ERR database 0 is also the store of HTTP. Use another database or an API key with a prefix, or start the "
-        "server with --redis-allow-flush");
+    return "ERR database 0 is also the store of HTTP. Use another database or an API key with a prefix, or start the "
+           "server with --redis-allow-flush";
   }
   session.identity.log_operation(name);
+  return std::nullopt;
+}
+
+template <bool all>
+Task<void> flush(Session& session, Arguments arguments, Reply& reply) {
+  if (const auto error = admit_flush<all>(session, arguments)) co_return reply.error(*error);
+  const int first = all ? 0 : session.database;
   for (int database = first; database < (all ? redis_databases : first + 1); ++database) {
     const Result<void> emptied = co_await empty_database(session, database);
     if (!emptied) co_return reply.error("ERR some keys may be left; send it again: " + emptied.error().message);
@@ -273,13 +279,23 @@ Task<void> flush(Session& session, Arguments arguments, Reply& reply) {
   reply.ok();
 }
 
+template <bool all>
+constexpr Command flush_row() {
+  return {.name = all ? "flushall" : "flushdb",
+          .arity = -1,
+          .exclusive = flush<all>,
+          .in_transaction = all ? flushall_in_transaction : flushdb_in_transaction,
+          .admit = admit_flush<all>,
+          .flags = flags::writes};
+}
+
 constexpr auto keyspace_rows = std::to_array<Command>({
-    {.name = "dbsize", .arity = 1, .exclusive = dbsize},
-    {.name = "flushall", .arity = -1, .exclusive = flush<true>, .flags = flags::writes},
-    {.name = "flushdb", .arity = -1, .exclusive = flush<false>, .flags = flags::writes},
-    {.name = "keys", .arity = 2, .exclusive = keys, .in_script = keys_in_script},
-    {.name = "randomkey", .arity = 1, .exclusive = randomkey},
-    {.name = "scan", .arity = -2, .exclusive = scan, .in_script = scan_in_script},
+    {.name = "dbsize", .arity = 1, .exclusive = dbsize, .in_transaction = dbsize_in_transaction},
+    flush_row<true>(),
+    flush_row<false>(),
+    {.name = "keys", .arity = 2, .exclusive = keys, .in_transaction = keys_in_transaction},
+    {.name = "randomkey", .arity = 1, .exclusive = randomkey, .in_transaction = randomkey_in_transaction},
+    {.name = "scan", .arity = -2, .exclusive = scan, .in_transaction = scan_in_transaction},
 });
 
 }  // namespace

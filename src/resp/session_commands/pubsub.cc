@@ -169,7 +169,11 @@ constexpr Command subscription_row(std::string_view name, int arity, decltype(Co
 constexpr auto pubsub_rows = std::to_array<Command>({
     subscription_row("psubscribe", -2, subscribe<SubscriptionKind::pattern>),
     {.name = "publish", .arity = 3, .on_data = publish<false>, .flags = flags::writes | flags::publishes},
-    {.name = "pubsub", .arity = -2, .exclusive = run_exclusive_subcommand, .subcommands = pubsub_subcommand_rows},
+    {.name = "pubsub",
+     .arity = -2,
+     .exclusive = run_exclusive_subcommand,
+     .flags = flags::runs_when_queued,
+     .subcommands = pubsub_subcommand_rows},
     subscription_row("punsubscribe", -1, unsubscribe<SubscriptionKind::pattern>),
     {.name = "spublish", .arity = 3, .on_data = publish<true>, .flags = flags::writes | flags::publishes},
     subscription_row("ssubscribe", -2, subscribe<SubscriptionKind::shard>),

@@ -71,10 +71,10 @@ void script_kill(Session& /*session*/, Arguments /*arguments*/, Reply& reply) {
 }
 
 constexpr auto script_subcommand_rows = std::to_array<Subcommand>({
-    {.name = "exists", .arity = -3, .usage = "EXISTS <sha1> [<sha1> ...]", .exclusive = script_exists},
-    {.name = "flush", .arity = -2, .usage = "FLUSH [ASYNC|SYNC]", .exclusive = script_flush},
-    {.name = "kill", .arity = -2, .usage = "KILL", .on_session = script_kill},
-    {.name = "load", .arity = 3, .usage = "LOAD <script>", .exclusive = script_load},
+    {"exists", -3, "EXISTS <sha1> [<sha1> ...]", nullptr, script_exists, flags::runs_when_queued},
+    {"flush", -2, "FLUSH [ASYNC|SYNC]", nullptr, script_flush},
+    {"kill", -2, "KILL", script_kill, nullptr, flags::runs_when_queued},
+    {"load", 3, "LOAD <script>", nullptr, script_load, flags::runs_when_queued},
 });
 
 Task<void> script(Session& session, Arguments arguments, Reply& reply) {
