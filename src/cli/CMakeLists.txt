@@ -43,6 +43,7 @@ armazem_layer(cli
     import/import_command.cc
     import/redis_address.cc
     import/redis_connection.cc
+    import/redis_dumps.cc
     import/redis_part_reader.cc
     import/redis_source.cc
     import/redis_stream_reader.cc

@@ -8,6 +8,7 @@ import pty
 import re
 import subprocess
 from collections.abc import Callable
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
@@ -178,6 +179,36 @@ def test_types_and_expiry(folder: Folder) -> None:
     assert "expires_at" in entries["ttl"] and "expires_at" not in entries["flag"]
 
 
+@pytest.mark.parametrize(
+    "column, amount",
+    [
+        ("TTL (seconds)", 86_400),
+        ("ttl_seconds", 86_400),
+        ("Time to live", 86_400),
+        ("TTL [ms]", 86_399_001),
+        ("TTL in minutes", 1440),
+        ("ttl (h)", 24),
+        ("TTL (days)", 1),
+    ],
+)
+def test_a_time_to_live_with_its_unit(folder: Folder, column: str, amount: int) -> None:
+    done = folder.take(f"key,value,{column}\nrow,x,{amount}\nlasting,x,\n")
+    assert done.code == 0 and "warning" not in done.err, done
+    assert folder.take('{"key":"line","value":"x","ttlSeconds":86400}').code == 0
+    entries = folder.entries()
+    for name in "row", "line":
+        expires, written = (datetime.fromisoformat(entries[name][time]) for time in ("expires_at", "written_at"))
+        assert abs((expires - written).total_seconds() - 86_400) < 30
+    assert "expires_at" not in entries["lasting"]
+
+
+@pytest.mark.parametrize("name", ["keys.csv", "keys.TSV", ".env", "shop.env", ".env.local"])
+def test_an_empty_table_or_env_file_has_no_keys(folder: Folder, name: str) -> None:
+    done = folder.take("", "--json", name=name)
+    assert (done.code, done.json()["imported"]) == (0, 0) and f"{name} is empty" in done.err, done
+    assert folder.take("\r\n", name=name).code == 0
+
+
 def test_flags_override_what_it_would_assume(folder: Folder) -> None:
     assert folder.take('{"key":"a","value":"x"}', "--format", "json", "--json").json()["format"] == "json"
     russian = "key,value\nru,привет\n".encode("cp1251")
@@ -211,7 +242,7 @@ def test_flags_override_what_it_would_assume(folder: Folder) -> None:
         ("a,b,c\n1,2,3\n", "header with the columns 'key' and 'value'"),
         ("Dear all,\nsee below\nand above\n", "format is not known"),
         (b"PK\x03\x04\x14\x00\x06\x00", "save the sheet as CSV"),
-        (b"REDIS0011\xfa\x00\x01", "not text"),
+        (b"SQLite format 3\x00\x10\x00", "not text"),
     ],
 )
 def test_nothing_is_imported_of_a_file_that_is_not_whole(folder: Folder, content: str | bytes, complaint: str) -> None:

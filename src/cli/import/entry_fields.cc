@@ -21,14 +21,20 @@ void set_expiry_time(ImportEntry& entry, std::string_view time) {
   set_error(entry, "the expiry " + quoted_start(time) + " is not a time with a zone, like 2026-11-23T21:00:00Z");
 }
 
-void set_ttl(ImportEntry& entry, std::string_view seconds) {
-  if (seconds.empty()) return;
+void set_ttl(ImportEntry& entry, std::string_view amount, std::int64_t unit_ms) {
+  if (amount.empty()) return;
   // In many countries 3.600 is 3600, and so 1.000 must not pass for 1.
-  const std::size_t point = seconds.find('.');
-  const bool may_be_grouped = point <= 3 && seconds.size() == point + 4;
-  const std::int64_t number = may_be_grouped ? 0 : http::parse_whole_number(seconds).value_or(0);
-  if (number >= 1 && number <= limits::ttl_seconds_max) entry.ttl_seconds = number;
-  else set_error(entry, "the time to live " + quoted_start(seconds) + " is not " + http::ttl_rule());
+  const std::size_t point = amount.find('.');
+  const bool may_be_grouped = point <= 3 && amount.size() == point + 4;
+  const std::int64_t number = may_be_grouped ? 0 : http::parse_whole_number(amount).value_or(0);
+  const std::int64_t number_max = std::int64_t{limits::ttl_seconds_max} * 1000 / unit_ms;
+  if (number >= 1 && number <= number_max) {
+    entry.ttl_seconds = (number * unit_ms + 999) / 1000;
+    return;
+  }
+  const std::string rule =
+      unit_ms == 1000 ? http::ttl_rule() : "a whole number from 1 to " + std::to_string(number_max);
+  set_error(entry, "the time to live " + quoted_start(amount) + " is not " + rule);
 }
 
 void set_base64_value(ImportEntry& entry, std::string encoded) {

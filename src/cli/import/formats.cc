@@ -5,6 +5,7 @@
 #include <string>
 
 #include "cli/import/json_items.h"
+#include "cli/import/redis_dumps.h"
 #include "core/version.h"
 #include "http/protocol/spellings.h"
 #include "io/saved_text.h"
@@ -49,17 +50,22 @@ bool is_line_of_export(const JsonBeginning& first) {
          (has_member(first, "size") && has_member(first, "content_type") && has_member(first, "value_base64"));
 }
 
+bool is_record_with_type(const JsonBeginning& first) {
+  const auto is_type = [](const auto& one) { return one.first == "type" && is_type_of_redis(one.second); };
+  return has_member(first, "key") && has_member(first, "value") && std::ranges::any_of(first.members, is_type);
+}
+
 std::string_view json_format(const JsonBeginning& first, std::string_view head) {
   if (is_line_of_export(first)) return "armazem";
   const bool of_etcd = head.find("revision\"") != std::string_view::npos;
   if (of_etcd && !first.members.empty() && has_only(first, {"header", "kvs", "more", "count"})) return "etcd";
   if (has_member(first, "key") && has_member(first, "mod_revision")) return "etcd";
   const bool is_list = first.in_array || first.others_follow;
-  const bool is_one_record = has_member(first, "key") &&
-                             (has_member(first, "value") || has_member(first, "value_base64")) &&
-                             has_only(first, {"key", "value", "value_base64", "content_type", "expires_at", "ttl",
-                                              "flags", "base64", "expiration", "expiration_ttl", "metadata"});
-  if (!is_list && !is_one_record) return "json";
+  const bool is_one_record =
+      has_member(first, "key") && (has_member(first, "value") || has_member(first, "value_base64")) &&
+      has_only(first, {"key", "value", "value_base64", "content_type", "expires_at", "ttl", "flags", "base64",
+                       "expiration", "expiration_ttl", "ttl_seconds", "metadata"});
+  if (!is_list && !is_one_record && !is_record_with_type(first)) return "json";
   if (has_member(first, "flags")) return "consul";
   if (!first.in_array) return "jsonl";
   return first.members.empty() || has_member(first, "content_type") ? "json" : "wrangler";
@@ -73,11 +79,24 @@ bool begins_like_json(std::string_view text) {
   return rest.empty() || rest.find_first_of("{[]\"/") == 0;
 }
 
-std::string_view text_format(std::string_view head, std::string_view path) {
-  std::string name = io::lower_case(path);
+// Empty: the name does not tell.
+std::string_view format_by_name(std::string_view path) {
+  std::string name = io::lower_case(path.substr(path.rfind('/') + 1));
   if (name.ends_with(".gz")) name.resize(name.size() - 3);
   if (name.ends_with(".csv") || name.ends_with(".tsv")) return "csv";
-  if (name.ends_with(".env") || looks_like_env_file(head)) return "env";
+  return name.ends_with(".env") ? "env" : "";
+}
+
+// An export that failed at once leaves an empty file, too.
+std::string_view format_of_empty_file(std::string_view path) {
+  if (path.substr(path.rfind('/') + 1).starts_with(".env.")) return "env";
+  const std::string_view named = format_by_name(path);
+  return named.empty() ? "armazem" : named;
+}
+
+std::string_view text_format(std::string_view head, std::string_view path) {
+  if (const std::string_view named = format_by_name(path); !named.empty()) return named;
+  if (looks_like_env_file(head)) return "env";
   return looks_like_table(head) ? "csv" : "";
 }
 
@@ -90,14 +109,18 @@ const ImportFormat* find_import_format(std::string_view name) noexcept {
 
 Result<const ImportFormat*> recognise_format(std::string_view head, std::string_view path) {
   const std::string_view text = io::without_blanks(head);
-  // This is what an export leaves that failed at once.
-  if (text.empty()) return find_import_format("armazem");
+  if (text.empty()) return find_import_format(format_of_empty_file(path));
   if (text.starts_with("```")) {
     return fail(ErrorCode::invalid_argument, "it begins with ``` as in Markdown; remove those lines");
   }
   const bool like_json = begins_like_json(text);
   const JsonBeginning first = json_beginning(text);
-  if (like_json && !first.is_wrong) return find_import_format(json_format(first, text));
+  if (like_json && !first.is_wrong) {
+    const std::string_view name = json_format(first, text);
+    const Result<void> plain = name == "json" ? refuse_object_of_types(first) : Result<void>();
+    if (!plain) return fail(plain.error());
+    return find_import_format(name);
+  }
   // The first line of an export may be damaged.
   for (const std::string_view line : first_lines(text)) {
     if (line.starts_with('{') && is_line_of_export(json_beginning(line))) return find_import_format("armazem");

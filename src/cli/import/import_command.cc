@@ -14,6 +14,7 @@
 #include "cli/import/dry_run.h"
 #include "cli/import/entry_fields.h"
 #include "cli/import/formats.h"
+#include "cli/import/redis_dumps.h"
 #include "cli/import/redis_source.h"
 #include "cli/transfer_progress.h"
 #include "core/collection.h"
@@ -511,6 +512,7 @@ std::optional<Failure> check_whole(const ClientOptions& options, const ImportFor
 }
 
 Result<const ImportFormat*> format_of(const ClientOptions& options, const TextInput& input) {
+  if (const Result<void> other = refuse_file_of_redis(input.head()); !other) return fail(other.error());
   if (options.format.empty()) return recognise_format(input.head(), options.path);
   return find_import_format(options.format);
 }
@@ -559,6 +561,9 @@ Task<int> import_entries(ClientSession& session) {
   if (!options.quiet) {
     print_line("reading " + source_name(options) + " as " + std::string(format.description) + " (--format " +
                std::string(format.name) + ")" + (options.prefix.empty() ? "" : ", into " + printable(options.prefix)));
+  }
+  if (input.head().empty() && (format.name == "csv" || format.name == "env")) {
+    print_line("armazem: warning: " + source_name(options) + " is empty");
   }
   if (input.can_rewind() && !options.allow_incomplete && !options.dry_run) {
     if (const auto failure = check_whole(options, format, input)) co_return report(*failure, options.json);

@@ -107,6 +107,7 @@ NextEntry JsonSource::next() {
     ImportEntry entry;
     entry.line = (*item)->line;
     if (read(**item, entry)) return std::optional(std::move(entry));
+    if (refusal_) return fail(*refusal_);
   }
   at_end(items_->ended_early());
   return std::optional<ImportEntry>();

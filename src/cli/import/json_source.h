@@ -51,9 +51,12 @@ class JsonSource : public EntrySource {
   virtual bool read(const JsonItem& item, ImportEntry& entry) = 0;
   virtual void at_end(bool ended_early);
   void note_rest(const JsonRecord& record, std::uint64_t line);
+  // In `read`: the whole input cannot be imported.
+  void refuse_input(Error why) { refusal_ = std::move(why); }
 
  private:
   std::unique_ptr<JsonItems> items_;
+  std::optional<Error> refusal_;
 };
 
 // The content of a string, or any other JSON as it is: some programs write numbers in quotes.

@@ -5,6 +5,7 @@
 #include "cli/import/entry_fields.h"
 #include "cli/import/formats.h"
 #include "cli/import/json_source.h"
+#include "cli/import/redis_dumps.h"
 #include "http/protocol/spellings.h"
 
 namespace armazem::cli {
@@ -25,6 +26,23 @@ void take_wrangler_members(JsonRecord& record, ImportEntry& entry) {
   }
 }
 
+// Empty: the record has no such member.
+std::string text_of_member(const JsonRecord& record, std::string_view name) {
+  for (const JsonMember& member : record.rest()) {
+    if (http::is_spelling_of(member.name, name)) return unquoted(member.value);
+  }
+  return {};
+}
+
+// Our own records name the type of a collection by "content_type".
+Result<void> refuse_record_of_dump(const JsonRecord& record, std::uint64_t line) {
+  if (!text_of_member(record, "content_type").empty()) return {};
+  const std::string type = text_of_member(record, "type");
+  const std::string database = text_of_member(record, "db") + text_of_member(record, "database");
+  const std::string ttl = text_of_member(record, "ttl");
+  return refuse_entry_of_dump({type, database, ttl}, line);
+}
+
 class RecordSource final : public JsonSource {
  public:
   using JsonSource::JsonSource;
@@ -32,8 +50,13 @@ class RecordSource final : public JsonSource {
  private:
   bool read(const JsonItem& item, ImportEntry& entry) override {
     JsonRecord record(item, entry);
+    if (const Result<void> plain = refuse_record_of_dump(record, entry.line); !plain) {
+      refuse_input(plain.error());
+      return false;
+    }
     record.take_key();
     record.take_value_and_expiry();
+    if (const std::optional<std::string_view> ttl = record.take("ttl_seconds")) set_ttl(entry, unquoted(*ttl));
     take_wrangler_members(record, entry);
     if (record.take("flags")) {
       note(entry.line, "the member 'flags' is not imported; if the value is Consul's base64, use --format consul");

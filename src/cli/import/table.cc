@@ -4,6 +4,7 @@
 
 #include "cli/import/entry_fields.h"
 #include "cli/import/formats.h"
+#include "cli/import/redis_dumps.h"
 #include "cli/import/table_layout.h"
 #include "cli/import/table_row.h"
 #include "io/saved_text.h"
@@ -26,7 +27,10 @@ class TableSource final : public EntrySource {
       const Result<std::uint64_t> line = read_row(row);
       if (!line) return fail(line.error());
       if (*line == 0) return std::optional<ImportEntry>();
-      if (is_data(row, *line)) return std::optional(entry_of(row, *line));
+      if (!is_data(row, *line)) continue;
+      const DumpMarks marks{cell_of(row, layout_.type), cell_of(row, layout_.database), cell_of(row, layout_.ttl)};
+      if (const Result<void> plain = refuse_entry_of_dump(marks, *line); !plain) return fail(plain.error());
+      return std::optional(entry_of(row, *line));
     }
   }
 
@@ -68,6 +72,10 @@ class TableSource final : public EntrySource {
     return layout_.value.value_or(layout_.value_base64.value_or(0));
   }
 
+  [[nodiscard]] static std::string_view cell_of(TableRow& row, TableLayout::Column column) {
+    return column && *column < row.cells().size() ? io::without_blanks(row.cells()[*column]) : std::string_view();
+  }
+
   [[nodiscard]] std::string take_cell(TableRow& row, TableLayout::Column column) const {
     if (!column || *column >= row.cells().size()) return {};
     std::string cell = std::move(row.cells()[*column]);
@@ -91,7 +99,7 @@ class TableSource final : public EntrySource {
       set_base64_value(entry, std::move(encoded));
     }
     set_expiry_time(entry, io::without_blanks(take_cell(row, layout_.expires_at)));
-    set_ttl(entry, io::without_blanks(take_cell(row, layout_.ttl)));
+    set_ttl(entry, io::without_blanks(take_cell(row, layout_.ttl)), layout_.ttl_unit_ms);
     note_doubts(entry);
     return entry;
   }
@@ -117,6 +125,7 @@ class TableSource final : public EntrySource {
 bool looks_like_table(std::string_view head) { return find_table_layout(head).has_value(); }
 
 OpenedSource open_table(TextInput& input) {
+  if (io::without_blanks(input.head()).empty()) return std::make_unique<TableSource>(input, TableLayout());
   Result<TableLayout> layout = find_table_layout(input.head());
   if (!layout) return fail(layout.error());
   return std::make_unique<TableSource>(input, std::move(*layout));

@@ -1,6 +1,7 @@
 #include "cli/import/table_layout.h"
 
 #include <algorithm>
+#include <array>
 #include <initializer_list>
 #include <span>
 #include <utility>
@@ -18,7 +19,7 @@ using HeadLines = std::span<const std::string_view>;
 std::string column_name(std::string_view cell) {
   std::string name = io::lower_case(cell);
   for (std::size_t at = 0; (at = name.find("\xC2\xA0")) != std::string::npos;) name.erase(at, 2);  // no-break space
-  std::erase_if(name, [](char c) { return std::string_view(" \t_-#:*").find(c) != std::string_view::npos; });
+  std::erase_if(name, [](char c) { return std::string_view(" \t_-#:*()[]").find(c) != std::string_view::npos; });
   return name;
 }
 
@@ -31,6 +32,24 @@ TableLayout::Column take_column(std::vector<std::string>& names, std::initialize
     return static_cast<std::size_t>(found - names.begin());
   }
   return std::nullopt;
+}
+
+// Takes a column such as "TTL (seconds)" or "time to live in ms".
+void take_ttl_with_unit(std::vector<std::string>& names, TableLayout& layout) {
+  constexpr auto units = std::to_array<std::pair<std::string_view, std::int64_t>>({
+      {"", 1000},           {"s", 1000},         {"sec", 1000},        {"secs", 1000},       {"seconds", 1000},
+      {"segundos", 1000},   {"ms", 1},           {"millis", 1},        {"milliseconds", 1},  {"min", 60'000},
+      {"mins", 60'000},     {"minutes", 60'000}, {"minutos", 60'000},  {"h", 3'600'000},     {"hours", 3'600'000},
+      {"horas", 3'600'000}, {"d", 86'400'000},   {"days", 86'400'000}, {"dias", 86'400'000},
+  });
+  for (const std::string_view beginning : {"ttl", "ttlin", "timetolive", "timetolivein"}) {
+    for (const auto& [unit, ms] : units) {
+      layout.ttl = take_column(names, {std::string(beginning).append(unit)});
+      if (!layout.ttl) continue;
+      layout.ttl_unit_ms = ms;
+      return;
+    }
+  }
 }
 
 // `below_data`: rows above it look like data, so this one may be data, too, unless it has the very word for key.
@@ -48,6 +67,10 @@ std::optional<TableLayout> layout_of_header(std::string_view line, char separato
   layout.content_type = take_column(names, {"contenttype"});
   layout.expires_at = take_column(names, {"expiresat"});
   layout.ttl = take_column(names, {"ttl", "expirationttl"});
+  if (!layout.ttl) take_ttl_with_unit(names, layout);
+  std::vector<std::string> others = names;
+  layout.type = take_column(others, {"type"});
+  layout.database = take_column(others, {"db", "database"});
   layout.separator = separator;
   layout.columns = row.cells_used();
   for (std::size_t i = 0; i < layout.columns; ++i) {

@@ -21,6 +21,8 @@ struct TableLayout {
   std::vector<std::string> header;  // empty: there is none, and the columns are key and value
   std::size_t columns = 2;
   Column key, value, value_base64, content_type, expires_at, ttl;
+  std::int64_t ttl_unit_ms = 1000;
+  Column type, database;  // They are not imported, but may show that the table is a dump of Redis.
   std::vector<std::string> other_columns;  // their names
   std::uint64_t title_line = 0;            // the first line above the header that has text; 0: none
 

@@ -1,0 +1,104 @@
+"""A file that Redis or one of its tools has written is never misread. The error says how to bring it in."""
+
+import contextlib
+import gzip
+import json
+import subprocess
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from support.imports import Folder
+from support.redis_server import RedisServer
+from support.resp import RespConnection, encode
+from support.server import Server
+from support.wait import SCALE
+
+FROM_SERVER = "armazem import --from redis://"
+STRING = {"db": 0, "key": "s", "ttl": 900, "type": "string", "value": "x"}
+HASH = {"db": 1, "key": "h", "ttl": 900, "type": "hash", "value": {"a": "1"}}
+
+
+def lines(*records: object) -> str:
+    return "".join(json.dumps(record) + "\n" for record in records)
+
+
+DUMPS = {
+    "lines": lines(HASH, HASH | {"key": "i"}),
+    "one-line": lines(HASH),
+    "after-many-strings": lines(*[STRING] * 10_000, HASH | {"db": 0}),
+    "array": json.dumps([STRING, HASH], indent=1),
+    "string-in-another-database": lines(STRING, STRING | {"db": 3}),
+    "no-expiry-as-minus-one": lines(STRING | {"ttl": -1}),
+    "members-named-by-type": json.dumps([{"db": 0, "key": "z", "size": 57, "type": "zset", "entries": []}]),
+    "type-in-capitals": lines(*[{"key": "l", "type": "LIST", "value": ["a"]}] * 2),
+    "object": json.dumps({"s": {"type": "string", "value": "x"}, "h": {"type": "hash", "value": {"a": "1"}}}),
+    "object-with-a-large-key": json.dumps({"l": {"type": "list", "ttl": 5, "value": ["x" * 100] * 10_000}}),
+    "table": "key,type,value\ns,string,x\nh,hash,{}\n",
+    "table-with-databases": "Database;Key;Value\n0;a;x\n2;a;y\n",
+}
+COMMANDS = {
+    "protocol": encode("SELECT", 1) + encode("HSET", "h", "a", "1,2"),
+    "typed": b'SELECT 1\nHSET h a "1,2"\nHSET h a "1,2"\n',
+}
+
+
+@pytest.fixture
+def folder(server: Server, key: str, tmp_path: Path) -> Folder:
+    return Folder(server, f"{key}/", tmp_path)
+
+
+@pytest.mark.parametrize("dump", DUMPS)
+def test_a_dump_with_types_is_refused_as_a_whole(folder: Folder, dump: str) -> None:
+    for arguments in [], ["--dry-run"]:
+        done = folder.take(DUMPS[dump], *arguments)
+        assert done.code == 6 and "dump of Redis" in done.err and FROM_SERVER in done.err, done
+    assert folder.values() == {}
+
+
+def test_what_only_looks_like_one_is_imported(folder: Folder) -> None:
+    for text in (
+        lines(STRING),
+        lines(*[{"key": "a", "value": "x", "type": "colour", "db": "shop"}] * 2),
+        '{"b": {"type": "list", "value": 1, "label": "x"}}',
+        "key,value,type\nc,x,string\n",
+        "set up,x\nset down,x\n",
+    ):
+        assert folder.take(text).code == 0, text
+    assert folder.take(DUMPS["object"], "--format", "json").code == 0
+    assert folder.values().keys() == {"s", "a", "b", "c", "set up", "set down", "h"}
+
+
+def test_an_rdb_file_comes_in_the_way_that_its_error_names(
+    folder: Folder, start_server: Callable[..., Server], tmp_path: Path
+) -> None:
+    with contextlib.closing(RedisServer(tmp_path)) as redis, redis.connect() as theirs:
+        assert theirs.pipeline([("SELECT", 1), ("HSET", "h", "a", "1"), ("SAVE",)]) == ["OK", 1, "OK"]
+    saved = (tmp_path / "dump.rdb").read_bytes()
+    for done in (
+        folder.take(saved),
+        folder.take(gzip.compress(saved), name="file.csv.gz"),
+        folder.take(saved, "--format", "env"),
+        folder.take(b"VALKEY080" + saved[9:]),
+    ):
+        assert done.code == 6 and "an RDB file" in done.err and FROM_SERVER in done.err, done
+
+    target = start_server("--redis-port", "0")
+    with contextlib.closing(RedisServer(tmp_path, "--dbfilename", "dump.rdb")) as redis:
+        assert Folder(target, "old:", tmp_path).run("import", "--from", redis.url).code == 0
+    with RespConnection(target.redis_address) as ours:
+        assert ours.pipeline([("SELECT", 1), ("HGET", "old:h", "a")]) == ["OK", b"1"]
+
+
+@pytest.mark.parametrize("form", COMMANDS)
+def test_commands_come_in_the_way_that_their_error_names(
+    start_server: Callable[..., Server], tmp_path: Path, form: str
+) -> None:
+    target = start_server("--redis-port", "0")
+    done = Folder(target, "old:", tmp_path).take(COMMANDS[form])
+    assert done.code == 6 and "redis-cli -p PORT --pipe" in done.err, done
+    pipe = ["redis-cli", "-p", str(target.redis_address[1]), "--pipe"]
+    subprocess.run(pipe, input=COMMANDS[form], capture_output=True, check=True, timeout=60 * SCALE)
+    with RespConnection(target.redis_address) as ours:
+        assert ours.pipeline([("DBSIZE",), ("SELECT", 1), ("HGET", "h", "a")]) == [0, "OK", b"1,2"]
