@@ -6,10 +6,11 @@
 #include <array>
 #include <boost/json/parse.hpp>
 #include <boost/json/value.hpp>
-#include <cstdio>
+#include <cstdint>
 #include <random>
 #include <utility>
 
+#include "cli/transfer_progress.h"
 #include "core/text.h"
 
 namespace armazem::cli {
@@ -18,6 +19,7 @@ namespace {
 constexpr std::chrono::seconds lock_ttl_default{30};
 // A waiter also tries this often without an event, in case a proxy holds events back.
 constexpr std::chrono::seconds lock_wait_round{30};
+constexpr std::size_t lock_word_bytes_min = 16;
 
 std::string unique_word() {
   std::random_device device;
@@ -30,6 +32,18 @@ std::string lock_holder() {
   std::array<char, 256> host{};
   ::gethostname(host.data(), host.size() - 1);
   return printable(host.data()) + " " + std::to_string(::getpid()) + " " + unique_word();
+}
+
+// The value of a lock is a host and a process id, or "javascript", and then a random word. Returns nothing
+// for any other value, which may be a secret.
+std::string holder_in(std::string_view value) {
+  const std::size_t first = value.find(' ');
+  const std::size_t last = value.rfind(' ');
+  if (first == std::string_view::npos || value.size() - last < lock_word_bytes_min) return {};
+  const std::string name = printable(value.substr(0, first));
+  if (first == last) return name == "javascript" ? "a JavaScript client" : "";
+  const auto process = parse_digits<std::uint32_t>(value.substr(first + 1, last - first - 1));
+  return process ? "process " + std::to_string(*process) + " on " + name : "";
 }
 
 bool failed_with(const std::optional<Failure>& failure, int exit_code) {
@@ -50,11 +64,26 @@ Task<std::optional<Failure>> LockLease::acquire() {
     std::optional<Failure> failure = co_await try_to_take();
     if (!failed_with(failure, client_exit::condition_failed)) co_return failure;
     const MonotonicTime now = session_.time.now();
-    if (now >= give_up) co_return Failure{client_exit::condition_failed, "somebody else holds " + name};
-    if (first && !options.quiet && is_terminal(stderr)) std::fprintf(stderr, "waiting for %s\n", name.c_str());
+    if (now >= give_up || (first && !options.quiet)) {
+      const std::string holder = co_await describe_holder();
+      if (now >= give_up) co_return Failure{client_exit::condition_failed, "somebody else holds " + name + holder};
+      print_line("waiting for " + name + holder);
+    }
     failure = co_await wait_for_change(std::min<MonotonicTime>(give_up, now + lock_wait_round));
     if (failure) co_return failure;
   }
+}
+
+Task<std::string> LockLease::describe_holder() {
+  constexpr std::chrono::seconds time_max{1};
+  const std::string read = operation("get", "");
+  const std::optional<Failure> failure = co_await transact(read, session_.time.now() + time_max);
+  if (failure || result("/results/0/version").empty()) co_return std::string();
+  const std::string until = result("/results/0/expires_at");
+  if (until.empty()) co_return std::string(": its key never expires, so it is probably an ordinary key and no lock");
+  const std::string holder = holder_in(result("/results/0/value"));
+  co_return ": " + (holder.empty() ? "it expires at " : holder + " has it until ") + printable(until) +
+      ", unless it is renewed";
 }
 
 Task<std::optional<Failure>> LockLease::try_to_take() {

@@ -37,6 +37,8 @@ class LockLease {
   [[nodiscard]] MonotonicTime end() const noexcept { return renewed_ + ttl_ * 9 / 10; }
 
  private:
+  // Returns the end of a message, or nothing if the key cannot be read.
+  Task<std::string> describe_holder();
   Task<std::optional<Failure>> try_to_take();
   Task<std::optional<Failure>> renew(MonotonicTime give_up);
   Task<std::optional<Failure>> wait_for_change(MonotonicTime until);

@@ -90,9 +90,20 @@ def test_it_is_renewed_and_excludes_others(hold, ask, store, server, key):
         for wait in ("0", "200ms"):
             done = ask("lock", key, "--wait", wait, "--", "echo", "ran")
             assert (done.code, done.out) == (5, b"") and b"somebody else holds" in done.err
+            assert b"process %d on " % holder.pid in done.err and b"has it until 20" in done.err
         with pytest.raises(Conflict):
             store.lock(key, wait=0).acquire()
         assert (token, finish(holder, "\n").code, store.get(key)) == ("1", 0, None)
+
+
+@pytest.mark.parametrize("ttl, said", [(None, "its key never expires"), (600, "it expires at 20")])
+def test_it_says_at_once_what_it_waits_for(begin, server, store, key, ttl, said):
+    store.put(key, "a secret value", ttl=ttl)
+    waiter = begin("lock", "--url", url_of(server), key, "--", "echo", "ran")
+    (line,) = take(waiter.stderr, 1)
+    assert line.startswith(f"waiting for the lock '{key}': {said}") and "secret" not in line
+    store.delete(key)
+    assert finish(waiter).out == "ran\n"
 
 
 def test_waiters_take_turns_after_a_dead_holder(begin, server, store, key, tmp_path):
