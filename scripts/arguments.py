@@ -33,6 +33,17 @@ def path(text):
     return Path(not_empty(text))
 
 
+def one_server_as(name):
+    """The type of an option that names the SQL store. One PostgreSQL server is 'single' or 'postgres'."""
+    return lambda text: name if text in ("single", "postgres") else text
+
+
+def add_spelling(parser, option, other):
+    """Adds the name that another way to start a cluster has for this option."""
+    parser.add_argument(other, dest=option.dest, type=option.type, choices=option.choices, metavar=option.metavar,
+                        help=f"the same as {option.option_strings[0]}")
+
+
 class Parser(argparse.ArgumentParser):
     def __init__(self, **options):
         super().__init__(allow_abbrev=False, **options)  # start.sh also searches for complete options

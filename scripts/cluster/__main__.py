@@ -4,7 +4,7 @@ import os
 import signal
 import sys
 
-from arguments import Parser, host_names, not_empty, or_none, path
+from arguments import Parser, add_spelling, host_names, not_empty, one_server_as, or_none, path
 from cluster import backup, cockroach, dumps, operator_settings, upgrade
 from cluster.armazem import binary
 from cluster.cluster import SQL_STORES, Cluster, StartFailed, require_ports
@@ -59,13 +59,15 @@ def parse(arguments):
                        help="also speak the Redis protocol, on this port; 'none' (the default) turns it off again")
     start.add_argument("--port-base", type=base, metavar="N",
                        help=f"all other ports are this and up to 999 more (default {DEFAULT_BASE})")
-    start.add_argument("--apis", type=count, metavar="N", help="API processes (default: one per two cores, at most 3)")
+    apis = start.add_argument("--apis", type=count, metavar="N", help="API processes (default: one per two cores, at most 3)")
+    add_spelling(start, apis, "--api")
     start.add_argument("--workers", type=count, metavar="N", help="workers (default: as many)")
     start.add_argument("--hosts", type=host_names, metavar="NAMES",
                        help="host names that clients use besides localhost and IP addresses, separated by commas")
-    start.add_argument("--sql", choices=list(SQL_STORES),
-                       help="the SQL store: PostgreSQL on three nodes (patroni, the default), CockroachDB on three nodes,\n"
-                            "or a single PostgreSQL server. Chosen at the first start")
+    sql = start.add_argument("--sql", choices=list(SQL_STORES), type=one_server_as("single"),
+                             help="the SQL store: PostgreSQL on three nodes (patroni, the default), CockroachDB on three nodes,\n"
+                                  "or one PostgreSQL server (single, or postgres). Chosen at the first start")
+    add_spelling(start, sql, "--store")
     start.add_argument("--queue-when", choices=("always", "slow"),
                        help="when writes go through RabbitMQ: always (the default), or only while the SQL store is slow\n"
                             "or unavailable, which needs less CPU time")

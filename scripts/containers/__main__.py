@@ -12,7 +12,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from arguments import Parser, host_names, or_none, path
+from arguments import Parser, add_spelling, host_names, one_server_as, or_none, path
 from cluster import dumps, operator_settings, upgrade
 from cluster.progress import Progress
 from cluster.settings import ROOT, write_private
@@ -62,10 +62,12 @@ def parse(arguments):
                "  ./stop.sh --docker                        stops it; --wipe also deletes the data\n"
                "docs/cluster/containers.md has the details.")
     start.add_argument("--data", **data)
-    start.add_argument("--store", choices=sorted(STORES),
-                       help="the SQL store: CockroachDB on three nodes (the default), PostgreSQL on three nodes (patroni),\n"
-                            "or a single PostgreSQL server. Chosen at the first start")
-    start.add_argument("--api", dest="apis", type=count, metavar="N", help="API containers (default 3)")
+    store = start.add_argument("--store", choices=sorted(STORES), type=one_server_as("postgres"),
+                               help="the SQL store: CockroachDB on three nodes (the default), PostgreSQL on three nodes (patroni),\n"
+                                    "or one PostgreSQL server (postgres, or single). Chosen at the first start")
+    add_spelling(start, store, "--sql")
+    apis = start.add_argument("--api", dest="apis", type=count, metavar="N", help="API containers (default 3)")
+    add_spelling(start, apis, "--apis")
     start.add_argument("--workers", type=count, metavar="N", help="worker containers (default 3)")
     start.add_argument("--port", type=port, metavar="N", help="port of the API (default 8000)")
     start.add_argument("--redis-port", type=or_none(port), metavar="N",

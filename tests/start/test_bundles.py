@@ -59,6 +59,8 @@ def made(bundle, tmp_path):
         (SETTINGS + "port = 26011", 6, "itself"),
         (SETTINGS + "cache-ttl = soon", 6, "is not a time"),
         (SETTINGS + "block-cache = 1GiB", 6, "no effect"),
+        (SETTINGS + "sql = single", 6, "always patroni"),
+        (SETTINGS + "apis = 5", 6, "under [api-machines]"),
         (SETTINGS + "without-keys = true", 6, "always has API keys"),
         (SETTINGS + "keys = cluster.toml", 6, "cluster.toml"),
         (SETTINGS + "listen = 10.0.0.1", 6, "all machines get this address"),
@@ -83,6 +85,10 @@ def test_the_same_machines_get_the_same_bundles(made, tmp_path):
     assert all(path.stat().st_mode & 0o077 == 0 for path in [tmp_path / "bundles", *(tmp_path / "bundles").rglob("*")])
     key_of_authority = (tmp_path / "bundles/secrets/authority.pem").read_text().splitlines()[1]
     assert key_of_authority not in json.dumps(first)
+
+
+def test_the_store_may_be_named_as_for_other_clusters(made):
+    assert made(SETTINGS + 'sql = "patroni"\nstore = "patroni"\n').keys() == {"alfa", "bravo", "charlie"}
 
 
 def test_a_successor_takes_the_place_of_the_lost_machine(made, bundle):

@@ -22,6 +22,10 @@ DEFAULT_PORTS = {"port": DEFAULT_NGINX, "redis-port": 0, "link-port": DEFAULT_LI
 OWN_SETTINGS = (*DEFAULT_PORTS, "hosts", "queue-when")
 REFUSED = {
     "without-keys": "a cluster on several machines always has API keys",
+    **dict.fromkeys(
+        ("api", "apis", "workers"), "each machine runs one API and one worker; add more under [api-machines]"
+    ),
+    **dict.fromkeys(("sql", "store"), "the store of several machines is always patroni"),
     "peer-key": "the cluster makes its own key",
     "data": "each machine keeps its data in /var/lib/armazem-machine; mount a disk there",
 }
@@ -132,6 +136,8 @@ def checked_ports(settings: dict[str, Entry]) -> dict[str, int]:
 
 
 def with_settings(hosts: list[Host], settings: dict[str, Entry]) -> Plan:
+    # The other ways to start a cluster choose their store in these words.
+    settings = {name: one for name, one in settings.items() if name not in ("sql", "store") or one.value != "patroni"}
     for name, entry in settings.items():
         if name in REFUSED or (name, entry.value) == ("keys", "none"):
             raise entry.refused(f"'{name}' would have no effect: {REFUSED.get(name, REFUSED['without-keys'])}.")
