@@ -260,6 +260,19 @@ groups:
           summary: The check '{{ $labels.check }}' gets no answer, so the cluster may be degraded
           runbook_url: docs/reference/operations.md#armazemredundancyunknown
 
+  # The lowest length in five minutes is compared, so a burst that drains is no alert. Every API reports the same keys.
+  - name: armazem-jobs
+    rules:
+      - alert: ArmazemJobQueueGrowing
+        expr: >-
+          max by (db, key) (min_over_time(armazem_key_length[5m])) > 100
+          > max by (db, key) (min_over_time(armazem_key_length[5m] offset 5m))
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The queue {{ $labels.key }} in database {{ $labels.db }} keeps growing; it has {{ $value }} jobs"
+          runbook_url: docs/reference/operations.md#armazemjobqueuegrowing
+
   - name: armazem-cache
     rules:
       - alert: ArmazemCacheAway

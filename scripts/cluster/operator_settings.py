@@ -34,6 +34,7 @@ OF_APIS = (
     *"bad-keys-per-minute queue-in-flight queue-wait confirm-timeout session-wait script-time".split(),
     *"inflight-bytes answer-bytes watch-heartbeat connections-per-address store-confirm-reads page-size".split(),
     "redis-pop-at-most-once",
+    "length-metrics",
 )
 ACCEPTED = {*OF_FRONT, *OF_APIS, *OF_WORKERS}
 OWN_OPTIONS = ("port", "redis-port", "hosts", "queue-when", "data")

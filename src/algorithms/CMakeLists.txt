@@ -1,5 +1,5 @@
 armazem_layer(algorithms
-  SOURCES bitmap.cc common_subsequence.cc geo.cc hyperloglog.cc
+  SOURCES bitmap.cc common_subsequence.cc geo.cc hyperloglog.cc pattern.cc
   USES armazem_core)
 
 armazem_test(algorithms_test

@@ -14,6 +14,7 @@
 #include "app/clock_check.h"
 #include "app/credentials.h"
 #include "app/housekeeping.h"
+#include "app/length_metrics.h"
 #include "app/redundancy_watch.h"
 #include "app/ticker.h"
 #include "app/tiers.h"
@@ -29,6 +30,7 @@
 #include "resp/server.h"
 #include "service/hand_over.h"
 #include "service/lister.h"
+#include "service/waiter_counts.h"
 #include "service/waiter_lines.h"
 
 namespace armazem {
@@ -89,6 +91,9 @@ struct ServerNode {
   Housekeeping housekeeping{*tiers.store, runtime.time, settings};
   ClockCheck clock_check{*tiers.store, runtime.time, runtime.bounds};
   ChangeHub changes{*tiers.changes, runtime.loops[0], runtime.time, http::change_event, settings.changes};
+  WaiterLines waiters{*tiers.feed};
+  WaiterCounts waiter_counts{waiters, transactor, runtime.time, settings.store == StoreKind::sql};
+  LengthMetrics length_metrics{settings.length_metrics, transactor, runtime.time};
 
   // Shared by all listeners for values, so that one client has one share of every limit.
   Clients clients{runtime.loops};
@@ -107,6 +112,7 @@ struct ServerNode {
     http::report_requests(metrics, to);
     if (settings.redis_port) resp::report_commands(redis_metrics, to);
     redundancy.report(to);
+    length_metrics.report(to);
   }}};
   Health health{health_checks(tiers)};
   Overview overview{overview_options(), command_kinds(),  health,      exposition,
@@ -128,6 +134,7 @@ struct ServerNode {
                  .lister = &lister,
                  .operations = &operations,
                  .changes = &changes,
+                 .waiters = &waiter_counts,
                  .clock = &runtime.clock,
                  .value_bytes_max = settings.value_bytes_max,
                  .store_timeout = settings.store_timeout},
@@ -143,7 +150,6 @@ struct ServerNode {
       settings.redis_port ? std::make_unique<resp::Broker>(runtime.loops, *tiers.feed, transactor, runtime.time,
                                                            settings.store == StoreKind::sql)
                           : nullptr;
-  WaiterLines waiters{*tiers.feed};
   HandOver hand_over{transactor, runtime.time, hand_over_options(settings)};
   resp::Introspection introspection{runtime.loops, lister, runtime.time, redis_metrics, introspection_options()};
   resp::Server redis{redis_services(), redis_options(), redis_metrics};
@@ -171,6 +177,8 @@ struct ServerNode {
     if (broker) broker->tick(scope, now);
     if (settings.redis_port) hand_over.tick(scope, now);
     if (settings.redis_port) introspection.tick(scope, now);
+    if (settings.redis_port) waiter_counts.tick(scope, now);
+    length_metrics.tick(scope, now);
     if (!enqueuer) housekeeping.tick(scope, now);  // with a queue, the workers do it
   }
 
@@ -289,6 +297,7 @@ struct ServerNode {
     if (broker) {
       const Deadline soon = Deadline::after(runtime.time.now(), std::chrono::seconds(1));
       io::run_to_end(runtime.loops[0], broker->counts().release(soon));
+      io::run_to_end(runtime.loops[0], waiter_counts.release(soon));
     }
     const Deadline deadline = Deadline::after(runtime.time.now(), hand_over_close_timeout);
     io::run_to_end(runtime.loops[0], warn_if_failed(hand_over.close(deadline), "the last blocking pops may repeat"));

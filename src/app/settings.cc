@@ -269,6 +269,9 @@ constexpr Setting table[] = {
      "`--queue`."},
     {"slow-log", "100ms", "duration", for_serve, PUT { return put_duration(s.slow_log, v); },
      "Requests that take longer are shown in the console and in the log, with what they waited for. 0: none."},
+    {"length-metrics", "none", "keys", for_serve, PUT { return put(s.length_metrics, parse_measured_keys(v)); },
+     "Up to 200 keys, such as job queues, whose lengths /metrics shows: `queue:default,db2=celery`. Without `dbN=`, a "
+     "key is in database 0."},
     {"cors-origins", "none", "origins", for_serve, PUT { return put_origins(s.server.cors_origins, v); },
      "Web pages that may use this server: `https://app.example,https://other.example`, or `*`, which needs `--keys`."},
     {"rate-per-address", "0", "rate", for_serve, PUT { return put_rate(s.access.per_address, v); },

@@ -17,6 +17,7 @@
 #include "adapters/postgres/postgres_store.h"
 #include "adapters/rabbitmq/rabbitmq_queue.h"
 #include "adapters/rocksdb/rocksdb_store.h"
+#include "app/length_metrics.h"
 #include "core/result.h"
 #include "http/server/server.h"
 #include "io/log.h"
@@ -54,6 +55,7 @@ struct Settings {
   bool redis_allow_flush = false;
   bool redis_pop_at_most_once = false;
   std::chrono::milliseconds script_time{2'000};
+  std::vector<MeasuredKey> length_metrics;
   ExpirerOptions expirer;
   PurgeOptions purger;
   ChangeHubOptions changes;

@@ -27,6 +27,8 @@ armazem_layer(http
     handlers/gzip.cc
     handlers/list.cc
     handlers/list_query.cc
+    handlers/queues.cc
+    handlers/search.cc
     handlers/store.cc
     handlers/upload.cc
     handlers/watch.cc
@@ -41,7 +43,7 @@ armazem_layer(http
     server/routes.cc
     server/server.cc
   USES armazem_http_protocol armazem_monitoring armazem_server armazem_service
-  PRIVATE_USES Boost::headers armazem_assets ZLIB::ZLIB
+  PRIVATE_USES Boost::headers armazem_algorithms armazem_assets ZLIB::ZLIB
 )
 
 armazem_test(http_protocol_test

@@ -17,8 +17,11 @@ armazem_layer(service
     reader.cc
     receipt.cc
     store_clock.cc
+    stream_group_reads.cc
     transactor.cc
     upload_step.cc
+    value_lengths.cc
+    waiter_counts.cc
     waiter_lines.cc
     writer.cc
   USES armazem_ports armazem_collections

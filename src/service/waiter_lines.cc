@@ -14,6 +14,16 @@ WaiterLines::WaiterLines(Feed& feed) : feed_(feed) { feed_.add_listener(*this); 
 
 WaiterLines::~WaiterLines() { feed_.remove_listener(*this); }
 
+std::map<std::string, std::uint64_t> WaiterLines::counts(std::string_view prefix, std::size_t keys_max) {
+  std::map<std::string, std::uint64_t> found;
+  const MutexLock lock(mutex_);
+  for (auto line = lines_.lower_bound(prefix); line != lines_.end() && line->first.starts_with(prefix); ++line) {
+    if (found.size() == keys_max && !found.contains(line->first)) break;
+    found[line->first] += line->second.waiters.size();
+  }
+  return found;
+}
+
 void WaiterLines::on_events(std::span<const FeedEvent> events) {
   Wakeups woken;
   const MutexLock lock(mutex_);

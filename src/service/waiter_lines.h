@@ -45,6 +45,8 @@ class WaiterLines final : private FeedListener {
   };
 
   [[nodiscard]] std::size_t size() const noexcept { return size_.load(std::memory_order_relaxed); }
+  // Returns the number of waiters at each of the first `keys_max` keys that have this prefix.
+  [[nodiscard]] std::map<std::string, std::uint64_t> counts(std::string_view prefix, std::size_t keys_max);
 
  private:
   struct KeyLine {

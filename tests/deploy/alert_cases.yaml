@@ -123,6 +123,10 @@ ArmazemRedundancyUnknown:
   at: 10m
   fires: {'armazem_redundancy_unknown{instance="a",check="etcd"}': 0 1x15}
   quiet: {'armazem_redundancy_unknown{instance="a",check="etcd"}': 1x15, 'armazem_redundancy_unknown{instance="b",check="etcd"}': 0x15}
+ArmazemJobQueueGrowing:
+  at: 30m
+  fires: {'armazem_key_length{instance="a",db="0",key="jobs"}': 0+50x35}
+  quiet: {'armazem_key_length{instance="a",db="0",key="jobs"}': 0x9 9000-100x25}
 ArmazemCacheAway:
   at: 5m
   fires: {'armazem_redis_breakers_open{instance="a"}': 0 2x10}

@@ -39,7 +39,7 @@ await visit('/#/keys', {}, async (/** @type {Page} */ page) => {
   await showsPage(page, '1 to 100 of 1,001', ['1001-0', 'n 1001']);
 
   await open(page, 'queue');
-  await shows(page, '.row[aria-selected=true] .c-size > *', ['1,250', 'list']);
+  await shows(page, '.row[aria-selected=true] .c-size > *', ['1,250', '']);
   await showsPage(page, '1 to 100 of 1,250', ['0', '001249']);
   assert.ok(await button(page, 'Previous').isDisabled());
   await button(page, 'Next').click();

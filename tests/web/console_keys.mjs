@@ -87,7 +87,7 @@ await visit('/#/keys?in=console/many/', {}, async (page) => {
 
   await search(page, 'console/flags/');
   await row(page, 'lockers').waitFor();
-  await page.getByRole('columnheader', { name: 'Size' }).getByRole('button').click();
+  await page.getByRole('columnheader', { name: 'Length' }).getByRole('button').click();
   await until(async () => assert.deepEqual(await rows(page).locator('.leaf').allInnerTexts(), ['lockers', 'checkout']));
   await page.locator('.grid').press('ArrowDown');
   await until(async () => assert.match(page.url(), /key=console\/flags\/lockers$/));

@@ -22,7 +22,7 @@ PAGE = ROOT / "docs/reference/metrics.md"
 # The heading of each table, and how the names of its metrics begin.
 SUBJECTS = {
     "Requests": ("armazem_http_",),
-    "Redis protocol": ("armazem_resp_",),
+    "Redis protocol": ("armazem_resp_", "armazem_key_length"),
     "API keys and TLS": ("armazem_access_", "armazem_keys", "armazem_tls_"),
     "Store": ("armazem_store_", "armazem_batcher_", "armazem_purged_", "armazem_expired_", "armazem_sweep_"),
     "Watches": ("armazem_watch",),
@@ -35,7 +35,7 @@ SUBJECTS = {
     "Process": ("armazem_build_", "armazem_clock_", "process_"),
 }
 # The values of these labels depend on the requests or on the build.
-OPEN_LABELS = ("route", "method", "status", "version", "commit", "command", "check")
+OPEN_LABELS = ("route", "method", "status", "version", "commit", "command", "check", "db", "key")
 # Instead of help texts that are clear only beside their neighbour in the source.
 MEANINGS = {
     "armazem_enqueuer_mutations_total": "Mutations in the messages given to the queue.",
@@ -72,7 +72,7 @@ def of_server(folder, *options):
     """Starts a server with API keys and TLS, which have metrics of their own."""
     keys = folder / "keys.jsonl"
     key = api_keys.create(keys, "--allow", "metrics")
-    server = Server("--keys", keys, "--redis-port", "0", *options)
+    server = Server("--keys", keys, "--redis-port", "0", "--length-metrics", "jobs", *options)
     server.certificate = Certificate(folder).make()
     with contextlib.closing(server):
         server.start()

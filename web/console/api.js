@@ -11,6 +11,7 @@ const CLOCK_TOLERANCE_MS = 3000; // the header Date has whole seconds
 const IMAGE_MAX = 4 * 1024 * 1024;
 const JSON_MAX = 256 * 1024; // a part of JSON cannot be formatted
 const MEMBERS_PAGE = 100;
+const PENDING_PAGE = 20;
 const STATUS_MS = 4000; // for an answer that needs no work; after this, it counts as missed
 const ANSWER_MS = 30_000; // for any other
 const BYTES_PER_MS_MIN = 10; // a large value gets more time
@@ -116,6 +117,12 @@ export async function list(prefix, after = null, limit = PAGE) {
   return { entries: answer.entries.map(entryOf), next: answer.next ?? null };
 }
 
+/** One step of a search by `match` and `type`, of which one may be null: {entries, next, examined}. */
+export async function search(prefix, { match, type }, after) {
+  const answer = await json('GET', `/store?${query({ prefix, match, type, after, limit: PAGE, keys_only: true })}`);
+  return { entries: answer.entries.map(entryOf), next: answer.next ?? null, examined: answer.examined };
+}
+
 /** The entry of one key, or null. Unlike a GET of the value, this never fails for a key that does not exist. */
 export async function find(key) {
   const { entries: [first] } = await list(key, null, 1);
@@ -161,6 +168,33 @@ export async function count(prefix, after = null) {
 export async function removeAll(prefix, after = null) {
   const answer = await json('DELETE', `/store?${query({ prefix, after })}`);
   return { deleted: answer.deleted, next: answer.next ?? null };
+}
+
+// ---- Queues
+
+const LENGTHS_MAX = 200; // keys of a request
+const QUERY_MAX = 4000; // characters, before the last key
+
+/** [{key, type, count}] for any number of keys. */
+export async function lengths(keys) {
+  const found = [];
+  for (let i = 0; i < keys.length;) {
+    let text = '';
+    for (const end = Math.min(keys.length, i + LENGTHS_MAX); i < end && text.length < QUERY_MAX; i += 1) {
+      text += `&${query({ key: keys[i] })}`;
+    }
+    found.push(...(await json('GET', `/queues/lengths?${text.slice(1)}`)).lengths);
+  }
+  return found;
+}
+
+export const waiting = async (prefix) => (await json('GET', `/queues/waiting?${query({ prefix })}`)).waiting;
+export const groups = (key) => json('GET', `/queues/groups?${query({ key })}`);
+
+/** One page of a group's pending entries: {count, pending, next}. The group's name is bytes. */
+export function pending(key, group, after) {
+  const name = Array.from(group, (byte) => `%${byte.toString(16).padStart(2, '0')}`).join('');
+  return json('GET', `/queues/pending?${query({ key, after, limit: PENDING_PAGE })}&group=${name}`);
 }
 
 // ---- Values

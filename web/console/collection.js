@@ -9,10 +9,11 @@ import { fromBase64, toBase64 } from './base64.js';
 /** @typedef {string | {base64: string}} JsonText */
 
 /** @type {Shape[]} */
-const SHAPES = ['hash', 'set', 'list', 'zset', 'stream'];
+export const SHAPES = ['hash', 'set', 'list', 'zset', 'stream'];
 const encoder = new TextEncoder();
 
 export const MEMBERS_MAX = 1000; // A collection with more is shown in pages.
+export const SEARCHED_MAX = 1_000_000; // A search pauses after it has examined this many keys.
 
 export const shapeOf = (/** @type {string} */ type) =>
   SHAPES.find((shape) => type === `application/vnd.armazem.${shape}`) ?? null;
@@ -23,7 +24,7 @@ function compareBytes(a, b) {
   return at < 0 || at >= b.length ? a.length - b.length : Number(a[at]) - Number(b[at]);
 }
 
-const bytesOf = (/** @type {JsonText} */ text) => (typeof text === 'string' ? encoder.encode(text) : fromBase64(text.base64));
+export const bytesOf = (/** @type {JsonText} */ text) => (typeof text === 'string' ? encoder.encode(text) : fromBase64(text.base64));
 const fieldOf = (/** @type {[JsonText, JsonText]} */ [name, value]) => ({ name: bytesOf(name), value: bytesOf(value) });
 
 /**

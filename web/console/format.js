@@ -52,5 +52,12 @@ export function clock(time, seconds = true) {
   return new Date(time).toLocaleTimeString(locale(), options);
 }
 
+/** The time that a score or the id of an entry seems to be, if it lies between 2010 and 2040; otherwise null. */
+export function timeIn(figure) {
+  // Seconds, milliseconds, microseconds, nanoseconds, and BullMQ's milliseconds with a counter of 12 bits.
+  const times = [SECOND, 1, 1e-3, 1e-6, 1 / 4096].map((unit) => figure * unit);
+  return times.find((time) => time >= Date.UTC(2010, 0) && time < Date.UTC(2040, 0)) ?? null;
+}
+
 export const day = (time) =>
   new Date(time).toLocaleDateString(locale(), { day: 'numeric', month: 'short', year: 'numeric' });

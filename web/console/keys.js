@@ -11,23 +11,23 @@ import { t } from './words.js';
 export function keysPage(main, where, interrupted = null) {
   const roots = readable();
   const start = roots[0] ?? allowed('write')[0] ?? '';
-  const page = interrupted ?? { place: { prefix: where.prefix ?? start, key: where.key } };
+  const page = interrupted ?? { place: { prefix: where.prefix ?? start, key: where.key, match: where.match, type: where.type } };
   const { place } = page;
 
   /** Moves to a prefix, a key, or both. `step`: the browser's Back leads here again. */
   async function go(next, { step = false } = {}) {
-    const { prefix, key } = { ...place, ...next };
-    const moved = prefix !== place.prefix;
+    const { prefix, key, match, type } = { ...place, ...('prefix' in next && { match: null }), ...next };
+    const moved = prefix !== place.prefix || match !== place.match || type !== place.type;
     const changed = key !== place.key || page.value.busy();
     // Whoever looks for another prefix keeps the text that they are typing.
     const keeps = moved && key === null && page.value.dirty();
     if (changed && !keeps && page.value.dirty() && !await mayDiscard()) {
-      window.history.replaceState(null, '', address('keys', place.prefix, place.key));
+      window.history.replaceState(null, '', address('keys', place.prefix, place.key, place));
       page.list.mark();
       return;
     }
-    Object.assign(place, { prefix, key: keeps ? place.key : key });
-    window.history[step ? 'pushState' : 'replaceState'](null, '', address('keys', prefix, place.key));
+    Object.assign(place, { prefix, match, type, key: keeps ? place.key : key });
+    window.history[step ? 'pushState' : 'replaceState'](null, '', address('keys', prefix, place.key, place));
     if (moved) {
       page.list.open();
       page.tree.show();
@@ -50,7 +50,7 @@ export function keysPage(main, where, interrupted = null) {
   async function created(key) {
     const folder = folderOf(key);
     page.value.forget();
-    await go({ prefix: key.startsWith(place.prefix) ? place.prefix : folder, key }, { step: true });
+    await go({ prefix: key.startsWith(place.prefix) ? place.prefix : folder, key, type: null }, { step: true });
     page.tree.added(key);
   }
 
@@ -69,7 +69,7 @@ export function keysPage(main, where, interrupted = null) {
   page.tree.show();
   page.list.open();
   if (interrupted) {
-    window.history.replaceState(null, '', address('keys', place.prefix, place.key));
+    window.history.replaceState(null, '', address('keys', place.prefix, place.key, place));
     page.value.resume();
   } else page.value.show(place.key);
   arrange();
@@ -92,7 +92,7 @@ export function keysPage(main, where, interrupted = null) {
 
   return {
     page,
-    update: (to) => go({ prefix: to.prefix ?? start, key: to.key }),
+    update: (to) => go({ prefix: to.prefix ?? start, key: to.key, match: to.match, type: to.type }),
     mayLeave: async () => !page.value.dirty() || mayDiscard(),
     dirty: () => page.value.dirty(),
     connection() { page.list.connection(); page.value.connection(); },

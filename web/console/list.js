@@ -1,21 +1,33 @@
 // The keys that begin with a prefix. Only the rows in view are elements.
 import * as api from './api.js';
+import { SEARCHED_MAX, SHAPES, shapeOf } from './collection.js';
 import { deletePrefix } from './delete_all.js';
 import { button, code, el, icon, keyText, mark, measure, patch } from './elements.js';
 import { folderOf } from './folders.js';
-import { number, spanOf } from './format.js';
+import { number, sizeOf, spanOf } from './format.js';
 import { Listing } from './listing.js';
-import { extentOf } from './members.js';
+import { literalBeginning, matches } from './pattern.js';
 import { can, readable, readableText, reasonOf, session } from './session.js';
 import { rich, t } from './words.js';
 
-const COLUMNS = [['key', 'Key'], ['size', 'Size'], ['age', 'Age'], ['expires', 'Expires']];
+const COLUMNS = [['key', 'Key'], ['type', 'Type'], ['size', 'Length'], ['age', 'Age'], ['expires', 'Expires']];
 const TYPING_MS = 60; // from the last keystroke to the request
 const GATHER_MS = 100; // changes are drawn together
 const RETRY_MS = 2000; // after a page that did not come
 const FRESH_MS = 2400; // as long as the animation in console.css
 const AHEAD = 50; // rows before the end, when the next page is asked for
 const MARGIN = 6; // rows drawn above and below those in view
+
+const typeOf = (entry) => shapeOf(entry.type) ?? 'string';
+const passes = (filter, entry) => !filter
+  || ((!filter.type || filter.type === typeOf(entry)) && (!filter.match || matches(filter.match, entry.key)));
+const listPage = (prefix, filter, after = null) => (filter ? api.search(prefix, filter, after) : api.list(prefix, after));
+
+/** Members of a collection, bytes of a string. */
+function lengthOf(entry) {
+  if (!shapeOf(entry.type)) return sizeOf(entry.size);
+  return [entry.count === null ? '' : number(entry.count), ''];
+}
 
 export function keyList(page) {
   let listing = new Listing('', { entries: [], next: null });
@@ -24,6 +36,8 @@ export function keyList(page) {
   let live = true;
   let opening = false; // the first page is on its way
   let loading = false; // another one is
+  let counting = false; // the lengths of collections are
+  let searchedMax = SEARCHED_MAX;
   let watching = null;
   let hovering = false;
   const shown = new Map(); // key → its row
@@ -35,8 +49,11 @@ export function keyList(page) {
 
   const input = el('input.code', {
     type: 'text', name: 'prefix', spellcheck: 'false', autocapitalize: 'off', autocomplete: 'off',
-    placeholder: t('Type a prefix'), 'aria-label': t('Keys that begin with'), 'aria-keyshortcuts': '/',
+    placeholder: t('Prefix or *pattern*'), 'aria-label': t('Keys that begin with'), 'aria-keyshortcuts': '/',
   });
+  const types = el('select', { 'aria-label': t('Filter by type') }, el('option', { value: '' }, t('All types')),
+    ['string', ...SHAPES].map((name) => el('option', name)));
+  types.onchange = () => page.go({ ...typed(), type: types.value || null, key: null }, { step: true });
   const head = el('div.head', { role: 'row' });
   const body = el('div.rows', { role: 'rowgroup' });
   const grid = el('div.grid', { role: 'grid', tabindex: 0, 'aria-label': t('Keys') },
@@ -47,7 +64,7 @@ export function keyList(page) {
   const folders = button('.bare.folders', icon('folder'), () => page.tree.node.classList.toggle('shown'),
     { 'aria-label': t('Folders'), title: t('Folders') });
   const node = el('section.list', { 'aria-label': t('Keys') },
-    el('div.top', folders, el('div.find', input, el('kbd', { 'aria-hidden': 'true' }, '/')), tools),
+    el('div.top', folders, el('div.find', input, el('kbd', { 'aria-hidden': 'true' }, '/')), types, tools),
     grid, empty, foot);
   const rowHeight = () => Number.parseFloat(getComputedStyle(node).getPropertyValue('--row'));
 
@@ -55,8 +72,10 @@ export function keyList(page) {
 
   /** The old list stays until the new one is there, so nothing flickers. */
   async function open() {
-    const { prefix } = page.place;
-    if (document.activeElement !== input) input.value = prefix;
+    const { prefix, match, type } = page.place;
+    const filter = match || type ? { match, type } : null;
+    if (document.activeElement !== input) input.value = match ?? prefix;
+    types.value = type ?? '';
     watching?.stop();
     applyChanges();
     opening = true;
@@ -71,17 +90,18 @@ export function keyList(page) {
     await mine.opened;
     if (watching !== mine) return;
     try {
-      const first = await api.list(prefix);
-      if (watching === mine) replace(prefix, first);
+      const first = await listPage(prefix, filter);
+      if (watching === mine) replace(prefix, first, null, filter);
     } catch (failure) {
       if (watching === mine) replace(prefix, { entries: [], next: null }, failure);
     }
   }
 
-  function replace(prefix, first, failure = null) {
+  function replace(prefix, first, failure = null, filter = null) {
     const same = listing.prefix === prefix && !failure;
     const { by, down } = listing.sort;
-    listing = new Listing(prefix, first);
+    listing = new Listing(prefix, first, filter);
+    searchedMax = SEARCHED_MAX;
     if (same) listing.sortBy(by, down); else grid.scrollTop = 0;
     problem = failure;
     counted = null;
@@ -91,10 +111,10 @@ export function keyList(page) {
   }
 
   async function loadMore() {
-    if (loading || listing.complete) return;
+    if (loading || listing.complete || listing.examined >= searchedMax || !watching) return;
     loading = true;
     const mine = listing;
-    const more = await api.list(mine.prefix, mine.next).catch(() => null);
+    const more = await listPage(mine.prefix, mine.filter, mine.next).catch(() => null);
     if (!more) await new Promise((done) => { setTimeout(done, RETRY_MS); });
     loading = false;
     if (more && mine === listing) listing.add(more);
@@ -102,6 +122,22 @@ export function keyList(page) {
     drawRows();
     drawFoot();
     applyChanges();
+  }
+
+  /** A list has no count of a small collection, so it is asked for: for the rows in view, or for all to sort them. */
+  async function loadLengths() {
+    const sorts = listing.sortable && listing.sort.by === 'size';
+    const entries = (sorts ? listing.entries : [...shown.values()].map((row) => row.entry))
+      .filter((entry) => shapeOf(entry.type) && entry.count === null && !entry.counted);
+    if (counting || !entries.length || !watching) return;
+    counting = true;
+    const found = await api.lengths(entries.map(({ key }) => key)).catch(() => null);
+    found?.forEach(({ count = null }, i) => Object.assign(entries[i], { count, counted: true }));
+    for (const row of shown.values()) row.querySelector('.c-size').replaceChildren(...measure(lengthOf(row.entry)));
+    await new Promise((done) => { setTimeout(done, found ? GATHER_MS : RETRY_MS); });
+    counting = false;
+    if (sorts && !hovering) listing.arrange();
+    drawRows();
   }
 
   // ---- Changes
@@ -121,7 +157,8 @@ export function keyList(page) {
     for (const change of changes.splice(0)) {
       page.value.changed(change);
       if (change.deleted) page.tree.doubt();
-      const done = change.key.startsWith(listing.prefix) && listing.apply(change);
+      const done = change.key.startsWith(listing.prefix)
+        && listing.apply(passes(listing.filter, change) ? change : { ...change, deleted: true });
       if (!done) continue;
       if (!change.deleted) fresh.set(change.key, Date.now());
       if (done.grown > 0) page.tree.added(change.key);
@@ -197,6 +234,7 @@ export function keyList(page) {
       shown.delete(key);
     }
     drawMark();
+    loadLengths();
     if (end >= rows.length - AHEAD) loadMore();
   }
 
@@ -223,7 +261,8 @@ export function keyList(page) {
     const folder = folderOf(prefix).length;
     const row = el('div.row', { role: 'row', id: `row-${rowIds += 1}` },
       el('div.c-key', { role: 'gridcell', title: entry.key }, keyText(entry.key, folder, prefix.length - folder)),
-      el('div.c-size', { role: 'gridcell' }, measure(extentOf(entry))),
+      el('div.c-type', { role: 'gridcell' }, typeOf(entry)),
+      el('div.c-size', { role: 'gridcell' }, measure(lengthOf(entry))),
       el('div.c-age', { role: 'gridcell' }, measure(spanOf(api.now() - entry.written))),
       el('div.c-expires', { role: 'gridcell' }, entry.expires ? measure(spanOf(entry.expires - api.now()))
         : [el('span.none', { 'aria-hidden': 'true' }, '–'), el('span.unseen', t('never'))]));
@@ -247,17 +286,25 @@ export function keyList(page) {
     const known = counted?.done || listing.complete;
     const n = counted?.count ?? listing.entries.length;
     const text = !known ? (counted ? 'counting: {n}' : 'first {n} keys') : n === 1 ? '{n} key' : '{n} keys';
-    const { prefix } = listing;
-    const deleteAll = prefix && listing.entries.length > 0 && can('delete', prefix)
+    const { prefix, filter, examined } = listing;
+    const searches = filter && !listing.complete;
+    // It would also delete the keys that a filter hides.
+    const deleteAll = prefix && !filter && listing.entries.length > 0 && can('delete', prefix)
       && button('.plain.quiet.last', t('Delete all…'), () => deletePrefix(page, prefix),
         { disabled: !session.connected || prefix !== page.place.prefix });
     const isLive = live && session.connected;
     // Each change draws this again. A new button would lose a click that has begun, and the focus.
     patch(foot, el('footer', { hidden: !can('read', prefix) },
       el('span.live', mark(isLive ? 'good' : 'bad'), t(isLive ? 'Live' : 'Live updates interrupted; retrying')),
-      el('span.count', t(text, { n: number(n) })),
-      known || counted ? '' : button('.plain', t('Count all'), countAll),
+      el('span.count', t(searches ? '{n} of {examined} keys so far' : text, { n: number(n), examined: number(examined) })),
+      searches && examined >= searchedMax && button('.plain', t('Search further'), searchFurther),
+      known || counted || filter ? '' : button('.plain', t('Count all'), countAll),
       deleteAll || ''));
+  }
+
+  function searchFurther() {
+    searchedMax = listing.examined + SEARCHED_MAX;
+    loadMore();
   }
 
   async function countAll() {
@@ -284,7 +331,7 @@ export function keyList(page) {
 
   function emptyText() {
     const { prefix } = listing;
-    const show = (classes, text, to) => button(classes, text, () => page.go({ prefix: to, key: null }, { step: true }));
+    const show = (classes, text, to) => button(classes, text, () => page.go({ prefix: to, key: null, type: null }, { step: true }));
     const create = (classes, text) => button(classes, text, () => page.value.create());
     if (!can('read', prefix) && can('write', prefix)) {
       return [el('h2', t('Write only')), el('p', t('This API key may store keys here, but not read them.'))];
@@ -297,6 +344,10 @@ export function keyList(page) {
     if (problem) {
       const { title, detail } = reasonOf(problem);
       return [el('h2', title), el('p', detail), el('p.buttons', button('', t('Try again'), open))];
+    }
+    if (listing.filter) {
+      return [el('h2', t('No key matches this filter')), el('p', t('A pattern must match the whole key, as in *emails*.')),
+        el('p.buttons', show('.plain', t('Show all keys'), readable()[0]))];
     }
     if (!prefix) {
       return [el('h2', t('The store is empty')), el('p', t('Create the first key here, or from a terminal:')),
@@ -328,12 +379,15 @@ export function keyList(page) {
     typing = setTimeout(() => page.go({ ...typed(), key: null }), TYPING_MS);
   };
 
-  /** The prefix, if somebody is still typing it. */
+  /** The prefix or the pattern, if somebody is still typing it. */
   function typed() {
     if (!typing) return {};
     clearTimeout(typing);
     typing = null;
-    return { prefix: input.value };
+    if (!input.value.includes('*')) return { prefix: input.value };
+    const prefix = literalBeginning(input.value);
+    const root = !can('read', prefix) && readable().find((one) => one.startsWith(prefix));
+    return { prefix: root || prefix, match: input.value };
   }
 
   input.oninput = search;

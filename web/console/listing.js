@@ -1,4 +1,5 @@
 // The keys of a prefix that were loaded so far, kept up to date by a watch. No page in here.
+import { shapeOf } from './collection.js';
 
 export const SORTED_MAX = 1000; // more keys are in the order of the store only
 
@@ -15,14 +16,17 @@ export const isAfter = (change, entry) => (change.expired ? change.version >= en
 
 const ORDERS = {
   key: (a, b) => compareKeys(a.key, b.key),
-  size: (a, b) => a.size - b.size,
+  type: (a, b) => compareKeys(shapeOf(a.type) ?? '', shapeOf(b.type) ?? ''),
+  size: (a, b) => (a.count ?? -1) - (b.count ?? -1) || a.size - b.size, // collections come after strings
   age: (a, b) => b.written - a.written,
   expires: (a, b) => (a.expires ?? Infinity) - (b.expires ?? Infinity) || 0,
 };
 
 export class Listing {
-  constructor(prefix, { entries, next }) {
+  constructor(prefix, { entries, next, examined = 0 }, filter = null) {
     this.prefix = prefix;
+    this.filter = filter; // {match, type}, if the keys come from a search
+    this.examined = examined; // keys that the search has looked at
     this.entries = entries; // in the order of the store
     this.next = next; // the cursor of the next page; null after the last one
     this.sort = { by: 'key', down: false };
@@ -33,7 +37,8 @@ export class Listing {
   get complete() { return this.next === null; }
   get sortable() { return this.complete && this.entries.length <= SORTED_MAX; }
 
-  add({ entries, next }) {
+  add({ entries, next, examined = 0 }) {
+    this.examined += examined;
     this.entries.push(...entries);
     this.next = next;
   }

@@ -6,13 +6,14 @@ import { byId, button, code, el, mark } from './elements.js';
 import { MINUTE, SECOND, clock } from './format.js';
 import { keysPage } from './keys.js';
 import { isOneServer, overview, renewOverview } from './overview.js';
+import { queuesPage } from './queues.js';
 import { can, lose, readableText, reasonOf, serves, session, whereabouts } from './session.js';
 import { signInPage } from './sign_in.js';
 import { slowPage } from './slow.js';
 import { language, rich, speak, t } from './words.js';
 
 const BEAT = 2 * SECOND;
-const PAGES = { keys: keysPage, cluster: clusterPage, slow: slowPage };
+const PAGES = { keys: keysPage, queues: queuesPage, cluster: clusterPage, slow: slowPage };
 let current = {}; // the page shown: {update, dirty, mayLeave, connection, tick, leave}, each optional
 let page = '';
 let health = { checks: [] };
@@ -20,6 +21,7 @@ let misses = 0;
 let asking = false; // the server has not answered the last beat yet
 let interrupted = null; // the page Keys with a text that was not saved when the API key stopped working
 
+const showsValues = (id) => id === 'keys' || id === 'queues';
 const account = accountPanel({ changeLanguage, signOut: leave });
 const signedOut = () => session.access.keysRequired && !session.access.key;
 const seesOverview = () => serves('metrics') && can('metrics');
@@ -27,7 +29,7 @@ const seesOverview = () => serves('metrics') && can('metrics');
 // ---- Pages
 
 const pageNames = () =>
-  ({ keys: t('Keys'), cluster: t(isOneServer() ? 'Server' : 'Cluster'), slow: t('Slow requests') });
+  ({ keys: t('Keys'), queues: t('Queues'), cluster: t(isOneServer() ? 'Server' : 'Cluster'), slow: t('Slow requests') });
 
 function drawFrame() {
   document.documentElement.lang = language() === 'pt' ? 'pt-PT' : 'en';
@@ -58,7 +60,7 @@ function open() {
   const refusal = refusalOf(page);
   if (signedOut()) current = signInPage(main, { enter, changeLanguage, unsaved: interrupted !== null });
   else if (refusal) main.append(el('div.empty', refusal));
-  else if (page !== 'keys' && !overview.cluster) renewOverview().then(open, showFailure);
+  else if (!showsValues(page) && !overview.cluster) renewOverview().then(open, showFailure);
   else current = PAGES[page](main, where, interrupted);
   if (current.page) interrupted = null;
 }
@@ -66,11 +68,11 @@ function open() {
 /** Why this page has nothing to show: another listener answers, or the API key lacks a permission. */
 function refusalOf(id) {
   const { otherPort, key } = session.access;
-  if (!serves(id === 'keys' ? 'store' : 'metrics')) {
+  if (!serves(showsValues(id) ? 'store' : 'metrics')) {
     const href = otherPort && `${location.protocol}//${location.hostname}:${otherPort}/#/${id}`;
     return [el('h1', t('This page is on another port of this server')), href && el('p', el('a', { href }, href))];
   }
-  if (id === 'keys' || can('metrics')) return null;
+  if (showsValues(id) || can('metrics')) return null;
   const title = el('h1', rich('This page needs the permission {permission}', { permission: code('metrics') }));
   if (!key) return title; // a proxy refuses it
   const about = { note: el('strong', key.note || key.id), scopes: readableText(), permission: code('metrics') };

@@ -1,7 +1,7 @@
 // How a collection looks: a set as a list, the other types as a table.
 import { escaped, plainText, shapeOf } from './collection.js';
 import { el } from './elements.js';
-import { flat, number, sizeOf } from './format.js';
+import { clock, day, flat, number, sizeOf, timeIn } from './format.js';
 import { t } from './words.js';
 
 /** @typedef {import('./collection.js').Member} Member */
@@ -27,11 +27,17 @@ export function memberText(/** @type {Uint8Array} */ bytes) {
 const heads = (/** @type {string[]} */ ...names) => names.map((name) => el('th', { scope: 'col' }, name));
 export const fieldHeads = () => heads(t('Field'), t('Value'));
 
+/** A score or an id, with its date if it seems to be a time. */
+function dated(/** @type {string} */ text) {
+  const time = timeIn(Number.parseFloat(text));
+  return [text, time !== null && el('time', { datetime: new Date(time).toISOString() }, `${day(time)}, ${clock(time)}`)];
+}
+
 function entryRow(/** @type {Member} */ { name: id, fields = [] }) {
   const shown = fields.slice(0, ENTRY_FIELDS_MAX);
   const lines = shown.map(({ name, value }) => el('div', el('b', memberText(name)), ' ', memberText(value)));
   const rest = fields.length > shown.length && el('small', t('… {n} fields', { n: number(fields.length) }));
-  return el('tr', el('th', { scope: 'row' }, memberText(id)), el('td', lines, rest));
+  return el('tr', el('th', { scope: 'row' }, dated(plainText(id) ?? '')), el('td', lines, rest));
 }
 
 /**
@@ -47,7 +53,7 @@ export function membersTable(members, shape, indexOf = (place) => place) {
   const row = (/** @type {unknown} */ head, /** @type {Uint8Array} */ content) =>
     el('tr', el('th', { scope: 'row' }, head), el('td', memberText(content)));
   const rows = members.map(({ name, value, score }, place) =>
-    (shape === 'hash' ? row(memberText(name), value) : row(score ?? number(indexOf(place)), name)));
+    (shape === 'hash' ? row(memberText(name), value) : row(score ? dated(score) : number(indexOf(place)), name)));
   const titles = { hash: fieldHeads(), list: heads(t('Index'), t('Value')), zset: heads(t('Score'), t('Member')) };
   return table(titles[shape], rows);
 }

@@ -27,9 +27,9 @@ export const readable = () => allowed('read');
 export const readableText = () => readable().map((prefix) => prefix || t('all keys')).join(', ') || t('nothing');
 
 /** Where one is, in a form that can be sent to a colleague: #/keys?in=orders/&key=orders/7 */
-export function address(page, prefix, key) {
+export function address(page, prefix, key, { match = null, type = null } = {}) {
   const part = (name, text) => text && `${name}=${encodeURIComponent(text).replaceAll('%2F', '/')}`;
-  const query = [part('in', prefix), part('key', key)].filter(Boolean).join('&');
+  const query = [part('in', prefix), part('match', match), part('type', type), part('key', key)].filter(Boolean).join('&');
   return `#/${page}${query ? `?${query}` : ''}`;
 }
 
@@ -51,7 +51,8 @@ function halves(text, separator) {
 export function whereabouts() {
   const [path, query] = halves(location.hash.slice(1), '?');
   const values = Object.fromEntries(query.split('&').map((pair) => halves(pair, '=').map(decoded)));
-  return { page: path.split('/')[1], prefix: values.in ?? null, key: values.key || null };
+  const filter = { match: values.match || null, type: values.type || null };
+  return { page: path.split('/')[1], prefix: values.in ?? null, key: values.key || null, ...filter };
 }
 
 /** Why a request failed: {title, detail}, in the server's words if it answered. */

@@ -208,7 +208,7 @@ export const PORTUGUESE = {
   'Database {n}': 'Base de dados {n}',
   'More…': 'Mais…',
   'Keys that begin with': 'Chaves que começam por',
-  'Type a prefix': 'Escreva um prefixo',
+  'Prefix or *pattern*': 'Prefixo ou *padrão*',
   'New key': 'Nova chave',
   'Upload': 'Carregar',
   'Key': 'Chave',
@@ -404,6 +404,37 @@ export const PORTUGUESE = {
   'When should this key expire?': 'Quando deve expirar esta chave?',
   'The value stays as it is.': 'O valor não muda.',
   'Never': 'Nunca',
+
+  // Queues, and the search for keys
+  'Queues': 'Filas',
+  'Length': 'Compr.',
+  'Trend': 'Tendência',
+  'Waiting clients': 'Clientes à espera',
+  'steady': 'estável',
+  'unknown': 'desconhecido',
+  'Groups': 'Grupos',
+  'Group': 'Grupo',
+  'Groups: {n}': 'Grupos: {n}',
+  'Consumers': 'Consumidores',
+  'Consumer': 'Consumidor',
+  'Pending': 'Pendentes',
+  'Unread': 'Por ler',
+  'Delivered': 'Entregue',
+  'Delivered, but not acknowledged: {n}': 'Entregues, mas por confirmar: {n}',
+  'This stream has no consumer groups.': 'Este stream não tem grupos de consumidores.',
+  'No queues': 'Sem filas',
+  'Lists, sorted sets and streams appear here, and keys at which clients wait.':
+    'Aqui aparecem listas, conjuntos ordenados, streams e chaves com clientes à espera.',
+  'Longest first. The trend covers up to five minutes since you opened this page.':
+    'As mais longas primeiro. A tendência abrange até cinco minutos desde que abriu esta página.',
+  'Keys examined so far: {n}.': 'Chaves examinadas até agora: {n}.',
+  'Search further': 'Continuar a procurar',
+  '{n} of {examined} keys so far': '{n} de {examined} chaves até agora',
+  'Filter by type': 'Filtrar por tipo',
+  'All types': 'Todos',
+  'No key matches this filter': 'Nenhuma chave corresponde a este filtro',
+  'A pattern must match the whole key, as in *emails*.':
+    'Um padrão tem de corresponder à chave inteira, como em *emails*.',
 };
 
 export const LANGUAGES = [['en', 'English'], ['pt', 'Português']];

@@ -45,6 +45,9 @@ spec:
           - path: /batch
             pathType: Exact
             backend: *api
+          - path: /queues
+            pathType: Prefix
+            backend: *api
           - path: /watch
             pathType: Exact
             backend: *api

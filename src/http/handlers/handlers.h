@@ -27,7 +27,8 @@
 
 namespace armazem {
 class Overview;
-}
+class WaiterCounts;
+}  // namespace armazem
 
 namespace armazem::http {
 
@@ -41,6 +42,7 @@ struct Services {
   Lister* lister = nullptr;
   Operations* operations = nullptr;
   ChangeHub* changes = nullptr;
+  WaiterCounts* waiters = nullptr;
   HybridClock* clock = nullptr;
   std::size_t value_bytes_max = limits::value_bytes_default;
   std::chrono::milliseconds store_timeout{5'000};
@@ -115,10 +117,16 @@ Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Requ
 Task<Result<ListPage>> read_list_page(const Services& services, const Request& request, ListRequest asked,
                                       Deadline deadline);
 
+// ---- search.cc
+
+// GET /store with `match` or `type`. No index helps, so it looks at keys for a quarter of a second, and its answer says
+// where the next step begins.
+Task<std::optional<Problem>> search_keys(const Services& services, Request& request, Response& response);
+
 // ---- list_query.cc
 
-// prefix, after, limit, keys_only, values, delimiter, prefixes_only, count; each at most once. `after` must be a cursor
-// of the same prefix.
+// prefix, after, limit, keys_only, values, delimiter, prefixes_only, count, match, type; each at most once. `after` must
+// be a cursor of the same prefix.
 [[nodiscard]] std::optional<Problem> parse_list_query(std::string_view query, ListQuery& into);
 // Nothing but a prefix and where to continue.
 [[nodiscard]] bool has_only_prefix(const ListQuery& query);

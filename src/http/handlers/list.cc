@@ -293,6 +293,11 @@ Task<std::optional<Problem>> list_keys(const Services& services, Request& reques
   if (request.other_query) return list_chosen_reading(services, request, response);
   if (request.list.count) return count_or_delete_keys(services, request, response);
   const bool lines = accepts_json_lines(request.head.header(Header::accept).value_or(""));
+  if (request.list.has_filter()) {
+    if (!lines) return search_keys(services, request, response);
+    return Task<std::optional<Problem>>(
+        Problem{"query-invalid", "with 'match' or 'type' the answer is JSON, not lines"});
+  }
   if (lines && !request.list.delimiter.empty()) {
     return Task<std::optional<Problem>>(Problem{"query-invalid", "with 'delimiter' the answer is JSON, not lines"});
   }

@@ -1,7 +1,9 @@
 // The query of a list, a count or a delete of many keys.
+#include <algorithm>
 #include <map>
 #include <utility>
 
+#include "core/collection.h"
 #include "core/list_cursor.h"
 #include "core/text.h"
 #include "http/handlers/handlers.h"
@@ -24,6 +26,25 @@ std::optional<Problem> decode_prefix(std::string_view name, std::string_view enc
   }
   into = std::move(*decoded);
   return std::nullopt;
+}
+
+std::optional<Problem> parse_types(std::string_view encoded, unsigned& into) {
+  const std::string names = percent_decode(encoded).value_or("");
+  const Problem unknown{"query-invalid", "'type' is string, hash, set, list, zset or stream, or several with commas"};
+  for (const std::string_view name : split(names, ',')) {
+    const auto* const row = std::ranges::find(shape_rows, name, &ShapeRow::name);
+    if (row == shape_rows.end()) return unknown;
+    into |= 1U << static_cast<unsigned>(row->shape);
+  }
+  return into == 0 ? std::optional(unknown) : std::nullopt;
+}
+
+std::optional<Problem> parse_filter(std::optional<std::string_view> match, std::optional<std::string_view> types,
+                                    ListQuery& into) {
+  if (auto problem = match ? decode_prefix("pattern", *match, into.match.emplace()) : std::nullopt) return problem;
+  if (auto problem = types ? parse_types(*types, into.shapes) : std::nullopt) return problem;
+  if (!into.has_filter() || (into.keys_only && into.delimiter.empty())) return std::nullopt;
+  return Problem{"query-invalid", "'match' and 'type' need 'keys_only', and do not go with 'delimiter' or 'count'"};
 }
 
 // `by_delimiter`: only keys count that the delimiter groups.
@@ -56,15 +77,15 @@ bool has_only_prefix(const ListQuery& query) {
 std::optional<Problem> parse_list_query(std::string_view query, ListQuery& into) {
   const auto invalid = [](std::string detail) { return Problem{"query-invalid", std::move(detail)}; };
   std::map<std::string_view, std::optional<std::string_view>> given{
-      {"prefix", {}},    {"after", {}},     {"limit", {}},         {"values", {}},
-      {"delimiter", {}}, {"keys_only", {}}, {"prefixes_only", {}}, {"count", {}}};
+      {"prefix", {}},    {"after", {}},         {"limit", {}}, {"values", {}}, {"delimiter", {}},
+      {"keys_only", {}}, {"prefixes_only", {}}, {"count", {}}, {"match", {}},  {"type", {}}};
   while (!query.empty()) {
     const auto [name, value] = take_parameter(query);
     const auto parameter = given.find(name);
     if (parameter == given.end()) {
       return invalid(
-          "a list understands prefix, after, limit, keys_only, values, delimiter, prefixes_only and count, joined by "
-          "'&'");
+          "a list understands prefix, after, limit, keys_only, values, delimiter, prefixes_only, count, match and type, "
+          "joined by '&'");
     }
     if (parameter->second) return invalid("the parameter '" + std::string(name) + "' appears twice");
     parameter->second = value.value_or("");
@@ -98,6 +119,7 @@ std::optional<Problem> parse_list_query(std::string_view query, ListQuery& into)
   into.parts = values == "parts";
   into.base64 = values == "base64" || into.parts;
   if (!into.base64 && values != "readable") return invalid("'values' is readable, base64 or parts");
+  if (auto problem = parse_filter(given["match"], given["type"], into)) return problem;
   if (into.count && !has_only_prefix(into)) return invalid("'count' goes with 'prefix' and 'after' only");
   return std::nullopt;
 }
@@ -125,6 +147,9 @@ Task<std::optional<Problem>> choose_reading(const Services& services, Request& r
   const std::string other_query = std::exchange(request.other_query, std::nullopt).value_or("");
   if (auto problem = parse_list_query(other_query, other)) co_return problem;
   const bool by_delimiter = other.prefix == request.list.prefix;
+  if (other.match != request.list.match) {
+    co_return Problem{"query-invalid", "a '+' in 'match' may be a space or a plus sign; write %20 or %2B for it"};
+  }
   const Result<bool> other_has_keys = co_await finds_keys(services, request, other, by_delimiter);
   if (!other_has_keys) co_return problem_of(other_has_keys.error());
   if (!*other_has_keys) co_return std::nullopt;

@@ -100,6 +100,10 @@ enum class Route : std::uint8_t {
   operation,
   batch,
   watch,
+  queue_lengths,
+  queue_waiting,
+  queue_groups,
+  queue_pending,
   access,
   cluster,
   cluster_history,
@@ -112,7 +116,7 @@ enum class Route : std::uint8_t {
   console,
   other,
 };
-inline constexpr std::size_t route_count = 16;
+inline constexpr std::size_t route_count = 20;
 
 struct ReadHeaders {
   bool strong = false;  // Cache-Control: no-cache
@@ -129,7 +133,10 @@ struct ListQuery {
   std::string delimiter;  // empty: none given
   bool prefixes_only = false;
   bool count = false;
+  std::optional<std::string> match = {};  // Only keys that match this pattern are listed.
+  unsigned shapes = 0;  // Only these types are listed, with one bit for each Shape. 0: all.
 
+  [[nodiscard]] bool has_filter() const noexcept { return match || shapes != 0; }
   friend bool operator==(const ListQuery&, const ListQuery&) = default;
 };
 

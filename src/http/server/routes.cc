@@ -4,6 +4,7 @@
 
 #include "core/limits.h"
 #include "http/handlers/handlers.h"
+#include "http/handlers/queues.h"
 #include "http/server/admission.h"
 #include "http/server/api.h"
 
@@ -41,6 +42,7 @@ std::size_t batch_body(std::size_t value_bytes_max) {
 }
 
 constexpr Permission may_read{Right::read};
+constexpr Permission may_read_in_handler{.right = Right::read, .in_handler = true};
 constexpr Permission may_write{Right::write};
 constexpr Permission may_remove{Right::remove};
 constexpr Permission may_monitor{Right::metrics};
@@ -73,9 +75,19 @@ constexpr std::array<RouteRow, route_count> route_table{{
      .path = "/batch",
      .strict = true,
      .post = {Permission{.right = Right::write, .in_handler = true}, admit_batch, of_store<run_batch>, batch_body}},
-    {.route = Route::watch,
-     .path = "/watch",
-     .read = {Permission{.right = Right::read, .in_handler = true}, nullptr, of_store<watch_changes>}},
+    {.route = Route::watch, .path = "/watch", .read = {may_read_in_handler, nullptr, of_store<watch_changes>}},
+    {.route = Route::queue_lengths,
+     .path = "/queues/lengths",
+     .read = {may_read_in_handler, nullptr, of_store<show_lengths>}},
+    {.route = Route::queue_waiting,
+     .path = "/queues/waiting",
+     .read = {may_read_in_handler, nullptr, of_store<show_waiting>}},
+    {.route = Route::queue_groups,
+     .path = "/queues/groups",
+     .read = {may_read_in_handler, nullptr, of_store<show_groups>}},
+    {.route = Route::queue_pending,
+     .path = "/queues/pending",
+     .read = {may_read_in_handler, nullptr, of_store<show_pending>}},
     {.route = Route::access,
      .path = "/access",
      .part = Part::pages,
