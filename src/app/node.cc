@@ -14,6 +14,7 @@
 #include "app/clock_check.h"
 #include "app/credentials.h"
 #include "app/housekeeping.h"
+#include "app/length_metrics.h"
 #include "app/redundancy_watch.h"
 #include "app/ticker.h"
 #include "app/tiers.h"
@@ -24,10 +25,12 @@
 #include "io/build_info.h"
 #include "io/log.h"
 #include "monitoring/overview.h"
+#include "resp/introspection/introspection.h"
 #include "resp/pubsub/broker.h"
 #include "resp/server.h"
 #include "service/hand_over.h"
 #include "service/lister.h"
+#include "service/waiter_counts.h"
 #include "service/waiter_lines.h"
 
 namespace armazem {
@@ -88,6 +91,9 @@ struct ServerNode {
   Housekeeping housekeeping{*tiers.store, runtime.time, settings};
   ClockCheck clock_check{*tiers.store, runtime.time, runtime.bounds};
   ChangeHub changes{*tiers.changes, runtime.loops[0], runtime.time, http::change_event, settings.changes};
+  WaiterLines waiters{*tiers.feed};
+  WaiterCounts waiter_counts{waiters, transactor, runtime.time, settings.store == StoreKind::sql};
+  LengthMetrics length_metrics{settings.length_metrics, transactor, runtime.time};
 
   // Shared by all listeners for values, so that one client has one share of every limit.
   Clients clients{runtime.loops};
@@ -106,6 +112,7 @@ struct ServerNode {
     http::report_requests(metrics, to);
     if (settings.redis_port) resp::report_commands(redis_metrics, to);
     redundancy.report(to);
+    length_metrics.report(to);
   }}};
   Health health{health_checks(tiers)};
   Overview overview{overview_options(), command_kinds(),  health,      exposition,
@@ -127,6 +134,7 @@ struct ServerNode {
                  .lister = &lister,
                  .operations = &operations,
                  .changes = &changes,
+                 .waiters = &waiter_counts,
                  .clock = &runtime.clock,
                  .value_bytes_max = settings.value_bytes_max,
                  .store_timeout = settings.store_timeout},
@@ -142,8 +150,8 @@ struct ServerNode {
       settings.redis_port ? std::make_unique<resp::Broker>(runtime.loops, *tiers.feed, transactor, runtime.time,
                                                            settings.store == StoreKind::sql)
                           : nullptr;
-  WaiterLines waiters{*tiers.feed};
   HandOver hand_over{transactor, runtime.time, hand_over_options(settings)};
+  resp::Introspection introspection{runtime.loops, lister, runtime.time, redis_metrics, introspection_options()};
   resp::Server redis{redis_services(), redis_options(), redis_metrics};
   std::unique_ptr<Ticker> ticker = nullptr;
   std::unique_ptr<Listener> redis_listener = nullptr;
@@ -168,6 +176,9 @@ struct ServerNode {
     clock_check.tick(scope, now);
     if (broker) broker->tick(scope, now);
     if (settings.redis_port) hand_over.tick(scope, now);
+    if (settings.redis_port) introspection.tick(scope, now);
+    if (settings.redis_port) waiter_counts.tick(scope, now);
+    length_metrics.tick(scope, now);
     if (!enqueuer) housekeeping.tick(scope, now);  // with a queue, the workers do it
   }
 
@@ -177,12 +188,21 @@ struct ServerNode {
     return options;
   }
 
+  resp::IntrospectionOptions introspection_options() {
+    resp::IntrospectionOptions options{connections.places.max(), settings.slow_log, settings.store == StoreKind::sql};
+    if (settings.store == StoreKind::rocksdb) {
+      options.accepts_writes = [] { return metric_value("armazem_store_healthy") > 0; };
+    }
+    return options;
+  }
+
   resp::Services redis_services() {
     resp::Services services{
         transactor, *tiers.feed, lister, scripts, access, clients, budgets, runtime.time, settings.value_bytes_max};
     services.is_alone = settings.store != StoreKind::sql;
     services.store_timeout = std::min(services.store_timeout, settings.store_timeout);
     services.broker = broker.get();
+    services.introspection = &introspection;
     services.waiters = &waiters;
     services.hand_over = settings.redis_pop_at_most_once ? nullptr : &hand_over;
     services.script_time_max = settings.script_time;
@@ -277,6 +297,7 @@ struct ServerNode {
     if (broker) {
       const Deadline soon = Deadline::after(runtime.time.now(), std::chrono::seconds(1));
       io::run_to_end(runtime.loops[0], broker->counts().release(soon));
+      io::run_to_end(runtime.loops[0], waiter_counts.release(soon));
     }
     const Deadline deadline = Deadline::after(runtime.time.now(), hand_over_close_timeout);
     io::run_to_end(runtime.loops[0], warn_if_failed(hand_over.close(deadline), "the last blocking pops may repeat"));

@@ -13,18 +13,23 @@
 #include <cerrno>
 #include <utility>
 
+#include "resp/introspection/introspection.h"
 #include "resp/limits.h"
 #include "resp/pubsub/subscriber.h"
+#include "resp/socket_ends.h"
 #include "server/handshake.h"
 
 namespace armazem::resp {
 namespace {
 
 constexpr std::string_view too_many_clients = "ERR max number of clients reached";
+constexpr std::string_view no_memory_for_request = "OOM too many bytes of commands are under way (--inflight-bytes)";
 
 // A run that waits for the store costs the loop about this much. Measuring it would cost as much again.
 constexpr std::chrono::microseconds waiting_run_cost{10};
 constexpr std::chrono::microseconds waiting_command_cost{1};
+// Receiving and dropping a request that is too large costs about this much for each byte.
+constexpr std::chrono::nanoseconds dropped_byte_cost{1};
 constexpr std::chrono::seconds idle_before_shrinking{1};
 constexpr std::chrono::milliseconds acknowledgement_poll{10};
 
@@ -85,15 +90,18 @@ Connection::Connection(io::FileDescriptor socket, const PeerAddress& peer, const
       options_(options),
       metrics_(metrics),
       socket_(std::move(socket), on.loop),
-      session_(services, peer, on.index, ending_),
+      session_(services, services.introspection->next_connection_id(), peer, on.index, ending_),
       proxy_line_(options.certificate == nullptr && options.trusted_proxies.contains(peer), options.trusted_proxies,
                   proxied) {
   tune_socket(socket_.descriptor());
   session_.outlet = this;
+  session_.activity.accepted = session_.activity.last_input = on.coarse_now;
+  note_socket_ends(socket_.descriptor(), session_.activity);
 }
 
 Task<void> Connection::run(std::optional<NoRoom> refusal) {
   metrics_.connections.add();
+  if (!refusal) metrics_.accepted.add();
   if (options_.certificate != nullptr) {
     reading_ = true;
     read_due_ = on_.coarse_now + options_.handshake_timeout;
@@ -106,12 +114,16 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
       Reply(out_.buffer(), Dialect::resp2).error("ERR this port speaks TLS; use rediss://");
   }
   if (refusal && out_.buffer().empty()) Reply(out_.buffer(), Dialect::resp2).error(too_many_clients);
+  session_.services.introspection->connections.add(session_);
   if (out_.buffer().empty() && !lost_) co_await serve();
+  session_.services.introspection->connections.remove(session_);
   session_.subscriber.reset();
+  session_.monitor.reset();
   out_.send();
   co_await out_.drain();
   if (!deliveries_.empty()) co_await end_deliveries();
   if (!lost_) co_await linger();
+  count_output();
   socket_.close();
   co_await blocking_runner_.close();
   metrics_.connections.subtract();
@@ -155,7 +167,7 @@ RequestLimits Connection::request_limits() const noexcept {
   if (!session_.identity.is_authenticated()) return {unauthenticated_arguments_max, unauthenticated_bytes_max, true};
   const Services& services = session_.services;
   const std::size_t bytes = std::max(request_bytes_min, services.value_bytes_max + services.value_bytes_max / 2);
-  return {request_arguments_max, bytes};
+  return {request_arguments_max, bytes, false, services.value_bytes_max};
 }
 
 Connection::Gathered Connection::gather() {
@@ -168,6 +180,10 @@ Connection::Gathered Connection::gather() {
                            planner_.uncounted_bytes() > uncounted_bytes_max;
     if (is_enough || run_->is_closed) return Gathered::enough;
     const RequestParser::Step step = parser_.next(in_.unread(), request_limits(), request_);
+    if (step.kind == Kind::dropped || parser_.is_dropping()) {
+      session_.shares.turn().spend(static_cast<std::int64_t>(step.used) * dropped_byte_cost);
+    }
+    in_.consume(step.used);
     if (step.kind == Kind::incomplete) break;
     read_due_ = MonotonicTime::max();
     if (step.kind == Kind::malformed || step.kind == Kind::http) {
@@ -176,7 +192,6 @@ Connection::Gathered Connection::gather() {
       step.kind == Kind::http ? run_->clear() : Reply(run_->steps.emplace_back().answer, session_.dialect).error(error);
       return Gathered::last;
     }
-    in_.consume(step.used);
     if (step.kind == Kind::nothing) continue;
     const ProxyLine::Outcome proxied = proxy_line_.take(request_.arguments(), session_);
     if (proxied == ProxyLine::Outcome::taken) continue;
@@ -185,7 +200,11 @@ Connection::Gathered Connection::gather() {
       Reply(run_->steps.emplace_back().answer, session_.dialect).error(too_many_clients);
       return Gathered::last;
     }
-    if (!planner_.plan(request_, *run_)) return Gathered::exclusive;
+    if (step.kind == Kind::dropped) {
+      planner_.refuse_dropped(request_.arguments().front(), step.error, *run_);
+    } else if (!planner_.plan(request_, *run_)) {
+      return Gathered::exclusive;
+    }
     if (session_.quits) return Gathered::last;
   }
   return Gathered::all;
@@ -202,7 +221,8 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
     Runner::Progress progress;
     if (next->steps.size() == 1 && next->steps.front().kind == Step::Kind::answered) {
       out_.buffer().append(next->steps.front().answer);  // It may be large, so it is not copied twice.
-      progress.waited = next->steps.front().command != nullptr && next->steps.front().command->exclusive != nullptr;
+      const Command* const command = next->steps.front().command;
+      progress.waited = command != nullptr && (command->exclusive != nullptr || command->prepare != nullptr);
     } else {
       progress = co_await runner_.advance(next, out_.buffer(), out_.unsent());
     }
@@ -223,7 +243,9 @@ Task<void> Connection::finish_blocking_run() {
     const bool has_paid = co_await pay_for_run(1);
     if (!has_paid) co_return;
   }
+  session_.activity.is_blocked = true;
   const BlockingRunner::Finished finished = co_await blocking_runner_.finish(run_);
+  session_.activity.is_blocked = false;
   const MonotonicTime now = MonotonicClock::now();
   account_for(*run_, now - finished.busy, finished.progress);
   run_->clear();
@@ -287,13 +309,14 @@ void Connection::shrink_input() {
 }
 
 std::span<char> Connection::space_to_read() {
-  const bool continues = !in_.unread().empty();
+  const bool continues = !in_.unread().empty() || parser_.is_dropping();
   if (continues && read_due_ == MonotonicTime::max()) read_due_ = on_.coarse_now + options_.request_timeout;
   std::size_t capacity = in_.wanted_capacity(request_limits().bytes_max);
   if (capacity < in_.capacity()) (void)session_.shares.hold_input(0);
   if (!session_.shares.hold_input(counted_input(capacity))) {
+    if (in_.is_full()) in_.consume(parser_.give_up(in_.unread(), no_memory_for_request));
     if (in_.is_full()) {
-      Reply(out_.buffer(), session_.dialect).error("OOM too many bytes of commands are under way (--inflight-bytes)");
+      Reply(out_.buffer(), session_.dialect).error(no_memory_for_request);
       return {};
     }
     capacity = std::min(capacity, in_.capacity());
@@ -303,6 +326,7 @@ std::span<char> Connection::space_to_read() {
 
 bool Connection::goes_on_after(const io::IoResult& received) {
   in_.commit(received.bytes);
+  metrics_.input_bytes.add(received.bytes);
   const bool shrinks = std::exchange(wakes_to_shrink_, false) && received.error == ECANCELED && !lost_;
   if (shrinks) {
     in_.free();
@@ -313,7 +337,7 @@ bool Connection::goes_on_after(const io::IoResult& received) {
   }
   was_reset_ = received.error == ECONNRESET;
   if (received.bytes > 0 && !deliveries_.empty()) deliveries_.confirm(arrived_position());
-  last_input_ = on_.coarse_now;
+  session_.activity.last_input = on_.coarse_now;
   out_.restart_timeout();
   // A client that has only closed its sending side still gets its answers.
   return received.error == 0;
@@ -324,6 +348,17 @@ bool Connection::goes_on_after(const io::IoResult& received) {
 std::size_t Connection::send_pushed() {
   out_.send();
   return out_.unsent();
+}
+
+void Connection::count_output() noexcept {
+  metrics_.output_bytes.add(out_.written() - counted_output_bytes_);
+  counted_output_bytes_ = out_.written();
+}
+
+// A client that does not read its answers is a reason for CLIENT KILL, so it gets no time for them.
+void Connection::end_after_answers() {
+  if (reading_ || session_.activity.is_blocked || out_.is_waiting()) return abort();
+  ending_ = true;
 }
 
 void Connection::on_drained() {
@@ -379,15 +414,16 @@ Task<void> Connection::linger() {
 // ---- from the listener
 
 void Connection::sweep(MonotonicTime now) {
+  count_output();
   if (session_.subscriber) session_.subscriber->sweep();
   blocking_runner_.nudge();
   if (!deliveries_.empty()) deliveries_.presume(arrived_position(), now - hand_over_grace);
   if (is_delivery_overdue(now)) return abort();
   const bool is_late_for_auth =
-      !session_.identity.is_authenticated() && now >= accepted_ + options_.unauthenticated_timeout;
+      !session_.identity.is_authenticated() && now >= session_.activity.accepted + options_.unauthenticated_timeout;
   if (out_.is_overdue(now) || (reading_ && is_late_for_auth) || now >= read_due_) return abort();
-  const bool is_idle =
-      reading_ && !out_.is_waiting() && in_.unread().empty() && now >= last_input_ + idle_before_shrinking;
+  const bool is_idle = reading_ && !out_.is_waiting() && in_.unread().empty() &&
+                       now >= session_.activity.last_input + idle_before_shrinking;
   if (is_idle && in_.capacity() > Input::first_capacity) {
     wakes_to_shrink_ = true;
     socket_.cancel();

@@ -55,9 +55,8 @@ class Connection final : public ClientConnection, private Output::Owner, private
   Task<bool> pay_for_run(std::size_t commands);
   void account_for(const Run& done, MonotonicTime begun, const Runner::Progress& progress);
   void spend_turn(const Run& done, std::chrono::nanoseconds spent, const Runner::Progress& progress);
-  // Keeps only as much of the input buffer as the unread bytes need.
-  void shrink_input();
-  // Returns the space for the next read. It is empty if there is no memory for the rest of a request.
+  // Returns the space for the next read. A request for whose rest there is no memory is dropped. The space is empty if
+  // that is not possible.
   [[nodiscard]] std::span<char> space_to_read();
   [[nodiscard]] bool goes_on_after(const io::IoResult& received);
   // Returns the position in the output up to which the client's system has acknowledged it, or a lower one.
@@ -67,6 +66,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   [[nodiscard]] bool is_delivery_overdue(MonotonicTime now) const noexcept;
   Task<void> end_deliveries();
   Task<void> linger();
+  void count_output() noexcept;
 
   void on_write_error() override { ending_ = lost_ = true; }
   void on_drained() override;
@@ -79,6 +79,8 @@ class Connection final : public ClientConnection, private Output::Owner, private
   [[nodiscard]] std::string& push_buffer() noexcept override { return out_.buffer(); }
   std::size_t send_pushed() override;
   void disconnect() override { abort(); }
+  void end_after_answers() override;
+  [[nodiscard]] std::size_t unsent() const noexcept override { return out_.unsent(); }
 
   const ListenerLoop& on_;
   const ServerOptions& options_;
@@ -91,7 +93,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   Runner runner_{session_};
   BlockingRunner blocking_runner_{session_, runner_, on_.loop, *this};
   Deliveries deliveries_{session_.services.hand_over};
-  RunRecorder recorder_{metrics_, options_.slow_requests, session_.identity};
+  RunRecorder recorder_{metrics_, options_.slow_requests, session_};
   ProxyLine proxy_line_;
   Input in_;
   Output out_{socket_, on_, options_.write_timeout, *this};
@@ -102,8 +104,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   bool reading_ = false;
   bool was_reset_ = false;  // A read has met ECONNRESET.
   bool wakes_to_shrink_ = false;
-  const MonotonicTime accepted_ = on_.coarse_now;
-  MonotonicTime last_input_ = accepted_;
+  std::uint64_t counted_output_bytes_ = 0;
   MonotonicTime read_due_ = MonotonicTime::max();
 };
 

@@ -14,6 +14,10 @@ namespace armazem::resp {
 inline constexpr std::size_t request_arguments_max = std::size_t{1} << 17;
 // A request may have this size, or one and a half times --value-max if that is more.
 inline constexpr std::size_t request_bytes_min = std::size_t{8} << 20;
+// A request above these limits is read and dropped, and gets an error. One that announces more than Redis would take is
+// malformed, as it is there.
+inline constexpr std::int64_t announced_arguments_max = (std::int64_t{1} << 31) - 1;
+inline constexpr std::int64_t announced_bytes_max = std::int64_t{512} << 20;
 // Before AUTH, a request needs to hold no more than a HELLO with all its options. Redis has the same numbers.
 inline constexpr std::size_t unauthenticated_arguments_max = 10;
 inline constexpr std::size_t unauthenticated_bytes_max = std::size_t{16} << 10;
@@ -99,6 +103,19 @@ inline constexpr std::size_t subscriber_unsent_bytes_max = std::size_t{32} << 20
 inline constexpr std::size_t undelivered_bytes_pause = std::size_t{1} << 20;
 inline constexpr std::size_t undelivered_bytes_max = std::size_t{64} << 20;
 static_assert(undelivered_bytes_pause < undelivered_bytes_max);
+
+// ---- SLOWLOG and MONITOR
+
+// An entry of SLOWLOG shows this many arguments, and this much of each. Redis has the same three limits.
+inline constexpr std::size_t slow_commands_max = 128;
+inline constexpr std::size_t slow_arguments_max = 32;
+inline constexpr std::size_t slow_argument_bytes_max = 128;
+// The sender's loop renders a line of MONITOR, so that shows only this many arguments, and this much of each.
+inline constexpr std::size_t monitored_arguments_max = 128;
+inline constexpr std::size_t monitored_bytes_max = 4'096;
+// A monitor is closed if more than this waits for it. No share counts these bytes, so there are few monitors.
+inline constexpr std::size_t monitor_unsent_bytes_max = std::size_t{16} << 20;
+inline constexpr std::size_t monitors_max = 8;
 
 // ---- SCAN
 

@@ -23,9 +23,9 @@ constexpr std::chrono::milliseconds large_unit_extra_time{200};
 // The scripts of an ordinary EXEC may take this many times the time of one.
 constexpr int short_scripts_in_exec = 10;
 
-std::string too_much_error(std::string_view limit) {
-  return "ERR the command reads or writes more bytes than one transaction may (" + std::string(limit) +
-         "); work on smaller ranges, or use HSCAN, SSCAN or ZSCAN";
+std::string too_much_error(std::string_view limit, std::string_view advice) {
+  return "ERR the command reads or writes more bytes than one transaction may (" + std::string(limit) + "); " +
+         std::string(advice);
 }
 
 bool is_write(const Step& step) noexcept {
@@ -42,6 +42,7 @@ void discard_exec(Allowance& allowance) {
 
 void Run::run(TransactionView& view) {
   answers.clear();
+  lookups = {};
   steps_done = 0;
   stop = Stop::none;
   uses_large_collection = owes_time = false;
@@ -81,6 +82,7 @@ void Run::perform_units(TransactionView& view) {
     if (is_new) steps_begun = steps_done + 1;
     const std::size_t begin = answers.size();
     const std::size_t work_before = allowance.work;
+    const Lookups lookups_before = lookups;
     if (step.kind == Step::Kind::exec) {
       step.has_succeeded = perform_exec(view, steps_done, first_key, allowance);
     } else {
@@ -91,6 +93,7 @@ void Run::perform_units(TransactionView& view) {
       step.has_succeeded = false;
       const std::optional<std::string> error = give_up_unit(view, allowance);
       answers.resize(begin);
+      lookups = lookups_before;
       if (!error) return;
       Reply(answers, step.dialect).error(*error);
       allowance.work = turn_work;
@@ -132,8 +135,10 @@ std::optional<std::string> Run::give_up_unit(TransactionView& view, const Allowa
   if (!allowance.refusal.empty()) return allowance.refusal;
   const std::string limit = has_too_many_bytes ? std::to_string(view.bytes_max()) + " bytes"
                                                : std::to_string(allowance.work_max) + " bytes of work";
-  if (is_large && !has_too_many_bytes) return too_much_error(limit + ", or --script-time");
-  return too_much_error(could_be_large && !is_large ? limit + " without the permission 'script'" : limit);
+  const std::string_view advice =
+      lists_keys() ? send_outside_multi : "work on smaller ranges, or use HSCAN, SSCAN or ZSCAN";
+  if (is_large && !has_too_many_bytes) return too_much_error(limit + ", or --script-time", advice);
+  return too_much_error(could_be_large && !is_large ? limit + " without the permission 'script'" : limit, advice);
 }
 
 void Run::perform(TransactionView& view, const Step& step, std::size_t first_key, Allowance& allowance) {
@@ -155,7 +160,10 @@ void Run::perform(TransactionView& view, const Step& step, std::size_t first_key
   const std::chrono::nanoseconds script_time_before = allowance.script_time;
   call.blocking = blocking.get();
   if (blocking) blocking->outcome = {};
-  step.command->on_data(call);
+  step.command->on_view()(call);
+  if (!call.writes && !step.script) {
+    for (const std::size_t key : indexes) ++(view.get(key).live ? lookups.hits : lookups.misses);
+  }
   if (only_looks()) {
     const auto is_written = [&view](std::size_t key) { return view.is_uncommitted(key); };
     blocking->outcome.needs_write_step = std::ranges::any_of(indexes, is_written);
@@ -225,6 +233,11 @@ std::size_t Run::keys_of(std::size_t first_step, std::size_t end_step) const noe
   return count;
 }
 
+bool Run::lists_keys() const noexcept {
+  return std::ranges::any_of(std::span(steps).first(end_of_unit(0)),
+                             [](const Step& step) { return step.script && !step.script->script; });
+}
+
 bool Run::writes() const noexcept { return !only_looks() && std::ranges::any_of(steps, is_write); }
 
 std::shared_ptr<Run> Run::split_off(std::size_t step) {
@@ -255,6 +268,7 @@ void Run::clear() {
   keys.clear();
   steps.clear();
   blocking.reset();
+  lookups = {};
   argument_bytes = 0;
   is_closed = is_large = false;
   if (answers.capacity() > answers_kept_bytes) free_buffer(answers);

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/transaction.h"
@@ -19,6 +20,8 @@
 #include "resp/session/multi.h"
 
 namespace armazem::resp {
+
+inline constexpr std::string_view send_outside_multi = "send KEYS, SCAN, DBSIZE and FLUSHDB outside MULTI";
 
 struct Step {
   enum class Kind : std::uint8_t {
@@ -63,6 +66,8 @@ class Run final : public Transaction {
   void run(TransactionView& view) override;
 
   [[nodiscard]] bool writes() const noexcept;
+  // Whether its first unit is an EXEC with a command such as KEYS.
+  [[nodiscard]] bool lists_keys() const noexcept;
   // Where the command, or the EXEC with its commands, ends that begins at this step.
   [[nodiscard]] std::size_t end_of_unit(std::size_t step) const noexcept { return step + 1 + steps[step].members; }
   // Takes the steps from this one on.
@@ -80,6 +85,12 @@ class Run final : public Transaction {
     needs_to_be_large,  // Its first command has exceeded a limit that Transaction::is_large would raise.
     scripts_must_wait,  // or other costly commands
   };
+  // The keys that commands which only read have found, and those that they have not. Scripts do not count.
+  struct Lookups {
+    std::size_t hits = 0;
+    std::size_t misses = 0;
+  };
+  Lookups lookups;
   std::string answers;
   std::size_t steps_done = 0;
   Stop stop = Stop::none;

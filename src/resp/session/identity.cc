@@ -12,10 +12,7 @@ Caller Identity::caller(std::string_view command, MonotonicTime now) const noexc
 }
 
 std::optional<std::string> Identity::authenticate(std::string_view password) {
-  if (!access_.needs_keys()) {
-    return "ERR AUTH <password> called without any password configured for the default user. Are you sure your "
-           "configuration is correct?";
-  }
+  if (!access_.needs_keys()) return std::nullopt;
   Access::Authenticated key = access_.authenticate(caller("auth"), password, "the password is an API key");
   if (key) {
     api_key_ = std::move(*key);
@@ -39,7 +36,7 @@ std::string Identity::refuse_unauthenticated(std::string_view command) {
 
 std::optional<std::string> Identity::script_refusal(std::string_view command) {
   if (may_somewhere(Right::script, command)) return std::nullopt;
-  return "NOPERM this API key has no permissions to run the '" + std::string(command) + "' command; it needs 'script'";
+  return no_permission_for_command(command, "'script'");
 }
 
 bool Identity::may(Needs wanted, std::string_view key_name, std::string_view command) {

@@ -39,6 +39,7 @@ struct CheckedCommand {
   Request request = {};
   std::shared_ptr<const Script> script = nullptr;
   std::string error = {};  // If it is not empty, the command does not run, and this is its answer.
+  std::string answer = {};  // The same for one that has run when it was queued. It is in the protocol's form.
 };
 
 class Multi {
@@ -49,6 +50,7 @@ class Multi {
   // ---- the queue
 
   [[nodiscard]] bool is_open() const noexcept { return state_ != State::closed; }
+  [[nodiscard]] std::size_t queued() const noexcept { return commands_.size(); }
   // It must not be open.
   void open() noexcept { state_ = State::queuing; }
   [[nodiscard]] bool queues(const Command& command) const noexcept {
