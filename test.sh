@@ -220,7 +220,7 @@ stage_cluster() {
 }
 stage_applications() {
   # Without Java, Maven, PHP, Ruby or Go their tests are skipped, with the reason.
-  need_packages load php-cli php-redis php-symfony-cache php-laravel-framework ruby-sidekiq || true
+  need_packages load php-cli php-redis php-symfony-cache php-laravel-framework ruby-sidekiq ruby-webrick prometheus-redis-exporter || true
   build_release
   pytests "software for Redis" release tests/applications
   wait_for_cluster

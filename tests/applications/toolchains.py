@@ -111,6 +111,25 @@ def sidekiq(program: str) -> list[str | Path]:
     return ["ruby", PROGRAMS / "ruby" / program]
 
 
+def node_dashboard(program: str) -> list[str | Path]:
+    return node(program, PROGRAMS / "node-dashboards")
+
+
+def python_dashboards() -> Path:
+    return built(PROGRAMS / "python-dashboards", install_requirements, "requirements.txt") / "venv/bin/python"
+
+
+def gitea() -> Path:
+    """It is conda-forge's build, and uses the system's git."""
+
+    def install(folder: Path) -> None:
+        channel = ["--override-channels", "--channel=conda-forge"]
+        step(folder, "micromamba", "create", "--yes", "--no-deps", "--prefix=./prefix", *channel, "--file=packages.txt")
+
+    need("micromamba", "git")
+    return built(PROGRAMS / "gitea", install) / "prefix/bin/gitea"
+
+
 def laravel() -> list[str | Path]:
     """The libraries are the distribution's."""
     need("php")
