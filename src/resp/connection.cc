@@ -378,7 +378,7 @@ std::uint64_t Connection::sent_position() const noexcept {
 // that have not arrived are open.
 bool Connection::is_delivery_overdue(MonotonicTime now) const noexcept {
   const MonotonicTime since = now - std::max<std::chrono::milliseconds>(options_.write_timeout, hand_over_grace);
-  return last_input_ <= since && deliveries_.has_any_since(since);
+  return session_.activity.last_input <= since && deliveries_.has_any_since(since);
 }
 
 // Jedis ends every connection with a reset, which can come before the delayed acknowledgement. So after a reset, all

@@ -55,6 +55,8 @@ class Connection final : public ClientConnection, private Output::Owner, private
   Task<bool> pay_for_run(std::size_t commands);
   void account_for(const Run& done, MonotonicTime begun, const Runner::Progress& progress);
   void spend_turn(const Run& done, std::chrono::nanoseconds spent, const Runner::Progress& progress);
+  // Keeps only as much of the input buffer as the unread bytes need.
+  void shrink_input();
   // Returns the space for the next read. A request for whose rest there is no memory is dropped. The space is empty if
   // that is not possible.
   [[nodiscard]] std::span<char> space_to_read();
