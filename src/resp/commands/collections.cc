@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "algorithms/pattern.h"
 #include "collections/any_shape.h"
 #include "core/counter_text.h"
 #include "resp/commands/options.h"

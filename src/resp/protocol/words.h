@@ -1,4 +1,4 @@
-// What the arguments of commands say: keywords, decimal numbers and patterns.
+// What the arguments of commands say: keywords and decimal numbers.
 #pragma once
 
 #include <algorithm>
@@ -30,12 +30,5 @@ namespace armazem::resp {
 [[nodiscard]] std::string double_text(double number);
 
 [[nodiscard]] std::string_view without_line_ends(std::string_view text) noexcept;
-
-// Patterns as in KEYS: * ? [a-c] [^a] and \x. Takes at most the product of both lengths in steps.
-[[nodiscard]] bool matches_pattern(std::string_view pattern, std::string_view text) noexcept;
-// The same, but it takes its steps from `steps_left`, and gives up when none is left.
-[[nodiscard]] bool matches_pattern(std::string_view pattern, std::string_view text, std::size_t& steps_left) noexcept;
-// What every text that matches begins with.
-[[nodiscard]] std::string literal_beginning(std::string_view pattern);
 
 }  // namespace armazem::resp

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "algorithms/pattern.h"
 #include "core/assert.h"
 #include "resp/limits.h"
-#include "resp/protocol/words.h"
 
 namespace armazem::resp {
 

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "algorithms/pattern.h"
 #include "core/limits.h"
 #include "core/redis_names.h"
 #include "resp/commands/scan_options.h"
@@ -14,7 +15,6 @@
 #include "resp/limits.h"
 #include "resp/name_digest.h"
 #include "resp/permissions.h"
-#include "resp/protocol/words.h"
 #include "resp/scripts/script.h"
 
 namespace armazem::resp {

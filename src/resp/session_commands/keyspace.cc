@@ -5,6 +5,7 @@
 #include <random>
 #include <utility>
 
+#include "algorithms/pattern.h"
 #include "async/turns.h"
 #include "core/redis_names.h"
 #include "resp/commands/call.h"
@@ -14,7 +15,6 @@
 #include "resp/cursors.h"
 #include "resp/limits.h"
 #include "resp/permissions.h"
-#include "resp/protocol/words.h"
 #include "resp/scripts/key_listing.h"
 #include "resp/session/session.h"
 #include "resp/store_calls.h"

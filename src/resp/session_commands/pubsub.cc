@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "algorithms/pattern.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
 #include "resp/commands/scan_options.h"

@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "algorithms/pattern.h"
 #include "core/counter_text.h"
 #include "core/redis_names.h"
 #include "resp/commands/call.h"
