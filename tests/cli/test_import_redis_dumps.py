@@ -36,6 +36,10 @@ DUMPS = {
     "object": json.dumps({"s": {"type": "string", "value": "x"}, "h": {"type": "hash", "value": {"a": "1"}}}),
     "object-with-a-large-key": json.dumps({"l": {"type": "list", "ttl": 5, "value": ["x" * 100] * 10_000}}),
     "table": "key,type,value\ns,string,x\nh,hash,{}\n",
+    "table-with-members-as-text": "key,type,ttl,value\nl,list,60,a|b\n",
+    "object-with-a-type-of-a-module": json.dumps(
+        {"l": {"type": "list", "value": ["a"]}, "t": {"type": "TSDB-TYPE", "value": 1}}
+    ),
     "table-with-databases": "Database;Key;Value\n0;a;x\n2;a;y\n",
 }
 COMMANDS = {
@@ -68,6 +72,30 @@ def test_what_only_looks_like_one_is_imported(folder: Folder) -> None:
         assert folder.take(text).code == 0, text
     assert folder.take(DUMPS["object"], "--format", "json").code == 0
     assert folder.values().keys() == {"s", "a", "b", "c", "set up", "set down", "h"}
+
+
+# Release 0.2.0 imports each of these. A case has the file, its name, the options, and what arrives.
+LOOKALIKES: dict[str, tuple[str, str, list[str], dict[str, str]]] = {
+    "table-of-settings": ('key,type,value\na,list,"x,y"\nb,hash,9f86\n', "file", [], {"a": "x,y", "b": "9f86"}),
+    "lines-of-settings": (lines(*[{"key": "a", "type": "set", "value": "x y"}] * 2), "file", [], {"a": "x y"}),
+    "object-of-settings": (
+        '{"a":{"type":"string","value":"x"},"b":{"type":"number","value":3}}',
+        "file",
+        [],
+        {"a": '{"type":"string","value":"x"}', "b": '{"type":"number","value":3}'},
+    ),
+    "decibels": ("key,value,dB\na,x,60\n", "file", [], {"a": "x"}),
+    "capitals-in-a-named-table": ("SET A,1\nDEL MAR,2\n", "file.csv", [], {"SET A": "1", "DEL MAR": "2"}),
+    "capitals-with-a-format": ("SELECT 1,x\n", "file", ["--format", "csv"], {"SELECT 1": "x"}),
+}
+
+
+@pytest.mark.parametrize("case", LOOKALIKES)
+def test_a_word_of_redis_alone_makes_no_dump(folder: Folder, case: str) -> None:
+    text, name, options, expected = LOOKALIKES[case]
+    done = folder.take(text, *options, name=name)
+    assert done.code == 0, done
+    assert folder.values() == expected
 
 
 def test_an_rdb_file_comes_in_the_way_that_its_error_names(

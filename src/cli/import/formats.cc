@@ -110,6 +110,8 @@ const ImportFormat* find_import_format(std::string_view name) noexcept {
 Result<const ImportFormat*> recognise_format(std::string_view head, std::string_view path) {
   const std::string_view text = io::without_blanks(head);
   if (text.empty()) return find_import_format(format_of_empty_file(path));
+  const Result<void> no_commands = format_by_name(path).empty() ? refuse_typed_commands(head) : Result<void>();
+  if (!no_commands) return fail(no_commands.error());
   if (text.starts_with("```")) {
     return fail(ErrorCode::invalid_argument, "it begins with ``` as in Markdown; remove those lines");
   }

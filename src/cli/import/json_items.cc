@@ -296,14 +296,16 @@ JsonBeginning json_beginning(std::string_view head) {
   std::string_view first = outer.items.empty() ? outer.unfinished().text : outer.items.front().text;
   ItemParser members(true, {});
   if (!members.take_document(first)) return beginning;
-  const ItemWriter& inner = members.writer();
-  beginning.first_value = inner.items.empty() ? inner.unfinished().text : inner.items.front().text;
   for (const JsonItem& item : members.writer().items) {
     if (beginning.members.size() == members_max) break;
     const bool is_short = item.text.starts_with('"') && item.text.size() <= short_bytes_max;
     beginning.members.emplace_back(item.name, is_short ? item.text.substr(1, item.text.size() - 2) : "");
+    beginning.values.push_back(item.text);
   }
-  if (members.writer().is_inside()) beginning.members.emplace_back(members.writer().unfinished().name, "");
+  if (members.writer().is_inside()) {
+    beginning.members.emplace_back(members.writer().unfinished().name, "");
+    beginning.values.push_back(members.writer().unfinished().text);
+  }
   return beginning;
 }
 

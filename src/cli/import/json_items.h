@@ -41,7 +41,7 @@ struct JsonBeginning {
   bool others_follow = false;  // further objects, without an array around them
   bool is_wrong = false;       // before its end, it is not JSON
   std::vector<std::pair<std::string, std::string>> members;  // the first ones, with their value if it is a short string
-  std::string first_value;  // the JSON of the first member, as far as the head has it
+  std::vector<std::string> values;  // the JSON of each of these members, as far as the head has it
 };
 [[nodiscard]] JsonBeginning json_beginning(std::string_view head);
 

@@ -26,21 +26,22 @@ void take_wrangler_members(JsonRecord& record, ImportEntry& entry) {
   }
 }
 
-// Empty: the record has no such member.
-std::string text_of_member(const JsonRecord& record, std::string_view name) {
+std::optional<std::string> text_of_member(const JsonRecord& record, std::string_view name) {
   for (const JsonMember& member : record.rest()) {
     if (http::is_spelling_of(member.name, name)) return unquoted(member.value);
   }
-  return {};
+  return std::nullopt;
 }
 
 // Our own records name the type of a collection by "content_type".
 Result<void> refuse_record_of_dump(const JsonRecord& record, std::uint64_t line) {
-  if (!text_of_member(record, "content_type").empty()) return {};
-  const std::string type = text_of_member(record, "type");
-  const std::string database = text_of_member(record, "db") + text_of_member(record, "database");
-  const std::string ttl = text_of_member(record, "ttl");
-  return refuse_entry_of_dump({type, database, ttl}, line);
+  const auto text = [&record](std::string_view name) { return text_of_member(record, name).value_or(""); };
+  const std::string type = text("type");
+  const std::string database = text("db") + text("database");
+  if ((type.empty() && database.empty()) || !text("content_type").empty()) return {};
+  const std::string ttl = text("ttl");
+  const std::optional<std::string> value = text_of_member(record, "value");
+  return refuse_entry_of_dump({type, database, ttl, value}, line);
 }
 
 class RecordSource final : public JsonSource {

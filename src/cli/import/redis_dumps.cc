@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cli/import/text_input.h"
+#include "core/redis_names.h"
 #include "core/text.h"
 #include "io/saved_text.h"
 
@@ -30,14 +31,21 @@ bool is_rdb_file(std::string_view head) {
   return (has_signature("REDIS") || has_signature("VALKEY")) && head.find('\0') != std::string_view::npos;
 }
 
-// The commands may be in the protocol's form, or as people type them.
-bool is_file_of_commands(std::string_view head) {
+std::vector<std::string_view> lines_without_comments(std::string_view head) {
   std::vector<std::string_view> lines = first_lines(head);
   std::erase_if(lines, [](std::string_view line) { return line.empty() || line.starts_with('#'); });
+  return lines;
+}
+
+bool has_commands_of_protocol(std::string_view head) {
+  const std::vector<std::string_view> lines = lines_without_comments(head);
+  return lines.size() > 1 && lines[0].starts_with('*') && lines[1].starts_with('$') &&
+         is_whole_number(lines[0].substr(1)) && is_whole_number(lines[1].substr(1));
+}
+
+bool has_typed_commands(std::string_view head) {
+  const std::vector<std::string_view> lines = lines_without_comments(head);
   if (lines.empty()) return false;
-  if (lines.size() > 1 && lines[0].starts_with('*') && lines[1].starts_with('$')) {
-    return is_whole_number(lines[0].substr(1)) && is_whole_number(lines[1].substr(1));
-  }
   // Only capitals count, because a key of a table may begin with "set ".
   constexpr auto commands = std::to_array<std::string_view>(
       {"DEL ", "EXPIRE ", "EXPIREAT ", "HMSET ", "HSET ", "LPUSH ", "MSET ", "PEXPIRE ", "PEXPIREAT ", "PSETEX ",
@@ -46,6 +54,50 @@ bool is_file_of_commands(std::string_view head) {
     return std::ranges::any_of(commands, [line](std::string_view name) { return line.starts_with(name); });
   };
   return is_command(lines[0]) && 2 * static_cast<std::size_t>(std::ranges::count_if(lines, is_command)) > lines.size();
+}
+
+Result<void> refuse_commands() {
+  return fail(
+      ErrorCode::invalid_argument,
+      "it has commands of Redis. Send them to the server's --redis-port with 'redis-cli -p PORT --pipe < FILE'. "
+      "Load an append-only file into a Redis server instead, " +
+          std::string(import_from_server));
+}
+
+bool is_collection_of_dump(const DumpMarks& marks) {
+  constexpr auto everyday_words = std::to_array<std::string_view>({"hash", "list", "set", "stream"});
+  const std::string type = io::lower_case(marks.type);
+  if (!is_type_of_redis(type) || type == "string") return false;
+  const bool is_plain_value = marks.value && !marks.value->starts_with('{') && !marks.value->starts_with('[');
+  return !is_plain_value || !marks.database.empty() || !marks.ttl.empty() ||
+         std::ranges::find(everyday_words, type) == everyday_words.end();
+}
+
+enum class DumpMember : std::uint8_t { collection, string, foreign, unknown };
+
+// `json` is the value of one member of an object. It may be cut off.
+DumpMember classify_dump_member(std::string_view json) {
+  if (json.empty()) return DumpMember::unknown;
+  if (!json.starts_with('{')) return DumpMember::foreign;
+  const JsonBeginning object = json_beginning(json);
+  DumpMarks marks;
+  for (std::size_t i = 0; i < object.members.size(); ++i) {
+    const std::string name = io::lower_case(object.members[i].first);
+    if (name == "type") {
+      marks.type = object.members[i].second;
+    } else if (name == "value") {
+      marks.value = object.values[i];
+    } else if (name == "db") {
+      marks.database = object.values[i];
+    } else if (name == "ttl" || name == "pttl" || name == "expireat") {
+      marks.ttl = object.values[i];
+    } else {
+      return DumpMember::foreign;
+    }
+  }
+  if (marks.type.empty() || !marks.value) return DumpMember::unknown;
+  if (is_collection_of_dump(marks)) return DumpMember::collection;
+  return io::lower_case(marks.type) == "string" ? DumpMember::string : DumpMember::foreign;
 }
 
 }  // namespace
@@ -63,34 +115,30 @@ Result<void> refuse_file_of_redis(std::string_view head) {
                 "--dbfilename FILE', " +
                     std::string(import_from_server));
   }
-  if (!is_file_of_commands(head)) return {};
-  return fail(
-      ErrorCode::invalid_argument,
-      "it has commands of Redis. Send them to the server's --redis-port with 'redis-cli -p PORT --pipe < FILE'. "
-      "Load an append-only file into a Redis server instead, " +
-          std::string(import_from_server));
+  return has_commands_of_protocol(head) ? refuse_commands() : Result<void>();
+}
+
+Result<void> refuse_typed_commands(std::string_view head) {
+  return has_typed_commands(head) ? refuse_commands() : Result<void>();
 }
 
 Result<void> refuse_object_of_types(const JsonBeginning& object) {
-  constexpr auto members_of_dumps = std::to_array<std::string_view>({"type", "value", "ttl", "pttl", "expireat", "db"});
-  if (!object.first_value.starts_with('{')) return {};
-  bool has_type = false;
-  bool has_value = false;
-  for (const auto& [name, text] : json_beginning(object.first_value).members) {
-    if (std::ranges::find(members_of_dumps, io::lower_case(name)) == members_of_dumps.end()) return {};
-    has_type = has_type || (name == "type" && is_type_of_redis(text));
-    has_value = has_value || name == "value";
-  }
-  if (!has_type || !has_value) return {};
+  std::vector<DumpMember> members;
+  members.reserve(object.values.size());
+  for (const std::string& json : object.values) members.push_back(classify_dump_member(json));
+  const auto has = [&members](DumpMember kind) { return std::ranges::find(members, kind) != members.end(); };
+  const bool begins_as_dump =
+      !members.empty() && (members.front() == DumpMember::collection || members.front() == DumpMember::string);
+  if (!begins_as_dump || (has(DumpMember::foreign) && !has(DumpMember::collection))) return {};
   return fail(ErrorCode::invalid_argument, dump_with_types() + ". To store each member as JSON, use --format json");
 }
 
 Result<void> refuse_entry_of_dump(const DumpMarks& marks, std::uint64_t line) {
   const bool has_type = is_type_of_redis(marks.type);
-  const bool is_collection = has_type && io::lower_case(marks.type) != "string";
-  const bool is_in_other_database = parse_digits<std::uint64_t>(marks.database).value_or(0) != 0;
+  const std::uint64_t database = parse_digits<std::uint64_t>(marks.database).value_or(0);
+  const bool is_in_other_database = database != 0 && (has_type || database < std::uint64_t{redis_databases});
   const bool has_ttl_of_redis = has_type && marks.ttl == "-1";
-  if (!is_collection && !is_in_other_database && !has_ttl_of_redis) return {};
+  if (!is_collection_of_dump(marks) && !is_in_other_database && !has_ttl_of_redis) return {};
   return wrong_in_line(line, dump_with_types() + ". If it is no dump, rename its 'type' or 'db'");
 }
 

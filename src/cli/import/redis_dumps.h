@@ -1,8 +1,11 @@
 // Files that Redis or its tools have written. None is a format of import, so each is refused with the way to bring it in.
 // Read as another format, a hash would become a string, and all databases would become one.
+//
+// Files of settings also have types such as "list" and "hash", so such a word alone does not make a dump.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "cli/import/json_items.h"
@@ -10,16 +13,19 @@
 
 namespace armazem::cli {
 
-// Fails if the head is that of an RDB file, or of a file with commands.
+// Fails if the head is that of an RDB file, or of a file with commands in the protocol's form.
 [[nodiscard]] Result<void> refuse_file_of_redis(std::string_view head);
-// Fails if the first member of this object is a key's type and value, such as {"h": {"type": "hash", "value": …}}.
+// Fails if most lines begin like commands that people type. The keys of a table can do that, too.
+[[nodiscard]] Result<void> refuse_typed_commands(std::string_view head);
+// Fails if the members of this object are the types and values of keys, such as {"h": {"type": "hash", "value": …}}.
 [[nodiscard]] Result<void> refuse_object_of_types(const JsonBeginning& object);
 
-// What a record or a row says besides its key and value. Each is empty if it says nothing.
+// What a record or a row says besides its key. Each is empty if it says nothing.
 struct DumpMarks {
   std::string_view type;
   std::string_view database;
   std::string_view ttl;
+  std::optional<std::string_view> value;
 };
 // Fails unless it is right to import the entry as a plain value.
 [[nodiscard]] Result<void> refuse_entry_of_dump(const DumpMarks& marks, std::uint64_t line);

@@ -28,7 +28,8 @@ class TableSource final : public EntrySource {
       if (!line) return fail(line.error());
       if (*line == 0) return std::optional<ImportEntry>();
       if (!is_data(row, *line)) continue;
-      const DumpMarks marks{cell_of(row, layout_.type), cell_of(row, layout_.database), cell_of(row, layout_.ttl)};
+      const DumpMarks marks{cell_of(row, layout_.type), cell_of(row, layout_.database), cell_of(row, layout_.ttl),
+                            cell_of(row, layout_.value)};
       if (const Result<void> plain = refuse_entry_of_dump(marks, *line); !plain) return fail(plain.error());
       return std::optional(entry_of(row, *line));
     }
