@@ -83,6 +83,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   void disconnect() override { abort(); }
   void end_after_answers() override;
   [[nodiscard]] std::size_t unsent() const noexcept override { return out_.unsent(); }
+  [[nodiscard]] bool stays_open() const noexcept override { return !ending_ && !socket_.hung_up(); }
 
   const ListenerLoop& on_;
   const ServerOptions& options_;

@@ -151,6 +151,30 @@ def test_a_large_database_is_counted_in_the_background(fresh_sides: Sides, conne
     until(lambda: has({0: 5000, 9: 1}), 120, "the next count has ended", every=0.1)
 
 
+def test_a_flush_ends_the_count_of_a_large_database(redis: RespConnection) -> None:
+    redis("SELECT", 4)
+    for batch in range(3):
+        fill(redis, (f"{batch}-{number}" for number in range(5000)))
+    until(lambda: key_counts(info(redis, "keyspace")) == {4: 15_000}, 60, "the count has ended", every=0.1)
+    assert redis("FLUSHDB") == "OK"
+    assert key_counts(info(redis, "keyspace")) == {}
+
+
+def test_dbsize_may_take_longer_than_one_call_to_the_store(start_server: Start, connect_redis: Connect) -> None:
+    """The connections of one client take turns page by page, so each count takes as long as all together."""
+    filled = start_server(*REDIS_PORT)
+    with RespConnection(filled.redis_address) as redis:
+        redis("SELECT", 1)
+        for batch in range(40):
+            fill(redis, (f"{batch}-{number}" for number in range(5000)))
+    filled.stop()
+    server = start_server(*REDIS_PORT, "--store-timeout", "1s", data=filled.data)
+    counters = [connect_redis(server) for _ in range(30)]
+    for counter in counters:
+        counter.send(encode("SELECT", 1) + encode("DBSIZE"))
+    assert [(counter.read(), counter.read()) for counter in counters] == [("OK", 200_000)] * len(counters)
+
+
 def test_a_store_that_refuses_writes_shows(start_server: Start, connect_redis: Connect) -> None:
     assert info(connect_redis(start_server(*REDIS_PORT)))["aof_last_write_status"] == "ok"
     redis = connect_redis(start_server(*REDIS_PORT, "--store-reserve", "1024GiB"))

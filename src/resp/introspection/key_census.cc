@@ -57,14 +57,25 @@ Task<bool> KeyCensus::count_page(Walk& walk, Deadline deadline) {
   co_return true;
 }
 
-// A walk that has not ended replaces a count only if it has found more keys.
-void KeyCensus::publish(const Walk& walk) {
+// A walk that has not ended replaces a count only if it has found more keys. Returns false if the walk is void,
+// because it began before a flush.
+bool KeyCensus::publish(const Walk& walk) {
   const MutexLock lock(mutex_);
   Database& database = databases_[static_cast<std::size_t>(walk.database)];
+  if (walk.count.begun < database.flushed) return false;
   const bool knew_less = !database.is_large || !database.count || database.count->keys < walk.count.keys;
   if (walk.count.is_complete || knew_less) database.count = walk.count;
   database.is_large = walk.is_large();
   if (walk.count.is_complete) database.rests_until = time_.now() + pause_after_count * walk.busy;
+  return true;
+}
+
+void KeyCensus::note_flush(int database) {
+  const MutexLock lock(mutex_);
+  Database& emptied = databases_[static_cast<std::size_t>(database)];
+  emptied.is_large = false;
+  emptied.rests_until = recent_until_ = MonotonicTime::min();
+  emptied.flushed = time_.now();
 }
 
 KeyCensus::Counts KeyCensus::counts() {
@@ -177,8 +188,8 @@ Task<void> KeyCensus::take_turn() {
     Walk& current = *walk;
     const bool has_answered = co_await count_page(current, Deadline::after(time_.now(), census_page_timeout));
     if (!has_answered) break;
-    publish(current);
-    if (current.count.is_complete) walk.reset();
+    const bool is_valid = publish(current);
+    if (!is_valid || current.count.is_complete) walk.reset();
   }
   next_turn_ = begun + pause_after_turn * (time_.now() - begun);
 }

@@ -42,6 +42,8 @@ class KeyCensus {
   [[nodiscard]] bool is_recent() const;
   // It also notes that the large databases are of interest.
   [[nodiscard]] Counts counts();
+  // Call it after a flush. The next refresh then counts this database, also if it was large.
+  void note_flush(int database);
 
   // Call it a few times per second.
   void tick(TaskScope& scope, MonotonicTime now);
@@ -63,6 +65,7 @@ class KeyCensus {
     bool is_large = false;
     bool is_wanted = false;
     MonotonicTime rests_until = MonotonicTime::min();
+    MonotonicTime flushed = MonotonicTime::min();
   };
 
   Task<bool> count_page(Walk& walk, Deadline deadline);
@@ -70,7 +73,7 @@ class KeyCensus {
   Task<std::optional<std::array<bool, redis_databases>>> find_used_databases(Deadline deadline);
   Task<void> count_small_databases(Deadline deadline);
   Task<void> take_turn();
-  void publish(const Walk& walk);
+  bool publish(const Walk& walk);
   [[nodiscard]] bool is_large(int database) const;
   [[nodiscard]] bool has_refreshed_since(MonotonicTime time) const;
   void note_refresh(std::optional<MonotonicTime> ended_one_begun, MonotonicTime recent_until);

@@ -26,6 +26,7 @@ class KeptOutlet final : public Outlet {
   void disconnect() override { is_closed = true; }
   void end_after_answers() override { is_closed = true; }
   [[nodiscard]] std::size_t unsent() const noexcept override { return bytes.size(); }
+  [[nodiscard]] bool stays_open() const noexcept override { return !is_closed; }
 
   std::string bytes;
   int sends = 0;

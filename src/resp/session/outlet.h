@@ -19,6 +19,8 @@ class Outlet {
   // The same, except that commands which the store is running get their answers first.
   virtual void end_after_answers() = 0;
   [[nodiscard]] virtual std::size_t unsent() const noexcept = 0;
+  // Returns false if the client has closed its side or was killed, or the server stops.
+  [[nodiscard]] virtual bool stays_open() const noexcept = 0;
 
  protected:
   ~Outlet() = default;

@@ -13,6 +13,7 @@
 #include "resp/commands/options.h"
 #include "resp/commands/scan_options.h"
 #include "resp/cursors.h"
+#include "resp/introspection/introspection.h"
 #include "resp/limits.h"
 #include "resp/permissions.h"
 #include "resp/scripts/key_listing.h"
@@ -165,6 +166,7 @@ Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
   for (const std::string& name : names) reply.bulk(name);
 }
 
+// Each page has its own deadline. After that of the first, the count goes on only while the client waits for it.
 Task<void> dbsize(Session& session, Arguments /*arguments*/, Reply& reply) {
   if (!session.identity.may_somewhere(Right::read, "dbsize")) co_return reply.error(no_permission_for_key);
   const Deadline deadline = session.deadline();
@@ -176,10 +178,10 @@ Task<void> dbsize(Session& session, Arguments /*arguments*/, Reply& reply) {
     if (may_estimate && MonotonicClock::now() > estimate_at) {
       co_return reply.integer(std::max(count, session.services.estimate_keys()));
     }
-    const auto found = co_await pages.next("*", deadline);
-    if (!found && found.error().code == ErrorCode::deadline_exceeded) {
+    if (deadline.expired(MonotonicClock::now()) && !session.outlet->stays_open()) {
       co_return reply.error("ERR too many keys to count in time; there are at least " + std::to_string(count));
     }
+    const auto found = co_await pages.next("*", session.deadline());
     if (!found) co_return reply.error(store_error(found.error()));
     count += found->size();
   }
@@ -274,6 +276,7 @@ Task<void> flush(Session& session, Arguments arguments, Reply& reply) {
   const int first = all ? 0 : session.database;
   for (int database = first; database < (all ? redis_databases : first + 1); ++database) {
     const Result<void> emptied = co_await empty_database(session, database);
+    session.services.introspection->census.note_flush(database);
     if (!emptied) co_return reply.error("ERR some keys may be left; send it again: " + emptied.error().message);
   }
   reply.ok();
