@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from support.api_keys import create
+from support.pubsub import own_sides
 from support.resp import NULL, NULL_ARRAY, RespConnection
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, fill, signed_in
 from support.server import Server
@@ -75,6 +76,17 @@ def test_database_0_keeps_its_guard(start_server: Start, connect_redis: Connect,
     if not is_allowed:
         assert_error(first, "ERR database 0 is also the store of HTTP")
     assert everything == first
+
+
+def test_flushall_empties_all_databases_at_once(connect_redis: Connect) -> None:
+    """Beside a cluster, this runs on a SQL store, where each page of keys takes another pass."""
+    with own_sides("--redis-allow-flush") as sides:
+        redis = connect_redis(sides.sending)
+        for database in range(16):
+            redis("SELECT", database)
+            fill(redis, (f"key:{number}" for number in range(2500 if database == 3 else 10)))
+        assert transaction(redis, ("FLUSHALL",), ("SET", "new", 1)) == ["OK", "OK"]
+        assert redis("INFO", "keyspace") == b"# Keyspace\r\ndb15:keys=1,expires=0,avg_ttl=0\r\n"
 
 
 def test_an_api_key_reaches_only_its_own_keys(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:

@@ -1,5 +1,9 @@
-"""The search by pattern and type, the routes below /queues, and the metrics of lengths."""
+"""The search by pattern and type, the routes below /queues, and the metrics of lengths.
 
+Beside a cluster, the figures come from one API process on a SQL store, and the Redis clients use another.
+"""
+
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -7,21 +11,27 @@ import pytest
 
 from support.api_keys import bearer, create
 from support.metrics import fetch_metrics
+from support.pubsub import Sides, own_sides
 from support.resp import RespConnection
-from support.resp_checks import REDIS_PORT, Start
+from support.resp_checks import Start
 from support.wait import until
 from support.waiting import begin_wait
 
 
-@pytest.mark.parametrize("page_size", ["1900", "64"])
-def test_figures(start_server: Start, make_client: Any, page_size: str) -> None:
-    server = start_server(*REDIS_PORT, "--page-size", page_size, "--length-metrics", 'long,db2=a"b,absent,text')
+@pytest.fixture(params=["1900", "64"])
+def sides(request: pytest.FixtureRequest) -> Iterator[Sides]:
+    with own_sides("--page-size", request.param, "--length-metrics", 'long,db2=a"b,absent,text') as made:
+        yield made
+
+
+def test_figures(sides: Sides, make_client: Any) -> None:
+    server, other = sides.listening, sides.sending
     client = make_client(server)
 
     def ask(path: str) -> Any:
         return client.request("GET", path).json()
 
-    with RespConnection(server.redis_address) as redis, RespConnection(server.redis_address) as worker:
+    with RespConnection(other.redis_address) as redis, RespConnection(other.redis_address) as worker:
         redis("RPUSH", "long", *range(3000))
         redis("ZADD", "short", 1, "a")
         redis("SET", "text", "x")
@@ -30,9 +40,10 @@ def test_figures(start_server: Start, make_client: Any, page_size: str) -> None:
         redis("XREADGROUP", "GROUP", "g", "c", "COUNT", 3, "STREAMS", "events", ">")
         redis("SELECT", 2)
         redis("RPUSH", 'a"b', "x", "y")
-        begin_wait(server.address, worker, "BLPOP", "idle", 0)
-        assert ask("/queues/waiting") == {"waiting": [{"key": "idle", "clients": 1}]}
+        begin_wait(other.address, worker, "BLPOP", "idle", 0)
+        until(lambda: ask("/queues/waiting") == {"waiting": [{"key": "idle", "clients": 1}]}, 30, "the wait shows")
         assert ask("/queues/waiting?prefix=x") == {"waiting": []}
+    until(lambda: ask("/queues/waiting") == {"waiting": []}, 30, "the wait has ended")
 
     lengths = ask("/queues/lengths?key=long&key=short&key=text&key=absent")["lengths"]
     found = [(one["type"], one.get("count")) for one in lengths]
