@@ -24,6 +24,10 @@ await visit('/#/keys', {}, async (/** @type {Page} */ page) => {
   await shows(page, '.members tbody tr > *', ['-inf', 'low', '1.5', 'middle']);
   assert.equal(await button(page, 'Edit').count(), 0);
 
+  await open(page, 'job');
+  await shows(page, '.members tbody td', ['{"to": "<b>a</b>", "price": 8.90}', '[x', String.raw`["Error\n at C:\\new"]`]);
+  assert.equal(await page.locator('.members .line-end').count(), 1);
+
   await open(page, 'small-stream');
   await shows(page, '.members tbody tr > *', ['1-0', '<i>n</i> <b>b</b>\nraw \\xffbinary, 1 B']);
   await assertAccessible(page, 'a stream');

@@ -22,6 +22,8 @@ await visit('/#/queues', { viewport: { width: 1440, height: 900 } }, async (page
   await assertAccessible(page, 'queues');
   await pictures('queues');
 
+  await page.getByRole('textbox', { name: 'Prefix' }).fill('sch*');
+  await shows('tr.queue .length', ['1']);
   await page.locator('tr.queue a[title=schedule]').click();
   await page.locator('.members time[datetime="2027-01-15T08:00:00.500Z"]').waitFor();
   await page.getByRole('textbox', { name: 'Keys that begin with' }).fill('*e*');

@@ -66,6 +66,18 @@ const load = (name) => import(new URL(name, folder));
   assert.deepEqual(listing.apply({ ...entry('f', '5'), deleted: true, expired: true }), { at: 3, grown: -1 });
 }
 
+// A list that is short enough to be sorted shows numbers in their order.
+{
+  const { Listing } = await load('listing.js');
+  const entries = (...keys) => keys.map((key) => ({ key, version: '1' }));
+  const listing = new Listing('', { entries: entries('job:1', 'job:10', 'job:10:log', 'job:9'), next: 'cursor' });
+  const keys = () => listing.rows.map((one) => one.key).join(' ');
+  assert.equal(keys(), 'job:1 job:10 job:10:log job:9');
+  listing.add({ entries: entries('x:10ab', 'x:9f00'), next: null });
+  assert.equal(keys(), 'job:1 job:9 job:10 job:10:log x:10ab x:9f00');
+  assert.equal(listing.find('job:9').key, 'job:9');
+}
+
 // The last hour: points that overlap, and gaps.
 {
   const { History, POINTS, STEP } = await load('history.js');

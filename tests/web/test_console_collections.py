@@ -17,6 +17,8 @@ def test_in_the_browser(
     client = make_client(server)
     client.put_json("small-list", ["<b>b</b>", {"base64": "/w=="}], type="list")
     client.put_json("small-zset", {"middle": 1.5, "low": "-inf"}, type="zset")
+    job = {"data": '{"to":"<b>a</b>","price":8.90}', "plain": "[x", "stacktrace": r'["Error\n at C:\\new"]'}
+    client.put_json("job", job, type="hash")
     group = {"kind": "group", "group": "g", "last_id": "0-0"}
     streams: dict[str, list[Any]] = {
         "small-stream": [{"id": "1-0", "fields": {"<i>n</i>": "<b>b</b>", "raw": {"base64": "/w=="}}}],

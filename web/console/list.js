@@ -154,6 +154,7 @@ export function keyList(page) {
     if (opening || loading || !changes.length) return;
     let above = 0;
     const first = Math.floor(grid.scrollTop / rowHeight());
+    const top = first > 0 && listing.sorted?.[first];
     for (const change of changes.splice(0)) {
       page.value.changed(change);
       if (change.deleted) page.tree.doubt();
@@ -165,8 +166,12 @@ export function keyList(page) {
       if (done.at < first) above += done.grown;
       if (counted?.done) counted.count += done.grown;
     }
-    if (hovering) listing.refresh(); else listing.arrange();
-    if (!listing.sorted && above) grid.scrollTop += above * rowHeight();
+    if (hovering && !listing.isSteady) listing.refresh(); else listing.arrange();
+    if (listing.sorted) {
+      const place = top && listing.isSteady ? listing.sorted.findIndex(({ key }) => key === top.key) : -1;
+      above = place < 0 ? 0 : place - first;
+    }
+    if (above) grid.scrollTop += above * rowHeight();
     if (grid.hidden !== (listing.rows.length === 0)) drawEmpty();
     drawRows();
     drawFoot();

@@ -14,8 +14,18 @@ export function compareKeys(a, b) {
 /** Whether a change is news to one who knows this entry. An expiry has the version of the value that has expired. */
 export const isAfter = (change, entry) => (change.expired ? change.version >= entry.version : change.version > entry.version);
 
+// A number that is a word of its own. The digits inside a hash or a UUID mostly are not.
+const NUMBER = /(?<![\p{L}\d])\d+(?![\p{L}\d])/gu;
+const paddedKeys = new WeakMap();
+
+/** Returns a text that puts job:9 before job:10. */
+function paddedKey(entry) {
+  if (!paddedKeys.has(entry)) paddedKeys.set(entry, entry.key.replace(NUMBER, (digits) => digits.padStart(20, '0')));
+  return paddedKeys.get(entry);
+}
+
 const ORDERS = {
-  key: (a, b) => compareKeys(a.key, b.key),
+  key: (a, b) => compareKeys(paddedKey(a), paddedKey(b)),
   type: (a, b) => compareKeys(shapeOf(a.type) ?? '', shapeOf(b.type) ?? ''),
   size: (a, b) => (a.count ?? -1) - (b.count ?? -1) || a.size - b.size, // collections come after strings
   age: (a, b) => b.written - a.written,
@@ -31,16 +41,20 @@ export class Listing {
     this.next = next; // the cursor of the next page; null after the last one
     this.sort = { by: 'key', down: false };
     this.sorted = null; // the entries in another order
+    this.arrange();
   }
 
   get rows() { return this.sorted ?? this.entries; }
   get complete() { return this.next === null; }
   get sortable() { return this.complete && this.entries.length <= SORTED_MAX; }
+  /** Whether a change leaves the other rows in their order. */
+  get isSteady() { return !this.sortable || (this.sort.by === 'key' && !this.sort.down); }
 
   add({ entries, next, examined = 0 }) {
     this.examined += examined;
     this.entries.push(...entries);
     this.next = next;
+    this.arrange();
   }
 
   /** The index of the first key that is not before this one. */
@@ -85,12 +99,13 @@ export class Listing {
   /** Puts the rows in order again after changes. */
   arrange() {
     const { by, down } = this.sort;
-    if (!this.sortable || (by === 'key' && !down)) {
+    if (!this.sortable) {
       this.sorted = null;
       return;
     }
     const direction = down ? -1 : 1;
-    this.sorted = this.entries.toSorted((a, b) => ORDERS[by](a, b) * direction);
+    const sorted = this.entries.toSorted((a, b) => ORDERS[by](a, b) * direction);
+    this.sorted = this.isSteady && sorted.every((entry, i) => entry === this.entries[i]) ? null : sorted;
   }
 
   /** Shows changed entries in the places they have: nothing moves below a pointer. */

@@ -2,6 +2,8 @@
 import { escaped, plainText, shapeOf } from './collection.js';
 import { el } from './elements.js';
 import { clock, day, flat, number, sizeOf, timeIn } from './format.js';
+import { formatJson, jsonFault } from './json.js';
+import { paint } from './look.js';
 import { t } from './words.js';
 
 /** @typedef {import('./collection.js').Member} Member */
@@ -9,6 +11,8 @@ import { t } from './words.js';
 const TEXT_MAX = 4000; // characters of one that are shown
 const BINARY_MAX = 200; // bytes
 const ENTRY_FIELDS_MAX = 50;
+const FORMATTED_MAX = 16_000; // Longer JSON in a field is shown as text.
+const FORMATTED_ROOM = 40; // An object of fewer characters stays on one line.
 
 /** The size of a value as a measure. That of a large collection is not known, so its members are counted. */
 export const extentOf = (/** @type {{size: number, count: number | null, type: string}} */ { size, count, type }) =>
@@ -22,6 +26,18 @@ export function memberText(/** @type {Uint8Array} */ bytes) {
   if (text !== null) return el('span', text.slice(0, TEXT_MAX), text.length > TEXT_MAX && el('small', `… ${size}`));
   return el('span.binary', escaped(bytes.subarray(0, BINARY_MAX)), bytes.length > BINARY_MAX && '…',
     el('small', t('binary, {size}', { size })));
+}
+
+/** The line breaks after each \n are only drawn, so a stack trace is legible and a copy is still JSON. */
+function fieldText(/** @type {Uint8Array} */ bytes) {
+  const text = bytes.length <= FORMATTED_MAX ? plainText(bytes) : null;
+  if (text === null || !/^[{[]/.test(text) || jsonFault(text)) return memberText(bytes);
+  const made = el('span.json', paint(formatJson(text, FORMATTED_ROOM)));
+  for (const string of made.querySelectorAll('.string')) {
+    const parts = String(string.textContent).split(/(\\.)/);
+    string.replaceChildren(...parts.map((part) => (part === '\\n' ? el('span.line-end', part) : part)));
+  }
+  return made;
 }
 
 const heads = (/** @type {string[]} */ ...names) => names.map((name) => el('th', { scope: 'col' }, name));
@@ -51,7 +67,7 @@ export function membersTable(members, shape, indexOf = (place) => place) {
     el(`table.members.of-${shape}`, el('thead', el('tr', titles)), el('tbody', rows));
   if (shape === 'stream') return table(heads(t('Entry'), t('Fields')), members.map(entryRow));
   const row = (/** @type {unknown} */ head, /** @type {Uint8Array} */ content) =>
-    el('tr', el('th', { scope: 'row' }, head), el('td', memberText(content)));
+    el('tr', el('th', { scope: 'row' }, head), el('td', shape === 'hash' ? fieldText(content) : memberText(content)));
   const rows = members.map(({ name, value, score }, place) =>
     (shape === 'hash' ? row(memberText(name), value) : row(score ? dated(score) : number(indexOf(place)), name)));
   const titles = { hash: fieldHeads(), list: heads(t('Index'), t('Value')), zset: heads(t('Score'), t('Member')) };

@@ -2,7 +2,7 @@
 import { button, el, keyText, patch, svg } from './elements.js';
 import { folderOf } from './folders.js';
 import { number } from './format.js';
-import { QueueSurvey, trendOf } from './queue_survey.js';
+import { QUEUES_MAX, QueueSurvey, trendOf } from './queue_survey.js';
 import { address, readable, reasonOf } from './session.js';
 import { streamGroups } from './stream_groups.js';
 import { t } from './words.js';
@@ -48,8 +48,9 @@ export function queuesPage(main, where) {
   prefix.oninput = () => {
     clearTimeout(typing);
     typing = window.setTimeout(() => {
-      window.history.replaceState(null, '', address('queues', prefix.value));
-      [survey, opened] = [new QueueSurvey(prefix.value), null];
+      const beginning = prefix.value.replace(/\*$/, ''); // The page Keys takes bull:* too.
+      window.history.replaceState(null, '', address('queues', beginning));
+      [survey, opened] = [new QueueSurvey(beginning), null];
       renew();
     }, TYPING_MS);
   };
@@ -105,7 +106,9 @@ export function queuesPage(main, where) {
     const further = () => { survey.searchFurther(); renew(); };
     const progress = t('Keys examined so far: {n}.', { n: number(examined) });
     patch(about, el('p', t('Longest first. The trend covers up to five minutes since you opened this page.'), ' ',
-      !isComplete && progress, ' ', isPaused && button('.link', t('Search further'), further)));
+      queues.length >= QUEUES_MAX && t('Only the {n} longest are shown.', { n: number(QUEUES_MAX) }), ' ',
+      !isComplete && progress, ' ',
+      isPaused && [t('A prefix shortens the search.'), ' ', button('.link', t('Search further'), further)]));
     const heads = Object.entries({
       name: t('Key'), type: t('Type'), length: t('Length'), trend: t('Trend'), clients: t('Waiting clients'),
     }).map(([name, text]) => el(`th.${name}`, { scope: 'col' }, text));

@@ -50,12 +50,14 @@ export function streamGroups(key, onchange) {
     if (!found) return null;
     if (!page) return el('p.quiet', t('This stream has no consumer groups.'));
     const { count, pending, next } = page;
+    const isFirst = place.after === '0-0';
     return [
       table([t('Group'), t('Consumers'), t('Pending'), t('Unread')], found.groups.map(groupRow)),
       found.count > found.groups.length && el('p.quiet', t('Groups: {n}', { n: number(found.count) })),
       el('div.pager', el('span.range', t('Delivered, but not acknowledged: {n}', { n: number(count) })),
-        button('', t('From the start'), () => go(place.group), { disabled: place.after === '0-0' }),
-        button('', t('Next'), () => go(place.group, next), { disabled: !next })),
+        (next || !isFirst) ? [
+          button('', t('From the start'), () => go(place.group), { disabled: isFirst }),
+          button('', t('Next'), () => go(place.group, next), { disabled: !next })] : null),
       pending.length > 0 && table([t('Entry'), t('Consumer'), t('Delivered'), t('Deliveries')], pending.map(pendingRow)),
     ];
   }

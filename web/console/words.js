@@ -428,6 +428,8 @@ export const PORTUGUESE = {
   'Longest first. The trend covers up to five minutes since you opened this page.':
     'As mais longas primeiro. A tendência abrange até cinco minutos desde que abriu esta página.',
   'Keys examined so far: {n}.': 'Chaves examinadas até agora: {n}.',
+  'Only the {n} longest are shown.': 'Só aparecem as {n} mais longas.',
+  'A prefix shortens the search.': 'Um prefixo encurta a procura.',
   'Search further': 'Continuar a procurar',
   '{n} of {examined} keys so far': '{n} de {examined} chaves até agora',
   'Filter by type': 'Filtrar por tipo',
