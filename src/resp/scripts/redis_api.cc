@@ -100,7 +100,7 @@ std::string quoted_name(std::string_view name) {
 }
 
 // Returns a sentence with the name and the first keys of the command on the stack, which has failed with this error.
-std::string describe_command(lua_State* lua, std::string_view error) {
+std::string describe_failed_command(lua_State* lua, std::string_view error) {
   constexpr std::size_t shown_keys_max = 3;
   std::vector<std::string_view> texts;
   for (int i = 1; i <= lua_gettop(lua) && lua_type(lua, i) == LUA_TSTRING; ++i) texts.push_back(lua_text(lua, i));
@@ -156,7 +156,7 @@ void run_command(lua_State* lua, Reply& reply) {
   script.allowance.next_look = allowance.next_look;
   if (!usage.exceeded.empty()) {
     usage.error_of_command.clear();
-    usage.failed_command = describe_command(lua, {});
+    usage.failed_command = describe_failed_command(lua, {});
   }
   check_limits(lua);
 }
@@ -170,7 +170,7 @@ int call_command(lua_State* lua) {
   if (fails) {
     ScriptUsage& usage = usage_of(lua);
     usage.error_of_command = without_line_ends(std::string_view(answer).substr(1));
-    usage.failed_command = describe_command(lua, usage.error_of_command);
+    usage.failed_command = describe_failed_command(lua, usage.error_of_command);
   }
   std::string_view rest = answer;
   push_answer(lua, rest);
