@@ -141,7 +141,7 @@ Tree Container::tree(std::size_t which, Tree::Order order) noexcept {
   return {view_->workspace(), *head_, which, order, view_->page_bytes()};
 }
 
-std::string Container::key_of(std::string_view name) const { return key_of_name(head_->id, name); }
+std::string Container::key_of(std::string_view name) const { return key_of_name(head_->id, shape_, name); }
 // NOLINTEND(bugprone-unchecked-optional-access)
 
 // ---- the tree of names
@@ -195,23 +195,20 @@ MemberPage Container::scan_names(std::uint64_t cursor, std::size_t count) {
   return page;
 }
 
-// The hashes are spread evenly, so a random one meets a leaf about in proportion to its members.
-Collection Container::pick_names(std::int64_t count) {
+Collection Container::pick_names(std::int64_t count, const Picker& pick_one) {
   const auto wanted = count < 0 ? 0 - static_cast<std::uint64_t>(count) : static_cast<std::uint64_t>(count);
   if (!head_ || wanted > size() / picked_part_max) return pick_from(all_names(), count);
   Collection picked;
   std::unordered_set<const char*> seen;
-  Tree by_name = names();
   const std::uint64_t seed = view_->random();
   std::uint64_t missing = 0;
   for (std::uint64_t tries = 0; picked.size() + missing < wanted; ++tries) {
     if (tries > wanted * tries_per_pick_max) return pick_from(all_names(), count);
-    const std::uint64_t random = nth_random_number(seed, tries);
-    const auto entry = by_name.pick_near(key_of_name_hash(random % name_hash_end), random / name_hash_end);
-    if (!entry) {
+    const std::optional<CollectionMember> member = pick_one(nth_random_number(seed, tries));
+    if (!member) {
       ++missing;
-    } else if (count < 0 || seen.insert(entry->key.data()).second) {
-      picked.push_back(named_member(*entry));
+    } else if (count < 0 || seen.insert(member->name.data()).second) {
+      picked.push_back(*member);
     }
   }
   return picked;

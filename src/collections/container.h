@@ -49,6 +49,9 @@ class Container {
   [[nodiscard]] std::size_t unpageable_bytes() const;
 
  protected:
+  // It chooses a member of a paged collection by a random number. It finds none if a page is missing.
+  using Picker = std::function<std::optional<CollectionMember>(std::uint64_t)>;
+
   // `key` must have been declared with its value, or opened. `view` must outlive the container.
   Container(TransactionView& view, std::size_t key, Shape shape, Start start);
 
@@ -80,7 +83,7 @@ class Container {
   // These two are for a hash, set or sorted set. A flat one is one page.
   [[nodiscard]] MemberPage scan_names(std::uint64_t cursor, std::size_t count);
   // Returns different members, as far as there are any. With a negative count it returns that many, with repetitions.
-  [[nodiscard]] Collection pick_names(std::int64_t count);
+  [[nodiscard]] Collection pick_names(std::int64_t count, const Picker& pick_one);
   [[nodiscard]] Collection all_names();
 
   // NOLINTBEGIN(cppcoreguidelines-non-private-member-variables-in-classes,misc-non-private-member-variables-in-classes)

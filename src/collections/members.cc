@@ -2,12 +2,22 @@
 
 #include <utility>
 
+#include "collections/name_hash.h"
+
 namespace armazem {
 
 std::optional<std::string_view> Members::find(std::string_view name) {
   if (is_paged()) return names().find(key_of(name));
   const CollectionMember* const found = find_member(flat_, name);
   return found != nullptr ? std::optional(found->value) : std::nullopt;
+}
+
+// The hashes are spread evenly, so a random one meets a leaf about in proportion to its members.
+Collection Members::pick(std::int64_t count) {
+  return pick_names(count, [this](std::uint64_t random) {
+    const auto entry = names().pick_near(key_of_name_hash(random % name_hash_end), random / name_hash_end);
+    return entry ? std::optional(named_member(*entry)) : std::nullopt;
+  });
 }
 
 std::size_t Members::put(Collection members) {

@@ -23,7 +23,7 @@ class Members : public Container {
   [[nodiscard]] Collection all() { return all_names(); }
   // Returns about `count` members. The first page has the cursor 0.
   [[nodiscard]] MemberPage scan(std::uint64_t cursor, std::size_t count) { return scan_names(cursor, count); }
-  [[nodiscard]] Collection pick(std::int64_t count) { return pick_names(count); }
+  [[nodiscard]] Collection pick(std::int64_t count);
 
   // Adds or replaces. Of equal names, the last one counts. Returns how many are new.
   std::size_t put(Collection members);

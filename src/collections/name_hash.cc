@@ -1,5 +1,6 @@
 #include "collections/name_hash.h"
 
+#include <algorithm>
 #include <array>
 #include <bit>
 
@@ -7,6 +8,7 @@ namespace armazem {
 namespace {
 
 constexpr std::size_t sip_word_bytes = sizeof(std::uint64_t);
+constexpr std::size_t added_bytes = 2;
 
 // A short text is filled up with zeros.
 std::uint64_t first_word_of(std::string_view bytes) noexcept {
@@ -66,8 +68,12 @@ std::uint64_t sip_hash(const CollectionId& key, std::string_view bytes) noexcept
   return state.finish();
 }
 
-std::string key_of_name(const CollectionId& id, std::string_view name) {
-  std::string key = key_of_name_hash(sip_hash(id, name) >> (64 - 8 * name_hash_bytes));
+std::string key_of_name(const CollectionId& id, Shape shape, std::string_view name) {
+  const std::size_t hashed_bytes = name.size() - (shape == Shape::sorted_set ? std::min(name.size(), added_bytes) : 0);
+  std::uint64_t added = 0;
+  for (const char byte : name.substr(hashed_bytes)) added = added << 8U | static_cast<unsigned char>(byte);
+  const std::uint64_t hash = sip_hash(id, name.substr(0, hashed_bytes)) >> (64 - 8 * name_hash_bytes);
+  std::string key = key_of_name_hash((hash + added) % name_hash_end);
   key.append(name);
   return key;
 }

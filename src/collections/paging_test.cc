@@ -49,7 +49,16 @@ TEST(NameHash, IsSipHash) {
   std::iota(key.begin(), key.end(), 0);
   EXPECT_EQ(sip_hash(key, ""), 0x726F'DB47'DD0E'0E31U);
   EXPECT_EQ(sip_hash(key, {key.data(), 15}), 0xA129'CA61'49BE'45E5U);
-  EXPECT_EQ(key_of_name(key, ""), "\x72\x6F\xDB\x47\xDD");
+  EXPECT_EQ(key_of_name(key, Shape::hash, ""), "\x72\x6F\xDB\x47\xDD");
+}
+
+TEST(NameHash, ASortedSetAddsTheLastTwoBytes) {
+  CollectionId key{};
+  std::iota(key.begin(), key.end(), 0);
+  EXPECT_EQ(key_of_name(key, Shape::sorted_set, ""), "\x72\x6F\xDB\x47\xDD");
+  EXPECT_EQ(key_of_name(key, Shape::sorted_set, "\xFF"), "\x72\x6F\xDB\x48\xDC\xFF");
+  const std::string stem(key.data(), 15);
+  EXPECT_EQ(key_of_name(key, Shape::sorted_set, stem + "\x01\x02"), "\xA1\x29\xCA\x62\x4B" + stem + "\x01\x02");
 }
 
 TEST(Paging, BeginsAboveTheFlatLimits) {

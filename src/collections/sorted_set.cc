@@ -98,6 +98,13 @@ Collection SortedSet::read(RankRange range, Direction direction) {
   return found;
 }
 
+Collection SortedSet::pick(std::int64_t count) {
+  return pick_names(count, [this](std::uint64_t random) {
+    const Collection found = read({random % size(), 1});
+    return found.empty() ? std::nullopt : std::optional(found.front());
+  });
+}
+
 // ---- writing
 
 void SortedSet::expect(bool agreement) const noexcept {

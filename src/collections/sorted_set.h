@@ -39,7 +39,7 @@ class SortedSet : public Container {
   [[nodiscard]] Collection read(RankRange range, Direction direction = Direction::forward);
   // Returns about `count` members. The first page has the cursor 0.
   [[nodiscard]] MemberPage scan(std::uint64_t cursor, std::size_t count) { return scan_names(cursor, count); }
-  [[nodiscard]] Collection pick(std::int64_t count) { return pick_names(count); }
+  [[nodiscard]] Collection pick(std::int64_t count);
 
   // `old` is what `score(name)` has returned.
   void put(std::string_view name, std::optional<double> old, double score);

@@ -77,7 +77,7 @@ void TreeCheck::summarize_leaf(const PageView& leaf, Summary& summary) const {
   for (std::size_t i = 0; i < leaf.size(); ++i) {
     const auto [key, value] = leaf.entry(i);
     summary.has_names = summary.has_names && key.size() >= name_hash_bytes && (!is_sorted_set || is_score(value)) &&
-                        key == key_of_name(id_, key.substr(name_hash_bytes));
+                        key == key_of_name(id_, owner->second.shape, key.substr(name_hash_bytes));
     summary.has_scores = summary.has_scores && is_score(key.substr(0, sizeof(ScoreBytes)));
     if (summary.has_names && is_sorted_set) {
       summary.digest_as_names += digest_of_member(id_, value, key.substr(name_hash_bytes));

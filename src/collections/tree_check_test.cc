@@ -40,8 +40,8 @@ class TreeCheckTest : public testing::Test {
   }
   // Page 1 is above two leaves. Returns their keys.
   std::pair<std::string, std::string> put_hash() {
-    std::string low = key_of_name(id_, std::string(100, 'a'));
-    std::string high = key_of_name(id_, std::string(100, 'b'));
+    std::string low = key_of_name(id_, Shape::hash, std::string(100, 'a'));
+    std::string high = key_of_name(id_, Shape::hash, std::string(100, 'b'));
     if (low > high) std::swap(low, high);
     put_head("hash", Shape::hash, {{1, 2}});
     put_inner(1, 1, {{"", {2, 0}}, {high, {3, 0}}});
@@ -52,7 +52,7 @@ class TreeCheckTest : public testing::Test {
   void put_sorted_set(double score_by_name, double score_by_rank) {
     const auto text = [](double score) { return std::string(score_bytes(score).data(), sizeof(ScoreBytes)); };
     put_head("zset", Shape::sorted_set, {{1, 1}, {2, 1}});
-    put_leaf(1, {{key_of_name(id_, "m"), text(score_by_name)}});
+    put_leaf(1, {{key_of_name(id_, Shape::sorted_set, "m"), text(score_by_name)}});
     put_leaf(2, {{text(score_by_rank) + "m", ""}});
   }
   // Its only entry is 5-0, which is pending for the consumer "c".
