@@ -94,5 +94,6 @@ armazem_test(resp_test LABEL unit
     pubsub/broker_test.cc
     run_test.cc
     runner_test.cc
+    scripts/block_cache_test.cc
     session/multi_test.cc
   USES armazem_resp armazem_test_doubles armazem_io)

@@ -101,6 +101,7 @@ class Interpreter {
     const std::size_t value_bytes_max = call != nullptr ? call->allowance.value_bytes_max : 0;
     const ScriptUsage before = std::exchange(usage_, ScriptUsage());
     usage_.call = call;
+    usage_.blocks = &blocks_;
     usage_.time_max = call != nullptr ? call->allowance.script_time_max : script_limits::short_time_max;
     usage_.memory_bytes = before.memory_bytes;
     usage_.memory_bytes_max = before.memory_bytes + script_limits::memory_bytes_max;
@@ -189,6 +190,7 @@ class Interpreter {
                      std::to_string(usage_.error_line) + "." + (is_of_command ? usage_.failed_command : ""));
   }
 
+  BlockCache blocks_;
   ScriptUsage usage_;
   lua_State* lua_ = nullptr;
   int globals_ = LUA_NOREF;

@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include "resp/commands/call.h"
+#include "resp/scripts/block_cache.h"
 #include "resp/scripts/processor_stopwatch.h"
 
 namespace armazem::resp {
@@ -21,6 +22,7 @@ namespace armazem::resp {
 // What the running script has used. It belongs to an interpreter, which is never used again once `exceeded` is set.
 struct ScriptUsage {
   Call* call = nullptr;
+  BlockCache* blocks = nullptr;
   std::size_t memory_bytes = 0;  // of the whole interpreter
   std::size_t memory_bytes_max = 0;
   std::size_t block_bytes_max = 0;

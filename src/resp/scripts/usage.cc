@@ -5,7 +5,6 @@
 // time runs more often when the interpreter holds a large block. Functions whose work is not proportional to one block
 // use a StepMeter.
 #include <algorithm>
-#include <cstdlib>
 
 #include "resp/scripts/lua_state.h"
 #include "resp/scripts/step_meter.h"
@@ -62,21 +61,14 @@ bool may_grow(ScriptUsage& usage, std::size_t old_size, std::size_t size) noexce
 
 }  // namespace
 
-// NOLINTBEGIN(cppcoreguidelines-no-malloc): Lua's interface
 void* allocate_for_lua(void* of_usage, void* block, std::size_t old_size, std::size_t size) {
   auto& usage = *static_cast<ScriptUsage*>(of_usage);
   if (size > old_size && !may_grow(usage, old_size, size)) return nullptr;
-  void* moved = nullptr;
-  if (size == 0) {
-    std::free(block);
-  } else {
-    moved = std::realloc(block, size);
-    if (moved == nullptr) return nullptr;
-  }
+  void* const moved = usage.blocks->resize(block, old_size, size);
+  if (moved == nullptr && size > 0) return nullptr;
   usage.memory_bytes += size - old_size;
   return moved;
 }
-// NOLINTEND(cppcoreguidelines-no-malloc)
 
 ScriptUsage& usage_of(lua_State* lua) noexcept {
   void* usage = nullptr;
