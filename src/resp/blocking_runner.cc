@@ -15,6 +15,14 @@ namespace {
 constexpr std::chrono::milliseconds alarm_horizon{300};
 // The clock counts nanoseconds, and would overflow after 292 years.
 constexpr std::chrono::years longest_timeout{100};
+// Waits of a second or more end on a common beat, so that one wake-up of the loop answers many idle workers.
+constexpr std::chrono::seconds long_timeout{1};
+using TimeoutBeat = std::chrono::duration<std::int64_t, std::ratio<1, 20>>;
+
+MonotonicTime end_of_wait(std::chrono::milliseconds timeout) {
+  const MonotonicTime end = MonotonicClock::now() + timeout;
+  return timeout < long_timeout ? end : MonotonicTime(std::chrono::ceil<TimeoutBeat>(end));
+}
 
 // It reads only what no try changes, because the store may still be running `run`.
 std::shared_ptr<Run> copy_of_command(const Run& run) {
@@ -79,7 +87,7 @@ std::optional<std::string> BlockingRunner::join_lines(Wait& wait, const Run& run
 
 void BlockingRunner::note_empty_try(Wait& wait, Try& empty) {
   const std::chrono::milliseconds timeout = empty.outcome.timeout;
-  if (!wait.kept && timeout.count() > 0 && timeout < longest_timeout) wait.timeout_at = MonotonicClock::now() + timeout;
+  if (!wait.kept && timeout.count() > 0 && timeout < longest_timeout) wait.timeout_at = end_of_wait(timeout);
   if (empty.outcome.line != line_) {
     wait.waiter.reset();  // It has joined the lines of an earlier command, and passes their wake-up on.
     line_ = std::move(empty.outcome.line);
