@@ -35,6 +35,17 @@ def test_over_a_limit_its_writes_are_dropped(brief_redis: RespConnection, key: s
     assert brief_redis("EVAL", "return redis.call('incr', KEYS[1])", 1, key) == 3
 
 
+@pytest.mark.parametrize("command", ["'set', KEYS[2]", "'hset', KEYS[2], 'result'", "'rpush', KEYS[2]"])
+def test_a_value_that_ends_a_script_drops_its_writes(redis: RespConnection, key: str, command: str) -> None:
+    """Scripts for Redis do not expect this error. BullMQ's would mark a job as completed, and lose its result."""
+    arguments = f"({command}, ('x'):rep({MiB + 1}))"
+    refused = redis("EVAL", f"{WRITE} redis.call{arguments}", 2, key, f"{key}:large")
+    assert_error(refused, f"ERR the value would have {MiB + 1} bytes", "--value-max", "writes were dropped")
+    assert redis("EXISTS", key) == 0
+    assert redis("EVAL", f"{WRITE} redis.pcall{arguments} return 1", 2, key, f"{key}:large") == 1
+    assert redis("EXISTS", key) == 1
+
+
 @pytest.mark.parametrize("name", FEW_INSTRUCTIONS)
 def test_time_is_counted_where_instructions_are_few(
     brief_server: Server, brief_redis: RespConnection, name: str

@@ -54,7 +54,7 @@ bool Call::fits(std::size_t value_bytes) {
   allowance.work += value_bytes;
   if (value_bytes <= allowance.value_bytes_max) return true;
   allowance.work -= value_bytes;
-  reply.error("ERR the value would have " + std::to_string(value_bytes) + " bytes, but --value-max allows " +
+  reply.error(std::string(value_too_large) + std::to_string(value_bytes) + " bytes, but --value-max allows " +
               std::to_string(allowance.value_bytes_max));
   return false;
 }

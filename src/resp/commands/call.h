@@ -28,6 +28,7 @@ struct ScriptContext;
 
 inline constexpr std::string_view syntax_error = "ERR syntax error";
 inline constexpr std::string_view wrong_type = "WRONGTYPE Operation against a key holding the wrong kind of value";
+inline constexpr std::string_view value_too_large = "ERR the value would have ";  // The rest names the sizes.
 inline constexpr std::string_view not_an_integer = "ERR value is not an integer or out of range";
 inline constexpr std::string_view not_a_float = "ERR value is not a valid float";
 inline constexpr std::string_view would_overflow = "ERR increment or decrement would overflow";
