@@ -1,5 +1,6 @@
-// How many entries a consumer group has read, and how many it has left. These are the rules of Redis 7.2: they use only
-// the counters of the stream, so a number is unknown if a deleted entry lies in between.
+// How many entries a consumer group has read, and how many it has left. As in Redis, these follow from the counters of
+// the stream, so a number is unknown if a deleted entry lies in between. Entries that were removed before the group got
+// them count as read. Redis 7.2 misses some of those, and then shows a lag that never ends.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +22,7 @@ class StreamProgress {
   [[nodiscard]] std::optional<std::int64_t> lag_of(const StreamGroup& group) const noexcept;
 
  private:
-  [[nodiscard]] bool has_deletions_from(StreamId id) const noexcept;
+  [[nodiscard]] bool has_all_entries_after(StreamId id) const noexcept;
   // Returns how many entries had been added when this one came.
   [[nodiscard]] std::optional<std::uint64_t> added_up_to(StreamId id) const noexcept;
 

@@ -15,13 +15,16 @@ from support.own_servers import own_database
 from support.pubsub import MARK, messages_until_mark, subscribed
 from support.random_stream_commands import KEYS, NAMES_OF_7_2, Command, StreamCommands, without_clocks
 from support.real_redis import RealRedis, real_redis
-from support.resp import Error, RespConnection
+from support.redis_differences import in_order
+from support.resp import Error, RespConnection, Typed
 from support.resp_checks import PAGE_SIZES, REDIS_PORT, Connect
 from support.server import Server
 
 COMMANDS = int(os.environ.get("ARMAZEM_DIFFERENTIAL_COMMANDS", "4000"))
 COMMANDS_OF_A_ROUND = 300
 IN_SCRIPT = "redis.setresp(tonumber(ARGV[1])) return redis.pcall(unpack(ARGV, 2))"
+# After a deletion, these differ even between patch releases of Redis. test_stream_commands.py checks them by counting.
+PROGRESS_NAMES = {b"entries-read", b"lag"}
 # Redis 7.0 words these errors differently.
 REWORDED_IN_7_2 = re.compile("ERR Unbalanced|ERR Wrong number of args")
 # Redis 7.0 says this if a millisecond has no sequence number left.
@@ -49,9 +52,7 @@ class StreamTwin:
         self.ours, self.theirs, self.version, self.protocol = ours, theirs, version, protocol
         self.answered: Counter[str] = Counter()
         self.history: list[Command] = []
-        # Later versions have corrected the rules for these two.
-        later = {b"entries-read", b"lag"} if version > (7, 2) else set()
-        self.ignored = NAMES_OF_7_2 if version < (7, 2) else later
+        self.ignored = PROGRESS_NAMES | (NAMES_OF_7_2 if version < (7, 2) else set())
         for connection in (ours, theirs):
             connection("HELLO", protocol)
 
@@ -61,12 +62,21 @@ class StreamTwin:
         our = self.ours(*sent)
         if self.version < (7, 2) and our == CHECKED_SINCE_7_2:
             return
+        if (
+            self.version > (7, 2)
+            and command[0] in ("xread", "xreadgroup")
+            and "+" in command
+            and isinstance(our, Error)
+        ):
+            return  # Later versions take "+" for the last entry.
         their = self.theirs(*sent)
         if isinstance(our, Error) and isinstance(their, Error) and self.may_be_reworded(our, their):
             our, their = our.text.split()[0], their.text.split()[0]
         elif not isinstance(our, Error):
             self.answered[command[0]] += 1
             self.add_consumer(command)
+        if in_script and isinstance(our, Typed):  # A map has been a table of Lua, which has no order.
+            our, their = in_order(our), in_order(their)
         now_ms = round(time.time() * 1000)
         our, their = (without_clocks(command, answer, self.ignored, now_ms) for answer in (our, their))
         assert our == their, f"{sent!r} after {self.history[-12:-1]!r}"
@@ -137,6 +147,20 @@ def test_approximate_trimming_of_small_entries(twin: StreamTwin, key: str, rule:
     twin.compare(["xtrim", key, *rule.split()])
     twin.compare(["xadd", key, *rule.split(), 1001, "f", "v"])
     twin.compare(["xrange", key, "-", "+", "count", 1])
+
+
+def test_the_progress_of_groups_without_deletions(twin: StreamTwin, key: str) -> None:
+    twin.ignored -= PROGRESS_NAMES
+    commands = (
+        "xgroup create K early 0 mkstream, xadd K 1 f v, xadd K 2 f v, xadd K 3 f v, xgroup create K late $,"
+        "xgroup create K middle 2, xgroup create K told 2 entriesread 2, xreadgroup group early c count 1 streams K >,"
+        "xreadgroup group early c count 1 streams K >, xadd K 4 f v, xreadgroup group middle c count 1 streams K >,"
+        "xreadgroup group middle c streams K >, xreadgroup group told c count 1 streams K >, xgroup setid K early 0,"
+        "xreadgroup group late c streams K >, xgroup setid K told 3 entriesread 1"
+    )
+    for command in commands.split(","):
+        twin.compare([key if word == "K" else word for word in command.split()])
+        twin.compare(["xinfo", "groups", key])
 
 
 def test_the_ends_of_ids(twin: StreamTwin, key: str) -> None:

@@ -1,5 +1,6 @@
 """What streams do beyond the answers that test_differential_streams.py compares: limits, waiting, and stored state."""
 
+import random
 import select
 import time
 from typing import Any
@@ -7,8 +8,8 @@ from typing import Any
 import pytest
 
 from support.client import Client
-from support.resp import NULL_ARRAY, RespConnection, encode
-from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error
+from support.resp import NULL, NULL_ARRAY, RespConnection, encode
+from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, held_bytes
 from support.server import Server
 from support.streams import fill_stream, stream_content
 from support.wait import until
@@ -73,7 +74,8 @@ def test_entries_and_names_have_limits(redis: RespConnection, key: str) -> None:
 
 
 def test_a_consumer_that_never_acknowledges_is_stopped_alone(start_server: Start, connect_redis: Connect) -> None:
-    redis = connect_redis(start_server(*REDIS_PORT))
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
     add = "for i = 1, 1001 do redis.call('xadd', KEYS[1], '*', 'f', '') end"
     read = "return #redis.call('xreadgroup', 'group', 'g', ARGV[1], 'count', 1001, 'streams', KEYS[1], '>')[1][2]"
     redis("XGROUP", "CREATE", "s", "g", 0, "MKSTREAM")
@@ -86,6 +88,35 @@ def test_a_consumer_that_never_acknowledges_is_stopped_alone(start_server: Start
     assert redis("XACK", "s", "g", oldest) == 1
     assert redis("EVAL", read, 1, "s", "lazy") == 1
     assert redis("XPENDING", "s", "g")[3] == [[b"lazy", b"100000"], [b"other", b"1"]]
+
+    # A claim only moves an entry, so it may exceed the limit.
+    taken = redis("XPENDING", "s", "g", "-", "+", 1, "other")[0][0]
+    assert redis("XCLAIM", "s", "g", "lazy", 0, taken, "JUSTID") == [taken]
+    assert redis("XPENDING", "s", "g")[3] == [[b"lazy", b"100001"]]
+    assert_error(redis("XREADGROUP", "GROUP", "g", "lazy", *one_more), "ERR", str(PENDING_MAX), "XACK")
+    until(lambda: held_bytes(server.address) == 0, 20, "pending entries take none of the client's share")
+    assert redis("XGROUP", "DESTROY", "s", "g") == 1
+
+
+@pytest.mark.parametrize("removal", ["XDEL K 3", "XTRIM K MAXLEN 2"])
+def test_the_lag_ends_when_a_group_has_passed_removed_entries(redis: RespConnection, key: str, removal: str) -> None:
+    read = ("XREADGROUP", "GROUP", "g", "c", "COUNT", 1, "STREAMS", key, ">")
+    redis.pipeline([*(("XADD", key, number, "f", "v") for number in range(1, 6)), ("XGROUP", "CREATE", key, "g", 0)])
+    redis.pipeline([read, read, [key if word == "K" else word for word in removal.split()], read, read])
+    group = named(redis("XINFO", "GROUPS", key)[0])
+    assert (group[b"last-delivered-id"], group[b"entries-read"], group[b"lag"]) == (b"5-0", 5, 0)
+
+
+def test_a_known_lag_is_the_number_of_unread_entries(redis: RespConnection, key: str, seeded: random.Random) -> None:
+    redis("XGROUP", "CREATE", key, "g", 0, "MKSTREAM")
+    for number in range(1, 501):
+        add = ("XADD", key, number, "f", "v")
+        read = ("XREADGROUP", "GROUP", "g", "c", "COUNT", seeded.randint(1, 3), "NOACK", "STREAMS", key, ">")
+        delete, trim = ("XDEL", key, seeded.randint(max(number - 6, 0), number)), ("XTRIM", key, "MAXLEN", number % 5)
+        redis(*seeded.choices([add, read, delete, trim], [6, 3, 2, 1])[0])
+        group = named(redis("XINFO", "GROUPS", key)[0])
+        unread = len(redis("XRANGE", key, b"(" + group[b"last-delivered-id"], "+"))
+        assert group[b"lag"] in (NULL, unread), number
 
 
 def test_an_empty_poll_writes_nothing(redis: RespConnection, client: Client, key: str) -> None:
