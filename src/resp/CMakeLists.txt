@@ -92,6 +92,7 @@ armazem_test(resp_test LABEL unit
     commands/options_test.cc
     planner_test.cc
     pubsub/broker_test.cc
+    pubsub/subscriber_counts_test.cc
     run_test.cc
     runner_test.cc
     scripts/block_cache_test.cc

@@ -74,11 +74,25 @@ class BrokerTest : public RespTest {
     feed_.listener->on_events({&event, 1});
   }
 
+  // Runs an exclusive command on the loop, in a turn of its own.
+  bool uses_up_a_turn(const std::string& line) {
+    bool is_over = false;
+    io::run_to_end(loops_[0], run_in_new_turn(line, is_over));
+    return is_over;
+  }
+
   ScriptedFeed feed_;
   Broker scripted_broker_{loops_, feed_, transactor_, time_, false};
   KeptOutlet outlet_;
 
  private:
+  Task<void> run_in_new_turn(std::string line, bool& is_over) {
+    Turn& turn = client_.session.shares.turn();
+    co_await others_first(&turn);
+    resp::Run run;
+    co_await client_.planner.plan_exclusive(request_of(line), run);
+    is_over = turn.over();
+  }
   Task<void> call_and_catch_up(const std::function<void()>& function) {
     function();
     co_await scripted_broker_.catch_up(0);
@@ -129,6 +143,16 @@ TEST_F(BrokerTest, ALoopThatFallsBehindPausesPublishersAndThenClosesItsSubscribe
   });
   EXPECT_TRUE(outlet_.is_closed);
   EXPECT_FALSE(scripted_broker_.is_behind());
+}
+
+TEST_F(BrokerTest, CommandsOnManyChannelsUseUpTheTurnOfTheirClient) {
+  confirm();
+  std::string names;
+  for (int i = 0; i < 12'000; ++i) names += " " + std::to_string(i);
+  EXPECT_FALSE(uses_up_a_turn("pubsub numsub news"));
+  EXPECT_TRUE(uses_up_a_turn("subscribe" + names));
+  EXPECT_TRUE(uses_up_a_turn("pubsub numsub" + names));
+  EXPECT_TRUE(uses_up_a_turn("pubsub channels"));
 }
 
 TEST(SubscriptionTable, CostlyPatternsDoNotUseTheStepsOfAnotherClient) {

@@ -127,13 +127,17 @@ Task<void> SubscriberCounts::share(Deadline deadline) {
   }
 }
 
+// A field that may be stored must be kept after its last subscriber has gone. So the fields of a failed write go first:
+// however long the store fails, only one write's worth of fields is added to those.
 std::shared_ptr<SubscriberCounts::Update> SubscriberCounts::take_update(std::uint64_t wanted) {
   const MutexLock lock(mutex_);
   if (changed_.empty()) stored_changes_ = changes_;
   if (stored_changes_ >= wanted) return nullptr;
   auto update = std::make_shared<Update>();
   while (!changed_.empty() && update->counts.size() < counts_written_at_once) {
-    std::string field = std::move(changed_.extract(changed_.begin()).value());
+    const auto next = failed_.empty() ? changed_.begin() : changed_.find(failed_.extract(failed_.begin()).value());
+    if (next == changed_.end()) continue;
+    std::string field = std::move(changed_.extract(next).value());
     Entry& entry = entries_[field];
     entry.may_be_stored = true;
     update->argument_bytes += field.size();
@@ -147,7 +151,10 @@ std::shared_ptr<SubscriberCounts::Update> SubscriberCounts::take_update(std::uin
 void SubscriberCounts::end_update(const Update& update, bool is_stored) {
   const MutexLock lock(mutex_);
   for (const auto& [field, count] : update.counts) {
-    if (!is_stored) changed_.insert(field);
+    if (!is_stored) {
+      changed_.insert(field);
+      failed_.insert(field);
+    }
     if (count == 0 && !changed_.contains(field)) entries_.erase(field);
   }
   if (is_stored) stored_changes_ = std::max(stored_changes_, update.completes);

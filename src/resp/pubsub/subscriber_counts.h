@@ -72,6 +72,7 @@ class SubscriberCounts {
   std::map<std::string, Entry> entries_ GUARDED_BY(mutex_);
   std::array<std::size_t, subscription_kinds> names_here_ GUARDED_BY(mutex_){};
   std::set<std::string> changed_ GUARDED_BY(mutex_);
+  std::set<std::string> failed_ GUARDED_BY(mutex_);  // These fields were in the last write, which has failed.
   std::uint64_t changes_ GUARDED_BY(mutex_) = 0;
   std::uint64_t stored_changes_ GUARDED_BY(mutex_) = 0;
   bool has_written_ GUARDED_BY(mutex_) = false;

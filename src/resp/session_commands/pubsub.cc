@@ -1,6 +1,8 @@
 // The commands of pub/sub. pubsub/broker.h describes the way of a message.
 #include <algorithm>
 #include <array>
+#include <chrono>
+#include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,6 +22,13 @@
 namespace armazem::resp {
 namespace {
 
+// Checking, looking up or listing one name takes the loop about this long.
+constexpr std::chrono::nanoseconds channel_name_cost{200};
+
+void spend_turn_on_names(const Session& session, std::size_t names) {
+  session.shares.turn().spend(static_cast<std::int64_t>(names) * channel_name_cost);
+}
+
 bool is_usable_channel(std::string_view channel, Reply& reply) {
   if (channel.size() <= channel_bytes_max) return true;
   reply.error("ERR a channel may have " + std::to_string(channel_bytes_max) + " bytes");
@@ -33,6 +42,7 @@ bool check_subscriptions(Session& session, SubscriptionKind kind, Arguments name
     reply.error("ERR a command may have " + std::to_string(command_keys_max) + " channels");
     return false;
   }
+  spend_turn_on_names(session, names.size());
   return std::ranges::all_of(names, [&](std::string_view name) {
     if (!(kind == SubscriptionKind::pattern ? is_usable_pattern(name, reply) : is_usable_channel(name, reply)))
       return false;
@@ -72,8 +82,10 @@ Task<void> subscribe(Session& session, Arguments arguments, Reply& reply) {
   if (!session.subscriber) session.subscriber = std::make_shared<Subscriber>(session);
   const Result<void> listening = co_await session.services.feed.ready(deadline);
   co_await broker.catch_up(session.shares.loop_index());
+  const MonotonicTime begun = MonotonicClock::now();
   const std::optional<std::string> error =
       listening ? session.subscriber->subscribe(kind, arguments.subspan(1), word) : store_error(listening.error());
+  session.shares.turn().spend(MonotonicClock::now() - begun);
   if (error) {
     leave_if_empty(session);
     co_return reply.error(*error);
@@ -132,6 +144,7 @@ Task<void> pubsub_channels(Session& session, Arguments arguments, Reply& reply) 
   const Deadline deadline = session.deadline();
   Result<std::vector<std::string>> names = co_await session.services.broker->counts().list(kind, deadline);
   if (!names) co_return reply.error(store_error(names.error()));
+  spend_turn_on_names(session, names->size());
   std::vector<std::string> shown;
   std::size_t work = 0;
   for (std::string& name : *names) {
@@ -152,7 +165,9 @@ Task<void> pubsub_numpat(Session& session, Arguments /*arguments*/, Reply& reply
   if (!session.identity.may_somewhere(Right::read, "pubsub")) co_return reply.error(no_permission_for_channel);
   const Result<std::vector<std::string>> patterns =
       co_await session.services.broker->counts().list(SubscriptionKind::pattern, session.deadline());
-  patterns ? reply.integer(patterns->size()) : reply.error(store_error(patterns.error()));
+  if (!patterns) co_return reply.error(store_error(patterns.error()));
+  spend_turn_on_names(session, patterns->size());
+  reply.integer(patterns->size());
 }
 
 constexpr auto pubsub_subcommand_rows = std::to_array<Subcommand>({
