@@ -47,8 +47,8 @@ CommandKinds command_kinds() {
 
 constexpr std::size_t admin_connections_max = 256;  // enough for a browser and a few scrapers
 
-// If the store does not answer in this time at the end, the next process finishes the hand-over.
-constexpr std::chrono::seconds hand_over_close_timeout{2};
+// If the store does not answer in this time at the end, another process takes over the leased entries of this one.
+constexpr std::chrono::seconds lease_release_timeout{3};
 
 HandOverOptions hand_over_options(const Settings& settings) {
   HandOverOptions options;
@@ -294,13 +294,12 @@ struct ServerNode {
     if (redis_listener) redis_listener->begin_stop(settings.grace);
     std::size_t cut = server->listener().stop(settings.grace);
     if (redis_listener) cut += redis_listener->join();
-    if (broker) {
-      const Deadline soon = Deadline::after(runtime.time.now(), std::chrono::seconds(1));
-      io::run_to_end(runtime.loops[0], broker->counts().release(soon));
-      io::run_to_end(runtime.loops[0], waiter_counts.release(soon));
-    }
-    const Deadline deadline = Deadline::after(runtime.time.now(), hand_over_close_timeout);
+    const Deadline deadline = Deadline::after(runtime.time.now(), lease_release_timeout);
     io::run_to_end(runtime.loops[0], warn_if_failed(hand_over.close(deadline), "the last blocking pops may repeat"));
+    if (broker) {
+      io::run_to_end(runtime.loops[0], broker->counts().release(deadline));
+      io::run_to_end(runtime.loops[0], waiter_counts.release(deadline));
+    }
     if (admin_server) admin_server->listener().stop(std::chrono::milliseconds(0));
     if (cut > 0) log::warn("connections were cut at the end of the grace time", {{"connections", cut}});
   }
