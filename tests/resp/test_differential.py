@@ -4,6 +4,7 @@ ARMAZEM_DIFFERENTIAL_COMMANDS says how many for each protocol. support/redis_dif
 """
 
 import contextlib
+import itertools
 import os
 from collections import Counter
 
@@ -15,7 +16,7 @@ from support.random_commands import BLOCKING_FORMS, DATA_FORMS, EXACT_FORMS, KEY
 from support.random_large_commands import LargeCollections
 from support.rare_commands import RARE_CASES
 from support.real_redis import real_redis
-from support.redis_differences import WORDS_OF_A_MEMBER, Exchange, explanation, is_same
+from support.redis_differences import BLOCKING_NAMES, WORDS_OF_A_MEMBER, Exchange, explanation, is_same
 from support.resp import RespConnection
 from support.resp_checks import PAGE_SIZES, REDIS_PORT, walk
 from support.server import Server
@@ -53,6 +54,13 @@ def is_walk(command):
     return command[0] in WORDS_OF_A_MEMBER and command[2:3] == ["0"]
 
 
+def ask_with_pauses_after_waits(connection, commands):
+    """Valkey 9.1 never answers a large command that it has begun to parse behind a command that waits."""
+    ends = [at + 1 for at, command in enumerate(commands) if command[0] in BLOCKING_NAMES]
+    parts = (commands[begin:end] for begin, end in itertools.pairwise([0, *ends, len(commands)]))
+    return [answer for part in parts for answer in connection.pipeline(part)]
+
+
 class Twin:
     """One connection to each server."""
 
@@ -68,7 +76,8 @@ class Twin:
         if len(commands) == 1 and is_walk(commands[0]):
             answers = [[walk(connection, *commands[0])] for connection in self.connections]
         else:
-            answers = [connection.pipeline(commands) for connection in self.connections]
+            our_connection, their_connection = self.connections
+            answers = [our_connection.pipeline(commands), ask_with_pauses_after_waits(their_connection, commands)]
         for command, our, their in zip(commands, *answers, strict=True):
             if command[0].lower() == "exec" and isinstance(our, list) and isinstance(their, list):
                 for each in zip(self.queued, our, their, strict=True):

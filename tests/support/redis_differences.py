@@ -5,14 +5,15 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from support.random_commands import SECONDS_APART
+from support.random_commands import BLOCKING_FORMS, SECONDS_APART, forms_of
 from support.random_scripts import command_inside
-from support.resp import Error, Typed
+from support.resp import NULL, NULL_3, Error, Typed
 
 AT_RANDOM = {"spop", "srandmember", "hrandfield", "zrandmember"}
 UNORDERED = {"keys", "hkeys", "hvals", "smembers", "sinter", "sunion", "sdiff", *AT_RANDOM}
 WORDS_OF_A_MEMBER = {"sscan": 1, "hscan": 2, "zscan": 2}
 SCANS = {"scan", *WORDS_OF_A_MEMBER}
+BLOCKING_NAMES = {form.split()[0] for form in forms_of(BLOCKING_FORMS)}
 MILLISECONDS_OF_UNIT = {"ttl": 1000, "pttl": 1, "expiretime": 1000, "pexpiretime": 1}
 YEAR_2099_MS = 4_070_908_800_000  # later times were given as such, and do not depend on a clock
 
@@ -167,6 +168,11 @@ def lacks_withscore(exchange):
     return exchange.version < (7, 2) and exchange.name in ("zrank", "zrevrank") and len(exchange.words) > 3
 
 
+def lacks_blocking_in_scripts(exchange):
+    is_refused = isinstance(exchange.theirs, Error) and "not allowed from script" in exchange.theirs.text
+    return exchange.version < (7, 2) and exchange.name in BLOCKING_NAMES and is_refused
+
+
 def has_negative_offset(exchange):
     return any(word == "limit" and str(offset).startswith("-") for word, offset in itertools.pairwise(exchange.words))
 
@@ -233,6 +239,11 @@ OF_OTHER_VERSIONS = [
         changes_data=True,
     ),
     Difference("earlier versions have no WITHSCORE", lacks_withscore),
+    Difference(
+        "earlier versions refuse a blocking command in a script, also one that takes nothing",
+        lambda it: lacks_blocking_in_scripts(it) and (it.both_refuse() or it.ours in (NULL, NULL_3)),
+    ),
+    Difference("earlier versions refuse a blocking command in a script", lacks_blocking_in_scripts, changes_data=True),
     Difference(
         "earlier versions take the least integer in LREM and LPOS",
         lambda it: it.version < (7, 2) and it.name in ("lrem", "lpos") and "-9223372036854775808" in it.words,
