@@ -6,13 +6,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from support.internal_records import check_that_internal_records_are_invisible
 from support.metrics import fetch_metrics
 from support.own_servers import Database
 from support.resp import NULL_ARRAY, RespConnection, encode
 from support.resp_checks import REDIS_PORT
 from support.server import Server
 from support.wait import until
-from support.waiting import LARGE_JOB, begin_wait, check_that_a_kept_job_is_invisible, deaf_client
+from support.waiting import LARGE_JOB, begin_wait, deaf_client
 
 
 class Api:
@@ -75,8 +76,10 @@ def test_empty_polls_never_enter_the_write_step(apis: list[Api]) -> None:
     assert fetch_metrics(apis[0].server.address).value("armazem_batcher_batches_total") == 0
 
 
-def test_a_kept_job_is_invisible(apis: list[Api]) -> None:
-    check_that_a_kept_job_is_invisible(apis[0].server, apis[1].connect())
+def test_internal_records_are_invisible(database: Database) -> None:
+    options = ("--store", database.url, *REDIS_PORT, "--redis-allow-flush", "--send-timeout", "10m")
+    with contextlib.closing(Server(*options)) as one, contextlib.closing(Server(*options)) as other:
+        check_that_internal_records_are_invisible(one.start(), other.start())
 
 
 def test_another_process_returns_the_job_of_one_that_was_killed(apis: list[Api]) -> None:

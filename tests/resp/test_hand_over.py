@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from support.api_keys import create
+from support.internal_records import check_that_internal_records_are_invisible
 from support.metrics import fetch_metrics
 from support.resp import NULL_ARRAY, RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, Start, is_error, log_lines, signed_in
@@ -15,8 +16,8 @@ from support.slow_disk import slow_syncs
 from support.wait import until
 from support.waiting import (
     LARGE_JOB,
+    await_waiters,
     begin_wait,
-    check_that_a_kept_job_is_invisible,
     deaf_client,
     drop_all_packets,
     has_answer,
@@ -155,6 +156,37 @@ def test_a_client_that_does_not_take_its_answer_leaves_the_job(
             rest.read(len(LARGE_JOB))
 
 
+def test_client_kill_of_a_waiter_that_is_being_served_loses_no_job(start_server: Start, connect_redis: Connect) -> None:
+    """The pause before the kill varies with the number of writes, so it comes before, during or after the pop."""
+    server = start_server(*REDIS_PORT, "--threads", "2")
+    redis = connect_redis(server)
+    for number in range(30):
+        worker = connect_redis(server)
+        kill, queue = ("CLIENT", "KILL", "ID", worker("CLIENT", "ID")), f"queue-{number}"
+        begin_wait(server.address, worker, "BRPOP", queue, 0)
+        pause = [("WATCH", "other"), ("SET", "other", 1)] * (number % 3)
+        assert redis.pipeline([("RPUSH", queue, "job"), *pause, kill])[-1] == 1
+        try:
+            answer = worker.read()
+        except ConnectionError:
+            answer = redis("BRPOP", queue, 0)
+        assert answer == [queue.encode(), b"job"]
+        await_waiters(server.address, 0)
+
+
+def test_client_kill_in_the_middle_of_the_answer_leaves_the_job(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT, "--send-timeout", "10m")
+    redis = connect_redis(server)
+    redis("RPUSH", "queue", LARGE_JOB)
+    with deaf_client(server.redis_address) as client:
+        client.sendall(encode("BRPOP", "queue", 0))
+        assert client.recv(1) == b"*"
+        assert redis("CLIENT", "KILL", "{}:{}".format(*client.getsockname())) == "OK"
+        assert redis("BRPOP", "queue", 0) == [b"queue", LARGE_JOB]
+        with client.makefile("rb") as rest, pytest.raises(ConnectionResetError):
+            rest.read(len(LARGE_JOB))
+
+
 @pytest.mark.parametrize("ending", ["next command", "close", "reset", "silence", "stop"])
 def test_a_job_that_has_arrived_never_returns(start_server: Start, connect_redis: Connect, ending: str) -> None:
     server = start_server(*REDIS_PORT)
@@ -216,6 +248,6 @@ def test_a_job_that_has_arrived_stays_when_a_later_answer_times_out(
     assert connect_redis(server.restart())("EXISTS", "queue") == 0
 
 
-def test_a_kept_job_is_invisible(start_server: Start, connect_redis: Connect) -> None:
-    server = start_server(*REDIS_PORT)
-    check_that_a_kept_job_is_invisible(server, connect_redis(server))
+def test_internal_records_are_invisible(start_server: Start) -> None:
+    server = start_server(*REDIS_PORT, "--redis-allow-flush", "--send-timeout", "10m")
+    check_that_internal_records_are_invisible(server, server)

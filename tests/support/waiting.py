@@ -1,18 +1,13 @@
 """Clients that wait in a blocking command of the Redis protocol."""
 
-import contextlib
 import ctypes
 import select
 import socket
 import struct
 
-from support.client import Client
-from support.commands import finish, start, url_of
 from support.metrics import fetch_metrics
 from support.resp import ANSWER_SECONDS, RespConnection, encode
-from support.server import Server
 from support.wait import until
-from support.watching import EventStream
 
 Address = tuple[str, int]
 
@@ -57,20 +52,3 @@ def begin_wait(metrics: Address, connection: RespConnection, *command: object) -
 
 def has_answer(connection: RespConnection) -> bool:
     return bool(select.select([connection.socket], [], [], 0)[0])
-
-
-def check_that_a_kept_job_is_invisible(server: Server, redis: RespConnection) -> None:
-    """The store must be empty. Clients neither see the records of a hand-over, nor can they flush them."""
-    with contextlib.closing(EventStream(server.address)) as watch, deaf_client(server.redis_address) as worker:
-        redis("RPUSH", "queue", LARGE_JOB)
-        worker.sendall(encode("BRPOP", "queue", 0))
-        until(lambda: redis("EXISTS", "queue") == 0, 20, "the pop is durable")
-        assert redis.pipeline([("DBSIZE",), ("KEYS", "*"), ("SCAN", 0)]) == [0, [], [b"0", []]]
-        assert b"keys=" not in redis("INFO", "keyspace").replace(b"keys=0", b"")
-        with contextlib.closing(Client(server.address)) as http:
-            assert http.request("GET", "/store").json()["entries"] == []
-        exported = finish(start("export", "--url", url_of(server)))
-        assert exported.code == 0 and '"key' not in exported.out.replace('"keys"', ""), exported
-        assert redis.pipeline([("FLUSHALL",), ("SET", "last", 1)]) == ["OK", "OK"]
-        assert set(iter(lambda: watch.next().data["key"], "last")) == {"queue"}
-    assert redis("BRPOP", "queue", 0) == [b"queue", LARGE_JOB]
