@@ -98,6 +98,8 @@ def test_backup_and_serve_of_one_server(alone):
         assert client.put("key", b"value").status == 201
         for command in backups:
             alone.succeeds(command)
+    alone.succeeds(here(guide("mv /srv/armazem")))
+    alone.succeeds(here(guide("cp -a /backup")))
     serve = here(guide("armazem serve --data")) + " --port 0"
     restored = alone.folder / alone.succeeds(f"echo {serve.split('--data ')[1].removesuffix(' --port 0')}").strip()
     for copy in alone.folder / "monday", restored:
@@ -106,12 +108,13 @@ def test_backup_and_serve_of_one_server(alone):
 
     damage_tables(restored)
     assert restored.name in alone.fails(f"timeout 60 {serve}")
-    shutil.rmtree(alone.folder / "data")
+    [dated] = alone.folder.glob("armazem-*")
+    shutil.rmtree(dated)
     shutil.rmtree(alone.folder / "monday")
     restored.rename(alone.folder / "data")
     for command in backups:
         alone.fails(command)
-    assert not (alone.folder / "monday").exists() and not restored.exists()
+    assert not (alone.folder / "monday").exists() and not dated.exists()
 
 
 def test_settings_memory(alone):
