@@ -3,13 +3,15 @@
 import random
 import select
 import time
+from pathlib import Path
 from typing import Any
 
 import pytest
 
+from support.api_keys import create
 from support.client import Client
 from support.resp import NULL, NULL_ARRAY, RespConnection, encode
-from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, held_bytes
+from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, held_bytes, signed_in
 from support.server import Server
 from support.streams import fill_stream, stream_content
 from support.wait import until
@@ -95,6 +97,21 @@ def test_a_consumer_that_never_acknowledges_is_stopped_alone(start_server: Start
     assert redis("XPENDING", "s", "g")[3] == [[b"lazy", b"100001"]]
     assert_error(redis("XREADGROUP", "GROUP", "g", "lazy", *one_more), "ERR", str(PENDING_MAX), "XACK")
     until(lambda: held_bytes(server.address) == 0, 20, "pending entries take none of the client's share")
+    assert redis("XGROUP", "DESTROY", "s", "g") == 1
+
+
+def test_only_a_consumer_with_very_many_pending_entries_needs_a_permission_to_be_deleted(
+    start_server: Start, connect_redis: Connect, tmp_path: Path
+) -> None:
+    api_key = create(tmp_path / "keys", "--allow", "read,write,delete")
+    redis = signed_in(connect_redis(start_server(*REDIS_PORT, "--keys", tmp_path / "keys")), api_key)
+    redis("XGROUP", "CREATE", "s", "g", 0, "MKSTREAM")
+    for consumer in ["few"] * 5 + ["many"] * 50:
+        read = ("XREADGROUP", "GROUP", "g", consumer, "STREAMS", "s", ">")
+        redis.pipeline([*[("XADD", "s", "*", "f", "")] * 1000, read])
+    assert redis("XGROUP", "DELCONSUMER", "s", "g", "few") == 5000
+    assert_error(redis("XGROUP", "DELCONSUMER", "s", "g", "many"), "ERR", "script")
+    assert redis("XPENDING", "s", "g")[0] == 50_000
     assert redis("XGROUP", "DESTROY", "s", "g") == 1
 
 
