@@ -128,6 +128,8 @@ def test_random_commands(twin: Twin, seeded: Random, family: str) -> None:
         twin.events()
         for _ in range(COMMANDS_OF_A_ROUND // COMMANDS_AT_ONCE):
             commands = [generator.next() for _ in range(COMMANDS_AT_ONCE)]
+            if family == "sorting" and twin.version > (7, 2):  # Later versions do not sort an empty text as 0.
+                commands = [["0" if word == "" else word for word in command] for command in commands]
             differences = twin.differences(commands, in_script=seeded.random() < 0.15)
             assert not differences, "\n".join(differences)
         assert twin.differences(generator.look_at_everything()) == []
