@@ -149,3 +149,9 @@ def test_the_id_of_one_process_ends_nobody_at_another(sides: Sides, connect_redi
         pytest.skip("ARMAZEM_URL is not set: this test needs two API processes")
     here, there = connect_redis(sides.listening), connect_redis(sides.sending)
     assert abs(here("CLIENT", "ID") - there("CLIENT", "ID")) > 10_000
+
+
+@pytest.mark.parametrize("command", ["CLIENT SETNAME", "CLIENT SETINFO lib-name", "HELLO 2 SETNAME"])
+def test_the_error_for_a_name_says_what_is_wrong(redis: RespConnection, command: str) -> None:
+    assert_error(redis(*command.split(), "n" * 257), "ERR", "more than 256 bytes")
+    assert_error(redis(*command.split(), "a b"), "ERR", "cannot contain spaces")

@@ -200,7 +200,7 @@ INTENDED = [
     ),
     Difference(
         "in MULTI, the arguments of a subcommand are checked when it runs",
-        lambda it: it.name == "client" and it.ours == "QUEUED" and isinstance(it.theirs, Error),
+        lambda it: it.name in ("client", "script") and it.ours == "QUEUED" and isinstance(it.theirs, Error),
         changes_data=True,
     ),
     Difference(
@@ -215,6 +215,7 @@ INTENDED = [
     ),
     Difference("ZINCRBY takes no word for an option of ZADD", lambda it: it.name == "zincrby" and is_no_score(it)),
     Difference("values have a limit of their own", lambda it: it.both_refuse() and it.we_say("--value-max")),
+    Difference("the name of a client has a limit", lambda it: it.we_say("^ERR Client names .* 256"), changes_data=True),
     Difference("repetitions have a limit", lambda it: it.both_refuse() and it.we_say("a count with repetitions")),
     Difference(
         "some commands are not allowed in MULTI",

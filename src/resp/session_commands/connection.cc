@@ -67,20 +67,22 @@ void auth(Session& session, Arguments arguments, Reply& reply) {
 
 // ---- CLIENT and HELLO
 
-bool is_usable_name(std::string_view name) noexcept {
-  return name.size() <= client_name_bytes_max && std::ranges::all_of(name, [](char c) { return c > ' ' && c <= '~'; });
+// Returns false if it has answered with an error, which begins with `subject`.
+bool check_client_name(std::string_view name, std::string_view subject, Reply& reply) {
+  const bool is_plain = std::ranges::all_of(name, [](char c) { return c > ' ' && c <= '~'; });
+  if (is_plain && name.size() <= client_name_bytes_max) return true;
+  reply.error("ERR " + std::string(subject) +
+              (is_plain ? " cannot have more than " + std::to_string(client_name_bytes_max) + " bytes."
+                        : " cannot contain spaces, newlines or special characters."));
+  return false;
 }
-
-constexpr std::string_view unusable_name = "ERR Client names cannot contain spaces, newlines or special characters.";
 
 void client_setinfo(Session& session, Arguments arguments, Reply& reply) {
   const bool is_name = is_word(arguments[2], "lib-name");
   if (!is_name && !is_word(arguments[2], "lib-ver")) {
     return reply.error("ERR Unrecognized option '" + excerpt(arguments[2]) + "'");
   }
-  if (!is_usable_name(arguments[3])) {
-    return reply.error("ERR " + std::string(arguments[2]) + " cannot contain spaces, newlines or special characters.");
-  }
+  if (!check_client_name(arguments[3], arguments[2], reply)) return;
   (is_name ? session.library_name : session.library_version) = arguments[3];
   reply.ok();
 }
@@ -92,7 +94,7 @@ void client_getname(Session& session, Arguments /*arguments*/, Reply& reply) {
 void client_id(Session& session, Arguments /*arguments*/, Reply& reply) { reply.integer(session.id); }
 
 void client_setname(Session& session, Arguments arguments, Reply& reply) {
-  if (!is_usable_name(arguments[2])) return reply.error(unusable_name);
+  if (!check_client_name(arguments[2], "Client names", reply)) return;
   session.name = arguments[2];
   reply.ok();
 }
@@ -147,7 +149,7 @@ void hello(Session& session, Arguments arguments, Reply& reply) {
       return reply.error("ERR Syntax error in HELLO option '" + excerpt(options.take_any()) + "'");
     }
   }
-  if (name && !is_usable_name(*name)) return reply.error(unusable_name);
+  if (name && !check_client_name(*name, "Client names", reply)) return;
   if (const auto error = password ? session.authenticate(*password) : std::nullopt) return reply.error(*error);
   if (!session.identity.is_authenticated()) {
     return reply.error(
