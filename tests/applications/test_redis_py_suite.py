@@ -18,6 +18,8 @@ UNSUPPORTED = {
     "scripting": {},
 }
 PASSING = {"pipeline": 33, "lock": 42, "scripting": 18}
+# MONITOR shows the commands of one API process, and a proxy may send the commands to another.
+NEED_ONE_PROCESS = {"pipeline": ["test_watch_exec_no_unwatch", "test_watch_reset_unwatch"]}
 
 
 @pytest.mark.parametrize("protocol", [2, 3], ids=["resp2", "resp3"])
@@ -26,6 +28,7 @@ def test_redis_py(server, tmp_path, subject, protocol):
     endpoint = Endpoint(*server.redis_address)
     url = f"{endpoint.url}/9"  # they flush their database
     report = tmp_path / "report.xml"
+    left_out = [] if server.owned else NEED_ONE_PROCESS.get(subject, [])
     done = subprocess.run(
         [
             *toolchains.python(),
@@ -35,6 +38,7 @@ def test_redis_py(server, tmp_path, subject, protocol):
             *(f"--redis-url={url}", f"--redis-mod-url={url}", f"--protocol={protocol}"),
             # The first are for Redis Cluster, and the second use mocks instead of a server.
             *("-m", "not onlycluster and not fixed_client"),
+            *("-k", " and ".join(f"not {name}" for name in left_out)),
         ],
         cwd=toolchains.python_folder(),
         env={name: value for name, value in endpoint.environment.items() if name != "RE_CLUSTER"},
@@ -54,4 +58,4 @@ def test_redis_py(server, tmp_path, subject, protocol):
     assert sorted(failures) == sorted(UNSUPPORTED[subject]), failures
     for name, reason in UNSUPPORTED[subject].items():
         assert reason in failures[name], name
-    assert sum(len(case) == 0 for case in cases) == PASSING[subject]
+    assert sum(len(case) == 0 for case in cases) == PASSING[subject] - len(left_out)

@@ -16,6 +16,7 @@ def test_the_page_is_current():
 def test_no_metric_of_the_sources_is_missing():
     """Finds metrics that need a setting with which metrics_page.py does not start the program."""
     sources = [path for path in (ROOT / "src").rglob("*") if path.suffix in (".h", ".cc") and "_test" not in path.stem]
+    sources.remove(ROOT / "src/resp/session_commands/info.cc")  # The fields of INFO look like metrics.
     code = re.sub(r"(?m)^ *//.*", "", "\n".join(path.read_text("utf-8") for path in sources))
     declared = set(NAME.findall(code))
     assert declared == set(re.findall(r"^\| `(\w+)` \|", PAGE.read_text("utf-8"), re.MULTILINE))

@@ -15,6 +15,8 @@ app.conf.update(
     task_acks_late=True,
     worker_prefetch_multiplier=32,
     broker_channel_error_retry=True,
+    # With `retry_on_timeout`, a worker hangs when the subscription for remote control breaks. So it does on Valkey.
+    worker_enable_remote_control=False,
     broker_transport_options={
         "retry_on_timeout": True,  # It also repeats a command whose connection breaks.
         # A job that the worker had fetched when its connection broke returns after an hour by default.
