@@ -100,7 +100,7 @@ HyperLogLog::Check HyperLogLog::merge(std::string_view stored) noexcept {
 void HyperLogLog::merge_dense(std::string_view packed) noexcept {
   is_dense_ = true;
   for (std::span<std::uint8_t> rest = registers_; !rest.empty(); rest = rest.subspan(group_registers)) {
-    std::uint64_t group = little_endian({packed.data(), group_bytes});
+    std::uint64_t group = little_endian(packed.substr(0, group_bytes));
     packed.remove_prefix(group_bytes);
     for (std::uint8_t& one : rest.first<group_registers>()) {
       one = std::max(one, static_cast<std::uint8_t>(group & register_max));

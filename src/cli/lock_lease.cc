@@ -65,9 +65,10 @@ Task<std::optional<Failure>> LockLease::acquire() {
     if (!failed_with(failure, client_exit::condition_failed)) co_return failure;
     const MonotonicTime now = session_.time.now();
     if (now >= give_up || (first && !options.quiet)) {
-      const std::string holder = co_await describe_holder();
-      if (now >= give_up) co_return Failure{client_exit::condition_failed, "somebody else holds " + name + holder};
-      print_line("waiting for " + name + holder);
+      std::string held = co_await describe_holder();
+      held.insert(0, name);
+      if (now >= give_up) co_return Failure{client_exit::condition_failed, "somebody else holds " + held};
+      print_line("waiting for " + held);
     }
     failure = co_await wait_for_change(std::min<MonotonicTime>(give_up, now + lock_wait_round));
     if (failure) co_return failure;

@@ -136,7 +136,9 @@ class HandOver::Settlement final : public Transaction {
   void run(TransactionView& view) override {
     for (const EntryId id : std::views::reverse(entries)) {
       const auto entry = gives_back ? holder_->find(view, name_of_entry(id)) : std::nullopt;
-      if (entry) counts_->give_back(view, std::string(*entry));
+      if (!entry) continue;
+      const std::string copy(*entry);  // The entry points into the view, which changes.
+      counts_->give_back(view, copy);
     }
     erase_entries(view, *holder_, entries);
     is_too_large = view.writes_too_much();

@@ -30,7 +30,7 @@ std::optional<Problem> decode_prefix(std::string_view name, std::string_view enc
 
 std::optional<Problem> parse_types(std::string_view encoded, unsigned& into) {
   const std::string names = percent_decode(encoded).value_or("");
-  const Problem unknown{"query-invalid", "'type' is string, hash, set, list, zset or stream, or several with commas"};
+  Problem unknown{"query-invalid", "'type' is string, hash, set, list, zset or stream, or several with commas"};
   for (const std::string_view name : split(names, ',')) {
     const auto* const row = std::ranges::find(shape_rows, name, &ShapeRow::name);
     if (row == shape_rows.end()) return unknown;

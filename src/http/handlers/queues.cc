@@ -46,7 +46,7 @@ struct QueueQueryForm {
 
 // It also checks the permission on each key.
 std::optional<Problem> parse_queue_query(const Request& request, const QueueQueryForm& form, QueueQuery& into) {
-  const Problem wrong{"query-invalid", "this path takes " + std::string(form.usage)};
+  Problem wrong{"query-invalid", "this path takes " + std::string(form.usage)};
   const std::string whole = readings_of(request.query).likely;
   for (std::string_view rest = whole; !rest.empty();) {
     const auto [name, value] = take_parameter(rest);

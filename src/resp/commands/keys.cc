@@ -236,7 +236,7 @@ void expire(Call& call) {
   const Call::Entry found = call.entry();
   const bool applies = found.live && options->allow(found.expires_at_ms, *time_ms);
   call.reply.integer(applies);
-  if (applies) call.change_expiry(*time_ms);
+  if (applies) call.change_expiry(time_ms);
 }
 
 void persist(Call& call) {

@@ -177,7 +177,7 @@ void getex(Call& call) {
   const auto time_ms = call.expiry(options->time_argument, options->unit, true);
   if (!time_ms) return;
   call.reply_value(*found);
-  call.change_expiry(*time_ms);
+  call.change_expiry(time_ms);
 }
 
 void append(Call& call) {

@@ -74,7 +74,7 @@ void lcs(Call& call) {
   if (!call.spend(pairs * compared_pair_work)) return;
   std::vector<CommonRun> runs = longest_common_subsequence(first, second);
   std::string common;
-  for (auto run = runs.rbegin(); run != runs.rend(); ++run) common.append(first.substr(run->in_first, run->length));
+  for (std::size_t i = runs.size(); i > 0; --i) common.append(first.substr(runs[i - 1].in_first, runs[i - 1].length));
   if (options->wants_length) return call.reply.integer(common.size());
   if (!options->wants_runs) return call.reply.bulk(common);
   call.reply.map(2);

@@ -4,8 +4,6 @@
 // seven blocks of each size at hand, so it would merge the others and split them again.
 #pragma once
 
-#include <sanitizer/asan_interface.h>
-
 #include <algorithm>
 #include <array>
 #include <cstddef>
@@ -62,7 +60,6 @@ class BlockCache {
   void* take(std::size_t size_class) noexcept {
     FreeBlock* const block = size_class < kept_.size() ? kept_[size_class] : nullptr;
     if (block == nullptr) return std::malloc(size_class * step_bytes);
-    ASAN_UNPOISON_MEMORY_REGION(block, size_class * step_bytes);
     kept_[size_class] = block->next;
     kept_bytes_ -= size_class * step_bytes;
     return block;
@@ -72,7 +69,6 @@ class BlockCache {
     if (size_class >= kept_.size() || kept_bytes_ + size_class * step_bytes > kept_bytes_max) return std::free(block);
     auto* const freed = static_cast<FreeBlock*>(block);
     freed->next = kept_[size_class];
-    ASAN_POISON_MEMORY_REGION(freed + 1, size_class * step_bytes - sizeof(FreeBlock));
     kept_[size_class] = freed;
     kept_bytes_ += size_class * step_bytes;
   }

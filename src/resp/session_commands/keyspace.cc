@@ -270,9 +270,9 @@ std::optional<std::string> admit_flush(Session& session, Arguments arguments) {
   return std::nullopt;
 }
 
-template <bool all>
-Task<void> flush(Session& session, Arguments arguments, Reply& reply) {
-  if (const auto error = admit_flush<all>(session, arguments)) co_return reply.error(*error);
+Task<void> flush_databases(Session& session, Arguments arguments, Reply& reply, bool all) {
+  const auto error = all ? admit_flush<true>(session, arguments) : admit_flush<false>(session, arguments);
+  if (error) co_return reply.error(*error);
   const int first = all ? 0 : session.database;
   for (int database = first; database < (all ? redis_databases : first + 1); ++database) {
     const Result<void> emptied = co_await empty_database(session, database);
@@ -280,6 +280,11 @@ Task<void> flush(Session& session, Arguments arguments, Reply& reply) {
     if (!emptied) co_return reply.error("ERR some keys may be left; send it again: " + emptied.error().message);
   }
   reply.ok();
+}
+
+template <bool all>
+Task<void> flush(Session& session, Arguments arguments, Reply& reply) {
+  return flush_databases(session, arguments, reply, all);
 }
 
 template <bool all>
