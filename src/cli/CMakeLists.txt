@@ -24,6 +24,7 @@ armazem_layer(cli_formats
     import/json_source.cc
     import/records.cc
     import/redis_answer.cc
+    import/redis_dumps.cc
     import/table.cc
     import/table_layout.cc
     import/table_row.cc
@@ -43,7 +44,6 @@ armazem_layer(cli
     import/import_command.cc
     import/redis_address.cc
     import/redis_connection.cc
-    import/redis_dumps.cc
     import/redis_part_reader.cc
     import/redis_source.cc
     import/redis_stream_reader.cc

@@ -127,6 +127,27 @@ OF_A593AB0 |= {
         "an endless script now computes for 2 s, so on a busy machine a write reaches its deadline first",
     ),
 }
+# Errors name more, and fewer requests are refused. Today's suites have each of these tests with the new answer.
+OF_A593AB0 |= {
+    "cli/test_import_formats.py::test_nothing_is_imported_of_a_file_that_is_not_whole[REDIS0011": (
+        "demands that an RDB file is refused as 'not text'; the error now says how to import it"
+    ),
+    "resp/test_answers.py::test_a_key_can_expire_up_to_the_year_9999": "demands the refusal of a later expiry",
+    "resp/test_bad_input.py::test_a_watched_transaction_cannot_change_its_connection": (
+        "demands the refusal of SELECT in a MULTI after WATCH"
+    ),
+    "resp/test_bad_input.py::test_unfinished_commands_cannot_take_all_memory": (
+        "demands that a connection is closed when its request finds no memory; now only the request is dropped"
+    ),
+    **dict.fromkeys(
+        [
+            "resp/test_differential.py::test_random_commands",
+            "resp/test_differential.py::test_what_aborts_a_watch",
+            "resp/test_differential.py::test_values_and_errors_of_scripts",
+        ],
+        "demands that the error of a script ends before the sentence that names its command",
+    ),
+}
 EXCEPTIONS = {"8fe25fe": OF_BOTH | OF_8FE25FE, "a593ab0": OF_BOTH | OF_A593AB0}
 
 

@@ -17,7 +17,7 @@ TEST(BlockCache, BlocksKeepTheirBytesThroughEveryResize) {
   };
   BlockCache cache;
   std::vector<Block> blocks(50);
-  std::minstd_rand random(7);
+  std::minstd_rand random(7);  // NOLINT(bugprone-random-generator-seed): A failure must be repeatable.
   for (int turn = 0; turn < 20'000; ++turn) {
     Block& block = blocks[random() % blocks.size()];
     const std::size_t size = random() % 4 == 0 ? 0 : random() % 1'200;
