@@ -57,6 +57,7 @@ armazem_fuzz(fuzz_struct SOURCES lua_harness.cc "${lua_functions}/struct.cc" USE
 armazem_fuzz(fuzz_fields USES armazem_http_protocol)
 # The table alone; the rest of the layer brings every driver along.
 armazem_fuzz(fuzz_settings
-  SOURCES "${CMAKE_SOURCE_DIR}/src/app/machine_sizes.cc" "${CMAKE_SOURCE_DIR}/src/app/settings.cc"
-  USES armazem_http)
+  SOURCES "${CMAKE_SOURCE_DIR}/src/app/length_metrics.cc" "${CMAKE_SOURCE_DIR}/src/app/machine_sizes.cc"
+          "${CMAKE_SOURCE_DIR}/src/app/settings.cc"
+  USES armazem_http armazem_resp)
 armazem_fuzz(fuzz_urls USES armazem_rabbitmq armazem_rabbitmq_driver armazem_redis armazem_postgres)
