@@ -129,7 +129,8 @@ OF_A593AB0 |= {
 }
 # Errors name more, and fewer requests are refused. Today's suites have each of these tests with the new answer.
 OF_A593AB0 |= {
-    "cli/test_import_formats.py::test_nothing_is_imported_of_a_file_that_is_not_whole[REDIS0011": (
+    "cli/test_import_formats.py::test_nothing_is_imported_of_a_file_that_is_not_whole"
+    r"[REDIS0011\xfa\x00\x01-not text]": (
         "demands that an RDB file is refused as 'not text'; the error now says how to import it"
     ),
     "resp/test_answers.py::test_a_key_can_expire_up_to_the_year_9999": "demands the refusal of a later expiry",
