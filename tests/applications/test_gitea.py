@@ -22,7 +22,7 @@ from support.wait import SCALE, until
 from web_program import serving
 
 ISSUES = 20
-# It reaches nothing but its Redis. It refuses to run as root unless it is told to.
+# It reaches nothing but its Redis. Running as root needs a setting.
 SETTINGS = """
 RUN_USER = {user}
 I_AM_BEING_UNSAFE_RUNNING_AS_ROOT = true
