@@ -141,10 +141,10 @@ std::optional<std::string> Run::give_up_unit(TransactionView& view, const Allowa
   return too_much_error(could_be_large && !is_large ? limit + " without the permission 'script'" : limit, advice);
 }
 
-void Run::perform(TransactionView& view, const Step& step, std::size_t first_key, Allowance& allowance) {
+std::string Run::perform(TransactionView& view, const Step& step, std::size_t first_key, Allowance& allowance) {
   if (step.kind == Step::Kind::answered) {
     answers.append(step.answer);
-    return;
+    return {};
   }
   boost::container::small_vector<std::size_t, 4> indexes(step.key_count);
   std::iota(indexes.begin(), indexes.end(), first_key);
@@ -169,10 +169,12 @@ void Run::perform(TransactionView& view, const Step& step, std::size_t first_key
     blocking->outcome.needs_write_step = std::ranges::any_of(indexes, is_written);
   }
   allowance.work += std::exchange(view.workspace().work, 0);
-  if (!is_timed_) return;
-  const bool was_heavy = !allowance.refusal.empty() || allowance.work > turn_work;
-  ScriptTime(*limits.scripts_paid_at)
-      .charge(begun, MonotonicClock::now(), was_heavy, allowance.script_time - script_time_before);
+  if (is_timed_) {
+    const bool was_heavy = !allowance.refusal.empty() || allowance.work > turn_work;
+    ScriptTime(*limits.scripts_paid_at)
+        .charge(begun, MonotonicClock::now(), was_heavy, allowance.script_time - script_time_before);
+  }
+  return std::move(call.unexpected_error);
 }
 
 bool Run::perform_exec(TransactionView& view, std::size_t step, std::size_t first_key, Allowance& allowance) {
@@ -189,7 +191,7 @@ bool Run::perform_exec(TransactionView& view, std::size_t step, std::size_t firs
     if (member.script) {
       perform_script_of_exec(view, member, first_key, allowance, scripts_end);
     } else {
-      perform(view, member, first_key, allowance);
+      allowance.refusal = perform(view, member, first_key, allowance);
     }
     first_key += member.key_count;
     if (has_exceeded(view, allowance)) break;

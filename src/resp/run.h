@@ -105,7 +105,8 @@ class Run final : public Transaction {
   [[nodiscard]] bool has_exceeded(const TransactionView& view, const Allowance& allowance) const noexcept;
   // Undoes the unit that has just run. Returns its error, or nullopt if the run stops before it.
   [[nodiscard]] std::optional<std::string> give_up_unit(TransactionView& view, const Allowance& allowance);
-  void perform(TransactionView& view, const Step& step, std::size_t first_key, Allowance& allowance);
+  // Returns Call::unexpected_error.
+  std::string perform(TransactionView& view, const Step& step, std::size_t first_key, Allowance& allowance);
   // Returns false if a watched key has changed.
   bool perform_exec(TransactionView& view, std::size_t step, std::size_t first_key, Allowance& allowance);
   // `end` is the processor time until which the scripts of this EXEC may run. The first one sets it.

@@ -4,6 +4,7 @@ import os
 import select
 import signal
 
+import pytest
 from support.introspection import client_info
 from support.resp import NULL, RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, Start, assert_error
@@ -18,6 +19,38 @@ def test_a_discarded_exec_leaves_the_connection_as_it_was(redis: RespConnection,
     assert_error(discarded, "EXECABORT")
     assert (written, client_info(redis)) == ("OK", before)
     assert redis.pipeline([("SELECT", 0), ("GET", key)]) == ["OK", b"1"]
+
+
+BEYOND_OUR_LIMITS = {
+    "--value-max": lambda key: ("HSET", key, "data", b"x" * (2**20 + 1)),
+    "a channel may have": lambda key: ("PUBLISH", key * 5000, "added"),
+    "the name of a group": lambda key: ("XGROUP", "CREATE", key, "g" * 5000, "$", "MKSTREAM"),
+}
+
+
+@pytest.mark.parametrize("limit", BEYOND_OUR_LIMITS)
+def test_a_limit_that_redis_lacks_discards_the_whole_exec(redis: RespConnection, key: str, limit: str) -> None:
+    """RQ adds a job like this. Its id must not wait in the queue without its data."""
+    job = [("RPUSH", key, "before"), BEYOND_OUR_LIMITS[limit](f"{key}:job"), ("RPUSH", key, "after")]
+    *_, discarded, length = redis.pipeline([("MULTI",), *job, ("EXEC",), ("LLEN", key)])
+    assert_error(discarded, "EXECABORT", limit)
+    assert length == 0
+
+
+@pytest.mark.parametrize("limit", BEYOND_OUR_LIMITS)
+def test_a_limit_that_redis_lacks_drops_the_writes_of_a_script(redis: RespConnection, key: str, limit: str) -> None:
+    source = "redis.call('rpush', KEYS[1], 'job') redis.call(unpack(ARGV))"
+    refused = redis("EVAL", source, 1, key, *BEYOND_OUR_LIMITS[limit](f"{key}:job"))
+    assert_error(refused, "ERR", limit, "writes were dropped")
+    assert redis("LLEN", key) == 0
+
+
+def test_an_error_that_redis_has_too_leaves_the_other_commands_of_an_exec(redis: RespConnection, key: str) -> None:
+    *_, (pushed, refused), length = redis.pipeline(
+        [("MULTI",), ("RPUSH", key, "job"), ("INCR", key), ("EXEC",), ("LLEN", key)]
+    )
+    assert_error(refused, "WRONGTYPE")
+    assert (pushed, length) == (1, 1)
 
 
 def test_an_exec_that_the_store_refuses_leaves_it_too(start_server: Start, connect_redis: Connect) -> None:

@@ -37,6 +37,11 @@ bool Call::expects(std::uint64_t elements) noexcept {
   return false;
 }
 
+void Call::fail_unlike_redis(std::string error) {
+  reply.error(error);
+  unexpected_error = std::move(error);
+}
+
 std::optional<std::int64_t> Call::integer(std::size_t argument) {
   const std::optional<std::int64_t> number = parse_counter(arguments[argument]);
   if (!number) reply.error(not_an_integer);
@@ -54,8 +59,8 @@ bool Call::fits(std::size_t value_bytes) {
   allowance.work += value_bytes;
   if (value_bytes <= allowance.value_bytes_max) return true;
   allowance.work -= value_bytes;
-  reply.error(std::string(value_too_large) + std::to_string(value_bytes) + " bytes, but --value-max allows " +
-              std::to_string(allowance.value_bytes_max));
+  fail_unlike_redis("ERR the value would have " + std::to_string(value_bytes) + " bytes, but --value-max allows " +
+                    std::to_string(allowance.value_bytes_max));
   return false;
 }
 

@@ -28,7 +28,6 @@ struct ScriptContext;
 
 inline constexpr std::string_view syntax_error = "ERR syntax error";
 inline constexpr std::string_view wrong_type = "WRONGTYPE Operation against a key holding the wrong kind of value";
-inline constexpr std::string_view value_too_large = "ERR the value would have ";  // The rest names the sizes.
 inline constexpr std::string_view not_an_integer = "ERR value is not an integer or out of range";
 inline constexpr std::string_view not_a_float = "ERR value is not a valid float";
 inline constexpr std::string_view would_overflow = "ERR increment or decrement would overflow";
@@ -72,6 +71,7 @@ class Call {
   bool writes = false;  // The command's row says so.
   const Broker* broker = nullptr;  // PUBLISH counts its receivers there.
   EventClasses notified = 0;  // It is 0 while keyspace notifications are off.
+  std::string unexpected_error;  // It is set by `fail_unlike_redis`.
 
   [[nodiscard]] std::size_t key_count() const noexcept { return keys_.size(); }
   [[nodiscard]] std::size_t key(std::size_t i) const noexcept { return keys_[i]; }
@@ -91,6 +91,10 @@ class Call {
   // These two refuse work on `count` members, or an answer with that many elements, before a page is read for it.
   [[nodiscard]] bool affords(std::uint64_t count, std::size_t each = Tree::operation_work) noexcept;
   [[nodiscard]] bool expects(std::uint64_t elements) noexcept;
+
+  // Answers with the error of a limit that Redis does not have. A program for Redis does not expect it, and would leave
+  // half of its work behind. So the whole EXEC, or the script that this error ends, is undone.
+  void fail_unlike_redis(std::string error);
 
   // ---- These answer with Redis's error when they return nullopt or false.
 

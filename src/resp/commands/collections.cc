@@ -87,7 +87,7 @@ std::optional<Stream> stream_of(Call& call, std::size_t i) {
 
 bool takes_new_forms(Call& call) {
   if (call.view.workspace().takes_new_forms()) return true;
-  call.reply.error(
+  call.fail_unlike_redis(
       "ERR lists, sorted sets and streams can be written after the upgrade is finished: run 'armazem migrate --finish'");
   return false;
 }

@@ -82,8 +82,9 @@ std::optional<std::int64_t> integer_in(Call& call, std::string_view argument, st
 
 bool name_fits(Call& call, std::string_view name) {
   if (name.size() <= limits::stream_name_bytes_max) return true;
-  call.reply.error("ERR the name of a group or a consumer may have " + std::to_string(limits::stream_name_bytes_max) +
-                   " bytes, but this one has " + std::to_string(name.size()));
+  call.fail_unlike_redis("ERR the name of a group or a consumer may have " +
+                         std::to_string(limits::stream_name_bytes_max) + " bytes, but this one has " +
+                         std::to_string(name.size()));
   return false;
 }
 

@@ -186,8 +186,7 @@ class Interpreter {
     const bool has_code = lua_istable(lua, -1) && push_member(lua, -1, "err") == LUA_TSTRING;
     const std::string_view message = lua_isstring(lua, -1) != 0 ? lua_text(lua, -1) : name_of_other_error(lua);
     const bool is_of_command = !usage_.error_of_command.empty() && message.ends_with(usage_.error_of_command);
-    if (is_of_command && usage_.error_of_command.starts_with(value_too_large)) {
-      // A script that was written for Redis does not expect this error, so it would leave half of its work behind.
+    if (is_of_command && usage_.error_of_command == usage_.unexpected_error) {
       call.allowance.refusal = usage_.error_of_command + "; the script's writes were dropped." + usage_.failed_command;
       return;
     }

@@ -37,6 +37,7 @@ struct ScriptUsage {
   // it may compare them.
   std::string failed_command;  // It is a sentence that begins with a blank.
   std::string error_of_command;  // It is empty if the command has exceeded a limit.
+  std::string unexpected_error;  // This is the last one. See Call::fail_unlike_redis.
   Dialect dialect = Dialect::resp2;  // of the answers that the script gets; it may choose
   bool forbids_writes = false;  // by its first line
   std::optional<std::minstd_rand> seeded_generator;  // It is set by `math.randomseed`.

@@ -148,6 +148,7 @@ void run_command(lua_State* lua, Reply& reply) {
   call.broker = script.broker;
   call.notified = script.notified;
   if (call.spend()) command->on_view()(call);
+  if (!call.unexpected_error.empty()) usage.unexpected_error = std::move(call.unexpected_error);
   // In a void pass, the script may be waiting for a change that was ignored. Its error then means nothing.
   if (!call.spend(reply.size()) || script.view.writes_too_much() || script.view.workspace().is_stuck()) {
     usage.exceeded = "bytes that its commands may read and write";

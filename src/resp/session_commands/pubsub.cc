@@ -29,9 +29,11 @@ void spend_turn_on_names(const Session& session, std::size_t names) {
   session.shares.turn().spend(static_cast<std::int64_t>(names) * channel_name_cost);
 }
 
+std::string long_channel_error() { return "ERR a channel may have " + std::to_string(channel_bytes_max) + " bytes"; }
+
 bool is_usable_channel(std::string_view channel, Reply& reply) {
   if (channel.size() <= channel_bytes_max) return true;
-  reply.error("ERR a channel may have " + std::to_string(channel_bytes_max) + " bytes");
+  reply.error(long_channel_error());
   return false;
 }
 
@@ -60,8 +62,9 @@ bool check_subscriptions(Session& session, SubscriptionKind kind, Arguments name
 template <bool is_sharded>
 void publish(Call& call) {
   const std::string_view channel = call.arguments[1];
-  if (!is_usable_channel(channel, call.reply) || !call.fits(call.arguments[2].size())) return;
-  if (!call.view.workspace().takes_new_forms()) return call.reply.error(upgrade_before_messages);
+  if (channel.size() > channel_bytes_max) return call.fail_unlike_redis(long_channel_error());
+  if (!call.fits(call.arguments[2].size())) return;
+  if (!call.view.workspace().takes_new_forms()) return call.fail_unlike_redis(std::string(upgrade_before_messages));
   call.view.publish({is_sharded ? ChannelKind::sharded : ChannelKind::plain, channel, call.arguments[2]});
   call.reply.integer(call.broker->receivers(channel, is_sharded, call.allowance.work));
 }
