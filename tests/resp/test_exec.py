@@ -5,6 +5,7 @@ import select
 import signal
 
 import pytest
+
 from support.introspection import client_info
 from support.resp import NULL, RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, Start, assert_error
