@@ -166,7 +166,7 @@ void WriteStep::decide_transactions(ApplyGuard guard, ChangeSink& changes, Batch
     result.endings[item - batch_.mutations.size()] = view.run(transaction, own, bytes_max);
     used_bytes += view.used_bytes();
     const MonotonicTime run_begun = std::exchange(now, read_clock());
-    result.run_times[item - batch_.mutations.size()] = now - run_begun;
+    result.run_times[item - batch_.mutations.size()] += now - run_begun;
   }
   view.log_collections();
 }

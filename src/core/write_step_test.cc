@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "support/manual_time.h"
 #include "support/scripted_transaction.h"
 
 namespace armazem::test {
@@ -16,13 +17,13 @@ using Endings = std::vector<Ending>;
 class WriteStepTest : public testing::Test, private ChangeSink {
  protected:
   // Every key is absent, and in this state unless it is called "fine".
-  BatchResult decide(const Batch& batch, Slot::State state = Slot::State::loaded) {
+  BatchResult decide(const Batch& batch, Slot::State state = Slot::State::loaded, int passes = 1) {
     const std::vector<std::uint32_t> order = step_order(batch);
     WriteStep step(batch, order);
     for (Slot& slot : step.slots()) slot.state = slot.key->text() == "fine" ? Slot::State::loaded : state;
     BatchResult result(batch);
     RecordSource nothing;
-    step.decide({.now_ms = epoch_ms}, nothing, *this, result);
+    for (int pass = 0; pass < passes; ++pass) step.decide({.now_ms = epoch_ms}, nothing, *this, result);
     return result;
   }
   static Script writing(const std::string& name, std::size_t bytes) {
@@ -62,6 +63,18 @@ TEST_F(WriteStepTest, SlotsAreInKeyOrderAndLoadsInTheOrderOfNeed) {
 TEST_F(WriteStepTest, TransactionsComeAfterAllMutationsAndInTheirOrder) {
   decide({{put("k", "20", 9), put("k", "10", 8)}, {increment("k"), transfer("k", "other")}});
   EXPECT_EQ(changes_, (std::vector<std::string>{"k=10", "k=20", "k=21", "k=20", "other=1"}));
+}
+
+// On SQL, a script that opens one key after the other runs once for each, and its client pays for all of that.
+TEST_F(WriteStepTest, TheTimeOfATransactionIncludesAllItsPasses) {
+  ManualTime time;
+  const auto slow = [&time](TransactionView&) {
+    time.pass(std::chrono::milliseconds(2));
+    return "done";
+  };
+  Batch batch{{}, {script({"fine"}, slow)}};
+  batch.time = &time;
+  EXPECT_EQ(decide(batch, Slot::State::loaded, 3).run_times.front(), std::chrono::milliseconds(6));
 }
 
 TEST_F(WriteStepTest, WhenTheBatchHasWrittenEnoughTheOthersWait) {
