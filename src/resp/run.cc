@@ -13,6 +13,10 @@ namespace {
 
 // A few milliseconds. After this much, others go first.
 constexpr std::size_t turn_work = std::size_t{4} << 20;
+constexpr std::chrono::milliseconds turn_time{4};
+// A script that computes for less than this delays other writes no more than an ordinary command does, and the write
+// step shares its time fairly among clients. A pause after it would only leave the step idle.
+constexpr std::chrono::milliseconds light_script_time_max{1};
 // With more bytes of arguments, values or answers, a unit can hold up the writes of others as a script can.
 constexpr std::size_t costly_bytes = std::size_t{256} << 10;
 constexpr std::chrono::nanoseconds byte_read_time{1};  // A fast disk reads a gigabyte in a second.
@@ -47,6 +51,7 @@ void Run::run(TransactionView& view) {
   stop = Stop::none;
   uses_large_collection = owes_time = false;
   is_in_write_step_ = writes();
+  if (steps_begun == 0) light_script_time_ = {};
   for (std::size_t i = 0; is_in_write_step_ && i < std::min(steps.size(), steps_kept); ++i) steps[i].request.prefetch();
   perform_units(view);
   has_missed = has_missed || view.workspace().is_void();
@@ -75,6 +80,7 @@ void Run::perform_units(TransactionView& view) {
     Step& step = steps[steps_done];
     is_timed_ = is_large || is_costly(view, steps_done, first_key);
     const bool is_new = steps_done >= steps_begun;
+    if (is_new && light_script_time_ > turn_time) return;
     if (is_timed_ && is_new && MonotonicClock::now() < ScriptTime(*limits.scripts_paid_at).next_turn()) {
       stop = Stop::scripts_must_wait;
       return;
@@ -158,6 +164,7 @@ std::string Run::perform(TransactionView& view, const Step& step, std::size_t fi
   call.notified = limits.notified;
   const MonotonicTime begun = is_timed_ ? MonotonicClock::now() : MonotonicTime();
   const std::chrono::nanoseconds script_time_before = allowance.script_time;
+  const std::size_t work_before = allowance.work;
   call.blocking = blocking.get();
   if (blocking) blocking->outcome = {};
   step.command->on_view()(call);
@@ -171,8 +178,15 @@ std::string Run::perform(TransactionView& view, const Step& step, std::size_t fi
   allowance.work += std::exchange(view.workspace().work, 0);
   if (is_timed_) {
     const bool was_heavy = !allowance.refusal.empty() || allowance.work > turn_work;
-    ScriptTime(*limits.scripts_paid_at)
-        .charge(begun, MonotonicClock::now(), was_heavy, allowance.script_time - script_time_before);
+    const std::chrono::nanoseconds script_time = allowance.script_time - script_time_before;
+    const bool was_light = step.script && !was_heavy && script_time < light_script_time_max &&
+                           allowance.work - work_before <= costly_bytes;
+    // An EXEC, or a script that needs many passes, cannot stop at the end of its turn.
+    if (was_light && is_in_write_step_ && light_script_time_ <= turn_time) {
+      light_script_time_ += MonotonicClock::now() - begun;
+    } else {
+      ScriptTime(*limits.scripts_paid_at).charge(begun, MonotonicClock::now(), was_heavy, script_time);
+    }
   }
   return std::move(call.unexpected_error);
 }

@@ -118,6 +118,8 @@ class Run final : public Transaction {
 
   bool is_in_write_step_ = false;  // what only reads takes turns on its loop instead
   bool is_timed_ = false;  // the unit that runs now
+  // The scripts that were not charged to the client's ScriptTime have taken this long, in all passes of this attempt.
+  MonotonicClock::duration light_script_time_{};
 };
 
 }  // namespace armazem::resp

@@ -23,6 +23,16 @@ class RunTest : public RespTest {
     submit(run);
     return run;
   }
+  // The client owes no time before it.
+  std::shared_ptr<resp::Run> write_without_limits(const Lines& lines) {
+    std::shared_ptr<resp::Run> run = client_.plan_all(lines);
+    run->is_large = true;
+    run->limits.value_bytes_max = run->limits.answer_bytes_max = services_.value_bytes_max;
+    run->limits.scripts_paid_at = paid_at_;
+    *paid_at_ = MonotonicTime();
+    submit(run);
+    return run;
+  }
   void submit(const std::shared_ptr<resp::Run>& run) {
     EXPECT_EQ(test::value_of(executor_.run(transactor_.write(run, client_.session.deadline()))), Transactor::Done::yes);
   }
@@ -89,6 +99,37 @@ TEST_F(RunTest, AScriptWaitsForItsTurnOnlyBeforeItsFirstPass) {
   submit(run);
   EXPECT_EQ(run->stop, RunStop::scripts_must_wait);
   EXPECT_EQ(run->steps_done, 0U);
+}
+
+// A job queue sends nothing but such scripts, and would leave the write step idle for half of the time.
+TEST_F(RunTest, OnlyALongScriptIsChargedToItsClient) {
+  const auto times_charged = [this](const std::string& line) {
+    int count = 0;
+    for (int i = 0; i < 10; ++i) {
+      EXPECT_THAT(write_without_limits({line})->answers, testing::StartsWith(":"));
+      if (paid_at_->load() != MonotonicTime()) ++count;
+    }
+    return count;
+  };
+  // The first call compiles the script, and a busy machine can stretch another.
+  EXPECT_LT(times_charged(R"lua(EVAL "return redis.call('INCR', KEYS[1])" 1 n)lua"), 5);
+  EXPECT_EQ(times_charged(R"lua(EVAL "for i = 1, 3e6 do end return 1" 1 n)lua"), 10);
+}
+
+// Nothing can come between them, so together they are one long script.
+TEST_F(RunTest, ManyShortScriptsInAnExecAreChargedToTheirClient) {
+  Lines lines(302, R"lua(EVAL "for i = 1, 20000 do end" 0)lua");
+  write({lines.front()});  // That compiles it.
+  lines.front() = "MULTI";
+  lines.back() = "EXEC";
+  EXPECT_THAT(write_without_limits(lines)->answers, testing::HasSubstr("*300\r\n"));
+  EXPECT_NE(paid_at_->load(), MonotonicTime());
+}
+
+TEST_F(RunTest, ManyShortScriptsLetOthersGoFirst) {
+  const auto pipeline = write_without_limits(Lines(1000, R"lua(EVAL "for i = 1, 20000 do end" 0)lua"));
+  EXPECT_GT(pipeline->steps_done, 0U);
+  EXPECT_LT(pipeline->steps_done, pipeline->steps.size());
 }
 
 TEST_F(RunTest, TheRestOfARunTakesItsOwnKeys) {

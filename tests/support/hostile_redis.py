@@ -26,8 +26,10 @@ def of_script(source: str, arguments: list[bytes]) -> Attack:
 
 SCRIPTS = {name: of_script(*script) for name, script in {**ENDLESS, **HUNGRY}.items()}
 BRIEF_SCRIPT = encode("EVAL", "for i = 1, 500000 do end", 1, "hostile:key")
+LIGHT_SCRIPT = encode("EVAL", "for i = 1, 50000 do end", 1, "hostile:key")
 OTHERS = {
     "pipelined-scripts": Attack(BRIEF_SCRIPT * 100, 100),
+    "light-scripts": Attack(LIGHT_SCRIPT * 100, 100, connections=10),
     "scripts-in-exec": Attack(encode("MULTI") + BRIEF_SCRIPT * 100 + encode("EXEC"), 102),
     "pipelined-compiling": Attack(encode("SCRIPT", "LOAD", "return a" + " and a" * 2000 + "(") * 50, 50),
     "pipelined-reads": Attack(encode("STRLEN", "hostile:large") * 500, 500),

@@ -50,7 +50,7 @@ inline constexpr std::size_t memory_bytes_max = std::size_t{128} << 20;
 inline constexpr std::size_t block_bytes_max = std::size_t{4} << 20;
 }  // namespace script_limits
 
-// The scripts and large writes of one client may take half of the time. Thread rule: any thread.
+// The long scripts, reading scripts and large writes of one client may take half of the time. Thread rule: any thread.
 class ScriptTime {
  public:
   // `paid_at` is the client's, and must outlive this.
