@@ -1,7 +1,6 @@
 """The measurements of job queues. Each starts its own servers, and returns its part of the page."""
 
 import itertools
-import statistics
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -22,6 +21,7 @@ from lib.rounds import Contestant
 IDLE_WORKERS = 1000
 SUBSCRIBERS = 100
 BLOCK_CACHE = "128MiB"
+BACKLOG_QUEUE = "backlog"
 BACKLOG_MEMORY_BYTES_MAX = 16 << 30  # of Valkey
 SETTLE_SECONDS = 120
 
@@ -89,36 +89,40 @@ def wake_up(setup: Setup) -> str:
     return f"{setup.method()}\n\n{markdown(head, rows)}"
 
 
+def backlog_row(setup: Setup, start: Callable[[], RedisServer]) -> list[str]:
+    """Compares two servers of one kind, of which one has the backlog."""
+    full, empty = start(), start()
+    job_libraries.run(setup.processes, "BullMQ", [full.port], BACKLOG_QUEUE, "fill", setup.backlog)
+    cpu.settle(full.groups, SETTLE_SECONDS)
+    cells = []
+    for verb in VERBS:
+        entrants = [
+            job_libraries.contestant(setup.processes, "backlog", [full], "BullMQ", verb, setup.jobs, BACKLOG_QUEUE),
+            job_libraries.contestant(setup.processes, "empty", [empty], "BullMQ", verb, setup.jobs),
+        ]
+        results = rounds.run(entrants, setup.rounds)
+        ratio = "{median:.2f} ({min:.2f} to {max:.2f})".format(**rounds.ratio(results, "backlog", "empty"))
+        cells += [f"{results['backlog']['per_second']['median']:,.0f}", ratio]
+    row = [full.name, f"{full.resident_bytes() / 2**20:,.0f} MiB", *cells]
+    for process in filter(None, (full.process, empty.process)):
+        setup.processes.stop(process)
+    return row
+
+
 def backlog(setup: Setup) -> str:
-    def run(server: RedisServer, queue: str, verb: str, jobs: int) -> float:
-        cpu.settle(server.groups, SETTLE_SECONDS)
-        return job_libraries.run(setup.processes, "BullMQ", [server.port], queue, verb, jobs)["per_second"]
-
-    def rates_of(server: RedisServer, queue: str) -> list[float]:
-        samples = [[run(server, queue, verb, setup.jobs) for verb in VERBS] for _ in range(setup.rounds)]
-        return [statistics.median(of_verb) for of_verb in zip(*samples, strict=True)]
-
-    servers = [setup.armazem("--block-cache", BLOCK_CACHE)]
+    starts = [lambda: setup.armazem("--block-cache", BLOCK_CACHE)]
     if "valkey" in setup.peers:
-        servers.append(redis_servers.start_valkey(setup.processes, setup.folder(), BACKLOG_MEMORY_BYTES_MAX))
-    rows = []
-    for server in servers:
-        empty = rates_of(server, "empty")
-        run(server, "backlog", "fill", setup.backlog)
-        full = rates_of(server, "backlog")
-        cells = (f"{after:,.0f} ({after / before:.2f})" for before, after in zip(empty, full, strict=True))
-        rows.append([server.name, f"{server.resident_bytes() / 2**20:,.0f} MiB", *cells])
-    head = [
-        f"{setup.backlog:,} waiting BullMQ jobs",
-        "resident memory",
-        *(f"{verb} per second" for verb in VERBS.values()),
-    ]
+        starts.append(lambda: redis_servers.start_valkey(setup.processes, setup.folder(), BACKLOG_MEMORY_BYTES_MAX))
+    head = [f"{setup.backlog:,} waiting BullMQ jobs", "resident memory"]
+    for participle in VERBS.values():
+        head += [f"{participle} per second", "relative (range)"]
     method = (
         f"Armazém has `--block-cache {BLOCK_CACHE}`, and Valkey `appendfsync always`. A script fills the backlog with "
-        f"copies of a job, each with other data.\nBullMQ then adds and finishes {setup.jobs:,} jobs; medians of "
-        f"{setup.rounds} rounds. In brackets is the rate relative to an empty queue."
+        f"copies of a job, each with other data.\nBullMQ then adds and finishes {setup.jobs:,} jobs, in turns with a "
+        f"server of the same kind that has no backlog. The ratios are relative to that one. Medians of {setup.rounds} "
+        "rounds."
     )
-    return f"{method}\n\n{markdown(head, rows)}"
+    return f"{method}\n\n{markdown(head, [backlog_row(setup, start) for start in starts])}"
 
 
 def idle(setup: Setup) -> str:

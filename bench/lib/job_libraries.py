@@ -44,14 +44,13 @@ def run(processes: Processes, library: str, ports: list[int], queue: str, verb: 
 
 
 def contestant(
-    processes: Processes, name: str, servers: list[RedisServer], library: str, verb: str, jobs: int
+    processes: Processes, name: str, servers: list[RedisServer], library: str, verb: str, jobs: int, queue: str = ""
 ) -> Contestant:
-    """The servers share one store. Each round has its own queue, which `add` fills and `finish` empties."""
+    """The servers share one store. Without `queue`, each round has its own, which `add` fills and `finish` empties."""
     ports = [server.port for server in servers]
 
     def measure(number: int) -> Sample:
-        queue = f"{library}-{len(ports)}-{number}"
         spare = SPARE_JOBS if verb == "add" and len(ports) > 1 else 0
-        return run(processes, library, ports, queue, verb, jobs + spare)
+        return run(processes, library, ports, queue or f"{library}-{len(ports)}-{number}", verb, jobs + spare)
 
     return Contestant(name, name, [group for server in servers for group in server.groups], measure)
