@@ -15,7 +15,7 @@ from lib.job_libraries import LIBRARIES, VERBS
 from lib.processes import Processes
 from lib.redis_loads import VALUE, Sample
 from lib.redis_servers import PEERS, RedisServer
-from lib.redis_table import Results, markdown, table
+from lib.redis_table import Results, markdown, ratio_cell, table
 from lib.rounds import Contestant
 
 IDLE_WORKERS = 1000
@@ -101,8 +101,7 @@ def backlog_row(setup: Setup, start: Callable[[], RedisServer]) -> list[str]:
             job_libraries.contestant(setup.processes, "empty", [empty], "BullMQ", verb, setup.jobs),
         ]
         results = rounds.run(entrants, setup.rounds)
-        ratio = "{median:.2f} ({min:.2f} to {max:.2f})".format(**rounds.ratio(results, "backlog", "empty"))
-        cells += [f"{results['backlog']['per_second']['median']:,.0f}", ratio]
+        cells += [f"{results['backlog']['per_second']['median']:,.0f}", ratio_cell(results, "backlog", "empty")]
     row = [full.name, f"{full.resident_bytes() / 2**20:,.0f} MiB", *cells]
     for process in filter(None, (full.process, empty.process)):
         setup.processes.stop(process)

@@ -181,7 +181,7 @@ std::string Run::perform(TransactionView& view, const Step& step, std::size_t fi
     const std::chrono::nanoseconds script_time = allowance.script_time - script_time_before;
     const bool was_light = step.script && !was_heavy && script_time < light_script_time_max &&
                            allowance.work - work_before <= costly_bytes;
-    // An EXEC, or a script that needs many passes, cannot stop at the end of its turn.
+    // An EXEC, or a script that needs many passes, cannot stop when its turn ends, so its client pays for the rest.
     if (was_light && is_in_write_step_ && light_script_time_ <= turn_time) {
       light_script_time_ += MonotonicClock::now() - begun;
     } else {

@@ -101,7 +101,7 @@ TEST_F(RunTest, AScriptWaitsForItsTurnOnlyBeforeItsFirstPass) {
   EXPECT_EQ(run->steps_done, 0U);
 }
 
-// A job queue sends nothing but such scripts, and would leave the write step idle for half of the time.
+// BullMQ sends many short scripts. If they were charged, the write step would be idle for half of the time.
 TEST_F(RunTest, OnlyALongScriptIsChargedToItsClient) {
   const auto times_charged = [this](const std::string& line) {
     int count = 0;
