@@ -8,7 +8,7 @@ target_compile_options(armazem_flags INTERFACE -fPIE
   -Wall -Wextra -Wpedantic -Wformat=2 -Wconversion -Wimplicit-fallthrough -Wnon-virtual-dtor
   -Woverloaded-virtual -Werror=format-security -Werror=return-type -Werror=unused-result)
 if(NOT ARMAZEM_UNITY)
-  # A unity build shows a file the names of its neighbours. The preset asan has none and checks for shadows.
+  # A unity build shows a file the names of its neighbours. The preset lint has none, so clang-tidy checks for shadows.
   target_compile_options(armazem_flags INTERFACE -Wshadow)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

@@ -24,6 +24,26 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   list(APPEND test_options -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread)
 endif()
 
+if(ARMAZEM_TESTS)
+  find_package(GTest REQUIRED)
+  include(GoogleTest)
+endif()
+
+# armazem_compile_as_test(TARGET LIBRARY…)
+function(armazem_compile_as_test name)
+  target_include_directories(${name} PRIVATE "${ARMAZEM_SOURCES}" "${CMAKE_SOURCE_DIR}/tests")
+  target_link_libraries(${name} PRIVATE ${ARGN} armazem_flags armazem_source_tree GTest::gtest GTest::gmock)
+  target_compile_options(${name} PRIVATE ${test_options})
+  armazem_precompiled_test(${name})
+endfunction()
+
+# armazem_test_cases(NAME SOURCES … USES …): cases that are compiled once for all test programs that use NAME.
+function(armazem_test_cases name)
+  cmake_parse_arguments(arg "" "" "SOURCES;USES" ${ARGN})
+  add_library(${name} OBJECT ${arg_SOURCES})
+  armazem_compile_as_test(${name} ${arg_USES})
+endfunction()
+
 add_custom_target(unit_tests)  # the programs with the label unit
 
 # armazem_test(NAME LABEL … SOURCES … USES …): a GoogleTest program; every case is one ctest entry.
@@ -32,14 +52,8 @@ function(armazem_test name)
     return()
   endif()
   cmake_parse_arguments(arg "" "LABEL" "SOURCES;USES" ${ARGN})
-  find_package(GTest REQUIRED)
-  include(GoogleTest)
   add_executable(${name} ${arg_SOURCES})
-  target_include_directories(${name} PRIVATE "${ARMAZEM_SOURCES}" "${CMAKE_SOURCE_DIR}/tests")
-  target_link_libraries(${name} PRIVATE ${arg_USES} armazem_flags GTest::gtest GTest::gmock GTest::gtest_main)
-  target_compile_definitions(${name} PRIVATE ARMAZEM_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
-  target_compile_options(${name} PRIVATE ${test_options})
-  armazem_precompiled_test(${name})
+  armazem_compile_as_test(${name} ${arg_USES} GTest::gtest_main)
   if(arg_LABEL STREQUAL "unit")
     add_dependencies(unit_tests ${name})
   endif()

@@ -1,10 +1,15 @@
 # Headers that most sources include are parsed once, for all targets: a build takes half the time. Only those of the
 # standard library and of third parties, so that no change of ours builds everything again. Each source still includes
-# what it uses: clang-tidy (tests/hygiene/tidy.py) reads them without.
+# what it uses: clang-tidy reads them without.
 set(precompiled_headers
   <algorithm> <array> <atomic> <charconv> <chrono> <coroutine> <cstdint> <cstring> <deque> <functional> <map> <memory>
   <mutex> <optional> <random> <span> <sstream> <string> <string_view> <thread> <unordered_map> <utility> <variant> <vector>
-  <boost/container/small_vector.hpp> <tl/expected.hpp>)
+  <condition_variable> <filesystem> <fstream> <set> <unordered_set> <boost/container/small_vector.hpp> <tl/expected.hpp>)
+
+# Clang's precompiled headers contain the path of their build folder, so ccache could not use them in another one.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
+endif()
 
 # The layer `core` makes them, and all targets share them.
 function(armazem_precompiled target)

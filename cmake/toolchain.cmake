@@ -25,8 +25,11 @@ endif()
 find_program(ARMAZEM_CCACHE ccache)
 if(ARMAZEM_CCACHE)
   # Precompiled headers and ccache agree only when ccache is told that their time stamps do not matter.
-  set(ccache_command ${CMAKE_COMMAND} -E env "CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime" "${ARMAZEM_CCACHE}")
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${ccache_command})
+  set(ccache_settings "CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime")
+  # No result depends on the place of the checkout, so a new folder finds them all.
+  list(APPEND ccache_settings "CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}" CCACHE_NOHASHDIR=1)
+  add_compile_options("-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=")
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env ${ccache_settings} "${ARMAZEM_CCACHE}")
 endif()
 
 find_program(ARMAZEM_MOLD mold)

@@ -13,6 +13,7 @@
 #include "app/command_line.h"
 #include "app/machine_sizes.h"
 #include "support/temp_dir.h"
+#include "support/source_tree.h"
 
 namespace armazem {
 namespace {
@@ -299,7 +300,7 @@ TEST_F(CommandLineTest, ErrorsSuggestWhatWasMeant) {
 
 // docs/reference/configuration.md contains the table that `armazem settings --markdown` prints.
 TEST(ConfigurationDoc, HoldsExactlyTheTableOfTheProgram) {
-  std::ifstream file(ARMAZEM_SOURCE_DIR "/docs/reference/configuration.md");
+  std::ifstream file(test::source_path("docs/reference/configuration.md"));
   ASSERT_TRUE(file.is_open());
   std::stringstream text;
   text << file.rdbuf();

@@ -1,5 +1,6 @@
-add_library(armazem_async INTERFACE)
-target_link_libraries(armazem_async INTERFACE armazem_core)
+armazem_layer(async
+  SOURCES event.cc scope.cc
+  USES armazem_core)
 
 armazem_test(async_test
   LABEL unit

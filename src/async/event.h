@@ -22,22 +22,12 @@ class Wakeups {
   Wakeups() = default;
   Wakeups(const Wakeups&) = delete;
   Wakeups& operator=(const Wakeups&) = delete;
-  ~Wakeups() { post(); }
+  ~Wakeups() {
+    if (!waiting_.empty()) post();
+  }
 
   void add(const Suspended& waiting) { waiting_.push_back(waiting); }
-  void post() {
-    std::vector<std::coroutine_handle<>> handles;
-    while (!waiting_.empty()) {
-      Executor* const executor = waiting_.front().executor;
-      handles.clear();
-      std::erase_if(waiting_, [&](const Suspended& one) {
-        if (one.executor != executor) return false;
-        handles.push_back(one.handle);
-        return true;
-      });
-      executor->post_all(handles);
-    }
-  }
+  void post();
 
  private:
   std::vector<Suspended> waiting_;

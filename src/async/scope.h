@@ -17,31 +17,12 @@
 namespace armazem {
 
 namespace detail {
-
-struct Root {
-  struct promise_type : PromiseBase {
-    Root get_return_object() noexcept { return {std::coroutine_handle<promise_type>::from_promise(*this)}; }
-    std::suspend_never final_suspend() const noexcept { return {}; }
-    void unhandled_exception() const noexcept { std::terminate(); }
-    void return_void() const noexcept {}
-  };
-  std::coroutine_handle<promise_type> handle;
-};
-
-inline void start(Executor& executor, Root root) {
-  root.handle.promise().set_executor(executor);
-  root.handle.resume();
-}
-
-inline Root run_root(Task<void> task) { co_await std::move(task); }
-
+struct Root;
 }  // namespace detail
 
 // Starts a root coroutine on `executor`, on the calling thread up to its first suspension. Its owner must learn of
 // its end from the task; where one executor is enough, TaskScope does that bookkeeping.
-inline void start_root(Executor& executor, Task<void> task) {
-  detail::start(executor, detail::run_root(std::move(task)));
-}
+void start_root(Executor& executor, Task<void> task);
 
 // Counts who is inside, so that what they use is closed after the last one has left.
 class Gate {
@@ -70,11 +51,7 @@ class Gate {
   [[nodiscard]] std::size_t inside() const noexcept { return inside_; }
 
   // Returns when no one is inside. One coroutine waits at a time.
-  Task<void> wait_until_empty() {
-    while (inside_ > 0) {
-      co_await empty_.wait();
-    }
-  }
+  Task<void> wait_until_empty();
 
  private:
   std::size_t inside_ = 0;
@@ -87,19 +64,13 @@ class TaskScope {
 
   // Runs the task up to its first suspension before returning. A task that ends by an exception ends the process:
   // root tasks handle their own errors.
-  void spawn(Task<void> task) {
-    running_.enter();
-    detail::start(executor_, run(std::move(task)));
-  }
+  void spawn(Task<void> task);
   [[nodiscard]] std::size_t running() const noexcept { return running_.inside(); }
   // Returns when no task is running. One waits at a time.
   Task<void> join() { return running_.wait_until_empty(); }
 
  private:
-  detail::Root run(Task<void> task) {
-    co_await std::move(task);
-    running_.leave();
-  }
+  detail::Root run(Task<void> task);
 
   Executor& executor_;
   Gate running_;
@@ -113,13 +84,7 @@ class BackgroundTasks {
   BackgroundTasks& operator=(const BackgroundTasks&) = delete;
   ~BackgroundTasks() { wait(); }
 
-  void start(Executor& executor, Task<void> task) {
-    {
-      const MutexLock lock(mutex_);
-      ++running_;
-    }
-    detail::start(executor, run(executor, std::move(task)));
-  }
+  void start(Executor& executor, Task<void> task);
   // Blocks until all have ended. Not on their executor.
   void wait() {
     const MutexLock lock(mutex_);
@@ -127,15 +92,7 @@ class BackgroundTasks {
   }
 
  private:
-  detail::Root run(Executor& executor, Task<void> task) {
-    co_await resume_on(executor);
-    {
-      Task<void> gone_before_the_end = std::move(task);
-      co_await std::move(gone_before_the_end);
-    }
-    const MutexLock lock(mutex_);  // touches nothing of ours after that
-    if (--running_ == 0) ended_.notify_all();
-  }
+  detail::Root run(Executor& executor, Task<void> task);
 
   Mutex mutex_;
   std::size_t running_ GUARDED_BY(mutex_) = 0;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "core/version.h"
+#include "support/source_tree.h"
 
 namespace armazem {
 namespace {
@@ -27,7 +28,7 @@ struct Vector {
 };
 
 std::vector<Vector> load() {
-  std::ifstream file(ARMAZEM_SOURCE_DIR "/tests/vectors/version_order.json");
+  std::ifstream file(test::source_path("tests/vectors/version_order.json"));
   const std::string content{std::istreambuf_iterator<char>(file), {}};
   std::vector<Vector> vectors;
   const boost::json::value file_json = boost::json::parse(content);

@@ -20,6 +20,7 @@ armazem_layer(io
   USES armazem_async Threads::Threads
   PRIVATE_USES armazem_saved_text OpenSSL::Crypto OpenSSL::SSL spdlog::spdlog)
 add_dependencies(armazem_io armazem_commit)
+set_source_files_properties("${CMAKE_BINARY_DIR}/build_info.cc" PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 armazem_layer(saved_text SOURCES saved_text.cc USES armazem_core)
 

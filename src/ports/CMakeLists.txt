@@ -1,2 +1,3 @@
-add_library(armazem_ports INTERFACE)
-target_link_libraries(armazem_ports INTERFACE armazem_async)
+armazem_layer(ports
+  SOURCES store.cc
+  USES armazem_async)

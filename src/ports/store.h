@@ -83,16 +83,7 @@ struct ExpireReport {
 };
 
 // Ready if `writing` is.
-inline Task<Result<std::vector<Outcome>>> outcomes_of(Task<Result<BatchResult>> writing) {
-  using Outcomes = Result<std::vector<Outcome>>;
-  static constexpr auto take = [](Result<BatchResult>&& written) {
-    return written ? Outcomes(std::move(written->outcomes)) : Outcomes(fail(std::move(written.error())));
-  };
-  if (writing.ready()) return Task<Outcomes>(take(writing.take_ready()));
-  return [](Task<Result<BatchResult>> pending) -> Task<Outcomes> {
-    co_return take(co_await std::move(pending));
-  }(std::move(writing));
-}
+Task<Result<std::vector<Outcome>>> outcomes_of(Task<Result<BatchResult>> writing);
 
 class Store {
  public:
@@ -120,9 +111,7 @@ class Store {
   // anything may have been applied. At most limits::batch_mutations_max mutations.
   virtual Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline) = 0;
   // `write` for mutations alone. outcomes[i] belongs to mutations[i].
-  Task<Result<std::vector<Outcome>>> apply(std::vector<Mutation> mutations, ApplyGuard guard, Deadline deadline) {
-    return outcomes_of(write({std::move(mutations)}, guard, deadline));
-  }
+  Task<Result<std::vector<Outcome>>> apply(std::vector<Mutation> mutations, ApplyGuard guard, Deadline deadline);
 
   // One page of live records. Not a snapshot across pages: a key written meanwhile appears if it lies after the cursor.
   virtual Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) = 0;

@@ -17,6 +17,8 @@ GroupCommit::GroupCommit(Applier& applier, Executor& executor, const TimeSource&
   loop_.start(executor, run());
 }
 
+GroupCommit::~GroupCommit() { close(); }
+
 GathererOptions GroupCommit::waiting_calls() {
   return {.calls_max = options_.pending_mutations_max,
           .bytes_max = options_.pending_bytes_max,
@@ -36,6 +38,15 @@ Task<Result<Outcome>> GroupCommit::submit(Mutation mutation, Deadline deadline) 
   const std::size_t bytes = mutation.size_bytes();
   const ClientTag client = mutation.client;
   return writes_.submit(std::move(mutation), bytes, deadline, client);
+}
+
+Task<std::vector<Result<Outcome>>> GroupCommit::submit_all(std::vector<Mutation> mutations, Deadline deadline) {
+  return writes_.submit_all(std::move(mutations), deadline);
+}
+
+void GroupCommit::expire(MonotonicTime now) {
+  writes_.expire(now);
+  transactions_.expire(now);
 }
 
 Task<void> GroupCommit::run() {

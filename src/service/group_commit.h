@@ -43,25 +43,20 @@ class GroupCommit {
   GroupCommit(Applier& applier, Executor& executor, const TimeSource& time, GroupCommitOptions options);
   GroupCommit(const GroupCommit&) = delete;
   GroupCommit& operator=(const GroupCommit&) = delete;
-  ~GroupCommit() { close(); }
+  ~GroupCommit();
 
   // The outcome once it is durable. No effect: overloaded (too many mutations wait already), unavailable (closing),
   // deadline_exceeded (the time ran out before the store got the mutation). outcome_unknown: the store got it and did
   // not answer in time.
   Task<Result<Outcome>> submit(Mutation mutation, Deadline deadline);
-  Task<std::vector<Result<Outcome>>> submit_all(std::vector<Mutation> mutations, Deadline deadline) {
-    return writes_.submit_all(std::move(mutations), deadline);
-  }
+  Task<std::vector<Result<Outcome>>> submit_all(std::vector<Mutation> mutations, Deadline deadline);
   // The same for a transaction.
   Task<Result<Ending>> submit(std::shared_ptr<Transaction> transaction, Deadline deadline);
   [[nodiscard]] std::size_t transaction_bytes_max() const noexcept { return options_.transaction_bytes_max; }
   [[nodiscard]] std::chrono::milliseconds store_timeout() const noexcept { return options_.store_timeout; }
 
   // Ends the calls whose deadline has passed. To be called a few times per second.
-  void expire(MonotonicTime now) {
-    writes_.expire(now);
-    transactions_.expire(now);
-  }
+  void expire(MonotonicTime now);
 
   // Refuses new mutations, lets the store finish those that wait, and returns when none is left. Not on the executor.
   void close();

@@ -1,32 +1,40 @@
 # The cases of the Store contract; every program that links them names the stores to try (see store_contract.h).
-set(store_contract_cases
-  "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_apply.cc"
-  "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_callers.cc"
-  "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_expire.cc"
-  "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_pages.cc"
-  "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_purge.cc"
-  "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_scan.cc"
-  "${CMAKE_CURRENT_SOURCE_DIR}/store_contract_transactions.cc")
+armazem_test_cases(store_contract_cases
+  SOURCES
+    store_contract_apply.cc
+    store_contract_callers.cc
+    store_contract_expire.cc
+    store_contract_pages.cc
+    store_contract_purge.cc
+    store_contract_scan.cc
+    store_contract_transactions.cc
+  USES armazem_ports)
 
 armazem_test(store_contract_test
   LABEL contract
-  SOURCES store_contract_test.cc ${store_contract_cases}
-  USES armazem_test_doubles armazem_rocksdb)
+  SOURCES store_contract_test.cc
+  USES store_contract_cases armazem_test_doubles armazem_rocksdb)
 
 # The cases of the ChangeLog contract, likewise (see change_log_contract.h).
-set(change_log_contract_cases
-  "${CMAKE_CURRENT_SOURCE_DIR}/change_log_contract.cc"
-  "${CMAKE_CURRENT_SOURCE_DIR}/change_log_contract_transactions.cc")
+armazem_test_cases(change_log_contract_cases
+  SOURCES
+    change_log_contract.cc
+    change_log_contract_transactions.cc
+  USES armazem_ports)
 
 armazem_test(change_log_contract_test
   LABEL contract
-  SOURCES change_log_contract_test.cc ${change_log_contract_cases}
-  USES armazem_test_doubles armazem_rocksdb)
+  SOURCES change_log_contract_test.cc
+  USES change_log_contract_cases armazem_test_doubles armazem_rocksdb)
+
+armazem_test_cases(feed_contract_cases
+  SOURCES feed_contract.cc
+  USES armazem_ports)
 
 armazem_test(feed_contract_test
   LABEL contract
-  SOURCES feed_contract_test.cc feed_contract.cc
-  USES armazem_test_doubles armazem_rocksdb)
+  SOURCES feed_contract_test.cc
+  USES feed_contract_cases armazem_test_doubles armazem_rocksdb)
 
 armazem_test(faulty_store_test
   LABEL contract
@@ -41,31 +49,33 @@ armazem_test(rocksdb_store_test
   USES armazem_rocksdb armazem_rocksdb_driver armazem_collections)
 
 # The cases of the Queue contract; every program that links them names the queues to try (see queue_contract.h).
-set(queue_contract_cases
-  "${CMAKE_CURRENT_SOURCE_DIR}/queue_contract_calls.cc"
-  "${CMAKE_CURRENT_SOURCE_DIR}/queue_contract_delivery.cc"
-  "${CMAKE_CURRENT_SOURCE_DIR}/queue_contract_replies.cc")
+armazem_test_cases(queue_contract_cases
+  SOURCES
+    queue_contract_calls.cc
+    queue_contract_delivery.cc
+    queue_contract_replies.cc
+  USES armazem_ports)
 
 armazem_test(queue_contract_test
   LABEL contract
-  SOURCES memory_queue_test.cc queue_contract_test.cc ${queue_contract_cases}
-  USES armazem_test_doubles)
+  SOURCES memory_queue_test.cc queue_contract_test.cc
+  USES queue_contract_cases armazem_test_doubles)
 
 # Against the server that ARMAZEM_TEST_POSTGRES names; skipped without one.
 armazem_test(postgres_contract_test
   LABEL contract
-  SOURCES postgres_contract_test.cc ${store_contract_cases}
-  USES armazem_postgres armazem_libpq armazem_collections)
+  SOURCES postgres_contract_test.cc
+  USES store_contract_cases armazem_postgres armazem_libpq armazem_collections)
 
 armazem_test(postgres_changes_test
   LABEL contract
-  SOURCES postgres_changes_test.cc ${change_log_contract_cases}
-  USES armazem_postgres armazem_libpq)
+  SOURCES postgres_changes_test.cc
+  USES change_log_contract_cases armazem_postgres armazem_libpq)
 
 armazem_test(postgres_feed_test
   LABEL contract
-  SOURCES postgres_feed_test.cc feed_contract.cc
-  USES armazem_postgres armazem_libpq)
+  SOURCES postgres_feed_test.cc
+  USES feed_contract_cases armazem_postgres armazem_libpq)
 
 # Beyond the contract: concurrency, faults through a proxy, migration, bounds.
 armazem_test(postgres_store_test
@@ -95,8 +105,8 @@ armazem_test(cache_contract_test
 # Needs a RabbitMQ, named by ARMAZEM_TEST_AMQP; without it all is skipped.
 armazem_test(rabbitmq_queue_test
   LABEL contract
-  SOURCES rabbitmq_contract_test.cc rabbitmq_fault_test.cc ${queue_contract_cases} ../support/tcp_proxy.cc
-  USES armazem_rabbitmq armazem_rabbitmq_driver armazem_message_codec)
+  SOURCES rabbitmq_contract_test.cc rabbitmq_fault_test.cc ../support/tcp_proxy.cc
+  USES queue_contract_cases armazem_rabbitmq armazem_rabbitmq_driver armazem_message_codec)
 
 # A cluster of its own for each test; skipped where there is no redis-server.
 armazem_test(redis_failover_test

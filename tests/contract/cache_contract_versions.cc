@@ -6,12 +6,13 @@
 #include <iterator>
 
 #include "contract/cache_contract.h"
+#include "support/source_tree.h"
 
 namespace armazem::test {
 namespace {
 
 std::vector<Version> load_versions() {
-  std::ifstream file(ARMAZEM_SOURCE_DIR "/tests/vectors/version_order.json");
+  std::ifstream file(test::source_path("tests/vectors/version_order.json"));
   const std::string content{std::istreambuf_iterator<char>(file), {}};
   std::vector<Version> versions;
   const boost::json::value file_json = boost::json::parse(content);

@@ -78,7 +78,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   lua_State* const lua = state.get();
   push_text(lua, text);
   const bool decoded = apply(lua, cjson_decode);
-  if (ran_out_of_steps()) return 0;
+  if (ran_out_of_time()) return 0;
 
   boost::system::error_code not_json;
   const json::value expected = json::parse(text, not_json);
@@ -89,6 +89,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     expect_value(lua, expected);
   }
   // Infinity and NaN can be decoded, but not encoded.
-  if (apply(lua, cjson_encode)) ARMAZEM_ASSERT(apply(lua, cjson_decode) || ran_out_of_steps());
+  if (apply(lua, cjson_encode)) ARMAZEM_ASSERT(apply(lua, cjson_decode) || ran_out_of_time());
   return 0;
 }

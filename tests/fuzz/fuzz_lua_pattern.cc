@@ -64,7 +64,7 @@ Outcome outcome_of(lua_State* lua, std::string_view name, const Search& search) 
 void compare(lua_State* lua, const char* name, lua_CFunction our_function, const Search& search) {
   lua_pushcfunction(lua, our_function);
   const Outcome ours = outcome_of(lua, name, search);
-  if (ran_out_of_steps()) return;  // Lua's own might not end
+  if (ran_out_of_time()) return;  // Lua's own might not end
   lua_getglobal(lua, "string");
   lua_getfield(lua, -1, name);
   ARMAZEM_ASSERT(ours == outcome_of(lua, name, search));

@@ -10,6 +10,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "support/source_tree.h"
+
 namespace armazem {
 namespace {
 
@@ -123,7 +125,7 @@ TEST(PostgresScanRange, IsExactOnBytes) {
 }
 
 TEST(PostgresStatements, TheDocumentShowsTheSchema) {
-  std::ifstream file(std::string(ARMAZEM_SOURCE_DIR) + "/docs/internals/sql.md");
+  std::ifstream file(test::source_path("docs/internals/sql.md"));
   std::string documented;
   bool inside = false;
   for (std::string line; std::getline(file, line);) {

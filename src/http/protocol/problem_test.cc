@@ -9,6 +9,7 @@
 
 #include "core/limits.h"
 #include "http/protocol/request_parser.h"
+#include "support/source_tree.h"
 
 namespace armazem::http {
 namespace {
@@ -130,7 +131,7 @@ TEST(Problem, ErrorsAndProblemsAgreeOnRetries) {
 }
 
 TEST(Problem, TheUsersPageListsEveryType) {
-  std::ifstream page(ARMAZEM_SOURCE_DIR "/docs/reference/problems.md");
+  std::ifstream page(test::source_path("docs/reference/problems.md"));
   std::stringstream text;
   text << page.rdbuf();
   for (const ProblemType type : all_types()) {
