@@ -7,11 +7,14 @@ build_packages="g++ cmake ninja-build pkg-config git ca-certificates gzip
   prometheus-cpp-dev libspdlog-dev libfmt-dev libcli11-dev libexpected-dev libtomlplusplus-dev
   libpq-dev libhiredis-dev librabbitmq-dev liblua5.1-0-dev"
 fast_build_packages="ccache mold"
-test_packages="redis-server openssl libgtest-dev libgmock-dev libbenchmark-dev python3 python3-pytest python3-pytest-xdist curl strace chromium-headless-shell groff-base zsh fish
-  libfaketime pgbouncer apache2-utils python3-requests libspring-web-java libjackson2-databind-java
-  clang-19 libclang-rt-19-dev python3-venv"
+# For ./test.sh without a stage. Its cluster has a single PostgreSQL server, so it needs neither Patroni nor etcd.
+quick_test_packages="libgtest-dev libgmock-dev python3 python3-pytest python3-pytest-xdist curl openssl strace patch libfaketime
+  rabbitmq-server redis-server postgresql haproxy nginx-light"
+test_packages="$quick_test_packages chromium-headless-shell groff-base zsh fish pgbouncer apache2-utils python3-requests
+  libspring-web-java libjackson2-databind-java python3-venv"
+sanitizer_packages="clang-19 libclang-rt-19-dev"
 # For tests/hygiene/lint.py. Its other tools are too old in Debian 12, and come from PyPI and npm.
-lint_packages="clang-format-19 shellcheck git python3 python3-venv"
+lint_packages="clang-19 clang-format-19 clang-tools-19 libgtest-dev libgmock-dev shellcheck git python3 python3-venv"
 # For the Debian package, and for its tests.
 package_packages="dpkg-dev file"
 package_test_packages="debootstrap lintian"
@@ -61,6 +64,8 @@ need_packages() {
   for purpose in "$@"; do
     case $purpose in
       build) wanted+=" $build_packages $fast_build_packages"; command -v npm >/dev/null || wanted+=" npm" ;;
+      quick-test) wanted+=" $quick_test_packages" ;;
+      sanitizers) wanted+=" $sanitizer_packages" ;;
       test) wanted+=" $test_packages"; command -v npm >/dev/null || wanted+=" npm" ;;
       lint) wanted+=" $lint_packages"; command -v npm >/dev/null || wanted+=" npm" ;;
       cluster) wanted+=" $cluster_packages" ;;

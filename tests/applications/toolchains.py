@@ -13,11 +13,12 @@ from pathlib import Path
 
 import pytest
 
+from support import cache
 from support.server import ROOT
 from support.wait import SCALE
 
 PROGRAMS = Path(__file__).resolve().parent / "programs"
-CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "armazem/applications"
+CACHE = cache.CACHE / "applications"
 BUILD_SECONDS = 900 * SCALE
 LEFT_BY_TOOLS = {"target", "node_modules", "__pycache__"}
 LOCKED = ["--require-hashes", "--requirement", "requirements.txt"]

@@ -1,15 +1,17 @@
 """The compile commands of Clang builds, and the files that each one reads. The builds need only be configured."""
 
+import contextlib
 import dataclasses
+import functools
 import json
+import os
 import re
-import shlex
-from collections import defaultdict
-from collections.abc import Iterator
+import tempfile
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from lint_run import CannotCheck, run
-from tidy import without_precompiled_headers
+from lint_tools import from_debian
 
 
 @dataclasses.dataclass(frozen=True)
@@ -20,47 +22,47 @@ class Command:
     command: str
     file: str
 
-    def files_read(self) -> frozenset[Path]:
-        """Asks the preprocessor, because ninja's notes are missing or out of date in a partly built folder."""
-        words = shlex.split(self.command)
-        output = words.index("-o")
-        del words[output : output + 2]
-        rule = run([*words, "-M", "-MG", "-w"], Path(self.directory)).stdout
-        names = shlex.split(rule.replace("\\\n", " "))[1:]
-        return frozenset(Path(self.directory, name).resolve() for name in names)
+
+def configure(repository: Path) -> Path:
+    """Returns a build folder that has a command for each source of the project."""
+    run(["bash", "-c", ". scripts/packages.sh && need_packages build lint && cmake --preset lint"], repository)
+    return repository / "build/lint"
 
 
 def load(builds: list[Path]) -> dict[Path, Command]:
-    """Source file → its command in the first build that has one."""
+    """Maps each source file to its command in the first build that has one."""
     commands: dict[Path, Command] = {}
     for build in builds:
         try:
             entries = json.loads((build / "compile_commands.json").read_text())
         except (OSError, ValueError) as why:
-            raise CannotCheck(
-                f"New C++ files need the compile commands of a Clang build ({why}). "
-                "Run `cmake --preset asan`, or name another folder with --build."
-            ) from None
+            raise CannotCheck(f"{build} is not a configured build: {why}") from None
         for entry in entries:
-            command = Command(entry["directory"], without_precompiled_headers(entry["command"]), entry["file"])
+            command = Command(entry["directory"], entry["command"], entry["file"])
             commands.setdefault(Path(command.directory, command.file).resolve(), command)
     return commands
 
 
-class Includers:
-    """Guesses from the `#include` lines which files include a header. Command.files_read has the exact answer."""
+@contextlib.contextmanager
+def database(commands: Iterable[Command]) -> Iterator[Path]:
+    """Writes a temporary compile_commands.json."""
+    with tempfile.TemporaryDirectory() as folder:
+        path = Path(folder, "compile_commands.json")
+        path.write_text(json.dumps([dataclasses.asdict(command) for command in commands]))
+        yield path
 
-    def __init__(self, files: list[Path]) -> None:
-        self._by_name: dict[str, list[Path]] = defaultdict(list)
-        for file in files:
-            for name in re.findall(r'^\s*#\s*include\s*["<](.+?)[">]', file.read_text(errors="replace"), re.MULTILINE):
-                self._by_name[Path(name).name].append(file)
 
-    def of(self, header: Path) -> Iterator[Path]:
-        """Direct includers come first."""
-        found = [header]
-        for file in found:
-            for includer in self._by_name[file.name]:
-                if includer not in found:
-                    found.append(includer)
-                    yield includer
+@functools.cache
+def path_in_rule(word: str) -> Path:
+    return Path(os.path.realpath(re.sub(r"\\([ #])", r"\1", word).replace("$$", "$")))
+
+
+def files_read(commands: Iterable[Command]) -> dict[Path, frozenset[Path]]:
+    """Maps each source to itself and all that it includes. A source that cannot be preprocessed is left out."""
+    with database(commands) as path:
+        scan = run([from_debian("clang-scan-deps-19"), f"--compilation-database={path}"], path.parent, statuses=(0, 1))
+    found = {}
+    for rule in scan.stdout.replace("\\\n", " ").splitlines():
+        _, source, *headers = map(path_in_rule, re.split(r"(?<!\\) +", rule.strip()))
+        found[source] = frozenset([source, *headers])
+    return found

@@ -27,6 +27,8 @@ def language_of(path: Path) -> Language | None:
             return language
     if path.suffix:
         return None  # Templates such as start.sh.in are not programs yet.
+    if not path.is_file():
+        return None
     with path.open("rb") as file:
         first_line = file.readline(200)
     return next((language for language, pattern in INTERPRETERS.items() if re.match(pattern, first_line)), None)

@@ -10,6 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from support.cache import CACHE
+
 ROOT = Path(__file__).resolve().parents[2]
 BAD_SHELL = "#!/bin/sh\necho $1\n"
 BAD_CPP = "inline int* nothing() { return 0; }\n"
@@ -26,6 +28,10 @@ class Repository:
         self.path.mkdir()
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("GIT_")}
         self.environment = {**inherited, "GIT_CONFIG_GLOBAL": os.devnull, "XDG_CACHE_HOME": str(folder / "cache")}
+        # The tools are shared, and the results are the test's own.
+        (CACHE / "pypi").mkdir(parents=True, exist_ok=True)
+        (folder / "cache/armazem").mkdir(parents=True)
+        (folder / "cache/armazem/pypi").symlink_to(CACHE / "pypi")
         self.git("init", "--initial-branch=main")
         shutil.copy(ROOT / ".shellcheckrc", self.path)
         self.release({".gitignore": "/build/\n"})
@@ -49,7 +55,7 @@ class Repository:
         self.commit(files)
         self.baseline = self.git("rev-parse", "HEAD")
 
-    def configure(self, *sources, build="build/asan"):
+    def configure(self, *sources, build="build/lint"):
         entries = [
             {"directory": str(self.path / build), "file": file, "command": f'clang++-19 -std=c++20 -o x.o -c "{file}"'}
             for file in (str(self.path / source) for source in sources)
@@ -57,7 +63,8 @@ class Repository:
         self.write({f"{build}/compile_commands.json": json.dumps(entries)})
 
     def lint(self, *arguments, status, program=ROOT / "tests/hygiene/lint.py"):
-        command = [sys.executable, program, "--repository", self.path, "--baseline", self.baseline, *arguments]
+        command = [sys.executable, program, "--repository", self.path, "--baseline", self.baseline]
+        command += ["--build", "build/lint", *arguments]
         done = subprocess.run(command, cwd=self.path, env=self.environment, capture_output=True, text=True, timeout=900)
         assert done.returncode == status, done.stdout + done.stderr
         return done.stdout + done.stderr
@@ -100,8 +107,9 @@ def test_a_fault_is_found_with_file_and_line(repository, tool, name, text, line,
 
 
 def test_old_files_are_exempt_even_after_an_edit(repository):
-    repository.release({name: text for _, name, text, _, _ in FAULTS})
-    repository.write({name: text + "\n" for _, name, text, _, _ in FAULTS})
+    files = {name.replace("src/", "bench/"): text for _, name, text, _, _ in FAULTS}
+    repository.release(files)
+    repository.write({name: text + "\n" for name, text in files.items()})
     assert "No new files" in repository.lint(status=0)
 
 
@@ -111,7 +119,7 @@ def test_new_code_may_use_faulty_old_code(repository):
             "scripts/old.py": 'wrong: int = "one"\ndef twice(a): return 2 * a\n',
             "web/old.js": "export function twice(a) { return missing * a; }\n",
             "old.sh": "greeting=$(echo $1)\n",
-            "src/old.h": BAD_CPP,
+            "tests/old.h": BAD_CPP,
         }
     )
     repository.write(
@@ -119,10 +127,10 @@ def test_new_code_may_use_faulty_old_code(repository):
             "bench/new.py": "from old import twice\n\n\ndef four() -> int:\n    return twice(2)\n",
             "web/new.js": 'import { twice } from "./old.js";\nexport const four = twice(2);\n',
             "new.sh": '#!/bin/sh\n. ./old.sh\necho "$greeting"\n',
-            "src/new.cc": '#include "old.h"\n\nint* still_nothing() { return nothing(); }\n',
+            "tests/new.cc": '#include "old.h"\n\nint* still_nothing() { return nothing(); }\n',
         }
     )
-    repository.configure("src/new.cc")
+    repository.configure("tests/new.cc")
     assert repository.lint(status=0).count(": 1 file, clean") == 8
 
 
@@ -194,22 +202,109 @@ def test_fix_formats_only_new_files(repository):
 
 
 def test_a_new_header_is_checked_through_an_old_source_and_again_after_a_change(repository):
-    repository.release({"src/old.cc": '#include "old.h"\nint* old = 0;\n', "src/old.h": '#include "new.h"\n'})
-    repository.configure("src/old.cc")
-    repository.write({"src/new.h": "int one();\n"})
+    repository.release({"tests/old.cc": '#include "old.h"\nint* old = 0;\n', "tests/old.h": '#include "new.h"\n'})
+    repository.configure("tests/old.cc")
+    repository.write({"tests/new.h": "int one();\n"})
     repository.lint(status=0)
-    repository.write({"src/new.h": BAD_CPP})
-    assert repository.faulty_files() == {"src/new.h"}
+    repository.write({"tests/new.h": BAD_CPP})
+    assert repository.faulty_files() == {"tests/new.h"}
     assert "modernize-use-nullptr" in repository.lint(status=1)
 
 
 def test_cpp_files_in_no_compile_command_do_not_pass(repository):
     repository.write({"a.cc": '#if 0\n#include "a.h"\n#endif\n', "a.h": "int one();\n", "b.cc": '#include "a.h"\n'})
-    assert "cmake --preset asan" in repository.lint(status=2)
+    assert "is not a configured build" in repository.lint(status=2)
     repository.configure("a.cc")
     assert repository.faulty_files() == {"a.h", "b.cc"}
     repository.configure("b.cc", build="build/fuzz")
-    repository.lint("--build", "build/asan", "--build", "build/fuzz", status=0)
+    repository.lint("--build", "build/fuzz", status=0)
+
+
+def test_old_sources_of_the_program_get_clang_tidy_and_old_tests_must_compile(repository):
+    repository.release({"src/a.cc": '#include "a.h"\n', "src/a.h": BAD_CPP, "src/a_test.cc": BAD_CPP})
+    repository.configure("src/a.cc", "src/a_test.cc")
+    assert repository.faulty_files() == {"src/a.h"}
+    repository.write({"src/a_test.cc": BAD_CPP + "int  one();\n"})
+    repository.lint("--since", "HEAD", status=0)
+    repository.write({"src/a_test.cc": "int one = missing;\n"})
+    assert repository.faulty_files("--since", "HEAD") == {"src/a_test.cc"}
+
+
+def test_changes_count_from_the_last_commit_that_passed(repository):
+    repository.commit({"before.sh": BAD_SHELL})
+    repository.commit({"good.sh": "#!/bin/sh\n"})
+    assert "ShellCheck: 1 file, clean" in repository.lint("--changed", status=0)
+    repository.commit({"bad.sh": BAD_SHELL})
+    repository.commit({"text": "A later commit does not hide it.\n"})
+    assert repository.faulty_files("--changed") == {"bad.sh"}
+    repository.lint("--changed", "--since", "HEAD", status=0)
+    repository.lint("--changed", "good.sh", status=0)
+    repository.write({"bad.sh": "#!/bin/sh\n"})
+    repository.lint("--changed", status=0)
+    repository.git("restore", "bad.sh")
+    repository.write({"untracked.sh": BAD_SHELL})
+    assert repository.faulty_files("--changed") == {"bad.sh", "untracked.sh"}
+
+
+def test_a_new_clone_checks_its_last_commit_and_all_that_is_not_pushed(repository, tmp_path):
+    repository.commit({"pushed.sh": BAD_SHELL})
+    repository.git("clone", ".", tmp_path / "clone")
+    repository.path = tmp_path / "clone"
+    assert repository.faulty_files("--changed") == {"pushed.sh"}
+    repository.commit({"one.sh": BAD_SHELL})
+    repository.commit({"two.sh": BAD_SHELL})
+    assert repository.faulty_files("--changed") == {"one.sh", "two.sh"}
+    assert "typo" in repository.lint("--since", "typo", status=2)
+
+
+def test_unchanged_users_of_a_changed_or_deleted_file_are_checked(repository):
+    repository.commit(
+        {
+            "a.h": "int one();\n",
+            "a.cc": '#include "a.h"\n',
+            "user.cc": '#include "a.h"\n\nint two() { return one() + 1; }\n',
+            "scripts/a.py": "one = 1\n",
+            "bench/user.py": "from a import one\n\ntwo = one + 1\n",
+        }
+    )
+    repository.configure("a.cc", "user.cc")
+    repository.lint("--changed", status=0)
+    repository.write({"a.h": "void one();\n", "scripts/a.py": 'one = "1"\n'})
+    assert repository.faulty_files("--changed") == {"user.cc", "bench/user.py"}
+    repository.git("rm", "--force", "a.h", "scripts/a.py")
+    assert repository.faulty_files("--changed") == {"a.cc", "user.cc", "bench/user.py"}
+
+
+def test_the_many_users_of_a_header_are_counted_and_left_to_the_whole_run(repository):
+    users = {f"user{number}.cc": '#include "a.h"\n' for number in range(20)}
+    repository.commit({"a.h": "int one();\n", **users})
+    repository.configure(*users)
+    repository.commit({"a.h": "int two();\n"})
+    assert "19 unchanged users" in repository.lint("--changed", status=0)
+    assert "sources to check: 19" in repository.lint(status=0)
+
+
+def test_a_changed_configuration_affects_all_files_of_its_language(repository):
+    repository.commit({".shellcheckrc": "disable=SC2086\n", "a.sh": BAD_SHELL})
+    repository.lint("--changed", status=0)
+    repository.commit({".shellcheckrc": ""})
+    assert repository.faulty_files("--changed") == {"a.sh"}
+
+
+def test_fail_fast_begins_with_the_latest_change(repository):
+    for name in ("a.cc", "c.cc", "b.cc"):
+        repository.commit({name: BAD_CPP})
+    repository.configure("a.cc", "b.cc", "c.cc")
+    assert repository.faulty_files("--fail-fast") == {"b.cc"}
+
+
+def test_clean_results_hold_in_another_folder(repository, tmp_path):
+    repository.commit({"a.cc": '#include "a.h"\n', "a.h": "int one();\n"})
+    repository.configure("a.cc")
+    assert "sources to check: 1" in repository.lint(status=0)
+    repository.path = repository.path.rename(tmp_path / "elsewhere")
+    repository.configure("a.cc")
+    assert "sources to check: 0" in repository.lint(status=0)
 
 
 def test_a_shallow_clone_is_refused(repository, tmp_path):
@@ -223,7 +318,8 @@ def test_tools_that_cannot_be_installed_fail_the_check(repository, tmp_path):
     checkout, programs = tmp_path / "checkout", tmp_path / "bin"
     for folder in ("tests/hygiene", "tests/support", "scripts"):
         shutil.copytree(ROOT / folder, checkout / folder, ignore=shutil.ignore_patterns("node_modules"))
-    (checkout / "build").write_text("This file is in the way of PyPI's packages.\n")
+    repository.environment["XDG_CACHE_HOME"] = str(tmp_path / "file")
+    (tmp_path / "file").write_text("This file is in the way of PyPI's packages.\n")
     programs.mkdir()
     for name in ("git", "bash"):
         (programs / name).symlink_to(shutil.which(name))

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from lint_run import ROOT, findings_of
 from lint_tools import NODE_PACKAGE, from_npm, from_pypi
+from support.cache import CACHE
 
 
 def import_root(path: Path) -> Path:
@@ -25,7 +26,7 @@ def mypy(repository: Path, files: list[Path]) -> list[str]:
     findings = []
     for folder, group in groups.items():
         # The cache knows modules by name, too.
-        cache = repository / "build/mypy/folders" / os.path.relpath(folder, repository).replace("/", "-")
+        cache = CACHE / "mypy" / os.path.relpath(folder, repository).replace("/", "-")
         findings += findings_of([*command, "--cache-dir", cache, "--", *group], repository, statuses=(1, 2))
     return findings
 

@@ -19,7 +19,7 @@ def targets():
     for listing in subprocess.run(["git", "ls-files", "*CMakeLists.txt"], cwd=ROOT, check=True, capture_output=True, text=True).stdout.split():
         folder = (ROOT / listing).parent
         text = (ROOT / listing).read_text()
-        for name, body in re.findall(r"^armazem_(?:layer|program|test)\((\S+)(.*?)\)$", text, re.S | re.M):
+        for name, body in re.findall(r"^armazem_(?:layer|program|test|test_cases)\((\S+)(.*?)\)$", text, re.S | re.M):
             if f"({name} PROPERTIES UNITY_BUILD OFF)" not in text:
                 yield name, [path for path in (folder / word for word in body.split() if word.endswith(".cc")) if path.exists()]
 
