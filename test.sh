@@ -8,15 +8,19 @@ usage() {
   cat <<'EOT'
 Usage: ./test.sh [STAGE] [OPTIONS]
 
-Without STAGE it runs what you want to know before every commit, in about 5 minutes once built: linters, unit, http,
-resp, web, cli, clients, scripts and compatibility, a few rounds of kill -9, and a short look at a whole cluster.
+  (no STAGE)    shows that the product works: unit tests, both protocols, the command line, kill -9, data of released
+                versions, and a short run of a real cluster
+  check         linters and type checkers on what has changed since the last commit that passed them. It builds
+                nothing, so run it after each commit. --since COMMIT, --fix
+  ci            what CI runs, until the first failure: the linters, the run without STAGE, the rest of the stages from
+                unit to crash, a short simulation, the unit tests under AddressSanitizer, and three job queues through
+                kill -9. Other stages take turns until ARMAZEM_CI_MINUTES (default 50) have passed
+  all           every stage except fuzz, ageing and soak. Run it before a release or after a large change
 
-  all           every stage below except fuzz, ageing and soak. Run it before a release or after a large change.
-  ci            the run without STAGE, a short simulation, the unit tests and the corpora of the fuzz targets under
-                AddressSanitizer, and the stages whose paths the last commits changed, as many as fit into
-                ARMAZEM_CI_MINUTES (default 45)
+Single stages:
 
-  linters       linters and type checkers on new files
+  linters       the checks of 'check' on all files
+  hygiene       another name for linters
   unit          unit, property and contract tests; the contract tests also use real servers
   http          the HTTP contract against a single server
   resp          the Redis protocol against a single server, and beside a real Redis
@@ -29,7 +33,6 @@ resp, web, cli, clients, scripts and compatibility, a few rounds of kill -9, and
 
   asan          unit tests and parts of http, built by Clang with AddressSanitizer and UndefinedBehaviorSanitizer
   tsan          the same with ThreadSanitizer
-  hygiene       clang-tidy over src/, names that a unity build would mix up, strings that keep their memory
   simulation    our code with simulated servers, time and crashes, and planted bugs that it must find.
                 --seeds N (default 100000)
   cluster       the servers of a cluster, the HTTP contract through NGINX, and the Redis protocol through HAProxy
@@ -56,19 +59,20 @@ ARMAZEM_SKIP_INSTALL=1 installs no packages.
 EOT
 }
 
-deep=(asan failover simulation docker hygiene faults tsan cluster machines applications current released extras deploy)
+. tests/ci/rotation.sh
+deep=("${rotation[@]%:*}")
 
 stage=${1:-quick}
 [ $# -eq 0 ] || shift
 [ "${1:-}" != --help ] || [ "$stage" = faults ] || { usage; exit 0; }
-stages=(all ci linters unit http resp web cli clients scripts compatibility crash "${deep[@]}" distributions packages fuzz ageing soak)
+stages=(check all ci linters hygiene unit http resp web cli clients scripts compatibility crash "${deep[@]}" distributions packages fuzz ageing soak)
 case $stage in
   -h|--help) usage; exit 0 ;;
   quick) ;;
   *) [[ " ${stages[*]} " == *" $stage "* ]] || unknown_option ./test.sh "$stage" "${stages[@]}" ;;
 esac
 case $stage in
-  simulation|fuzz|faults|ageing) ;;
+  check|simulation|fuzz|faults|ageing) ;;
   *) [ $# -eq 0 ] || unknown_option "./test.sh $stage" "$1" ;;
 esac
 trap 'exit 130' INT  # otherwise Ctrl-C would end one stage and start the next
@@ -107,8 +111,11 @@ stop_cluster() {
   unset ARMAZEM_CLUSTER ARMAZEM_CLUSTER_{URL,REDIS_URL} ARMAZEM_TEST_{POSTGRES,REDIS,AMQP,AMQP_APP}
 }
 
+with_tests=(-DARMAZEM_TESTS=ON -DARMAZEM_BENCH=OFF)
 build_release() {
-  [ -n "${release_is_built:-}" ] || build release -DARMAZEM_WERROR=ON -DARMAZEM_TESTS=ON -DARMAZEM_BENCH=OFF
+  [ -z "${release_is_built:-}" ] || return 0
+  packages build test cluster
+  build release "${with_tests[@]}" -DARMAZEM_WERROR=ON
   release_is_built=1
 }
 # Tests on real servers wait more than they compute.
@@ -131,8 +138,8 @@ through_nginx() {  # through_nginx NAME PATH…
     pytests "$1" release "${@:2}" "${side_by_side[@]}"
 }
 
-# Random histories and power cuts are fewer here than in 'simulation'.
-tests_without_servers() { ARMAZEM_PROPERTY_SEQUENCES=20000 ARMAZEM_SEEDS=30 ctests release -LE 'contract|cluster'; }
+# Random histories and power cuts are fewer here than in 'simulation'. The argument is a further label to leave out.
+tests_without_servers() { ARMAZEM_PROPERTY_SEQUENCES=20000 ARMAZEM_SEEDS=30 ctests release -LE "contract|cluster${1:+|$1}"; }
 contract_tests() { wait_for_cluster; ctests release -L 'contract|cluster'; }
 stage_unit() { build_release; start_cluster; tests_without_servers; contract_tests; }
 stage_http() { build_release; pytests "HTTP contract" release tests/http "${side_by_side[@]}"; }
@@ -140,41 +147,67 @@ stage_resp() { build_release; pytests "Redis protocol" release tests/resp "${sid
 stage_web() { build_release; pytests "documents and pages" release tests/web "${side_by_side[@]}"; }
 stage_cli() { build_release; pytests "client commands" release tests/cli "${side_by_side[@]}"; }
 stage_clients() { build_release; pytests "client libraries" release tests/clients "${side_by_side[@]}"; }
-stage_scripts() { build_release; pytests "scripts" release tests/{build,start,ci,hygiene} "${side_by_side[@]}"; }
-stage_compatibility() {
-  build_release; wait_for_cluster
+stage_scripts() { packages lint; build_release; pytests "scripts" release tests/{build,start,ci,hygiene} "${side_by_side[@]}"; }
+released_data() {
+  wait_for_cluster
   pytests "data and names of released versions" release tests/compatibility "${side_by_side[@]}"
 }
+stage_compatibility() { build_release; released_data; }
 stage_released() { build_release; wait_for_cluster; pytests "tests of earlier releases" release tests/released; }
-# clang-tidy reads the commands of a build by Clang.
-stage_linters() { configure asan; run "linters and type checkers" step /usr/bin/python3 tests/hygiene/lint.py --build build/asan; }
 stage_crash() { build_release; ctests release -L crash; pytests "kill -9" release tests/crash; }
 
-# The real servers start during the first tests.
+lint() { packages lint; run "$1" step /usr/bin/python3 -B tests/hygiene/lint.py ${fail_fast:+--fail-fast} "${@:2}"; }  # lint NAME OPTION…
+own_rules() {
+  run "names in unity builds" step /usr/bin/python3 tests/hygiene/unique_names.py
+  run "strings that keep their memory" step /usr/bin/python3 tests/hygiene/kept_buffers.py
+}
+stage_check() { lint "linters and type checkers on the change" --changed "$@"; own_rules; }
+lint_all() { lint "linters and type checkers on all files"; }
+stage_linters() { lint_all; own_rules; }
+stage_hygiene() { stage_linters; }
+
+quick_folders=(tests/{cli,http,resp,crash})
+# stage_quick [CMAKE OPTION…]: it leaves ARMAZEM_WERROR as it is, so the program that ./start.sh built is not built again.
 stage_quick() {
-  build_release; start_cluster
-  stage_linters
-  tests_without_servers
-  pytests "web pages, clients, commands, protocols" release tests/{web,clients,cli,http,resp} "${side_by_side[@]}" -m "not installs"
+  cat <<'EOT'
+
+This installs missing packages, and builds the program and its unit tests. It then tests HTTP, the Redis protocol, the
+command line, kill -9, the data of released versions, and a real cluster on free ports.
+On two cores it takes 6 to 15 minutes, or about 3 once it is built. ./test.sh --help lists the other tests.
+EOT
+  packages build quick-test
+  configure release "${with_tests[@]}" "$@"
+  compile release armazem unit_tests
+  ctests release -L unit
+  ARMAZEM_CRASH_ROUNDS=5 pytests "both protocols, the command line, kill -9" release "${quick_folders[@]}" \
+    "${side_by_side[@]}" -m "not slow and not installs"
+  released_data
+  through_nginx "the cluster in short: both protocols" \
+    tests/http/test_{store_basics,conditional_writes,read_levels,async_writes}.py tests/resp/test_{both_protocols,exec}.py
+}
+
+# This is what stage_quick leaves out of the stages from unit to crash, and more of the cluster.
+after_quick() {
+  build_release
+  tests_without_servers unit
+  ARMAZEM_CRASH_ROUNDS=5 pytests "cases that wait or repeat" release "${quick_folders[@]}" "${side_by_side[@]}" \
+    -m "slow and not installs"
+  pytests "web pages and client libraries" release tests/{web,clients} "${side_by_side[@]}" -m "not installs"
   stage_scripts
   contract_tests
-  stage_compatibility
-  # Side by side, because both wait more than they compute.
-  ARMAZEM_CRASH_ROUNDS=5 pytests "kill -9; the cluster in short: Redis stops" release tests/crash \
-    "tests/e2e/test_tiers_away.py::test_one_tier_away[redis-stopped]" -n 2 --dist loadfile
-  through_nginx "the cluster in short: HTTP and client libraries" tests/clients \
-    tests/http/test_{store_basics,conditional_writes,read_levels,async_writes}.py -m "not installs"
+  pytests "the cluster loses Redis" release "tests/e2e/test_tiers_away.py::test_one_tier_away[redis-stopped]"
+  through_nginx "client libraries on the cluster" tests/clients -m "not installs"
 }
 
 # The code that parses or shares memory between threads. The rest of tests/http gains nothing from a sanitizer.
 sanitized_http=(tests/http/test_{smuggling,chunked,bad_bodies,connection,slow_clients,shutdown,batch,list_stream,watch,ranges,gzip,tls,backup}.py)
 export TSAN_OPTIONS="halt_on_error=1 suppressions=$PWD/tests/tsan.supp" ASAN_OPTIONS="detect_leaks=1" UBSAN_OPTIONS="print_stacktrace=1"
 sanitized() {  # sanitized PRESET CTEST_OPTION…
-  build "$1"
+  packages build test sanitizers; build "$1"
   ARMAZEM_SLOW=1 ARMAZEM_PROPERTY_SEQUENCES=2000 ctests "$@"  # a history takes 50 times as long here
   ARMAZEM_SLOW=1 pytests "HTTP contract ($1)" "$1" "${sanitized_http[@]}" "${side_by_side[@]}"
 }
-sanitized_units() { configure asan; compile asan unit_tests fuzz_targets; ctests asan -L 'unit|corpus'; }
+sanitized_units() { packages sanitizers; configure asan; compile asan unit_tests fuzz_targets; ctests asan -L 'unit|corpus'; }
 stage_asan() {
   build_release; wait_for_cluster
   # The excluded test only counts what 20,000 random histories contain, which is the same in every build.
@@ -184,13 +217,6 @@ stage_asan() {
 }
 # The distribution's RocksDB is not instrumented, and property tests have one thread.
 stage_tsan() { sanitized tsan -L unit; }
-
-stage_hygiene() {
-  run "names in unity builds" step /usr/bin/python3 tests/hygiene/unique_names.py
-  run "strings that keep their memory" step /usr/bin/python3 tests/hygiene/kept_buffers.py
-  configure asan; compile asan armazem
-  run "clang-tidy" step /usr/bin/python3 tests/hygiene/tidy.py build/asan
-}
 
 # This is the part of 'simulation' that needs no second build. Other commits get other seeds.
 short_simulation() {
@@ -217,6 +243,11 @@ stage_cluster() {
   pytests "the cluster's servers" release tests/cluster
   through_nginx "HTTP contract through NGINX" tests/http
   through_nginx "Redis protocol through HAProxy" tests/resp
+}
+job_queues_through_a_kill() {
+  packages ruby-sidekiq
+  ARMAZEM_CRASH_ROUNDS=1 pytests "Sidekiq, BullMQ and Celery through kill -9" release \
+    tests/applications/test_no_job_is_lost.py::test_through_kill_9 -n 3
 }
 stage_applications() {
   # Without Java, Maven, PHP, Ruby or Go their tests are skipped, with the reason.
@@ -271,7 +302,7 @@ stage_faults() {
   /usr/bin/python3 tests/faults/campaign.py "$@" --list >/dev/null || exit 2
   need_packages faults; build_release; stop_cluster
   pytests "checker and fault campaign" release tests/checker tests/faults
-  [ $# -gt 0 ] || set -- --minutes 3 --rate 300
+  [ $# -gt 0 ] || set -- --minutes 3 --rate 300 ${ARMAZEM_TEST_SEED:+--seed "$ARMAZEM_TEST_SEED"}
   run "faults on a whole cluster" step env ARMAZEM_BIN="$PWD/build/release/bin/armazem" PYTHONDONTWRITEBYTECODE=1 \
     /usr/bin/python3 tests/faults/campaign.py "$@"
 }
@@ -292,6 +323,7 @@ stage_fuzz() {
     --minutes) minutes=${2:-}; whole_number "$1" "$minutes" ;;
     *) unknown_option "./test.sh fuzz" "$1" --minutes ;;
   esac
+  packages build sanitizers
   run "fuzzing, $minutes min each" step env ARMAZEM_FUZZ_SECONDS=$((minutes * 60)) tests/fuzz/run.sh
 }
 stage_ageing() {
@@ -308,35 +340,28 @@ stage_ageing() {
 stage_soak() { build_release; run "kill -9, 200 rounds" step /usr/bin/python3 tests/crash/test_kill9.py --rounds 200 --writers 32; }
 
 stage_all() {
-  stage_quick
+  stage_linters
+  stage_quick -DARMAZEM_WERROR=ON
+  after_quick
   for stage in "${deep[@]}" distributions packages; do "stage_$stage"; done
 }
 
-# The commit decides what runs, and with which seeds. The machine's speed only keeps a run from reaching `limit`.
+# The commit decides the seeds, and whose turn it is.
 stage_ci() {
-  local always_minutes=25  # of the stages that always run, from a clean clone on two idle cores
-  local total=${ARMAZEM_CI_MINUTES:-45} plan name minutes verdict slowness options ran=() left=() too_slow=()
-  whole_number ARMAZEM_CI_MINUTES "$total"
-  limit=$((80 * 60))
-  need_packages build test lint cluster || exit 1
-  plan=$(/usr/bin/python3 tests/ci/plan.py --minutes $((10#$total - always_minutes))) || exit 1
-  export ARMAZEM_TEST_SEED=${ARMAZEM_TEST_SEED:-$((16#$(git rev-parse HEAD | cut -c1-7)))}
-  stage_quick
+  local minutes=${ARMAZEM_CI_MINUTES:-50} commit
+  whole_number ARMAZEM_CI_MINUTES "$minutes"
+  commit=$(git rev-parse HEAD) || exit 1
+  export ARMAZEM_TEST_SEED=${ARMAZEM_TEST_SEED:-$((16#${commit:0:7}))}
+  limit=$((87 * 60)) fail_fast=1 summary="seed: ARMAZEM_TEST_SEED=$ARMAZEM_TEST_SEED"
+  stage_check
+  lint_all
+  stage_quick -DARMAZEM_WERROR=ON
+  after_quick
   stop_cluster
   short_simulation
   sanitized_units
-  slowness=$((100 * SECONDS / (always_minutes * 60)))
-  while read -r -u 3 name minutes verdict; do
-    options=()
-    [ "$name" != faults ] || options=(--minutes 3 --rate 300 --seed "$ARMAZEM_TEST_SEED")
-    if [ -z "$name" ]; then continue
-    elif [ "$verdict" != run ]; then left+=("$name")
-    elif [ $((SECONDS + minutes * 60 * slowness / 100)) -gt $((68 * 60)) ]; then too_slow+=("$name")
-    else "stage_$name" "${options[@]}" 3<&-; ran+=("$name"); fi
-  done 3<<<"$plan"
-  summary="seed: ARMAZEM_TEST_SEED=$ARMAZEM_TEST_SEED"$'\n'"stages for the last commits: ${ran[*]:-none}"
-  [ ${#left[@]} -eq 0 ] || summary+=$'\n'"not run, because $total minutes are not enough: ${left[*]}"
-  [ ${#too_slow[@]} -eq 0 ] || summary+=$'\n'"not run, because this machine is too slow: ${too_slow[*]}"
+  job_queues_through_a_kill
+  rotate "$ARMAZEM_TEST_SEED" $((10#$minutes))
 }
 
 "stage_$stage" "$@"

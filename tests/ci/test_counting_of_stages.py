@@ -61,3 +61,9 @@ def test_a_stage_whose_tests_all_skip_is_named(run_stages, tmp_path):
         0,
         ["not tested, because all tests skipped: absent", "1 passed, 0 failed, 1 skipped"],
     )
+
+
+@pytest.mark.parametrize("failure", ["step false", "ctest ctest"])
+def test_ci_ends_at_the_first_failure(run_stages, failure):
+    code, printed = run_stages(f"fail_fast=1; run before step true; run bad {failure}; run after step true")
+    assert (code, printed[-2:]) == (1, ["failed in: bad", "1 passed, 1 failed, 0 skipped"])

@@ -6,6 +6,7 @@ untested=()        # commands whose tests all skipped
 times=()           # seconds and name of each command
 reports=$(mktemp)  # the output of failed tests, shown again at the end, where readers of a long log look first
 limit=             # seconds after which nothing may run any more; empty: no limit
+fail_fast=         # not empty: the first failure ends the run
 
 say() { printf '\n== %s\n' "$*"; }
 took() { times+=("$(printf '%5d s  %s' $((SECONDS - $1)) "$2")"); }  # took SINCE NAME
@@ -71,7 +72,14 @@ run() {
   count "$name" "$log" "$kind" "$status"
   took "$since" "$name"
   rm -f "$log"
+  [ -z "$fail_fast" ] || [ "$failed" -eq 0 ] || finish
   return "$status"
+}
+
+packages() {  # packages PURPOSE…: ends the run if they cannot be installed
+  local since=$SECONDS
+  need_packages "$@" || { failed=$((failed + 1)); failures+=("installing packages"); finish; }
+  [ $((SECONDS - since)) -lt 5 ] || took "$since" "installing packages"
 }
 
 configure() { quietly "configure ($1)" cmake --preset "$@"; }  # configure PRESET [CMAKE OPTION…]
@@ -80,7 +88,6 @@ build() { configure "$@"; compile "$1"; }  # build PRESET [CMAKE OPTION…]
 
 quietly() {  # quietly NAME COMMAND…: shows the output only if the command fails, which ends the run
   local name=$1 since=$SECONDS log; shift
-  need_packages build test lint cluster || exit 1
   log=$(mktemp)
   say "$name"
   if bounded "$@" >"$log" 2>&1; then

@@ -1,0 +1,22 @@
+# shellcheck shell=bash
+# Gives the time that CI has left to the stages that do not always run. Sourced by test.sh.
+
+# Each stage stands with its minutes on two idle cores, after the stages that always run.
+rotation=(released:12 failover:10 simulation:4 applications:18 asan:8 faults:9 cluster:22 extras:7 current:10 machines:14
+  tsan:10 docker:30 deploy:4)
+
+# rotate TURN MINUTES: goes once round the list, beginning at TURN, and runs each stage that should end before the whole
+# run is MINUTES old. It adds their names to `summary`.
+rotate() {
+  local first=$(($1 % ${#rotation[@]})) end=$(($2 * 60)) entry ran=() left=()
+  for entry in "${rotation[@]:first}" "${rotation[@]:0:first}"; do
+    if [ $((SECONDS + ${entry#*:} * 60)) -le "$end" ]; then
+      "stage_${entry%:*}"
+      ran+=("${entry%:*}")
+    else
+      left+=("${entry%:*}")
+    fi
+  done
+  summary+=$'\n'"stages that had their turn: ${ran[*]:-none}"
+  [ ${#left[@]} -eq 0 ] || summary+=$'\n'"not run, because $2 minutes are not enough: ${left[*]}"
+}
