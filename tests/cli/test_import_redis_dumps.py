@@ -1,4 +1,4 @@
-"""A file that Redis or one of its tools has written is never misread. The error says how to bring it in."""
+"""A file that Redis or one of its tools has written is refused or gets a warning. Both say how to bring it in."""
 
 import contextlib
 import gzip
@@ -32,14 +32,20 @@ DUMPS = {
     "string-in-another-database": lines(STRING, STRING | {"db": 3}),
     "no-expiry-as-minus-one": lines(STRING | {"ttl": -1}),
     "members-named-by-type": json.dumps([{"db": 0, "key": "z", "size": 57, "type": "zset", "entries": []}]),
+    "object-with-a-type-of-a-module": json.dumps(
+        {"l": {"type": "list", "value": ["a"]}, "t": {"type": "TSDB-TYPE", "value": 1}}
+    ),
+    "object": json.dumps({"s": {"type": "string", "value": "x"}, "h": {"type": "hash", "db": 0, "value": {"a": "1"}}}),
+    "object-with-a-large-key": json.dumps({"l": {"type": "list", "ttl": -1, "value": ["x" * 100] * 10_000}}),
+    "table": "db,key,type,value\n0,s,string,x\n0,h,HASH,{}\n",
+    "table-with-a-sorted-set": "key,type,value\nz,zset,a|1\n",
+}
+POSSIBLE_DUMPS = {
     "type-in-capitals": lines(*[{"key": "l", "type": "LIST", "value": ["a"]}] * 2),
     "object": json.dumps({"s": {"type": "string", "value": "x"}, "h": {"type": "hash", "value": {"a": "1"}}}),
     "object-with-a-large-key": json.dumps({"l": {"type": "list", "ttl": 5, "value": ["x" * 100] * 10_000}}),
     "table": "key,type,value\ns,string,x\nh,hash,{}\n",
     "table-with-members-as-text": "key,type,ttl,value\nl,list,60,a|b\n",
-    "object-with-a-type-of-a-module": json.dumps(
-        {"l": {"type": "list", "value": ["a"]}, "t": {"type": "TSDB-TYPE", "value": 1}}
-    ),
     "table-with-databases": "Database;Key;Value\n0;a;x\n2;a;y\n",
 }
 COMMANDS = {
@@ -61,6 +67,14 @@ def test_a_dump_with_types_is_refused_as_a_whole(folder: Folder, dump: str) -> N
     assert folder.values() == {}
 
 
+@pytest.mark.parametrize("dump", POSSIBLE_DUMPS)
+def test_what_may_be_a_dump_gets_one_warning(folder: Folder, dump: str) -> None:
+    for arguments in ["--dry-run"], []:
+        done = folder.take(POSSIBLE_DUMPS[dump], *arguments)
+        assert done.code == 0 and done.err.count("may be a dump of Redis") == 1 and FROM_SERVER in done.err, done
+    assert folder.values()
+
+
 def test_what_only_looks_like_one_is_imported(folder: Folder) -> None:
     for text in (
         lines(STRING),
@@ -69,7 +83,8 @@ def test_what_only_looks_like_one_is_imported(folder: Folder) -> None:
         "key,value,type\nc,x,string\n",
         "set up,x\nset down,x\n",
     ):
-        assert folder.take(text).code == 0, text
+        done = folder.take(text)
+        assert done.code == 0 and "dump of Redis" not in done.err, done
     assert folder.take(DUMPS["object"], "--format", "json").code == 0
     assert folder.values().keys() == {"s", "a", "b", "c", "set up", "set down", "h"}
 

@@ -33,25 +33,27 @@ std::optional<std::string> text_of_member(const JsonRecord& record, std::string_
   return std::nullopt;
 }
 
-// Our own records name the type of a collection by "content_type".
-Result<void> refuse_record_of_dump(const JsonRecord& record, std::uint64_t line) {
-  const auto text = [&record](std::string_view name) { return text_of_member(record, name).value_or(""); };
-  const std::string type = text("type");
-  const std::string database = text("db") + text("database");
-  if ((type.empty() && database.empty()) || !text("content_type").empty()) return {};
-  const std::string ttl = text("ttl");
-  const std::optional<std::string> value = text_of_member(record, "value");
-  return refuse_entry_of_dump({type, database, ttl, value}, line);
-}
-
 class RecordSource final : public JsonSource {
  public:
   using JsonSource::JsonSource;
 
  private:
+  // Our own records name the type of a collection by "content_type".
+  Result<void> check_for_dump(const JsonRecord& record, std::uint64_t line) {
+    const auto text = [&record](std::string_view name) { return text_of_member(record, name).value_or(""); };
+    const std::string type = text("type");
+    const std::string database = text("db") + text("database");
+    if ((type.empty() && database.empty()) || !text("content_type").empty()) return {};
+    const std::string ttl = text("ttl");
+    const DumpMarks marks{type, database, ttl};
+    Result<void> plain = refuse_entry_of_dump(marks, line);
+    if (plain && may_be_entry_of_dump(marks)) note(line, possible_dump_warning);
+    return plain;
+  }
+
   bool read(const JsonItem& item, ImportEntry& entry) override {
     JsonRecord record(item, entry);
-    if (const Result<void> plain = refuse_record_of_dump(record, entry.line); !plain) {
+    if (const Result<void> plain = check_for_dump(record, entry.line); !plain) {
       refuse_input(plain.error());
       return false;
     }

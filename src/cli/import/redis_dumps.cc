@@ -64,48 +64,46 @@ Result<void> refuse_commands() {
           std::string(import_from_server));
 }
 
-bool is_collection_of_dump(const DumpMarks& marks) {
-  constexpr auto everyday_words = std::to_array<std::string_view>({"hash", "list", "set", "stream"});
-  const std::string type = io::lower_case(marks.type);
-  if (!is_type_of_redis(type) || type == "string") return false;
-  const bool is_plain_value = marks.value && !marks.value->starts_with('{') && !marks.value->starts_with('[');
-  return !is_plain_value || !marks.database.empty() || !marks.ttl.empty() ||
-         std::ranges::find(everyday_words, type) == everyday_words.end();
+// Settings also have lists, sets and hashes, but none of these.
+bool is_type_of_redis_alone(std::string_view name) {
+  constexpr auto types = std::to_array<std::string_view>({"zset", "rejson-rl", "tsdb-type"});
+  return std::ranges::find(types, io::lower_case(name)) != types.end();
 }
 
-enum class DumpMember : std::uint8_t { collection, string, foreign, unknown };
+bool is_type_of_collection(std::string_view name) { return is_type_of_redis(name) && io::lower_case(name) != "string"; }
 
-// `json` is the value of one member of an object. It may be cut off.
-DumpMember classify_dump_member(std::string_view json) {
-  if (json.empty()) return DumpMember::unknown;
-  if (!json.starts_with('{')) return DumpMember::foreign;
-  const JsonBeginning object = json_beginning(json);
+bool is_certainly_of_dump(const DumpMarks& marks) {
+  if (!is_type_of_redis(marks.type)) return false;
+  return is_type_of_redis_alone(marks.type) || is_whole_number(marks.database) || marks.ttl == "-1";
+}
+
+// Returns no marks if the object lacks a value, or has a member that dumps do not have. They point into the object.
+DumpMarks marks_of_object(const JsonBeginning& object) {
   DumpMarks marks;
+  bool has_value = false;
   for (std::size_t i = 0; i < object.members.size(); ++i) {
     const std::string name = io::lower_case(object.members[i].first);
     if (name == "type") {
       marks.type = object.members[i].second;
     } else if (name == "value") {
-      marks.value = object.values[i];
+      has_value = true;
     } else if (name == "db") {
       marks.database = object.values[i];
     } else if (name == "ttl" || name == "pttl" || name == "expireat") {
       marks.ttl = object.values[i];
     } else {
-      return DumpMember::foreign;
+      return {};
     }
   }
-  if (marks.type.empty() || !marks.value) return DumpMember::unknown;
-  if (is_collection_of_dump(marks)) return DumpMember::collection;
-  return io::lower_case(marks.type) == "string" ? DumpMember::string : DumpMember::foreign;
+  return has_value && !object.in_array ? marks : DumpMarks();
 }
 
 }  // namespace
 
 bool is_type_of_redis(std::string_view name) {
   constexpr auto types = std::to_array<std::string_view>(
-      {"string", "hash", "list", "set", "zset", "sortedset", "sorted_set", "sorted set", "stream", "rejson-rl"});
-  return std::ranges::find(types, io::lower_case(name)) != types.end();
+      {"string", "hash", "list", "set", "sortedset", "sorted_set", "sorted set", "stream"});
+  return is_type_of_redis_alone(name) || std::ranges::find(types, io::lower_case(name)) != types.end();
 }
 
 Result<void> refuse_file_of_redis(std::string_view head) {
@@ -123,23 +121,28 @@ Result<void> refuse_typed_commands(std::string_view head) {
 }
 
 Result<void> refuse_object_of_types(const JsonBeginning& object) {
-  std::vector<DumpMember> members;
-  members.reserve(object.values.size());
-  for (const std::string& json : object.values) members.push_back(classify_dump_member(json));
-  const auto has = [&members](DumpMember kind) { return std::ranges::find(members, kind) != members.end(); };
-  const bool begins_as_dump =
-      !members.empty() && (members.front() == DumpMember::collection || members.front() == DumpMember::string);
-  if (!begins_as_dump || (has(DumpMember::foreign) && !has(DumpMember::collection))) return {};
+  const auto is_of_dump = [](const std::string& json) {
+    return is_certainly_of_dump(marks_of_object(json_beginning(json)));
+  };
+  if (std::ranges::none_of(object.values, is_of_dump)) return {};
   return fail(ErrorCode::invalid_argument, dump_with_types() + ". To store each member as JSON, use --format json");
 }
 
 Result<void> refuse_entry_of_dump(const DumpMarks& marks, std::uint64_t line) {
-  const bool has_type = is_type_of_redis(marks.type);
-  const std::uint64_t database = parse_digits<std::uint64_t>(marks.database).value_or(0);
-  const bool is_in_other_database = database != 0 && (has_type || database < std::uint64_t{redis_databases});
-  const bool has_ttl_of_redis = has_type && marks.ttl == "-1";
-  if (!is_collection_of_dump(marks) && !is_in_other_database && !has_ttl_of_redis) return {};
+  const bool loses_nothing = !is_type_of_collection(marks.type) && marks.database == "0" && marks.ttl != "-1";
+  if (loses_nothing || !is_certainly_of_dump(marks)) return {};
   return wrong_in_line(line, dump_with_types() + ". If it is no dump, rename its 'type' or 'db'");
+}
+
+bool may_be_entry_of_dump(const DumpMarks& marks) {
+  const std::uint64_t database = parse_digits<std::uint64_t>(marks.database).value_or(0);
+  return is_type_of_collection(marks.type) || (database != 0 && database < std::uint64_t{redis_databases});
+}
+
+// The search for the name spares most members a second parse.
+bool may_be_member_of_dump(std::string_view json) {
+  if (!json.starts_with('{') || io::lower_case(json).find("\"type\"") == std::string::npos) return false;
+  return is_type_of_redis(marks_of_object(json_beginning(json)).type);
 }
 
 }  // namespace armazem::cli

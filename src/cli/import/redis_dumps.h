@@ -1,11 +1,12 @@
 // Files that Redis or its tools have written. None is a format of import, so each is refused with the way to bring it in.
 // Read as another format, a hash would become a string, and all databases would become one.
 //
-// Files of settings also have types such as "list" and "hash", so such a word alone does not make a dump.
+// Files of settings also have types such as "list" and "hash", so such a word alone gets only a warning. A file is
+// certainly a dump if a type of Redis comes with the number of a database or the time to live -1, or if only Redis has
+// that type.
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string_view>
 
 #include "cli/import/json_items.h"
@@ -17,18 +18,24 @@ namespace armazem::cli {
 [[nodiscard]] Result<void> refuse_file_of_redis(std::string_view head);
 // Fails if most lines begin like commands that people type. The keys of a table can do that, too.
 [[nodiscard]] Result<void> refuse_typed_commands(std::string_view head);
-// Fails if the members of this object are the types and values of keys, such as {"h": {"type": "hash", "value": …}}.
+// Fails if a member of this object is certainly a key of a dump, such as {"z": {"type": "zset", "value": …}}.
 [[nodiscard]] Result<void> refuse_object_of_types(const JsonBeginning& object);
 
-// What a record or a row says besides its key. Each is empty if it says nothing.
+// What a record or a row says besides its key and its value. Each is empty if it says nothing.
 struct DumpMarks {
   std::string_view type;
   std::string_view database;
   std::string_view ttl;
-  std::optional<std::string_view> value;
 };
-// Fails unless it is right to import the entry as a plain value.
+// Fails if the entry is certainly of a dump. A string of database 0 passes, because it arrives as it was.
 [[nodiscard]] Result<void> refuse_entry_of_dump(const DumpMarks& marks, std::uint64_t line);
+
+// These return whether the entry deserves the warning below. `json` is the value of one member of an object.
+[[nodiscard]] bool may_be_entry_of_dump(const DumpMarks& marks);
+[[nodiscard]] bool may_be_member_of_dump(std::string_view json);
+inline constexpr std::string_view possible_dump_warning =
+    "this may be a dump of Redis, but it is imported as plain values, without types and databases. To keep those, load "
+    "it into a Redis server, then run 'armazem import --from redis://HOST:PORT'";
 
 [[nodiscard]] bool is_type_of_redis(std::string_view name);
 

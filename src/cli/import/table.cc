@@ -28,9 +28,9 @@ class TableSource final : public EntrySource {
       if (!line) return fail(line.error());
       if (*line == 0) return std::optional<ImportEntry>();
       if (!is_data(row, *line)) continue;
-      const DumpMarks marks{cell_of(row, layout_.type), cell_of(row, layout_.database), cell_of(row, layout_.ttl),
-                            cell_of(row, layout_.value)};
+      const DumpMarks marks{cell_of(row, layout_.type), cell_of(row, layout_.database), cell_of(row, layout_.ttl)};
       if (const Result<void> plain = refuse_entry_of_dump(marks, *line); !plain) return fail(plain.error());
+      if (may_be_entry_of_dump(marks)) note(*line, possible_dump_warning);
       return std::optional(entry_of(row, *line));
     }
   }
