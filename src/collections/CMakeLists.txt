@@ -5,7 +5,7 @@ armazem_layer(collections
 
 armazem_test(collections_model_test
   LABEL unit
-  SOURCES model_test.cc paging_test.cc
+  SOURCES model_test.cc paging_test.cc small_paged_test.cc
   USES armazem_collections)
 
 armazem_test(tree_check_test

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <random>
 #include <string>
+#include <tuple>
 #include <unordered_set>
 #include <utility>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "collections/name_hash.h"
 #include "core/byte_codec.h"
 #include "core/limits.h"
+#include "core/logged_value.h"
 #include "core/random_numbers.h"
 
 namespace armazem {
@@ -115,6 +117,10 @@ void Container::erase_flat(RankRange range) {
 }
 
 void Container::store() {
+  // A void pass may not know yet that it changes anything. Asking for the change log's pages now saves a round trip.
+  if (head_ && view_->workspace().is_void() && !Key::is_internal(view_->key_at(key_).text())) {
+    std::ignore = logged_value(view_->workspace(), *head_, shape_);
+  }
   if (!std::exchange(changed_, false)) return;
   const bool replaces = start_ == Start::empty;
   const TransactionView::Write write = replaces ? TransactionView::Write::replacement : TransactionView::Write::edit;

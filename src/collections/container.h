@@ -55,6 +55,7 @@ class Container {
   // `key` must have been declared with its value, or opened. `view` must outlive the container.
   Container(TransactionView& view, std::size_t key, Shape shape, Start start);
 
+  [[nodiscard]] Shape shape() const noexcept { return shape_; }
   [[nodiscard]] bool is_paged() const noexcept { return head_.has_value(); }
   void refuse_as_malformed() noexcept;
   [[nodiscard]] bool is_too_many_for_flat(std::size_t members) const noexcept;

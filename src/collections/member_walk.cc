@@ -11,14 +11,6 @@
 namespace armazem {
 namespace {
 
-constexpr std::size_t assembled_member_work = 96;
-
-std::size_t size_with_length(std::string_view text) noexcept {
-  std::size_t bytes = text.size() + 1;
-  for (std::size_t rest = text.size() >> 7U; rest != 0; rest >>= 7U) ++bytes;
-  return bytes;
-}
-
 bool has_order(Shape shape) noexcept { return shape == Shape::list || shape == Shape::sorted_set; }
 
 bool is_piece_full(const WalkedMembers& found, const WalkRequest& request, const TransactionView& view) noexcept {
@@ -137,10 +129,6 @@ Value encode_walked(Collection members, Shape shape) {
   return encode_collection(members, shape);
 }
 
-std::size_t flat_size_of(const CollectionMember& member, Shape shape) noexcept {
-  return size_with_length(member.name) + (has_values(shape) ? size_with_length(member.value) : member.value.size());
-}
-
 std::optional<Value> assembled_value(TransactionView& view, std::size_t key, std::size_t bytes_max) {
   const TransactionView::Entry entry = view.get(key);
   if (entry.form != ValueForm::paged) return entry.value();
@@ -148,7 +136,7 @@ std::optional<Value> assembled_value(TransactionView& view, std::size_t key, std
   if (!all) view.workspace().note(Obstacle::damaged);
   if (!all || all->bytes > bytes_max) return std::nullopt;
   if (view.workspace().is_void() || view.workspace().obstacle() != Obstacle::none) return Value();
-  view.workspace().work += all->members.size() * assembled_member_work;
+  view.workspace().work += all->members.size() * sorted_member_work;
   return encode_walked(std::move(all->members), shape_of(entry.content_type));
 }
 

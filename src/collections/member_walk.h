@@ -38,9 +38,6 @@ struct WalkedMembers {
 // Takes members that a forward walk has found.
 [[nodiscard]] Value encode_walked(Collection members, Shape shape);
 
-// Returns the bytes that the member takes in the flat form.
-[[nodiscard]] std::size_t flat_size_of(const CollectionMember& member, Shape shape) noexcept;
-
 // Returns the value of a live key, and for a head the flat form of its collection. Returns nullopt if that has more than
 // `bytes_max`; no more than about that much is read.
 [[nodiscard]] std::optional<Value> assembled_value(TransactionView& view, std::size_t key, std::size_t bytes_max);

@@ -3,8 +3,16 @@
 #include <utility>
 
 #include "collections/name_hash.h"
+#include "core/limits.h"
 
 namespace armazem {
+namespace {
+
+// Fewer than half of all members can have more than twice the mean size, and the tree has them in random order. So if
+// this many at its beginning are all above twice some size, the mean is above that size. The chance of an error is 2^-64.
+constexpr std::size_t telling_sample_members = 64;
+
+}  // namespace
 
 std::optional<std::string_view> Members::find(std::string_view name) {
   if (is_paged()) return names().find(key_of(name));
@@ -12,12 +20,46 @@ std::optional<std::string_view> Members::find(std::string_view name) {
   return found != nullptr ? std::optional(found->value) : std::nullopt;
 }
 
+Collection Members::in_order(Collection members) {
+  Workspace& workspace = view_->workspace();
+  if (!is_paged() || workspace.is_void() || workspace.obstacle() != Obstacle::none) return members;
+  std::size_t bytes = 0;
+  for (const CollectionMember& member : members) {
+    bytes += flat_size_of(member, shape());
+    if (bytes > limits::ordered_collection_bytes_max) return members;
+  }
+  workspace.work += members.size() * sorted_member_work;
+  sort_by_name(members);
+  return members;
+}
+
+std::optional<Collection> Members::all_within(std::size_t bytes_max) {
+  if (!is_paged()) return flat_;
+  if (size() > bytes_max) return std::nullopt;
+  Collection members;
+  std::size_t bytes = 0;
+  bool are_all_large = true;
+  bool may_fit = true;
+  names().walk_from({}, Extent::may_stop_early, [&](PageEntry entry) {
+    const std::size_t member_bytes = flat_size_of(members.emplace_back(named_member(entry)), shape());
+    bytes += member_bytes;
+    are_all_large = are_all_large && member_bytes * size() > 2 * bytes_max;
+    may_fit = bytes <= bytes_max && (!are_all_large || members.size() < telling_sample_members);
+    return may_fit;
+  });
+  if (!may_fit) return std::nullopt;
+  if (!view_->workspace().is_void() && members.size() != size()) view_->workspace().note(Obstacle::damaged);
+  return in_order(std::move(members));
+}
+
 // The hashes are spread evenly, so a random one meets a leaf about in proportion to its members.
 Collection Members::pick(std::int64_t count) {
-  return pick_names(count, [this](std::uint64_t random) {
+  Collection picked = pick_names(count, [this](std::uint64_t random) {
     const auto entry = names().pick_near(key_of_name_hash(random % name_hash_end), random / name_hash_end);
     return entry ? std::optional(named_member(*entry)) : std::nullopt;
   });
+  if (count <= 1) return picked;
+  return in_order(std::move(picked));
 }
 
 std::size_t Members::put(Collection members) {
@@ -30,7 +72,7 @@ std::size_t Members::put(Collection members) {
     added = merge_members(flat_, std::move(members));
   }
   // As in Redis, setting a field counts as a change even if its value stays the same.
-  changed_ = changed_ || added > 0 || (has_any && !is_set_);
+  changed_ = changed_ || added > 0 || (has_any && shape() == Shape::hash);
   return added;
 }
 

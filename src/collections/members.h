@@ -15,14 +15,19 @@ class Members : public Container {
  public:
   // `shape` is Shape::hash or Shape::set.
   Members(TransactionView& view, std::size_t key, Shape shape, Start start = Start::stored)
-      : Container(view, key, shape, start), is_set_(shape == Shape::set) {}
+      : Container(view, key, shape, start) {}
 
   // Returns the member's value.
   [[nodiscard]] std::optional<std::string_view> find(std::string_view name);
   // A flat collection has them in bytewise order, a paged one in none.
   [[nodiscard]] Collection all() { return all_names(); }
+  // They are in bytewise order up to limits::ordered_collection_bytes_max.
+  [[nodiscard]] Collection all_in_order() { return in_order(all_names()); }
+  // Returns the same, or nullopt if it is paged and its flat form exceeds `bytes_max`. At most about that much is read.
+  [[nodiscard]] std::optional<Collection> all_within(std::size_t bytes_max);
   // Returns about `count` members. The first page has the cursor 0.
   [[nodiscard]] MemberPage scan(std::uint64_t cursor, std::size_t count) { return scan_names(cursor, count); }
+  // Without repetitions, they are ordered as by `all_in_order`.
   [[nodiscard]] Collection pick(std::int64_t count);
 
   // Adds or replaces. Of equal names, the last one counts. Returns how many are new.
@@ -32,7 +37,7 @@ class Members : public Container {
   void save();
 
  private:
-  bool is_set_;
+  [[nodiscard]] Collection in_order(Collection members);
 };
 
 }  // namespace armazem

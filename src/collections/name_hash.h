@@ -9,7 +9,6 @@
 // one; a sorted set picks by rank.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -19,7 +18,6 @@
 
 namespace armazem {
 
-inline constexpr std::size_t name_hash_bytes = 5;
 inline constexpr std::uint64_t name_hash_end = std::uint64_t{1} << 8 * name_hash_bytes;
 
 // Source: Aumasson and Bernstein, "SipHash: a fast short-input PRF", 2012.

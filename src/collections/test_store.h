@@ -28,6 +28,7 @@ class TestStore final : private RecordSource, private ChangeSink {
   unsigned later_percent = 0;  // This share of keys and pages needs another pass.
   int passes = 0;  // The last batch took this many.
   std::vector<std::string> logged;
+  std::vector<std::string> logged_values;  // Each has the bytes of the value, or is "head".
 
   std::vector<Ending> write(const std::vector<Script>& transactions, std::vector<Mutation> mutations = {}) {
     Batch batch{std::move(mutations), {transactions.begin(), transactions.end()}};
@@ -40,6 +41,7 @@ class TestStore final : private RecordSource, private ChangeSink {
     fetched_.clear();
     for (passes = 1;; ++passes) {
       logged.clear();
+      logged_values.clear();
       WriteStep step(batch, order);
       for (Slot& slot : step.slots()) fill(slot);
       BatchResult result(batch);
@@ -130,7 +132,8 @@ class TestStore final : private RecordSource, private ChangeSink {
     page.state = found != records.end() ? Slot::State::loaded : Slot::State::damaged;
     if (found != records.end()) page.bytes = found->second.value.bytes;
   }
-  void add_change(std::string_view key, const Record& /*record*/, std::string_view /*bytes*/) override {
+  void add_change(std::string_view key, const Record& record, std::string_view bytes) override {
+    logged_values.emplace_back(record.value.form == ValueForm::paged ? "head" : bytes);
     logged.emplace_back(key);
   }
   void add_expiry(std::string_view /*key*/, const Version& /*version*/, std::uint64_t /*expired_at_ms*/) override {}

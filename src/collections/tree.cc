@@ -32,8 +32,7 @@ PageSlot* Tree::load(PageChild child, std::optional<unsigned> level) {
   if (!slot.is_usable()) return nullptr;
   if (!slot.is_checked && is_well_formed_page(slot.bytes)) {
     const PageView page(slot.bytes);
-    const bool has_keys = !page.entry(page.size() - 1).key.empty();
-    const bool keys_fit = has_keys == (order_ != Order::by_position) || (page.size() == 1 && !page.is_leaf());
+    const bool keys_fit = page.fits_tree(order_ != Order::by_position);
     slot.is_checked = keys_fit && child.number < head_.next_page && (!has_ranks() || page.total() == child.count);
     workspace_.work += slot.bytes.size();
   }

@@ -14,6 +14,12 @@ namespace {
 
 constexpr std::uint64_t score_sign_bit = std::uint64_t{1} << 63;
 
+std::size_t size_with_length(std::string_view text) noexcept {
+  std::size_t bytes = text.size() + 1;
+  for (std::size_t rest = text.size() >> 7U; rest != 0; rest >>= 7U) ++bytes;
+  return bytes;
+}
+
 }  // namespace
 
 // Positive numbers get their sign bit set, and negative ones have all bits inverted.
@@ -68,6 +74,35 @@ std::size_t count_of(std::span<const CollectionMember> members, Shape shape) noe
   if (shape != Shape::stream) return members.size();
   const auto is_entry = [](const CollectionMember& member) { return has_kind(member, StreamKind::entry); };
   return static_cast<std::size_t>(std::ranges::count_if(members, is_entry));
+}
+
+std::size_t flat_size_of(const CollectionMember& member, Shape shape) noexcept {
+  return size_with_length(member.name) + (has_values(shape) ? size_with_length(member.value) : member.value.size());
+}
+
+// Each write of a small paged hash sorts its names. Those are short, so their first eight bytes, as a number, decide
+// most comparisons without a call of memcmp. It copies the vector, so huge collections are better sorted in place.
+void sort_by_name(Collection& members) {
+  struct Keyed {
+    std::uint64_t prefix;
+    const CollectionMember* member;
+  };
+  std::vector<Keyed> order;
+  order.reserve(members.size());
+  for (const CollectionMember& member : members) {
+    std::uint64_t prefix = 0;
+    for (std::size_t i = 0; i < std::min(member.name.size(), sizeof prefix); ++i) {
+      prefix |= std::uint64_t{static_cast<unsigned char>(member.name[i])} << (56 - 8 * i);
+    }
+    order.push_back({prefix, &member});
+  }
+  std::ranges::sort(order, [](const Keyed& a, const Keyed& b) {
+    return a.prefix != b.prefix ? a.prefix < b.prefix : a.member->name < b.member->name;
+  });
+  Collection sorted;
+  sorted.reserve(members.size());
+  for (const Keyed& keyed : order) sorted.push_back(*keyed.member);
+  members = std::move(sorted);
 }
 
 const CollectionMember* find_member(const Collection& members, std::string_view name) noexcept {

@@ -64,6 +64,10 @@ inline constexpr std::array<ShapeRow, 6> shape_rows{{
 // Returns whether a member has a value of any length after its name.
 [[nodiscard]] constexpr bool has_values(Shape shape) noexcept { return shape == Shape::hash || shape == Shape::stream; }
 
+[[nodiscard]] constexpr bool is_ordered_by_name(Shape shape) noexcept {
+  return shape == Shape::hash || shape == Shape::set;
+}
+
 // Points into the bytes that were decoded, into a page, or into a request.
 struct CollectionMember {
   std::string_view name;
@@ -85,6 +89,13 @@ using ScoreBytes = std::array<char, 8>;
 [[nodiscard]] std::size_t count_of(std::span<const CollectionMember> members, Shape shape) noexcept;
 // Returns whether `a` comes before `b` in a sorted set.
 [[nodiscard]] bool is_before_by_score(const CollectionMember& a, const CollectionMember& b) noexcept;
+
+// Returns the bytes that the member takes in the flat form.
+[[nodiscard]] std::size_t flat_size_of(const CollectionMember& member, Shape shape) noexcept;
+
+void sort_by_name(Collection& members);
+// This is about what it costs for each member, for Workspace::work.
+inline constexpr std::size_t sorted_member_work = 96;
 
 // ---- for members that are sorted by name
 

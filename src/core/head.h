@@ -52,6 +52,9 @@ struct Head {
   [[nodiscard]] std::uint64_t count() const noexcept { return trees.front().count; }
 };
 
+// In a tree of names, each key begins with a hash of this size (collections/name_hash.h).
+inline constexpr std::size_t name_hash_bytes = 5;
+
 // The keys of all pages begin with this.
 inline constexpr std::string_view page_key_prefix = "\xFFpage ";
 

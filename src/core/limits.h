@@ -55,6 +55,9 @@ inline constexpr std::size_t page_bytes_max = std::size_t{8} << 10;
 // A collection stays one record up to these sizes. With other pages than the default, they change in proportion.
 inline constexpr std::size_t flat_members_max = 128;
 inline constexpr std::size_t flat_bytes_max = std::size_t{16} << 10;
+// Up to this size of its flat form, a paged hash or set comes in byte order, and whole in a scan without COUNT. Programs
+// for 0.2.0 rely on both. It does not follow --value-max, because a scan must stay cheap if that is large.
+inline constexpr std::size_t ordered_collection_bytes_max = std::size_t{1} << 20;
 // Each pending entry of a stream repeats the names of its group and of its consumer, so they must be short.
 inline constexpr std::size_t stream_name_bytes_max = 1'024;
 // A consumer gets no new entries while it has this many pending. So one that never acknowledges cannot fill the disk.

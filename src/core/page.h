@@ -54,6 +54,10 @@ class PageView {
   }
   // Returns the number of entries in the leaves below it, or its own if it is a leaf.
   [[nodiscard]] std::uint64_t total() const noexcept;
+  // Returns whether it can be a page of a tree with keys, or of one without. A single child needs no key in either.
+  [[nodiscard]] bool fits_tree(bool has_keys) const noexcept {
+    return entry(size_ - 1).key.empty() != has_keys || (size_ == 1 && !is_leaf());
+  }
 
   // Returns the index of the first entry of a leaf that is not less than `key`.
   [[nodiscard]] std::size_t lower_bound(std::string_view key) const noexcept;

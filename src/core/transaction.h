@@ -112,7 +112,8 @@ class TransactionView {
   Ending run(Transaction& transaction, std::span<Slot* const> slots, std::size_t bytes_max);
   // Returns the bytes that the last transaction has loaded or written, whichever is more.
   [[nodiscard]] std::size_t used_bytes() const noexcept;
-  // Call it after the last transaction. Lists, sorted sets and heads get one entry in the change log for all commits.
+  // Call it after the last transaction. Lists, sorted sets and heads get one entry in the change log for all commits,
+  // unless the log gets the value of the head (core/logged_value.h).
   void log_collections();
 
   // The store's time, in Unix milliseconds.
@@ -181,6 +182,7 @@ class TransactionView {
   Staged& stage(std::size_t key, Write write, std::size_t bytes);
   void stage_removal(std::size_t key, Write write);
   void commit(Staged& staged);
+  [[nodiscard]] bool log_assembled(const Slot& slot);
   void commit_messages();
   void clear_staged() noexcept;
 
@@ -199,6 +201,7 @@ class TransactionView {
   std::size_t staged_count_ = 0;
   std::size_t staged_bytes_ = 0;
   std::size_t committed_bytes_ = 0;
+  std::size_t assembled_bytes_ = 0;  // These are in the change log. They count against the batch, not the transaction.
   std::string staged_messages_;  // They follow each other as `put_message` writes them.
   bool has_published_ = false;
 };

@@ -48,6 +48,9 @@ class Workspace {
   [[nodiscard]] std::uint32_t misses_of(const PageName& name) { return slot_of(name).misses; }
   // Asks for a page that the next pass will probably need.
   void read_ahead(const PageName& name);
+  // Loads a page that the transaction can do without, so it meets no obstacle. Such pages have a `bytes_max` of their own,
+  // beyond which they stay unloaded. Check `is_usable()`.
+  PageSlot& peek(const PageName& name);
   [[nodiscard]] std::optional<KeyListing> list_stored_keys(const KeyQuery& query);
 
   // ---- changing pages
@@ -79,6 +82,7 @@ class Workspace {
 
   // These count for the running transaction.
   [[nodiscard]] std::size_t loaded_bytes() const noexcept { return loaded_bytes_; }
+  [[nodiscard]] std::size_t peeked_bytes() const noexcept { return peeked_bytes_; }
   [[nodiscard]] std::size_t written_bytes() const noexcept { return written_bytes_; }
   [[nodiscard]] bool has_used_pages() const noexcept { return has_used_pages_; }
   // Collections add what they do here. A unit is about a nanosecond.
@@ -136,6 +140,7 @@ class Workspace {
   std::size_t repeated_misses_ = 0;
   std::size_t bytes_max_ = 0;
   std::size_t loaded_bytes_ = 0;
+  std::size_t peeked_bytes_ = 0;
   std::size_t written_bytes_ = 0;
   std::size_t kept_written_bytes_ = 0;
 };

@@ -81,6 +81,13 @@ def test_a_walk_has_pages_and_finds_all_that_stays(redis: RespConnection, key: s
     assert max(map(len, pages)) <= 200
 
 
+def test_a_higher_value_limit_makes_no_page_larger(start_server: Start, connect_redis: Connect) -> None:
+    redis = connect_redis(start_server(*REDIS_PORT, "--value-max", "8MiB"))
+    assert redis(*adding("hash", "large", names(1100, b"x" * 1000))) == 1100
+    cursor, page = redis("HSCAN", "large", 0)
+    assert cursor != b"0" and len(page) < 100
+
+
 @pytest.mark.parametrize("kind", PICKING)
 def test_picks_are_members(redis: RespConnection, key: str, kind: str) -> None:
     members = set(names(300))

@@ -8,6 +8,7 @@
 #include "algorithms/pattern.h"
 #include "collections/any_shape.h"
 #include "core/counter_text.h"
+#include "core/limits.h"
 #include "resp/commands/options.h"
 #include "resp/commands/scan_options.h"
 #include "resp/limits.h"
@@ -50,6 +51,26 @@ void keep_matching(Call& call, Collection& members, std::string_view pattern) {
     return !matches_pattern(pattern, member.name, steps_left);
   });
   call.allowance.work += steps_left == 0 ? call.allowance.work_max + 1 : (steps_max - steps_left) * pattern_step_work;
+}
+
+std::size_t members_of_page(std::optional<std::size_t> count) noexcept {
+  constexpr std::size_t count_default = 10;  // Redis has the same.
+  return std::min(count.value_or(count_default), scanned_members_max);
+}
+
+MemberPage scanned_page(SortedSet& set, std::uint64_t cursor, std::optional<std::size_t> count) {
+  return set.scan(cursor, members_of_page(count));
+}
+
+// Programs for 0.2.0 may read only the first page. So that has all members, unless they are too large or COUNT asks for
+// fewer. As in Redis, COUNT does not divide a small collection.
+MemberPage scanned_page(Members& members, std::uint64_t cursor, std::optional<std::size_t> count) {
+  const bool wants_pages = count && *count < members.size();
+  const std::size_t bytes_max = wants_pages ? limits::flat_bytes_max : limits::ordered_collection_bytes_max;
+  if (std::optional<Collection> all = cursor == 0 ? members.all_within(bytes_max) : std::nullopt) {
+    return {std::move(*all)};
+  }
+  return members.scan(cursor, members_of_page(count));
 }
 
 void reply_scanned(Call& call, const MemberPage& page, Shape shape) {
@@ -233,7 +254,7 @@ void scan_members(Call& call, Shape shape) {
     const auto options =
         parse_scan_options(members.empty() ? Arguments() : call.arguments.subspan(3), false, call.reply);
     if (!options) return;
-    MemberPage page = members.scan(*cursor, std::min(options->count, scanned_members_max));
+    MemberPage page = scanned_page(members, *cursor, options->count);
     keep_matching(call, page.members, options->pattern);
     if (call.spend()) reply_scanned(call, page, shape);
   });

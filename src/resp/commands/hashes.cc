@@ -34,7 +34,7 @@ void hmget(Call& call) {
 void hgetall(Call& call) {
   auto fields = members_of(call, Shape::hash);
   if (!fields || !call.expects(2 * fields->size())) return;
-  const Collection all = fields->all();
+  const Collection all = fields->all_in_order();
   call.reply.map(all.size());
   for (const CollectionMember& field : all) {
     if (!call.spend()) return;
@@ -47,7 +47,7 @@ template <std::string_view CollectionMember::* part>
 void hash_parts(Call& call) {
   auto fields = members_of(call, Shape::hash);
   if (!fields || !call.expects(fields->size())) return;
-  const Collection all = fields->all();
+  const Collection all = fields->all_in_order();
   call.reply.array(all.size());
   for (const CollectionMember& field : all) {
     if (call.spend()) call.reply.bulk(field.*part);

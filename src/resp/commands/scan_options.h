@@ -15,7 +15,7 @@ namespace armazem::resp {
 struct ScanOptions {
   std::string_view pattern = "*";
   std::optional<std::string> type = {};
-  std::size_t count = 10;
+  std::optional<std::size_t> count = {};
 };
 
 [[nodiscard]] std::optional<std::uint64_t> parse_cursor(std::string_view argument, Reply& reply);

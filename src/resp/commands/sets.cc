@@ -25,7 +25,7 @@ void sadd(Call& call) {
 void smembers(Call& call) {
   auto members = members_of(call, Shape::set);
   if (!members || !call.expects(members->size())) return;
-  const Collection all = members->all();
+  const Collection all = members->all_in_order();
   call.reply.set(all.size());
   reply_names(call, all);
 }

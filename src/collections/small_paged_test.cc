@@ -1,0 +1,151 @@
+// A small hash or set answers as one record does, even if it is paged. Large ones must not pay for that.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "collections/any_shape.h"
+#include "collections/members.h"
+#include "collections/test_store.h"
+
+namespace armazem::test {
+namespace {
+
+using Names = std::vector<std::string>;
+
+Names names_of_length(std::size_t count, std::size_t length) {
+  Names names;
+  for (std::size_t i = 0; i < count; ++i) names.emplace_back(std::to_string(i)).resize(length, '.');
+  return names;
+}
+
+Collection members_named(const Names& names) {
+  Collection members;
+  for (const std::string& name : names) members.push_back({name});
+  return members;
+}
+
+std::string flat_form_of(Names names, Shape shape) {
+  std::ranges::sort(names);
+  return encode_collection(members_named(names), shape).bytes;
+}
+
+void add_named(TestStore& store, const Names& names, Shape shape = Shape::set) {
+  store.run([&](TransactionView& view) {
+    EXPECT_TRUE(add_members(view, 0, shape, members_named(names)));
+    return "";
+  });
+}
+
+// Writes only the head, and returns the bytes that the commit has read for the change log.
+std::size_t touch_head(TestStore& store) {
+  return std::stoull(store.run([](TransactionView& view) {
+    view.set_expiry(0, std::nullopt);
+    view.commit();
+    return std::to_string(view.workspace().peeked_bytes());
+  }));
+}
+
+std::string set_within(TestStore& store, std::size_t bytes_max) {
+  return store.run([bytes_max](TransactionView& view) {
+    const std::optional<Collection> all = Members(view, 0, Shape::set).all_within(bytes_max);
+    return all ? encode_collection(*all, Shape::set).bytes : "too large";
+  });
+}
+
+TEST(SortByName, IsBytewise) {
+  const Names names{"\xFF", "12345678b", {"a\0", 2}, "12345678", "a", "", "12345678a", "a\x80", "b", {"\0", 1}};
+  Collection members = members_named(names);
+  sort_by_name(members);
+  EXPECT_EQ(encode_collection(members, Shape::set).bytes, flat_form_of(names, Shape::set));
+}
+
+// The length of a name of 123 to 127 bytes takes one byte in the flat form, and two in a page.
+TEST(LoggedValue, TheLimitIsExact) {
+  for (const Shape shape : {Shape::hash, Shape::set}) {
+    for (const std::size_t length : {3U, 122U, 123U, 127U, 128U, 1'000U}) {
+      for (const std::size_t excess : {0U, 1U}) {
+        Names names = names_of_length(limits::change_value_bytes_max / (length + 3) - 2, length);
+        names.insert(names.end(), {"", "~"});
+        while (flat_form_of(names, shape).size() < limits::change_value_bytes_max + excess) names.back() += '~';
+        TestStore store(length);
+        add_named(store, names, shape);
+        store.later_percent = 50;
+        EXPECT_GT(touch_head(store), 0U);
+        EXPECT_EQ(store.logged_values, Names{excess == 0 ? flat_form_of(names, shape) : "head"}) << length;
+      }
+    }
+  }
+}
+
+TEST(LoggedValue, ALargeSetCostsFewReadsOrNone) {
+  TestStore store(1, limits::page_bytes_default);
+  add_named(store, names_of_length(500, 100));
+  EXPECT_LT(touch_head(store), 2 * limits::change_value_bytes_max);
+  add_named(store, names_of_length(2'049, 100));
+  EXPECT_EQ(touch_head(store), 0U);
+}
+
+TEST(LoggedValue, NeedsNoPassOfItsOwn) {
+  for (const std::size_t length : {3U, 8U, 40U}) {
+    TestStore store(1, limits::page_bytes_default);
+    add_named(store, names_of_length(900, length));
+    store.later_percent = 100;
+    add_named(store, {"new"});
+    EXPECT_EQ(store.passes, 3) << "The first misses the root, and the second the leaves.";
+  }
+}
+
+TEST(LoggedValue, ADamagedPageDoesNotFailTheWrite) {
+  TestStore store(1);
+  add_named(store, names_of_length(60, 8));
+  for (const std::string& name : store.pages()) {
+    const std::string whole = store.records.at(name).value.bytes;
+    Names damaged(3, whole);
+    damaged[0].pop_back();
+    ++damaged[1].front();  // This is its level.
+    erase_entries(damaged[2], 0, 1);
+    for (const std::string& bytes : damaged) {
+      store.records.at(name).value.bytes = bytes;
+      touch_head(store);
+      EXPECT_EQ(store.logged_values, Names{"head"});
+    }
+    store.records.at(name).value.bytes = whole;
+  }
+}
+
+TEST(LoggedValue, ItsReadsHaveALimit) {
+  TestStore store(1);
+  add_named(store, names_of_length(60, 8));
+  store.run([](TransactionView& view) {
+    view.workspace().begin_transaction(500);
+    view.set_expiry(0, std::nullopt);
+    return "";
+  });
+  EXPECT_EQ(store.logged_values, Names{"head"});
+}
+
+TEST(AllWithin, TheLimitIsExactAlsoForUnevenMembers) {
+  Names names = names_of_length(300, 3);
+  for (const std::string& name : names_of_length(280, 200)) names.push_back(name);
+  const std::string flat = flat_form_of(names, Shape::set);
+  for (std::uint64_t seed = 0; seed < 20; ++seed) {
+    TestStore store(seed, limits::page_bytes_default);
+    add_named(store, names);
+    store.later_percent = 50;
+    EXPECT_EQ(set_within(store, flat.size()), flat) << "seed " << seed;
+    EXPECT_EQ(set_within(store, flat.size() - 1), "too large") << "seed " << seed;
+  }
+}
+
+TEST(AllWithin, ReadsLittleOfAMuchLargerSet) {
+  TestStore store(1, limits::page_bytes_default);
+  add_named(store, names_of_length(25'000, 100));
+  store.run([](TransactionView& view) {
+    EXPECT_FALSE(Members(view, 0, Shape::set).all_within(limits::ordered_collection_bytes_max));
+    EXPECT_LT(view.workspace().loaded_bytes(), 10 * limits::page_bytes_default);
+    return "";
+  });
+}
+
+}  // namespace
+}  // namespace armazem::test
