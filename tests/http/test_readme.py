@@ -18,7 +18,7 @@ RUNS = {"python": "venv/bin/python", "ts": "node"}
 # What is not run here, and why.
 NOT_RUN = {
     "scripts/release.sh --dry-run": "builds for minutes; tests/packages runs it",
-    "sudo apt install ./build/release/0.3.0/armazem_*.deb": "needs root and changes the machine; tests/packages does it in a fresh system",
+    "sudo apt install ./build/release/0.4.0/armazem_*.deb": "needs root and changes the machine; tests/packages does it in a fresh system",
     "./start.sh": "may install packages and build; tests/distributions runs it in a fresh system",
     "./start.sh --redis-port 6379": "takes a fixed port; tests/start runs it with a free one",
     "./test.sh": "is what runs this test",

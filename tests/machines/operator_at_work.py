@@ -71,7 +71,7 @@ class Operator:
         return host.succeeds(script)
 
     def download(self, host: Host, package: Path | None = None) -> None:
-        shutil.copy(package or self.package, host.home / "armazem_0.3.0_amd64.deb")
+        shutil.copy(package or self.package, host.home / "armazem_0.4.0_amd64.deb")
 
     def new_machine(self, name: str, address: str, package: Path | None = None) -> Host:
         host = self.network.add(name, address)
