@@ -54,7 +54,7 @@ export function checkOptions(call: string, options: unknown, known: string[]): v
 
 /** Programs pass their whole configuration. With an address in it, settings of other subjects get only a warning. */
 export function checkStoreOptions(options: unknown): void {
-  const [call, known] = ['new Store()', ['url', 'apiKey', 'timeout']];
+  const [call, known] = ['new Store()', ['url', 'apiKey', 'timeout', 'collectionsAsBytes']];
   for (const name of unknownOptions(call, options, known)) {
     const given = options as Record<string, unknown>;
     const message = noSuchOption(call, name, known);

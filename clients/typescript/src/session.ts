@@ -14,7 +14,7 @@ export class Session {
   // The newest known version of each key, and whether its write may be in a queue. Last used last.
   readonly #known = new Map<string, { version: string; isQueued: boolean }>();
 
-  constructor(readonly http: Http) {}
+  constructor(readonly http: Http, readonly collectionsAsBytes: boolean) {}
 
   async read<T>(key: string, headers: Fields): Promise<{ entry: Entry<T>; body: Uint8Array } | null> {
     const answer = await this.get(key, 'raw', headers);
@@ -23,7 +23,8 @@ export class Session {
     const version = versionIn(headerOf(response, 'ETag'));
     const contentType = headerOf(response, 'Content-Type');
     const expiresAt = timeOf(response.headers.get('Armazem-Expires'));
-    return { entry: { value: decode(contentType, body) as T, version, contentType, expiresAt }, body };
+    const value = decode(contentType, body, this.collectionsAsBytes) as T;
+    return { entry: { value, version, contentType, expiresAt }, body };
   }
 
   /** Returns null if the key does not exist. */
@@ -55,7 +56,7 @@ export class Session {
       throwFailure(results.find(hasFailed), answer);
     };
     await this.#after(newest, { ...batch({ operations }), check });
-    return results.map((result, place) => outcomeOf(operations[place]!, result));
+    return results.map((result, place) => outcomeOf(operations[place]!, result, this.collectionsAsBytes));
   }
 
   /** As many as fit into one answer, and at least one. */
@@ -68,7 +69,9 @@ export class Session {
     };
     await this.http.request({ ...batch({ operations }), check });
     return results.flatMap((result, place): [string, unknown][] => (
-      hasFailed(result) ? [] : [[operations[place]!.key, outcomeOf(operations[place]!, result)]]));
+      hasFailed(result)
+        ? []
+        : [[operations[place]!.key, outcomeOf(operations[place]!, result, this.collectionsAsBytes)]]));
   }
 
   async transact(
@@ -78,7 +81,7 @@ export class Session {
     const answer = await this.http.request({ ...batch({ atomic: true, operations }), ...how }, deadline);
     const results = this.#resultsIn(answer, operations);
     throwFailure(results.find(hasFailed), answer);
-    return results.map((result, place) => outcomeOf(operations[place]!, result));
+    return results.map((result, place) => outcomeOf(operations[place]!, result, this.collectionsAsBytes));
   }
 
   remember(key: string, version: string, isQueued = false): void {

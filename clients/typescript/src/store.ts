@@ -32,7 +32,8 @@ export class Store {
   constructor(options: StoreOptions = {}) {
     checkStoreOptions(options);
     const { url = 'http://127.0.0.1:8000', apiKey, timeout = 10_000 } = options;
-    this.#session = new Session(new Http(url, apiKey, timeoutOf(timeout)));
+    const collectionsAsBytes = flagOf('collectionsAsBytes', options.collectionsAsBytes);
+    this.#session = new Session(new Http(url, apiKey, timeoutOf(timeout)), collectionsAsBytes);
   }
 
   /** Returns null if the key does not exist. A collection above `--value-max` throws Refused; use `members()`. */
@@ -118,7 +119,7 @@ export class Store {
   async* entries<T = unknown>(prefix = ''): AsyncGenerator<[string, Entry<T>]> {
     for await (const listed of this.#list(prefix, 'values=base64')) {
       this.#session.remember(listed.key, listed.version);
-      yield [listed.key, entryOf(listed) as Entry<T>];
+      yield [listed.key, entryOf(listed, this.#session.collectionsAsBytes) as Entry<T>];
     }
   }
 
@@ -160,7 +161,9 @@ export class Store {
     for (let pause = 10; ; pause = Math.min(2 * pause, 1_000)) {
       const old = await this.#session.read<T>(key, strong);
       const value = await change(old && old.entry.value);
-      const encoded = old ? encodeLike(value, { type: old.entry.contentType, body: old.body }) : encode(value);
+      const encoded = old
+        ? encodeLike(value, { type: old.entry.contentType, body: old.body }, this.#session.collectionsAsBytes)
+        : encode(value);
       const condition = old ? { ifVersion: old.entry.version } : { ifAbsent: true };
       try {
         if (encoded.body.length === 0 && collectionTypeOf(value, encoded.type)) await this.delete(key, condition);

@@ -6,6 +6,8 @@ export interface StoreOptions {
   apiKey?: string;
   /** How many milliseconds an operation may take, including its repetitions. */
   timeout?: number;
+  /** The value of a collection is a Uint8Array of its stored bytes, as in version 0.2.0. */
+  collectionsAsBytes?: boolean;
 }
 
 export interface Entry<T = unknown> {

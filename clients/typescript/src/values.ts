@@ -25,11 +25,11 @@ export function encode(value: unknown): Encoded {
 }
 
 /** As encode(), but a value of the same kind as the old one keeps its Content-Type, such as text/html. */
-export function encodeLike(value: unknown, old: Encoded): Encoded {
-  const type = collectionTypeOf(value, old.type);
+export function encodeLike(value: unknown, old: Encoded, collectionsAsBytes: boolean): Encoded {
+  const type = collectionTypeOf(value, collectionsAsBytes ? undefined : old.type);
   if (type) return { type, body: encodeCollection(type, value) };
   const encoded = encode(value);
-  const oldValue = decode(old.type, old.body);
+  const oldValue = decode(old.type, old.body, collectionsAsBytes);
   const [isBytes, wasBytes] = [bytesOf(value), bytesOf(oldValue) ?? isCollectionType(old.type)];
   if (isBytes || wasBytes) return isBytes && wasBytes ? { ...encoded, type: old.type } : encoded;
   if ((typeof value === 'string') !== (typeof oldValue === 'string')) return encoded;
@@ -81,9 +81,9 @@ function bytesOf(value: unknown): Uint8Array | undefined {
 }
 
 /** Bytes that are not what their type says stay bytes. */
-export function decode(type: string, body: Uint8Array): unknown {
+export function decode(type: string, body: Uint8Array, collectionsAsBytes: boolean): unknown {
   try {
-    if (isCollectionType(type)) return decodeCollection(type, body);
+    if (isCollectionType(type)) return collectionsAsBytes ? body : decodeCollection(type, body);
     if (isJson(type)) return JSON.parse(textIn(type, body).replace(/^\ufeff/, ''));
     if (isText(type)) return textIn(type, body);
   } catch { /* not a collection, not JSON, or not in its character set */ }
@@ -98,12 +98,13 @@ export interface Embedded {
 }
 
 /** The value in an event or a result, where the server has already decoded JSON and text. Undefined if it is left out. */
-export function embedded({ content_type: type, size, value, value_base64: base64 }: Embedded): unknown {
-  if (base64 !== undefined) return decode(type, fromBase64(base64));
+export function embedded(entry: Embedded, collectionsAsBytes: boolean): unknown {
+  const { content_type: type, size, value, value_base64: base64 } = entry;
+  if (base64 !== undefined) return decode(type, fromBase64(base64), collectionsAsBytes);
   if (typeof value !== 'string') return value;
   const body = new TextEncoder().encode(value);
   // A JSON string is stored with its quotes. Text of just this size only claims to be JSON.
-  return isJson(type) && body.length !== size ? value : decode(type, body);
+  return isJson(type) && body.length !== size ? value : decode(type, body, collectionsAsBytes);
 }
 
 export function base64Of(bytes: Uint8Array): string {

@@ -44,5 +44,5 @@ function changeOf(session: Session, type: string, data: string, expiries: boolea
   session.remember(key, version);
   if (type === 'delete') return { type, key, version };
   if (type === 'expire') return { type, key, version, expiresAt: expiresAt! };
-  return { type: 'put', key, version, value: embedded(entry), ...(expiries && { expiresAt }) };
+  return { type: 'put', key, version, value: embedded(entry, session.collectionsAsBytes), ...(expiries && { expiresAt }) };
 }

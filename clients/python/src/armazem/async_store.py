@@ -22,9 +22,14 @@ class AsyncStore(Calls):
     one event loop may use it. A write that is cancelled may or may not have happened."""
 
     def __init__(
-        self, url: str = "http://127.0.0.1:8000", api_key: str | None = None, timeout: float | timedelta = 10.0
+        self,
+        url: str = "http://127.0.0.1:8000",
+        api_key: str | None = None,
+        timeout: float | timedelta = 10.0,
+        *,
+        collections_as_bytes: bool = False,
     ):
-        super().__init__(open_session(AsyncNetwork(Address(url)), api_key, timeout))
+        super().__init__(open_session(AsyncNetwork(Address(url)), api_key, timeout, collections_as_bytes))
 
     async def __aenter__(self) -> AsyncStore:
         return self
@@ -48,7 +53,7 @@ class AsyncStore(Calls):
         pages = Pages(self._session, prefix, with_values=True)
         while not pages.is_done:
             for entry in await pages.next():
-                yield entry["key"], entry_of(entry)
+                yield entry["key"], entry_of(entry, self._session.collections_as_bytes)
 
     async def members(self, key: str, *, reverse: bool = False) -> AsyncGenerator[Any, None]:
         pages = MemberPages(self._session, key, reverse)

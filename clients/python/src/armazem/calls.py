@@ -39,8 +39,11 @@ from .transport import Transport
 from .values import encode, encode_like
 
 
-def open_session(network: Network, api_key: str | None, timeout: float | timedelta) -> Session:
-    return Session(Transport(network, authorization_headers(api_key), timeout_of(timeout)), Versions())
+def open_session(
+    network: Network, api_key: str | None, timeout: float | timedelta, collections_as_bytes: bool
+) -> Session:
+    transport = Transport(network, authorization_headers(api_key), timeout_of(timeout))
+    return Session(transport, Versions(), flag_of("collections_as_bytes", collections_as_bytes))
 
 
 class Calls:
@@ -115,13 +118,14 @@ class Calls:
         key = text_of("key", key)
         expiry_headers(ttl)  # refuses a wrong one before `change` runs
         deadline = self._session.transport.deadline()
+        as_bytes = self._session.collections_as_bytes
         pause = 0.01
         while True:
             old = await self._session.read(key, STRONG, deadline)
             value = await change(old.value if old else None)
-            encoded = encode_like(value, old.content_type, old.value) if old else encode(value)
+            encoded = encode_like(value, old.content_type, old.value, as_bytes) if old else encode(value)
             try:
-                if old and collection_type_of(value, old.content_type) and not value:  # as in Redis
+                if old and collection_type_of(value, encoded[0]) and not value:  # as in Redis
                     await self._session.write("DELETE", key, condition_headers(old.version), None, deadline)
                 else:
                     await self._put(key, encoded, ttl, keep_ttl, (old and old.version, old is None), deadline)

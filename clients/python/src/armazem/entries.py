@@ -35,6 +35,7 @@ def time_of(text: str | None) -> datetime | None:
     return datetime.fromisoformat(text.replace("Z", "+00:00")) if text else None
 
 
-def entry_of(members: dict[str, Any]) -> Entry:
+def entry_of(members: dict[str, Any], collections_as_bytes: bool) -> Entry:
     """Of an entry in a list or in the answer to a batch."""
-    return Entry(embedded(members), members["version"], members["content_type"], time_of(members.get("expires_at")))
+    value = embedded(members, collections_as_bytes)
+    return Entry(value, members["version"], members["content_type"], time_of(members.get("expires_at")))

@@ -49,22 +49,23 @@ class Versions:
 
 
 class Session:
-    def __init__(self, transport: Transport, versions: Versions):
+    def __init__(self, transport: Transport, versions: Versions, collections_as_bytes: bool):
         self.transport = transport
         self.versions = versions
+        self.collections_as_bytes = collections_as_bytes
 
     def apart(self, timeout: float | None = None) -> Session:
         """The same with connections of its own."""
-        return Session(self.transport.apart(timeout or self.transport.timeout), self.versions)
+        transport = self.transport.apart(timeout or self.transport.timeout)
+        return Session(transport, self.versions, self.collections_as_bytes)
 
     async def read(self, key: str, headers: dict[str, str], deadline: float | None = None) -> Entry | None:
         answer = await self.get(key, "raw", headers, deadline)
         if answer is None:
             return None
         version, content_type = version_in(answer.header("ETag")), answer.header("Content-Type")
-        return Entry(
-            decode(content_type, answer.body), version, content_type, time_of(answer.headers["Armazem-Expires"])
-        )
+        value = decode(content_type, answer.body, self.collections_as_bytes)
+        return Entry(value, version, content_type, time_of(answer.headers["Armazem-Expires"]))
 
     async def get(self, key: str, query: str, headers: dict[str, str], deadline: float | None = None) -> Answer | None:
         """Returns None if the key does not exist."""
@@ -100,7 +101,7 @@ class Session:
                 _raise_failure(result, answer)
 
         await self._after(newest, _batch({"operations": operations}), deadline, check)
-        return list(map(outcome_of, operations, results))
+        return [outcome_of(asked, result, self.collections_as_bytes) for asked, result in zip(operations, results)]
 
     async def read_some(self, operations: list[Operation]) -> dict[str, Entry | None]:
         """As many as fit into one answer, and at least one."""
@@ -128,7 +129,7 @@ class Session:
     def _outcome(self, asked: Operation, result: dict[str, Any]) -> Any:
         if "version" in result:
             self.versions.remember(asked["key"], result["version"])
-        return outcome_of(asked, result)
+        return outcome_of(asked, result, self.collections_as_bytes)
 
     async def _wait_for_queue(self, operations: list[Operation], deadline: float | None) -> None:
         """A request can name only one version to wait for, but the writes of several keys may be in a queue."""

@@ -23,12 +23,13 @@ class Store:
     """A client of one server or of a cluster. It never reads a value that is older than one that it has written or read
     before. Several threads may use it.
 
-    `timeout` is how many seconds an operation may take, including its repetitions.
+    `timeout` is how many seconds an operation may take, including its repetitions. With `collections_as_bytes`, the
+    value of a collection is its stored bytes, as in version 0.2.0.
     """
 
     def __init__(self, url: str = "http://127.0.0.1:8000", api_key: Optional[str] = None,
-                 timeout: float | timedelta = 10.0):
-        self._session = open_session(BlockingNetwork(Address(url)), api_key, timeout)
+                 timeout: float | timedelta = 10.0, *, collections_as_bytes: bool = False):
+        self._session = open_session(BlockingNetwork(Address(url)), api_key, timeout, collections_as_bytes)
         self._calls = Calls(self._session)
 
     def __enter__(self) -> Store:
@@ -96,7 +97,8 @@ class Store:
         """As `keys()`, with the entry of each key. The value of a collection above `--value-max` is None."""
         pages = Pages(self._session, prefix, with_values=True)
         while not pages.is_done:
-            yield from ((entry["key"], entry_of(entry)) for entry in run(pages.next()))
+            for entry in run(pages.next()):
+                yield entry["key"], entry_of(entry, self._session.collections_as_bytes)
 
     def members(self, key: str, *, reverse: bool = False) -> Iterator[Any]:
         """The members of a collection of any size: pairs of name and value for a hash, of member and score for a

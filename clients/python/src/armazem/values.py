@@ -30,9 +30,9 @@ def encode(value: Any) -> tuple[str, bytes]:
     return "application/json", _json_of(value)
 
 
-def encode_like(value: Any, old_type: str, old_value: Any) -> tuple[str, bytes]:
+def encode_like(value: Any, old_type: str, old_value: Any, collections_as_bytes: bool) -> tuple[str, bytes]:
     """As encode(), but a value of the same kind as the old one keeps its Content-Type, such as text/html."""
-    if collection_type := collection_type_of(value, old_type):
+    if collection_type := collection_type_of(value, "" if collections_as_bytes else old_type):
         return collection_type, encode_collection(collection_type, value)
     content_type, body = encode(value)
     is_bytes = content_type == "application/octet-stream"
@@ -46,11 +46,11 @@ def encode_like(value: Any, old_type: str, old_value: Any) -> tuple[str, bytes]:
     return (old_type if _charset_of(old_type) == "utf-8" else _CHARSET.sub(r"\1utf-8", old_type)), body
 
 
-def decode(content_type: str, body: bytes) -> Any:
+def decode(content_type: str, body: bytes, collections_as_bytes: bool) -> Any:
     """Bytes that are not what their type says stay bytes."""
     try:
         if is_collection_type(content_type):
-            return decode_collection(content_type, body)
+            return body if collections_as_bytes else decode_collection(content_type, body)
         if _is_json(content_type):
             # Given bytes, json.loads() recognises byte order marks and UTF-16 by itself.
             is_utf8 = _charset_of(content_type) == "utf-8"
@@ -62,17 +62,17 @@ def decode(content_type: str, body: bytes) -> Any:
     return body
 
 
-def embedded(entry: dict[str, Any]) -> Any:
+def embedded(entry: dict[str, Any], collections_as_bytes: bool) -> Any:
     """The value in an event or a result, where the server has already decoded JSON and text. None if it is left out."""
     if "value_base64" in entry:
-        return decode(entry["content_type"], base64.b64decode(entry["value_base64"]))
+        return decode(entry["content_type"], base64.b64decode(entry["value_base64"]), collections_as_bytes)
     value = entry.get("value")
     if not isinstance(value, str):
         return value
     body = value.encode(errors="surrogatepass")
     # A JSON string is stored with its quotes. Text of just this size only claims to be JSON.
     is_decoded = _is_json(entry["content_type"]) and len(body) != entry.get("size")
-    return value if is_decoded else decode(entry["content_type"], body)
+    return value if is_decoded else decode(entry["content_type"], body, collections_as_bytes)
 
 
 def _json_of(value: Any) -> bytes:

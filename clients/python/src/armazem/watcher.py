@@ -87,4 +87,5 @@ class Watcher:
             return Change(kind)
         self._session.versions.remember(entry["key"], entry["version"])
         expires_at = time_of(entry.get("expires_at")) if self._expiries else None
-        return Change(kind, entry["key"], entry["version"], embedded(entry) if kind == "put" else None, expires_at)
+        value = embedded(entry, self._session.collections_as_bytes) if kind == "put" else None
+        return Change(kind, entry["key"], entry["version"], value, expires_at)
