@@ -4,7 +4,7 @@ import pytest
 
 from compatibility.servers import Schema, Unavailable, VirtualHost
 
-pytest.register_assert_rewrite("compatibility.recorded", "compatibility.sample")
+pytest.register_assert_rewrite("compatibility.collection_sample", "compatibility.recorded", "compatibility.sample")
 
 
 def or_skip(make):

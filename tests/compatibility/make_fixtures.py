@@ -15,16 +15,19 @@ import sys
 import tarfile
 import tempfile
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts"))
 
-from compatibility import redis_sample, sample
-from compatibility.recorded import FIXTURES, WRITTEN_AT, clock, expected_file
+from compatibility import collection_sample, redis_sample, sample
+from compatibility.recorded import FIXTURES, WRITTEN_AT, expected_file
 from compatibility.servers import Schema, Unavailable, VirtualHost, armazem, worker
 from support.client import Client
 from support.commands import url_of
+from support.doctor import doctor
+from support.large_collections import page_counts
 from support.resp import RespConnection
 from support.server import Server
 from support.wait import until
@@ -113,9 +116,14 @@ class Maker:
                     expected = sample.write_transactions(client, expected)
             yield server, expected
 
-    def _clock_beside_sql(self):
-        """From 0.2.0 on, a server takes its time from the database, which is not disguised."""
-        return [] if self.folder.name in (*BEFORE_TRANSACTIONS, "92ee061") else clock(hours=0)
+    @contextlib.contextmanager
+    def _sql_store(self, schema: Schema) -> Iterator[list[str]]:
+        """Yields a server's options. Versions and leases come from the database's clock, so that is disguised, too."""
+        self._run("migrate", "--store", schema.url)
+        schema.trust_time(WRITTEN_AT)
+        with schema.clock_from(WRITTEN_AT) as url:
+            self.prefix = disguise()
+            yield ["--store", url]
 
     def data_directories(self):
         for name, end in (("data-stopped", Server.stop), ("data-killed", Server.kill)):
@@ -135,9 +143,7 @@ class Maker:
 
     def sql_dump(self):
         with Schema() as schema:
-            self._run("migrate", "--store", schema.url)
-            schema.trust_time(WRITTEN_AT)
-            with self._filled_server("--store", schema.url, *self._clock_beside_sql()) as (server, expected):
+            with self._sql_store(schema) as store, self._filled_server(*store) as (server, expected):
                 server.stop()
             self._save("dump.sql", schema.dump().encode(), expected)
 
@@ -154,17 +160,51 @@ class Maker:
             self._save("redis/data-stopped.tar.gz", archive_of(server.data), expected)
 
     def redis_sql_dump(self):
-        """The database's clock decides when values expire, and is not disguised. So no value has a time to live."""
+        """In the tests, the database's real clock decides when values expire. So no value has a time to live."""
         with Schema() as schema:
-            self._run("migrate", "--store", schema.url)
-            schema.trust_time(WRITTEN_AT)
-            with self._server("--store", schema.url, "--redis-port", "0", *self._clock_beside_sql()) as server:
+            with self._sql_store(schema) as store, self._server(*store, "--redis-port", "0") as server:
                 redis_sample.write(server)
                 with RespConnection(server.redis_address) as redis:
                     assert redis("PERSIST", "expires") == 1
                 expected = redis_sample.observe(server)
                 server.stop()
             self._save("redis/dump.sql", schema.dump().encode(), expected)
+
+    @contextlib.contextmanager
+    def _server_with_collections(self, *store: str) -> Iterator[tuple[Server, dict[str, str]]]:
+        options = [*store, "--redis-port", "0"]
+        with self._server(*options, *collection_sample.SMALL_PAGES) as server:
+            collection_sample.write_deep(server)
+            server.stop()
+            server.args = options
+            collection_sample.write(server.restart())
+            report = doctor(*(store or ("--data", server.data)), prefix=self.prefix)
+            assert page_counts(report)[0] == collection_sample.PAGED_COUNT, report.printed
+            yield server, collection_sample.observe(server)
+
+    def collections(self) -> None:
+        """The killed directory and its backup hold unconfirmed pops. In the stopped one, their jobs have returned."""
+        (self.folder / "collections").mkdir()
+        backup = self.scratch / "backup of collections"
+        with self._server_with_collections() as (server, expected):
+            collection_sample.kill_during_hand_over(server)
+            self._save("collections/data-killed.tar.gz", archive_of(server.data), expected)
+            self._run("backup", "--data", server.data, "--to", backup)
+            self._save("collections/backup.tar.gz", archive_of(backup), expected)
+            server.restart()
+            until(lambda: collection_sample.observe(server) == expected, 30, "the jobs to return")
+            server.stop()
+            self._save("collections/data-stopped.tar.gz", archive_of(server.data), expected)
+            server.args += ["--value-max", "1KiB"]  # An export has larger collections in parts.
+            lines = self._run("export", "--url", url_of(server.restart()))
+            assert "part_base64" in lines and "value_base64" in lines
+            self._save("collections/export.ndjson.gz", lines.encode(), expected)
+
+    def collections_sql_dump(self) -> None:
+        with Schema() as schema:
+            with self._sql_store(schema) as store, self._server_with_collections(*store) as (server, expected):
+                collection_sample.kill_during_hand_over(server)
+            self._save("collections/dump.sql.gz", schema.dump().encode(), expected)
 
     def queued_messages(self):
         """The writes are accepted while no worker runs. The old worker then shows what they must lead to."""
@@ -243,6 +283,17 @@ KINDS = {
         Maker.redis_data,
         Maker.redis_sql_dump,
     ],  # Version 0.2.0 has Redis key names, scripts, and hashes and sets of one record.
+    "f91dfdf": [
+        Maker.data_directories,
+        Maker.backup,
+        Maker.sql_dump,
+        Maker.export,
+        Maker.configuration,
+        Maker.redis_data,
+        Maker.redis_sql_dump,
+        Maker.collections,
+        Maker.collections_sql_dump,
+    ],  # Version 0.3.0 has data directory 4, SQL schema 3, paged collections, streams and blocking pops.
 }
 
 

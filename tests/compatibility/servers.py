@@ -6,7 +6,9 @@ The queues have fixed names, so in the cluster's virtual host its workers would 
 import contextlib
 import os
 import subprocess
+import time
 import uuid
+from collections.abc import Iterator
 from urllib.parse import urlsplit
 
 from cluster import Cluster
@@ -79,6 +81,18 @@ class Schema:
         """No test can set the database's clock. So it looks as if that had jumped ahead since this time, and for a
         while the sweep destroys nothing that lived then."""
         psql(f"INSERT INTO {self.name}.armazem_meta VALUES ('clock', {seconds * 1000}, '', now())")
+
+    @contextlib.contextmanager
+    def clock_from(self, seconds: int) -> Iterator[str]:
+        """Yields a URL whose sessions see a clock that begins at this Unix time. They find functions of this schema
+        before those of PostgreSQL. Create the tables first, so that they do not depend on these functions."""
+        names, offset = ("clock_timestamp", "now"), int(seconds - time.time())
+        for name in names:
+            body = f"SELECT pg_catalog.{name}() + make_interval(secs => {offset})"
+            psql(f"CREATE FUNCTION {self.name}.{name}() RETURNS timestamptz LANGUAGE sql AS '{body}'")
+        yield f"{self.url}%2Cpg_catalog"
+        for name in names:
+            psql(f"DROP FUNCTION {self.name}.{name}()")
 
     def load(self, dump):
         psql(f"DROP SCHEMA {self.name};\n" + dump.replace(self.NAME_IN_DUMPS, self.name))
