@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from released.history import instead
 from support.client import Client
 from support.own_servers import Database, await_health, own_database, pgbouncer
 from support.resp import RespConnection
@@ -30,7 +31,7 @@ def module_database() -> Iterator[Database]:
 @pytest.fixture
 def older(program_0_2_0: Path) -> list[str]:
     """A prefix that runs 0.2.0 instead of the program that follows."""
-    return ["sh", "-c", 'shift && exec "$0" "$@"', str(program_0_2_0)]
+    return instead(program_0_2_0)
 
 
 @pytest.fixture
