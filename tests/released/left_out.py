@@ -1,0 +1,284 @@
+"""The tests of each release that do not run with today's program. tests/compatibility/README.md states the rule."""
+
+import enum
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+
+class Reason(enum.Enum):
+    """Any other failure is a broken promise, so repair the program instead of adding a reason."""
+
+    WRONG_RESULT = "wrong result"
+    LIFTED_LIMIT = "lifted limit"
+    WORDING = "wording of a message"
+
+
+@dataclass(frozen=True)
+class LeftOut:
+    """The entry of a parametrised test names each case that is left out. The other cases run."""
+
+    test: str
+    reason: Reason
+    demands: str
+    cases: Sequence[str] = ()
+
+    def __post_init__(self) -> None:
+        assert isinstance(self.reason, Reason), f"{self.test} needs one of the three reasons"
+
+    @property
+    def names(self) -> list[str]:
+        return [f"{self.test}[{case}]" for case in self.cases] or [self.test]
+
+
+OF_8FE25FE = [
+    LeftOut(
+        "http/test_routes.py::test_swagger_ui_redirects_to_its_index",
+        Reason.WRONG_RESULT,
+        "an absolute Location, which leads out of a proxy's path",
+        cases=["/swagger-ui", "/swagger-ui/"],
+    ),
+    LeftOut(
+        "cli/test_key_commands.py::test_time_to_live",
+        Reason.LIFTED_LIMIT,
+        "the refusal of `--ttl 10`, which means seconds",
+    ),
+    LeftOut(
+        "http/test_list.py::test_a_cursor_belongs_to_its_prefix", Reason.LIFTED_LIMIT, "the refusal of an empty `after`"
+    ),
+    LeftOut(
+        "http/test_async_writes.py::TestRefused::test_refusals_are_immediate_all_the_same",
+        Reason.LIFTED_LIMIT,
+        "the refusal of JSON as text/plain",
+    ),
+    LeftOut(
+        "http/test_bad_bodies.py::test_no_json", Reason.LIFTED_LIMIT, "the refusal of JSON in UTF-16", cases=["utf-16"]
+    ),
+    LeftOut(
+        "http/test_bad_bodies.py::test_wrong_shape",
+        Reason.LIFTED_LIMIT,
+        "the refusal of a member in another letter case",
+        cases=["key-case"],
+    ),
+    LeftOut(
+        "http/test_bad_bodies.py::test_json_form_wants_its_type",
+        Reason.LIFTED_LIMIT,
+        "the refusal of JSON with another Content-Type",
+        cases=[
+            "None",
+            "text/plain",
+            "application/x-www-form-urlencoded",
+            "text/json",
+            "application/problem+json",
+            "application/json; charset=iso-8859-1",
+            "application/json; charset=utf-16",
+        ],
+    ),
+    LeftOut(
+        "http/test_request_headers.py::TestExpect::test_refused_early_without_a_100",
+        Reason.LIFTED_LIMIT,
+        "the refusal of JSON with another Content-Type",
+        cases=["4-headers2-/store-415-unsupported-media-type"],
+    ),
+    LeftOut(
+        "http/test_metrics.py::test_request_counter_moves_by_one_each",
+        Reason.LIFTED_LIMIT,
+        "the refusal of another Content-Type",
+        cases=["PUT-/store-x-/store-415"],
+    ),
+    LeftOut(
+        "http/test_ttl.py::test_bad_header",
+        Reason.LIFTED_LIMIT,
+        "the refusal of a whole number with an exponent",
+        cases=["raw-1e3", "json-1e3"],
+    ),
+    LeftOut(
+        "http/test_ttl.py::test_bad_body_field",
+        Reason.LIFTED_LIMIT,
+        "the refusal of null, or another spelling of a whole number",
+        cases=['"10"-slugs6', "null-slugs7", "10.0-slugs14", "1e1-slugs15"],
+    ),
+    LeftOut(
+        "http/test_conditional_reads.py::test_if_match_does_not_hold",
+        Reason.LIFTED_LIMIT,
+        "the refusal of a weak tag",
+        cases=["W/{tag}-GET", "W/{tag}-HEAD"],
+    ),
+    LeftOut(
+        "http/test_conditional_writes.py::test_every_combination",
+        Reason.LIFTED_LIMIT,
+        "the refusal of a weak tag",
+        cases=["weak-put-present", "weak-put_json-present", "weak-delete-present"],
+    ),
+    LeftOut(
+        "http/test_accept.py::test_other_queries_are_refused",
+        Reason.LIFTED_LIMIT,
+        "the refusal of another spelling of a flag",
+        cases=["GET-?raw=1", "GET-?raw=True", "HEAD-?raw=1", "HEAD-?raw=True"],
+    ),
+    LeftOut(
+        "http/test_other_protocols.py::test_other_http_versions",
+        Reason.LIFTED_LIMIT,
+        "the refusal of HTTP/1.0",
+        cases=["HTTP/1.0"],
+    ),
+    LeftOut(
+        "http/test_other_protocols.py::test_keep_alive_does_not_save_another_version",
+        Reason.LIFTED_LIMIT,
+        "the refusal of HTTP/1.0",
+        cases=["HTTP/1.0"],
+    ),
+    LeftOut(
+        "http/test_smuggling.py::test_smuggling",
+        Reason.LIFTED_LIMIT,
+        "the refusal of HTTP/1.0 with 505; its chunks now get 400",
+        cases=["te_http10"],
+    ),
+]
+
+OF_A593AB0 = [
+    LeftOut(
+        "resp/test_both_protocols.py::test_dead_records_of_a_cache_go_after_a_minute",
+        Reason.WRONG_RESULT,
+        "that a DEL is forgotten after a minute, so that an import brings its key back",
+    ),
+    LeftOut(
+        "resp/test_bad_input.py::test_unfinished_commands_cannot_take_all_memory",
+        Reason.WRONG_RESULT,
+        "that a request which finds no memory breaks its connection, so that a client cannot read the error",
+    ),
+    LeftOut(
+        "cli/test_collections.py::test_a_hash_can_be_edited_in_an_export_for_people",
+        Reason.LIFTED_LIMIT,
+        "the refusal of a number as the value of a field",
+    ),
+    LeftOut(
+        "cli/test_doctor.py::test_it_has_every_flag_of_serve",
+        Reason.LIFTED_LIMIT,
+        "that the doctor has only three flags of its own",
+    ),
+    LeftOut(
+        "cli/test_import_redis.py::test_what_cannot_be_copied_is_counted_by_type",
+        Reason.LIFTED_LIMIT,
+        "that lists, sorted sets, streams and large hashes are not imported",
+        cases=["False", "True"],
+    ),
+    LeftOut(
+        "resp/test_answers.py::test_a_collection_over_the_value_limit_is_refused_and_nothing_changes",
+        Reason.LIFTED_LIMIT,
+        "that --value-max limits a whole set",
+    ),
+    LeftOut(
+        "resp/test_answers.py::test_a_key_can_expire_up_to_the_year_9999",
+        Reason.LIFTED_LIMIT,
+        "the refusal of a later expiry",
+    ),
+    LeftOut(
+        "resp/test_api_keys.py::test_the_tables_of_this_file_have_every_command",
+        Reason.LIFTED_LIMIT,
+        "that there are only the commands of 0.2.0",
+    ),
+    LeftOut(
+        "resp/test_api_keys.py::test_a_script_cannot_name_the_keys_of_others",
+        Reason.LIFTED_LIMIT,
+        "that a script's key is refused as undeclared; a forbidden key gets NOPERM",
+    ),
+    LeftOut(
+        "resp/test_bad_input.py::test_a_collection_over_the_limit_changes_nothing",
+        Reason.LIFTED_LIMIT,
+        "that --value-max limits a whole hash",
+    ),
+    LeftOut(
+        "resp/test_bad_input.py::test_an_unknown_command_leaves_the_connection_usable",
+        Reason.LIFTED_LIMIT,
+        "that LPUSH is unknown",
+    ),
+    LeftOut(
+        "resp/test_bad_input.py::test_a_watched_transaction_cannot_change_its_connection",
+        Reason.LIFTED_LIMIT,
+        "the refusal of SELECT in a MULTI after WATCH",
+    ),
+    LeftOut(
+        "resp/test_compatibility_cases.py::test_every_case_with_our_commands_passes",
+        Reason.LIFTED_LIMIT,
+        "that there are no geo commands, whose cases it cannot judge",
+    ),
+    LeftOut(
+        "resp/test_manual.py::test_the_list_of_commands_is_current",
+        Reason.LIFTED_LIMIT,
+        "that there are only the commands of 0.2.0",
+    ),
+    LeftOut(
+        "resp/test_script_limits.py::test_a_bad_script_changes_nothing",
+        Reason.LIFTED_LIMIT,
+        "the refusal of a script's undeclared key",
+    ),
+    LeftOut(
+        "resp/test_script_limits.py::test_the_error_names_the_limit",
+        Reason.LIFTED_LIMIT,
+        "a script's limits of instructions, commands and 16 MiB",
+    ),
+    LeftOut(
+        "resp/test_script_limits.py::test_over_a_limit_its_writes_are_dropped",
+        Reason.LIFTED_LIMIT,
+        "the refusal of scripts that need more than 10 ms, but can end within 2 s",
+        cases=["sort-of-long-strings", "arguments-with-one-hash", "slow-to-compile"],
+    ),
+    LeftOut(
+        "resp/test_script_limits.py::test_time_is_counted_where_instructions_are_few",
+        Reason.LIFTED_LIMIT,
+        "the refusal of scripts that need more than 10 ms, but can end within 2 s",
+        cases=["arguments-with-one-hash", "slow-to-compile"],
+    ),
+    LeftOut(
+        "resp/test_script_limits.py::test_the_answer_of_a_command_counts_as_its_time",
+        Reason.LIFTED_LIMIT,
+        "the refusal of a script whose SMEMBERS needs more than 10 ms",
+    ),
+    LeftOut(
+        "cli/test_import_formats.py::test_nothing_is_imported_of_a_file_that_is_not_whole",
+        Reason.WORDING,
+        "that the error for an RDB file says 'not text'",
+        cases=["REDIS0011\\xfa\\x00\\x01-not text"],
+    ),
+    LeftOut(
+        "resp/test_bad_input.py::test_an_answer_has_a_limit",
+        Reason.WORDING,
+        "that the error begins with 'one command or transaction may read'",
+    ),
+    LeftOut(
+        "resp/test_differential.py::test_random_commands",
+        Reason.WORDING,
+        "that the error of a script ends before the sentence that names its command",
+        cases=["RESP2", "RESP3"],
+    ),
+    LeftOut(
+        "resp/test_differential.py::test_what_aborts_a_watch",
+        Reason.WORDING,
+        "that the error of a script ends before the sentence that names its command",
+        cases=["RESP2", "RESP3"],
+    ),
+    LeftOut(
+        "resp/test_differential.py::test_values_and_errors_of_scripts",
+        Reason.WORDING,
+        "that the error of a script ends before the sentence that names its command",
+        cases=["RESP2", "RESP3"],
+    ),
+]
+
+OF_F91DFDF = [
+    LeftOut(
+        "cli/test_import_redis_dumps.py::test_a_dump_with_types_is_refused_as_a_whole",
+        Reason.WRONG_RESULT,
+        "the refusal of files that may hold settings, and that 0.2.0 imports",
+        cases=[
+            "type-in-capitals",
+            "object",
+            "object-with-a-large-key",
+            "table",
+            "table-with-members-as-text",
+            "table-with-databases",
+        ],
+    ),
+]
+
+LEFT_OUT = {"8fe25fe": OF_8FE25FE, "a593ab0": OF_A593AB0, "f91dfdf": OF_F91DFDF}
