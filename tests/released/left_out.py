@@ -218,23 +218,6 @@ OF_A593AB0 = [
         "a script's limits of instructions, commands and 16 MiB",
     ),
     LeftOut(
-        "resp/test_script_limits.py::test_over_a_limit_its_writes_are_dropped",
-        Reason.LIFTED_LIMIT,
-        "the refusal of scripts that need more than 10 ms, but can end within 2 s",
-        cases=["sort-of-long-strings", "arguments-with-one-hash", "slow-to-compile"],
-    ),
-    LeftOut(
-        "resp/test_script_limits.py::test_time_is_counted_where_instructions_are_few",
-        Reason.LIFTED_LIMIT,
-        "the refusal of scripts that need more than 10 ms, but can end within 2 s",
-        cases=["arguments-with-one-hash", "slow-to-compile"],
-    ),
-    LeftOut(
-        "resp/test_script_limits.py::test_the_answer_of_a_command_counts_as_its_time",
-        Reason.LIFTED_LIMIT,
-        "the refusal of a script whose SMEMBERS needs more than 10 ms",
-    ),
-    LeftOut(
         "cli/test_import_formats.py::test_nothing_is_imported_of_a_file_that_is_not_whole",
         Reason.WORDING,
         "that the error for an RDB file says 'not text'",

@@ -6,6 +6,7 @@ promise: repair the program. left_out.py has the exceptions.
 
 import json
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -33,7 +34,7 @@ TYPESCRIPT_TESTS = "clients/typescript/test"
 OF_THE_RELEASE = ["tests", TYPESCRIPT_TESTS, "test.sh", "README.md", "README.pt.md", "clients/*/README.md", "docs"]
 OF_TODAY = ["start.sh", "stop.sh", "scripts", "clients", "deploy", "docs", "src", "web"]
 
-# These need a free processor. They run one at a time after the others, with the release's longer timeouts.
+# These depend on the machine's speed. They run one at a time after the others, with the release's longer timeouts.
 TIMED = {
     "8fe25fe": [
         "http/test_delete_prefix.py::test_others_are_served_meanwhile",
@@ -41,17 +42,20 @@ TIMED = {
         "http/test_slow_clients.py::test_reader_that_does_not_read_holds_nobody_up",
         "http/test_slow_clients.py::test_slowloris",
     ],
-    # An endless script must use its 2 s of processor time before a write reaches its deadline of 4 s.
     "a593ab0": [
         "resp/test_hostile_client.py::test_the_other_client_is_served[loop]",
         "resp/test_listener.py::test_a_slow_command_is_listed_with_its_folder",
         "resp/test_script_library.py::test_endless_work_exceeds_a_limit_and_its_writes_are_dropped",
         "resp/test_script_limits.py::test_over_a_limit_its_writes_are_dropped",
         "resp/test_script_limits.py::test_over_a_limit_the_whole_transaction_is_dropped",
+        "resp/test_script_limits.py::test_the_answer_of_a_command_counts_as_its_time",
         "resp/test_script_limits.py::test_time_is_counted_where_instructions_are_few",
     ],
     "f91dfdf": ["resp/test_info.py::test_dbsize_may_take_longer_than_one_call_to_the_store"],
 }
+# The timed tests of 0.2.0 get its limit for scripts. With today's 2 s of processor time, an endless script on a busy
+# machine outlasts the 4 s that a write may take.
+TIMED_SETTINGS = {"a593ab0": ["ARMAZEM_SCRIPT_TIME=10ms"]}
 
 
 def make_tree(release: str, folder: Path) -> None:
@@ -91,6 +95,14 @@ def run_pytest(tree: Path, *arguments: str | Path, **variables: str) -> list[str
     if done.returncode != 0:
         pytest.fail(done.stdout, pytrace=False)
     return done.stdout.splitlines()
+
+
+def program_with(settings: Iterable[str], folder: Path) -> str:
+    """The tests of a release do not pass ARMAZEM_* variables to their servers, so a wrapper sets them."""
+    wrapper = folder / "armazem"
+    wrapper.write_text(f'#!/bin/sh\nexec env {shlex.join([*settings, binary()])} "$@"\n')
+    wrapper.chmod(0o755)
+    return str(wrapper)
 
 
 def left_out(release: str) -> list[str]:
@@ -133,4 +145,6 @@ def test_the_tests_of_the_release_pass(
 @pytest.mark.parametrize("release", TIMED)
 def test_the_timed_tests_of_the_release_pass(release: str, tree: Path, capsys: pytest.CaptureFixture[str]) -> None:
     tests = [f"tests/{name}" for name in TIMED[release]]
-    report(capsys, f"timed tests of {release}", run_pytest(tree, *tests, *without(left_out(release)), ARMAZEM_SLOW="1"))
+    program = program_with(TIMED_SETTINGS.get(release, []), tree)
+    lines = run_pytest(tree, *tests, *without(left_out(release)), ARMAZEM_SLOW="1", ARMAZEM_BIN=program)
+    report(capsys, f"timed tests of {release}", lines)
