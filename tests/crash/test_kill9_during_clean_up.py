@@ -8,6 +8,7 @@ from support.doctor import doctor
 from support.large_collections import TYPES, content, fill, page_counts
 from support.resp import RespConnection
 from support.resp_checks import REDIS_PORT, TINY_PAGES, Start
+from support.slow_disk import slow_syncs
 from support.wait import until
 
 KILLS_IN_THE_MIDDLE = 3
@@ -47,11 +48,12 @@ def test_no_page_loses_its_owner(start_server: Start) -> None:
             for kind in TYPES:
                 fill(redis, f"doomed {kind}", kind, 3000)
             _, all_pages, _ = page_counts(doctor("--data", server.data))
-            assert redis.pipeline([*DROPPING, ("DEL", "doomed zset")]) == [1, "OK", "OK", "OK", 1]
-        has_grown = log_grows(server.data)
-        with contextlib.suppress(AssertionError):  # The clean-up may have ended before the first look.
-            until(has_grown, 3, "the clean-up begins", every=0.001)
-        server.kill()
+            with slow_syncs(server, 300):  # Each step of the clean-up lasts long enough to be seen.
+                assert redis.pipeline([*DROPPING, ("DEL", "doomed zset")]) == [1, "OK", "OK", "OK", 1]
+                has_grown = log_grows(server.data)
+                with contextlib.suppress(AssertionError):  # The clean-up may have ended before the first look.
+                    until(has_grown, 3, "the clean-up begins")
+                server.kill()
         collections, pages, waiting = page_counts(doctor("--data", server.data))
         assert (collections, pages - waiting) == (len(TYPES), live_pages)
         in_the_middle += waiting > 0 and pages < all_pages

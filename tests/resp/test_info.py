@@ -1,6 +1,7 @@
 """The figures of INFO are true. Beside a cluster, these tests use two API processes on a SQL store."""
 
 import contextlib
+import time
 from collections.abc import Iterator
 
 import pytest
@@ -12,6 +13,7 @@ from support.pubsub import Sides, own_sides, subscribed
 from support.resp import RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, fill
 from support.server import Server
+from support.slow_disk import slow_reads
 from support.wait import until
 
 DEFAULT_SECTIONS = ["Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU", "Cluster", "Keyspace"]
@@ -161,18 +163,18 @@ def test_a_flush_ends_the_count_of_a_large_database(redis: RespConnection) -> No
 
 
 def test_dbsize_may_take_longer_than_one_call_to_the_store(start_server: Start, connect_redis: Connect) -> None:
-    """The connections of one client take turns page by page, so each count takes as long as all together."""
-    filled = start_server(*REDIS_PORT)
-    with RespConnection(filled.redis_address) as redis:
-        redis("SELECT", 1)
-        for batch in range(40):
+    """After a restart the keys are on the disk. Its delays make each of the 30 pages take about 0.2 s."""
+    server = start_server(*REDIS_PORT, "--store-timeout", "4s")
+    with RespConnection(server.redis_address) as redis:
+        redis("SELECT", 1)  # The size of database 0 may be estimated.
+        for batch in range(6):
             fill(redis, (f"{batch}-{number}" for number in range(5000)))
-    filled.stop()
-    server = start_server(*REDIS_PORT, "--store-timeout", "1s", data=filled.data)
-    counters = [connect_redis(server) for _ in range(30)]
-    for counter in counters:
-        counter.send(encode("SELECT", 1) + encode("DBSIZE"))
-    assert [(counter.read(), counter.read()) for counter in counters] == [("OK", 200_000)] * len(counters)
+    server.stop()
+    redis = connect_redis(server.restart())
+    with slow_reads(server, 20):
+        begun = time.monotonic()
+        assert redis.pipeline([("SELECT", 1), ("DBSIZE",)]) == ["OK", 30_000]
+        assert time.monotonic() - begun > 4, "the count must last longer than the timeout"
 
 
 def test_a_store_that_refuses_writes_shows(start_server: Start, connect_redis: Connect) -> None:

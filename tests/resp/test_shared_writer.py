@@ -18,7 +18,7 @@ from support.wait import until
 from support.watching import wait_for_a_sweep
 
 MakeClient = Callable[[Server], Client]
-HEAVY_CONNECTIONS = 600
+HEAVY_CONNECTIONS = 50
 SLOW_EDIT = ("LREM", "long", 0, "b")
 
 
@@ -43,15 +43,25 @@ def test_a_write_passes_those_that_another_client_has_queued(
     start_server: Start, connect_redis: Connect, tmp_path: Path
 ) -> None:
     heavy_key, light_key = (create(tmp_path / "keys", "--allow", "read,write") for _ in range(2))
-    server = start_server(*REDIS_PORT, "--keys", tmp_path / "keys")
+    server = start_server(*REDIS_PORT, "--keys", tmp_path / "keys", "--admin-listen", "127.0.0.1:0")
+
+    def pending() -> float:
+        return fetch_metrics(server.admin_address, "batcher").value("armazem_batcher_pending")
+
     light = signed_in(connect_redis(server), light_key)
-    heavy = [signed_in(connect_redis(server), heavy_key) for _ in range(HEAVY_CONNECTIONS)]
-    fill_long_list(light, 60_000)
-    for connection in heavy:
-        connection.send(encode(*SLOW_EDIT) * 3)
-    before = until(lambda: answered(heavy), 30, "the first edits are answered", 0.001)
-    assert light("SET", "mine", "1") == "OK"
-    assert answered(heavy) - before < (HEAVY_CONNECTIONS - before) / 2
+    first, *heavy = (signed_in(connect_redis(server), heavy_key) for _ in range(1 + HEAVY_CONNECTIONS))
+    fill_long_list(first, 60_000)
+    take_a_number = encode("INCR", "order")
+    with slow_syncs(server, 600_000) as has_begun:
+        first.send(take_a_number)
+        until(has_begun, 30, "the disk holds up the writer")
+        for connection in heavy:
+            connection.send(take_a_number + encode(*SLOW_EDIT) * 3)
+        until(lambda: pending() >= len(heavy), 30, "the edits wait")
+        waiting = pending()
+        light.send(take_a_number)
+        until(lambda: pending() > waiting, 30, "the other write waits")
+    assert light.read() < HEAVY_CONNECTIONS / 2
 
 
 @contextlib.contextmanager

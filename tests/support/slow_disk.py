@@ -1,4 +1,4 @@
-"""Makes the syncs of a running server slow, on all of its threads."""
+"""Makes the syncs or reads of a running server slow, on all of its threads."""
 
 import contextlib
 import shutil
@@ -11,20 +11,28 @@ import pytest
 from support.server import Server
 
 
+def slow_syncs(server: Server, milliseconds: int) -> contextlib.AbstractContextManager[Callable[[], bool]]:
+    return _slow_calls(server, "fdatasync", milliseconds)
+
+
+def slow_reads(server: Server, milliseconds: int) -> contextlib.AbstractContextManager[Callable[[], bool]]:
+    return _slow_calls(server, "preadv2", milliseconds)
+
+
 @contextlib.contextmanager
-def slow_syncs(server: Server, milliseconds: int) -> Iterator[Callable[[], bool]]:
-    """A sync that is still delayed at the end of the block goes on at once. The function says if one has begun."""
+def _slow_calls(server: Server, call: str, milliseconds: int) -> Iterator[Callable[[], bool]]:
+    """A call that is still delayed at the end of the block goes on at once. The function says if one has begun."""
     if not shutil.which("strace"):
         pytest.skip("strace is not installed")
-    delay = f"inject=fdatasync:delay_enter={milliseconds}ms"
-    trace = server.scratch / "syncs"
-    command = ["strace", "-f", "-o", str(trace), "-e", "trace=fdatasync", "-e", delay, "-p", str(server.pid)]
+    delay = f"inject={call}:delay_enter={milliseconds}ms"
+    trace = server.scratch / call
+    command = ["strace", "-f", "-o", str(trace), "-e", f"trace={call}", "-e", delay, "-p", str(server.pid)]
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as strace:
         try:
             assert strace.stderr is not None
             said = strace.stderr.readline()
             if "attached" not in said:
                 pytest.skip(f"strace may not attach here: {said.strip()}")
-            yield lambda: "fdatasync(" in trace.read_text()
+            yield lambda: f"{call}(" in trace.read_text()
         finally:
             strace.send_signal(signal.SIGINT)
