@@ -212,9 +212,10 @@ def test_a_snapshot_counts_the_memory_of_tiny_members(start_server: Start, make_
 def test_an_atomic_batch_can_read_the_most_members_that_fit(start_server: Start, make_client: Any) -> None:
     server = start_server(*REDIS_PORT)
     client = make_client(server)
-    assert client.put("list", bytes(MiB - 1), content_type("list")).status == 201
+    step = 2**14  # A Redis command has 4 s, and a busy machine needs longer to put all members into pages.
     with RespConnection(server.redis_address) as redis:
-        assert redis("RPUSH", "list", b"") == MiB
+        for length in range(step, MiB + 1, step):
+            assert redis("RPUSH", "list", *[b""] * step) == length
     operations = [{"op": "get", "key": "list"}, {"op": "put", "key": "other", "value": 1}]
     body = json.dumps({"atomic": True, "operations": operations}).encode()
     answer = client.request("POST", "/batch", {"Content-Type": "application/json"}, body)

@@ -49,6 +49,7 @@ def test_a_key_or_a_write_that_is_not_permitted(start_server: Start, connect_red
 
 
 def test_a_command_that_exceeds_a_limit(redis: RespConnection, key: str) -> None:
-    assert redis("SADD", key, b"m" * 500_000) == 1
-    answer = redis("EVAL", CALL, 0, "srandmember", key, -1000)
-    assert_error(answer, "ERR the script exceeded its limit", f"Command 'srandmember', key '{key}'.")
+    """SORT counts the work for its patterns in advance, so the refusal comes at once."""
+    assert redis("RPUSH", key, *range(30_000)) == 30_000
+    answer = redis("EVAL", CALL, 0, "sort_ro", key, *["get", "#"] * 3500)
+    assert_error(answer, "ERR the script exceeded its limit", f"Command 'sort_ro', key '{key}'.")

@@ -33,7 +33,8 @@ def test_endless_work_exceeds_a_limit_and_its_writes_are_dropped(brief_redis, ke
     assert brief_redis("GET", key) == NULL
 
 
-def test_an_answer_of_shared_maps_is_refused(redis):
+def test_an_answer_of_shared_maps_is_refused(start_server, connect_redis):
+    redis = connect_redis(start_server("--redis-port", "0", "--answer-bytes", "2MiB"))
     assert isinstance(redis("EVAL", SHARED_TABLES % "{map = {a = t, b = t}}" + "return t", 0), Error)
     assert redis("PING") == "PONG"
 

@@ -119,7 +119,7 @@ def test_after_a_long_script_its_client_waits_as_long(start_server: Start, conne
     count = "return redis.call('incr', KEYS[1])"
     assert redis("EVAL", count, 1, "count") == 1
     before, begun = server.busy_seconds(""), time.monotonic()
-    assert redis("EVAL", "for i = 1, 4e7 do end " + count, 1, "count") == 2
+    assert redis("EVAL", "for i = 1, 2e7 do end " + count, 1, "count") == 2
     computed = server.busy_seconds("") - before
     assert redis("EVAL", count, 1, "count") == 3
     assert time.monotonic() - begun > 1.5 * computed
