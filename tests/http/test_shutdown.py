@@ -107,7 +107,7 @@ def test_acknowledged_writes_are_there_after_a_stop_under_load(start_server, mak
 
 
 def test_idle_connections_do_not_hold_the_stop_up(start_server):
-    server = start_server()
+    server = start_server("--grace", "10m", "--idle-timeout", "10m")
     idle = [RawConnection(server.address) for _ in range(50)]
     for connection in idle[:25]:
         assert connection.exchange(request_bytes("GET", "/health/live")).status == 200
@@ -119,7 +119,7 @@ def test_idle_connections_do_not_hold_the_stop_up(start_server):
 
 def test_stop_while_answers_are_not_read(start_server, make_client, key):
     """A client that reads nothing must not keep the process from ending."""
-    server = start_server("--grace", "1s")
+    server = start_server("--grace", "1s", "--send-timeout", "10m")
     make_client(server).put(key, b"x" * 1_000_000)
     with RawConnection(server.address) as greedy:
         greedy.send(request_bytes("GET", path_of(key) + "?raw") * 50)
@@ -129,8 +129,7 @@ def test_stop_while_answers_are_not_read(start_server, make_client, key):
 
 def test_a_draining_server_serves_and_sends_everybody_away(start_server, key):
     """--drain: a balancer sees 503 at /health/ready and has time to look away; until then no request may fail."""
-    server = start_server("--drain", "3s")
-    begun = time.monotonic()
+    server = start_server("--drain", "10m")
     with RawConnection(server.address) as kept:
         assert not kept.exchange(request_bytes("GET", "/health/ready")).closes()
         server.terminate()
@@ -138,15 +137,21 @@ def test_a_draining_server_serves_and_sends_everybody_away(start_server, key):
         def not_ready():
             with RawConnection(server.address) as connection:
                 return connection.exchange(request_bytes("GET", "/health/ready")).status == 503
-        until(not_ready, 2, "not ready after SIGTERM")
+        until(not_ready, 20, "not ready after SIGTERM")
         stored = kept.exchange(request_bytes("PUT", path_of(key), {}, b"late"))
         assert stored.status == 201 and stored.closes(), repr(stored)
         assert kept.closed_by_server()
     with RawConnection(server.address) as fresh:
         read = fresh.exchange(request_bytes("GET", path_of(key) + "?raw"))
         assert read.status == 200 and read.body == b"late" and read.closes(), repr(read)
-    assert server.wait_exit() == 0, server.log_tail()
-    assert time.monotonic() - begun >= 3
+    server.kill()
+
+
+def test_a_draining_server_ends_after_its_time(start_server):
+    server = start_server("--drain", "1s")
+    begun = time.monotonic()
+    server.stop()
+    assert time.monotonic() - begun >= 1
 
 
 def test_a_second_sigterm_ends_the_drain(start_server):

@@ -147,10 +147,15 @@ def test_who_offers_other_protocols_only_is_refused(server, certificate):
         TlsConnection(server.address, context)
 
 
+def test_others_are_served_during_a_handshake(secured, certificate):
+    server = secured("--header-timeout", "10m")
+    with RawConnection(server.address), connect(server, certificate) as other:
+        assert other.exchange(GET_LIVE).status == 200
+
+
 def test_a_handshake_has_its_time(secured, certificate):
-    server = secured("--header-timeout", "500ms")
-    with RawConnection(server.address) as silent, connect(server, certificate) as other:
-        assert other.exchange(GET_LIVE).status == 200, "while somebody says nothing"
+    server = secured("--header-timeout", "3s")  # The handshake of the request for the metrics must fit, too.
+    with RawConnection(server.address) as silent:
         assert silent.closed_by_server()
     assert metrics_of(server, certificate).value("armazem_http_rejected_total", reason="tls_handshake") == 1
 
@@ -164,7 +169,7 @@ def test_one_connection_too_many_is_told_so(secured, certificate):
 
 
 def test_a_server_that_stops_does_not_wait_for_handshakes(secured):
-    server = secured("--grace", "60s")
+    server = secured("--grace", "10m", "--header-timeout", "10m")
     with RawConnection(server.address):
         server.stop()  # bounded: well below the grace time
 
@@ -217,7 +222,7 @@ def test_what_cannot_be_used_leaves_the_old_one_in_force(server, certificate, tm
     certificate.key_file.write_bytes(other.key_file.read_bytes())
     until(lambda: metrics_of(server, certificate).value("armazem_tls_file_broken") == 1, 10, "the broken file in /metrics")
     assert shown_of_any(server) == old
-    assert str(certificate.key_file) in server.log() and "stays in force" in server.log()
+    until(lambda: str(certificate.key_file) in server.log() and "stays in force" in server.log(), 10, "the line in the log")
     certificate.key_file.write_bytes(good_key)
     until(lambda: metrics_of(server, certificate).value("armazem_tls_file_broken") == 0, 10, "that it is mended")
 

@@ -21,7 +21,8 @@ def server():
         external.redis_address = (redis_url.hostname, redis_url.port)
         yield external
         return
-    with contextlib.closing(Server("--redis-port", "0")) as own:
+    # Large transactions get the most time that the server allows, for slow processors.
+    with contextlib.closing(Server("--redis-port", "0", "--script-time", "4s")) as own:
         yield own.start()
 
 

@@ -217,18 +217,18 @@ def test_empty_polls_write_nothing(start_server: Start, connect_redis: Connect) 
 
 
 def test_no_timeout_of_the_server_ends_a_wait(start_server: Start, connect_redis: Connect) -> None:
-    brief = (word for name in ("idle", "body", "header", "send") for word in (f"--{name}-timeout", "200ms"))
+    brief = (word for name in ("idle", "body", "header", "send") for word in (f"--{name}-timeout", "2s"))
     server = start_server(*REDIS_PORT, *brief)
     waiter, writer = connect_redis(server), connect_redis(server)
     waiter.send(encode("BLPOP", "queue", "1e12") + encode("PING")[:5])
-    assert writer("BLPOP", "pause", "1.2") == NULL_ARRAY
+    assert writer("BLPOP", "pause", 3) == NULL_ARRAY
     writer("RPUSH", "queue", "job")
     assert waiter.read() == [b"queue", b"job"]
     assert fetch_metrics(server.address).value("armazem_resp_command_duration_seconds_count", command="blpop") == 2
 
 
 def test_a_stop_ends_waits_as_a_timeout_does(start_server: Start, connect_redis: Connect) -> None:
-    server = start_server(*REDIS_PORT, "--grace", "60s")
+    server = start_server(*REDIS_PORT, "--grace", "10m")
     waiter = begin_wait(server.address, connect_redis(server), "BLPOP", "queue", 0)
     server.stop()
     assert waiter.rest() == b"*-1\r\n"

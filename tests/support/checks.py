@@ -78,7 +78,7 @@ def _mutations(server):
     """How many mutations the store has seen, or None for a server that others use too."""
     if not server.owned:
         return None
-    samples = fetch_metrics(server.address).samples
+    samples = fetch_metrics(server.address, "armazem_store_").samples
     found = [value for (name, _), value in samples.items()
              if re.fullmatch(r"armazem_store_(mutations|outcomes)(_total)?", name)]
     assert found, "no armazem_store_mutations_total or armazem_store_outcomes_total in /metrics"

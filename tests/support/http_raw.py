@@ -13,7 +13,7 @@ from support.wait import SCALE
 STATUS_LINE = re.compile(rb"HTTP/1\.1 ([1-5][0-9][0-9]) ([\t\x20-\x7e]*)")
 HEADER_LINE = re.compile(rb"([!#$%&'*+.^_`|~0-9A-Za-z-]+):[ \t]*([^\r\n\0]*)")
 HEAD_BYTES_MAX = 64 * 1024
-TIMEOUT_SECONDS = 15 * SCALE
+TIMEOUT_SECONDS = 25 * SCALE  # This is below the server's default timeouts for bodies and answers, which tests shorten.
 
 
 class Closed(Exception):
@@ -127,11 +127,14 @@ class RawConnection:
         return bool(data)
 
     def _take(self, size):
-        while len(self.buffer) < size:
-            if not self._fill():
-                raise BadAnswer(f"closed after {len(self.buffer)} of {size} body bytes")
-        data, self.buffer = self.buffer[:size], self.buffer[size:]
-        return data
+        pieces, missing = [], size  # One growing buffer would be copied again for each piece.
+        while missing:
+            if not self.buffer and not self._fill():
+                raise BadAnswer(f"closed after {size - missing} of {size} body bytes")
+            pieces.append(self.buffer[:missing])
+            self.buffer = self.buffer[missing:]
+            missing -= len(pieces[-1])
+        return b"".join(pieces)
 
     def _take_line(self):
         while b"\r\n" not in self.buffer:

@@ -110,8 +110,9 @@ def _check_histogram(metrics, family):
         assert total is not None and total >= 0, f"{family} {labels}: _sum is {total}"
 
 
-def fetch_metrics(address):
+def fetch_metrics(address, containing=""):
+    """`containing` selects lines, because the strict reader needs up to 30 ms for all of them."""
     with RawConnection(address) as connection:
         response = connection.exchange(request_bytes("GET", "/metrics"))
     assert response.status == 200, repr(response)
-    return parse(response.body.decode("utf-8"))
+    return parse("".join(line for line in response.body.decode("utf-8").splitlines(keepends=True) if containing in line))

@@ -5,7 +5,10 @@ from dataclasses import dataclass
 
 from support.wait import SCALE
 
-ANSWER_SECONDS = 20 * SCALE
+# The largest commands compute for seconds, and a slow and busy machine takes twenty times as long.
+ANSWER_SECONDS = 120 * SCALE
+# This is below the server's default timeouts, which tests of closing shorten.
+CLOSE_SECONDS = 20 * SCALE
 
 
 class Status(str):
@@ -90,6 +93,7 @@ class RespConnection:
 
     def rest(self):
         """All that the server sends until it closes."""
+        self.socket.settimeout(CLOSE_SECONDS)
         return self._input.read()
 
     def close(self):
