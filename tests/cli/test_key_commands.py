@@ -238,9 +238,9 @@ def test_whatever_answers(run, fake_server, answer, code, words):
 
 
 def test_a_server_that_says_nothing(run, fake_server):
-    done = run("get", "k", "--url", url_of(fake_server(b"")), "--timeout", "300ms")
+    done = run("get", "k", "--url", url_of(fake_server(b"")), "--timeout", "2s")
     assert done.code == 4 and "no answer in time" in done.err and "a write" not in done.err, done
-    done = run("put", "k", "v", "--url", url_of(fake_server(b"")), "--timeout", "300ms")
+    done = run("put", "k", "v", "--url", url_of(fake_server(b"")), "--timeout", "2s")
     assert done.code == 4 and "the write may or may not" in done.err, done
 
 

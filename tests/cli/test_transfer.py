@@ -8,7 +8,6 @@ import pytest
 
 from support.commands import finish, start, url_of
 from support.server import binary, child_environment
-from support.wait import until
 
 VALUES = {
     "text": (b"Ol\xc3\xa1", "text/plain; charset=utf-8"),
@@ -104,9 +103,12 @@ def test_deleted_keys_come_back_as_new_ones(two, make_client, tmp_path):
     client = make_client(server)
     fill(client)
     before = {key: client.get(key, query="?raw") for key in [*VALUES, "expires"]}
-    client.put("short", b"x", {"Armazem-TTL": "3"})
+    client.put("short", b"x", {"Armazem-TTL": "7777"})
     assert transfer("export", server, "--to", tmp_path / "x").code == 0
-    until(lambda: client.get("short").status == 404, 10, "the short one expires")
+    exported = (tmp_path / "x").read_bytes()
+    short = next(line for line in map(json.loads, exported.splitlines()) if line.get("key") == "short")
+    # A real expiry would have to come after the export, however long that takes.
+    (tmp_path / "x").write_bytes(exported.replace(short["expires_at"].encode(), b"2020-01-01T00:00:00.000Z"))
     client.put("short", b"newer than what has expired in the export")
     for key in before:
         assert client.delete(key).status == 204

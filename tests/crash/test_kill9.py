@@ -22,8 +22,10 @@ from support.client import Client
 from support.crash_model import KeyHistory, Operation, Violation, random_size
 from support.http_raw import BadAnswer, Closed
 from support.server import Server
+from support.wait import until
 
 ROUND_SECONDS_MAX = 0.6
+ROUND_WRITES_MIN = 10
 HOT_KEYS = 8            # per writer: overwritten and deleted in every round
 COLD_SHARE = 0.15       # of the writes go to a key that is never touched again
 COLD_SAMPLE = 500       # cold keys read after each round; all of them at the end
@@ -102,8 +104,10 @@ class Campaign:
 
     def round(self, server):
         threads = [threading.Thread(target=writer.run, args=(server.address,)) for writer in self.writers]
+        enough = self.acknowledged() + ROUND_WRITES_MIN
         for thread in threads:
             thread.start()
+        until(lambda: self.acknowledged() > enough or any(writer.errors for writer in self.writers), 60, "the first writes")
         # Not a wait for anything: the random moment is the experiment.
         threading.Event().wait(self.random.uniform(0.02, ROUND_SECONDS_MAX))
         server.kill()
@@ -127,6 +131,9 @@ class Campaign:
         client.get("crash/first-read")
         client.close()
         self.recoveries.append(time.monotonic() - begun)
+
+    def acknowledged(self):
+        return sum(writer.acknowledged for writer in self.writers)
 
     def histories(self):
         return [history for writer in self.writers for history in writer.hot + writer.cold]
@@ -179,7 +186,7 @@ class Campaign:
         errors = [error for writer in self.writers for error in writer.errors]
         return {
             "rounds": self.rounds, "writers": len(self.writers), "seed": self.seed,
-            "acknowledged_writes": sum(writer.acknowledged for writer in self.writers),
+            "acknowledged_writes": self.acknowledged(),
             "unknown_outcomes": self.unknown, "unknown_that_were_done": self.unknown_done, "repeated_by_idempotency_key": self.repeated,
             "lost": len(self.violations), "violations": self.violations[:20], "unexpected_answers": errors[:20],
             "keys": len(self.histories()), "restarts": len(self.recoveries),
@@ -214,7 +221,7 @@ def test_kill9_loses_nothing(start_server, seeded):
     assert not summary["violations"] and not summary["unexpected_answers"], json.dumps(summary, indent=1)
     # Rounds in which nothing was written, or nothing was interrupted, would prove nothing.
     assert summary["rounds"] == rounds
-    assert summary["acknowledged_writes"] > 10 * rounds, text_of(summary)
+    assert summary["acknowledged_writes"] > ROUND_WRITES_MIN * rounds, text_of(summary)
     assert summary["unknown_outcomes"] > 0, text_of(summary)
 
 

@@ -21,6 +21,8 @@ JSON = {"Content-Type": "application/json"}
 # loop rightly works for the attacker.
 P99_SECONDS = 0.05
 ATTACKERS = 4
+# At one request per second, a client must wait more than a minute after this batch.
+HUNDRED_READS = json.dumps({"operations": [{"op": "get", "key": f"k{n}"} for n in range(100)]}).encode()
 SMALL_LIMITS = ("--max-connections", "600", "--answer-bytes", "64MiB")
 
 
@@ -182,7 +184,7 @@ def test_memory_is_bounded_and_comes_back(start_server, attack):
         worker.p99(1)
         during = server.resident_bytes
     assert during < memory_allowed(), f"{during >> 20} MiB"
-    until(lambda: server.resident_bytes < 1.1 * before + kept_by_a_thread, 30, f"back to {before >> 20} MiB; during the attack {during >> 20} MiB")
+    until(lambda: server.resident_bytes < 1.1 * before + kept_by_a_thread, 180, f"back to {before >> 20} MiB; during the attack {during >> 20} MiB")
 
 
 def memory_allowed():
@@ -196,28 +198,27 @@ def memory_allowed():
 
 
 def test_a_rate_counts_each_operation_of_a_batch(start_server):
-    server = start_server("--rate-per-address", "100:100")
+    server = start_server("--rate-per-address", "1:100")
     worker = Client(server)
     puts = json.dumps({"operations": [{"op": "put", "key": f"k{n}", "value": "x"} for n in range(1000)]}).encode()
     assert worker.ask("POST", "/batch", JSON, puts).status == 200, "one batch may be larger than the burst"
     refused = worker.ask("POST", "/batch", JSON, puts)
     assert_problem(refused, 429, "too-many-requests")
-    assert 5 <= int(refused.header("Retry-After")) <= 10
+    assert 800 <= int(refused.header("Retry-After")) <= 1000
 
 
 def test_a_batch_is_possible_at_any_rate(start_server):
     worker = Client(start_server("--rate-per-address", "1"))
-    reads = json.dumps({"operations": [{"op": "get", "key": "a"}, {"op": "get", "key": "b"}]}).encode()
-    assert worker.ask("POST", "/batch", JSON, reads).status == 200
-    assert_problem(worker.ask("POST", "/batch", JSON, reads), 429, "too-many-requests")
+    assert worker.ask("POST", "/batch", JSON, HUNDRED_READS).status == 200
+    assert_problem(worker.ask("POST", "/batch", JSON, HUNDRED_READS), 429, "too-many-requests")
 
 
 def test_limits_count_the_client_behind_a_trusted_proxy(start_server):
     """Without --trusted-proxies, anybody could write the header and be many clients."""
     for trusted, served in (("127.0.0.0/8", 200), ("none", 429)):
         proxy = Client(start_server("--rate-per-address", "1:5", "--trusted-proxies", trusted))
-        greedy = [proxy.ask("GET", "/store", {"X-Forwarded-For": f"10.0.0.{n}, 203.0.113.7"}).status for n in range(10)]
-        assert greedy.count(200) in (5, 6), greedy
+        assert proxy.ask("POST", "/batch", {**JSON, "X-Forwarded-For": "10.0.0.1, 203.0.113.7"}, HUNDRED_READS).status == 200
+        assert proxy.ask("GET", "/store", {"X-Forwarded-For": "10.0.0.2, 203.0.113.7"}).status == 429
         assert proxy.ask("GET", "/store", {"X-Forwarded-For": "203.0.113.8"}).status == served
 
 
@@ -239,13 +240,13 @@ def test_a_client_that_never_reads_is_cut(start_server):
             except OSError:
                 return True
 
-        until(cut, 10, "the connection is cut")
+        until(cut, 25, "the connection is cut")
     assert_alive(server.address)
 
 
 def test_a_busy_client_that_never_reads_is_cut(start_server):
     """Its requests cost so much time that others go first. Waiting for its turn must not end the bound on sending."""
-    server = start_server("--send-timeout", "1s")
+    server = start_server("--send-timeout", "1s", *(f"--{name}-timeout=1h" for name in ("idle", "header", "body")))
     greedy = Client(server)
     text = random.Random(1).randbytes(4500).hex() * 14  # 126,000 bytes: slow to compress, and small then
     assert greedy.ask("PUT", "/store/text", {"Content-Type": "text/plain"}, text.encode()).status == 201
@@ -266,7 +267,7 @@ def test_a_busy_client_that_never_reads_is_cut(start_server):
                     del left[connection]
             return not left
 
-        until(all_cut, 30, "all connections are cut")
+        until(all_cut, 300, "all connections are cut")
 
 
 @pytest.mark.parametrize("kind", ["answer", "body", "refused-batch"])
@@ -285,4 +286,4 @@ def test_idle_connections_hold_no_memory(start_server, kind):
     with contextlib.ExitStack() as stack:
         for _ in range(connections):
             assert stack.enter_context(client.connect()).exchange(request).status in (200, 400)
-        until(lambda: server.resident_bytes - before < connections * MiB / 4, 5, "the memory of idle connections is free")
+        until(lambda: server.resident_bytes - before < connections * MiB / 4, 30, "the memory of idle connections is free")

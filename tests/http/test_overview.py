@@ -84,6 +84,7 @@ def test_a_slow_request_says_what_it_waited_for(start_server, make_client):
     assert (one["method"], one["route"], one["prefix"]) == ("PUT", "/store/{key}", "orders/")
     assert (one["request_id"], one["traceparent"], one["process"]) == ("mine", trace, "armazem")
     assert one["seconds"] >= 0.001 and abs(sum(one["parts"].values()) - one["seconds"]) < 0.0001
+    until(lambda: "slow request" in server.log(), SECONDS, "its line in the log")
     line = next(json.loads(line) for line in server.log().splitlines() if "slow request" in line)
     assert line["trace"] == trace and "orders" not in json.dumps(line)
 

@@ -198,13 +198,15 @@ def test_revoked_expired_and_new_keys_without_a_restart(start_server, make_clien
     server = start_server("--keys", file)
     client = make_client(server)
     assert status_with(client, first) == 404
-    second = create(file, "--allow", "read", "--expires", "3s")
-    until(lambda: status_with(client, second) == 404, 2.9, "the new key to be known")
+    begun = time.monotonic()
+    second, lasting = (create(file, "--allow", "read", "--expires", life) for life in ("3s", "1h"))
+    until(lambda: status_with(client, lasting) == 404, 10, "the new keys to be known")
+    assert status_with(client, second) == 404 or time.monotonic() - begun > 2.9, "expired too early"
     until(lambda: status_with(client, second) == 401, 10, "the key to expire")
     keys_command("revoke", "--keys", file, first.split(".")[0])
     until(lambda: status_with(client, first) == 401, 10, "the key to be revoked")
     listed = [json.loads(line) for line in keys_command("list", "--keys", file, "--json").splitlines()]
-    assert [entry["state"] for entry in listed] == ["revoked", "expired"], listed
+    assert [entry["state"] for entry in listed] == ["revoked", "expired", "active"], listed
     assert first.split(".")[1] not in file.read_text() and stat.S_IMODE(os.stat(file).st_mode) == 0o600
 
 
@@ -292,11 +294,9 @@ def test_rates(start_server, make_client, tmp_path, option, asks):
     client = make_client(server)
     statuses = [status_with(client, key) for _ in range(30)]
     assert statuses[:10] == [404] * 10 and statuses.count(429) >= 5, statuses
-    assert (status_with(client, other) == 404) == asks, "a key's rate is its own"
+    assert all(status_with(client, other) == 404 for _ in range(10)) == asks, "a key's rate is its own"
     assert client.request("GET", "/health/live").status == 200
-    begun = time.monotonic()
     until(lambda: status_with(client, key) == 404, 15, "the next token")
-    assert time.monotonic() - begun < 15
 
 
 def test_the_log_names_ids_and_nothing_else(start_server, make_client, tmp_path):

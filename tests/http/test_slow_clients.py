@@ -75,8 +75,8 @@ def test_header_time_counts_for_every_request_of_a_connection(start_server):
 def test_idle_connection_is_closed_without_an_answer(start_server):
     server = start_server("--idle-timeout", "1s")
     with RawConnection(server.address) as connection:
+        idle_since = time.monotonic()  # The server begins to count before the client has read the answer.
         assert connection.exchange(request_bytes("GET", "/health/live")).status == 200
-        idle_since = time.monotonic()
         assert connection.closed_by_server(10), "still open, or something was sent to an idle client"
         assert time.monotonic() - idle_since >= 0.9, "closed before its time"
     assert_alive(server.address)
@@ -84,9 +84,9 @@ def test_idle_connection_is_closed_without_an_answer(start_server):
 
 def test_used_connection_is_not_idle(start_server):
     """Requests keep coming for longer than the idle time: the connection stays."""
-    server = start_server("--idle-timeout", "1s")
+    server = start_server("--idle-timeout", "3s")
     with RawConnection(server.address) as connection:
-        until = time.monotonic() + 2.5
+        until = time.monotonic() + 5
         while time.monotonic() < until:
             assert connection.exchange(request_bytes("GET", "/health/live")).status == 200
             select.select([connection.socket], [], [], 0.1)  # a client's thinking time

@@ -52,13 +52,13 @@ def test_expiry_is_shown(client, key, put, seconds):
 def test_key_is_gone_after_its_time_and_not_before(server, client, key, put):
     sent = time.time()
     assert put(client, key, 1).status == 201
-    ends = expiry(client.get(key)) if server.owned else None  # the second may pass in a cluster's queue
+    first = client.get(key)  # The second may have passed on a busy machine, or in a cluster's queue.
     until(lambda: client.get(key).status == 404, 10, "the key expires")
     gone = time.time()
     # The servers of a cluster read this time from clocks of their own.
     assert gone >= sent + (0.99 if server.owned else 0.5), "expired too early"
-    if server.owned:
-        assert gone >= ends - 0.005, "gone before Armazem-Expires"
+    if server.owned and first.status != 404:
+        assert gone >= expiry(first) - 0.005, "gone before Armazem-Expires"
 
     assert_problem(client.get(key), 404, "not-found")
     assert client.head(key).status == 404

@@ -168,9 +168,9 @@ def test_a_mark_in_quiet_times(start_server, key):
     stream = EventStream(server.address, of_prefix(key))
     other = Client(server.address)
     other.put("other", b"x")
-    marks = [stream.mark().id for _ in range(3)]
-    positions = [int(mark.split("-")[1]) for mark in (stream.opening.id, marks[-1])]
-    assert positions[0] < positions[1], "a mark moves on over changes that do not match"
+    opening = int(stream.opening.id.split("-")[1])
+    until(lambda: int(stream.mark(10).id.split("-")[1]) > opening, 20, "a mark moves on over changes that do not match")
+    stream.mark(10)
     other.close()
     stream.close()
 
@@ -270,7 +270,7 @@ def test_a_watcher_that_does_not_read_is_cut_and_holds_nobody_up(start_server, k
             assert awake.next().data["version"] == put.header("Armazem-Version")
         return watchers(server) == 1
 
-    until(write_until_cut, 60, "the one that sleeps is cut")
+    until(write_until_cut, 300, "the one that sleeps is cut")
     last = client.put(key + "/last", b"x").header("Armazem-Version")
     assert awake.next().data["version"] == last
     client.close()

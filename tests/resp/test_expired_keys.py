@@ -20,7 +20,7 @@ def test_no_read_misses_a_key_that_is_being_renewed(
 ) -> None:
     server = start_server(*REDIS_PORT)
     wait_for_a_sweep(server, make_client(server))  # The first sweep has a sync of its own.
-    assert connect_redis(server)("SET", "session", "1", "PX", 4000) == "OK"
+    assert connect_redis(server)("SET", "session", "1", "PX", 8000) == "OK"
     with slow_syncs(server, RENEWAL_LEAD_MS + 500):
         assert reads_that_miss(server, "session", READS_BY_KEY | LISTS) == []
 

@@ -26,7 +26,7 @@ def test_a_server_used_only_through_redis_is_not_idle(own, make_client):
     with RespConnection(own.redis_address) as redis:
 
         def figures():
-            redis.pipeline([("SET", "k", 1), ("GET", "k"), ("GET", "k"), *[("PING",)] * 5])
+            redis.pipeline([("SET", "k", 1), ("GET", "k"), ("GET", "k"), *[("PING",)] * 5] * 20)
             cluster = client.request("GET", "/cluster").json()
             return cluster if cluster.get("totals", {}).get("requests_per_second", 0) > 20 else None
 
