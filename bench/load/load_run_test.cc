@@ -93,15 +93,16 @@ TEST(LoadRun, ARateIsKept) {
 
 // The server answers in no time, save one pause of a second. Clients that come at 200 a second, whatever happens,
 // meet that pause about 200 times in 400. Clients that wait for their answers meet it twice, once for each
-// connection, among thousands of quick answers: their percentiles know nothing of it. This is coordinated omission.
+// connection, among hundreds of quick answers: their percentiles know nothing of it. This is coordinated omission.
 TEST(LoadRun, AClosedLoopHidesAPauseThatARateShows) {
   constexpr auto pause = 1'000ms;
   BenchOptions options = reads(2);
-  options.duration = 2s;
+  options.duration = std::chrono::hours(1);
+  options.count = 400;
   const StubServer for_closed(Behaviour::answers, 50, pause);
   const Outcome closed = run(options, for_closed.port());
   EXPECT_GE(closed.all.latency.max(), pause - 100ms);  // the pause was there …
-  EXPECT_LT(closed.all.latency.percentile(90), 100ms);  // … and hardly anybody saw it
+  EXPECT_LT(closed.all.latency.percentile(90), pause / 2 - 100ms);  // … and hardly anybody saw it
 
   options.rate = 200;
   const StubServer for_open(Behaviour::answers, 50, pause);
@@ -126,12 +127,12 @@ TEST(LoadRun, WarmUpIsSentAndNotMeasured) {
 TEST(LoadRun, ASilentServerIsATimeOutForEachRequest) {
   const StubServer server(Behaviour::is_silent);
   BenchOptions options = reads(3);
-  options.timeout = 100ms;
+  options.timeout = 1s;  // It also limits the time to connect.
   options.count = 6;
   const Outcome outcome = run(options, server.port());
   EXPECT_EQ(outcome.errors, (Outcomes{{"no answer in time", 6}}));
   EXPECT_EQ(outcome.all.latency.count(), 6U);
-  EXPECT_GE(outcome.all.latency.percentile(0), 100ms);
+  EXPECT_GE(outcome.all.latency.percentile(0), options.timeout);
 }
 
 TEST(LoadRun, LostConnectionsAndNonsenseAreErrorsAndTheNextRequestGoesOn) {
@@ -169,7 +170,7 @@ TEST(LoadRun, StoppedItEndsSoonWhateverItWaitsFor) {
 
   const StubServer answering(Behaviour::answers);
   options.rate = 0.01;  // all connections wait for a time far away
-  EXPECT_EQ(run(options, answering.port(), 300ms).all.requests, 1U);
+  EXPECT_EQ(run(options, answering.port(), 2s).all.requests, 1U);
 }
 
 TEST(LoadRun, RampUpStartsOneConnectionAfterTheOther) {

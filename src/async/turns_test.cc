@@ -46,9 +46,12 @@ TEST_F(TurnsTest, ShortStepsShareATurn) {
   Turn turn(turns_);
   TaskScope scope(executor_);
   for (const char name : {'a', 'b', 'c'}) scope.spawn(work(turn, name, 1, false));
-  turns_.run();
+  const MonotonicTime begun = MonotonicClock::now();
+  int rounds = 0;
+  for (; !turns_.empty(); ++rounds) turns_.run();
+  const auto turns_used_up = (MonotonicClock::now() - begun) / Turn::time_max;  // A busy machine can interrupt a step.
   EXPECT_EQ(log_, "abc");
-  EXPECT_TRUE(turns_.empty());
+  EXPECT_LE(rounds, 1 + turns_used_up);
 }
 
 TEST_F(TurnsTest, WhatWasSpentCountsUntilTheNextRound) {

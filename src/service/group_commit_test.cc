@@ -14,6 +14,8 @@ constexpr auto hour = std::chrono::hours(1);
 class BatcherTest : public ServiceTest {
  protected:
   GroupCommit& start(GroupCommitOptions options = {}) {
+    // These tests count batches, so the time that a busy machine takes must not end one.
+    options.work_time_min = options.work_time_max = std::chrono::hours(1);
     batcher_.emplace(applier_, batch_thread_, time_, options);
     writes_.emplace(*batcher_, executor_);
     return *batcher_;

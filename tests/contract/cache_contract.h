@@ -22,7 +22,7 @@ namespace armazem::test {
 
 struct CacheSetup {
   std::chrono::milliseconds ttl{60'000};
-  std::chrono::milliseconds lease_ttl{2'000};
+  std::chrono::milliseconds lease_ttl{30'000};
   std::size_t entry_bytes_max = std::size_t{1} << 20;
 };
 

@@ -31,8 +31,8 @@ class RedisUnderTest final : public CacheUnderTest {
     options.lease_ttl = setup.lease_ttl;
     options.entry_bytes_max = setup.entry_bytes_max;
     // The machine may be busy, and these tests are not about slow servers.
-    options.command_timeout = std::chrono::milliseconds(2'000);
-    options.connect_timeout = std::chrono::milliseconds(5'000);
+    options.command_timeout = std::chrono::seconds(10);
+    options.connect_timeout = std::chrono::seconds(10);
     cache_ = make_redis_cache(std::move(options), loops, time_).value();
   }
   Cache& cache() override { return *cache_; }

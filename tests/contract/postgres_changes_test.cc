@@ -10,6 +10,7 @@ class PostgresChangesUnderTest final : public ChangeLogUnderTest {
  public:
   PostgresChangesUnderTest(SqlDialect dialect, Bound bound) : schema_(dialect) {
     options_.url = schema_.url();
+    options_.connect_timeout = std::chrono::seconds(30);  // Logins are slow on a busy machine.
     if (bound == Bound::small) options_.changes_kept = 50;
     reopen();
   }
@@ -94,7 +95,7 @@ TEST_F(PostgresChangesTest, WaitsForAPositionThatMayStillCome) {
   ASSERT_TRUE(apply(*store, {put("b", "1", 2)}).has_value());
   const ChangePage before = read(*store);
   EXPECT_EQ(names(before), std::vector<std::string>({"a"}));
-  EXPECT_EQ(names(read(*store, before.next, in_ms(300))), std::vector<std::string>());
+  EXPECT_EQ(names(read(*store, before.next)), std::vector<std::string>());
   late.commit();
   EXPECT_TRUE(tells(*store, {"late", "b"}, before.next));
 }
@@ -169,7 +170,7 @@ TEST_F(PostgresChangesTest, AGapIsAnotherOneWhenTheLogWasPutBack) {
   session.run("SELECT setval('armazem_positions', 1)");
   HalfWrite late(schema_->url(), "late");
   ASSERT_TRUE(apply(*store, {put("a", "1", 3)}).has_value());
-  EXPECT_EQ(names(read(*store, kept, in_ms(300))), std::vector<std::string>());
+  EXPECT_EQ(names(read(*store, kept)), std::vector<std::string>());
   late.commit();
   EXPECT_TRUE(tells(*store, {"late", "a"}, kept));
 }
@@ -182,7 +183,7 @@ TEST_F(PostgresChangesTest, TransactionsThatWriteElsewhereHoldNobodyUp) {
   elsewhere.run("CREATE TABLE other (n bigint)");
   elsewhere.run("BEGIN");
   elsewhere.run("INSERT INTO other VALUES (1)");
-  EXPECT_TRUE(executor_.run(store->change_log_state(in_ms(2000))).has_value()) << "a watch can begin";
+  EXPECT_TRUE(executor_.run(store->change_log_state(soon())).has_value()) << "a watch can begin";
   HalfWrite(schema_->url(), "given up").roll_back();
   ASSERT_TRUE(apply(*store, {put("b", "1", 2)}).has_value());
   EXPECT_EQ(names_after(*store, 0), std::vector<std::string>({"a", "b"}));

@@ -13,6 +13,7 @@ class PostgresUnderTest final : public StoreUnderTest {
   explicit PostgresUnderTest(SqlDialect dialect) : schema_(dialect) {
     PostgresOptions options;
     options.url = schema_.url();
+    options.connect_timeout = std::chrono::seconds(30);  // Logins are slow on a busy machine.
     store_ = PostgresStore::open(options, loops_).value();
   }
   Store& store() override { return *store_; }

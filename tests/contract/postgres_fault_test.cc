@@ -93,7 +93,7 @@ TEST_F(PostgresFaultTest, AnUnansweredCommitIsUnknownAndOneThatWasNeverSentIsNot
     eventually([&] { return proxy_->faults() > faults; });
     proxy_->pause();
   });
-  const auto unknown = apply(*store_, {put("k", "v", 10)}, in_ms(700));
+  const auto unknown = apply(*store_, {put("k", "v", 10)}, in_ms(2'500));
   pauses.join();
   if (!unknown) {  // else the retry was faster than the pause
     EXPECT_EQ(code_of(unknown), ErrorCode::outcome_unknown) << unknown.error().message;

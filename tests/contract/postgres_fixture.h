@@ -19,7 +19,11 @@ class PostgresTest : public testing::Test {
     schema_.emplace();
   }
 
-  PostgresOptions options() const { return options_at(schema_->url()); }
+  PostgresOptions options() const {
+    PostgresOptions direct = options_at(schema_->url());
+    direct.connect_timeout = std::chrono::seconds(30);  // Logins are slow on a busy machine.
+    return direct;
+  }
   static PostgresOptions options_at(std::string url) {
     PostgresOptions options;
     options.url = std::move(url);

@@ -112,9 +112,7 @@ TEST_F(PostgresStoreTest, ManyMayCreateTheSchemaAtOnce) {
   for (int round = 0; round < 5; ++round) {
     schema_.emplace();
     std::vector<std::unique_ptr<PostgresStore>> stores;
-    PostgresOptions patient = options();
-    patient.connect_timeout = std::chrono::seconds(30);  // all connections hash their password at the same time
-    for (int i = 0; i < 5; ++i) stores.push_back(open(patient));
+    for (int i = 0; i < 5; ++i) stores.push_back(open());
     for (const auto& store : stores) {
       const TierHealth state = executor_.run(store->health(soon()));
       EXPECT_TRUE(state.ok) << state.detail;

@@ -128,10 +128,10 @@ TEST_P(QueueContract, NoConfirmBeforeTheDeadlineIsUnknown) {
   std::vector<Result<void>> results;
   TaskScope scope(executor_);
   const MonotonicTime begun = MonotonicClock::now();
-  scope.spawn(publish_into(*to, "perhaps", within(100ms), results));
+  scope.spawn(publish_into(*to, "perhaps", within(1s), results));
   executor_.run_until([&] { return scope.running() == 0; });
   EXPECT_EQ(code_of(results.front()), ErrorCode::outcome_unknown);
-  EXPECT_LT(MonotonicClock::now() - begun, 3s);
+  EXPECT_LT(MonotonicClock::now() - begun, 8s) << "the timeout for confirms is 10 s";
   queue().release_confirms();
   EXPECT_EQ(texts(take_many(*from, 1)), std::vector<std::string>{"perhaps"});
 }

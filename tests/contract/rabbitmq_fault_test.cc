@@ -1,5 +1,6 @@
 // RabbitMQ behind a network that fails: nothing confirmed is lost, everything ends within its deadline, and each test
 // ends by showing that all works again.
+#include <algorithm>
 #include <set>
 
 #include "contract/queue_contract.h"
@@ -20,11 +21,15 @@ class RabbitmqFault : public testing::Test {
     queues_ = std::make_unique<RabbitmqQueues>(2);
     ASSERT_TRUE(queues_->declared().has_value()) << queues_->declared().error().message;
     options_ = queues_->proxied();
+    options_.close_timeout = 500ms;
+  }
+
+  // Only tests that wait for a timeout use these, because a healthy broker on a busy machine can exceed them.
+  void shorten_timeouts() {
     options_.confirm_timeout = 2s;
     options_.rpc_timeout = 3s;
     options_.send_timeout = 500ms;
     options_.connect_timeout = 1s;
-    options_.close_timeout = 500ms;
   }
 
   std::unique_ptr<QueuePublisher> publisher() {
@@ -52,12 +57,13 @@ class RabbitmqFault : public testing::Test {
     }));
     return delivery;
   }
-  // Everything that is in the queues, straight from the broker.
-  std::multiset<std::string> drain() {
+  // Everything that is in the queues, straight from the broker. It waits long for `expected`, and briefly for more.
+  std::multiset<std::string> drain(const std::set<std::string>& expected) {
     std::multiset<std::string> all;
     const auto from = consumer(queues_->direct());
     while (true) {
-      const auto some = executor_.run(from->take(1000, 1 << 24, within(700ms)));
+      const Deadline deadline = std::ranges::includes(all, expected) ? within(700ms) : soon();
+      const auto some = executor_.run(from->take(1000, 1 << 24, deadline));
       if (some.empty()) return all;
       std::vector<std::uint64_t> ids;
       for (const Delivery& delivery : some) {
@@ -135,7 +141,7 @@ TEST_F(RabbitmqFault, CutsInTheMiddleOfTheStreamLoseNothingThatWasConfirmed) {
   EXPECT_GT(sent.confirmed.size(), 300U);
   EXPECT_GT(sent.unknown.size(), 0U) << "the cuts hit nothing";
   EXPECT_GE(metric_value("armazem_queue_link_losses_total"), 6);
-  const auto found = drain();
+  const auto found = drain(sent.confirmed);
   for (const std::string& text : sent.confirmed) EXPECT_EQ(found.count(text), 1U) << "lost or doubled: " << text;
   for (const std::string& text : sent.surely_not) EXPECT_EQ(found.count(text), 0U) << "said not to be there: " << text;
   expect_to_work_again(*to);
@@ -172,11 +178,12 @@ TEST_F(RabbitmqFault, WithNoBrokerAtStartTheObjectsWaitForOne) {
 
 // The network swallows everything: no error ever comes, only silence.
 TEST_F(RabbitmqFault, InABlackHoleEverythingEndsInTimeAndOthersAreAsked) {
+  shorten_timeouts();
   options_.confirm_timeout = 10s;
   const auto to = publisher();
   queues_->proxy().blackhole(true);
   const MonotonicTime begun = MonotonicClock::now();
-  const auto unknown = publish(*to, "swallowed", 300ms);
+  const auto unknown = publish(*to, "swallowed", 1s);
   ASSERT_FALSE(unknown.has_value());
   EXPECT_EQ(unknown.error().code, ErrorCode::outcome_unknown);
   EXPECT_LT(MonotonicClock::now() - begun, options_.confirm_timeout) << "the caller's deadline comes first";
@@ -207,6 +214,7 @@ TEST_F(RabbitmqFault, ASlowConnectionStaysWhileItsCallerWaits) {
 }
 
 TEST_F(RabbitmqFault, TheConfirmTimeoutEndsAConnectionEvenIfItsCallerWaits) {
+  shorten_timeouts();
   const auto to = publisher();
   queues_->proxy().strand();
   const auto sent = publish(*to, "swallowed");
@@ -216,6 +224,7 @@ TEST_F(RabbitmqFault, TheConfirmTimeoutEndsAConnectionEvenIfItsCallerWaits) {
 
 // A broker that stops reading: the buffers fill up, and librabbitmq would hang in its send for ever.
 TEST_F(RabbitmqFault, ABrokerThatDoesNotReadMakesPublishesFailInBoundedTime) {
+  shorten_timeouts();
   options_.unconfirmed_bytes_max = std::size_t{256} << 20;
   const auto to = publisher();
   queues_->proxy().blackhole(true);
@@ -236,7 +245,7 @@ TEST_F(RabbitmqFault, ABrokerThatDoesNotReadMakesPublishesFailInBoundedTime) {
 
 // A consumer waits for the rest of a message that has begun, but not for ever.
 TEST_F(RabbitmqFault, HalfAMessageAndThenSilenceCostsOnlyTheConnection) {
-  options_.rpc_timeout = 500ms;
+  options_.rpc_timeout = 2s;
   const auto from = consumer(options_);
   const auto to = make_rabbitmq_publisher(queues_->direct(), sink_).value();
   ASSERT_TRUE(eventually([&] { return to->health().ok; }));
@@ -249,6 +258,7 @@ TEST_F(RabbitmqFault, HalfAMessageAndThenSilenceCostsOnlyTheConnection) {
 }
 
 TEST_F(RabbitmqFault, TheEndDoesNotHangOnABlackHole) {
+  shorten_timeouts();
   auto to = publisher();
   auto from = consumer(options_);
   queues_->proxy().blackhole(true);
@@ -293,7 +303,7 @@ TEST_F(RabbitmqFault, ACutConsumerGetsItsDeliveriesAgainAndOldIdsDoNothing) {
   EXPECT_EQ(again, (std::multiset<std::string>{"0", "1", "2", "3", "4"}));
   from->acknowledge(old_ids);
   from->release();
-  EXPECT_EQ(drain().size(), 5U) << "the old ids acknowledged something";
+  EXPECT_EQ(drain({"0", "1", "2", "3", "4"}).size(), 5U) << "the old ids acknowledged something";
 }
 
 TEST_F(RabbitmqFault, AConsumerUnderCutsSeesEverythingAtLeastOnce) {

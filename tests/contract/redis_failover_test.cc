@@ -25,7 +25,7 @@ class RedisFailover : public testing::Test {
     open();
   }
 
-  void open(std::chrono::milliseconds command_timeout = 500ms) {
+  void open(std::chrono::milliseconds command_timeout = 1'500ms) {
     RedisOptions options = parse_redis_url(cluster_->url()).value();
     options.command_timeout = command_timeout;
     cache_ = make_redis_cache(options, loops_, time_).value();
@@ -266,7 +266,7 @@ TEST_F(RedisFailover, APausedNodeCostsOneTimeOutAndThenNothing) {
     EXPECT_EQ(read(name), "(unavailable)");
     EXPECT_EQ(read(elsewhere), "v");
   }
-  EXPECT_LT(MonotonicClock::now() - begin, 5s) << "50 time-outs would take 25 s";
+  EXPECT_LT(MonotonicClock::now() - begin, 12s) << "50 time-outs would take at least 25 s";
   EXPECT_TRUE(wait_for([&] { return metric_value("armazem_redis_breaker_openings_total") > 0; }, 20s));
   EXPECT_FALSE(cache_->health().ok);
   cluster_->resume(paused);

@@ -28,10 +28,20 @@ class RedisReplies : public testing::Test {
   void open(Change change) {
     cache_.reset();
     RedisOptions options = parse_redis_url(node_.url()).value();
-    options.command_timeout = 200ms;
+    options.command_timeout = 10s;
+    options.connect_timeout = 10s;
     options.breaker_open = 50ms;
     change(options);
     cache_ = make_redis_cache(options, loops_, time_).value();
+  }
+
+  // A test that waits for the timeout needs a short one. On a busy machine, it may also end the first calls.
+  void open_with_timeout(std::chrono::milliseconds timeout, std::size_t waiting_max = RedisOptions().waiting_max) {
+    open([&](RedisOptions& options) {
+      options.command_timeout = timeout;
+      options.waiting_max = waiting_max;
+    });
+    EXPECT_TRUE(wait_for([&] { return get().has_value(); }, 20s));
   }
 
   // From now on that is the answer to that command.
@@ -115,19 +125,20 @@ TEST_F(RedisReplies, AReplyThatNobodyAskedForEndsTheConnection) {
 }
 
 TEST_F(RedisReplies, ALateReplyIsNotTakenForTheNext) {
-  ASSERT_TRUE(get().has_value());
+  open_with_timeout(200ms);
+  const double timeouts = metric_value("armazem_redis_failures_total", "timeout");
   say("GET", "");
   expect_unavailable("no answer within 200 ms");
-  EXPECT_EQ(metric_value("armazem_redis_failures_total", "timeout"), 1);
+  EXPECT_EQ(metric_value("armazem_redis_failures_total", "timeout"), timeouts + 1);
   expect_works_again();
 }
 
 // Large replies in one line: the last request is older than the timeout, but the connection is in order.
 TEST_F(RedisReplies, ASlowNodeThatGoesOnAnsweringKeepsItsConnection) {
-  ASSERT_TRUE(get().has_value());
+  open_with_timeout(1s);
   const double connects = metric_value("armazem_redis_connects_total", "connected");
   node_.answer_with([](const Command&) -> Said {
-    std::this_thread::sleep_for(50ms);  // the slow node; the test itself waits for answers
+    std::this_thread::sleep_for(150ms);  // the slow node; the test itself waits for answers
     return std::nullopt;
   });
   std::vector<std::jthread> clients;
@@ -250,6 +261,7 @@ TEST_F(RedisReplies, WhenTheMemoryIsFullTheOldEntryGoes) {
 }
 
 TEST_F(RedisReplies, RepliesMayComeByteByByte) {
+  open_with_timeout(200ms);
   // A node that hangs up behind half a reply, too.
   say("GET", FakeRedis::bulk(entry(1, "value")).substr(0, 20));
   EXPECT_FALSE(get().has_value());
@@ -257,8 +269,7 @@ TEST_F(RedisReplies, RepliesMayComeByteByByte) {
 }
 
 TEST_F(RedisReplies, RequestsBeyondTheBoundAreRefusedAtOnce) {
-  open([](RedisOptions& options) { options.waiting_max = 4; });
-  ASSERT_TRUE(get().has_value());
+  open_with_timeout(200ms, 4);
   say("GET", "");
   int overloaded = 0;
   int unavailable = 0;

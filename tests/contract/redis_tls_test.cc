@@ -30,8 +30,8 @@ class RedisTls : public testing::Test {
   void open(const std::string& trusted) {
     RedisOptions options = parse_redis_url("rediss://armazem:p%40ss%2Fword%3A1@127.0.0.1:" + std::to_string(port_)).value();
     options.ca_file = dir_.sub(trusted + ".crt");
-    options.command_timeout = 2'000ms;
-    options.connect_timeout = 5'000ms;
+    options.command_timeout = 10s;
+    options.connect_timeout = 10s;
     cache_ = make_redis_cache(options, loops_, time_).value();
   }
   void expect_refused(const std::string& why) {

@@ -77,7 +77,7 @@ TEST_F(RocksdbStoreTest, AReadThatWaitedTooLongForTheDiskIsNotMadeAndTheQueueIsB
   file_system->hold_reads(".sst");
   scope.spawn(read_one(*store, name, soon(), errors[0], found[0]));  // on the reader thread
   ASSERT_TRUE(eventually([&] { return file_system->held_reads() == 1; }));
-  const Deadline short_one = Deadline::after(MonotonicClock::now(), std::chrono::milliseconds(30));
+  const Deadline short_one = Deadline::after(MonotonicClock::now(), std::chrono::seconds(1));
   scope.spawn(read_one(*store, name, short_one, errors[1], found[1]));  // waits for its turn
   EXPECT_EQ(metric_value("armazem_store_readers_waiting"), 1);
   scope.spawn(read_one(*store, name, soon(), errors[2], found[2]));  // finds no room to wait

@@ -66,7 +66,9 @@ class BatchTest : public RequestTest {
   FaultyStore store_{memory_};
   Applier applier_{store_, nullptr, time_};
   ThreadPool threads_{"batches", 1};
-  GroupCommit batcher_{applier_, threads_, time_, {}};
+  // A test counts batches, so the time that a busy machine takes must not end one.
+  static constexpr std::chrono::hours work_time{1};
+  GroupCommit batcher_{applier_, threads_, time_, {.work_time_min = work_time, .work_time_max = work_time}};
   RandomOpIds ops_;
   Reader reader_{store_, nullptr, time_};
   Writer writer_{batcher_, nullptr, clock_, ops_, time_};
