@@ -18,7 +18,8 @@ SEED = int(os.environ.get("ARMAZEM_TEST_SEED", random.SystemRandom().randrange(2
 os.environ["ARMAZEM_TEST_SEED"] = str(SEED)  # the same for all processes of a run (pytest -n)
 # They begin first, so that none is left alone at the end when files run side by side.
 LONG_FILES = {"test_console.py", "test_console_cluster.py", "test_browser.py", "test_fairness.py", "test_transfer.py", "test_watch.py",
-              "test_completion_and_man.py"}
+              "test_import_formats.py", "test_large_collections.py", "test_lock.py", "test_import_redis.py", "test_differential.py",
+              "test_differential_streams.py", "test_hand_over.py", "test_rights.py", "test_tls.py"}
 NEEDS_PROCESS = "ARMAZEM_URL is set: this test must own the server process"
 
 

@@ -22,6 +22,7 @@ def back_up(data: Path, copy: Path) -> Path:
     return copy
 
 
+@pytest.mark.slow
 def test_the_pages_of_expired_collections_are_removed_without_a_restart(start_server: Start) -> None:
     server = start_server("--redis-port", "0")
     with RespConnection(server.redis_address) as redis:
@@ -32,6 +33,7 @@ def test_the_pages_of_expired_collections_are_removed_without_a_restart(start_se
     until(lambda: page_counts(doctor("--data", server.data)) == (0, 0, 0), 60, "the end of the clean-up")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("page_size", [64, 1900])
 def test_a_backup_keeps_collections_and_finishes_their_clean_up(
     start_server: Start, tmp_path: Path, page_size: int
@@ -74,6 +76,7 @@ def test_a_backup_keeps_collections_and_finishes_their_clean_up(
         assert [content(redis, kind) for kind in TYPES] == expected
 
 
+@pytest.mark.slow
 def test_writes_cause_no_finding(start_server: Start) -> None:
     server = start_server("--redis-port", "0", "--page-size", "64")
     stop = threading.Event()

@@ -71,6 +71,7 @@ def test_pairs_and_loops_are_the_plan_of_a_user(own_server, bench):
     assert report["all"]["errors"] == 0 and "404" not in report["answers"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("route", ["json", "raw"])
 @pytest.mark.parametrize("read", ["cached", "session", "strong"])
 def test_routes_and_read_levels(server, bench, route, read):
@@ -93,6 +94,7 @@ def test_a_rate_is_kept_and_latencies_are_ordered(server, bench):
     assert order == sorted(order) and order[0] > 0
 
 
+@pytest.mark.slow
 def test_csv_and_svg(server, bench, run, tmp_path):
     files = ["--csv", tmp_path / "run.csv", "--svg", tmp_path / "run.svg", "--title", "a <run> & more"]
     report = bench("--duration", "2500ms", *files).json()
@@ -121,6 +123,7 @@ def test_the_table_for_people(server, bench):
     assert "p99.99" in result.out and re.search(r"^ +\d+  20[01]$", result.out, re.M)
 
 
+@pytest.mark.slow
 def test_errors_are_named_and_decide_the_exit_code(start_server, run):
     server = start_server("--value-max", "1KiB")
     arguments = ["bench", "--url", url_of(server), "--json", "--quiet", "--count", 50, "--mix", "put=1", "--route", "raw", "--values", "2000"]
@@ -139,6 +142,7 @@ def test_ctrl_c_ends_it_with_its_result(own_server, begin):
     assert int(re.search(r"^(\d+) requests in", done.out, re.M)[1]) > 100 and " 0 errors" in done.out
 
 
+@pytest.mark.slow
 def test_a_server_that_is_killed_is_reported_and_not_waited_for(start_server, begin):
     server = start_server()
     process = begin("bench", "--url", url_of(server), "--duration", "6s", "--json", "--quiet")
@@ -158,6 +162,7 @@ def test_nobody_there(run):
     assert result.code == 1 and "cannot resolve no-such-host.invalid" in result.err, result
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("arguments, complaint", [
     (["--url", "ftp://x"], "http://HOST:PORT or https://HOST:PORT"),
     (["--url", "http://x/store"], "without path"),
@@ -192,6 +197,7 @@ def test_help_has_examples(run):
     assert result.code == 0 and "Examples:" in result.out and "--rate" in result.out
 
 
+@pytest.mark.slow
 def test_a_terminal_gets_a_progress_bar(server, begin):
     ours, theirs = pty.openpty()
     try:
@@ -206,6 +212,7 @@ def test_a_terminal_gets_a_progress_bar(server, begin):
     assert shown.endswith(b"\r\x1b[K")  # nothing stays on the line
 
 
+@pytest.mark.slow
 def test_it_shows_its_key(start_server, tmp_path):
     made = finish(start("keys", "create", "--keys", tmp_path / "keys", "--allow", "read,write", "--prefix", "bench-"))
     assert made.code == 0, made

@@ -81,6 +81,7 @@ def test_export_and_import_keep_them_whole(ask, redis, key, form):
         assert redis(command, f"copy/{key}/{name}") == redis(command, f"{key}/{name}"), name
 
 
+@pytest.mark.slow
 def test_a_hash_can_be_edited_in_an_export_for_people(ask, redis, key):
     redis("HSET", key, "b", "1")
     (entry,) = ask("export", "--prefix", key, "--format", "json").json()

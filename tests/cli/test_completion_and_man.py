@@ -137,11 +137,13 @@ def offered(request, tmp_path_factory):
     return lambda line: request.param(script, line, directory)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["get", "serve", "deadletters list", "bench"])
 def test_every_flag_in_other_shells(offered, command):
     assert offered(f"armazem {command} --") == flags_of(command)
 
 
+@pytest.mark.slow
 def test_words_and_values_in_other_shells(offered):
     assert {"get", "put", "serve"} <= offered("armazem ")
     assert offered("armazem deadletters re") == {"replay"}
@@ -158,6 +160,7 @@ def page():
     return subprocess.run([binary(), "man"], check=True, env=child_environment(), stdout=subprocess.PIPE).stdout
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("groff"), reason="no groff here (package groff-base)")
 def test_the_page_renders_without_a_warning(page):
     done = subprocess.run(["groff", "-Kutf8", "-man", "-Tutf8", "-ww", "-rLL=100n", "-P-cbou"], input=page, stdout=subprocess.PIPE,
@@ -169,6 +172,7 @@ def test_the_page_renders_without_a_warning(page):
     assert "Armazém" in text and "'{\"user\":7}'" in text  # what a shell needs stands there as it must be typed
 
 
+@pytest.mark.slow
 def test_the_page_has_every_command_and_flag(page):
     text = page.decode().replace("\\-", "-")
     for command in COMMANDS:

@@ -24,6 +24,7 @@ def in_force(tmp_path: Path, content: bytes) -> dict[str, str]:
     return dict(re.findall(r"^(\S+) +(.*?) +ARMAZEM_", done.out, re.M))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", WAYS_TO_SAVE)
 @pytest.mark.parametrize("grace", ['"20s"', "20s"], ids=["toml", "loose"])
 def test_however_it_is_saved(tmp_path: Path, way: str, grace: str) -> None:
@@ -71,6 +72,7 @@ def test_forms(tmp_path: Path, text: bytes, name: str, value: str) -> None:
     assert in_force(tmp_path, text)[name] == value
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text, complaint",
     [
@@ -105,6 +107,7 @@ def test_a_file_that_cannot_be_read(tmp_path: Path, command: list[str], owns_pro
         assert code == 2 and why in printed, printed
 
 
+@pytest.mark.slow
 def test_key_files_however_they_are_saved(start_server: Any, tmp_path: Path) -> None:
     keys, saved, client = tmp_path / "keys", tmp_path / "saved", tmp_path / "client"
     secret = create(keys, "--allow", "read", "--note", "Olá")

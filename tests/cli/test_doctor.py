@@ -89,6 +89,7 @@ def test_a_path_that_the_server_would_refuse(tmp_path: Path, name: str) -> None:
     doctor("--data", tmp_path / name).assert_only("problem store directory", "notes.txt")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lost", ["*.log", "*.sst"])
 def test_a_lost_file(data: Path, lost: str) -> None:
     for file in data.glob(lost):
@@ -171,6 +172,7 @@ def test_a_worker_needs_no_keys_but_a_queue() -> None:
     assert report.wrong == {"problem server tiers", "warning store fsync"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("offset", "status"), [("0s", "ok"), ("20d", "warning"), ("31d", "problem")])
 def test_the_end_of_a_certificate(tmp_path: Path, offset: str, status: str) -> None:
     certificate = Certificate(tmp_path).make(days=30)
@@ -190,6 +192,7 @@ def test_tiers_that_refuse_connections() -> None:
     assert report.wrong == {f"problem {tier} connection" for tier in ("store", "cache", "queue")}
 
 
+@pytest.mark.slow
 def test_a_call_that_cannot_be_interrupted_ends_it_too(tmp_path: Path) -> None:
     never_written = tmp_path / "fifo"
     os.mkfifo(never_written)
@@ -197,6 +200,7 @@ def test_a_call_that_cannot_be_interrupted_ends_it_too(tmp_path: Path) -> None:
     assert report.wrong == {"problem server time", "warning store fsync"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "password", ["first@second", "first/second", "first%second", "first@second?third", "first@localhost:{port}/third"]
 )

@@ -71,6 +71,7 @@ def folder(server: Any, key: str, tmp_path: Path) -> Folder:
     return Folder(server, f"{key}/", tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("kind", FORMATS)
 def test_every_format_however_it_is_saved(folder: Folder, kind: str, way: str) -> None:
@@ -80,6 +81,7 @@ def test_every_format_however_it_is_saved(folder: Folder, kind: str, way: str) -
     assert folder.values() == VALUES
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["crlf", "utf-16le", "windows-1252"])
 @pytest.mark.parametrize("kind", FORMATS)
 def test_many_pieces_through_a_pipe(folder: Folder, kind: str, way: str) -> None:
@@ -91,6 +93,7 @@ def test_many_pieces_through_a_pipe(folder: Folder, kind: str, way: str) -> None
     assert folder.values() == values
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [
@@ -110,6 +113,7 @@ def test_an_export_that_a_script_has_saved(folder: Folder, text: str) -> None:
 PAIRS = {"a": "1,5", "b": "x y"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text, values, warning",
     [
@@ -179,6 +183,7 @@ def test_types_and_expiry(folder: Folder) -> None:
     assert "expires_at" in entries["ttl"] and "expires_at" not in entries["flag"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "column, amount",
     [
@@ -202,6 +207,7 @@ def test_a_time_to_live_with_its_unit(folder: Folder, column: str, amount: int) 
     assert "expires_at" not in entries["lasting"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["keys.csv", "keys.TSV", ".env", "shop.env", ".env.local"])
 def test_an_empty_table_or_env_file_has_no_keys(folder: Folder, name: str) -> None:
     done = folder.take("", "--json", name=name)
@@ -219,6 +225,7 @@ def test_flags_override_what_it_would_assume(folder: Folder) -> None:
     assert folder.values() == {"key": "a", "value": "x", "ru": "привет", "shop/A": "1"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "content, complaint",
     [
@@ -262,6 +269,7 @@ def wrong_lines(printed: str) -> list[int]:
     return [int(number) for number in re.findall(r"^armazem: line (\d+): ", printed, re.M)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text, lines",
     [
@@ -317,6 +325,7 @@ def test_a_terminal_shows_a_bar(folder: Folder) -> None:
     assert finish(process).code == 0 and b"[####" in shown and b"imported 4 keys" in shown, shown
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "beginning, repeated, complaint",
     [

@@ -71,6 +71,7 @@ def content(connection, database, names):
     return [(kind, unordered.get(kind, lambda same: same)(value)) for kind, value in zip(types, values, strict=True)]
 
 
+@pytest.mark.slow
 def test_a_client_finds_every_key_under_its_name_and_database(start_redis, copy, ours, seeded):
     redis, theirs = start_redis()
     odd = [b"", b"\xac\xed\x00\x05t", b"a\r\nb", "olá/../😀".encode(), "\U0010ff00db1/x".encode(), b"\xff" * 400]
@@ -116,6 +117,7 @@ def test_expiry_times_are_kept(start_redis, copy, ours):
         assert -2 <= ours("PEXPIRETIME", name) - theirs("PEXPIRETIME", name) < 60_000, name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("dry_run", [False, True])
 def test_what_cannot_be_copied_is_named_and_counted(start_redis, copy, ours, dry_run):
     redis, theirs = start_redis("--databases", 20)
@@ -162,6 +164,7 @@ def test_one_database_into_a_prefix(start_redis, copy, ours):
     assert ours.pipeline([("DBSIZE",), ("SELECT", 2), ("KEYS", "*")]) == [0, "OK", [b"old:two\xff"]]
 
 
+@pytest.mark.slow
 def test_memory_does_not_grow_with_the_data(start_redis, target, ours):
     """The user may not ask for MEMORY USAGE, so the sizes of the hashes are a surprise."""
     redis, theirs = start_redis()
@@ -184,6 +187,7 @@ def test_memory_does_not_grow_with_the_data(start_redis, target, ours):
         assert max(peaks_kib) < 120 * 1024
 
 
+@pytest.mark.slow
 def test_passwords_are_taken_from_url_file_or_variable_and_never_shown(start_redis, copy, ours, tmp_path):
     redis, theirs = start_redis("--requirepass", PASSWORD)
     fill(theirs, ("AUTH", PASSWORD), ("HSET", "h", "a", 1), ("SET", "other", 1))
@@ -221,6 +225,7 @@ def test_a_server_without_auth_does_not_get_to_repeat_the_password(start_redis, 
     assert (done.code, "refuses to sign in" in done.err, "s3cr" in done.err) == (3, True, False), done
 
 
+@pytest.mark.slow
 def test_tls_verifies_the_source(start_redis, copy, ours, tmp_path):
     certificate = Certificate(tmp_path).make()
     redis, theirs = start_redis(certificate=certificate)
@@ -235,6 +240,7 @@ def test_tls_verifies_the_source(start_redis, copy, ours, tmp_path):
     assert ours("GET", "k") == b"v" * 300_000
 
 
+@pytest.mark.slow
 def test_a_node_of_a_cluster_is_copied_only_when_asked(start_redis, copy, ours):
     redis, theirs = start_redis("--cluster-enabled", "yes", "--cluster-port", free_port())
     fill(theirs, ("CLUSTER", "ADDSLOTSRANGE", 0, 16383))
@@ -257,6 +263,7 @@ def test_a_terminal_sees_progress(start_redis, copy):
     assert re.search(rb"\[#+ *\] \d+ %", shown), shown
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("answer", "code", "said"),
     [

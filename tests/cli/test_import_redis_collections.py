@@ -36,6 +36,7 @@ def copy(url: str, target: Server, *flags: str) -> Done:
     return done
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("page_size", "user"), [(64, ""), (1900, "reader:word@")])
 def test_every_type_and_size_is_copied(
     redis: RedisServer, theirs: RespConnection, start_server: Start, page_size: int, user: str
@@ -58,6 +59,7 @@ def test_every_type_and_size_is_copied(
             assert -2 <= ours("PEXPIRETIME", name) - theirs("PEXPIRETIME", name) < 60_000, name
 
 
+@pytest.mark.slow
 def test_one_member_that_is_too_large_leaves_the_whole_key_out(
     redis: RedisServer, theirs: RespConnection, start_server: Start
 ) -> None:
@@ -70,6 +72,7 @@ def test_one_member_that_is_too_large_leaves_the_whole_key_out(
         assert ours("DBSIZE") == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("changes", "flags"), [(1, ()), (1000, ()), (1000, ("--allow-incomplete",))])
 def test_a_list_that_changes_is_read_again_or_named(
     redis: RedisServer, theirs: RespConnection, fake_server: Any, changes: int, flags: tuple[str, ...]
@@ -116,6 +119,7 @@ def peak_kib(*args: object) -> int:
     return max(peaks)
 
 
+@pytest.mark.slow
 def test_memory_does_not_grow_with_a_collection(
     redis: RedisServer, theirs: RespConnection, start_server: Start, tmp_path: Path
 ) -> None:

@@ -53,6 +53,7 @@ def folder(server: Server, key: str, tmp_path: Path) -> Folder:
     return Folder(server, f"{key}/", tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("dump", DUMPS)
 def test_a_dump_with_types_is_refused_as_a_whole(folder: Folder, dump: str) -> None:
     for arguments in [], ["--dry-run"]:
@@ -61,6 +62,7 @@ def test_a_dump_with_types_is_refused_as_a_whole(folder: Folder, dump: str) -> N
     assert folder.values() == {}
 
 
+@pytest.mark.slow
 def test_what_only_looks_like_one_is_imported(folder: Folder) -> None:
     for text in (
         lines(STRING),
@@ -90,6 +92,7 @@ LOOKALIKES: dict[str, tuple[str, str, list[str], dict[str, str]]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", LOOKALIKES)
 def test_a_word_of_redis_alone_makes_no_dump(folder: Folder, case: str) -> None:
     text, name, options, expected = LOOKALIKES[case]
@@ -119,6 +122,7 @@ def test_an_rdb_file_comes_in_the_way_that_its_error_names(
         assert ours.pipeline([("SELECT", 1), ("HGET", "old:h", "a")]) == ["OK", b"1"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", COMMANDS)
 def test_commands_come_in_the_way_that_their_error_names(
     start_server: Callable[..., Server], tmp_path: Path, form: str

@@ -59,6 +59,7 @@ def test_one_end_of_file_is_enough_in_a_terminal(server, ask, key):
     assert ask("get", key).out == b"typed\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("awkward", AWKWARD_KEYS)
 def test_any_key_works(ask, make_client, server, key, awkward):
     name = awkward if len(awkward.encode()) > 900 else f"{awkward}{key}{awkward}"
@@ -71,6 +72,7 @@ def test_any_key_works(ask, make_client, server, key, awkward):
     assert ask("get", "--", name).code == 1
 
 
+@pytest.mark.slow
 def test_values_on_the_command_line(ask, key):
     for value in ["", "plain", "Olá 😀", "-", "--json", "a\nb"]:
         arguments = ["put", "--", key, value] if value != "-" else ["put", key, "-"]
@@ -166,6 +168,7 @@ def test_a_problem_as_json(ask, key, run):
     assert done.code == 4 and "refused" in done.json()["problem"]["detail"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("arguments, complaint", [
     (["get"], "KEY is required"),
     (["get", ""], "KEY"),
@@ -225,6 +228,7 @@ def test_the_key_is_sent_and_never_shown(run, fake_server, tmp_path):
         assert wrong.code == 6 and name in wrong.err, wrong
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("answer, code, words", [
     (b"HTTP/1.1 502 Bad Gateway\r\nContent-Length: 10\r\n\r\n<h1>\x1b[31m\x07", 4, "does not come from Armaz"),
     (b"HTTP/1.1 404 Not Found\r\nContent-Length: 2\r\n\r\nno", 3, "does not come from Armaz"),
@@ -237,6 +241,7 @@ def test_whatever_answers(run, fake_server, answer, code, words):
     assert done.code == code and words in done.err and "\x1b" not in done.err, done
 
 
+@pytest.mark.slow
 def test_a_server_that_says_nothing(run, fake_server):
     done = run("get", "k", "--url", url_of(fake_server(b"")), "--timeout", "2s")
     assert done.code == 4 and "no answer in time" in done.err and "a write" not in done.err, done

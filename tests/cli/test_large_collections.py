@@ -18,6 +18,8 @@ from support.resp import RespConnection
 from support.server import Server
 from support.wait import until
 
+pytestmark = pytest.mark.slow
+
 Start = Callable[..., Server]
 OPTIONS = ("--redis-port", "0", "--value-max", "64KiB")
 LARGE = 6000  # The server sends such a collection in three parts.

@@ -80,6 +80,7 @@ def test_wrong_command_lines(ask, key, words):
     assert ask("lock", key, *words).code == 2
 
 
+@pytest.mark.slow
 def test_it_is_renewed_and_excludes_others(hold, ask, store, server, key):
     with contextlib.closing(CuttingProxy(server.address)) as proxy, store.watch(key, expiries=True) as changes:
         take(changes, 1)
@@ -106,6 +107,7 @@ def test_it_says_at_once_what_it_waits_for(begin, server, store, key, ttl, said)
     assert finish(waiter).out == "ran\n"
 
 
+@pytest.mark.slow
 def test_waiters_take_turns_after_a_dead_holder(begin, server, store, key, tmp_path):
     store.put(key, "a holder that has died", ttl=1)
     script = f"mkdir {tmp_path}/inside && echo $FENCING_TOKEN >> {tmp_path}/tokens && rmdir {tmp_path}/inside"
@@ -126,6 +128,7 @@ def test_what_the_command_leaves_behind_ends_before_the_release(hold):
     assert finish(holder).code == 0 and has_ended(child)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("trap, said", [("trap 'echo asked; exit' TERM", "asked\n"), ("trap '' TERM", "")])
 def test_a_lost_lock_stops_the_group(hold, store, key, trap, said):
     holder, child = hold(f"{trap}; {FAMILY}")
@@ -135,6 +138,7 @@ def test_a_lost_lock_stops_the_group(hold, store, key, trap, said):
     assert store.get(key).value == "next"
 
 
+@pytest.mark.slow
 def test_a_hung_server_stops_the_group(hold, start_server):
     server = start_server()
     holder, child = hold(FAMILY, at=server)
@@ -146,6 +150,7 @@ def test_a_hung_server_stops_the_group(hold, start_server):
     assert (done.code, has_ended(child)) == (7, True) and "could not be renewed" in done.err
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("strace"), reason="needs strace")
 @pytest.mark.parametrize(("slow_call", "victim"), [("sendto", "$PPID"), ("rt_sigprocmask", "-$PPID")])
 def test_the_group_ends_if_armazem_is_killed_while_it_starts_the_command(server, begin, key, slow_call, victim):
@@ -161,6 +166,7 @@ def test_the_group_ends_if_armazem_is_killed_while_it_starts_the_command(server,
             os.kill(int(child), signal.SIGKILL)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("strace"), reason="needs strace")
 def test_the_command_does_not_begin_if_the_lock_has_expired_meanwhile(ask, key):
     slow_start = "strace", "-f", "-b", "execve", "-o", "/dev/null", "-e", "inject=pipe2:delay_enter=6s"
@@ -168,6 +174,7 @@ def test_the_command_does_not_begin_if_the_lock_has_expired_meanwhile(ask, key):
     assert (done.code, done.out) == (7, b""), done
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP])
 def test_the_group_ends_before_the_next_holder_begins_even_without_armazem(hold, store, key, number):
     holder, child = hold(FAMILY)

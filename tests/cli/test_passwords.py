@@ -55,6 +55,7 @@ def output_of_server(start_server: Start, make_client: Callable[[Server], Client
     return f"{health}\n{server.log()}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("password", PASSWORDS)
 @pytest.mark.parametrize("tier", ["store", "cache", "queue"])
 def test_the_log_and_the_health_of_a_server(
@@ -68,6 +69,7 @@ def test_the_log_and_the_health_of_a_server(
     assert_hidden(output, f"localhost:{port}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "arguments",
     [
@@ -89,6 +91,7 @@ def test_a_password_in_another_place(
     assert_hidden(run_to_exit("doctor", "--timeout", "1s", *words)[1])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("password", PASSWORDS)
 def test_errors_about_arguments(tmp_path: Path, port: int, password: str) -> None:
     login = f"localhost:{password.format(port=port)}@127.0.0.1:{port}"
@@ -176,6 +179,7 @@ def test_a_redis_that_repeats_the_password(
         server.kill()
 
 
+@pytest.mark.slow
 def test_urls_with_a_late_at_sign_still_reach_their_servers(start_server: Start) -> None:
     """The name of a database, a user or a virtual host may have one."""
     with contextlib.ExitStack() as stack:

@@ -16,6 +16,7 @@ def run_script(command):
     return done.returncode, done.stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command, meant", [
     ("start.sh --dokcer", "--docker"),
     ("start.sh --prot 9000", "--port"),
@@ -45,6 +46,7 @@ def test_other_mistakes(command, why):
     assert code == 2 and why in text, text
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(shutil.which("cockroach") is not None, reason="CockroachDB is installed")
 def test_a_store_that_is_not_installed(tmp_path):
     code, text = run_script(["start.sh", "--cluster", "--sql", "cockroach", "--data", str(tmp_path)])

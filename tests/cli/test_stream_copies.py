@@ -18,6 +18,8 @@ from support.server import Server
 from support.streams import copied_content, fill_stream, stream_content
 from support.wait import until
 
+pytestmark = pytest.mark.slow
+
 OPTIONS = ("--redis-port", "0", "--value-max", "64KiB")
 SIZES = {"empty": 0, "flat": 3, "paged": 200, "large": 7000}
 

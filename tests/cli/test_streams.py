@@ -1,6 +1,8 @@
 """armazem list and watch."""
 import json
 
+import pytest
+
 from support.commands import finish, url_of
 from support.wait import until
 
@@ -63,6 +65,7 @@ def test_watch(begin, server, client, key):
     assert [event["version"] for event in events] == sorted({event["version"] for event in events})
 
 
+@pytest.mark.slow
 def test_watch_comes_back_after_a_restart(start_server, make_client, begin):
     server = start_server()
     port = server.address[1]

@@ -48,6 +48,7 @@ def end_line(entries):
     return json.dumps({"end": True, "entries": entries}, separators=(",", ":")) + "\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["all.ndjson", "all.ndjson.gz"])
 def test_there_and_back(two, make_client, tmp_path, name):
     old, new = two
@@ -84,6 +85,7 @@ def test_only_a_prefix(two, make_client, tmp_path):
     assert done.code == 0 and len((tmp_path / "x").read_text().splitlines()) == 10 + 1
 
 
+@pytest.mark.slow
 def test_what_is_newer_stays(two, make_client, tmp_path):
     old, new = two
     fill(make_client(old))
@@ -97,6 +99,7 @@ def test_what_is_newer_stays(two, make_client, tmp_path):
     assert client.get("text", query="?raw").body == b"newer"
 
 
+@pytest.mark.slow
 def test_deleted_keys_come_back_as_new_ones(two, make_client, tmp_path):
     """What is deleted is newer than the export. An import says so, and --as-new brings it back."""
     server, _ = two
@@ -126,6 +129,7 @@ def test_deleted_keys_come_back_as_new_ones(two, make_client, tmp_path):
     assert client.get("short", query="?raw").body.startswith(b"newer")
 
 
+@pytest.mark.slow
 def test_an_export_that_was_cut_is_not_imported(two, make_client, tmp_path):
     old, new = two
     fill(make_client(old), 100)
@@ -145,6 +149,7 @@ def test_an_export_that_was_cut_is_not_imported(two, make_client, tmp_path):
     assert told.code == 0 and "50 keys" in told.err, told
 
 
+@pytest.mark.slow
 def test_an_export_that_is_cut_in_a_pipe(two, make_client):
     """Its lines are imported as they come; only the end shows that some are missing."""
     old, new = two
@@ -167,6 +172,7 @@ def in_the_older_form(export):
     return [json.dumps({name: value for name, value in entry.items() if name != "written_at"}).encode() + b"\n" for entry in entries]
 
 
+@pytest.mark.slow
 def test_an_export_of_an_older_version_is_imported_with_a_warning(two, make_client, tmp_path):
     old, new = two
     fill(make_client(old), 10)
@@ -182,6 +188,7 @@ def test_an_export_of_an_older_version_is_imported_with_a_warning(two, make_clie
     assert cut.code == 3 and f"line {len(lines)}: " in cut.err, "a cut inside a line is still noticed"
 
 
+@pytest.mark.slow
 def test_a_cut_export_does_not_pass_for_an_older_one(two, make_client, tmp_path):
     old, new = two
     fill(make_client(old))
@@ -197,6 +204,7 @@ def test_a_cut_export_does_not_pass_for_an_older_one(two, make_client, tmp_path)
     assert all_of(new).decode() == end_line(0), "nothing was imported"
 
 
+@pytest.mark.slow
 def test_a_list_of_the_server_is_an_export(two, make_client, tmp_path):
     old, new = two
     client = make_client(old)
@@ -207,6 +215,7 @@ def test_a_list_of_the_server_is_an_export(two, make_client, tmp_path):
     assert transfer("import", new, "--from", tmp_path / "x").code == 0 and all_of(new) == all_of(old)
 
 
+@pytest.mark.slow
 def test_a_cut_export_goes_on(two, make_client, tmp_path):
     server, _ = two
     fill(make_client(server), 3000)
@@ -224,6 +233,7 @@ def test_a_cut_export_goes_on(two, make_client, tmp_path):
     assert transfer("export", server, "--to", tmp_path / "y.gz", "--resume").code == 6
 
 
+@pytest.mark.slow
 def test_the_server_is_killed_in_the_middle(start_server, make_client, tmp_path):
     server = start_server()
     port = server.address[1]
@@ -242,6 +252,7 @@ def test_the_server_is_killed_in_the_middle(start_server, make_client, tmp_path)
     assert port
 
 
+@pytest.mark.slow
 def test_lines_that_are_none(two, tmp_path, make_client):
     file = tmp_path / "x"
     good = json.dumps({"key": "a", "version": "0193a1b2-c3d4-7001-8abc-0123456789ab", "size": 1, "content_type": "text/plain", "value": "x"})
@@ -272,6 +283,7 @@ def answer_of(results):
     return b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
 
 
+@pytest.mark.slow
 def test_keys_that_are_never_stored_end_an_import(fake_server, tmp_path):
     """Each batch is answered, but for one of its keys only with 503. That key is sent again, alone, and not without end."""
     patience = 20  # batches; then the fake gives in, and an import that would go on for ever has succeeded
@@ -295,6 +307,7 @@ def test_keys_that_are_never_stored_end_an_import(fake_server, tmp_path):
     assert 2 < len(sent) <= patience
 
 
+@pytest.mark.slow
 def test_the_right_to_import(start_server, tmp_path):
     keys = tmp_path / "keys"
     made = {}
@@ -309,6 +322,7 @@ def test_the_right_to_import(start_server, tmp_path):
         assert done.code == code, done
 
 
+@pytest.mark.slow
 def test_a_line_with_zero_bytes_is_refused(two, make_client, tmp_path):
     """A damaged disk leaves zeros in a file. Without them, the rest of a long value would still be valid base64."""
     old, new = two

@@ -12,6 +12,8 @@ import pytest
 from support.commands import finish, read_terminal, start, url_of
 from support.server import run_to_exit
 
+pytestmark = pytest.mark.slow
+
 VERSION = "0193a1b2-c3d4-7001-8abc-0123456789ab"
 MAY_BE_EMPTY = {
     "--api-key-file",

@@ -4,12 +4,16 @@ import contextlib
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
+
 from support.doctor import doctor
 from support.large_collections import TYPES, content, fill, page_counts
 from support.resp import RespConnection
 from support.resp_checks import REDIS_PORT, TINY_PAGES, Start
 from support.slow_disk import slow_syncs
 from support.wait import until
+
+pytestmark = pytest.mark.slow
 
 KILLS_IN_THE_MIDDLE = 3
 ROUNDS_MAX = 40

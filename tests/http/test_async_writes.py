@@ -103,6 +103,7 @@ def test_many_at_once_are_all_applied(plain_client, queue, key, connect, server)
         assert plain_client.get(f"{key}-{number}", FRESH, "?raw").body == b"%d" % number
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("only_writer")
 @pytest.mark.parametrize("awkward", [text for text in AWKWARD_KEYS.values() if not climbs(path_of(text))],
                          ids=[name for name, text in AWKWARD_KEYS.items() if not climbs(path_of(text))])

@@ -60,6 +60,7 @@ def numbers(client, keys):
     return {key: int(client.get_raw(key).body.split()[0]) for key in keys}
 
 
+@pytest.mark.slow
 def test_copies_while_the_server_writes(start_server, make_client, tmp_path):
     """Each copy has everything that was acknowledged before it began, and opens as the original would."""
     server = start_server(*SMALL_BUFFERS)
@@ -107,6 +108,7 @@ def refused(data, to, *words):
     assert all(word in printed for word in words), printed
 
 
+@pytest.mark.slow
 def test_refusals_name_the_path_and_leave_it_alone(start_server, make_client, tmp_path):
     server = start_server()
     make_client(server).put("k", b"x")
@@ -121,6 +123,7 @@ def test_refusals_name_the_path_and_leave_it_alone(start_server, make_client, tm
     assert not (tmp_path / "copy").exists() and not (tmp_path / "copy.partial").exists()
 
 
+@pytest.mark.slow
 def test_a_copy_that_was_cut_short_is_begun_anew(start_server, make_client, tmp_path):
     server = start_server()
     make_client(server).put("k", b"x")
@@ -131,6 +134,7 @@ def test_a_copy_that_was_cut_short_is_begun_anew(start_server, make_client, tmp_
     assert make_client(start_server(data=tmp_path / "copy")).get_raw("k").body == b"x"
 
 
+@pytest.mark.slow
 def test_a_damaged_original_is_no_backup(start_server, make_client, tmp_path):
     """A block that fails its checksum ends it: a backup must not find out when it is needed."""
     server = start_server()
@@ -152,6 +156,7 @@ def test_only_the_embedded_store_has_backups(tmp_path):
     assert code == 1 and "operations.md" in printed, printed
 
 
+@pytest.mark.slow
 def test_a_copy_begins_a_change_log_of_its_own(start_server, make_client, tmp_path):
     """After a restore the same positions would name other changes: who watched the original must be told."""
     server = start_server()

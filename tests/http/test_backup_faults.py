@@ -14,6 +14,8 @@ from support.server import Server, run_to_exit
 from support.small_disk import small_disk
 from support.wait import until
 
+pytestmark = pytest.mark.slow
+
 Start = Callable[..., Server]
 Connect = Callable[[Server], Client]
 

@@ -47,6 +47,7 @@ def nested(key, levels, opening=b"[", closing=b"]", core=b"1"):
     return b'{"key":"%s","value":%s%s%s}' % (key.encode(), opening * levels, core, closing * levels)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("body", NOT_JSON.values(), ids=NOT_JSON.keys())
 def test_no_json(server, client, key, body):
     with nothing_stored(server, key):

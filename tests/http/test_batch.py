@@ -236,6 +236,7 @@ class TestRestore:
         assert client.get(key).status == 404
 
 
+@pytest.mark.slow
 def test_a_value_of_the_largest_size(client, key):
     large = "x" * 2**20
     assert statuses(batch(client, put(key, large))) == [201]
@@ -303,6 +304,7 @@ def test_an_add_changes_a_number(client, key):
     assert client.get_raw(key + "-t").body == b"42"
 
 
+@pytest.mark.slow
 def test_adds_of_many_clients_are_all_counted(server, client, key):
     """ARMAZEM_ADDS=1000 is what the documentation promises."""
     assert client.get_raw(key).status == 404
@@ -318,6 +320,7 @@ def test_only_whole_numbers_can_be_added_to(client, key, value):
     assert client.head(key).header("ETag") == before
 
 
+@pytest.mark.slow
 def test_adds_of_many_clients_are_counted_once_each(server, make_client, key):
     """Each add is sent twice, as after a lost answer."""
     def count(number):

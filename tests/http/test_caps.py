@@ -2,6 +2,8 @@
 import base64
 import json
 
+import pytest
+
 from support.checks import assert_problem, nothing_stored
 from support.http_raw import Closed, RawConnection, request_bytes
 from support.keys import path_of
@@ -92,6 +94,7 @@ def upload(server, key):
     return connection
 
 
+@pytest.mark.slow
 def test_connections_leave_the_store_its_files(start_server, make_client, key):
     """The process may open 400 files, and 500 clients come. Writes that fill several logs and tables go on."""
     server = start_server("--connections-per-address", "16384", "--write-buffer", "1MiB", prefix=["prlimit", "--nofile=400:400"])
@@ -214,6 +217,7 @@ def test_bytes_of_clients_that_leave_are_given_back(start_server, make_client, k
     assert make_client(server).put(key, b"x" * BODY_BYTES).status == 201
 
 
+@pytest.mark.slow
 def test_answers_that_nobody_takes_are_bounded(start_server, make_client, key):
     """One client asks for much and reads nothing: another's large read is refused, and all else goes on."""
     size = 4 << 20
@@ -236,6 +240,7 @@ def test_answers_that_nobody_takes_are_bounded(start_server, make_client, key):
     until(lambda: fetch_metrics(server.address).value("armazem_http_held_answer_bytes") == 0, 10, "nothing is held")
 
 
+@pytest.mark.slow
 def test_the_largest_value_can_be_read_in_every_form(start_server, make_client, key):
     """JSON has the value in base64, which is a third longer."""
     size = 4 << 20

@@ -82,6 +82,7 @@ def test_every_read_level_assembles(client: Client, plain_client: Client, key: s
         assert (answer.body, answer.header("Armazem-Source")) == (flat("set", sample("set", 200)), "store")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("members", [sample("list", 200), above_the_limit("list")], ids=["fits", "too large"])
 def test_conditions_and_writes(client: Client, key: str, members: list[bytes]) -> None:
     tag = f'"{upload(client, key, "list", members)}"'
@@ -103,6 +104,7 @@ def test_conditions_and_writes(client: Client, key: str, members: list[bytes]) -
         assert_problem(client.get(key, query=query), 404, "not-found")
 
 
+@pytest.mark.slow
 @every_type
 def test_the_limit_is_exact(client: Client, key: str, kind: str) -> None:
     def with_padding(padding: int) -> list[Any]:
@@ -172,6 +174,7 @@ def test_wrong_queries_for_members(client: Client, key: str) -> None:
     assert client.get_raw(key).body == b"text"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("atomic", [False, True])
 def test_batches_assemble(client: Client, key: str, atomic: bool) -> None:
     members = {kind: sample(kind, 400, padding=300) for kind in TYPES}
@@ -192,6 +195,7 @@ def test_a_receipt_has_the_flat_form(client: Client, key: str) -> None:
     assert first == again and bytes_in(first["results"][0]) == flat("hash", sample("hash", 200))
 
 
+@pytest.mark.slow
 def test_batches_refuse_what_is_too_large(client: Client, key: str) -> None:
     upload(client, key, "set", above_the_limit("set"))
     operations = {"op": "add", "key": f"{key}-counter"}, {"op": "get", "key": key}
@@ -235,6 +239,7 @@ def test_a_page_of_bytes_lacks_no_value_unless_the_client_allows_it(client: Clie
         assert client.request("GET", f"/store?prefix={key}&{query}").json()["entries"][0]["count"] == 1100
 
 
+@pytest.mark.slow
 def test_assembled_values_count_against_the_size_of_a_page(client: Client, key: str) -> None:
     names = [f"{key}/{letter}" for letter in "abcdef"]
     for name in names:
@@ -250,6 +255,7 @@ def test_assembled_values_count_against_the_size_of_a_page(client: Client, key: 
     assert [prefix for page in found for prefix in page["prefixes"]] == [f"{key}/a0/", f"{key}/z/"]
 
 
+@pytest.mark.slow
 @every_type
 def test_a_stream_has_a_large_collection_in_parts(client: Client, key: str, kind: str) -> None:
     client.put(f"{key}/a", b"before")

@@ -166,6 +166,7 @@ def test_wrong_uploads(client: Client, key: str) -> None:
     assert put_part(client, key, "hash", [(b"n" * MiB, b"v" * MiB)], last).status == 201
 
 
+@pytest.mark.slow
 def test_a_part_with_many_members_of_a_large_sorted_set(client: Client, key: str) -> None:
     members = sample("zset", 30_000)
     assert put_part(client, key, "zset", members[::2], "upload=a&part=0").status == 204
@@ -186,6 +187,7 @@ def test_a_part_is_not_held_as_decoded_members(start_server: Start, make_client:
     assert peak_after(bytes(2 * MiB)) - before < 32 * MiB
 
 
+@pytest.mark.slow
 def test_steps_shrink_among_large_members_and_may_be_repeated(client: Client, key: str) -> None:
     """The first attempt stops at its condition, in the middle of the second attempt's last step."""
     small = sample("hash", 260)
@@ -200,6 +202,7 @@ def test_steps_shrink_among_large_members_and_may_be_repeated(client: Client, ke
     assert client.get_raw(key).body == flat("hash", small)
 
 
+@pytest.mark.slow
 def test_a_snapshot_counts_the_memory_of_tiny_members(start_server: Start, make_client: Any) -> None:
     server = start_server(*REDIS_PORT, "--answer-bytes", "8MiB", "--value-max", "64KiB")
     with RespConnection(server.redis_address) as redis:
@@ -209,6 +212,7 @@ def test_a_snapshot_counts_the_memory_of_tiny_members(start_server: Start, make_
     assert sum(members) == 100_000 and 32 * max(members) <= MiB
 
 
+@pytest.mark.slow
 def test_an_atomic_batch_can_read_the_most_members_that_fit(start_server: Start, make_client: Any) -> None:
     server = start_server(*REDIS_PORT)
     client = make_client(server)
@@ -234,6 +238,7 @@ def test_permissions(start_server: Start, make_client: Any, tmp_path: Path) -> N
     assert client.get("a", reader, "?members_after=").json()["members"] == ["m"]
 
 
+@pytest.mark.slow
 def test_parts_of_several_snapshots_within_a_small_budget(start_server: Start, make_client: Any) -> None:
     server = start_server("--answer-bytes", "2MiB", "--value-max", "64KiB")
     client = make_client(server)
@@ -265,6 +270,7 @@ def test_both_protocols_have_the_same_collections(start_server: Start, make_clie
     assert next(pages(client, "zset", "&reverse&limit=1"))["members"] == [["last", "inf"]]
 
 
+@pytest.mark.slow
 def test_a_busy_queue_is_read_at_one_moment(start_server: Start, make_client: Any) -> None:
     server = start_server(*REDIS_PORT, "--page-size", "64")
     client = make_client(server)

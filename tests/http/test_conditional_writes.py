@@ -107,6 +107,7 @@ def test_every_combination(client, in_state, state, kind, condition):
         assert after.body == b"new" and after.header("ETag") == f'"{version_of(response)}"'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", WRITES)
 @pytest.mark.parametrize("name, value", MALFORMED)
 def test_malformed_or_unsupported(server, client, key, kind, name, value):

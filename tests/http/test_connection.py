@@ -102,6 +102,7 @@ class TestPipelining:
 
 
 class TestKeepAlive:
+    @pytest.mark.slow
     def test_five_hundred_requests_on_one_connection(self, server, connect, key):
         connection = connect(server)
         for number in range(250):

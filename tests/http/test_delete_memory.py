@@ -12,6 +12,8 @@ from support.server import Server
 from support.transactions import delete, results_of, send
 from support.wait import SLOW
 
+pytestmark = pytest.mark.slow
+
 TOTAL_MIB = 192
 
 

@@ -70,6 +70,7 @@ def test_conditions_and_foreign_cursors_are_refused(client):
     assert_problem(client.request("DELETE", "/store?prefix=a&after=AYzUYbF1c2VyLzQy"), 400, "cursor-invalid")
 
 
+@pytest.mark.slow
 def test_others_are_served_meanwhile(start_server, make_client, prefix):
     """ARMAZEM_MANY_KEYS=1000000 takes some minutes."""
     server = start_server()

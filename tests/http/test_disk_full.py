@@ -87,6 +87,7 @@ def test_disk_full_and_room_again(disk, start_server, make_client, seeded):
     assert client.get_raw("after").body == b"room again"
 
 
+@pytest.mark.slow
 def test_start_on_a_full_disk(disk, start_server, make_client):
     """After a stop the disk fills up from elsewhere: the data must still be readable, or the refusal must be clear."""
     (disk.seen / "data").mkdir()

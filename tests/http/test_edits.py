@@ -20,6 +20,7 @@ def test_the_ttl_of_an_add_counts_when_it_creates_the_key(client, key):
     assert "expires_at" not in alone(client, add(key, ttl=100))
 
 
+@pytest.mark.slow
 def test_a_rate_limiter_begins_each_window_anew(client, key):
     results = []
 
@@ -82,6 +83,7 @@ def test_a_receipt_survives_a_crash(start_server, make_client, key):
     assert alone(make_client(server.restart()), add(key), headers) == first
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(SLOW, reason="ARMAZEM_SLOW=1: sanitizers need memory of their own")
 def test_touches_of_large_values_stay_within_the_memory_limit(start_server, make_client):
     settings = {"ARMAZEM_BLOCK_CACHE": "64MiB", "ARMAZEM_MAX_CONNECTIONS": "1024"}

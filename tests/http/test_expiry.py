@@ -40,6 +40,7 @@ def test_a_touch_moves_the_event(server, client, key):
     assert values(client, key + "/renewed") == [1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("end", [lambda key: touch(key, ttl=1), delete], ids=["expired", "deleted"])
 def test_an_idle_server_frees_the_space(start_server, make_client, seeded, end):
     def mebibytes():
@@ -73,6 +74,7 @@ def sessions(start_server, make_client):
     return server.data
 
 
+@pytest.mark.slow
 def test_a_clock_that_is_ahead_destroys_nothing(start_server, make_client, sessions):
     for _ in range(2):  # the second start must not take the first one's word
         ahead = start_server(*FORTY_DAYS_AHEAD, *EAGER_PURGE, data=sessions)
@@ -84,6 +86,7 @@ def test_a_clock_that_is_ahead_destroys_nothing(start_server, make_client, sessi
     assert values(make_client(start_server(data=sessions)), *KEYS) == [1] * len(KEYS)
 
 
+@pytest.mark.slow
 def test_a_clock_that_keeps_its_new_time_is_trusted(start_server, make_client, sessions):
     ahead = start_server(*FORTY_DAYS_AHEAD, "--clock-trusted-after", "1s", data=sessions)
     logged(ahead, "is trusted")

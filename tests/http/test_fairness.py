@@ -156,6 +156,7 @@ def prepare(worker):
         assert worker.ask("PUT", f"/store/{name}", (), b"\1" * MiB).status == 201  # six times that in JSON
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("attack", ATTACKS)
 def test_others_are_served_in_time(clients, attack):
     """On one thread, so that the others cannot be lucky. Limits are small, so that a few connections can reach them."""
@@ -171,6 +172,7 @@ def test_others_are_served_in_time(clients, attack):
         assert worker.ask("GET", "/store/large?raw").body == b"x" * MiB
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("attack", ATTACKS)
 def test_memory_is_bounded_and_comes_back(start_server, attack):
     """In memory, so that what the store keeps does not change."""
@@ -244,6 +246,7 @@ def test_a_client_that_never_reads_is_cut(start_server):
     assert_alive(server.address)
 
 
+@pytest.mark.slow
 def test_a_busy_client_that_never_reads_is_cut(start_server):
     """Its requests cost so much time that others go first. Waiting for its turn must not end the bound on sending."""
     server = start_server("--send-timeout", "1s", *(f"--{name}-timeout=1h" for name in ("idle", "header", "body")))
@@ -270,6 +273,7 @@ def test_a_busy_client_that_never_reads_is_cut(start_server):
         until(all_cut, 300, "all connections are cut")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["answer", "body", "refused-batch"])
 def test_idle_connections_hold_no_memory(start_server, kind):
     """Each connection once carries a mebibyte and then rests: what it was for is over, so its memory is free."""

@@ -3,12 +3,15 @@ import threading
 import uuid
 from collections import Counter
 
+import pytest
+
 from support.client import Client
 
 WRITERS = 32
 WRITES_EACH = 25
 
 
+@pytest.mark.slow
 def test_writers_of_one_key_never_refuse_each_other(server, client):
     key = f"hot-{uuid.uuid4().hex}"
     barrier, answers = threading.Barrier(WRITERS), []

@@ -178,6 +178,7 @@ def test_allowed_keys(client, key, text):
     assert_replayed(first, client.put(key, b"x", {"Idempotency-Key": text}))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("text", ["", "a" * 256, "a b", "a\tb", "é", "🏬", b"\xff"], ids=range(7))
 @pytest.mark.parametrize("method", ["PUT", "PUT-json", "DELETE"])
 def test_bad_keys(server, client, key, text, method):

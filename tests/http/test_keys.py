@@ -68,6 +68,7 @@ def test_awkward_keys_are_all_different(client, key):
         assert client.delete(text).status == 204
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("only_writer")
 @pytest.mark.parametrize("vector", **named(VECTORS["valid"]))
 def test_every_spelling_is_the_same_key(server, client, connect, vector):
@@ -85,6 +86,7 @@ def test_every_spelling_is_the_same_key(server, client, connect, vector):
     assert client.delete(text).status == 204
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("vector", **named(VECTORS["invalid"]))
 @pytest.mark.parametrize("method", ["PUT", "GET", "DELETE"])
 def test_invalid_paths_are_refused(server, client, vector, method):

@@ -86,6 +86,7 @@ def memory(server):
     return fetch_metrics(server.address).value("process_resident_memory_bytes")
 
 
+@pytest.mark.slow
 def test_a_slow_reader_costs_a_piece_of_memory(own_server, client, connect, prefix):
     """Twenty readers who do not read, of a list of 40 MB each."""
     if os.environ.get("ARMAZEM_SLOW"):

@@ -5,6 +5,7 @@ import pytest
 from support.server import run_to_exit
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("damage", [lambda log: log.unlink(), lambda log: log.write_bytes(b"")], ids=["gone", "empty"])
 @pytest.mark.parametrize("restarted", [False, True], ids=["new", "restarted"])
 def test_the_server_refuses_to_start_until_it_is_back(start_server, make_client, tmp_path, damage, restarted):
@@ -28,6 +29,7 @@ def test_the_server_refuses_to_start_until_it_is_back(start_server, make_client,
     assert make_client(server.restart()).get("acknowledged").status == 200
 
 
+@pytest.mark.slow
 def test_an_operator_can_accept_the_loss(start_server, make_client):
     server = start_server()
     assert make_client(server).put("earlier", b"v").status == 201

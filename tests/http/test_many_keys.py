@@ -30,6 +30,7 @@ def bury(client: Client, keys: Iterable[str]) -> None:
     batch(client, {"op": "delete"}, keys)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("last_dead", ["sessions/0", "sessions/"])
 def test_a_folder_behind_dead_keys_is_listed(client: Client, key: str, last_dead: str) -> None:
     bury(client, [*(f"{key}old/{number}" for number in range(SCAN - 1)), key + last_dead])
@@ -45,6 +46,7 @@ def test_a_folder_behind_dead_keys_is_listed(client: Client, key: str, last_dead
     assert found == [key + "sessions/", key + "users/"]
 
 
+@pytest.mark.slow
 def test_lines_show_progress_only_if_asked(own_server: Server, make_client: Callable[..., Client], key: str) -> None:
     client = make_client(own_server)
     bury(client, (f"{key}/{number}" for number in range(12 * SCAN)))
@@ -59,6 +61,7 @@ def test_lines_show_progress_only_if_asked(own_server: Server, make_client: Call
     assert client.request("GET", f"/store?prefix={key}&after={progress[-1]['next']}", LINES).body.splitlines() == plain
 
 
+@pytest.mark.slow
 def test_each_deleted_key_counts_as_a_request(
     start_server: Callable[..., Server], make_client: Callable[..., Client], tmp_path: Path
 ) -> None:

@@ -106,6 +106,7 @@ class TestNotApplied:
         for version in (NEVER, invented(-RETENTION_SECONDS - 3600)):
             assert_operation(ask(client, version, key), version, key, "unknown")
 
+    @pytest.mark.slow
     def test_older_than_a_full_history_is_unknown(self, client, key):
         """The write was applied, but the record has forgotten it: then it must not say that it was not."""
         forgotten = version_of(client.put(key, b"first"))
@@ -126,6 +127,7 @@ class TestNotApplied:
 
 
 class TestRequest:
+    @pytest.mark.slow
     @pytest.mark.usefixtures("only_writer")
     @pytest.mark.parametrize("awkward", AWKWARD_KEYS.values(), ids=AWKWARD_KEYS.keys())
     def test_awkward_keys(self, client, awkward):

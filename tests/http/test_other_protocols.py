@@ -109,6 +109,7 @@ def test_random_printable_lines(server, seeded):
             assert_ends_well(server, bytes(seeded.choices(letters, k=seeded.randrange(1, 500))))
 
 
+@pytest.mark.slow
 def test_mutated_requests(server, client, key, seeded):
     """Valid requests with some bytes changed, removed or doubled: any well-formed answer is right, and the
     neighbours stay as they were."""

@@ -1,6 +1,8 @@
 """/cluster, /cluster/history and /slow: what the console shows. And pages of other origins (CORS)."""
 import json
 
+import pytest
+
 from support import api_keys
 from support.http_raw import request_bytes
 from support.server import run_to_exit
@@ -34,6 +36,7 @@ def test_one_server(start_server, make_client):
     assert client.request("GET", "/cluster/history?since=yesterday").status == 400
 
 
+@pytest.mark.slow
 def test_a_lost_process_is_named(start_server, make_client):
     """The first server learns the address of the second one, which then ends."""
     other = start_server("--slow-log", "1ms")
@@ -55,6 +58,7 @@ def test_a_lost_process_is_named(start_server, make_client):
     assert {(event["process"], event["event"]) for event in events} == {("api-2", "unavailable"), ("gone", "unavailable")}
 
 
+@pytest.mark.slow
 def test_the_log_says_when_a_tier_fails_and_why_requests_fail(start_server, make_client):
     server = start_server("--store", "postgres://127.0.0.1:1/none", "--store-timeout", "100ms")
     client = make_client(server)
@@ -70,6 +74,7 @@ def test_the_log_says_when_a_tier_fails_and_why_requests_fail(start_server, make
     assert "refused" in lost[0]["reason"]
 
 
+@pytest.mark.slow
 def test_a_slow_request_says_what_it_waited_for(start_server, make_client):
     server = start_server("--slow-log", "1ms")
     client = make_client(server)
@@ -104,6 +109,7 @@ def test_pages_of_other_origins(start_server, make_client):
         assert client.request("GET", "/store/a", origin).header("Access-Control-Allow-Origin") is None
 
 
+@pytest.mark.slow
 def test_who_has_no_key_leaves_no_trace(start_server, make_client, tmp_path):
     file = tmp_path / "keys.jsonl"
     admin = {"Authorization": f"Bearer {api_keys.create(file, '--allow', 'read,write,metrics')}"}
@@ -125,6 +131,7 @@ def test_every_origin_only_with_keys(owns_process):
     assert code == 2 and "--keys" in printed
 
 
+@pytest.mark.slow
 def test_a_request_that_needs_no_key_leaves_no_trace(start_server, make_client, connect, tmp_path):
     file = tmp_path / "keys.jsonl"
     admin = api_keys.bearer(api_keys.create(file, "--allow", "write,metrics"))

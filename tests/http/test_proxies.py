@@ -118,6 +118,7 @@ def test_events_come_at_once(proxy: Proxy, client: Client, key: str) -> None:
         assert b"event: put\n" in lines
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("page", ["/swagger-ui", "/swagger-ui/", "/ui/guide", "/ui/guide/", "/ui/guide/api.html"])
 def test_pages_stay_below_the_path(proxy: Proxy, page: str) -> None:
     path = proxy.root + page

@@ -109,6 +109,7 @@ def test_a_watch(server: Server, client: Client, key: str, query: str, seen: lis
             assert [(event["key"], event["value"]) for event in events] == [(key + one, value) for one in seen]
 
 
+@pytest.mark.slow
 def test_keys_that_the_client_may_not_read_play_no_part(
     start_server: Callable[..., Server], make_client: Callable[..., Client], tmp_path: Path
 ) -> None:

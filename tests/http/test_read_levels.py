@@ -52,6 +52,7 @@ class TestStrong:
             version = version_of(client.put(key, b"%d" % number))
             assert reader.get(key, FRESH).header("ETag") == f'"{version}"'
 
+    @pytest.mark.slow
     def test_never_goes_back_under_concurrent_writes(self, client, plain_client, server, key):
         """Linearizable, as far as two clients can tell: what one has seen or written, the other sees from then on."""
         newest, failures, reads, stop = [version_of(client.put(key, b"0"))], [], [0] * 3, threading.Event()

@@ -82,6 +82,7 @@ def test_string_is_stored_as_its_text(client, key, text, escaped):
     assert client.get(key).json() == {"value": text}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("text", TEXTS, ids=range(len(TEXTS)))
 @pytest.mark.parametrize("content_type", [None, "text/plain", "application/octet-stream", "image/svg+xml"])
 def test_utf8_bytes_read_as_json_text(client, key, text, content_type):

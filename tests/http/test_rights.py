@@ -192,6 +192,7 @@ def status_with(client, key):
     return client.get(INSIDE, bearer(key)).status
 
 
+@pytest.mark.slow
 def test_revoked_expired_and_new_keys_without_a_restart(start_server, make_client, tmp_path):
     file = tmp_path / "keys.jsonl"
     first = create(file, "--allow", "read")
@@ -210,6 +211,7 @@ def test_revoked_expired_and_new_keys_without_a_restart(start_server, make_clien
     assert first.split(".")[1] not in file.read_text() and stat.S_IMODE(os.stat(file).st_mode) == 0o600
 
 
+@pytest.mark.slow
 def test_a_broken_file_keeps_the_keys(start_server, make_client, tmp_path):
     file = tmp_path / "keys.jsonl"
     key = create(file, "--allow", "read")
@@ -239,6 +241,7 @@ def test_a_removed_file_revokes_every_key(start_server, make_client, tmp_path):
     until(lambda: changes() == [("", key.split(".")[0]), (new.split(".")[0], "")], 10, "both changes in the log")
 
 
+@pytest.mark.slow
 def test_a_list_ends_with_its_key(start_server, make_client, tmp_path):
     """A slow reader keeps a list open for as long as it likes: nothing that is read after the key's end may get into it."""
     file = tmp_path / "keys.jsonl"
@@ -258,6 +261,7 @@ def test_a_list_ends_with_its_key(start_server, make_client, tmp_path):
         assert b'{"problem":{"type":"urn:armazem:problem:forbidden"' in stream.buffer[-1000:]
 
 
+@pytest.mark.slow
 def test_a_watch_ends_with_its_key(start_server, make_client, tmp_path):
     file = tmp_path / "keys.jsonl"
     reader, writer = create(file, "--allow", "read"), create(file, "--allow", "write")
@@ -376,6 +380,7 @@ def test_others_than_this_machine_need_keys(tmp_path, owns_process):
     assert code not in (0, None) and "chmod 600" in printed, printed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("arguments", [[], ["--allow", "fly"], ["--allow", "read,read"], ["--allow", "admin", "--prefix", "a"], ["--allow", "metrics", "--prefix", "a"],
                                        ["--prefix", "a"], ["--scope", "fly:a"], ["--allow", "read", "--expires", "soon"]])
 def test_keys_that_cannot_be_made(tmp_path, owns_process, arguments):
@@ -419,6 +424,7 @@ def test_access_says_what_a_key_allows(ring, make_client):
     assert_problem(client.request("GET", "/access", bearer(wrong_secret(keys["write"]))), 401, "unauthenticated")
 
 
+@pytest.mark.slow
 def test_an_administration_beyond_loopback_asks_for_the_same_keys(start_server, make_client, tmp_path):
     file = tmp_path / "keys.jsonl"
     reader, monitoring = create(file, "--allow", "read"), create(file, "--allow", "metrics")

@@ -51,6 +51,7 @@ def test_options(client, path):
     assert response.header("Allow") == ROUTES[path]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", UNKNOWN)
 @pytest.mark.parametrize("method", ["GET", "PUT", "DELETE", "POST"])
 def test_unknown_path(server, client, method, path):

@@ -23,6 +23,7 @@ def refused(*args, env=None, name):
     return printed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flags", BAD_FLAGS, ids=[" ".join(flags) for flags in BAD_FLAGS])
 def test_bad_flag(tmp_path, flags):
     port = () if flags[0] == "--port" else ("--port", "0")

@@ -169,6 +169,7 @@ def test_second_sigterm_while_stopping_does_no_harm(start_server):
     assert server.wait_exit() in (0, -15, 143)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("end", ["stop", "kill"])
 def test_all_kinds_of_values_are_there_after_a_restart(start_server, make_client, key, end):
     server = start_server()
@@ -193,6 +194,7 @@ def test_all_kinds_of_values_are_there_after_a_restart(start_server, make_client
     assert everything() == before
 
 
+@pytest.mark.slow
 def test_versions_go_on_rising_after_a_restart(start_server, make_client, key):
     server = start_server()
     before = make_client(server).put(key, b"x").header("Armazem-Version")

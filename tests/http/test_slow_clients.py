@@ -25,6 +25,7 @@ def assert_timed_out(connection):
     assert connection.closed_by_server()
 
 
+@pytest.mark.slow
 def test_slowloris(start_server, make_client, key):
     server = start_server("--header-timeout", "1s")
     client = make_client(server)
@@ -82,6 +83,7 @@ def test_idle_connection_is_closed_without_an_answer(start_server):
     assert_alive(server.address)
 
 
+@pytest.mark.slow
 def test_used_connection_is_not_idle(start_server):
     """Requests keep coming for longer than the idle time: the connection stays."""
     server = start_server("--idle-timeout", "3s")
@@ -101,6 +103,7 @@ def test_connection_that_says_nothing_is_closed(start_server):
             pass
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("headers, begun", [
     ({"Content-Length": "100"}, b"only a part"),
     ({"Content-Length": "100"}, b""),
@@ -118,6 +121,7 @@ def test_stalled_body(start_server, make_client, key, headers, begun):
     assert make_client(server).get(key).status == 404
 
 
+@pytest.mark.slow
 def test_reader_that_does_not_read_holds_nobody_up(start_server, make_client, key):
     """Asks for many large answers and reads none: others are served, the process does not grow without bound."""
     server = start_server()

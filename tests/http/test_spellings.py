@@ -12,6 +12,8 @@ from support.client import Client
 from support.http_raw import Response
 from support.server import Server
 
+pytestmark = pytest.mark.slow
+
 JSON = {"Content-Type": "application/json"}
 NOON = "2099-06-01T12:00:00.000Z"
 # How a body is saved or sent: its encoding, its mark, its Content-Type.

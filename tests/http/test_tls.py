@@ -130,6 +130,7 @@ def test_old_ciphers_are_refused(server, certificate):
         TlsConnection(server.address, context)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("offered, chosen", [(["h2", "http/1.1"], "http/1.1"), (["http/1.1"], "http/1.1"), (None, None)])
 def test_the_protocol_is_agreed_on(server, certificate, offered, chosen):
     context = ssl.create_default_context(cafile=str(certificate.file))
@@ -153,6 +154,7 @@ def test_others_are_served_during_a_handshake(secured, certificate):
         assert other.exchange(GET_LIVE).status == 200
 
 
+@pytest.mark.slow
 def test_a_handshake_has_its_time(secured, certificate):
     server = secured("--header-timeout", "3s")  # The handshake of the request for the metrics must fit, too.
     with RawConnection(server.address) as silent:
@@ -193,6 +195,7 @@ def shown_by(server, *believed):
     raise AssertionError("none of the expected certificates")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["by itself", "when told"])
 def test_a_renewed_certificate_is_shown_without_a_restart(server, certificate, how):
     old = certificate.der()
@@ -215,6 +218,7 @@ def shown_of_any(server):
         return connection.shown()
 
 
+@pytest.mark.slow
 def test_what_cannot_be_used_leaves_the_old_one_in_force(server, certificate, tmp_path):
     old = certificate.der()
     other = Certificate(tmp_path, "other").make()
@@ -240,6 +244,7 @@ def test_both_files_are_needed(certificate, owns_process):
     assert "--tls-certificate FILE" in refused("--tls-key", certificate.key_file)
 
 
+@pytest.mark.slow
 def test_files_that_cannot_be_used_are_named(certificate, tmp_path, owns_process):
     other = Certificate(tmp_path, "other").make()
     locked = Certificate(tmp_path, "locked").make(passphrase="secret")
@@ -292,6 +297,7 @@ def test_a_certificate_for_somebody_else_is_not_believed(start_server, tmp_path)
     assert done.code == 4 and "mismatch" in done.err
 
 
+@pytest.mark.slow
 def test_health_asks_by_it(server, certificate):
     host, port = server.address
     command = [binary(), "health", "--listen", host, "--port", str(port), *certificate.options]

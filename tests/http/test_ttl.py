@@ -103,6 +103,7 @@ def test_expiry_survives_a_restart(start_server, make_client, key):
     until(lambda: client.get(key).status == 404, 10, "the key expires after the restart")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("text", BAD_HEADER)
 @pytest.mark.parametrize("form", ["raw", "json"])
 def test_bad_header(server, client, key, text, form):

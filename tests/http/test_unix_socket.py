@@ -35,6 +35,7 @@ def test_a_trusted_proxy_names_its_clients(start_server, path):
     proxy.close()
 
 
+@pytest.mark.slow
 def test_a_file_that_a_process_has_left_is_replaced(start_server, path):
     server = start_server("--socket", path)
     code, printed = run_to_exit("serve", "--store", "memory", "--port", "0", "--socket", path)

@@ -203,6 +203,7 @@ def test_another_data_directory_is_a_reset(start_server):
     assert resumed.opening.kind == "reset"
 
 
+@pytest.mark.slow
 def test_an_older_copy_of_the_data_is_a_reset(start_server, key):
     """The store gives the positions after the copy again, to other changes."""
     server = start_server()
@@ -256,6 +257,7 @@ def test_a_watcher_that_hangs_up_is_forgotten(start_server, key):
     until(lambda: watchers(server) == 0, 10, "all watches are closed")
 
 
+@pytest.mark.slow
 def test_a_watcher_that_does_not_read_is_cut_and_holds_nobody_up(start_server, key):
     server = start_server("--send-timeout", "1s")
     asleep = RawConnection(server.address)
@@ -293,6 +295,7 @@ def test_entries_and_watch_join_without_a_gap(client, watch, key):
     assert sorted(copy) == [key + "/a", key + "/b", key + "/c"]
 
 
+@pytest.mark.slow
 def test_many_watchers_through_a_restart_of_the_server(start_server, tmp_path):
     server = start_server()
     groups = [f"g{number}" for number in range(10)]

@@ -83,6 +83,7 @@ def test_sort_reads_a_large_list_with_its_weights(redis: RespConnection, key: st
     assert redis("LRANGE", key, 0, -1) == [b"%d" % number for number in reversed(numbers)]
 
 
+@pytest.mark.slow
 def test_sort_cannot_multiply_its_result_without_bound(redis: RespConnection, key: str) -> None:
     result = f"{key}:result"
     assert redis.pipeline([("RPUSH", key, *range(5000)), ("SET", result, "before")]) == [5000, "OK"]

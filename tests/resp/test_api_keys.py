@@ -352,6 +352,7 @@ def test_revocation_reaches_open_connections(start_server: Start, connect_redis:
     assert signed_in(plain, other)("DBSIZE") == 0
 
 
+@pytest.mark.slow
 def test_one_rate_covers_both_protocols(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:
     file = tmp_path / "keys"
     spent, resetting, fresh = (create(file, "--allow", ALL) for _ in range(3))

@@ -112,6 +112,7 @@ def test_huge_counts_are_refused(redis: RespConnection, key: str, count: int) ->
     assert redis("HRANDFIELD", key, 2**62) == [b"f"]
 
 
+@pytest.mark.slow
 def test_matching_has_a_limit(start_server: Start, connect_redis: Connect, tmp_path: Path, key: str) -> None:
     """The limit is lowest beside a write, and without the permission `script`."""
     api_key = create(tmp_path / "keys", "--allow", "read,write")
@@ -123,6 +124,7 @@ def test_matching_has_a_limit(start_server: Start, connect_redis: Connect, tmp_p
     assert redis("SSCAN", key, 0, "MATCH", "b" * 500 + "*") == [b"0", []]
 
 
+@pytest.mark.slow
 def test_an_answer_has_a_limit(redis: RespConnection, key: str) -> None:
     assert redis("SADD", key, b"m" * 500_000) == 1
     assert_error(redis("SRANDMEMBER", key, -100_000), "ERR", "--answer-bytes")
@@ -157,6 +159,7 @@ def test_memory_is_counted_as_bytes_arrive(start_server: Start, connect_redis: C
     until(lambda: held_bytes(server.address) == 0, 10, "they are given back")
 
 
+@pytest.mark.slow
 def test_unfinished_commands_cannot_take_all_memory(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT, "--inflight-bytes", "32MiB")
     senders, wire = [connect_redis(server) for _ in range(12)], encode("EXISTS", b"x" * 3 * MiB)
@@ -185,6 +188,7 @@ def test_a_command_has_its_time_but_an_idle_connection_stays(start_server: Start
     assert idle("PING") == "PONG"
 
 
+@pytest.mark.slow
 def test_what_waits_for_exec_is_counted(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT, "--inflight-bytes", "32MiB")
     redis = connect_redis(server)
@@ -210,6 +214,7 @@ def test_watched_keys_are_counted(start_server: Start, connect_redis: Connect) -
     assert held_bytes(server.address) == 0
 
 
+@pytest.mark.slow
 def test_unread_answers_are_bounded(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT, "--answer-bytes", "64MiB", "--send-timeout", "500ms")
     other, deaf = connect_redis(server), connect_redis(server)
@@ -226,6 +231,7 @@ def test_unread_answers_are_bounded(start_server: Start, connect_redis: Connect)
     assert other("STRLEN", "large") == MiB
 
 
+@pytest.mark.slow
 def test_large_answers_wait_for_their_reader(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT, "--answer-bytes", "64MiB")
     redis, value = connect_redis(server), b"x" * MiB
@@ -241,6 +247,7 @@ def test_large_answers_wait_for_their_reader(start_server: Start, connect_redis:
     assert sum(redis.read() == value for _ in range(100)) == 100
 
 
+@pytest.mark.slow
 def test_a_client_may_send_a_long_pipeline_before_it_reads(redis: RespConnection, key: str) -> None:
     value = b"x" * 2000
     answers = redis.pipeline([command for _ in range(4000) for command in (("INCR", key), ("ECHO", value))])

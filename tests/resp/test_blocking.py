@@ -216,6 +216,7 @@ def test_empty_polls_write_nothing(start_server: Start, connect_redis: Connect) 
     assert metrics.value("armazem_resp_commands_total", command="blpop") == 5
 
 
+@pytest.mark.slow
 def test_no_timeout_of_the_server_ends_a_wait(start_server: Start, connect_redis: Connect) -> None:
     brief = (word for name in ("idle", "body", "header", "send") for word in (f"--{name}-timeout", "2s"))
     server = start_server(*REDIS_PORT, *brief)
@@ -234,6 +235,7 @@ def test_a_stop_ends_waits_as_a_timeout_does(start_server: Start, connect_redis:
     assert waiter.rest() == b"*-1\r\n"
 
 
+@pytest.mark.slow
 def test_revocation_ends_a_wait(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:
     file = tmp_path / "keys"
     doomed, other = (create(file, "--allow", "read,write") for _ in range(2))
@@ -248,6 +250,7 @@ def test_revocation_ends_a_wait(start_server: Start, connect_redis: Connect, tmp
     assert staying.read() == [b"queue", b"job"]
 
 
+@pytest.mark.slow
 def test_a_waiter_keeps_no_memory_of_earlier_commands(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT)
     worker = connect_redis(server)
@@ -260,6 +263,7 @@ def test_a_waiter_keeps_no_memory_of_earlier_commands(start_server: Start, conne
     assert [worker.read(), worker.read()] == [[b"queue", LARGE_JOB], b"after"]
 
 
+@pytest.mark.slow
 def test_waiters_count_against_their_clients_share(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT, "--inflight-bytes", "16MiB")
     many_keys = encode("BLPOP", *(f"queue-{number}" for number in range(2000)), 0)

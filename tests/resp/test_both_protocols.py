@@ -140,6 +140,7 @@ def test_a_flush_spares_the_data_of_http(start_server: Start, connect_redis: Con
     assert redis.pipeline([("FLUSHALL",), ("DBSIZE",)]) == ["OK", 0]
 
 
+@pytest.mark.slow
 def test_scan_goes_on_while_the_disk_is_full(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT)
     names = [b"%04d" % number for number in range(2500)]
@@ -165,6 +166,7 @@ def test_a_cursor_outlives_its_process(start_server: Start, connect_redis: Conne
     assert_error(redis("SCAN", int(cursor) - 1), "ERR invalid cursor")
 
 
+@pytest.mark.slow
 def test_no_client_reaches_the_records_of_the_server(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT, "--redis-allow-flush")
     redis = connect_redis(server)
@@ -207,6 +209,7 @@ def test_exports_and_backups_keep_everything(start_server: Start, connect_redis:
     assert contents(start_server(*REDIS_PORT, data=tmp_path / "backup")) == expected
 
 
+@pytest.mark.slow
 def test_expired_records_of_a_cache_go_after_a_minute(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT, "--clock-trusted-after", "0")
     writes = [("SET", "expired", "1", "PX", 1), ("SET", "deleted", "1"), ("DEL", "deleted", "absent")]

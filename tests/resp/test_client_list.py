@@ -128,6 +128,7 @@ def test_a_client_that_does_not_read_is_found_and_ended(redis: RespConnection, n
     assert len(read_to_the_end(stuck)) < 30 * MiB
 
 
+@pytest.mark.slow
 def test_a_write_that_runs_gets_its_answer(redis: RespConnection, named: Open, key: str) -> None:
     """Otherwise its client would send it again."""
     writer = named("writer")

@@ -149,7 +149,7 @@ def test_every_list_and_sorted_set_command_is_drawn(peer):
     assert (lists | sorted_sets) - drawn == {"sort", "sort_ro"}  # test_differential_algorithms.py has these.
 
 
-@pytest.mark.parametrize("commands", [RandomCommands, LargeCollections])
+@pytest.mark.parametrize("commands", [RandomCommands, pytest.param(LargeCollections, marks=pytest.mark.slow)])
 def test_random_commands(comparison, seeded, commands):
     generator = commands(seeded, comparison.databases)
     while comparison.counts["answers"] < COMMANDS and len(comparison.failures) < FAILURES_MAX:
@@ -160,6 +160,7 @@ def test_random_commands(comparison, seeded, commands):
     comparison.conclude()
 
 
+@pytest.mark.slow
 def test_what_aborts_a_watch(comparison, seeded):
     generator = RandomCommands(seeded, comparison.databases[:1])
     while comparison.counts["answers"] < COMMANDS / 2 and len(comparison.failures) < FAILURES_MAX:
@@ -174,6 +175,7 @@ def test_what_aborts_a_watch(comparison, seeded):
     comparison.conclude()
 
 
+@pytest.mark.slow
 def test_rare_arguments_of_lists_and_sorted_sets(comparison):
     for case in RARE_CASES:
         with comparison.round() as (twin, *_):
@@ -182,6 +184,7 @@ def test_rare_arguments_of_lists_and_sorted_sets(comparison):
     comparison.conclude()
 
 
+@pytest.mark.slow
 def test_values_and_errors_of_scripts(comparison):
     with comparison.round() as (twin, *_):
         for script in random_scripts.fixed_scripts():
@@ -190,6 +193,7 @@ def test_values_and_errors_of_scripts(comparison):
     comparison.conclude()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("computation", [random_scripts.matching, random_scripts.json_and_back])
 def test_random_computations_of_scripts(ours, peer, seeded, computation, only_writer):  # noqa: ARG001 - as above
     comparison = Comparison(ours, peer, 2)

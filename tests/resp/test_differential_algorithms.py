@@ -155,6 +155,7 @@ def spoiled(command: Command) -> Iterator[Command]:
         yield from ([*command[:at], word, *command[at + 1 :]] for word in words)
 
 
+@pytest.mark.slow
 def test_mistakes_get_the_errors_of_redis(twin: Twin) -> None:
     if twin.version > (7, 2):
         pytest.skip("later versions check the arguments in another order, and accept more")
@@ -164,6 +165,7 @@ def test_mistakes_get_the_errors_of_redis(twin: Twin) -> None:
     assert not differences, "\n".join(differences)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("count", "encoding"), [(0, 1), (1, 1), (700, 1), (5000, 0), (40_000, 0)])
 def test_a_hyperloglog_moves_in_both_directions(twin: Twin, count: int, encoding: int) -> None:
     assert twin.differences([["pfadd", "own", *range(count)], ["pfcount", "own"]]) == []

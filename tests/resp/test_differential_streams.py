@@ -114,6 +114,7 @@ def is_comparable(command: Command) -> bool:
     return "~" not in words and not has_tiny_idle_time and not has_tiny_idle_filter
 
 
+@pytest.mark.slow
 def test_random_commands(twin: StreamTwin, seeded: random.Random) -> None:
     for _ in range(COMMANDS // COMMANDS_OF_A_ROUND):
         for connection in (twin.ours, twin.theirs):
@@ -130,6 +131,7 @@ def test_random_commands(twin: StreamTwin, seeded: random.Random) -> None:
     assert [name for name in names.split() if twin.answered[name] == 0] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "rule",
     [

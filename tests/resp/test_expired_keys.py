@@ -3,6 +3,8 @@
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
+
 from support.client import Client
 from support.commands import finish, start, url_of
 from support.renewals import LISTS, READS_BY_KEY, RENEWAL_LEAD_MS, reads_that_miss
@@ -15,6 +17,7 @@ from support.watching import wait_for_a_sweep
 MakeClient = Callable[[Server], Client]
 
 
+@pytest.mark.slow
 def test_no_read_misses_a_key_that_is_being_renewed(
     start_server: Start, connect_redis: Connect, make_client: MakeClient
 ) -> None:
@@ -25,6 +28,7 @@ def test_no_read_misses_a_key_that_is_being_renewed(
         assert reads_that_miss(server, "session", READS_BY_KEY | LISTS) == []
 
 
+@pytest.mark.slow
 def test_an_import_does_not_undo_a_delete(
     start_server: Start, connect_redis: Connect, make_client: MakeClient, tmp_path: Path
 ) -> None:
@@ -43,6 +47,7 @@ def test_an_import_does_not_undo_a_delete(
     assert connect_redis(server)("KEYS", "*") == [b"new"]
 
 
+@pytest.mark.slow
 def test_a_key_that_a_wrong_clock_hides_can_be_deleted(
     start_server: Start, connect_redis: Connect, make_client: MakeClient
 ) -> None:

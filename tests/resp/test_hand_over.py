@@ -59,6 +59,7 @@ def test_kill_between_pop_and_answer(
         server.kill()
 
 
+@pytest.mark.slow
 def test_elements_return_to_their_end_in_their_order(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT)
     redis = connect_redis(server)
@@ -79,6 +80,7 @@ def test_elements_return_to_their_end_in_their_order(start_server: Start, connec
     assert count(server, "resp_returned_elements") == 7
 
 
+@pytest.mark.slow
 def test_a_key_of_another_type_stays_and_the_loss_is_logged(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT)
     redis = connect_redis(server)
@@ -92,6 +94,7 @@ def test_a_key_of_another_type_stays_and_the_loss_is_logged(start_server: Start,
     until(lambda: any("could not return" in line["msg"] for line in log_lines(server)), 20, "the log says so")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["directly", "through a proxy"])
 def test_a_client_that_closes_during_the_pop_leaves_the_job(
     start_server: Start, connect_redis: Connect, way: str
@@ -123,6 +126,7 @@ def test_a_reset_in_the_middle_of_the_answer_leaves_the_job(start_server: Start,
     assert redis("BRPOP", "queue", 0) == [b"queue", LARGE_JOB]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ending", ["silence", "reset"])
 def test_a_job_that_is_lost_in_the_network_returns(start_server: Start, connect_redis: Connect, ending: str) -> None:
     """The reset is that of a machine that has started again."""
@@ -138,6 +142,7 @@ def test_a_job_that_is_lost_in_the_network_returns(start_server: Start, connect_
     assert redis("BRPOP", "queue", 0) == [b"queue", b"job"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ending", ["close", "silence"])
 def test_a_client_that_does_not_take_its_answer_leaves_the_job(
     start_server: Start, connect_redis: Connect, ending: str
@@ -156,6 +161,7 @@ def test_a_client_that_does_not_take_its_answer_leaves_the_job(
             rest.read(len(LARGE_JOB))
 
 
+@pytest.mark.slow
 def test_client_kill_of_a_waiter_that_is_being_served_loses_no_job(start_server: Start, connect_redis: Connect) -> None:
     """The pause before the kill varies with the number of writes, so it comes before, during or after the pop."""
     server = start_server(*REDIS_PORT, "--threads", "2")
@@ -187,6 +193,7 @@ def test_client_kill_in_the_middle_of_the_answer_leaves_the_job(start_server: St
             rest.read(len(LARGE_JOB))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ending", ["next command", "close", "reset", "silence", "stop"])
 def test_a_job_that_has_arrived_never_returns(start_server: Start, connect_redis: Connect, ending: str) -> None:
     server = start_server(*REDIS_PORT)
@@ -219,6 +226,7 @@ def test_a_job_needs_no_batch_besides_its_pop(start_server: Start, connect_redis
     assert count(server, "batcher_batches") - before <= jobs + 5 * (time.monotonic() - begun) + 1
 
 
+@pytest.mark.slow
 def test_large_jobs_of_many_workers_do_not_make_a_pop_too_large(
     start_server: Start, connect_redis: Connect, tmp_path: Path
 ) -> None:
@@ -235,6 +243,7 @@ def test_large_jobs_of_many_workers_do_not_make_a_pop_too_large(
         assert not is_error(answer), answer
 
 
+@pytest.mark.slow
 def test_a_job_that_has_arrived_stays_when_a_later_answer_times_out(
     start_server: Start, connect_redis: Connect
 ) -> None:
@@ -248,6 +257,7 @@ def test_a_job_that_has_arrived_stays_when_a_later_answer_times_out(
     assert connect_redis(server.restart())("EXISTS", "queue") == 0
 
 
+@pytest.mark.slow
 def test_internal_records_are_invisible(start_server: Start) -> None:
     server = start_server(*REDIS_PORT, "--redis-allow-flush", "--send-timeout", "10m")
     check_that_internal_records_are_invisible(server, server)

@@ -10,6 +10,8 @@ from support.client import Client
 from support.hostile_redis import OTHERS, SCRIPTS, prepare, under_attack
 from support.resp_checks import REDIS_PORT, Connect, Start, signed_in
 
+pytestmark = pytest.mark.slow
+
 ATTACKS = {**OTHERS, **{name: SCRIPTS[name] for name in ("loop", "many-strings")}}
 SMALL_LIMITS = ("--threads", "1", "--inflight-bytes", "64MiB", "--answer-bytes", "64MiB", "--script-time", "20ms")
 

@@ -133,6 +133,7 @@ def fresh_sides() -> Iterator[Sides]:
         yield made
 
 
+@pytest.mark.slow
 def test_a_large_database_is_counted_in_the_background(fresh_sides: Sides, connect_redis: Connect) -> None:
     redis = connect_redis(fresh_sides.listening)
     batches = [[f"{batch}-{number}" for number in range(5000)] for batch in range(3)]
@@ -153,6 +154,7 @@ def test_a_large_database_is_counted_in_the_background(fresh_sides: Sides, conne
     until(lambda: has({0: 5000, 9: 1}), 120, "the next count has ended", every=0.1)
 
 
+@pytest.mark.slow
 def test_a_flush_ends_the_count_of_a_large_database(redis: RespConnection) -> None:
     redis("SELECT", 4)
     for batch in range(3):
@@ -162,6 +164,7 @@ def test_a_flush_ends_the_count_of_a_large_database(redis: RespConnection) -> No
     assert key_counts(info(redis, "keyspace")) == {}
 
 
+@pytest.mark.slow
 def test_dbsize_may_take_longer_than_one_call_to_the_store(start_server: Start, connect_redis: Connect) -> None:
     """After a restart the keys are on the disk. Its delays make each of the 30 pages take about 0.2 s."""
     server = start_server(*REDIS_PORT, "--store-timeout", "4s")
@@ -177,6 +180,7 @@ def test_dbsize_may_take_longer_than_one_call_to_the_store(start_server: Start, 
         assert time.monotonic() - begun > 4, "the count must last longer than the timeout"
 
 
+@pytest.mark.slow
 def test_a_store_that_refuses_writes_shows(start_server: Start, connect_redis: Connect) -> None:
     assert info(connect_redis(start_server(*REDIS_PORT)))["aof_last_write_status"] == "ok"
     redis = connect_redis(start_server(*REDIS_PORT, "--store-reserve", "1024GiB"))

@@ -15,6 +15,7 @@ TOO_LARGE = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", TOO_LARGE)
 def test_the_rest_of_the_pipeline_runs(redis: RespConnection, key: str, kind: str) -> None:
     command, error = TOO_LARGE[kind]

@@ -3,10 +3,14 @@
 import time
 from pathlib import Path
 
+import pytest
+
 from support.api_keys import create
 from support.metrics import fetch_metrics
 from support.resp import RespConnection
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, signed_in
+
+pytestmark = pytest.mark.slow
 
 NAMES = [f"large/{number}" for number in range(32)]
 

@@ -4,6 +4,8 @@ import contextlib
 import threading
 from pathlib import Path
 
+import pytest
+
 from support.certificate import Certificate
 from support.client import Client
 from support.metrics import fetch_metrics
@@ -84,6 +86,7 @@ def test_metrics_count_each_command_once(start_server: Start, connect_redis: Con
     assert metrics.value("armazem_resp_malformed_total") == 1
 
 
+@pytest.mark.slow
 def test_a_slow_command_is_listed_with_its_folder(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT, "--slow-log", "1ms", "--script-time", "20ms")
     assert_error(connect_redis(server)("EVAL", "while true do end", 1, "orders/private"), "ERR")

@@ -92,6 +92,7 @@ def test_monitors_are_few(sides: Sides, connect_redis: Connect, monitor: RespCon
     until(lambda: late("MONITOR") == "OK", 20, "the place is free")
 
 
+@pytest.mark.slow
 def test_a_monitor_that_does_not_read_is_closed(sides: Sides, redis: RespConnection, monitor: RespConnection) -> None:
     for _ in range(40):  # Each line has 1.6 MB.
         assert redis("EXISTS", *[b"\x01" * 4000] * 100) == 0
@@ -125,6 +126,7 @@ def test_waiting_for_a_key_is_not_slow(redis: RespConnection) -> None:
     assert all(entry[2] < 2_000_000 for entry in redis("SLOWLOG", "GET", -1) if entry[3][0] == b"BLPOP")
 
 
+@pytest.mark.slow
 def test_the_log_keeps_the_newest(start_server: Start, connect_redis: Connect) -> None:
     redis = connect_redis(start_server(*REDIS_PORT, "--slow-log", "1ms", "--script-time", "10ms"))
     for number in range(130):

@@ -67,6 +67,7 @@ def test_a_flushdb_that_does_not_run_deletes_nothing(empty: RespConnection) -> N
     assert empty("DBSIZE") == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_allowed", [False, True])
 def test_database_0_keeps_its_guard(start_server: Start, connect_redis: Connect, is_allowed: bool) -> None:
     redis = connect_redis(start_server(*REDIS_PORT, *["--redis-allow-flush"] * is_allowed))
@@ -89,6 +90,7 @@ def test_flushall_empties_all_databases_at_once(connect_redis: Connect) -> None:
         assert redis("INFO", "keyspace") == b"# Keyspace\r\ndb15:keys=1,expires=0,avg_ttl=0\r\n"
 
 
+@pytest.mark.slow
 def test_an_api_key_reaches_only_its_own_keys(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:
     file = tmp_path / "keys"
     api_keys = [
@@ -106,6 +108,7 @@ def test_an_api_key_reaches_only_its_own_keys(start_server: Start, connect_redis
     assert everywhere("KEYS", "*") == [b"a", b"theirs"]
 
 
+@pytest.mark.slow
 def test_a_database_may_be_too_large_for_it(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:
     """Only the permission `script` lets a client hold up other writers for longer."""
     file = tmp_path / "keys"

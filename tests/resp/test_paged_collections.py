@@ -35,6 +35,7 @@ def members_of(redis: RespConnection, kind: str, key: str) -> list[bytes]:
     return sorted(names_in(kind, walk(redis, SCANNING[kind], key, 0, "COUNT", 500)[1]))
 
 
+@pytest.mark.slow
 def test_a_multi_has_20000_commands_on_one_hash(redis: RespConnection, key: str) -> None:
     fields = names(20_000)
     *_, written = redis.pipeline([("MULTI",), *(("HSET", key, field, field * 2) for field in fields), ("EXEC",)])
@@ -43,6 +44,7 @@ def test_a_multi_has_20000_commands_on_one_hash(redis: RespConnection, key: str)
     assert read == [field * 2 for field in fields]
 
 
+@pytest.mark.slow
 def test_a_multi_has_20000_commands_on_the_largest_record(redis: RespConnection, key: str) -> None:
     fields = names(128)
     assert redis("HSET", key, *(word for field in fields for word in (field, "v" * 100))) == 128
@@ -56,6 +58,7 @@ def test_a_script_sets_2000_fields(redis: RespConnection, key: str) -> None:
     assert redis.pipeline([("EVAL", script, 1, key), ("HLEN", key)]) == [1, 2000]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ADDING)
 def test_the_value_limit_holds_for_an_element(redis: RespConnection, key: str, kind: str) -> None:
     members = names(3, b"x" * (MiB - 100))
@@ -81,6 +84,7 @@ def test_a_walk_has_pages_and_finds_all_that_stays(redis: RespConnection, key: s
     assert max(map(len, pages)) <= 200
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", PICKING)
 def test_picks_are_members(redis: RespConnection, key: str, kind: str) -> None:
     members = set(names(300))
@@ -117,6 +121,7 @@ def test_a_dropped_transaction_leaves_the_pages_as_they_were(redis: RespConnecti
     assert members_of(redis, kind, key) == members
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "command", "instead"),
     [

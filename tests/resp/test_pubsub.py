@@ -140,6 +140,7 @@ def test_pubsub_counts_all_processes(
     until(lambda: publisher("PUBSUB", "NUMSUB", key) == [name, 1], 20, "a closed connection no longer counts")
 
 
+@pytest.mark.slow
 def test_the_subscribers_of_a_process_that_stops_no_longer_count(connect_redis: Connect) -> None:
     with own_sides() as own:
         subscriber = subscribed(connect_redis(own.listening), "SUBSCRIBE", "news")
@@ -160,6 +161,7 @@ def test_bad_subscriptions_change_nothing(publisher: RespConnection) -> None:
     assert publisher("PING") == "PONG"
 
 
+@pytest.mark.slow
 def test_subscriptions_count_against_the_share(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT, "--inflight-bytes", "8MiB")
     subscriber = subscribed(connect_redis(server), "PSUBSCRIBE", *(f"a{i}*" for i in range(200)))
@@ -173,6 +175,7 @@ def test_subscriptions_count_against_the_share(start_server: Start, connect_redi
     assert fetch_metrics(server.address).value("armazem_resp_subscribers") == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("answer_bytes", "sent_mib"), [("256MiB", 48), ("8MiB", 20)], ids=["32 MiB", "share"])
 def test_a_subscriber_that_does_not_read_is_closed(
     start_server: Start, connect_redis: Connect, answer_bytes: str, sent_mib: int
@@ -192,6 +195,7 @@ def test_a_subscriber_that_does_not_read_is_closed(
     until(lambda: held_bytes(server.address, "held_answer") == 0, 20, "its memory is given back")
 
 
+@pytest.mark.slow
 def test_a_large_message_is_copied_only_within_the_share(start_server: Start, connect_redis: Connect) -> None:
     size, budget = 8 * MiB, 64 * MiB
     server = start_server(*REDIS_PORT, "--threads", "1", "--value-max", "8MiB", "--answer-bytes", "64MiB")

@@ -93,6 +93,7 @@ class Party:
         return [answer, *map(all_until_fence, self.subscribers)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", [2, 3])
 def test_random_subscriptions_and_messages(
     sides: Sides, peer: RealRedis, connect_redis: Connect, seeded: Random, protocol: int
@@ -117,6 +118,7 @@ def test_random_subscriptions_and_messages(
 # ---- keyspace events
 
 
+@pytest.mark.slow
 def test_random_commands_have_the_events_of_redis(
     sides: Sides, peer: RealRedis, connect_redis: Connect, seeded: Random
 ) -> None:

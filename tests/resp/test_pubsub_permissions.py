@@ -91,6 +91,7 @@ def test_pubsub_shows_only_what_the_key_may_read(sign_in: SignIn) -> None:
     assert_error(sign_in("writer")("PUBSUB", "NUMPAT"), "NOPERM")
 
 
+@pytest.mark.slow
 def test_a_revoked_key_ends_its_subscriptions(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:
     file = tmp_path / "keys"
     doomed, other = (create(file, "--allow", "read,write") for _ in range(2))

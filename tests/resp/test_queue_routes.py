@@ -18,7 +18,7 @@ from support.wait import until
 from support.waiting import begin_wait
 
 
-@pytest.fixture(params=["1900", "64"])
+@pytest.fixture(params=["1900", pytest.param("64", marks=pytest.mark.slow)])
 def sides(request: pytest.FixtureRequest) -> Iterator[Sides]:
     with own_sides("--page-size", request.param, "--length-metrics", 'long,db2=a"b,absent,text') as made:
         yield made

@@ -1,5 +1,7 @@
 """RANDOMKEY, which draws among a few pages of keys, and WAIT, which counts no replica."""
 
+import pytest
+
 from support.resp import NULL, RespConnection
 from support.resp_checks import REDIS_PORT, Connect, Start, fill
 from support.wait import until
@@ -17,6 +19,7 @@ def test_randomkey_draws_the_live_keys_of_its_database(start_server: Start, conn
     assert redis("RANDOMKEY") == NULL
 
 
+@pytest.mark.slow
 def test_randomkey_reaches_beyond_the_first_page(start_server: Start, connect_redis: Connect) -> None:
     redis = connect_redis(start_server(*REDIS_PORT))
     names = [b"key:%04d" % number for number in range(9000)]

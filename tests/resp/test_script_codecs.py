@@ -34,6 +34,7 @@ def test_chosen_values_and_errors(redis: RespConnection, peer: RespConnection) -
     assert not found, "\n".join(found)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "draw", [codec_scripts.msgpack_unpacking, codec_scripts.struct_packing, codec_scripts.struct_unpacking]
 )

@@ -25,6 +25,7 @@ ENDLESS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("work", ENDLESS.values(), ids=ENDLESS)
 @pytest.mark.parametrize("guard", ["%s", "pcall(function() %s end)", "xpcall(function() %s end, tostring)"])
 def test_endless_work_exceeds_a_limit_and_its_writes_are_dropped(brief_redis, key, work, guard):
@@ -33,6 +34,7 @@ def test_endless_work_exceeds_a_limit_and_its_writes_are_dropped(brief_redis, ke
     assert brief_redis("GET", key) == NULL
 
 
+@pytest.mark.slow
 def test_an_answer_of_shared_maps_is_refused(start_server, connect_redis):
     redis = connect_redis(start_server("--redis-port", "0", "--answer-bytes", "2MiB"))
     assert isinstance(redis("EVAL", SHARED_TABLES % "{map = {a = t, b = t}}" + "return t", 0), Error)

@@ -24,6 +24,7 @@ MISSING = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", HOSTILE)
 def test_over_a_limit_its_writes_are_dropped(brief_redis: RespConnection, key: str, name: str) -> None:
     source, arguments = HOSTILE[name]
@@ -46,6 +47,7 @@ def test_a_value_that_ends_a_script_drops_its_writes(redis: RespConnection, key:
     assert redis("EXISTS", key) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FEW_INSTRUCTIONS)
 def test_time_is_counted_where_instructions_are_few(
     brief_server: Server, brief_redis: RespConnection, name: str
@@ -83,6 +85,7 @@ def test_the_error_names_the_limit_of_time(brief_redis: RespConnection) -> None:
         assert_error(brief_redis("EVAL", source, 0), f"{OVER_LIMIT} 20 ms of processor time (--script-time)")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("source", "limit"),
     [
@@ -112,6 +115,7 @@ def test_instructions_and_commands_have_no_limit(redis: RespConnection, key: str
     assert redis("EVAL", "local s, t = ('x'):rep(1e6), {} for i = 1, 30 do t[i] = i .. s end return #t", 0) == 30
 
 
+@pytest.mark.slow
 def test_after_a_long_script_its_client_waits_as_long(start_server: Start, connect_redis: Connect) -> None:
     """The script succeeds, and so it is charged for its time alone."""
     server = start_server(*REDIS_PORT)

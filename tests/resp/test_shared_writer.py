@@ -7,6 +7,8 @@ import threading
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+import pytest
+
 from support.api_keys import create
 from support.client import Client
 from support.metrics import fetch_metrics
@@ -39,6 +41,7 @@ def answered(connections: list[RespConnection]) -> int:
     return len(poll.poll(0))
 
 
+@pytest.mark.slow
 def test_a_write_passes_those_that_another_client_has_queued(
     start_server: Start, connect_redis: Connect, tmp_path: Path
 ) -> None:
@@ -83,6 +86,7 @@ def writes_always_waiting(connections: list[RespConnection]) -> Iterator[None]:
             thread.join()
 
 
+@pytest.mark.slow
 def test_the_sweep_goes_on_while_writes_wait(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT)
     redis = connect_redis(server)
@@ -111,6 +115,7 @@ def test_reads_go_on_when_the_disk_stalls_without_warning(
     assert reader("GET", "k") == b"new"
 
 
+@pytest.mark.slow
 def test_a_repeated_put_does_not_undo_a_later_set(
     start_server: Start, connect_redis: Connect, make_client: MakeClient
 ) -> None:

@@ -75,6 +75,7 @@ def test_entries_and_names_have_limits(redis: RespConnection, key: str) -> None:
     assert redis("XINFO", "CONSUMERS", key, group) == []
 
 
+@pytest.mark.slow
 def test_a_consumer_that_never_acknowledges_is_stopped_alone(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT)
     redis = connect_redis(server)
@@ -100,6 +101,7 @@ def test_a_consumer_that_never_acknowledges_is_stopped_alone(start_server: Start
     assert redis("XGROUP", "DESTROY", "s", "g") == 1
 
 
+@pytest.mark.slow
 def test_only_a_consumer_with_very_many_pending_entries_needs_a_permission_to_be_deleted(
     start_server: Start, connect_redis: Connect, tmp_path: Path
 ) -> None:
@@ -124,6 +126,7 @@ def test_the_lag_ends_when_a_group_has_passed_removed_entries(redis: RespConnect
     assert (group[b"last-delivered-id"], group[b"entries-read"], group[b"lag"]) == (b"5-0", 5, 0)
 
 
+@pytest.mark.slow
 def test_a_known_lag_is_the_number_of_unread_entries(redis: RespConnection, key: str, seeded: random.Random) -> None:
     redis("XGROUP", "CREATE", key, "g", 0, "MKSTREAM")
     for number in range(1, 501):

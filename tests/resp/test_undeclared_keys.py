@@ -54,6 +54,7 @@ def test_a_script_follows_a_long_chain_of_keys(redis: RespConnection, key: str) 
     assert redis("GET", f"{key}:30") == b"1"
 
 
+@pytest.mark.slow
 def test_a_script_cleans_thousands_of_jobs(server: Server, redis: RespConnection, key: str) -> None:
     # A cluster needs seconds for 10,000, so a busy machine would reach the timeout of the store.
     jobs = 10_000 if server.owned else 2000
@@ -124,6 +125,7 @@ def test_scripts_that_create_the_same_keys_lose_no_update(server: Server, connec
     assert connect_redis(server)("MGET", *sum(pairs, [])) == [b"4"] * 50
 
 
+@pytest.mark.slow
 def test_the_write_of_a_script_without_keys_outlives_a_crash(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT)
     assert connect_redis(server)("EVAL", "return redis.call('incr', 'count')", 0) == 1

@@ -1,7 +1,7 @@
 """Lua scripts that would hold up all writes if nothing stopped them: (source, arguments)."""
 
 # Lua's hash of a string of 40 bytes skips those at even positions.
-SAME_HASH = [b"".join(b"%cx" % digit for digit in b"%020d" % number) for number in range(30_000)]
+SAME_HASH = [("x".join(f"{number:020}") + "x").encode() for number in range(30_000)]
 
 LONG_TABLE = "local t = {} for i = 1, 2^17 do t[i] = 0.1 end "
 FEW_INSTRUCTIONS = {

@@ -4,6 +4,8 @@ import json
 from collections.abc import Callable, Iterable
 from typing import Any
 
+import pytest
+
 from support.metrics import fetch_metrics
 from support.resp import Error, RespConnection
 from support.server import Server
@@ -11,7 +13,7 @@ from support.server import Server
 MiB = 1 << 20
 REDIS_PORT = ("--redis-port", "0")
 TINY_PAGES = ("--page-size", "64")
-PAGE_SIZES = {"normal-pages": (), "tiny-pages": TINY_PAGES}
+PAGE_SIZES = {"normal-pages": (), "tiny-pages": pytest.param(TINY_PAGES, marks=pytest.mark.slow)}
 
 # The types of fixtures.
 Start = Callable[..., Server]
