@@ -130,6 +130,7 @@ def test_old_ciphers_are_refused(server, certificate):
         TlsConnection(server.address, context)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("offered, chosen", [(["h2", "http/1.1"], "http/1.1"), (["http/1.1"], "http/1.1"), (None, None)])
 def test_the_protocol_is_agreed_on(server, certificate, offered, chosen):
     context = ssl.create_default_context(cafile=str(certificate.file))
@@ -147,10 +148,16 @@ def test_who_offers_other_protocols_only_is_refused(server, certificate):
         TlsConnection(server.address, context)
 
 
+def test_others_are_served_during_a_handshake(secured, certificate):
+    server = secured("--header-timeout", "10m")
+    with RawConnection(server.address), connect(server, certificate) as other:
+        assert other.exchange(GET_LIVE).status == 200
+
+
+@pytest.mark.slow
 def test_a_handshake_has_its_time(secured, certificate):
-    server = secured("--header-timeout", "500ms")
-    with RawConnection(server.address) as silent, connect(server, certificate) as other:
-        assert other.exchange(GET_LIVE).status == 200, "while somebody says nothing"
+    server = secured("--header-timeout", "3s")  # The handshake of the request for the metrics must fit, too.
+    with RawConnection(server.address) as silent:
         assert silent.closed_by_server()
     assert metrics_of(server, certificate).value("armazem_http_rejected_total", reason="tls_handshake") == 1
 
@@ -164,7 +171,7 @@ def test_one_connection_too_many_is_told_so(secured, certificate):
 
 
 def test_a_server_that_stops_does_not_wait_for_handshakes(secured):
-    server = secured("--grace", "60s")
+    server = secured("--grace", "10m", "--header-timeout", "10m")
     with RawConnection(server.address):
         server.stop()  # bounded: well below the grace time
 
@@ -188,6 +195,7 @@ def shown_by(server, *believed):
     raise AssertionError("none of the expected certificates")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["by itself", "when told"])
 def test_a_renewed_certificate_is_shown_without_a_restart(server, certificate, how):
     old = certificate.der()
@@ -210,6 +218,7 @@ def shown_of_any(server):
         return connection.shown()
 
 
+@pytest.mark.slow
 def test_what_cannot_be_used_leaves_the_old_one_in_force(server, certificate, tmp_path):
     old = certificate.der()
     other = Certificate(tmp_path, "other").make()
@@ -217,7 +226,7 @@ def test_what_cannot_be_used_leaves_the_old_one_in_force(server, certificate, tm
     certificate.key_file.write_bytes(other.key_file.read_bytes())
     until(lambda: metrics_of(server, certificate).value("armazem_tls_file_broken") == 1, 10, "the broken file in /metrics")
     assert shown_of_any(server) == old
-    assert str(certificate.key_file) in server.log() and "stays in force" in server.log()
+    until(lambda: str(certificate.key_file) in server.log() and "stays in force" in server.log(), 10, "the line in the log")
     certificate.key_file.write_bytes(good_key)
     until(lambda: metrics_of(server, certificate).value("armazem_tls_file_broken") == 0, 10, "that it is mended")
 
@@ -235,6 +244,7 @@ def test_both_files_are_needed(certificate, owns_process):
     assert "--tls-certificate FILE" in refused("--tls-key", certificate.key_file)
 
 
+@pytest.mark.slow
 def test_files_that_cannot_be_used_are_named(certificate, tmp_path, owns_process):
     other = Certificate(tmp_path, "other").make()
     locked = Certificate(tmp_path, "locked").make(passphrase="secret")
@@ -287,6 +297,7 @@ def test_a_certificate_for_somebody_else_is_not_believed(start_server, tmp_path)
     assert done.code == 4 and "mismatch" in done.err
 
 
+@pytest.mark.slow
 def test_health_asks_by_it(server, certificate):
     host, port = server.address
     command = [binary(), "health", "--listen", host, "--port", str(port), *certificate.options]

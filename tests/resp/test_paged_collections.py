@@ -35,6 +35,7 @@ def members_of(redis: RespConnection, kind: str, key: str) -> list[bytes]:
     return sorted(names_in(kind, walk(redis, SCANNING[kind], key, 0, "COUNT", 500)[1]))
 
 
+@pytest.mark.slow
 def test_a_multi_has_20000_commands_on_one_hash(redis: RespConnection, key: str) -> None:
     fields = names(20_000)
     *_, written = redis.pipeline([("MULTI",), *(("HSET", key, field, field * 2) for field in fields), ("EXEC",)])
@@ -43,6 +44,7 @@ def test_a_multi_has_20000_commands_on_one_hash(redis: RespConnection, key: str)
     assert read == [field * 2 for field in fields]
 
 
+@pytest.mark.slow
 def test_a_multi_has_20000_commands_on_the_largest_record(redis: RespConnection, key: str) -> None:
     fields = names(128)
     assert redis("HSET", key, *(word for field in fields for word in (field, "v" * 100))) == 128
@@ -56,6 +58,7 @@ def test_a_script_sets_2000_fields(redis: RespConnection, key: str) -> None:
     assert redis.pipeline([("EVAL", script, 1, key), ("HLEN", key)]) == [1, 2000]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ADDING)
 def test_the_value_limit_holds_for_an_element(redis: RespConnection, key: str, kind: str) -> None:
     members = names(3, b"x" * (MiB - 100))
@@ -88,6 +91,7 @@ def test_a_higher_value_limit_makes_no_page_larger(start_server: Start, connect_
     assert cursor != b"0" and len(page) < 100
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", PICKING)
 def test_picks_are_members(redis: RespConnection, key: str, kind: str) -> None:
     members = set(names(300))
@@ -124,6 +128,7 @@ def test_a_dropped_transaction_leaves_the_pages_as_they_were(redis: RespConnecti
     assert members_of(redis, kind, key) == members
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "command", "instead"),
     [
@@ -138,8 +143,8 @@ def test_a_dropped_transaction_leaves_the_pages_as_they_were(redis: RespConnecti
 def test_a_refusal_names_the_limit_and_the_remedy(
     start_server: Start, connect_redis: Connect, kind: str, command: list[Any], instead: str
 ) -> None:
-    redis = connect_redis(start_server(*REDIS_PORT, "--answer-bytes", "32MiB"))
-    for number in range(40):
+    redis = connect_redis(start_server(*REDIS_PORT, "--answer-bytes", "8MiB"))
+    for number in range(10):
         redis(*adding(kind, "large", [b"%02d" % number + b"x" * 1_000_000]))
     assert_error(redis(command[0], "large", *command[1:]), "ERR", "bytes", instead)
-    assert redis(COUNTING[kind], "large") == 40
+    assert redis(COUNTING[kind], "large") == 10
