@@ -41,7 +41,7 @@ Single stages:
   failover      a cluster under load loses a tier or a node, or is restarted
   machines      three machines in namespaces: the guide's commands, and the loss of each machine under load
   current       contract tests, HTTP contract and the loss of each tier on RabbitMQ 4, Valkey and PostgreSQL 18
-  released      the HTTP, Redis and CLI tests of earlier releases against today's program
+  released      the HTTP, Redis, CLI and library tests of earlier releases against today's program
   deploy        Kubernetes manifests, alert rules and dashboards
   docker        the system in containers
   distributions ./start.sh in a newly installed Debian 12 and 13, and a build with current libraries; not part of ci

@@ -2,7 +2,7 @@
 # Gives the time that CI has left to the stages that do not always run. Sourced by test.sh.
 
 # Each stage stands with its minutes on two idle cores, after the stages that always run.
-rotation=(released:12 failover:10 simulation:4 applications:18 asan:8 faults:9 cluster:22 extras:7 current:10 machines:14
+rotation=(released:25 failover:10 simulation:4 applications:18 asan:8 faults:9 cluster:22 extras:7 current:10 machines:14
   tsan:10 docker:30 deploy:4)
 
 # rotate TURN MINUTES: goes once round the list, beginning at TURN, and runs each stage that should end before the whole
