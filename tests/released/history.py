@@ -8,10 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from support.cache import CACHE
 from support.server import ROOT
 from support.wait import SCALE
-
-CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "armazem/released"
 
 
 def extract(commit: str, folder: Path, *paths: str) -> None:
@@ -49,7 +48,7 @@ def program_of(commit: str, variable: str) -> Path:
     """Returns the program that the variable names. Otherwise it builds one, which all checkouts share."""
     if given := os.environ.get(variable):
         return Path(given)
-    program = CACHE / commit / "armazem"
+    program = CACHE / "released" / commit / "armazem"
     program.parent.mkdir(parents=True, exist_ok=True)
     with program.with_name("lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)

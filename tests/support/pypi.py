@@ -25,8 +25,10 @@ def version(package):
 
 def program(name, package):
     """The path of `name`, installed when it is not there yet. NotInstalled says why not."""
-    lock = hashlib.sha256((LOCKS / f"{package}.txt").read_bytes() + sys.version.encode()).hexdigest()
-    folder = CACHE / "pypi" / f"{package}-{lock[:16]}"
+    # A virtual environment works only at the path where it was made, and with the Python that made it.
+    parent = (CACHE / "pypi").resolve()
+    lock = hashlib.sha256((LOCKS / f"{package}.txt").read_bytes() + sys.version.encode() + bytes(parent)).hexdigest()
+    folder = parent / f"{package}-{lock[:16]}"
     try:
         folder.mkdir(parents=True, exist_ok=True)
         with open(folder / "lock", "w") as shared:
