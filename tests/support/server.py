@@ -17,8 +17,6 @@ from support.wait import SCALE
 ROOT = Path(__file__).resolve().parents[2]
 START_SECONDS = 60 * SCALE
 STOP_SECONDS = 60 * SCALE
-# On a busy machine, large writes exceed the default. A test's own flag or variable overrides this.
-LONG_STORE_TIMEOUT = {"ARMAZEM_STORE_TIMEOUT": "100s"}
 # The HTTP tests over TLS: every server speaks it, and so does whoever connects to its address.
 TLS = os.environ.get("ARMAZEM_TEST_TLS") == "1"
 SANITIZER_MARKS = (
@@ -93,8 +91,7 @@ class Server:
         if data is None:
             self.data.mkdir(mode=0o700)
         self.args = [str(arg) for arg in args]
-        has_default_store = "--store" not in self.args and "ARMAZEM_STORE" not in (env or {})
-        self.env = {**LONG_STORE_TIMEOUT, **(env or {})} if has_default_store else env
+        self.env = env
         self.prefix = list(prefix)
         self.process = None
         self.lines = []
