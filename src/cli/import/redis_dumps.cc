@@ -121,15 +121,21 @@ Result<void> refuse_typed_commands(std::string_view head) {
 }
 
 Result<void> refuse_object_of_types(const JsonBeginning& object) {
-  const auto is_of_dump = [](const std::string& json) {
-    return is_certainly_of_dump(marks_of_object(json_beginning(json)));
-  };
-  if (std::ranges::none_of(object.values, is_of_dump)) return {};
+  bool is_certain = false;
+  for (const std::string& json : object.values) {
+    const JsonBeginning member = json_beginning(json);
+    const DumpMarks marks = marks_of_object(member);
+    const bool is_cut_off = json.empty() || (json.starts_with('{') && json.find('}') == std::string::npos);
+    if (!is_type_of_redis(marks.type) && !is_cut_off) return {};
+    is_certain = is_certain || is_certainly_of_dump(marks);
+  }
+  if (!is_certain) return {};
   return fail(ErrorCode::invalid_argument, dump_with_types() + ". To store each member as JSON, use --format json");
 }
 
 Result<void> refuse_entry_of_dump(const DumpMarks& marks, std::uint64_t line) {
-  const bool loses_nothing = !is_type_of_collection(marks.type) && marks.database == "0" && marks.ttl != "-1";
+  const bool is_in_first_database = parse_digits<std::uint64_t>(marks.database) == 0U;
+  const bool loses_nothing = !is_type_of_collection(marks.type) && is_in_first_database && marks.ttl != "-1";
   if (loses_nothing || !is_certainly_of_dump(marks)) return {};
   return wrong_in_line(line, dump_with_types() + ". If it is no dump, rename its 'type' or 'db'");
 }
