@@ -42,6 +42,8 @@ class Container {
   };
 
   // With a problem, it is empty and must not be saved.
+  [[nodiscard]] Shape shape() const noexcept { return shape_; }
+  [[nodiscard]] bool is_paged() const noexcept { return head_.has_value(); }
   [[nodiscard]] Problem problem() const noexcept { return problem_; }
   [[nodiscard]] std::uint64_t size() const noexcept { return head_ ? head_->count() : flat_.size(); }
   [[nodiscard]] bool empty() const noexcept { return size() == 0; }
@@ -55,8 +57,6 @@ class Container {
   // `key` must have been declared with its value, or opened. `view` must outlive the container.
   Container(TransactionView& view, std::size_t key, Shape shape, Start start);
 
-  [[nodiscard]] Shape shape() const noexcept { return shape_; }
-  [[nodiscard]] bool is_paged() const noexcept { return head_.has_value(); }
   void refuse_as_malformed() noexcept;
   [[nodiscard]] bool is_too_many_for_flat(std::size_t members) const noexcept;
   [[nodiscard]] bool has_too_many_flat_members() const noexcept { return is_too_many_for_flat(flat_.size()); }

@@ -18,6 +18,10 @@ namespace armazem::resp {
 namespace {
 
 constexpr std::size_t pattern_step_work = 16;
+// Nothing looks at the time during a match, so a large transaction gets no more steps than an ordinary one.
+constexpr std::size_t pattern_steps_max = unit_work_min / pattern_step_work;
+// Lua's `unpack` fails near 8,000 elements.
+constexpr std::size_t unpacked_elements_max = 7'900;
 
 template <class Kind>
 std::optional<Kind> if_usable(Call& call, Kind collection) {
@@ -41,36 +45,42 @@ void with_named_members(Call& call, Shape shape, const Use& use) {
   }
 }
 
-void keep_matching(Call& call, Collection& members, std::string_view pattern) {
-  if (pattern == "*") return;
-  // Nothing looks at the time meanwhile, so a large transaction gets no more steps than an ordinary one.
-  constexpr std::size_t steps_max = unit_work_min / pattern_step_work;
+// Returns false if `steps_max` was not enough. Matching members are missing then.
+bool keep_matching(Call& call, Collection& members, std::string_view pattern, std::size_t steps_max) {
+  if (pattern == "*") return true;
   std::size_t steps_left = steps_max;
   std::erase_if(members, [&](const CollectionMember& member) {
     steps_left -= std::min(steps_left, pattern.size() / 16);  // This pays for stars at its end.
     return !matches_pattern(pattern, member.name, steps_left);
   });
-  call.allowance.work += steps_left == 0 ? call.allowance.work_max + 1 : (steps_max - steps_left) * pattern_step_work;
+  call.allowance.work += (steps_max - steps_left) * pattern_step_work;
+  return steps_left > 0;
 }
 
-std::size_t members_of_page(std::optional<std::size_t> count) noexcept {
-  constexpr std::size_t count_default = 10;  // Redis has the same.
-  return std::min(count.value_or(count_default), scanned_members_max);
+// Programs for 0.2.0 may read only the first page. So that has all matches, unless COUNT asks for fewer members, or a
+// limit is in the way that smaller pages avoid. As in Redis, COUNT does not divide a small collection.
+std::optional<Collection> all_matches(Call& call, Members& members, const ScanOptions& options) {
+  if (!members.is_paged()) return std::nullopt;  // Its only page has them.
+  const bool wants_pages = options.count && *options.count < members.size();
+  std::optional<Collection> all =
+      members.all_within(wants_pages ? limits::flat_bytes_max : limits::ordered_collection_bytes_max);
+  if (!all || !keep_matching(call, *all, options.pattern, pattern_steps_max / 2)) return std::nullopt;
+  const std::size_t elements = all->size() * (members.shape() == Shape::set ? 1 : 2);
+  if (call.script != nullptr && elements > unpacked_elements_max) return std::nullopt;
+  return all;
 }
 
-MemberPage scanned_page(SortedSet& set, std::uint64_t cursor, std::optional<std::size_t> count) {
-  return set.scan(cursor, members_of_page(count));
-}
-
-// Programs for 0.2.0 may read only the first page. So that has all members, unless they are too large or COUNT asks for
-// fewer. As in Redis, COUNT does not divide a small collection.
-MemberPage scanned_page(Members& members, std::uint64_t cursor, std::optional<std::size_t> count) {
-  const bool wants_pages = count && *count < members.size();
-  const std::size_t bytes_max = wants_pages ? limits::flat_bytes_max : limits::ordered_collection_bytes_max;
-  if (std::optional<Collection> all = cursor == 0 ? members.all_within(bytes_max) : std::nullopt) {
-    return {std::move(*all)};
+template <class Kind>
+MemberPage scanned_page(Call& call, Kind& members, std::uint64_t cursor, const ScanOptions& options) {
+  if constexpr (std::is_same_v<Kind, Members>) {
+    if (auto all = cursor == 0 ? all_matches(call, members, options) : std::nullopt) return {std::move(*all)};
   }
-  return members.scan(cursor, members_of_page(count));
+  constexpr std::size_t count_default = 10;  // Redis has the same.
+  MemberPage page = members.scan(cursor, std::min(options.count.value_or(count_default), scanned_members_max));
+  if (!keep_matching(call, page.members, options.pattern, pattern_steps_max)) {
+    call.allowance.work += call.allowance.work_max + 1;
+  }
+  return page;
 }
 
 void reply_scanned(Call& call, const MemberPage& page, Shape shape) {
@@ -254,8 +264,7 @@ void scan_members(Call& call, Shape shape) {
     const auto options =
         parse_scan_options(members.empty() ? Arguments() : call.arguments.subspan(3), false, call.reply);
     if (!options) return;
-    MemberPage page = scanned_page(members, *cursor, options->count);
-    keep_matching(call, page.members, options->pattern);
+    const MemberPage page = scanned_page(call, members, *cursor, *options);
     if (call.spend()) reply_scanned(call, page, shape);
   });
 }
