@@ -73,10 +73,10 @@ class PostgresFaultTest : public PostgresTest {
     auto through =
         options_at(schema_->url_at(proxy_->address()) + "&sslmode=disable&application_name=" + schema_->name());
     through.write_connections = 1;
+    through.connect_timeout = options().connect_timeout;  // A login outlasts a pause of the proxy.
     store_ = open(through);
     ASSERT_TRUE(eventually([&] { return health(*store_).ok; }));
-    // The first try may meet the pool between two connects.
-    ASSERT_TRUE(eventually([&] { return apply(*store_, {put("warm", "up", 1)}).has_value(); }));
+    ASSERT_TRUE(apply(*store_, {put("warm", "up", 1)}).has_value());
   }
   void TearDown() override { store_.reset(); }
 
