@@ -6,9 +6,9 @@ rotation=(released:25 failover:10 simulation:4 applications:18 asan:8 faults:9 c
   tsan:10 docker:30 deploy:4)
 
 # rotate TURN MINUTES: goes once round the list, beginning at TURN, and runs each stage that should end before the whole
-# run is MINUTES old. It adds their names to `summary`.
+# run is MINUTES old. The first may take 15 minutes more, or long stages would never run. It adds the names to `summary`.
 rotate() {
-  local first=$(($1 % ${#rotation[@]})) end=$(($2 * 60)) entry ran=() left=()
+  local first=$(($1 % ${#rotation[@]})) end=$((($2 + 15) * 60)) entry ran=() left=()
   for entry in "${rotation[@]:first}" "${rotation[@]:0:first}"; do
     if [ $((SECONDS + ${entry#*:} * 60)) -le "$end" ]; then
       "stage_${entry%:*}"
@@ -16,6 +16,7 @@ rotate() {
     else
       left+=("${entry%:*}")
     fi
+    end=$(($2 * 60))
   done
   summary+=$'\n'"stages that had their turn: ${ran[*]:-none}"
   [ ${#left[@]} -eq 0 ] || summary+=$'\n'"not run, because $2 minutes are not enough: ${left[*]}"

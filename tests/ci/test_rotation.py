@@ -23,10 +23,15 @@ def shell(lines):
 
 @pytest.mark.parametrize(
     ("turn", "minutes", "slowness", "expected"),
-    [(0, 55, 1, "abc"), (4, 55, 1, "bca"), (0, 35, 1, "ac"), (1, 35, 1, "b"), (0, 35, 3, "a"), (0, 5, 1, "")],
+    [(0, 55, 1, "abc"), (4, 55, 1, "bca"), (0, 35, 1, "ac"), (1, 35, 1, "b"), (0, 35, 3, "a"), (1, 5, 1, "")],
 )
 def test_stages_run_in_turn_while_they_fit(turn, minutes, slowness, expected):
     assert shell(f"{STAGES} slowness={slowness}; rotate {turn} {minutes}").split() == list(expected)
+
+
+def test_only_the_first_stage_may_take_longer():
+    assert shell(f"{STAGES} slowness=1; rotate 1 20").split() == ["b"]
+    assert shell(f"{STAGES} slowness=1; rotate 0 5").split() == ["a"]
 
 
 def test_the_summary_names_what_did_not_run():

@@ -28,6 +28,7 @@ CONFIGURATIONS = {
     Language.SHELL: {".shellcheckrc"},
     Language.JAVASCRIPT: {"eslint.config.mjs", "jsconfig.json", "tests/hygiene/package-lock.json"},
 }
+TIDY_CONFIGURATION = {".clang-tidy", "tests/support/locks/clang-tidy.txt"}
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -79,6 +80,9 @@ def checks(selection: Selection, arguments: argparse.Namespace) -> list[tuple[st
     cpp = written_in(Language.CPP, selection.wanted)
     if selection.is_everything:
         cpp = [file for file in cpp if file in selection.new or is_of_the_program(file)]
+    elif not cpp and not TIDY_CONFIGURATION.isdisjoint(map(str, selection.wanted)):
+        print("The configuration of clang-tidy is tried on one source. ./test.sh linters checks the others.")
+        cpp = [file for file in sorted(selection.new) if file.suffix == ".cc"][:1]
     tidy = partial(clang_tidy, selection=selection, builds=arguments.build, fail_fast=arguments.fail_fast)
     return [
         ("ruff format", partial(linters.ruff_format, fix=arguments.fix), linted(Language.PYTHON)),

@@ -275,6 +275,13 @@ def test_unchanged_users_of_a_changed_or_deleted_file_are_checked(repository):
     assert repository.faulty_files("--changed") == {"a.cc", "user.cc", "bench/user.py"}
 
 
+def test_a_new_configuration_of_clang_tidy_is_tried(repository):
+    repository.commit({"a.cc": BAD_CPP})
+    repository.configure("a.cc")
+    repository.commit({".clang-tidy": "---\n"})
+    assert repository.faulty_files("--since", "HEAD~1") == {"a.cc"}
+
+
 def test_the_many_users_of_a_header_are_counted_and_left_to_the_whole_run(repository):
     users = {f"user{number}.cc": '#include "a.h"\n' for number in range(20)}
     repository.commit({"a.h": "int one();\n", **users})

@@ -210,7 +210,7 @@ OF_A593AB0 = [
     LeftOut(
         "resp/test_script_limits.py::test_a_bad_script_changes_nothing",
         Reason.LIFTED_LIMIT,
-        "the refusal of a script's undeclared key",
+        "the refusal of a script's undeclared key, and of MOVE in a script",
     ),
     LeftOut(
         "resp/test_script_limits.py::test_the_error_names_the_limit",
