@@ -26,7 +26,7 @@ KILLS = int(os.environ.get("ARMAZEM_CRASH_ROUNDS", "3"))
 SILENCE_SECONDS = 120  # Longer than a failover, or than the lease of a dead API's hand-over records.
 LIBRARIES = {
     "sidekiq": lambda: toolchains.sidekiq("ledger.rb"),
-    "bullmq": lambda: toolchains.node_jobs("ledger.mjs"),
+    "bullmq": lambda: toolchains.node_jobs("ledger.mjs", least=18),  # CI must run it on the Node.js of Debian 12.
     "celery": lambda: toolchains.python_jobs("celery_ledger.py"),
 }
 
