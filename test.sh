@@ -173,7 +173,7 @@ stage_quick() {
 
 This installs missing packages, and builds the program and its unit tests. It then tests HTTP, the Redis protocol, the
 command line, kill -9, the data of released versions, and a real cluster on free ports.
-On two cores it takes 6 to 15 minutes, or about 3 once it is built. ./test.sh --help lists the other tests.
+On two cores it takes 6 to 15 minutes, or about 4 once it is built. ./test.sh --help lists the other tests.
 EOT
   packages build quick-test
   configure release "${with_tests[@]}" "$@"
