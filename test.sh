@@ -196,6 +196,7 @@ after_quick() {
   stage_scripts
   contract_tests
   pytests "the cluster loses Redis" release "tests/e2e/test_tiers_away.py::test_one_tier_away[redis-stopped]"
+  through_nginx "large collections on the cluster" tests/resp/test_differential.py -k "normal and LargeCollections"
   through_nginx "client libraries on the cluster" tests/clients -m "not installs"
 }
 

@@ -20,7 +20,7 @@ void push_answer_part(lua_State* lua, std::string_view& rest);
 void push_map_or_set(lua_State* lua, bool is_map, int size, std::string_view& rest) {
   lua_createtable(lua, 0, 1);
   lua_createtable(lua, 0, size);
-  for (int i = 0; i < size; ++i) {
+  for (int i = 0; i < size && !rest.empty(); ++i) {
     push_answer_part(lua, rest);
     is_map ? push_answer_part(lua, rest) : lua_pushboolean(lua, 1);
     lua_rawset(lua, -3);
@@ -36,6 +36,8 @@ void push_double(lua_State* lua, const std::string& digits) {
 }
 
 void push_answer_part(lua_State* lua, std::string_view& rest) {
+  // If pages are missing, an answer can have fewer elements than it announces. That pass is void, and is repeated.
+  if (rest.empty()) return lua_pushboolean(lua, 0);
   const char type = rest.front();
   const std::string_view line = rest.substr(1, rest.find('\r') - 1);
   rest.remove_prefix(line.size() + 3);
@@ -52,7 +54,7 @@ void push_answer_part(lua_State* lua, std::string_view& rest) {
   }
   if (type != '*') return push_map_or_set(lua, type == '%', static_cast<int>(number), rest);
   lua_createtable(lua, static_cast<int>(number), 0);
-  for (int i = 1; i <= number; ++i) {
+  for (int i = 1; i <= number && !rest.empty(); ++i) {
     push_answer_part(lua, rest);
     lua_rawseti(lua, -2, i);
   }
