@@ -41,9 +41,9 @@ class Container {
     malformed,  // The value was stored through HTTP with this content type.
   };
 
-  // With a problem, it is empty and must not be saved.
   [[nodiscard]] Shape shape() const noexcept { return shape_; }
   [[nodiscard]] bool is_paged() const noexcept { return head_.has_value(); }
+  // With a problem, it is empty and must not be saved.
   [[nodiscard]] Problem problem() const noexcept { return problem_; }
   [[nodiscard]] std::uint64_t size() const noexcept { return head_ ? head_->count() : flat_.size(); }
   [[nodiscard]] bool empty() const noexcept { return size() == 0; }
