@@ -11,6 +11,7 @@ from support.metrics import fetch_metrics, parse
 from support.resp import RespConnection
 from support.server import Server, binary, child_environment
 from support.tls import TlsConnection
+from support.wait import until
 
 
 def used(address):
@@ -40,10 +41,12 @@ def worker_metrics(worker_address):
 
 @pytest.fixture(scope="session")
 def rocksdb_metrics():
-    server = Server("--redis-port", "0")
+    server = Server("--redis-port", "0", "--length-metrics", "jobs")
     try:
         with RespConnection(server.start().redis_address) as redis:
             redis("PING")
+        length = ("armazem_key_length", (("db", "0"), ("key", "jobs")))
+        until(lambda: length in fetch_metrics(server.address).samples, 30, "the first measured length")
         yield used(server.address)
     finally:
         server.close()
