@@ -34,6 +34,12 @@ def test_only_the_first_stage_may_take_longer():
     assert shell(f"{STAGES} slowness=1; rotate 0 5").split() == ["a"]
 
 
+def test_a_slow_machine_does_not_run_into_the_limit():
+    run = f"{STAGES} slowness=2; limit=$((87 * 60))"
+    assert shell(f"{run}; SECONDS=$((30 * 60)); rotate 1 50").split() == ["c"]
+    assert shell(f"{run}; SECONDS=$((20 * 60)); rotate 1 50").split() == ["b"]
+
+
 def test_the_summary_names_what_did_not_run():
     assert shell(f'{STAGES} slowness=1; rotate 0 35; echo "$summary"').splitlines()[-2:] == [
         "stages that had their turn: a c",
