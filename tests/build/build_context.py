@@ -14,6 +14,7 @@ def rules_of(text):
         if not line or line.startswith("#"):
             continue
         assert not re.search(r"[\[\\]", line), f"this reader knows no classes of characters and no escapes: {line}"
+        assert not re.match(r"!.*[*?].*/", line), f"Docker's classic builder admits no folder by a wildcard: {line}"
         parts = re.findall(r"\*\*/|\*\*|.", os.path.normpath(line.removeprefix("!")).lstrip("/"))
         pattern = "".join(WILDCARDS.get(part, re.escape(part)) for part in parts)
         rules.append((line.startswith("!"), re.compile(f"{pattern}(?:/.*)?")))
