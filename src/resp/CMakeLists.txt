@@ -1,6 +1,5 @@
 armazem_layer(resp
   SOURCES
-    blocking_runner.cc
     commands/bitmaps.cc
     commands/blocking.cc
     commands/call.cc
@@ -30,6 +29,11 @@ armazem_layer(resp
     commands/subcommands.cc
     commands/subsequences.cc
     connection.cc
+    execution/blocking_runner.cc
+    execution/planner.cc
+    execution/run.cc
+    execution/run_recorder.cc
+    execution/runner.cc
     introspection/introspection.cc
     introspection/key_census.cc
     introspection/monitors.cc
@@ -38,7 +42,6 @@ armazem_layer(resp
     name_digest.cc
     output.cc
     permissions.cc
-    planner.cc
     protocol/request_parser.cc
     protocol/words.cc
     proxy_line.cc
@@ -47,9 +50,6 @@ armazem_layer(resp
     pubsub/subscriber.cc
     pubsub/subscriber_counts.cc
     pubsub/subscription_table.cc
-    run.cc
-    run_recorder.cc
-    runner.cc
     scripts/bit.cc
     scripts/cjson_decode.cc
     scripts/cjson_encode.cc
@@ -87,14 +87,14 @@ armazem_layer(resp
 
 armazem_test(resp_test LABEL unit
   SOURCES
-    blocking_runner_test.cc
     commands/command_test.cc
     commands/options_test.cc
-    planner_test.cc
+    execution/blocking_runner_test.cc
+    execution/planner_test.cc
+    execution/run_test.cc
+    execution/runner_test.cc
     pubsub/broker_test.cc
     pubsub/subscriber_counts_test.cc
-    run_test.cc
-    runner_test.cc
     scripts/block_cache_test.cc
     session/multi_test.cc
   USES armazem_resp armazem_test_doubles armazem_io)

@@ -14,14 +14,14 @@
 #include <string>
 
 #include "io/io_handle.h"
-#include "resp/blocking_runner.h"
 #include "resp/deliveries.h"
+#include "resp/execution/blocking_runner.h"
+#include "resp/execution/planner.h"
+#include "resp/execution/run_recorder.h"
+#include "resp/execution/runner.h"
 #include "resp/input.h"
 #include "resp/output.h"
-#include "resp/planner.h"
 #include "resp/proxy_line.h"
-#include "resp/run_recorder.h"
-#include "resp/runner.h"
 #include "resp/server.h"
 
 namespace armazem::resp {

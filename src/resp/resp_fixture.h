@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "adapters/memory/memory_store.h"
+#include "resp/execution/planner.h"
+#include "resp/execution/runner.h"
 #include "resp/introspection/introspection.h"
-#include "resp/planner.h"
 #include "resp/pubsub/broker.h"
-#include "resp/runner.h"
 #include "service/applier.h"
 #include "support/faulty_store.h"
 #include "support/run_task.h"

@@ -9,7 +9,7 @@
 
 #include "adapters/rocksdb/rocksdb_store.h"
 #include "core/counter_text.h"
-#include "resp/run.h"
+#include "resp/execution/run.h"
 #include "support/mutations.h"
 #include "support/run_task.h"
 #include "support/temp_dir.h"

@@ -1,6 +1,6 @@
 // The part of an API process that serves job queues: the real lines of waiters, hand-over and leases, on a simulated feed.
 //
-// A blocking pop takes the steps of resp/blocking_runner.cc, without its parser, permissions and socket.
+// A blocking pop takes the steps of resp/execution/blocking_runner.cc, without its parser, permissions and socket.
 #pragma once
 
 #include <chrono>

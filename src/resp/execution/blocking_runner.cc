@@ -1,4 +1,4 @@
-#include "resp/blocking_runner.h"
+#include "resp/execution/blocking_runner.h"
 
 #include <algorithm>
 #include <tuple>

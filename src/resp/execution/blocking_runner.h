@@ -16,7 +16,7 @@
 
 #include "async/event.h"
 #include "async/scope.h"
-#include "resp/runner.h"
+#include "resp/execution/runner.h"
 #include "service/hand_over.h"
 #include "service/waiter_lines.h"
 

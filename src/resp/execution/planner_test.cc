@@ -1,4 +1,4 @@
-#include "resp/planner.h"
+#include "resp/execution/planner.h"
 
 #include "resp/limits.h"
 #include "resp/resp_fixture.h"

@@ -1,4 +1,4 @@
-#include "resp/runner.h"
+#include "resp/execution/runner.h"
 
 #include "resp/resp_fixture.h"
 

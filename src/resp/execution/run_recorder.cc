@@ -1,4 +1,4 @@
-#include "resp/run_recorder.h"
+#include "resp/execution/run_recorder.h"
 
 #include <chrono>
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "resp/run.h"
+#include "resp/execution/run.h"
 #include "resp/session/session.h"
 
 namespace armazem::resp {

@@ -1,5 +1,5 @@
 // One call of Run::run in the store's write step, without the runner that would go on with the rest.
-#include "resp/run.h"
+#include "resp/execution/run.h"
 
 #include "resp/resp_fixture.h"
 

@@ -1,5 +1,5 @@
 // Blocking commands and their hand-over while the store fails.
-#include "resp/blocking_runner.h"
+#include "resp/execution/blocking_runner.h"
 
 #include "resp/resp_fixture.h"
 

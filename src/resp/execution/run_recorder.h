@@ -4,8 +4,8 @@
 #pragma once
 
 #include "monitoring/slow_requests.h"
+#include "resp/execution/runner.h"
 #include "resp/metrics.h"
-#include "resp/runner.h"
 
 namespace armazem::resp {
 

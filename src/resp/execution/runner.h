@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-#include "resp/run.h"
+#include "resp/execution/run.h"
 #include "resp/session/session.h"
 
 namespace armazem::resp {

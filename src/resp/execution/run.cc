@@ -1,4 +1,4 @@
-#include "resp/run.h"
+#include "resp/execution/run.h"
 
 #include <algorithm>
 #include <iterator>
