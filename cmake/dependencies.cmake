@@ -50,4 +50,11 @@ else()
 endif()
 
 # The build of Lua as C++: with the one as C, an error in a script would skip our destructors.
-pkg_check_modules(ARMAZEM_LUA REQUIRED IMPORTED_TARGET lua5.1-c++)
+# It is linked statically, so that src/resp/scripts/string_table.cc can replace one of its functions.
+pkg_check_modules(ARMAZEM_LUA REQUIRED lua5.1-c++)
+find_library(ARMAZEM_LUA_ARCHIVE liblua5.1-c++.a HINTS ${ARMAZEM_LUA_LIBRARY_DIRS} REQUIRED)
+set(lua_new_string _Z12luaS_newlstrP9lua_StatePKcm)
+add_library(armazem_lua INTERFACE)
+target_include_directories(armazem_lua SYSTEM INTERFACE ${ARMAZEM_LUA_INCLUDE_DIRS})
+target_link_libraries(armazem_lua INTERFACE "${ARMAZEM_LUA_ARCHIVE}"
+  "-Wl,--wrap=${lua_new_string},--undefined=__wrap_${lua_new_string}")

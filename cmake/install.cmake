@@ -23,6 +23,8 @@ install(FILES "${package}/armazem.service" "${package}/armazem-worker.service" "
 install(FILES "${package}/etc/armazem/armazem.toml" "${package}/etc/armazem/worker.toml"
   DESTINATION "${CMAKE_INSTALL_DOCDIR}/examples")
 install(FILES LICENSE DESTINATION "${CMAKE_INSTALL_DOCDIR}" RENAME copyright)
+# Lua is linked statically, so its licence comes with the program.
+install(FILES /usr/share/doc/liblua5.1-0-dev/copyright DESTINATION "${CMAKE_INSTALL_DOCDIR}" RENAME copyright.lua OPTIONAL)
 install_output(changelog.gz "${CMAKE_INSTALL_DOCDIR}" "gzip -9nc \"${CMAKE_SOURCE_DIR}/CHANGELOG.md\"")
 
 # armazem-cluster: the code and the templates of the cluster, in the same places as in the source.

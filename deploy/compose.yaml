@@ -131,7 +131,8 @@ services:
   api:
     <<: *armazem
     command: [serve, --config, /etc/armazem/armazem.toml]
-    mem_limit: "${API_MEMORY:-256M}"
+    # Half of this is the memory budget, which allows values of 64 MiB. An idle API uses a hundredth of it.
+    mem_limit: "${API_MEMORY:-3072M}"
     # More than --drain, --grace and --store-timeout together.
     stop_grace_period: 40s
     networks: {app: {}, data: {}}

@@ -10,7 +10,7 @@ import pytest
 from support.client import Client
 from support.fake_upstream import FakeUpstream
 from support.http_raw import RawConnection
-from support.server import External, Server
+from support.server import SMALL_LIMITS, External, Server
 
 URL = os.environ.get("ARMAZEM_URL")
 VIA_PROXY = bool(URL) and os.environ.get("ARMAZEM_URL_VIA_PROXY") == "1"
@@ -54,7 +54,7 @@ def server():
     if URL:
         yield External(URL)
         return
-    running = Server()
+    running = Server(*SMALL_LIMITS)
     try:
         yield running.start()
     finally:

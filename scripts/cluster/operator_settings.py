@@ -32,6 +32,7 @@ OF_APIS = (
     *OF_BOTH,
     *"keys peer-key value-max redis-allow-flush slow-log cors-origins rate-per-address rate-per-key".split(),
     *"bad-keys-per-minute queue-in-flight queue-wait confirm-timeout session-wait script-time".split(),
+    "memory-budget",
     *"inflight-bytes answer-bytes watch-heartbeat connections-per-address store-confirm-reads page-size".split(),
     "redis-pop-at-most-once",
     "length-metrics",
@@ -56,13 +57,15 @@ FLAGS = ("without-keys", "redis-allow-flush", "redis-pop-at-most-once")
 OPTIONS = ("listen", "keys", "without-keys", "tls-certificate", "tls-key", "value-max")
 
 UNITS = {"": 1, "b": 1, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "kb": 10**3, "mb": 10**6, "gb": 10**9}
-VALUE_BYTES_DEFAULT = 1 << 20
 VALUE_BYTES_MAX = 64 << 20
 CONNECTIONS_PER_ADDRESS_MAX = 65535  # NGINX accepts no more.
 
 
 def value_bytes(values: Mapping[str, str]) -> int:
-    text = values.get("value-max", str(VALUE_BYTES_DEFAULT))
+    """Returns the most that a value can have. Without the setting, an API with little memory allows less."""
+    text = values.get("value-max", "auto")
+    if text == "auto":
+        return VALUE_BYTES_MAX
     size = re.fullmatch(r"([0-9]+) ?([a-z]*)", text.lower())
     if not size or size[2] not in UNITS or not 0 < int(size[1]) * UNITS[size[2]] <= VALUE_BYTES_MAX:
         raise ValueError(f"value-max: '{text}' is not a size of up to 64MiB; write for example 4MiB.")
@@ -146,7 +149,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
         ("--keys", "FILE", "API keys, from 'armazem keys create'; requests without a key are refused"),
         ("--tls-certificate", "FILE", "clients need TLS, also on the Redis port (PEM, with its chain)"),
         ("--tls-key", "FILE", "the private key of the certificate"),
-        ("--value-max", "SIZE", "largest value (default 1MiB)"),
+        ("--value-max", "SIZE", "largest value (default 64MiB)"),
         ("--config", "FILE", "more settings of APIs and workers, as for 'armazem serve'; read at each start"),
     ):
         group.add_argument(option, type=not_empty, metavar=kind, help=text)

@@ -15,7 +15,6 @@ import subprocess
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
-from cluster import operator_settings
 from cluster.broker_disks import BrokerDisks, Disk
 from cluster.front import Front, bracketed
 from cluster.settings import ROOT, DataDirectory, take_settings, text_of, write_private
@@ -88,10 +87,6 @@ class Deployment(DataDirectory):
         take_settings(choices, options or {})
         return cls(data, choices)
 
-    def api_mebibytes(self):
-        """An API holds a large value several times: as JSON, decoded, and on its way to the store."""
-        return 256 + 12 * max(0, (operator_settings.value_bytes(self.choices.values) >> 20) - 1)
-
     def is_new(self):
         """No container was ever started here. The choices may be saved, if the image could not be built."""
         return not (self.data / "config").exists()
@@ -139,7 +134,7 @@ class Deployment(DataDirectory):
             "ARMAZEM_NET": choices.net, "ARMAZEM_PORT": str(choices.port), "RABBITMQ_CONSOLE_PORT": str(choices.rabbitmq_console),
             "COCKROACH_CONSOLE_PORT": str(choices.cockroach_console), "RABBITMQ_ERL_ARGS": "+S 1:1",
             "COMPOSE_PROFILES": choices.store, "COMPOSE_PROJECT_NAME": self.project, "COMPOSE_FILE": os.pathsep.join(map(str, files)),
-            "FRONT_ADDRESS": bracketed(self.front.listen), "API_MEMORY": f"{self.api_mebibytes()}M", **optional,
+            "FRONT_ADDRESS": bracketed(self.front.listen), **optional,
         }
 
 

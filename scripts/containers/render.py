@@ -106,9 +106,11 @@ def _armazem(deployment, has_checks):
     cache = f"redis://armazem:{deployment.secret('redis-armazem')}@{hosts}"
     common = dict(store=store_url(deployment), cache=cache, queue=_amqp(deployment, "armazem", f"{balancer(deployment)}:{AMQP_PORT}"),
                   listen=EVERYWHERE, port=8000, threads=THREADS)
-    # Only NGINX can reach the APIs, in the network between them. Bodies and answers together fit into the container's
-    # memory. HAProxy is trusted in both of its networks: an API would take an untrusted PROXY line for a command.
-    own = dict(common, drain=DRAIN, peers=PEERS, answer_bytes="96MiB", trusted_proxies=f"{deployment.choices.net}.0/25,{balancer(deployment)}")
+    # Only NGINX can reach the APIs, in the network between them. HAProxy is trusted in both of its networks:
+    # an API would take an untrusted PROXY line for a command.
+    own = dict(common, drain=DRAIN, peers=PEERS, trusted_proxies=f"{deployment.choices.net}.0/25,{balancer(deployment)}")
+    if deployment.choices.store == "cockroach":
+        own["value_max"] = "1MiB"  # CockroachDB advises no more.
     if has_checks:
         own |= _failover_settings(deployment)
     values, share = deployment.choices.values, operator_settings.share

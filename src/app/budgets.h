@@ -4,12 +4,10 @@
 #include <string>
 
 #include "app/settings.h"
-#include "server/clients.h"
+#include "server/memory_budget.h"
 
 namespace armazem {
 
-// The memory for request bodies and answers of all clients.
-[[nodiscard]] Budgets request_budgets(const Settings& settings);
 // The connections of all clients.
 [[nodiscard]] ConnectionBudget connection_budget(const Settings& settings, Clients& clients);
 

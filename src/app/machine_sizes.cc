@@ -1,15 +1,18 @@
 #include "app/machine_sizes.h"
 
 #include <sched.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
 #include <fstream>
 #include <limits>
 #include <string>
 #include <vector>
 
+#include "core/limits.h"
 #include "core/text.h"
 
 namespace armazem {
@@ -33,6 +36,15 @@ std::uint64_t memory_limit() {
   return least;
 }
 
+std::size_t usable_memory() {
+  const auto installed = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
+  std::uint64_t least = std::min(installed, memory_limit());
+  for (const auto resource : {RLIMIT_DATA, RLIMIT_AS}) {
+    if (rlimit limit{}; ::getrlimit(resource, &limit) == 0) least = std::min<std::uint64_t>(least, limit.rlim_cur);
+  }
+  return least;
+}
+
 }  // namespace
 
 std::size_t usable_cores() {
@@ -42,9 +54,12 @@ std::size_t usable_cores() {
   return static_cast<std::size_t>(std::max(1, CPU_COUNT(&set)));
 }
 
-std::size_t automatic_block_cache() {
-  const auto installed = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
-  return std::max<std::uint64_t>(std::min(installed, memory_limit()) / 8, std::size_t{256} << 20);
+std::size_t automatic_block_cache() { return std::max(usable_memory() / 8, std::size_t{256} << 20); }
+
+std::size_t automatic_memory_budget() { return std::max(usable_memory() / 2, std::size_t{256} << 20); }
+
+std::size_t automatic_value_max(std::size_t memory_budget_bytes) {
+  return std::clamp(std::bit_floor(memory_budget_bytes / 24), limits::value_bytes_default, limits::value_bytes_max);
 }
 
 std::size_t automatic_write_buffer(std::size_t block_cache_bytes) {

@@ -98,7 +98,7 @@ struct ServerNode {
   // Shared by all listeners for values, so that one client has one share of every limit.
   Clients clients{runtime.loops};
   ConnectionBudget connections = connection_budget(settings, clients);
-  Budgets budgets = request_budgets(settings);
+  MemoryBudget memory{settings.memory};
   // Apart, so that an administrator is served when an address has used up its share.
   Clients admin_clients{runtime.loops};
   ConnectionBudget admin_connections{admin_clients, admin_connections_max, 0, settings.server.trusted_proxies};
@@ -146,6 +146,7 @@ struct ServerNode {
                       {},
                       admin_handlers};
   resp::ScriptStore scripts{transactor};
+  const std::shared_ptr<resp::RunningScripts> running_scripts = std::make_shared<resp::RunningScripts>();
   const std::unique_ptr<resp::Broker> broker =  // It is null without the Redis port.
       settings.redis_port ? std::make_unique<resp::Broker>(runtime.loops, *tiers.feed, transactor, runtime.time,
                                                            settings.store == StoreKind::sql)
@@ -178,6 +179,7 @@ struct ServerNode {
     if (settings.redis_port) hand_over.tick(scope, now);
     if (settings.redis_port) introspection.tick(scope, now);
     if (settings.redis_port) waiter_counts.tick(scope, now);
+    if (settings.store == StoreKind::sql) running_scripts->tick(scope, transactor);
     length_metrics.tick(scope, now);
     if (!enqueuer) housekeeping.tick(scope, now);  // with a queue, the workers do it
   }
@@ -198,14 +200,15 @@ struct ServerNode {
 
   resp::Services redis_services() {
     resp::Services services{
-        transactor, *tiers.feed, lister, scripts, access, clients, budgets, runtime.time, settings.value_bytes_max};
+        transactor, *tiers.feed, lister, scripts, access, clients, memory, runtime.time, settings.value_bytes_max};
     services.is_alone = settings.store != StoreKind::sql;
-    services.store_timeout = std::min(services.store_timeout, settings.store_timeout);
+    services.store_timeout = settings.store_timeout;
     services.broker = broker.get();
     services.introspection = &introspection;
     services.waiters = &waiters;
     services.hand_over = settings.redis_pop_at_most_once ? nullptr : &hand_over;
-    services.script_time_max = settings.script_time;
+    services.running_scripts = running_scripts;
+    services.script_time = settings.script_time;
     services.may_flush_database_0 = settings.redis_allow_flush;
     if (settings.store == StoreKind::rocksdb) {
       services.estimate_keys = [] { return static_cast<std::uint64_t>(metric_value("armazem_store_keys")); };
@@ -253,7 +256,7 @@ struct ServerNode {
       admin.address = settings.admin_address;
       admin.port = settings.admin_port;
       admin.socket_path.clear();
-      auto started = http::Server::start(admin, runtime.loops, admin_api, admin_connections, budgets, admin_metrics);
+      auto started = http::Server::start(admin, runtime.loops, admin_api, admin_connections, memory, admin_metrics);
       if (!started) return fail(std::move(started.error()).with_context("--admin-listen"));
       admin_server = std::move(*started);
       admin_port = admin_server->listener().port();
@@ -263,7 +266,7 @@ struct ServerNode {
       return listening;
     }
     if (settings.slow_log.count() > 0) options.slow_requests = &slow_requests;
-    auto started = http::Server::start(options, runtime.loops, api, connections, budgets, metrics);
+    auto started = http::Server::start(options, runtime.loops, api, connections, memory, metrics);
     if (!started) return fail(std::move(started.error()));
     server = std::move(*started);
     main_port = server->listener().port();
@@ -275,7 +278,7 @@ struct ServerNode {
   // Returns freed memory to the system when large requests have ended; glibc keeps it otherwise. Each thread's own heap
   // may still keep some MiB.
   void release_memory() {
-    const std::size_t freed = budgets.bodies.given_back() + budgets.answers.given_back();
+    const std::size_t freed = memory.given_back();
     // While large requests come and go, they use the freed memory again.
     const bool quiet = freed == std::exchange(freed_before, freed);
     if (quiet && std::exchange(freed_at_trimming, freed) != freed) ::malloc_trim(0);

@@ -17,6 +17,7 @@
 #include <functional>
 #include <iomanip>
 #include <iostream>
+#include <new>
 #include <string>
 
 #include "app/budgets.h"
@@ -105,7 +106,15 @@ void wait_for_end(sigset_t signals, const Settings& settings, const std::functio
   }
 }
 
+// RocksDB and Lua are not safe after an exception has passed through them. A crash loses no acknowledged write, whereas
+// going on might commit half of one. The memory budget keeps requests from causing this.
+[[noreturn]] void end_without_memory() {
+  std::fputs("armazem: the system has no more memory; lower --memory-budget or --block-cache\n", stderr);
+  std::_Exit(exit_failure);
+}
+
 int run(Settings settings, Result<void> (*process)(const Settings&, const WaitForEnd&)) {
+  std::set_new_handler(end_without_memory);
   // Blocked before other threads exist, so that only sigtimedwait takes them.
   sigset_t signals;
   sigemptyset(&signals);

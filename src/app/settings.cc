@@ -204,12 +204,28 @@ Result<void> put_redis_port(Settings& settings, std::string_view text) {
   return text.empty() || text == "none" ? Result<void>() : put_number(settings.redis_port.emplace(), text, 0, 65535);
 }
 
-// A script runs inside a transaction, and a SQL session ends a transaction that is idle for 5 s.
 Result<void> put_script_time(Settings& settings, std::string_view value) {
-  constexpr std::chrono::seconds most{4};
-  Result<void> done = put_timeout(settings.script_time, value);
-  if (!done || settings.script_time <= most) return done;
-  return wrong(value, "is too long; at most " + std::to_string(most.count()) + "s");
+  constexpr std::chrono::hours most{1};
+  Result<void> done = put_timeout(settings.script_time.total, value);
+  settings.script_time.without_command = settings.script_time.total;
+  if (!done || settings.script_time.total <= most) return done;
+  return wrong(value, "is too long; at most " + std::to_string(most.count()) + "h");
+}
+
+// A pool that has its own setting must not grow for a size of values that nobody has asked for.
+std::size_t default_value_max(const Settings& settings) {
+  if (settings.postgres.url.starts_with("cockroachdb://")) return limits::value_bytes_default;
+  const MemoryOptions& memory = settings.memory;
+  const std::size_t pool = std::min(memory.inflight_bytes.value_or(TiB), memory.answer_bytes.value_or(TiB));
+  return automatic_value_max(std::min(memory.bytes, pool));
+}
+
+void complete_memory(Settings& settings) {
+  MemoryOptions& memory = settings.memory;
+  if (memory.bytes == 0) memory.bytes = automatic_memory_budget();
+  if (settings.value_bytes_max == 0) settings.value_bytes_max = default_value_max(settings);
+  memory.request_bytes_min = 2 * settings.value_bytes_max;  // Imports and exports have it in base64.
+  memory.wait_max = settings.store_timeout + settings.group_commit.large_extra_time;
 }
 
 #define PUT [](Settings & s, std::string_view v) -> Result<void>
@@ -226,9 +242,9 @@ constexpr Setting table[] = {
     {"redis-pop-at-most-once", "false", "flag", for_serve, PUT { return put_flag(s.redis_pop_at_most_once, v); },
      "Do not keep the element of a blocking pop until its client has it. As in Redis, a crash can then lose a job, but "
      "never delivers one twice."},
-    {"script-time", "2s", "duration", for_serve, put_script_time,
-     "Processor time for one Lua script, or for all scripts of one EXEC; from 10ms to 4s. Other writes wait while a "
-     "script runs."},
+    {"script-time", "auto", "duration", for_serve, put_script_time,
+     "Processor time for one Lua script, or for all scripts of one EXEC; from 10ms to 1h. auto: 60s, but only 2s without "
+     "a command. Other writes wait while a script runs."},
     {"socket", "none", "path", for_serve, PUT { return put_text(s.server.socket_path, v); },
      "Also listen on this Unix socket, such as /run/armazem/api.sock: it costs a proxy on the same machine less than a "
      "port. Connections count as ones from 127.0.0.1, and need https if the port does. Every user who can reach the "
@@ -324,8 +340,8 @@ constexpr Setting table[] = {
     {"threads", "0", "number", for_both, PUT { return put_number(s.server.threads, v, 0, 256); },
      "I/O threads; 0: one per available core. With 0 and the embedded store, Redis clients on the same machine use all "
      "but one of them."},
-    {"value-max", "1MiB", "size", for_serve, PUT { return put_size(s.value_bytes_max, v, 1, limits::value_bytes_max); },
-     "Largest value. Values above 1 MiB do not fit into the queue and are written directly to the store."},
+    {"value-max", "auto", "size", for_serve, PUT { return put_size(s.value_bytes_max, v, 1, limits::value_bytes_max); },
+     "Largest value. auto: 64MiB, or less if `--memory-budget` is below 1536MiB. Values above 1 MiB do not fit into the queue and are written directly to the store."},
     {"page-size", "1900", "size", for_serve,
      PUT { return put_size(s.group_commit.page_bytes, v, limits::page_bytes_min, limits::page_bytes_max); },
      "Size at which a page of a large collection is split. The sizes up to which a collection stays one record change in "
@@ -347,12 +363,15 @@ constexpr Setting table[] = {
     {"trusted-proxies", "none", "networks", for_both,
      PUT { return put(s.server.trusted_proxies, NetworkList::parse(v)); },
      "Proxies whose X-Forwarded-For header names the client, for all limits per client: `10.0.0.0/8,127.0.0.1`."},
-    {"inflight-bytes", "128MiB", "size", for_serve,
-     PUT { return put_size(s.server.inflight_body_bytes_max, v, KiB, TiB); },
-     "Memory for all request bodies above 16 KiB. Further requests get 503. When more than half is in use, one client "
+    {"memory-budget", "auto", "size", for_serve, PUT { return put_size(s.memory.bytes, v, 32 * KiB * KiB, TiB); },
+     "Memory for the requests, running commands and answers of all clients. One request can have half of it, and three "
+     "quarters if that is free. auto: half of the memory of the machine or container, but at least 256MiB."},
+    {"inflight-bytes", "none", "size", for_serve,
+     PUT { return put_size(s.memory.inflight_bytes.emplace(), v, KiB, TiB); },
+     "Memory for all requests above 16 KiB, apart from `--memory-budget`. Further requests do not wait, but get 503. When more than half is in use, one client "
      "gets at most a quarter, or twice `--value-max` for imports. The server uses at least four times `--value-max`."},
-    {"answer-bytes", "256MiB", "size", for_serve, PUT { return put_size(s.server.answer_bytes_max, v, KiB, TiB); },
-     "Memory for all answers above 16 KiB that clients have not received yet. Further reads get 503. It is divided "
+    {"answer-bytes", "none", "size", for_serve, PUT { return put_size(s.memory.answer_bytes.emplace(), v, KiB, TiB); },
+     "Memory for all answers above 16 KiB that clients have not received yet, apart from `--memory-budget`. Further reads get 503. It is divided "
      "among clients like `--inflight-bytes`."},
     {"header-timeout", "10s", "duration", for_serve, PUT { return put_timeout(s.server.header_timeout, v); },
      "Time for the headers of a request from its first byte, and for a TLS handshake. After that the client gets 408."},
@@ -449,10 +468,10 @@ void complete_settings(Settings& settings) {
   settings.operations.retention = settings.purger.retention;
   settings.worker.retention = settings.purger.retention;
   GroupCommitOptions& commit = settings.group_commit;
-  commit.batch_bytes_max = std::max(commit.batch_bytes_max, settings.value_bytes_max + limits::key_bytes_max);
-  // One client may have half of all bodies: they must not fill the queue for the others.
-  commit.pending_bytes_max =
-      std::max({commit.pending_bytes_max, 4 * commit.batch_bytes_max, settings.server.inflight_body_bytes_max});
+  // Scripts count processor time. On a busy machine they take longer, and on SQL they run several times.
+  commit.large_extra_time = 3 * settings.script_time.total;
+  complete_memory(settings);
+  commit.pending_bytes_max = TiB;  // The memory budget has counted them.
   commit.transaction_bytes_max = std::max(commit.transaction_bytes_max, 2 * settings.value_bytes_max);
   settings.rocksdb.value_bytes_max = settings.value_bytes_max;
   if (settings.store == StoreKind::rocksdb) settings.expirer.step_max = 64 * settings.expirer.step;
@@ -477,7 +496,7 @@ Result<void> check_server_settings(const Settings& settings) {
                                                  ? "--tls-certificate also needs its key: --tls-key FILE"
                                                  : "--tls-key also needs its certificate: --tls-certificate FILE");
   }
-  if (settings.server.answer_bytes_max < settings.value_bytes_max) {
+  if (settings.memory.answer_bytes.value_or(TiB) < settings.value_bytes_max) {
     return fail(ErrorCode::invalid_argument,
                 "--answer-bytes is less than --value-max, so the largest values could not be read");
   }
@@ -485,7 +504,7 @@ Result<void> check_server_settings(const Settings& settings) {
 }
 
 Result<void> apply_setting(const Setting& setting, std::string_view value, Settings& settings) {
-  if (value == "none" && setting.default_value == "none") return {};
+  if ((value == "none" || value == "auto") && setting.default_value == value) return {};
   Result<void> done =
       value.empty() ? fail(ErrorCode::invalid_argument, "must not be empty") : setting.apply(settings, value);
   if (done) return done;

@@ -22,6 +22,7 @@
 #include "http/server/server.h"
 #include "io/log.h"
 #include "monitoring/overview.h"
+#include "resp/limits.h"
 #include "service/change_hub.h"
 #include "service/expirer.h"
 #include "service/operations.h"
@@ -54,7 +55,8 @@ struct Settings {
   bool leaves_core_to_local_clients = false;  // See ListenerOptions.
   bool redis_allow_flush = false;
   bool redis_pop_at_most_once = false;
-  std::chrono::milliseconds script_time{2'000};
+  resp::TimeLimits script_time;
+  MemoryOptions memory;
   std::vector<MeasuredKey> length_metrics;
   ExpirerOptions expirer;
   PurgeOptions purger;
@@ -64,7 +66,7 @@ struct Settings {
   PostgresOptions postgres;
   RabbitmqOptions rabbitmq;  // without a URL: no queue
 
-  std::size_t value_bytes_max = limits::value_bytes_default;
+  std::size_t value_bytes_max = 0;  // If it is 0, `complete_settings` chooses it.
   std::chrono::milliseconds store_timeout{0};  // of a request
   StoreKind store = StoreKind::rocksdb;
   std::string cache_url;  // empty: no cache
@@ -108,7 +110,7 @@ struct Setting {
   std::string_view default_value;
   std::string_view kind;  // for people: "size", "duration", "number", …
   unsigned commands;  // bits of those that have the flag. A file or an environment may set it for all
-  Result<void> (*apply)(Settings& settings, std::string_view value);  // neither empty nor the default "none"
+  Result<void> (*apply)(Settings& settings, std::string_view value);  // neither empty nor a default "none" or "auto"
   std::string_view meaning;
 };
 

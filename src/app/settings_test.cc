@@ -12,8 +12,8 @@
 
 #include "app/command_line.h"
 #include "app/machine_sizes.h"
-#include "support/temp_dir.h"
 #include "support/source_tree.h"
+#include "support/temp_dir.h"
 
 namespace armazem {
 namespace {
@@ -145,7 +145,7 @@ TEST_F(CommandLineTest, EveryFlagReachesItsPlace) {
   EXPECT_EQ(settings.rocksdb.write_buffer_bytes, 8U << 20);
   EXPECT_EQ(settings.rocksdb.reserve_bytes, 7U << 20);
   EXPECT_EQ(settings.server.connections_max, 6U);
-  EXPECT_EQ(settings.server.inflight_body_bytes_max, 5U << 20);
+  EXPECT_EQ(settings.memory.inflight_bytes, 5U << 20);
   EXPECT_EQ(settings.server.header_timeout, milliseconds(4000));
   EXPECT_EQ(settings.server.body_timeout, milliseconds(3000));
   EXPECT_EQ(settings.server.idle_timeout, milliseconds(2000));

@@ -33,7 +33,7 @@ Result<void> work(const Settings& settings, const WaitForEnd& wait_for_end) {
   const HostNames hosts(settings.hosts);
   Clients clients(runtime.loops);
   ConnectionBudget connections = connection_budget(settings, clients);
-  Budgets budgets = request_budgets(settings);
+  MemoryBudget memory{settings.memory};
   http::ServerMetrics metrics(settings.server.threads);
   const Exposition exposition({[&metrics](std::vector<LabelledMetric>& to) { http::report_requests(metrics, to); }});
   Health health(health_checks(*tiers));
@@ -45,7 +45,7 @@ Result<void> work(const Settings& settings, const WaitForEnd& wait_for_end) {
       admin};
   http::ServerOptions options = settings.server;
   options.certificate = certificate->get();
-  const auto server = http::Server::start(std::move(options), runtime.loops, api, connections, budgets, metrics);
+  const auto server = http::Server::start(std::move(options), runtime.loops, api, connections, memory, metrics);
   if (!server) return fail(server.error());
 
   const Ticker ticker(runtime.loops[0], runtime.time,

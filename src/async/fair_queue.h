@@ -50,6 +50,11 @@ class FairQueue {
     line.was_charged = true;
   }
 
+  template <class Visit>
+  void for_each(Visit visit) {
+    for (ClientLine* const line : busy_) std::ranges::for_each(line->items, visit);
+  }
+
   template <class Matches>
   void erase_if(Matches matches) {
     for (ClientLine* const line : busy_) size_ -= std::erase_if(line->items, matches);

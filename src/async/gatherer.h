@@ -39,6 +39,9 @@ struct GathererOptions {
   Counter* timed_out = nullptr;  // and those that ended by their deadline
 };
 
+// Only a soft deadline is moved by `delay_deadlines`.
+enum class DeadlineKind : std::uint8_t { soft, firm };
+
 template <class Item, class Answer>
 class Gatherer {
   struct Call {
@@ -46,6 +49,7 @@ class Gatherer {
     std::size_t bytes;
     Deadline deadline;
     ClientTag client;
+    DeadlineKind deadline_kind = DeadlineKind::soft;
     OneShot<Result<Answer>> answer{};
   };
 
@@ -57,8 +61,9 @@ class Gatherer {
   Gatherer& operator=(const Gatherer&) = delete;
   ~Gatherer() { ARMAZEM_ASSERT(waiting_.size() == 0 && taken_.empty()); }
 
-  Task<Result<Answer>> submit(Item item, std::size_t bytes, Deadline deadline, ClientTag client = ClientTag::none) {
-    Call call{std::move(item), bytes, deadline, client};
+  Task<Result<Answer>> submit(Item item, std::size_t bytes, Deadline deadline, ClientTag client = ClientTag::none,
+                              DeadlineKind deadline_kind = DeadlineKind::soft) {
+    Call call{std::move(item), bytes, deadline, client, deadline_kind};
     if (const Error* const refused = add(call)) co_return fail(*refused);
     work_came_();
     co_return co_await call.answer.value();
@@ -199,6 +204,17 @@ class Gatherer {
         }
       }
     }
+  }
+
+  // Gives the calls that wait or have been taken this much more time.
+  void delay_deadlines(MonotonicClock::duration delay) {
+    const auto move_deadline = [delay](Call* call) {
+      if (call == nullptr || call->deadline_kind == DeadlineKind::firm) return;
+      call->deadline = Deadline::after(call->deadline.time(), delay);
+    };
+    const MutexLock lock(mutex_);
+    waiting_.for_each(move_deadline);
+    for (Batch* batch : taken_) std::ranges::for_each(batch->calls_, move_deadline);
   }
 
   // From now on calls are refused with this error. Those that wait are still taken.

@@ -2,9 +2,9 @@
 
 namespace armazem {
 
-void List::walk(RankRange range, Direction direction, Extent extent, const MemberVisitor& visit) {
+void List::walk(RankRange range, Direction direction, Extent extent, const MemberVisitor& visit, Passed passed) {
   if (!is_paged()) return walk_flat(range, direction, visit);
-  elements().walk(range, direction, extent, [&visit](PageEntry entry) { return visit({entry.value}); });
+  elements().walk(range, direction, extent, [&visit](PageEntry entry) { return visit({entry.value}); }, passed);
 }
 
 Collection List::read(RankRange range, Direction direction) {

@@ -15,7 +15,8 @@ class List : public Container {
   List(TransactionView& view, std::size_t key, Start start = Start::stored)
       : Container(view, key, Shape::list, start) {}
 
-  void walk(RankRange range, Direction direction, Extent extent, const MemberVisitor& visit);
+  void walk(RankRange range, Direction direction, Extent extent, const MemberVisitor& visit,
+            Passed passed = Passed::kept);
   [[nodiscard]] Collection read(RankRange range, Direction direction = Direction::forward);
 
   // `index` may also be `size()`.

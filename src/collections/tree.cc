@@ -15,6 +15,7 @@ struct Tree::Walk {
   const Visitor& visit;
   Direction direction;
   Extent extent;
+  Passed passed = Passed::kept;
   std::size_t leaves = 0;
   std::size_t misses = 0;
 
@@ -153,8 +154,8 @@ void Tree::walk_from(std::string_view key, Extent extent, const Visitor& visit) 
   if (const PageSlot* const root = load_root()) walk_keys(*root, key, state);
 }
 
-void Tree::walk(RankRange range, Direction direction, Extent extent, const Visitor& visit) {
-  Walk state{visit, direction, extent};
+void Tree::walk(RankRange range, Direction direction, Extent extent, const Visitor& visit, Passed passed) {
+  Walk state{visit, direction, extent, passed};
   range = cut(range);
   const PageSlot* const root = range.count > 0 ? load_root() : nullptr;
   if (root != nullptr) walk_ranks(*root, range, root_.count, state);
@@ -197,6 +198,7 @@ bool Tree::walk_ranks(const PageSlot& slot, RankRange range, std::uint64_t total
     const bool goes_on =
         child != nullptr ? walk_ranks(*child, {begin, end - begin}, count, walk) : walk.goes_on_after_miss(workspace_);
     if (!goes_on) return false;
+    if (child != nullptr && walk.passed == Passed::released) workspace_.release(*child);
   }
   return true;
 }

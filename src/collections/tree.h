@@ -3,8 +3,8 @@
 // A page is split when it outgrows its size. Empty pages are removed, and pages are never merged. At either end of the
 // tree a new page takes only the new entry, so a queue leaves full pages behind.
 //
-// An operation that meets a missing or damaged page finds nothing and changes nothing; the workspace knows why. Entries
-// point into pages, until the tree is changed.
+// An operation that meets a missing or damaged page finds nothing and changes nothing; the workspace knows why. After an
+// obstacle, nothing is added. Entries point into pages, until the tree is changed.
 #pragma once
 
 #include <boost/container/small_vector.hpp>
@@ -33,6 +33,9 @@ enum class Direction : std::uint8_t { forward, backward };
 
 // It tells a walk how many missing pages are worth asking for.
 enum class Extent : std::uint8_t { whole, may_stop_early };
+
+// A search keeps no entry, so the leaves that it has passed can be freed.
+enum class Passed : std::uint8_t { kept, released };
 
 class Tree {
  public:
@@ -72,7 +75,7 @@ class Tree {
 
   // Returns how many entries are less than `key`.
   [[nodiscard]] std::uint64_t rank_of(std::string_view key);
-  void walk(RankRange range, Direction direction, Extent extent, const Visitor& visit);
+  void walk(RankRange range, Direction direction, Extent extent, const Visitor& visit, Passed passed = Passed::kept);
   // Whole subtrees are left to the sweep, so the time does not depend on the length of the range.
   void erase(RankRange range);
   // These two are for Order::by_position. An insertion may also be at `size()`.

@@ -74,6 +74,7 @@ void Tree::add_to_counts(const Path& path, int difference) {
 }
 
 void Tree::insert_at(Path& path, PageEntry entry) {
+  if (workspace_.obstacle() != Obstacle::none) return;
   add_to_counts(path, 1);
   if (path.empty()) {
     root_.page = add_page(leaf_of(entry)).name.number;
@@ -90,7 +91,7 @@ void Tree::insert_at(Path& path, PageEntry entry) {
 void Tree::replace_at(Path& path, PageEntry entry) {
   PageSlot& leaf = *path.back().page;
   const std::string_view old = PageView(leaf.bytes).entry(path.back().index).value;
-  if (old == entry.value) return;
+  if (old == entry.value || workspace_.obstacle() != Obstacle::none) return;
   std::string& bytes = workspace_.edit(leaf, entry.value.size() - std::min(entry.value.size(), old.size()));
   erase_entries(bytes, path.back().index, 1);
   insert_entry(bytes, path.back().index, entry);

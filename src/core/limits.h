@@ -11,7 +11,7 @@ namespace armazem::limits {
 // support.
 inline constexpr std::size_t key_bytes_max = 1024;
 
-// Default bound of one value. CockroachDB and RabbitMQ both advise staying at or below 1 MiB per item.
+// The bound of one value where no memory budget decides it. CockroachDB advises staying at or below 1 MiB per item.
 inline constexpr std::size_t value_bytes_default = std::size_t{1} << 20;
 // No setting may raise the bound above this: a batch must still fit into memory several times.
 inline constexpr std::size_t value_bytes_max = std::size_t{64} << 20;
@@ -36,8 +36,7 @@ inline constexpr std::size_t batch_bytes_max = std::size_t{4} << 20;
 // The values that one transaction may read, and those that it may write; twice the largest value if that is more. All
 // transactions of a batch share this much, and those that find no room wait for the next one.
 inline constexpr std::size_t transaction_bytes_max = std::size_t{16} << 20;
-// The same for a transaction that is marked as large, besides its declared keys. Removing 10,000 random members of a
-// sorted set can rewrite 16 MiB of pages, and BullMQ's `clean` opens 60,000 keys.
+// The same for a large transaction that has no MemoryMeter. Such a one works on a single member of any size.
 inline constexpr std::size_t large_transaction_bytes_max = std::size_t{256} << 20;
 // What a declared key counts against the bytes of a batch, besides its text: its record without the value.
 inline constexpr std::size_t declared_key_bytes = 512;

@@ -110,6 +110,8 @@ class RecordSource {
   // Returns one page of keys as they are stored. The range is not locked.
   virtual std::optional<KeyListing> list_keys(const KeyQuery& /*query*/) { return std::nullopt; }
 
+  // Returns true if it keeps no copy and no lock for what it has loaded, and would load the same again.
+  [[nodiscard]] virtual bool is_local() const noexcept { return false; }
   // Returns false while programs may use the store that know no heads, lists and sorted sets.
   [[nodiscard]] virtual bool takes_new_forms() const noexcept { return true; }
 };

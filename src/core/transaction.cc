@@ -37,10 +37,11 @@ Ending TransactionView::run(Transaction& transaction, std::span<Slot* const> slo
   slots_ = slots;
   opened_.clear();
   bytes_max_ = bytes_max;
-  committed_bytes_ = assembled_bytes_ = draws_ = 0;
+  committed_bytes_ = assembled_bytes_ = written_records_ = written_key_bytes_ = draws_ = 0;
   has_published_ = false;
-  workspace_.begin_transaction(bytes_max);
-  transaction.run(*this);
+  workspace_.begin_transaction(bytes_max, transaction.memory);
+  if (transaction.is_large) load_declared();
+  if (workspace_.obstacle() == Obstacle::none) transaction.run(*this);
   const bool has_committed = transaction.newest != Tick() || has_published_;
   const Obstacle obstacle = has_committed ? Obstacle::none : workspace_.obstacle();
   roll_back();
@@ -51,6 +52,13 @@ Ending TransactionView::run(Transaction& transaction, std::span<Slot* const> slo
     case Obstacle::none: break;
   }
   return Ending::done;
+}
+
+// The store has loaded no more than an ordinary transaction may have.
+void TransactionView::load_declared() {
+  for (std::size_t i = 0; i < slots_.size(); ++i) {
+    if (transaction_->keys[i].with_value || slots_[i]->state == Slot::State::not_loaded) workspace_.load(*slots_[i]);
+  }
 }
 
 std::size_t TransactionView::used_bytes() const noexcept {
@@ -70,6 +78,11 @@ void TransactionView::log_collections() {
 std::size_t TransactionView::open(Key key) {
   opened_.push_back(&workspace_.open(std::move(key)));
   return slots_.size() + opened_.size() - 1;
+}
+
+void TransactionView::close_opened() {
+  opened_.clear();
+  workspace_.release_absent_keys();
 }
 
 TransactionView::Entry TransactionView::entry_of(const Slot& slot) const noexcept {
@@ -112,12 +125,6 @@ const Record* TransactionView::record(std::size_t key) const noexcept {
   return found ? &*found : nullptr;
 }
 
-std::size_t TransactionView::take_unwanted_bytes() noexcept {
-  std::size_t bytes = 0;
-  for (Slot* const slot : slots_) bytes += std::exchange(slot->unwanted_bytes, 0);
-  return bytes;
-}
-
 std::uint64_t TransactionView::random() {
   while (transaction_->seed == 0) {
     thread_local std::mt19937_64 seeds{std::uint64_t{std::random_device{}()} << 32U | std::random_device{}()};
@@ -136,6 +143,7 @@ CollectionId TransactionView::new_collection_id() {
 
 void TransactionView::put(std::size_t key, Value value, std::optional<std::uint64_t> expires_at_ms, Write write) {
   drop_replaced_pages(slot_at(key), value);
+  if (value.form == ValueForm::paged) workspace_.note_head(value.bytes);
   Staged& staged = stage(key, write, value.bytes.size());
   staged.removes = false;
   staged.value = std::move(value);
@@ -181,6 +189,7 @@ void TransactionView::restore_as(std::size_t key, const Version& version, std::o
 void TransactionView::publish(const ChannelMessage& message) {
   put_message(staged_messages_, message);
   staged_bytes_ += message.channel.size() + message.payload.size() + limits::published_message_bytes;
+  count_staged();
 }
 
 // An expired head still owns its pages.
@@ -200,11 +209,18 @@ TransactionView::Staged& TransactionView::stage(std::size_t key, Write write, st
     if (staged_count_ == staged_.size()) staged_.push_back(std::make_unique<Staged>());
     staged_[staged_count_]->slot = &slot;
     slot.staged = static_cast<std::uint32_t>(++staged_count_);
+    ++written_records_;
+    written_key_bytes_ += slot.key->text().size();
   }
   Staged& staged = *staged_of(slot);
   staged.replaces = staged.replaces || write == Write::replacement;
   staged_bytes_ += bytes - std::exchange(staged.bytes, bytes);
+  count_staged();
   return staged;
+}
+
+void TransactionView::count_staged() noexcept {
+  workspace_.count_records(committed_bytes_ + staged_bytes_ + written_key_bytes_, written_records_);
 }
 
 void TransactionView::stage_removal(std::size_t key, Write write) {
@@ -219,6 +235,7 @@ bool TransactionView::writes_too_much() const noexcept {
 }
 
 void TransactionView::commit() {
+  workspace_.check_heads();
   if (workspace_.obstacle() != Obstacle::none) return;
   for (std::size_t i = 0; i < staged_count_; ++i) commit(*staged_[i]);
   if (!staged_messages_.empty()) commit_messages();

@@ -16,6 +16,7 @@
 
 #include "core/client_tag.h"
 #include "core/key.h"
+#include "core/memory_meter.h"
 #include "core/message.h"
 #include "core/record.h"
 #include "core/slot.h"
@@ -54,8 +55,10 @@ class Transaction {
   Tick not_before;  // for its versions: the clock of its server, so that they are newer than that server's earlier ones
   Tick newest;  // No version that it has committed is higher.
   ClientTag client = ClientTag::none;  // It is charged with the store's time.
-  // It may load and write limits::large_transaction_bytes_max, and may run for seconds, so it is kept off the I/O loops.
+  // It may load and write `large_bytes_max`, and may run for long. So it has its own batch, away from the I/O loops.
   bool is_large = false;
+  std::size_t large_bytes_max = limits::large_transaction_bytes_max;
+  MemoryMeter* memory = nullptr;  // If it is set, it must live as long as the transaction.
   // The SQL store sets this if it postpones the transaction for its many passes. Only the first of a batch gets more.
   bool goes_first = false;
   std::uint64_t seed = 0;  // All its passes draw the same random numbers from this. If it is 0, the first draw sets it.
@@ -120,6 +123,8 @@ class TransactionView {
   [[nodiscard]] std::uint64_t now_ms() const noexcept { return now_ms_; }
   // Returns the index of any key, which is loaded with its value.
   [[nodiscard]] std::size_t open(Key key);
+  // Ends all indexes that `open` has returned, so that a long transaction need not keep every key that it has passed.
+  void close_opened();
   [[nodiscard]] Entry get(std::size_t key) const noexcept { return entry_of(slot_at(key)); }
   [[nodiscard]] const Key& key_at(std::size_t key) const noexcept { return *slot_at(key).key; }
   // Returns the next page of live keys, with the writes of this batch. The range is not locked.
@@ -130,8 +135,6 @@ class TransactionView {
   [[nodiscard]] bool is_same_key(std::size_t a, std::size_t b) const noexcept {
     return *slot_at(a).key == *slot_at(b).key;
   }
-  // Returns the sum of Slot::unwanted_bytes. Each slot counts once, for the first transaction that asks.
-  [[nodiscard]] std::size_t take_unwanted_bytes() noexcept;
 
   [[nodiscard]] Workspace& workspace() const noexcept { return workspace_; }
   [[nodiscard]] std::size_t page_bytes() const noexcept { return page_bytes_; }
@@ -180,6 +183,8 @@ class TransactionView {
   [[nodiscard]] Entry entry_of(const Slot& slot) const noexcept;
   void drop_replaced_pages(const Slot& slot, const Value& next);
   Staged& stage(std::size_t key, Write write, std::size_t bytes);
+  void load_declared();
+  void count_staged() noexcept;
   void stage_removal(std::size_t key, Write write);
   void commit(Staged& staged);
   [[nodiscard]] bool log_assembled(const Slot& slot);
@@ -201,6 +206,8 @@ class TransactionView {
   std::size_t staged_count_ = 0;
   std::size_t staged_bytes_ = 0;
   std::size_t committed_bytes_ = 0;
+  std::size_t written_records_ = 0;
+  std::size_t written_key_bytes_ = 0;
   std::size_t assembled_bytes_ = 0;  // These are in the change log. They count against the batch, not the transaction.
   std::string staged_messages_;  // They follow each other as `put_message` writes them.
   bool has_published_ = false;

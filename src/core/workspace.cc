@@ -1,5 +1,6 @@
 #include "core/workspace.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/limits.h"
@@ -10,6 +11,14 @@ namespace {
 
 // This is about what a page takes in memory besides its bytes.
 constexpr std::size_t page_slot_bytes = 128;
+// What is written is also in the store's batch, whose buffer doubles, and then in a write buffer or a socket's.
+constexpr std::size_t copies_of_written = 4;
+// What a remote source loads is also in its answer and in the rows that it keeps for the next pass.
+constexpr std::size_t copies_of_fetched = 3;
+// A written record has a header, and entries in the change log and the feed.
+constexpr std::size_t written_record_bytes = 128;
+// Below this, the next command will probably want the same keys and pages.
+constexpr std::size_t unreleased_bytes_max = std::size_t{1} << 20;
 
 bool lacks_record_or_value(const Slot& slot) noexcept {
   if (slot.changed) return false;
@@ -19,10 +28,23 @@ bool lacks_record_or_value(const Slot& slot) noexcept {
 
 }  // namespace
 
-void Workspace::begin_transaction(std::size_t bytes_max) noexcept {
+void Workspace::begin_transaction(std::size_t bytes_max, MemoryMeter* meter) noexcept {
   bytes_max_ = bytes_max;
-  loaded_bytes_ = peeked_bytes_ = written_bytes_ = kept_written_bytes_ = repeated_misses_ = work = 0;
-  has_used_pages_ = false;
+  meter_ = meter;
+  loaded_bytes_ = peeked_bytes_ = written_bytes_ = kept_written_bytes_ = record_bytes_ = repeated_misses_ = work = 0;
+  added_.clear();
+}
+
+void Workspace::count_records(std::size_t bytes, std::size_t records) noexcept {
+  record_bytes_ = bytes + records * written_record_bytes;
+  meter_memory();
+}
+
+void Workspace::meter_memory() noexcept {
+  if (meter_ == nullptr) return;
+  const std::size_t loaded = (declared_bytes_ + loaded_bytes_) * (source_.is_local() ? 1 : copies_of_fetched);
+  const std::size_t written = (written_bytes_ + record_bytes_) * copies_of_written;
+  if (!meter_->hold_data(loaded + written + 2 * saved_bytes_.size())) note(Obstacle::reads_too_much);
 }
 
 // ---- reading
@@ -34,13 +56,24 @@ Slot& Workspace::open(Key key) {
   }
   auto found = by_key_.find(key.text());
   if (found == by_key_.end()) {
-    const std::size_t index = declared_.size() + opened_.size();
-    Opened& added = opened_.emplace_back(std::move(key));
-    added.slot.index = static_cast<std::uint32_t>(index);
+    Opened& added = *added_.emplace_back(&add_slot(std::move(key)));
     found = by_key_.emplace(added.key.text(), &added.slot).first;
   }
   load(*found->second);
   return *found->second;
+}
+
+Workspace::Opened& Workspace::add_slot(Key key) {
+  if (released_.empty()) {
+    Opened& added = opened_.emplace_back(std::move(key));
+    added.slot.index = static_cast<std::uint32_t>(declared_.size() + opened_.size() - 1);
+    return added;
+  }
+  Opened& added = *released_.back();
+  released_.pop_back();
+  added.key = std::move(key);
+  added.slot.state = Slot::State::not_loaded;
+  return added;
 }
 
 void Workspace::load(Slot& slot) {
@@ -59,7 +92,6 @@ void Workspace::load(Slot& slot) {
 }
 
 PageSlot& Workspace::slot_of(const PageName& name) {
-  has_used_pages_ = true;
   const auto [found, is_new] = pages_.try_emplace(name);
   if (is_new) found->second.name = name;
   return found->second;
@@ -113,11 +145,33 @@ std::optional<KeyListing> Workspace::list_stored_keys(const KeyQuery& query) {
 void Workspace::count_loaded(std::size_t bytes) noexcept {
   loaded_bytes_ += bytes;
   if (loaded_bytes_ > bytes_max_) note(Obstacle::reads_too_much);
+  meter_memory();
 }
 
 void Workspace::count_miss(bool is_new) noexcept {
   is_void_ = true;
   repeated_misses_ = is_new ? 0 : repeated_misses_ + 1;
+}
+
+// ---- releasing
+
+bool Workspace::releases() const noexcept { return loaded_bytes_ > unreleased_bytes_max && source_.is_local(); }
+
+void Workspace::release_absent_keys() {
+  for (Opened* const one : added_) {
+    const bool is_absent = one->slot.state == Slot::State::loaded && !one->slot.record && one->slot.staged == 0;
+    if (!is_absent || !releases()) continue;
+    by_key_.erase(one->key.text());
+    loaded_bytes_ -= one->key.text().size() + limits::declared_key_bytes;
+    released_.push_back(one);
+  }
+  added_.clear();
+}
+
+void Workspace::release(const PageSlot& page) {
+  if (page.changed || !page.is_usable() || !releases()) return;
+  loaded_bytes_ -= std::min(loaded_bytes_, page_slot_bytes + page.bytes.size());
+  pages_.erase(PageName(page.name));
 }
 
 // ---- changing pages
@@ -127,28 +181,30 @@ PageSlot& Workspace::add_page(const PageName& name, std::string bytes) {
   added.state = Slot::State::loaded;
   added.is_new = added.is_checked = true;
   added.fate = PageSlot::Fate::removed;  // That is what `undo` restores.
-  save(added);
+  save(added, true);
   added.fate = PageSlot::Fate::stays;
   added.changed = true;
   added.bytes = std::move(bytes);
   written_bytes_ += page_slot_bytes + added.bytes.size();
+  meter_memory();
   return added;
 }
 
 std::string& Workspace::edit(PageSlot& page, std::size_t growth) {
-  save(page);
+  save(page, true);
   written_bytes_ += growth + (std::exchange(page.changed, true) ? 0 : page.bytes.size());
+  meter_memory();
   return page.bytes;
 }
 
 void Workspace::remove(PageSlot& page) {
-  save(page);
+  save(page, false);
   page.fate = PageSlot::Fate::removed;
 }
 
 void Workspace::drop(const PageName& name) {
   PageSlot& page = slot_of(name);
-  save(page);
+  save(page, false);
   const bool is_known_leaf = page.is_checked && page.is_usable() && PageView(page.bytes).is_leaf();
   page.fate = is_known_leaf ? PageSlot::Fate::removed : PageSlot::Fate::dropped;
 }
@@ -162,22 +218,39 @@ void Workspace::drop_collection(std::string_view head_bytes) {
   }
 }
 
-void Workspace::save(PageSlot& page) {
+void Workspace::note_head(std::string_view head_bytes) {
+  if (without_head_.empty()) return;
+  if (const std::optional<Head> head = Head::decode(head_bytes)) std::erase(without_head_, head->id);
+}
+
+// In a void pass, commands stop half-way.
+void Workspace::check_heads() noexcept {
+  if (!without_head_.empty() && !is_void_) note(Obstacle::damaged);
+}
+
+// A page that is removed or dropped is not edited afterwards, so its bytes need no copy.
+void Workspace::save(PageSlot& page, bool is_edited) {
+  const CollectionId& collection = page.name.collection;
+  if (is_edited && std::ranges::find(without_head_, collection) == without_head_.end()) {
+    without_head_.push_back(collection);
+  }
   if (std::exchange(page.saved_for, journal_number_) == journal_number_) return;
-  journal_.push_back({&page, saved_bytes_.size(), page.bytes.size(), page.changed, page.fate});
-  saved_bytes_.append(page.bytes);
+  const std::optional<std::size_t> size = is_edited ? std::optional(page.bytes.size()) : std::nullopt;
+  journal_.push_back({&page, saved_bytes_.size(), size, page.changed, page.fate});
+  if (is_edited) saved_bytes_.append(page.bytes);
 }
 
 void Workspace::keep() noexcept {
   journal_.clear();
   saved_bytes_.clear();
+  without_head_.clear();
   ++journal_number_;
   kept_written_bytes_ = written_bytes_;
 }
 
 void Workspace::undo() {
   for (const Saved& saved : journal_) {
-    saved.page->bytes.assign(saved_bytes_, saved.bytes_at, saved.size);
+    if (saved.size) saved.page->bytes.assign(saved_bytes_, saved.bytes_at, *saved.size);
     saved.page->changed = saved.changed;
     saved.page->fate = saved.fate;
   }

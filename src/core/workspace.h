@@ -1,6 +1,7 @@
 // All that the transactions of one pass have loaded or changed: the declared keys, the keys that they opened, and pages.
 //
-// Pages are edited in place, and a journal can undo that. Slots and pages keep their addresses.
+// Pages are edited in place, and a journal can undo that. Slots and pages keep their addresses until they
+// are released.
 //
 // After a miss the pass is void, but it goes on, so that the store learns of all that is needed at once. What is missing
 // reads as absent.
@@ -19,6 +20,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "core/memory_meter.h"
 #include "core/seeded_hash.h"
 #include "core/slot.h"
 
@@ -34,8 +36,13 @@ class Workspace {
   Workspace(const Workspace&) = delete;
   Workspace& operator=(const Workspace&) = delete;
 
-  // Begins the counts of bytes anew. The transaction may load `bytes_max` besides its declared keys.
-  void begin_transaction(std::size_t bytes_max) noexcept;
+  // Begins the counts of bytes anew. The transaction may load `bytes_max` besides its declared keys. If `meter`
+  // refuses the memory for what it loads or writes, that is the obstacle `reads_too_much`.
+  void begin_transaction(std::size_t bytes_max, MemoryMeter* meter = nullptr) noexcept;
+  // Keeps what has been loaded so far in the memory of the transaction that begins next.
+  void count_as_declared() noexcept { declared_bytes_ = loaded_bytes_; }
+  // Takes the totals of the records that the transaction has staged or committed.
+  void count_records(std::size_t bytes, std::size_t records) noexcept;
 
   // ---- reading
 
@@ -53,6 +60,14 @@ class Workspace {
   PageSlot& peek(const PageName& name);
   [[nodiscard]] std::optional<KeyListing> list_stored_keys(const KeyQuery& query);
 
+  // ---- releasing. These free memory only if the source is local, and the transaction has loaded much.
+
+  // Frees the keys that were added since the last call, if they do not exist and were not written. Removing a job
+  // opens five such keys.
+  void release_absent_keys();
+  // Frees an unchanged page, into which nothing may point.
+  void release(const PageSlot& page);
+
   // ---- changing pages
 
   PageSlot& add_page(const PageName& name, std::string bytes);
@@ -62,6 +77,11 @@ class Workspace {
   // These also remove all pages below, at no cost to the transaction.
   void drop(const PageName& name);
   void drop_collection(std::string_view head_bytes);
+
+  // Pages must not be committed without their head, which has their counts. The first notes that a head was staged. The
+  // second raises the obstacle `damaged` if a collection has been edited since its head was.
+  void note_head(std::string_view head_bytes);
+  void check_heads() noexcept;
 
   // Makes the changes since the last call final.
   void keep() noexcept;
@@ -84,7 +104,6 @@ class Workspace {
   [[nodiscard]] std::size_t loaded_bytes() const noexcept { return loaded_bytes_; }
   [[nodiscard]] std::size_t peeked_bytes() const noexcept { return peeked_bytes_; }
   [[nodiscard]] std::size_t written_bytes() const noexcept { return written_bytes_; }
-  [[nodiscard]] bool has_used_pages() const noexcept { return has_used_pages_; }
   // Collections add what they do here. A unit is about a nanosecond.
   std::size_t work = 0;
 
@@ -113,14 +132,17 @@ class Workspace {
   struct Saved {
     PageSlot* page;
     std::size_t bytes_at;  // in `saved_bytes_`
-    std::size_t size;
+    std::optional<std::size_t> size;  // It is nullopt if only the fate has changed.
     bool changed;
     PageSlot::Fate fate;
   };
 
+  Opened& add_slot(Key key);
   PageSlot& slot_of(const PageName& name);
   void fetch(PageSlot& page);
-  void save(PageSlot& page);
+  void save(PageSlot& page, bool is_edited);
+  [[nodiscard]] bool releases() const noexcept;
+  void meter_memory() noexcept;
   void count_loaded(std::size_t bytes) noexcept;
   void count_miss(bool is_new) noexcept;
 
@@ -128,17 +150,22 @@ class Workspace {
   RecordSource& source_;
   boost::container::deque<Opened> opened_;  // Unlike std::deque, it allocates nothing while it is empty.
   std::unordered_map<std::string_view, Slot*, TextHash> by_key_;  // It is filled when the first key is opened.
+  std::vector<Opened*> added_;  // These are the candidates of `release_absent_keys`.
+  std::vector<Opened*> released_;  // They are used again.
   std::unordered_map<PageName, PageSlot, PageName::Hash> pages_;
 
   std::vector<Saved> journal_;
   std::string saved_bytes_;
   std::uint64_t journal_number_ = 1;
+  std::vector<CollectionId> without_head_;
 
   Obstacle obstacle_ = Obstacle::none;
   bool is_void_ = false;
-  bool has_used_pages_ = false;
   std::size_t repeated_misses_ = 0;
   std::size_t bytes_max_ = 0;
+  MemoryMeter* meter_ = nullptr;
+  std::size_t declared_bytes_ = 0;
+  std::size_t record_bytes_ = 0;
   std::size_t loaded_bytes_ = 0;
   std::size_t peeked_bytes_ = 0;
   std::size_t written_bytes_ = 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <unordered_set>
 #include <utility>
 
 #include "core/assert.h"
@@ -16,6 +17,9 @@ struct KeyUse {
   std::size_t index;  // in WriteStep::uses_
 };
 
+// A long MULTI names the same keys again and again, and a slot is much larger than a name.
+constexpr std::size_t uncounted_keys_max = 16'384;
+
 // Why the transaction cannot run, or `done`.
 Ending obstacle_of(const Transaction& transaction, std::span<Slot* const> slots) noexcept {
   Ending ending = Ending::done;
@@ -27,10 +31,23 @@ Ending obstacle_of(const Transaction& transaction, std::span<Slot* const> slots)
         transaction.keys[i].with_value && slot.record && !slot.record->tombstone && !slot.has_value;
     if (slot.state == Slot::State::not_loaded || lacks_value) ending = Ending::postponed;
   }
-  return ending;
+  return transaction.is_large ? Ending::done : ending;  // A large one loads the rest itself.
+}
+
+// Returns about the time that the store took to read values that nobody wanted. Each slot counts once.
+std::chrono::nanoseconds take_time_of_unwanted(std::span<Slot* const> slots) noexcept {
+  std::size_t bytes = 0;
+  for (Slot* const slot : slots) bytes += std::exchange(slot->unwanted_bytes, 0);
+  return std::chrono::nanoseconds(bytes);  // A fast disk reads a gigabyte in a second.
 }
 
 }  // namespace
+
+std::size_t count_different(std::span<const Key* const> keys) {
+  std::unordered_set<std::string_view, TextHash> seen(keys.size());
+  for (const Key* const key : keys) seen.insert(key->text());
+  return seen.size();
+}
 
 std::vector<std::uint32_t> step_order(const Batch& batch) {
   std::vector<std::uint32_t> order = batch_order(batch.mutations);
@@ -56,7 +73,7 @@ WriteStep::WriteStep(const Batch& batch, std::span<const std::uint32_t> items, c
     }
   }
   for (const Key& key : expected) keys.push_back(&key);
-  slots_.reserve(keys.size());  // so that pointers stay valid
+  slots_.reserve(keys.size() > uncounted_keys_max ? count_different(keys) : keys.size());  // Pointers must stay valid.
   uses_.resize(keys.size());
   hash != nullptr&& has_transactions() ? make_hashed_slots(keys, *hash) : make_sorted_slots(keys);
   for (Slot* const slot : std::span(uses_).first(mutations_)) slot->of_mutation = slot->wants_record = true;
@@ -162,11 +179,11 @@ void WriteStep::decide_transactions(ApplyGuard guard, ChangeSink& changes, Batch
     if (ending == Ending::postponed && item == first) ending = Ending::reads_too_much;
     result.endings[item - batch_.mutations.size()] = ending;
     if (ending != Ending::done) continue;
-    const std::size_t bytes_max = transaction.is_large ? limits::large_transaction_bytes_max : batch_.bytes_max;
+    const std::size_t bytes_max = transaction.is_large ? transaction.large_bytes_max : batch_.bytes_max;
     result.endings[item - batch_.mutations.size()] = view.run(transaction, own, bytes_max);
     used_bytes += view.used_bytes();
     const MonotonicTime run_begun = std::exchange(now, read_clock());
-    result.run_times[item - batch_.mutations.size()] += now - run_begun;
+    result.run_times[item - batch_.mutations.size()] += now - run_begun + take_time_of_unwanted(own);
   }
   view.log_collections();
 }
@@ -201,13 +218,14 @@ Ending run_on_snapshot(Transaction& transaction, Snapshot snapshot) {
 
 Ending run_on_source(Transaction& transaction, RecordSource& source, std::uint64_t now_ms, std::size_t bytes_max) {
   Workspace workspace({}, source);
-  workspace.begin_transaction(bytes_max + transaction.size_bytes());
+  workspace.begin_transaction(bytes_max + transaction.size_bytes(), transaction.memory);
   std::vector<Slot*> uses;
   uses.reserve(transaction.keys.size());
   for (const DeclaredKey& declared : transaction.keys) uses.push_back(&workspace.open(declared.key));
   if (workspace.is_void()) return Ending::postponed;
   if (workspace.obstacle() == Obstacle::reads_too_much) return Ending::reads_too_much;
   if (workspace.obstacle() != Obstacle::none) return Ending::damaged;
+  workspace.count_as_declared();
   const Ending ending = TransactionView(workspace, now_ms, nullptr).run(transaction, uses, bytes_max);
   return workspace.is_void() ? Ending::postponed : ending;
 }

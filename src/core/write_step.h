@@ -51,6 +51,9 @@ struct BatchResult {
 // plus the index of a transaction.
 [[nodiscard]] std::vector<std::uint32_t> step_order(const Batch& batch);
 
+// Returns how many slots a step needs for these keys.
+[[nodiscard]] std::size_t count_different(std::span<const Key* const> keys);
+
 class WriteStep {
  public:
   // `items`: all of `step_order`, or some in that order. Both must outlive the step. Mutations stay as they are, so a

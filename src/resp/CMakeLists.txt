@@ -30,6 +30,7 @@ armazem_layer(resp
     commands/subsequences.cc
     connection.cc
     execution/blocking_runner.cc
+    execution/cost_meter.cc
     execution/planner.cc
     execution/run.cc
     execution/run_recorder.cc
@@ -61,9 +62,11 @@ armazem_layer(resp
     scripts/library.cc
     scripts/pattern.cc
     scripts/redis_api.cc
+    scripts/running_scripts.cc
     scripts/script_store.cc
     scripts/shebang.cc
     scripts/string_search.cc
+    scripts/string_table.cc
     scripts/struct.cc
     scripts/usage.cc
     session/identity.cc
@@ -83,13 +86,15 @@ armazem_layer(resp
     socket_ends.cc
     store_calls.cc
   USES armazem_service armazem_server armazem_monitoring Boost::headers
-  PRIVATE_USES armazem_algorithms PkgConfig::ARMAZEM_LUA OpenSSL::Crypto)
+  PRIVATE_USES armazem_algorithms armazem_lua OpenSSL::Crypto)
 
 armazem_test(resp_test LABEL unit
   SOURCES
     commands/command_test.cc
     commands/options_test.cc
     execution/blocking_runner_test.cc
+    execution/cost_meter_test.cc
+    execution/next_attempt_test.cc
     execution/planner_test.cc
     execution/run_test.cc
     execution/runner_test.cc

@@ -23,7 +23,14 @@ namespace armazem::resp {
 namespace {
 
 constexpr std::string_view too_many_clients = "ERR max number of clients reached";
-constexpr std::string_view no_memory_for_request = "OOM too many bytes of commands are under way (--inflight-bytes)";
+
+// A request is in the buffer, which doubles, and is then copied. Its command needs more memory still.
+constexpr std::size_t copies_of_request = 4;
+constexpr std::size_t request_bytes_min = std::size_t{8} << 20;
+constexpr std::size_t request_bytes_max = std::size_t{2} << 30;  // The parser's positions have 32 bits.
+// An argument takes this much besides its bytes, if it is a key. A smaller number of arguments is not counted.
+constexpr std::size_t argument_overhead_bytes = 128;
+constexpr std::size_t uncounted_arguments_max = std::size_t{1} << 17;
 
 // A run that waits for the store costs the loop about this much. Measuring it would cost as much again.
 constexpr std::chrono::microseconds waiting_run_cost{10};
@@ -32,10 +39,6 @@ constexpr std::chrono::microseconds waiting_command_cost{1};
 constexpr std::chrono::nanoseconds dropped_byte_cost{1};
 constexpr std::chrono::seconds idle_before_shrinking{1};
 constexpr std::chrono::milliseconds acknowledgement_poll{10};
-
-std::size_t counted_input(std::size_t capacity) noexcept {
-  return capacity <= uncounted_bytes_max ? 0 : std::max(capacity, 4 * std::min(capacity, Input::pipeline_capacity));
-}
 
 // Idle connections stay open, so the system must find those whose client is gone. The probes also keep a NAT from
 // forgetting a worker that waits; some do that after four minutes.
@@ -132,7 +135,8 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
 Task<void> Connection::serve() {
   for (Gathered gathered = Gathered::all; gathered != Gathered::last && !ending_ && !on_.stopping;) {
     if (gathered == Gathered::all) {
-      const std::span<char> space = space_to_read();
+      std::span<char> space = space_to_read();
+      if (space.empty()) space = co_await wait_for_space();
       if (space.empty()) break;
       reading_ = true;
       io::ReadSome read(socket_, space);
@@ -144,6 +148,9 @@ Task<void> Connection::serve() {
     const MonotonicTime begun = MonotonicClock::now();
     gathered = gather();
     session_.shares.find_client();
+    // The share now covers the copy of a large request.
+    const bool has_parsed = gathered == Gathered::exclusive || !run_->steps.empty();
+    if (has_parsed && (in_.capacity() > 2 * bulk_bytes_min || session_.shares.input.uses_reserve())) shrink_input();
     if (!run_->steps.empty()) co_await finish_run(begun);
     if (gathered == Gathered::exclusive && !ending_) {
       out_.send();
@@ -152,12 +159,14 @@ Task<void> Connection::serve() {
       Task<void> finishing = may_wait(*run_) ? finish_blocking_run() : finish_run(exclusive_begun);
       co_await std::move(finishing);
     }
-    session_.multi.release_memory();
+    if (!session_.multi.settle_memory()) {
+      co_await session_.multi.wait_for_memory();
+      session_.activity.last_input = on_.coarse_now;
+    }
     if (gathered == Gathered::all && out_.unsent() <= uncounted_bytes_max && on_.loop.has_more_events())
       co_await yield_now();
     if (gathered == Gathered::all || out_.unsent() > output_kept_bytes) out_.send();
-    if (!session_.shares.hold_answer(out_.unsent())) co_await out_.drain();
-    if (out_.unsent() == 0) session_.shares.release_answers();
+    if (!session_.shares.hold_unsent(out_.unsent())) co_await wait_for_client();
   }
 }
 
@@ -165,9 +174,10 @@ Task<void> Connection::serve() {
 
 RequestLimits Connection::request_limits() const noexcept {
   if (!session_.identity.is_authenticated()) return {unauthenticated_arguments_max, unauthenticated_bytes_max, true};
-  const Services& services = session_.services;
-  const std::size_t bytes = std::max(request_bytes_min, services.value_bytes_max + services.value_bytes_max / 2);
-  return {request_arguments_max, bytes, false, services.value_bytes_max};
+  const MemoryShare& share = session_.shares.input;
+  const std::size_t bytes = std::max(share.max() / copies_of_request, session_.services.value_bytes_max / 2 * 3);
+  return {std::max(uncounted_arguments_max, share.max() / (2 * argument_overhead_bytes)),
+          std::clamp(bytes, request_bytes_min, request_bytes_max), false, share.setting()};
 }
 
 Connection::Gathered Connection::gather() {
@@ -231,7 +241,7 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
     next = std::move(progress.rest);
     if (!next) break;
     out_.send();
-    if (progress.awaits_client || !session_.shares.hold_answer(out_.unsent())) co_await out_.drain();
+    if (progress.awaits_client || !session_.shares.hold_unsent(out_.unsent())) co_await wait_for_client();
     if (session_.shares.turn().over()) co_await others_first(&session_.shares.turn());
     begun = MonotonicClock::now();
   }
@@ -281,8 +291,10 @@ bool Connection::is_client_gone_now() const noexcept {
 // A wait can last for days, so it must not keep what earlier commands needed.
 void Connection::on_empty_try(const BlockingRunner::Finished& empty) {
   spend_turn(*run_, empty.busy, empty.progress);
-  if (out_.unsent() == 0) session_.shares.release_answers();
+  session_.shares.hold_unsent(out_.unsent());
+  session_.multi.settle_memory();
   shrink_input();
+  session_.shares.input.shrink_to(memory_of_input(in_.capacity()));
 }
 
 Task<void> Connection::await_turn() {
@@ -302,26 +314,48 @@ void Connection::spend_turn(const Run& done, std::chrono::nanoseconds spent, con
 
 void Connection::shrink_input() {
   const std::size_t capacity = std::max(Input::first_capacity, std::bit_ceil(in_.unread().size() + 1));
-  if (capacity >= in_.capacity()) return;
-  (void)in_.prepare(capacity);
-  (void)session_.shares.hold_input(0);
-  (void)session_.shares.hold_input(counted_input(capacity));
+  if (capacity < in_.capacity()) (void)in_.prepare(capacity);
 }
 
+std::size_t Connection::memory_of_input(std::size_t capacity) const noexcept {
+  if (capacity <= uncounted_bytes_max) return 0;
+  const std::size_t arguments = parser_.arguments_read() > uncounted_arguments_max ? parser_.arguments_read() : 0;
+  return std::max(capacity, 4 * std::min(capacity, Input::pipeline_capacity)) + arguments * argument_overhead_bytes;
+}
+
+// A pipeline is only faster with a larger buffer, but a request that fills the buffer needs one.
 std::span<char> Connection::space_to_read() {
   const bool continues = !in_.unread().empty() || parser_.is_dropping();
   if (continues && read_due_ == MonotonicTime::max()) read_due_ = on_.coarse_now + options_.request_timeout;
+  MemoryShare& share = session_.shares.input;
   std::size_t capacity = in_.wanted_capacity(request_limits().bytes_max);
-  if (capacity < in_.capacity()) (void)session_.shares.hold_input(0);
-  if (!session_.shares.hold_input(counted_input(capacity))) {
-    if (in_.is_full()) in_.consume(parser_.give_up(in_.unread(), no_memory_for_request));
-    if (in_.is_full()) {
-      Reply(out_.buffer(), session_.dialect).error(no_memory_for_request);
-      return {};
-    }
-    capacity = std::min(capacity, in_.capacity());
-  }
+  if (!in_.is_full() && !share.grow_to(memory_of_input(capacity))) capacity = std::min(capacity, in_.capacity());
+  const bool needs_more = in_.is_full() || parser_.arguments_read() > uncounted_arguments_max;
+  if (needs_more && !share.claim(memory_of_input(capacity))) return {};
+  share.shrink_to(memory_of_input(capacity));
   return in_.prepare(capacity);
+}
+
+Task<std::span<char>> Connection::wait_for_space() {
+  MemoryShare& share = session_.shares.input;
+  read_due_ = MonotonicTime::max();
+  const std::size_t bytes = memory_of_input(in_.wanted_capacity(request_limits().bytes_max));
+  const bool has_memory = co_await session_.shares.wait_for(share, bytes);
+  session_.activity.last_input = on_.coarse_now;
+  if (ending_) co_return std::span<char>();
+  if (!has_memory) {
+    in_.consume(parser_.give_up(in_.unread(), "OOM " + share.refusal().detail));
+    if (in_.is_full()) {
+      Reply(out_.buffer(), session_.dialect).error(memory_error(share));
+      co_return std::span<char>();
+    }
+  }
+  co_return space_to_read();
+}
+
+Task<void> Connection::wait_for_client() {
+  co_await out_.drain();
+  session_.shares.hold_unsent(out_.unsent());
 }
 
 bool Connection::goes_on_after(const io::IoResult& received) {
@@ -330,8 +364,8 @@ bool Connection::goes_on_after(const io::IoResult& received) {
   const bool shrinks = std::exchange(wakes_to_shrink_, false) && received.error == ECANCELED && !lost_;
   if (shrinks) {
     in_.free();
-    (void)session_.shares.hold_input(0);
-    runner_.forget_room();
+    session_.shares.input.release();
+    runner_.forget_value_sizes();
     out_.shrink();
     return true;
   }
@@ -362,7 +396,7 @@ void Connection::end_after_answers() {
 }
 
 void Connection::on_drained() {
-  if (reading_ || blocking_runner_.is_asleep()) session_.shares.release_answers();
+  if (reading_ || blocking_runner_.is_asleep()) session_.shares.hold_unsent(0);
   if (reading_ && ending_) socket_.cancel();
 }
 
@@ -422,6 +456,8 @@ void Connection::sweep(MonotonicTime now) {
   const bool is_late_for_auth =
       !session_.identity.is_authenticated() && now >= session_.activity.accepted + options_.unauthenticated_timeout;
   if (out_.is_overdue(now) || (reading_ && is_late_for_auth) || now >= read_due_) return abort();
+  const bool is_silent = reading_ && now >= session_.activity.last_input + options_.request_timeout;
+  if (is_silent && session_.shares.delays_others()) return abort();
   const bool is_idle = reading_ && !out_.is_waiting() && in_.unread().empty() &&
                        now >= session_.activity.last_input + idle_before_shrinking;
   if (is_idle && in_.capacity() > Input::first_capacity) {
@@ -439,6 +475,7 @@ void Connection::begin_stop() {
 void Connection::abort() {
   ending_ = lost_ = true;
   blocking_runner_.nudge();
+  runner_.interrupt();
   out_.abandon();
   socket_.cancel();
 }

@@ -57,9 +57,13 @@ class Connection final : public ClientConnection, private Output::Owner, private
   void spend_turn(const Run& done, std::chrono::nanoseconds spent, const Runner::Progress& progress);
   // Keeps only as much of the input buffer as the unread bytes need.
   void shrink_input();
-  // Returns the space for the next read. A request for whose rest there is no memory is dropped. The space is empty if
-  // that is not possible.
+  [[nodiscard]] std::size_t memory_of_input(std::size_t capacity) const noexcept;
+  // Returns the space for the next read. It is empty if there is no memory for it now.
   [[nodiscard]] std::span<char> space_to_read();
+  // A request that gets no memory is dropped. The space is empty if that is not possible.
+  Task<std::span<char>> wait_for_space();
+  // Waits until the client has taken the answers that are being sent.
+  Task<void> wait_for_client();
   [[nodiscard]] bool goes_on_after(const io::IoResult& received);
   // Returns the position in the output up to which the client's system has acknowledged it, or a lower one.
   [[nodiscard]] std::uint64_t arrived_position() const noexcept;

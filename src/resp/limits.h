@@ -1,5 +1,5 @@
-// The limits of the Redis protocol. Those that it shares with HTTP are in core/limits.h, and those of scripts are in
-// scripts/script.h. docs/reference/redis-commands.md lists the ones that users meet.
+// The limits of the Redis protocol. Those that it shares with HTTP are in core/limits.h, and those of a running command
+// are in execution/cost_meter.cc. docs/reference/redis-commands.md lists the ones that users meet.
 #pragma once
 
 #include <chrono>
@@ -10,12 +10,8 @@ namespace armazem::resp {
 
 // ---- one request
 
-// This is enough for an MSET with the most keys, and keeps the table of a request's arguments at 2 MiB.
-inline constexpr std::size_t request_arguments_max = std::size_t{1} << 17;
-// A request may have this size, or one and a half times --value-max if that is more.
-inline constexpr std::size_t request_bytes_min = std::size_t{8} << 20;
-// A request above these limits is read and dropped, and gets an error. One that announces more than Redis would take is
-// malformed, as it is there.
+// A request that cannot fit the memory budget is read and dropped, and gets an error. One that announces more than Redis
+// would take is malformed, as it is there.
 inline constexpr std::int64_t announced_arguments_max = (std::int64_t{1} << 31) - 1;
 inline constexpr std::int64_t announced_bytes_max = std::int64_t{512} << 20;
 // Before AUTH, a request needs to hold no more than a HELLO with all its options. Redis has the same numbers.
@@ -26,20 +22,15 @@ inline constexpr std::size_t inline_bytes_max = std::size_t{64} << 10;
 
 // ---- one command, or one EXEC
 
-// All other writes wait while the store loads these keys.
-inline constexpr std::size_t command_keys_max = 20'000;
-static_assert(2 * command_keys_max < request_arguments_max);
-// A unit of work takes about a nanosecond. One command or EXEC may do this much, or eight times --value-max.
-inline constexpr std::size_t unit_work_min = std::size_t{64} << 20;
-// A script, or work on large collections, runs again as a large transaction if it exceeds an ordinary limit. It then
-// gets --script-time, limits::large_transaction_bytes_max and this much work. To write, it needs the permission `script`.
-inline constexpr std::size_t large_unit_work_max = std::size_t{2} << 30;
-// Between MULTI and EXEC, a command counts once for each of its keys, and at least once.
-inline constexpr std::size_t queued_commands_max = 20'000;
-// A command on the session counts this much instead: all their answers are made at once, and may have kilobytes each.
-inline constexpr std::size_t session_command_weight = 200;
-// WATCH compares each new key with all that the connection watches, and EXEC loads them all.
-inline constexpr std::size_t watched_keys_max = 1'000;
+// These are processor times, and the default of --script-time.
+struct TimeLimits {
+  std::chrono::milliseconds total{60'000};
+  std::chrono::milliseconds without_command{2'000};
+};
+// The I/O loop answers the commands of an EXEC that concern the server all at once, with up to kilobytes each.
+inline constexpr std::size_t queued_server_commands_max = 100;
+// A script is compiled on an I/O loop.
+inline constexpr std::size_t script_source_bytes_max = std::size_t{128} << 10;
 // CONFIG GET and COMMAND INFO answer without a pause for other clients, so they take only this many names.
 inline constexpr std::size_t names_asked_max = 256;
 // SCRIPT EXISTS may ask the store once for each script.
@@ -60,15 +51,16 @@ inline constexpr std::size_t input_bytes_per_step = 256;
 // The writes of other clients wait for a run, so it takes no further command once it has this many steps or keys.
 inline constexpr std::size_t run_steps_max = 1024;
 inline constexpr std::size_t run_keys_max = 2048;
-// A run with more keys waits in its client's line, as a batch of HTTP does.
-inline constexpr std::size_t keys_without_line_max = 16;
-// Beyond this, several commands do not ask for more room, but go one after the other.
-inline constexpr std::size_t shared_room_max = std::size_t{4} << 20;
+// A larger request or MULTI is a run of its own, and does not first try to be an ordinary transaction.
+inline constexpr std::size_t bulk_bytes_min = std::size_t{2} << 20;
+inline constexpr std::size_t bulk_arguments_min = 20'000;
 
 // ---- one connection
 
 // The names of a client and of its library are not counted against its share, so they must be short.
 inline constexpr std::size_t client_name_bytes_max = 256;
+// Unsent answers up to this size do not count against the memory budget.
+inline constexpr std::size_t uncounted_answer_bytes = std::size_t{64} << 10;
 // Answers are sent as soon as they exceed this size, and a larger buffer is freed after use.
 inline constexpr std::size_t output_kept_bytes = std::size_t{64} << 10;
 // A connection that ends drops its client's input for this long, so that the client can read the last answer.
@@ -77,7 +69,7 @@ inline constexpr std::size_t linger_bytes_max = std::size_t{1} << 20;
 
 // ---- blocking commands
 
-// A waiting command counts this much against its client's share of --inflight-bytes, and twice its own size.
+// A waiting command counts this much against the memory budget, and twice its own size.
 inline constexpr std::size_t waiter_bytes = 2'048;
 inline constexpr std::size_t waited_key_bytes = 192;
 // While the store fails, a waiting command tries again after this time.
@@ -92,7 +84,7 @@ inline constexpr std::chrono::seconds hand_over_grace{2};
 inline constexpr std::size_t channel_bytes_max = 4'096;
 // The patterns of one client may take this many steps for one message on one loop. That is under a millisecond.
 inline constexpr std::size_t pattern_steps_max = std::size_t{1} << 18;
-// A subscription counts this much against its client's share of --inflight-bytes, and four times its name. A pattern
+// A subscription counts this much against the memory budget, and four times its name. A pattern
 // counts more than its memory, because it costs time for each message.
 inline constexpr std::size_t channel_subscription_bytes = 512;
 inline constexpr std::size_t pattern_subscription_bytes = std::size_t{16} << 10;

@@ -68,8 +68,8 @@ class TestClient {
   std::string finish(std::shared_ptr<Run> run) {
     std::string out;
     while (run) run = advance(run, out).rest;
-    session.multi.release_memory();
-    session.shares.release_answers();
+    session.multi.settle_memory();
+    session.shares.hold_unsent(0);
     return out;
   }
   std::string ask(const std::string& line) { return finish(plan_all({line})); }
@@ -87,6 +87,18 @@ class TestClient {
   }
 
   test::TestExecutor& executor_;
+};
+
+// Takes the whole pool and the reserve.
+class AllMemory {
+ public:
+  explicit AllMemory(MemoryBudget& budget) : share_(budget, MemoryUse::commands, this) {
+    EXPECT_TRUE(share_.claim(budget.max() - budget.used(MemoryUse::requests)));
+  }
+  void release() { share_.release(); }
+
+ private:
+  MemoryShare share_;
 };
 
 class RespTest : public testing::Test {
@@ -115,8 +127,8 @@ class RespTest : public testing::Test {
   ScriptStore scripts_{transactor_};
   Access access_{nullptr, {}, time_};
   Clients clients_{loops_};
-  Budgets budgets_{{budget_bytes, budget_bytes}, {budget_bytes, budget_bytes}};
-  Services services_{transactor_, memory_.feed(),        lister_,      scripts_, access_, clients_, budgets_,
+  MemoryBudget budget_{{.bytes = budget_bytes}};  // Nothing waits for it.
+  Services services_{transactor_, memory_.feed(),        lister_,      scripts_, access_, clients_, budget_,
                      time_,       transaction_bytes_max, store_timeout};
   test::TestExecutor executor_;
   TestClient client_{services_, executor_};

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <deque>
@@ -44,8 +45,6 @@ class Budget {
   [[nodiscard]] std::size_t max() const noexcept { return max_; }
   [[nodiscard]] std::size_t client_max() const noexcept { return client_max_; }
   [[nodiscard]] std::size_t used() const noexcept { return used_.load(std::memory_order_relaxed); }
-  // Of all shares since the start.
-  [[nodiscard]] std::size_t given_back() const noexcept { return given_back_.load(std::memory_order_relaxed); }
 
  private:
   friend class BudgetShare;
@@ -53,7 +52,6 @@ class Budget {
   const std::size_t client_max_;
   const std::size_t shared_max_;
   std::atomic<std::size_t> used_{0};
-  std::atomic<std::size_t> given_back_{0};
 };
 
 // Why a client does not get what it asked of a budget.
@@ -92,7 +90,6 @@ class [[nodiscard]] BudgetShare {
     if (amount >= held_) return;
     const std::size_t less = std::exchange(held_, amount) - amount;
     if (account_ != nullptr) account_->fetch_sub(less, std::memory_order_relaxed);
-    budget_.given_back_.fetch_add(less, std::memory_order_relaxed);
     budget_.used_.fetch_sub(less, std::memory_order_relaxed);
   }
   // Why `grow_to` returned false: the client has its part, else the whole is used up.
@@ -122,19 +119,8 @@ inline constexpr std::size_t uncounted_bytes_max = 16 * 1024;
 // after them, an uncounted body, and its own objects.
 inline constexpr std::size_t connection_bytes_max = 192 * 1024;
 
-// Of all connections together.
-struct Budgets {
-  Budget bodies;  // of requests that are not answered yet
-  Budget answers;  // that clients have not taken yet
-  Reading body_bytes{"armazem_http_inflight_body_bytes", "Request bodies held in memory.",
-                     [this] { return static_cast<double>(bodies.used()); }};
-  Reading answer_bytes{"armazem_http_held_answer_bytes",
-                       "Large answers held in memory until their clients have taken them.",
-                       [this] { return static_cast<double>(answers.used()); }};
-};
-
-// Of one client's batches together: one of the largest gathers while the store has the other. Further ones wait,
-// because in the store's queue the writes of other clients come after all of theirs.
+// Of one client's batches together: one of the largest gathers while the store has the other. Further ones wait, so
+// that they do not fill the store's queue.
 inline constexpr std::size_t batch_writes_max = 2 * limits::batch_operations_max;
 static_assert(batch_writes_max <= limits::pending_mutations_max / 4);
 
@@ -143,10 +129,9 @@ struct Client {
   std::deque<Turn> turns;  // one on each loop
   Budget::Account connections{0};
   Budget::Account refusals{0};
-  Budget::Account bodies{0};
-  Budget::Account answers{0};
+  std::array<Budget::Account, 3> memory{};  // It has one for each pool of server/memory_budget.h.
   Line batch_writes{batch_writes_max};
-  std::atomic<MonotonicTime> scripts_paid_at{};  // see resp/scripts/script.h
+  Line reading_scripts{1};  // Long ones run on two threads, which other clients need, too.
   Line list_pages{2};  // that the store makes at a time; it makes few, and others want theirs
 };
 

@@ -29,15 +29,15 @@ GathererOptions GroupCommit::waiting_calls() {
 }
 
 Task<Result<Ending>> GroupCommit::submit(std::shared_ptr<Transaction> transaction, Deadline deadline) {
-  const std::size_t bytes = transaction->size_bytes();
+  const std::size_t bytes = std::max(transaction->size_bytes(), transaction->is_large ? options_.batch_bytes_max : 0);
   const ClientTag client = transaction->client;
   return transactions_.submit(std::move(transaction), bytes, deadline, client);
 }
 
-Task<Result<Outcome>> GroupCommit::submit(Mutation mutation, Deadline deadline) {
+Task<Result<Outcome>> GroupCommit::submit(Mutation mutation, Deadline deadline, DeadlineKind deadline_kind) {
   const std::size_t bytes = mutation.size_bytes();
   const ClientTag client = mutation.client;
-  return writes_.submit(std::move(mutation), bytes, deadline, client);
+  return writes_.submit(std::move(mutation), bytes, deadline, client, deadline_kind);
 }
 
 Task<std::vector<Result<Outcome>>> GroupCommit::submit_all(std::vector<Mutation> mutations, Deadline deadline) {
@@ -45,8 +45,28 @@ Task<std::vector<Result<Outcome>>> GroupCommit::submit_all(std::vector<Mutation>
 }
 
 void GroupCommit::expire(MonotonicTime now) {
+  {
+    const MutexLock lock(pause_mutex_);
+    count_pause(now);
+  }
   writes_.expire(now);
   transactions_.expire(now);
+}
+
+void GroupCommit::count_pause(MonotonicTime now) {
+  const MonotonicTime end = std::min(now, pause_end_);
+  if (end <= pause_counted_to_) return;
+  const MonotonicClock::duration passed = end - std::exchange(pause_counted_to_, end);
+  writes_.delay_deadlines(passed);
+  transactions_.delay_deadlines(passed);
+}
+
+void GroupCommit::pause_until(MonotonicTime end) {
+  const MonotonicTime now = time_.now();
+  const MutexLock lock(pause_mutex_);
+  count_pause(now);
+  pause_counted_to_ = now;
+  pause_end_ = end;
 }
 
 Task<void> GroupCommit::run() {
@@ -66,7 +86,10 @@ Task<void> GroupCommit::run() {
     }
     batches_.add();
     mutations_.add(writes.items.size());
-    const Deadline deadline = Deadline::after(now, options_.store_timeout);
+    const bool is_large = std::ranges::any_of(transactions.items, &Transaction::is_large);
+    const MonotonicTime pause_end = is_large ? now + options_.large_extra_time : now;
+    if (is_large) pause_until(pause_end);
+    const Deadline deadline = Deadline::after(pause_end, options_.store_timeout);
     // No purge horizon: stamps are made just before they come here, so none is older than the retention. Only a restore
     // brings older ones, on purpose.
     constexpr ApplyGuard guard{.retention_ms = ApplyGuard::for_ever};
@@ -75,6 +98,7 @@ Task<void> GroupCommit::run() {
     batch.time_max = work_time;
     batch.page_bytes = options_.page_bytes;
     const Result<BatchResult> decided = co_await applier_.write(std::move(batch), guard, deadline);
+    if (is_large) pause_until(now);
     if (decided) {
       const std::chrono::nanoseconds waited = time_.now() - now - charge(writes, transactions, *decided);
       work_time = std::clamp<std::chrono::nanoseconds>(waited, options_.work_time_min, options_.work_time_max);

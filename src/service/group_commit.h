@@ -8,6 +8,9 @@
 // first (async/fair_queue.h). A batch ends after a few milliseconds of work. Then other users of the executor, such as
 // the sweep, have their turn.
 //
+// A large transaction shares its batch with no other. Its time does not count against the deadlines of the writes that
+// wait for it, so they pause and do not fail.
+//
 // Thread rule: `submit` and `expire` from any thread. The loop that feeds the store runs on the executor given at
 // construction (for a blocking store the store's own executor, which saves a hand-over per batch).
 //
@@ -35,6 +38,7 @@ struct GroupCommitOptions {
   std::chrono::milliseconds work_time_max{20};
   // How long one store call may take. A request's own deadline may be shorter, and ends only that request.
   std::chrono::milliseconds store_timeout{10'000};
+  std::chrono::milliseconds large_extra_time{0};  // A batch with a large transaction may take this much longer.
 };
 
 class GroupCommit {
@@ -48,12 +52,13 @@ class GroupCommit {
   // The outcome once it is durable. No effect: overloaded (too many mutations wait already), unavailable (closing),
   // deadline_exceeded (the time ran out before the store got the mutation). outcome_unknown: the store got it and did
   // not answer in time.
-  Task<Result<Outcome>> submit(Mutation mutation, Deadline deadline);
+  Task<Result<Outcome>> submit(Mutation mutation, Deadline deadline, DeadlineKind deadline_kind = DeadlineKind::soft);
   Task<std::vector<Result<Outcome>>> submit_all(std::vector<Mutation> mutations, Deadline deadline);
   // The same for a transaction.
   Task<Result<Ending>> submit(std::shared_ptr<Transaction> transaction, Deadline deadline);
   [[nodiscard]] std::size_t transaction_bytes_max() const noexcept { return options_.transaction_bytes_max; }
   [[nodiscard]] std::chrono::milliseconds store_timeout() const noexcept { return options_.store_timeout; }
+  [[nodiscard]] std::chrono::milliseconds large_extra_time() const noexcept { return options_.large_extra_time; }
 
   // Ends the calls whose deadline has passed. To be called a few times per second.
   void expire(MonotonicTime now);
@@ -70,6 +75,9 @@ class GroupCommit {
   static std::chrono::nanoseconds charge(Writes::Batch& writes, Transactions::Batch& transactions,
                                          const BatchResult& result);
   [[nodiscard]] GathererOptions waiting_calls();
+  // Moves the deadlines by the part of the pause that has passed since the last call.
+  void count_pause(MonotonicTime now) REQUIRES(pause_mutex_);
+  void pause_until(MonotonicTime end);
 
   Applier& applier_;
   const TimeSource& time_;
@@ -83,6 +91,9 @@ class GroupCommit {
   Transactions transactions_{waiting_calls(), [this] { work_.signal(); }};
   Reading pending_{"armazem_batcher_pending", "Writes waiting for a batch.",
                    [this] { return static_cast<double>(writes_.waiting() + transactions_.waiting()); }};
+  Mutex pause_mutex_;
+  MonotonicTime pause_counted_to_ GUARDED_BY(pause_mutex_);
+  MonotonicTime pause_end_ GUARDED_BY(pause_mutex_);
   std::atomic<bool> closing_{false};
   BackgroundTasks loop_;
 };

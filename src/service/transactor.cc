@@ -57,9 +57,14 @@ Task<TransactionDone> run_when_found(PendingRead read, Task<Result<Snapshot>> fi
 
 }  // namespace
 
-Task<TransactionDone> Transactor::write(std::shared_ptr<Transaction> transaction, Deadline deadline) {
+Task<TransactionDone> Transactor::write(std::shared_ptr<Transaction> transaction, Deadline deadline,
+                                        std::chrono::milliseconds lock_wait) {
   transaction->seed = 0;
-  while (true) {
+  const MonotonicClock::duration timeout = deadline.remaining(time_.now());
+  const Deadline lock_deadline = Deadline::after(deadline.time(), lock_wait);
+  const MonotonicTime end = Deadline::after(deadline.time(), large_extra_time()).time();
+  // The store has answered, perhaps after the pause for a large transaction. So a further try gets its time again.
+  for (;; deadline = Deadline::at(std::min(end, Deadline::after(time_.now(), timeout).time()))) {
     transaction->not_before = clock_.stamp(OpId()).tick();
     const Result<Ending> ending = co_await group_commit_.submit(transaction, deadline);
     if (!ending) co_return fail(ending.error());
@@ -79,7 +84,7 @@ Task<TransactionDone> Transactor::write(std::shared_ptr<Transaction> transaction
       case Ending::locked: break;
     }
     const MonotonicTime next = time_.now() + locked_pause;
-    if (deadline.expired(next)) {
+    if (lock_deadline.expired(next)) {
       co_return fail(ErrorCode::unavailable, "another program keeps this key locked in the database");
     }
     co_await sleep_until(next);

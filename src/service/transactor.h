@@ -23,7 +23,9 @@ class Transactor {
     reads_too_much,  // its values and pages have more than `bytes_max`; it has had no effect
   };
   // Errors as in GroupCommit::submit. After outcome_unknown the store may still use the transaction: do not look at it.
-  Task<Result<Done>> write(std::shared_ptr<Transaction> transaction, Deadline deadline);
+  // `lock_wait` is added to the deadline while a key is locked, as by a large transaction of another process.
+  Task<Result<Done>> write(std::shared_ptr<Transaction> transaction, Deadline deadline,
+                           std::chrono::milliseconds lock_wait = {});
   // For one that commits nothing; it must stay alive until the task has ended. Linearizable. Ready without a coroutine
   // when the store has the records in memory. It runs again if it opens keys or pages. `bytes_max`: of what it loads.
   Task<Result<Done>> read(Transaction& transaction, std::size_t bytes_max, Deadline deadline);
@@ -32,6 +34,8 @@ class Transactor {
   [[nodiscard]] std::size_t bytes_max() const noexcept { return group_commit_.transaction_bytes_max(); }
   // Returns how long the store may take for one batch.
   [[nodiscard]] std::chrono::milliseconds store_timeout() const noexcept { return group_commit_.store_timeout(); }
+  // Returns how much longer a large transaction may take.
+  [[nodiscard]] std::chrono::milliseconds large_extra_time() const noexcept { return group_commit_.large_extra_time(); }
 
  private:
   Store& store_;

@@ -149,7 +149,8 @@ Task<Writer::Attempt> Writer::send(Mutation mutation, const WriteRequest& reques
     // With the queue as an alternative, it waits no longer than for a worker, but long enough for a fast store.
     const MonotonicTime soon = time_.now() + options_.store_slow_after;
     const Deadline until = by_queue ? Deadline::at(std::max(wait.until, soon)) : direct_deadline(request);
-    Result<Outcome> outcome = co_await store_.submit(mutation, until);
+    const DeadlineKind kind = by_queue ? DeadlineKind::firm : DeadlineKind::soft;
+    Result<Outcome> outcome = co_await store_.submit(mutation, until, kind);
     if (is_locked(outcome) && !by_queue) outcome = co_await wait_for_lock(mutation, until);
     if (is_locked(outcome)) outcome = fail(key_locked());
     // The store may still have this copy. It must not replace what others write from now on.
@@ -164,7 +165,8 @@ Task<Writer::Attempt> Writer::send(Mutation mutation, const WriteRequest& reques
 
 // The store must not stamp this mutation above the record: its client may have a 202 by then, and have written again.
 Task<Writer::Attempt> Writer::try_directly(const Mutation& mutation, const WriteRequest& request, DecisionWait wait) {
-  Result<Outcome> direct = co_await store_.submit(mutation, Deadline::after(time_.now(), options_.store_slow_after));
+  Result<Outcome> direct =
+      co_await store_.submit(mutation, Deadline::after(time_.now(), options_.store_slow_after), DeadlineKind::firm);
   const MonotonicTime next_try = time_.now() + options_.store_tried_every;
   store_tried_at_.store(direct ? 0 : next_try.time_since_epoch().count(), std::memory_order_relaxed);
   if (is_locked(direct)) co_return co_await send_by_queue(mutation, request, wait);
@@ -210,7 +212,8 @@ Task<Writer::Attempt> Writer::send_by_queue(const Mutation& mutation, const Writ
     maybe_queued = maybe_queued || queued.status != Status::not_queued;
     if (!both_away && !durable) break;
     if (!until) until = direct_deadline(request);
-    Result<Outcome> direct = co_await store_.submit(mutation, durable ? Deadline::at(wait.until) : *until);
+    Result<Outcome> direct =
+        co_await store_.submit(mutation, durable ? Deadline::at(wait.until) : *until, DeadlineKind::firm);
     if (is_locked(direct)) direct = fail(key_locked());
     if (direct) co_return Attempt{.may_be_queued = maybe_queued, .outcome = std::move(direct)};
     if (durable) co_return Attempt{.accepted = true};

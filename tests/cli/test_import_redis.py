@@ -41,7 +41,7 @@ def start_redis(stack, tmp_path):
 
 @pytest.fixture
 def target(start_server):
-    return start_server("--redis-port", "0")
+    return start_server("--redis-port", "0", "--value-max", "1MiB")
 
 
 @pytest.fixture

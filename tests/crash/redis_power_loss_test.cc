@@ -25,8 +25,7 @@ constexpr std::uint64_t redis_seeds = 20;
 // Runs commands with one key each, as a connection does with those that have arrived together.
 std::string run_pipeline(Store& store, const std::vector<std::string>& lines) {
   const auto run = std::make_shared<resp::Run>();
-  run->limits.value_bytes_max = run->limits.answer_bytes_max = std::size_t{64} << 10;
-  run->limits.scripts_paid_at = std::make_shared<std::atomic<MonotonicTime>>();
+  run->meter.begin_attempt({});
   for (const std::string& line : lines) {
     const std::vector<std::string> words = resp::split_inline(line).value_or(std::vector<std::string>());
     resp::Step& step = run->steps.emplace_back(resp::Step{resp::Step::Kind::command, resp::find_command(words.at(0))});

@@ -3,13 +3,13 @@
 #include <chrono>
 #include <cstdlib>
 #include <iostream>
-#include <limits>
 
 namespace armazem::resp {
 namespace {
 
 constexpr std::chrono::milliseconds fuzzed_time_max{50};
 
+CostMeter fuzzed_meter;
 ScriptUsage fuzzed_usage;
 
 // The server's allocator reuses blocks, which would hide their misuse from AddressSanitizer.
@@ -23,16 +23,16 @@ void* allocate_plainly(void*, void* block, std::size_t, std::size_t size) {
 
 FuzzedLua make_fuzzed_lua() {
   fuzzed_usage = {};
-  fuzzed_usage.memory_bytes_max = std::numeric_limits<std::size_t>::max();
-  fuzzed_usage.block_bytes_max = std::numeric_limits<std::size_t>::max();
-  fuzzed_usage.time_max = fuzzed_time_max;
-  fuzzed_usage.stopwatch.restart();
+  fuzzed_meter.end_unit(false);
+  fuzzed_meter.begin_attempt({.is_large = true, .time = {fuzzed_time_max, fuzzed_time_max}});
+  fuzzed_meter.begin_script();
+  fuzzed_usage.meter = &fuzzed_meter;
   FuzzedLua lua(lua_newstate(allocate_plainly, &fuzzed_usage), &lua_close);
   lua_cpcall(lua.get(), luaopen_string, nullptr);
   return lua;
 }
 
-bool ran_out_of_time() noexcept { return !fuzzed_usage.exceeded.empty(); }
+bool ran_out_of_time() noexcept { return fuzzed_usage.is_stopped; }
 
 bool passes(const char* script, std::initializer_list<lua_CFunction> functions, std::string_view input) {
   const FuzzedLua state = make_fuzzed_lua();

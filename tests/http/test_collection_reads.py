@@ -12,7 +12,7 @@ import pytest
 from support.checks import assert_problem
 from support.client import Client
 from support.http_raw import Response
-from support.server import External, Server
+from support.server import SMALL_LIMITS, External, Server
 from support.uploads import TYPES, as_json, content_type, flat, pages, put_part, sample, upload
 from support.watching import EventStream
 
@@ -28,7 +28,7 @@ def server(request: pytest.FixtureRequest) -> Iterator[Server | External]:
             pytest.skip("ARMAZEM_URL is set: the size of pages is that server's")
         yield External(url)
         return
-    with contextlib.closing(Server("--page-size", request.param)) as own:
+    with contextlib.closing(Server("--page-size", request.param, *SMALL_LIMITS)) as own:
         yield own.start()
 
 

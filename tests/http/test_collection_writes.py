@@ -175,7 +175,7 @@ def test_a_part_with_many_members_of_a_large_sorted_set(client: Client, key: str
 
 
 def test_a_part_is_not_held_as_decoded_members(start_server: Start, make_client: Any) -> None:
-    server = start_server()
+    server = start_server("--value-max", "1MiB")
     client = make_client(server)
 
     def peak_after(part: bytes) -> int:

@@ -8,7 +8,7 @@ from support.keys import path_of
 
 
 def test_no_value_in_the_log(start_server, make_client, key):
-    server = start_server("--log-level", "trace")
+    server = start_server("--log-level", "trace", "--value-max", "1MiB")
     client = make_client(server)
     marker = f"secret{uuid.uuid4().hex}"
     secret = marker.encode()

@@ -28,7 +28,7 @@ def ring(tmp_path_factory):
     file = tmp_path_factory.mktemp("keys") / "keys.jsonl"
     keys = {right: create(file, "--allow", right, *(() if right in OF_THE_SERVER else ("--prefix", "team/"))) for right in RIGHTS}
     keys["everything"] = create(file, "--allow", "read,write,delete,metrics,admin")
-    server = Server("--keys", file, "--bad-keys-per-minute", "0")
+    server = Server("--keys", file, "--bad-keys-per-minute", "0", "--value-max", "1MiB")
     try:
         yield server.start(), keys, file
     finally:

@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from support.resp import RespConnection
-from support.server import External, Server
+from support.server import SMALL_LIMITS, External, Server
 
 
 @pytest.fixture(scope="module")
@@ -21,15 +21,14 @@ def server():
         external.redis_address = (redis_url.hostname, redis_url.port)
         yield external
         return
-    # Large transactions get the most time that the server allows, for slow processors.
-    with contextlib.closing(Server("--redis-port", "0", "--script-time", "4s")) as own:
+    with contextlib.closing(Server("--redis-port", "0", *SMALL_LIMITS)) as own:
         yield own.start()
 
 
 @pytest.fixture(scope="module")
 def brief_server():
     """It stops scripts early, so that tests of endless ones are quick."""
-    with contextlib.closing(Server("--redis-port", "0", "--script-time", "20ms")) as own:
+    with contextlib.closing(Server("--redis-port", "0", "--script-time", "20ms", *SMALL_LIMITS)) as own:
         yield own.start()
 
 

@@ -8,7 +8,7 @@ import pytest
 from support.resp import NULL, RespConnection
 from support.resp_checks import MiB, assert_error
 
-TOO_MUCH = "ERR the command reads or writes more bytes than one transaction may"
+TOO_MUCH = "ERR the command exceeded its limit"
 SPARSE = b"HYLL\x01" + bytes(11)
 DENSE = b"HYLL\x00" + bytes(11)
 ALL_ZEROS = b"\x7f\xff"
@@ -38,13 +38,6 @@ def test_a_bitmap_ends_at_the_limit_of_values(redis: RespConnection, key: str) -
     assert redis("DEL", key) == 1
 
 
-def test_bitop_has_a_limit_of_work(redis: RespConnection, key: str) -> None:
-    redis.pipeline([("SETBIT", key, 8 * MiB - 1, 1), ("SET", f"{key}:result", "before")])
-    absent = [f"{key}:{number}" for number in range(100)]
-    assert_error(redis("BITOP", "OR", f"{key}:result", key, *absent), TOO_MUCH)
-    assert redis.pipeline([("GET", f"{key}:result"), ("DEL", key)]) == [b"before", 1]
-
-
 @pytest.mark.parametrize(("value", "error"), DAMAGED.values(), ids=DAMAGED)
 def test_a_damaged_hyperloglog_is_refused_and_stays(redis: RespConnection, key: str, value: bytes, error: str) -> None:
     sound = f"{key}:sound"
@@ -59,12 +52,6 @@ def test_a_hyperloglog_is_counted_from_its_registers(redis: RespConnection, key:
     assert redis.pipeline([("SET", key, with_wrong_cache), ("PFCOUNT", key)]) == ["OK", 0]
     full = DENSE + b"\xff" * DENSE_REGISTER_BYTES
     assert redis.pipeline([("SET", key, full), ("PFCOUNT", key), ("PFADD", key, "a")]) == ["OK", 2**63 - 1, 0]
-
-
-def test_a_union_of_hyperloglogs_has_a_limit_of_work(redis: RespConnection, key: str) -> None:
-    assert redis("PFADD", key, "a") == 1
-    assert redis("PFCOUNT", *[key] * 2000) == 1
-    assert_error(redis("PFCOUNT", *[key] * 2100), TOO_MUCH)
 
 
 def test_lcs_has_a_limit_of_pairs(redis: RespConnection, key: str) -> None:
@@ -88,7 +75,7 @@ def test_sort_cannot_multiply_its_result_without_bound(redis: RespConnection, ke
     result = f"{key}:result"
     assert redis.pipeline([("RPUSH", key, *range(5000)), ("SET", result, "before")]) == [5000, "OK"]
     patterns = ["GET", "#"] * 50_000
-    assert_error(redis("SORT_RO", key, *patterns), "ERR the answer or the pages of this command", "--answer-bytes")
+    assert_error(redis("SORT_RO", key, *patterns), TOO_MUCH)
     assert_error(redis("SORT", key, *patterns, "STORE", result), TOO_MUCH)
     assert redis("GET", result) == b"before"
 

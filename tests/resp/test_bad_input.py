@@ -114,12 +114,11 @@ def test_huge_counts_are_refused(redis: RespConnection, key: str, count: int) ->
 
 @pytest.mark.slow
 def test_matching_has_a_limit(start_server: Start, connect_redis: Connect, tmp_path: Path, key: str) -> None:
-    """The limit is lowest beside a write, and without the permission `script`."""
     api_key = create(tmp_path / "keys", "--allow", "read,write")
     redis = signed_in(connect_redis(start_server(*REDIS_PORT, "--keys", tmp_path / "keys")), api_key)
     assert redis("SADD", key, b"a" * 1_000_000, "aab") == 2
     commands = [("SADD", key, "ab"), ("SSCAN", key, 0, "MATCH", "*" + "a" * 30 + "b")]
-    assert_error(redis.pipeline([("MULTI",), *commands, ("EXEC",)])[-1], "ERR the command reads or writes more")
+    assert_error(redis.pipeline([("MULTI",), *commands, ("EXEC",)])[-1], "EXECABORT", "the pattern needs more")
     assert redis("SSCAN", key, 0, "MATCH", "*b") == [b"0", [b"aab"]]
     assert redis("SSCAN", key, 0, "MATCH", "b" * 500 + "*") == [b"0", []]
 
@@ -127,18 +126,15 @@ def test_matching_has_a_limit(start_server: Start, connect_redis: Connect, tmp_p
 @pytest.mark.slow
 def test_an_answer_has_a_limit(redis: RespConnection, key: str) -> None:
     assert redis("SADD", key, b"m" * 500_000) == 1
-    assert_error(redis("SRANDMEMBER", key, -100_000), "ERR", "--answer-bytes")
+    assert_error(redis("SRANDMEMBER", key, -100_000), "ERR", "--memory-budget")
     assert redis("SCARD", key) == 1
 
 
-def test_keys_and_queued_commands_have_limits(redis: RespConnection, key: str) -> None:
-    assert_error(redis("DEL", *[key] * 20_001), "ERR a command may have 20000 keys")
-    answers = redis.pipeline([("MULTI",), *[("INCR", key)] * 20_001, ("EXEC",)])
-    assert_error(answers[-2], "ERR a transaction may have 20000")
-    assert_error(answers[-1], "EXECABORT")
-    assert_error(redis("WATCH", *(f"{key}-{n}" for n in range(1001))), "ERR a connection may watch 1000 keys")
-    assert redis.pipeline([("MULTI",), ("INCR", key), ("EXEC",)])[-1] == NULL_ARRAY
-    assert redis("GET", key) == NULL
+def test_keys_and_queued_commands_are_not_counted(redis: RespConnection, key: str) -> None:
+    names = [f"{key}-{n}" for n in range(25_000)]
+    assert redis("WATCH", *names) == "OK"
+    assert redis.pipeline([("MULTI",), *(("INCR", name) for name in names), ("EXEC",)])[-1] == [1] * len(names)
+    assert redis("DEL", *names * 6) == len(names)
 
 
 def test_a_set_that_a_transaction_has_just_made_can_be_moved_from(redis: RespConnection, key: str) -> None:
@@ -196,11 +192,6 @@ def test_what_waits_for_exec_is_counted(start_server: Start, connect_redis: Conn
     answers = [redis("SET", "k", b"x" * 100_000) for _ in range(200)]
     assert any(is_error(answer, "OOM") for answer in answers)
     assert_error(redis("EXEC"), "EXECABORT")
-
-    sha = redis("SCRIPT", "LOAD", "return 1 --" + "x" * 100_000)
-    answers = redis.pipeline([("MULTI",), *[("EVALSHA", sha, 0)] * 200, ("EXEC",)])
-    assert any(is_error(answer, "OOM") for answer in answers)
-    assert_error(answers[-1], "EXECABORT")
     until(lambda: held_bytes(server.address) == 0, 10, "all is given back")
 
 

@@ -5,7 +5,8 @@ import pytest
 from support.resp import NULL, NULL_ARRAY, RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, held_bytes
 
-BYTES = "ERR a request may have 8388608 bytes, and a value 1048576 (--value-max)"
+BYTES = "ERR a request may have 8388608 bytes (--memory-budget), but this one has at least"
+SMALL_BUDGET = (*REDIS_PORT, "--memory-budget", "32MiB")
 TOO_LARGE = {
     "value": (lambda key: ("SET", key, b"x" * 10_000_000, "EX", 100), BYTES),
     "value-of-commands": (lambda key: ("SET", key, encode("DEL", key) * 200_000), BYTES),
@@ -13,6 +14,11 @@ TOO_LARGE = {
     "name": (lambda key: (b"x" * 9 * MiB, key), BYTES),
     "arguments": (lambda key: ("DEL", *[key, ""] * 70_000), "ERR a request may have 131072 arguments"),
 }
+
+
+@pytest.fixture
+def redis(start_server: Start, connect_redis: Connect) -> RespConnection:
+    return connect_redis(start_server(*SMALL_BUDGET))
 
 
 @pytest.mark.slow
@@ -34,7 +40,7 @@ def test_a_transaction_with_it_has_no_effect(redis: RespConnection, key: str) ->
 
 
 def test_it_is_not_kept_in_memory(start_server: Start, connect_redis: Connect) -> None:
-    server = start_server(*REDIS_PORT)
+    server = start_server(*SMALL_BUDGET)
     redis, piece = connect_redis(server), b"x" * MiB
     redis.send(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n" % (64 * MiB))
     for _ in range(64):
@@ -45,6 +51,6 @@ def test_it_is_not_kept_in_memory(start_server: Start, connect_redis: Connect) -
 
 
 def test_it_has_no_more_time_than_another_request(start_server: Start, connect_redis: Connect) -> None:
-    redis = connect_redis(start_server(*REDIS_PORT, "--body-timeout", "300ms"))
+    redis = connect_redis(start_server(*SMALL_BUDGET, "--body-timeout", "300ms"))
     redis.send(b"*2\r\n$4\r\nECHO\r\n$10000000\r\nxx")
     assert redis.rest() == b""

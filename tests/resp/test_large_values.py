@@ -1,6 +1,6 @@
 """Commands that are short, but make the store read or compare many bytes."""
 
-import time
+import os
 from pathlib import Path
 
 import pytest
@@ -29,22 +29,22 @@ def test_flushdb_lets_others_write_between_its_steps(start_server: Start, connec
     assert fetch_metrics(server.address).value("armazem_store_batches_total") - before >= len(NAMES) / 4
 
 
-def test_a_client_pays_for_values_that_its_writes_only_look_at(start_server: Start, connect_redis: Connect) -> None:
-    """Each command is charged 33 ms for 32 MiB, and a client may be 5 ms in debt."""
-    redis = connect_redis(start_server(*REDIS_PORT))
-    store_large_values(redis)
-    pairs = [word for name in NAMES for word in (name, "1")]
-    begun = time.monotonic()
-    assert [redis("MSETNX", *pairs) for _ in range(21)] == [0] * 21
-    assert time.monotonic() - begun >= 20 * 0.028
-
-
 def test_long_members_count_as_work(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:
     """Only the permission `script` lets a client hold up other writers for longer."""
     plain, trusted = (create(tmp_path / "keys", "--allow", rights) for rights in ("read,write", "read,write,script"))
-    server = start_server(*REDIS_PORT, "--keys", tmp_path / "keys")
+    server = start_server(*REDIS_PORT, "--keys", tmp_path / "keys", "--value-max", "1MiB")
     redis, heavy = signed_in(connect_redis(server), plain), ("SINTERSTORE", "result", *["long"] * 1000)
     assert redis("SADD", "long", *(b"x" * 100_000 + end for end in (b"a", b"b"))) == 2
     assert redis("SINTERSTORE", "result", *["long"] * 100) == 2
-    assert_error(redis(*heavy), "ERR the command reads or writes more bytes", "67108864", "permission 'script'")
+    assert_error(redis(*heavy), "ERR the command exceeded its limit", "67108864", "permission 'script'")
     assert signed_in(redis, trusted)(*heavy) == 2
+
+
+def test_values_have_64_mib_by_default(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    redis, value = connect_redis(server), os.urandom(64 * MiB)
+    assert (redis("SET", "string", value), redis("RPUSH", "list", value)) == ("OK", 1)
+    assert_error(redis("APPEND", "string", "x"), "ERR the value would have 67108865 bytes", "--value-max")
+    server.kill()
+    redis = connect_redis(server.restart())
+    assert [answer == value for answer in (redis("GET", "string"), redis("BRPOP", "list", 1)[1])] == [True, True]

@@ -113,10 +113,10 @@ def test_a_database_may_be_too_large_for_it(start_server: Start, connect_redis: 
     """Only the permission `script` lets a client hold up other writers for longer."""
     file = tmp_path / "keys"
     plain, trusted = (create(file, "--allow", f"read,write,delete{more}") for more in ("", ",script"))
-    redis = signed_in(connect_redis(start_server(*REDIS_PORT, "--keys", file)), plain)
-    redis.pipeline([("SELECT", 1), *(("SET", number, b"x" * MiB) for number in range(24))])
-    assert_error(transaction(redis, ("FLUSHDB",)), "ERR", "permission 'script'", "outside MULTI")
-    assert redis("DBSIZE") == 24
+    redis = signed_in(connect_redis(start_server(*REDIS_PORT, "--keys", file, "--value-max", "1MiB")), plain)
+    redis.pipeline([("SELECT", 1), *(("SET", number, b"x" * MiB) for number in range(70))])
+    assert_error(transaction(redis, ("FLUSHDB",)), "EXECABORT", "permission 'script'")
+    assert redis("DBSIZE") == 70
     assert transaction(signed_in(redis, trusted), ("FLUSHDB",), ("DBSIZE",)) == ["OK", 0]
 
 

@@ -155,7 +155,6 @@ def test_bad_subscriptions_change_nothing(publisher: RespConnection) -> None:
     assert_error(publisher("SUBSCRIBE", "a", "c" * 4097), "ERR a channel may have 4096 bytes")
     assert_error(publisher("PUBLISH", "c" * 4097, "x"), "ERR a channel may have 4096 bytes")
     assert_error(publisher("PSUBSCRIBE", "a", "*" * 1025), "ERR a pattern may have 1024 bytes")
-    assert_error(publisher("SUBSCRIBE", *range(20_001)), "ERR a command may have 20000 channels")
     assert_error(publisher("EVAL", "return redis.call('subscribe', 'a')", 0), "ERR This Redis command is not allowed")
     assert_error(publisher.pipeline([("MULTI",), ("SUBSCRIBE", "a"), ("EXEC",)])[2], "EXECABORT")
     assert publisher("PING") == "PONG"

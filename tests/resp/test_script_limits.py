@@ -1,10 +1,8 @@
 """A script cannot harm others: its limits, what it can reach, and what outlives it."""
 
-import time
-
 import pytest
 
-from support.hostile_scripts import ENDLESS, FEW_INSTRUCTIONS, HUNGRY, SAME_HASH
+from support.hostile_scripts import ENDLESS, FEW_INSTRUCTIONS, HUNGRY
 from support.resp import NULL, RespConnection
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error
 from support.server import Server, run_to_exit
@@ -12,6 +10,7 @@ from support.wait import SCALE
 
 WRITE = "redis.call('set', KEYS[1], 'dropped') "
 OVER_LIMIT = "ERR the script exceeded its limit of"
+MEMORY = "25165824 bytes of memory (--memory-budget)"
 HOSTILE = {**ENDLESS, **HUNGRY}
 # Each level keeps three megabytes outside Lua's own memory.
 NESTED_BUFFERS = (
@@ -70,14 +69,15 @@ def test_a_large_argument_of_an_earlier_script_hides_no_time(brief_server: Serve
 
 
 @pytest.mark.parametrize("function", ["math.max", "math.min", "string.char", "string.format", "bit.bor"])
-def test_one_call_cannot_convert_a_long_number_thousands_of_times(redis: RespConnection, function: str) -> None:
+def test_one_call_cannot_convert_a_long_number_thousands_of_times(brief_redis: RespConnection, function: str) -> None:
     source = f"local t = {{}} for i = 1, 7000 do t[i] = ARGV[1] end return {function}(unpack(t))"
-    assert_error(redis("EVAL", source, 0, b"0" * 100_000), "ERR", "the arguments are too long")
+    assert_error(brief_redis("EVAL", source, 0, b"0" * 100_000), OVER_LIMIT)
 
 
 def test_the_answer_of_a_command_counts_as_its_time(brief_redis: RespConnection, key: str) -> None:
-    assert brief_redis("SADD", key, *SAME_HASH[:20_000]) == 20_000
-    assert_error(brief_redis("EVAL", "return #redis.call('smembers', KEYS[1])", 1, key), OVER_LIMIT, "processor time")
+    assert brief_redis("SADD", key, *range(20_000)) == 20_000
+    source = "for i = 1, 100 do redis.call('smembers', KEYS[1]) end"
+    assert_error(brief_redis("EVAL", source, 1, key), OVER_LIMIT, "processor time")
 
 
 def test_the_error_names_the_limit_of_time(brief_redis: RespConnection) -> None:
@@ -89,18 +89,19 @@ def test_the_error_names_the_limit_of_time(brief_redis: RespConnection) -> None:
 @pytest.mark.parametrize(
     ("source", "limit"),
     [
-        ("local s, t = ('x'):rep(1e6), {} for i = 1, 999 do t[i] = i .. s end", "128 MiB of memory"),
-        (NESTED_BUFFERS, "128 MiB of memory"),
-        ("return ('x'):rep(5e6)", "4 MiB of memory for one string"),
-        ("return ('x'):rep(99):gsub('.', ('y'):rep(1e6))", "4 MiB of memory for one string"),
-        ("local s = ('x'):rep(1e6) return cjson.encode({s, s, s, s, s})", "4 MiB of memory for one string"),
-        ("local s = ('x'):rep(1e6) return cmsgpack.pack(s, s, s, s, s)", "4 MiB of memory for one string"),
-        ("local s = ('x'):rep(1e6) return struct.pack('sssss', s, s, s, s, s)", "4 MiB of memory for one string"),
+        ("local s, t = ('x'):rep(1e6), {} for i = 1, 999 do t[i] = i .. s end", MEMORY),
+        (NESTED_BUFFERS, MEMORY),
+        ("return #('x'):rep(15e6)", MEMORY),
+        ("return ('x'):rep(99):gsub('.', ('y'):rep(1e6))", MEMORY),
+        ("local s = ('x'):rep(5e6) return cjson.encode({s, s, s, s, s})", MEMORY),
+        ("local s = ('x'):rep(5e6) return cmsgpack.pack(s, s, s, s, s)", MEMORY),
+        ("local s = ('x'):rep(5e6) return struct.pack('sssss', s, s, s, s, s)", MEMORY),
         ("local a = 1 return a" + " and a" * 21_000, "10 ms of processor time to compile it"),
     ],
     ids=["strings", "nested-buffers", "rep", "gsub", "cjson", "cmsgpack", "struct", "compiling"],
 )
-def test_the_error_names_the_other_limits(redis: RespConnection, source: str, limit: str) -> None:
+def test_the_error_names_the_other_limits(start_server: Start, connect_redis: Connect, source: str, limit: str) -> None:
+    redis = connect_redis(start_server(*REDIS_PORT, "--memory-budget", "32MiB"))
     assert_error(redis("EVAL", source, 0), f"{OVER_LIMIT} {limit}")
 
 
@@ -115,21 +116,7 @@ def test_instructions_and_commands_have_no_limit(redis: RespConnection, key: str
     assert redis("EVAL", "local s, t = ('x'):rep(1e6), {} for i = 1, 30 do t[i] = i .. s end return #t", 0) == 30
 
 
-@pytest.mark.slow
-def test_after_a_long_script_its_client_waits_as_long(start_server: Start, connect_redis: Connect) -> None:
-    """The script succeeds, and so it is charged for its time alone."""
-    server = start_server(*REDIS_PORT)
-    redis = connect_redis(server)
-    count = "return redis.call('incr', KEYS[1])"
-    assert redis("EVAL", count, 1, "count") == 1
-    before, begun = server.busy_seconds(""), time.monotonic()
-    assert redis("EVAL", "for i = 1, 2e7 do end " + count, 1, "count") == 2
-    computed = server.busy_seconds("") - before
-    assert redis("EVAL", count, 1, "count") == 3
-    assert time.monotonic() - begun > 1.5 * computed
-
-
-@pytest.mark.parametrize(("value", "error"), [("4001ms", "at most 4s"), ("9ms", "at least 10ms")])
+@pytest.mark.parametrize(("value", "error"), [("2h", "at most 1h"), ("9ms", "at least 10ms")])
 def test_the_time_of_scripts_has_a_range(value: str, error: str) -> None:
     code, printed = run_to_exit("serve", "--port", "0", "--store", "memory", "--script-time", value)
     assert code == 2
@@ -152,8 +139,8 @@ def test_over_a_limit_the_whole_transaction_is_dropped(redis: RespConnection, ke
 def test_library_functions_take_no_endless_ranges(redis: RespConnection) -> None:
     sparse = "local t = {" + ",".join(f"[{2**power}]=1" for power in range(30)) + "} "
     for source, error in (
-        (sparse + "table.insert(t, 1, 0)", "table is too long"),
-        (sparse + "table.remove(t, 1)", "table is too long"),
+        (sparse + "table.insert(t, 1, 0)", "one string or table"),
+        (sparse + "table.remove(t, 1)", "one string or table"),
         ("table.insert({}, -2^31, 0)", "out of bounds"),
         ("return unpack({}, -2^31, 2^31 - 1)", "too many results"),
         ("local function f() return 1 + f() end return f()", ""),

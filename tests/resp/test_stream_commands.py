@@ -106,7 +106,8 @@ def test_only_a_consumer_with_very_many_pending_entries_needs_a_permission_to_be
     start_server: Start, connect_redis: Connect, tmp_path: Path
 ) -> None:
     api_key = create(tmp_path / "keys", "--allow", "read,write,delete")
-    redis = signed_in(connect_redis(start_server(*REDIS_PORT, "--keys", tmp_path / "keys")), api_key)
+    server = start_server(*REDIS_PORT, "--keys", tmp_path / "keys", "--value-max", "1MiB")
+    redis = signed_in(connect_redis(server), api_key)
     redis("XGROUP", "CREATE", "s", "g", 0, "MKSTREAM")
     for consumer in ["few"] * 5 + ["many"] * 50:
         read = ("XREADGROUP", "GROUP", "g", consumer, "STREAMS", "s", ">")

@@ -38,7 +38,7 @@ def _add_lua(prefix: Path) -> None:
     architecture = sysconfig.get_config_var("MULTIARCH")
     shutil.copytree("/usr/include/lua5.1", prefix / "include/lua5.1")
     shutil.copy(f"/usr/include/{architecture}/lua5.1-deb-multiarch.h", prefix / "include/lua5.1")
-    shutil.copy(f"/usr/lib/{architecture}/liblua5.1-c++.so", prefix / "lib")
+    shutil.copy(f"/usr/lib/{architecture}/liblua5.1-c++.a", prefix / "lib")
     (prefix / "lib/pkgconfig/lua5.1-c++.pc").write_text(
         "Name: Lua\nDescription: Lua, built as C++\nVersion: 5.1\n"
         f"Libs: -L{prefix}/lib -llua5.1-c++\nCflags: -I{prefix}/include/lua5.1\n"

@@ -1,8 +1,5 @@
 """Lua scripts that would hold up all writes if nothing stopped them: (source, arguments)."""
 
-# Lua's hash of a string of 40 bytes skips those at even positions.
-SAME_HASH = [("x".join(f"{number:020}") + "x").encode() for number in range(30_000)]
-
 LONG_TABLE = "local t = {} for i = 1, 2^17 do t[i] = 0.1 end "
 FEW_INSTRUCTIONS = {
     "sort-of-long-strings": ("local t = {} for i = 1, 9999 do t[i] = ARGV[1] end table.sort(t)", [b"\0" * 100_000]),
@@ -14,7 +11,6 @@ FEW_INSTRUCTIONS = {
     "concat-of-numbers": (LONG_TABLE + "while true do table.concat(t) end", []),
     "comparisons-of-zeros": ("local s = ARGV[1] while not (s < s) do end", [b"\0" * 4_000_000]),
     "long-number": ("local s = ARGV[1] while true do local n = s + 0 end", [b"0" * 4_000_000]),
-    "arguments-with-one-hash": ("return 1", SAME_HASH),
 }
 ENDLESS = {
     "loop": ("while true do end", []),

@@ -25,6 +25,8 @@ SANITIZER_MARKS = (
     "WARNING: ThreadSanitizer",
     "LeakSanitizer",
 )
+# The defaults follow the machine, and are too large to test each way of exceeding them.
+SMALL_LIMITS = ("--value-max", "1MiB", "--memory-budget", "512MiB")
 
 
 class StartFailed(AssertionError):

@@ -15,8 +15,8 @@ metadata:
     nginx.org/proxy-connect-timeout: 1s
     nginx.org/proxy-read-timeout: 40s
     nginx.org/proxy-send-timeout: 10s
-    # Six times --value-max, for JSON with escapes, and a little more.
-    nginx.org/client-max-body-size: 16m
+    # Six times --value-max (8 MiB with an API's 512 MiB), for JSON with escapes, and a little more.
+    nginx.org/client-max-body-size: 58m
     nginx.org/server-snippets: |
       merge_slashes off;
       client_header_buffer_size 4k;

@@ -140,6 +140,23 @@ void PgConnection::tune_transaction() {
   transaction_tuned_ = true;
 }
 
+// The time follows the size, so that a frozen server is still noticed soon during a small write.
+bool PgConnection::allow_time_for(std::size_t rows, std::size_t bytes) {
+  constexpr std::size_t rows_per_ms = 2;
+  constexpr std::size_t bytes_per_ms = 4'000;
+  const std::chrono::milliseconds needed(rows / rows_per_ms + bytes / bytes_per_ms);
+  if (needed < pg_statement_timeout / 2) return false;
+  data_time_ = needed;
+  send(sql::raise_timeout, {"statement_timeout", std::to_string((pg_statement_timeout + needed).count())});
+  return true;
+}
+
+void PgConnection::allow_idling(Deadline deadline) {
+  const auto left = std::chrono::floor<std::chrono::milliseconds>(deadline.remaining(MonotonicClock::now()));
+  const auto time = std::clamp<std::chrono::milliseconds>(left, pg_statement_timeout, std::chrono::days(1));
+  send(sql::raise_timeout, {"idle_in_transaction_session_timeout", std::to_string(time.count())});
+}
+
 Task<void> PgConnection::limit_lock_waits() {
   limits_lock_waits_ = true;
   if (pooled_) co_return;
@@ -170,7 +187,8 @@ void PgConnection::gather(const PgStatement& statement, std::span<const std::str
 Task<PgReply> PgConnection::finish(Deadline deadline) {
   PgReply reply;
   unreplicated_ = false;
-  due_ = std::min(deadline.time(), MonotonicClock::now() + pg_statement_timeout + extra_wait);
+  due_ = std::min(deadline.time(),
+                  MonotonicClock::now() + pg_statement_timeout + extra_wait + std::exchange(data_time_, {}));
   bool in_time = true;
   PgProgress progress = !broken_ && PQpipelineSync(connection_.get()) == 1 ? PgProgress::wait : PgProgress::broken;
   while (progress == PgProgress::wait) {
@@ -339,9 +357,9 @@ Task<Result<void>> PgConnection::start_session(Deadline deadline) {
   if (cockroach()) {
     statements.push_back(sql::log_counted_changes);
   } else {
-    statements.insert(statements.end(), {sql::log_changes, sql::find_change_writers, sql::describe_replication,
-                                         sql::find_write_obstacle, sql::ask_need_for_standby, sql::ask_standing,
-                                         sql::commit_nothing, sql::listen, sql::notify});
+    statements.insert(statements.end(),
+                      {sql::log_changes, sql::find_change_writers, sql::describe_replication, sql::find_write_obstacle,
+                       sql::ask_need_for_standby, sql::ask_standing, sql::commit_nothing, sql::listen, sql::notify});
   }
   for (const PgStatement& one : statements) {
     if (PQsendPrepare(connection_.get(), one.name, one.text, 0, nullptr) != 1) broken_ = true;

@@ -63,6 +63,11 @@ class PgConnection {
   }
   // Gathers a BEGIN: SERIALIZABLE on CockroachDB, READ COMMITTED on PostgreSQL, where row locks do the rest.
   void begin() { send(cockroach() ? sql::begin_serializable : sql::begin_read_committed); }
+  // Within a transaction, gives the next round trip the time for so much data. Returns whether it has gathered a
+  // statement for that.
+  bool allow_time_for(std::size_t rows, std::size_t bytes);
+  // Gathers a statement that lets the transaction stay idle while a large one computes.
+  void allow_idling(Deadline deadline);
   // From now on, statements wait for a lock only briefly.
   Task<void> limit_lock_waits();
   // Sends the gathered statements and waits for all answers, but no longer than the server may take for one statement.
@@ -123,6 +128,7 @@ class PgConnection {
   std::size_t host_ = 0;
   std::string server_;
   MonotonicTime due_ = MonotonicTime::max();
+  std::chrono::milliseconds data_time_{0};  // It is added to the timeout of the next round trip.
   bool ready_ = false;
   bool broken_ = false;
   bool idle_ = false;

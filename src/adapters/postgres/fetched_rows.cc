@@ -89,15 +89,18 @@ Task<FetchedRows::Round> FetchedRows::fetch(PgConnection& connection, std::uint6
   co_return round;
 }
 
-// After a round without progress, any one value fits. The transaction's own limit is applied when it loads them.
+// The transaction's memory is counted when it loads the rows, so a round at most doubles them. After a round without
+// progress, any one value fits.
 void FetchedRows::ask_for_rows(PgConnection& connection) const {
+  connection.allow_time_for(wanted_keys_.size() + wanted_pages_.size(), bytes_);
   PgArray keys;
   PgArray with_values;
   for (const Key& key : wanted_keys_) keys.add(key.text());
   if (use_ == Use::write && !wanted_keys_.empty()) connection.send(sql::lock_opened_rows, {keys.whole()});
   for (const Key& key : wanted_pages_) keys.add(key.text());
   for (std::size_t i = 0; i < wanted_keys_.size() + wanted_pages_.size(); ++i) with_values.add(true);
-  const std::size_t bytes_max = has_stalled_ ? 2 * limits::value_bytes_max + bytes_max_ : bytes_max_;
+  const std::size_t round_bytes = std::min(bytes_max_, std::max(bytes_, limits::transaction_bytes_max));
+  const std::size_t bytes_max = has_stalled_ ? 2 * limits::value_bytes_max + round_bytes : round_bytes;
   connection.send(sql::get_rows_within, {keys.whole(), with_values.whole(), pg_bigint(bytes_max)});
 }
 

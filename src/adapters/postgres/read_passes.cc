@@ -46,6 +46,7 @@ class PostgresStore::PassReader {
     if (!lease) co_return fail(lease.error());
     PgConnection& connection = **lease;
     connection.send(connection.cockroach() ? sql::begin_serializable : sql::begin_repeatable_read);
+    if (transaction_.is_large) connection.allow_idling(deadline_);
     std::unordered_set<std::string_view, TextHash> wanted;
     for (const DeclaredKey& declared : transaction_.keys) {
       if (wanted.insert(declared.key.text()).second) fetched.want(declared.key);

@@ -64,6 +64,14 @@ void RowWrites::add_expiry(std::string_view key, const Version& version, std::ui
 
 std::vector<std::optional<std::size_t>> RowWrites::send(PgConnection& connection) {
   std::vector<std::optional<std::size_t>> counts;
+  std::size_t row_count = 0;
+  std::size_t bytes = 0;
+  for (Rows* const rows : {&inserts_, &updates_, &moves_, &removals_, &changes_}) {
+    row_count += rows->count;
+    for (PgArray& column : rows->columns) bytes += column.whole().size();
+  }
+  if (connection.allow_time_for(row_count, bytes)) counts.emplace_back();
+  inserts_index_ = counts.size();
   const auto send_rows = [&](Rows& rows, const PgStatement& statement) {
     if (rows.count == 0) return;
     std::vector<std::string_view> parameters;

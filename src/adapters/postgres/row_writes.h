@@ -42,7 +42,9 @@ class RowWrites final : public ChangeSink {
   // collection can be missing.
   std::vector<std::optional<std::size_t>> send(PgConnection& connection);
   // Whether the statement at this index of those is the INSERT of records.
-  [[nodiscard]] bool inserts_at(std::size_t index) const noexcept { return inserts_.count > 0 && index == 0; }
+  [[nodiscard]] bool inserts_at(std::size_t index) const noexcept {
+    return inserts_.count > 0 && index == inserts_index_;
+  }
 
  private:
   // For a statement that reads them by unnest(): one array parameter for each column.
@@ -67,6 +69,7 @@ class RowWrites final : public ChangeSink {
   Rows removals_;
   Rows changes_;
   std::size_t held_ = 0;
+  std::size_t inserts_index_ = 0;
   FeedEvents awaitable_keys_;
   bool has_messages_ = false;
 };

@@ -28,6 +28,9 @@ SQL(start_session,
     "SELECT set_config('statement_timeout', $1::text, false), "
     "set_config('idle_in_transaction_session_timeout', $1::text, false)");
 
+// Raises one of these two for the rest of a transaction. $1: its name. $2: milliseconds as text.
+SQL(raise_timeout, "SELECT set_config($1::text, $2::text, true)");
+
 // Makes the planner use the indexes and plan only once. Otherwise the statistics of a new or fast-growing table could
 // lead to a sequential scan that stays in use. Enables warnings, whatever the role's setting, because only a warning
 // reports a commit that possibly no standby has.
@@ -436,6 +439,7 @@ inline constexpr PgStatement prepared[] = {begin_read_committed,
                                            find_keys,
                                            limit_lock_waits,
                                            wait_briefly_for_locks,
+                                           raise_timeout,
                                            claim_batch,
                                            delete_rows,
                                            get_rows_within,

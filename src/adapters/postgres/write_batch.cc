@@ -223,6 +223,7 @@ class PostgresStore::BatchWriter {
       connection.begin();
       if (part.back() >= batch_.mutations.size()) claim(connection);
     }
+    if (large_of(part) != nullptr) connection.allow_idling(deadline_);
     const bool asks_schema = begin_step(part).has_transactions() && !store_.takes_new_forms_;
     const bool asks_values = ask_for_rows(connection, *step_);
     if (asks_schema) connection.send(sql::read_schema);
@@ -260,12 +261,10 @@ class PostgresStore::BatchWriter {
   // Runs passes until one is complete, and gathers its rows. Otherwise it returns how to go on.
   Task<std::optional<NextStep>> decide(PgConnection& connection, BatchPart part, DeclaredRows declared,
                                        RowWrites& writes) {
-    const auto is_large = [this](std::uint32_t item) {
-      return item >= batch_.mutations.size() && batch_.transactions[item - batch_.mutations.size()]->is_large;
-    };
-    const bool has_large = std::ranges::any_of(part, is_large);
+    const Transaction* const large = large_of(part);
+    const bool has_large = large != nullptr;
     FetchedRows& fetched = fetched_.emplace(FetchedRows::Use::write, store_.takes_new_forms_.load(),
-                                            has_large ? limits::large_transaction_bytes_max : batch_.bytes_max);
+                                            has_large ? large->large_bytes_max : batch_.bytes_max);
     std::size_t transactions_max = std::numeric_limits<std::size_t>::max();
     const MonotonicTime begun = MonotonicClock::now();
     const MonotonicTime passes_end = begun + (has_large ? (deadline_.time() - begun) / 3 * 2 : ordinary_passes_time);
@@ -300,6 +299,15 @@ class PostgresStore::BatchWriter {
       // The time must not lie before the lock on a row that has expired since (renewals.h).
       if (round.met_expiry) declared.now_ms = round.now_ms;
     }
+  }
+
+  [[nodiscard]] const Transaction* large_of(BatchPart part) const {
+    for (const std::uint32_t item : part) {
+      if (item < batch_.mutations.size()) continue;
+      const Transaction& transaction = *batch_.transactions[item - batch_.mutations.size()];
+      if (transaction.is_large) return &transaction;
+    }
+    return nullptr;
   }
 
   [[nodiscard]] Transaction& transaction_at(BatchPart part, std::size_t position) const {
@@ -351,6 +359,7 @@ class PostgresStore::BatchWriter {
 
   // Returns whether it has asked for values.
   bool ask_for_rows(PgConnection& connection, WriteStep& step) const {
+    connection.allow_time_for(step.slots().size(), 0);
     PgArray keys;
     for (const Slot& slot : step.slots()) keys.add(slot.key->text());
     connection.send(skips_locked_ ? sql::lock_free_rows : sql::lock_rows, {keys.whole()});

@@ -41,6 +41,7 @@ class EngineSource : public RecordSource {
   void load_record(Slot& slot) override;
   void load_page(PageSlot& page) override;
   std::optional<KeyListing> list_keys(const KeyQuery& query) override;
+  [[nodiscard]] bool is_local() const noexcept override { return true; }
 
   [[nodiscard]] const std::optional<Error>& failure() const noexcept { return failure_; }
   // Returns whether it has shown a record as expired that the batch in progress may renew.

@@ -12,6 +12,7 @@
 #include "http/server/routes.h"
 #include "io/log.h"
 #include "server/handshake.h"
+#include "server/limit_refusals.h"
 
 namespace armazem::http {
 namespace {
@@ -44,6 +45,14 @@ std::string key_or_prefix_of(const Request& request) {
   return percent_decode(path_below(request)).value_or("");
 }
 
+// The details of other problems may name a key.
+void note_limit(const Problem& problem) {
+  const std::string_view slug = info(problem.type).slug;
+  if (slug == "overloaded") note_refusal(problem.detail);
+  if (slug == "value-too-large" || slug == "collection-too-large") note_refusal(std::string(slug) + " (--value-max)");
+  if (slug == "batch-too-large") note_refusal(std::string(slug));
+}
+
 }  // namespace
 
 Connection::Connection(io::FileDescriptor socket, const PeerAddress& peer, const ListenerLoop& on, LoopContext& context)
@@ -51,8 +60,8 @@ Connection::Connection(io::FileDescriptor socket, const PeerAddress& peer, const
       on_(on),
       context_(context),
       peer_(peer),
-      body_share_(context.budgets.bodies),
-      answer_share_(context.budgets.answers) {
+      body_share_(context.memory, MemoryUse::requests, this),
+      answer_share_(context.memory, MemoryUse::answers, this) {
   belong_to(network_of(peer_));
   context_.metrics.connections.add();
   context_.metrics.accepted.add();
@@ -184,12 +193,13 @@ std::optional<Problem> Connection::begin_request(std::optional<Problem> problem)
   request_.batch_writes = &client_->batch_writes;
   request_.list_pages = &client_->list_pages;
   // What does not fit when the client has nothing else will never fit.
-  request_.body_bytes_max = std::min(request_.body_bytes_max, context_.budgets.bodies.client_max());
+  request_.body_bytes_max = std::min(request_.body_bytes_max, body_share_.guaranteed());
   const std::uint64_t length = request_.head.content_length.value_or(0);
   if (length > request_.body_bytes_max) return body_too_large(request_.body_bytes_max, length);
   if (expect && request_.head.has_body() && in_.unread().size() == used_) {
     // The client asks before it sends a body for which there may be no room. None is held for it: it may never come.
-    if (!request_.drop_body && !body_share_.grow_to(length)) return refuse(Rejection::body_bytes);
+    const bool may_fit = request_.drop_body || body_share_.grow_to(length) || body_share_.may_wait_for(length);
+    if (!may_fit) return refuse(Rejection::body_bytes);
     body_share_.release();
     out_.append("HTTP/1.1 100 Continue\r\n\r\n");
   }
@@ -201,15 +211,15 @@ void Connection::belong_to(const ClientId& id) {
   client_id_ = id;
   client_ = context_.clients.find(id);
   turn_ = &client_->turns[on_.index];
-  body_share_.belong_to(&client_->bodies);
-  answer_share_.belong_to(&client_->answers);
+  body_share_.belong_to(client_);
+  answer_share_.belong_to(client_);
 }
 
 // There is no room for the body of the request, or for its answer.
 Problem Connection::refuse(Rejection reason) {
   context_.metrics.reject(reason);
   if (reason == Rejection::answer_bytes) return no_room_for_answer(answer_share_);
-  return no_room_problem("overloaded", body_share_.refusal("bytes of request bodies under way", "--inflight-bytes"));
+  return no_room_problem("overloaded", body_share_.refusal());
 }
 
 Task<std::optional<Problem>> Connection::read_body() {
@@ -220,14 +230,12 @@ Task<std::optional<Problem>> Connection::read_body() {
   co_return co_await std::move(reading);
 }
 
-std::span<char> Connection::room_in_body(std::size_t got, std::size_t size) {
-  std::string& body = request_.body;
-  if (got == body.size()) {
-    const std::size_t room = std::min(size, std::max(2 * got, body_first_bytes));
-    if (room > uncounted_bytes_max && !body_share_.grow_to(room)) return {};
-    body.resize(room);
-  }
-  return std::span(body).subspan(got);
+// The wait is not the client's delay, so the body's time begins anew.
+Task<bool> Connection::wait_for_body_memory(std::size_t size) {
+  enter(Phase::handling);
+  const bool has_memory = co_await body_share_.wait_for(size, on_.stopping);
+  enter(Phase::body, context_.options.body_timeout);
+  co_return has_memory;
 }
 
 // Memory is taken for what has come, not for what was announced: announcing costs a client nothing. A body that is
@@ -239,9 +247,13 @@ Task<std::optional<Problem>> Connection::read_sized_body() {
   std::optional<Problem> problem;
   std::string dropped(request_.drop_body ? body_read_bytes : 0, '\0');
   for (std::size_t got = 0; got < size;) {
-    std::span<char> to =
-        dropped.empty() ? room_in_body(got, size) : std::span(dropped).first(std::min(size - got, dropped.size()));
-    if (to.empty()) {
+    bool has_memory = true;
+    if (dropped.empty() && got == request_.body.size()) {
+      const std::size_t room = std::min(size, std::max(2 * got, body_first_bytes));
+      if (room > uncounted_bytes_max && !body_share_.claim(room)) has_memory = co_await wait_for_body_memory(room);
+      if (has_memory) request_.body.resize(room);
+    }
+    if (!has_memory) {
       problem = refuse(Rejection::body_bytes);
       free_buffer(request_.body);
       body_share_.release();
@@ -250,6 +262,8 @@ Task<std::optional<Problem>> Connection::read_sized_body() {
       dropped.resize(body_read_bytes);
       continue;
     }
+    const std::span<char> to = dropped.empty() ? std::span(request_.body).subspan(got)
+                                               : std::span(dropped).first(std::min(size - got, dropped.size()));
     if (!here.empty()) {
       const std::size_t copied = here.copy(to.data(), to.size());
       here.remove_prefix(copied);
@@ -278,8 +292,10 @@ Task<std::optional<Problem>> Connection::read_chunked_body() {
     }
     if (progress.done) break;
     // What is read next may be the end of the largest body that is allowed.
-    const std::size_t held = request_.body.size() + raw.size() + body_read_bytes;
-    if (!body_share_.grow_to(std::min(held, context_.budgets.bodies.client_max()))) {
+    const std::size_t held = std::min(request_.body.size() + raw.size() + body_read_bytes, body_share_.guaranteed());
+    bool has_memory = body_share_.claim(held);
+    if (!has_memory) has_memory = co_await wait_for_body_memory(held);
+    if (!has_memory) {
       keep_alive_ = false;
       co_return refuse(Rejection::body_bytes);
     }
@@ -320,6 +336,7 @@ void Connection::answer_problem(const Problem& problem) {
     context_.metrics.reject(Rejection::malformed);
   }
   if (malformed_ || timed_out_) keep_alive_ = false;
+  if (problem.limit && !malformed_) note_limit(problem);
   render(problem, malformed_ ? new_request_id() : request_id_or_new(request_.head), response_);
 }
 
@@ -330,7 +347,7 @@ bool Connection::sends_content() const noexcept {
 
 void Connection::bound_answer() {
   const std::size_t size = response_.body.size();
-  if (size <= uncounted_bytes_max || !sends_content() || malformed_ || answer_share_.grow_to(size)) return;
+  if (size <= uncounted_bytes_max || !sends_content() || malformed_ || answer_share_.claim(size)) return;
   // The outcome of a write must be answered, and metrics are needed most when there is no room.
   if (request_.head.method != Method::get || request_.route == Route::metrics) return;
   free_buffer(response_.body);

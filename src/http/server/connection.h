@@ -23,7 +23,7 @@ namespace armazem::http {
 struct LoopContext {
   Api& api;
   Clients& clients;
-  Budgets& budgets;
+  MemoryBudget& memory;
   LoopMetrics& metrics;
   const ServerOptions& options;
   std::string common_headers{};  // of every answer, with the date: renewed by the sweep
@@ -57,8 +57,8 @@ class Connection final : public ClientConnection {
   // A problem ends the request; with `lost_`, the client is gone.
   Task<std::optional<Problem>> read_body();
   Task<std::optional<Problem>> read_sized_body();
-  // Room for more than the `got` bytes of the body, `size` at most; empty when a budget is used up.
-  [[nodiscard]] std::span<char> room_in_body(std::size_t got, std::size_t size);
+  // Returns false if the body cannot have that much memory.
+  Task<bool> wait_for_body_memory(std::size_t size);
   [[nodiscard]] Problem refuse(Rejection reason);
   Task<std::optional<Problem>> read_chunked_body();
   // Reads a part of a body, then lets other clients go first when much was read in a row. 0: too late, or `lost_`.
@@ -97,8 +97,8 @@ class Connection final : public ClientConnection {
   std::string out_;
   Request request_;
   Response response_;
-  BudgetShare body_share_;
-  BudgetShare answer_share_;
+  MemoryShare body_share_;
+  MemoryShare answer_share_;
   HeadScan scan_;
   std::size_t read_in_a_row_bytes_ = 0;  // of bodies
   std::size_t used_ = 0;  // bytes at the front of `in_` that belong to this request

@@ -19,12 +19,10 @@ Problem no_room_problem(ProblemType type, NoRoom no_room) {
   return Problem{type, std::move(no_room.detail)}.with_limit(no_room.limit);
 }
 
-Problem no_room_for_answer(const BudgetShare& refused) {
-  return no_room_problem("overloaded", refused.refusal("bytes of answers that were not taken yet", "--answer-bytes"));
-}
+Problem no_room_for_answer(const MemoryShare& refused) { return no_room_problem("overloaded", refused.refusal()); }
 
 std::optional<Problem> count_answer(const Request& request, std::size_t bytes) {
-  BudgetShare* const share = request.answer_share;
+  MemoryShare* const share = request.answer_share;
   if (bytes <= uncounted_bytes_max || share == nullptr || share->grow_to(bytes)) return std::nullopt;
   return no_room_for_answer(*share);
 }

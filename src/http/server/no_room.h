@@ -7,7 +7,7 @@
 #include "async/task.h"
 #include "http/protocol/message.h"
 #include "http/protocol/problem.h"
-#include "server/clients.h"
+#include "server/memory_budget.h"
 
 namespace armazem::http {
 
@@ -17,6 +17,6 @@ namespace armazem::http {
 [[nodiscard]] std::optional<Problem> count_answer(const Request& request, std::size_t bytes);
 // The same before such an answer is made into JSON, which takes up to 10 ms per MiB: other clients go first.
 [[nodiscard]] Task<std::optional<Problem>> prepare_answer(const Request& request, std::size_t bytes);
-[[nodiscard]] Problem no_room_for_answer(const BudgetShare& refused);
+[[nodiscard]] Problem no_room_for_answer(const MemoryShare& refused);
 
 }  // namespace armazem::http

@@ -28,12 +28,13 @@ Server::Server(ServerOptions options) : options_(std::move(options)) {}
 Server::~Server() = default;
 
 Result<std::unique_ptr<Server>> Server::start(ServerOptions options, io::LoopGroup& loops, Api& api,
-                                              ConnectionBudget& connections, Budgets& budgets, ServerMetrics& metrics) {
+                                              ConnectionBudget& connections, MemoryBudget& memory,
+                                              ServerMetrics& metrics) {
   ARMAZEM_ASSERT(metrics.size() == loops.size());
   std::unique_ptr<Server> server(new Server(std::move(options)));
   for (LoopMetrics& of_loop : metrics) {
     server->contexts_.push_back(
-        std::make_unique<LoopContext>(LoopContext{api, connections.clients, budgets, of_loop, server->options_}));
+        std::make_unique<LoopContext>(LoopContext{api, connections.clients, memory, of_loop, server->options_}));
   }
   Result<std::unique_ptr<Listener>> listener = Listener::start(server->options_, loops, connections, *server);
   if (!listener) return fail(std::move(listener.error()));

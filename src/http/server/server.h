@@ -13,8 +13,8 @@
 #include "http/server/metrics.h"
 #include "io/io_loop.h"
 #include "monitoring/slow_requests.h"
-#include "server/clients.h"
 #include "server/listener.h"
+#include "server/memory_budget.h"
 
 namespace armazem::io {
 class ServerCertificate;
@@ -33,8 +33,6 @@ struct ServerOptions : ListenerOptions {
   const io::ServerCertificate* certificate = nullptr;  // if set: TLS. Outlives the server
   SlowRequests* slow_requests = nullptr;  // if set: learns of them. Outlives the server
   std::vector<std::string> cors_origins;  // of web pages whose scripts may use this server; "*": all
-  std::size_t inflight_body_bytes_max = std::size_t{128} << 20;
-  std::size_t answer_bytes_max = std::size_t{256} << 20;
   // From a request's first byte to the end of its headers; for a TLS handshake, too.
   std::chrono::milliseconds header_timeout{10'000};
   std::chrono::milliseconds body_timeout{30'000};  // for the whole body
@@ -47,7 +45,8 @@ class Server final : public Protocol {
   // Listens and serves when it returns. precondition: the address cannot be used; the message says why.
   // All references must outlive the server; `metrics` is made for as many loops.
   static Result<std::unique_ptr<Server>> start(ServerOptions options, io::LoopGroup& loops, Api& api,
-                                               ConnectionBudget& connections, Budgets& budgets, ServerMetrics& metrics);
+                                               ConnectionBudget& connections, MemoryBudget& memory,
+                                               ServerMetrics& metrics);
   // Stops without grace if that has not been done.
   ~Server() override;
 

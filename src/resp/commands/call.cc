@@ -1,12 +1,13 @@
 #include "resp/commands/call.h"
 
 #include <algorithm>
+#include <exception>
 #include <utility>
 
 #include "core/counter_text.h"
 #include "core/redis_names.h"
 #include "core/text.h"
-#include "resp/processor_time.h"
+#include "resp/commands/command.h"
 #include "resp/protocol/words.h"
 
 namespace armazem::resp {
@@ -16,29 +17,44 @@ constexpr std::int64_t end_of_year_9999_ms = 253'402'300'799'999;  // HTTP write
 
 }  // namespace
 
-void Call::look_at_time() noexcept {
-  constexpr std::size_t work_between_looks = std::size_t{4} << 20;
-  allowance.next_look = allowance.work + work_between_looks;
-  if (processor_time() > allowance.processor_end) allowance.work += allowance.work_max + 1;
+void Call::execute(const Command& command) noexcept {
+  writes = command.writes();
+  try {
+    command.on_view()(*this);
+  } catch (const std::exception& failure) {
+    meter.refuse("ERR '" + std::string(command.name) + "' has failed unexpectedly (" + failure.what() +
+                 "); nothing was changed");
+  }
+  meter.add_work(std::exchange(view.workspace().work, 0));
+  meter.hold(CostMeter::Memory::members, 0);
 }
 
-bool Call::affords(std::uint64_t count, std::size_t each) noexcept {
-  const bool has_enough = spend() && count <= (allowance.work_max - allowance.work) / each;
-  if (has_enough) return true;
-  allowance.work += allowance.work_max + 1;
-  allowance.is_for_collection = true;
-  return false;
+bool may_commit(TransactionView& view, CostMeter& meter) {
+  if (!meter.goes_on()) return false;
+  view.workspace().check_heads();
+  const Obstacle obstacle = view.workspace().obstacle();
+  if (obstacle == Obstacle::damaged) meter.refuse("ERR a stored record fails its checks; nothing was changed");
+  if (obstacle == Obstacle::reads_too_much || view.writes_too_much()) {
+    meter.exceed(std::to_string(view.bytes_max()) + " bytes of memory (--memory-budget)");
+  }
+  return meter.goes_on() && obstacle == Obstacle::none;
 }
+
+bool Call::affords(std::uint64_t count, std::size_t each) noexcept { return spend() && meter.affords(count, each); }
 
 bool Call::expects(std::uint64_t elements) noexcept {
-  constexpr std::size_t element_bytes_min = std::string_view("$0\r\n\r\n").size();
-  if (elements <= allowance.answer_bytes_max / element_bytes_min) return true;
-  allowance.lacks_room = allowance.is_for_collection = true;
-  return false;
+  constexpr std::size_t element_work = 24;
+  return meter.affords(elements, element_work);
+}
+
+void Call::refuse(std::string error) {
+  reply.error(error);
+  // A script can meet a limit again and again.
+  if (meter.answered_refusals.size() < run_steps_max) meter.answered_refusals.push_back(std::move(error));
 }
 
 void Call::fail_unlike_redis(std::string error) {
-  reply.error(error);
+  refuse(error);
   unexpected_error = std::move(error);
 }
 
@@ -56,11 +72,12 @@ std::optional<Call::Entry> Call::entry_of(Shape shape, std::size_t i) {
 }
 
 bool Call::fits(std::size_t value_bytes) {
-  allowance.work += value_bytes;
-  if (value_bytes <= allowance.value_bytes_max) return true;
-  allowance.work -= value_bytes;
+  if (value_bytes <= meter.value_bytes_max()) {
+    meter.add_work(value_bytes);
+    return true;
+  }
   fail_unlike_redis("ERR the value would have " + std::to_string(value_bytes) + " bytes, but --value-max allows " +
-                    std::to_string(allowance.value_bytes_max));
+                    std::to_string(meter.value_bytes_max()));
   return false;
 }
 

@@ -2,10 +2,8 @@
 // one that answers with an error has changed nothing.
 #pragma once
 
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <limits>
 #include <optional>
 #include <span>
 #include <string>
@@ -17,6 +15,7 @@
 #include "core/transaction.h"
 #include "core/workspace.h"
 #include "resp/commands/event_classes.h"
+#include "resp/execution/cost_meter.h"
 #include "resp/protocol/reply.h"
 #include "resp/protocol/request_parser.h"
 
@@ -24,6 +23,7 @@ namespace armazem::resp {
 
 class Broker;
 struct Blocking;
+struct Command;
 struct ScriptContext;
 
 inline constexpr std::string_view syntax_error = "ERR syntax error";
@@ -33,24 +33,6 @@ inline constexpr std::string_view not_a_float = "ERR value is not a valid float"
 inline constexpr std::string_view would_overflow = "ERR increment or decrement would overflow";
 inline constexpr std::string_view not_finite = "ERR increment would produce NaN or Infinity";
 
-// What commands may use while others wait. One that exceeds it may stop anywhere: its writes and its answer are dropped.
-struct Allowance {
-  std::size_t value_bytes_max = 0;
-  std::size_t answer_bytes_max = 0;  // of Reply::size
-  std::size_t work_max = 0;
-  std::chrono::milliseconds script_time_max{0};  // The processor time that one script may use.
-
-  std::size_t work = 0;  // about the bytes that were looked at
-  std::chrono::nanoseconds script_time{0};  // What scripts have used. One that ends within a millisecond adds nothing.
-  std::string refusal = {};  // the error of a script that exceeded a limit
-  // Work is only an estimate of time. So a large transaction also ends when its thread has used this processor time. It
-  // looks at that when `work` passes `next_look`.
-  std::chrono::nanoseconds processor_end{0};
-  std::size_t next_look = std::numeric_limits<std::size_t>::max();
-  bool lacks_room = false;  // A command has seen that its answer cannot fit, and has not begun it.
-  bool is_for_collection = false;  // One large collection has exceeded it, so a large transaction may help.
-};
-
 class Call {
  public:
   using Entry = TransactionView::Entry;
@@ -58,13 +40,13 @@ class Call {
 
   // `keys[i]`: the index in the view of the command's key i.
   Call(Arguments all, std::span<const std::size_t> keys, TransactionView& records, Reply& answer,
-       Allowance& allowed) noexcept
-      : arguments(all), view(records), reply(answer), allowance(allowed), keys_(keys) {}
+       CostMeter& cost) noexcept
+      : arguments(all), view(records), reply(answer), meter(cost), keys_(keys) {}
 
   const Arguments arguments;
   TransactionView& view;
   Reply& reply;
-  Allowance& allowance;
+  CostMeter& meter;
   const ScriptContext* script = nullptr;  // of EVAL and its relatives
   Blocking* blocking = nullptr;  // It is null where a command cannot wait. See commands/blocking.h.
   int database = 0;
@@ -73,26 +55,29 @@ class Call {
   EventClasses notified = 0;  // It is 0 while keyspace notifications are off.
   std::string unexpected_error;  // It is set by `fail_unlike_redis`.
 
+  // An exception stops the command like a limit, so nothing of it is committed, and Lua never sees one.
+  void execute(const Command& command) noexcept;
+
   [[nodiscard]] std::size_t key_count() const noexcept { return keys_.size(); }
   [[nodiscard]] std::size_t key(std::size_t i) const noexcept { return keys_[i]; }
   [[nodiscard]] Entry entry(std::size_t i = 0) const noexcept { return view.get(keys_[i]); }
   // For a command with two keys. Their names do not tell, because a long key has two (core/redis_names.h).
   [[nodiscard]] bool names_one_key_twice() const noexcept { return view.is_same_key(keys_[0], keys_[1]); }
 
-  // ---- If these return false, the allowance is exceeded or the view has met an obstacle. The command must stop.
+  // ---- If these return false, a limit is exceeded or the view has met an obstacle. The command must stop.
 
   // Counts work, and also what the collections have done.
   [[nodiscard]] bool spend(std::size_t work = 0) noexcept {
-    allowance.work += work + std::exchange(view.workspace().work, 0);
-    if (allowance.work > allowance.next_look) look_at_time();
-    return allowance.work <= allowance.work_max && reply.size() <= allowance.answer_bytes_max &&
-           !allowance.lacks_room && view.workspace().obstacle() == Obstacle::none;
+    return meter.spend(work + std::exchange(view.workspace().work, 0)) && meter.hold_answer(reply.size()) &&
+           view.workspace().obstacle() == Obstacle::none;
   }
   // These two refuse work on `count` members, or an answer with that many elements, before a page is read for it.
   [[nodiscard]] bool affords(std::uint64_t count, std::size_t each = Tree::operation_work) noexcept;
   [[nodiscard]] bool expects(std::uint64_t elements) noexcept;
 
-  // Answers with the error of a limit that Redis does not have. A program for Redis does not expect it, and would leave
+  // Answers with the error of a limit that Redis does not have.
+  void refuse(std::string error);
+  // The same for a write. A program for Redis does not expect it, and would leave
   // half of its work behind. So the whole EXEC, or the script that this error ends, is undone.
   void fail_unlike_redis(std::string error);
 
@@ -128,7 +113,6 @@ class Call {
   void change_expiry(std::optional<std::int64_t> time_ms);
 
  private:
-  void look_at_time() noexcept;
   void publish_events(EventClasses kind, std::string_view event, std::size_t i);
 
   const std::span<const std::size_t> keys_;
@@ -138,6 +122,9 @@ inline constexpr Call::TimeUnit in_seconds{1000, true};
 inline constexpr Call::TimeUnit in_milliseconds{1, true};
 inline constexpr Call::TimeUnit at_second{1000, false};
 inline constexpr Call::TimeUnit at_millisecond{1, false};
+
+// Call it after a command. If the view has met a limit or damage, it tells the meter.
+[[nodiscard]] bool may_commit(TransactionView& view, CostMeter& meter);
 
 // A string as HTTP will show it: text if it is UTF-8.
 [[nodiscard]] Value string_value(std::string bytes);

@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::size_t pattern_step_work = 16;
 // Nothing looks at the time during a match, so a large transaction gets no more steps than an ordinary one.
-constexpr std::size_t pattern_steps_max = unit_work_min / pattern_step_work;
+constexpr std::size_t matching_steps_max = std::size_t{4} << 20;
 // Lua's `unpack` fails near 8,000 elements.
 constexpr std::size_t unpacked_elements_max = 7'900;
 
@@ -53,7 +53,7 @@ bool keep_matching(Call& call, Collection& members, std::string_view pattern, st
     steps_left -= std::min(steps_left, pattern.size() / 16);  // This pays for stars at its end.
     return !matches_pattern(pattern, member.name, steps_left);
   });
-  call.allowance.work += (steps_max - steps_left) * pattern_step_work;
+  call.meter.add_work((steps_max - steps_left) * pattern_step_work);
   return steps_left > 0;
 }
 
@@ -64,7 +64,7 @@ std::optional<Collection> all_matches(Call& call, Members& members, const ScanOp
   const bool wants_pages = options.count && *options.count < members.size();
   std::optional<Collection> all =
       members.all_within(wants_pages ? limits::flat_bytes_max : limits::ordered_collection_bytes_max);
-  if (!all || !keep_matching(call, *all, options.pattern, pattern_steps_max / 2)) return std::nullopt;
+  if (!all || !keep_matching(call, *all, options.pattern, matching_steps_max / 2)) return std::nullopt;
   const std::size_t elements = all->size() * (members.shape() == Shape::set ? 1 : 2);
   if (call.script != nullptr && elements > unpacked_elements_max) return std::nullopt;
   return all;
@@ -77,8 +77,8 @@ MemberPage scanned_page(Call& call, Kind& members, std::uint64_t cursor, const S
   }
   constexpr std::size_t count_default = 10;  // Redis has the same.
   MemberPage page = members.scan(cursor, std::min(options.count.value_or(count_default), scanned_members_max));
-  if (!keep_matching(call, page.members, options.pattern, pattern_steps_max)) {
-    call.allowance.work += call.allowance.work_max + 1;
+  if (!keep_matching(call, page.members, options.pattern, matching_steps_max)) {
+    call.meter.refuse("ERR the pattern needs more than " + std::to_string(matching_steps_max) + " steps for one page");
   }
   return page;
 }
@@ -277,8 +277,7 @@ void random_members(Call& call, Shape shape, std::string_view with_values) {
   const std::optional<std::int64_t> count = has_count ? call.integer(2) : 1;
   if (!count) return;
   if (*count < -repetitions_max) {
-    return call.reply.error("ERR value is out of range: a count with repetitions may be " +
-                            std::to_string(repetitions_max));
+    return call.refuse("ERR value is out of range: a count with repetitions may be " + std::to_string(repetitions_max));
   }
   if (options.has_more()) return call.reply.error(syntax_error);
   if (wants_values && *count > std::numeric_limits<std::int64_t>::max() / 2) {

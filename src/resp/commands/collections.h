@@ -17,7 +17,7 @@ namespace armazem::resp {
 
 inline constexpr std::string_view must_be_positive = "ERR value is out of range, must be positive";
 
-// ---- These open the command's key `i`. If they return nullopt, they have answered or the allowance is exceeded.
+// ---- These open the command's key `i`. If they return nullopt, they have answered or a limit is exceeded.
 
 [[nodiscard]] std::optional<Members> members_of(Call& call, Shape shape, std::size_t i = 0);
 [[nodiscard]] std::optional<List> list_of(Call& call, std::size_t i = 0);

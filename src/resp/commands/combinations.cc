@@ -33,7 +33,7 @@ struct Scored {
 // One key of the command, while it is read.
 class Operand {
  public:
-  // If it returns false, the command has answered or exceeded its allowance.
+  // If it returns false, the command has answered or exceeded a limit.
   [[nodiscard]] bool open(Call& call, std::size_t key, Shape shape) {
     if (shape == Shape::set || call.entry(key).content_type == set_content_type) {
       set_ = members_of(call, Shape::set, key);
@@ -68,7 +68,7 @@ class Operand {
 
 double number_or_zero(double score) noexcept { return std::isnan(score) ? 0 : score; }
 
-// If a method returns false, the command has answered or exceeded its allowance.
+// If a method returns false, the command has answered or exceeded a limit.
 class Combiner {
  public:
   Combiner(Call& call, Shape shape, Combination how, Product product) noexcept

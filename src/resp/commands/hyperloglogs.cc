@@ -12,7 +12,7 @@ namespace {
 // This pays for reading the registers, and for counting or writing them.
 constexpr std::size_t hyperloglog_work = 2 * HyperLogLog::register_count;
 
-// Returns the union of the command's keys, or nullopt if it has answered or the allowance is exceeded.
+// Returns the union of the command's keys, or nullopt if it has answered or a limit is exceeded.
 std::optional<HyperLogLog> united_hyperloglogs(Call& call) {
   HyperLogLog united;
   for (std::size_t i = 0; i < call.key_count(); ++i) {

@@ -124,12 +124,12 @@ void copy_pages(Call& call) {
 void copy_value(Call& call) {
   const Call::Entry source = call.entry(0);
   if (source.form == ValueForm::paged) return copy_pages(call);
-  call.allowance.work += source.bytes.size();
+  call.meter.add_work(source.bytes.size());
   call.view.put(call.key(1), source.value(), source.expires_at_ms, Call::Write::replacement);
 }
 
 void move_value(Call& call, std::string_view source_event, std::string_view target_event) {
-  call.allowance.work += call.entry(0).bytes.size();
+  call.meter.add_work(call.entry(0).bytes.size());
   call.view.move(call.key(0), call.key(1));
   call.notify(events::generic, source_event, 0);
   call.notify(events::generic, target_event, 1);

@@ -94,7 +94,7 @@ bool is_event_channel(std::string_view channel) noexcept { return after_database
 void Call::publish_events(EventClasses kind, std::string_view event, std::size_t i) {
   if (!view.workspace().takes_new_forms()) return;
   const auto publish = [this](std::string_view channel, std::string_view payload) {
-    allowance.work += channel.size() + payload.size();
+    meter.add_work(channel.size() + payload.size());
     view.publish({ChannelKind::keyspace, channel, payload});
   };
   const std::string& text = view.key_at(key(i)).text();

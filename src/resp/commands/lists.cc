@@ -69,17 +69,20 @@ std::vector<std::uint64_t> find_in(Call& call, List& list, ListSearch search) {
   const RankRange range = range_at_end(search.direction, search.compared_max != 0 ? search.compared_max : size, size);
   std::vector<std::uint64_t> found;
   std::uint64_t compared = 0;
-  list.walk(range, search.direction, search.matches_max != 0 ? Extent::may_stop_early : Extent::whole,
-            [&](CollectionMember element) {
-              const std::uint64_t index = search.direction == Direction::forward ? compared : size - 1 - compared;
-              ++compared;
-              if (element.name.size() != search.element.size()) return true;
-              if (!call.spend(element.name.size() / sizeof(std::uint64_t))) return false;
-              if (element.name != search.element) return true;
-              if (search.skipped == 0) found.push_back(index);
-              if (search.skipped > 0) --search.skipped;
-              return search.matches_max == 0 || found.size() < search.matches_max;
-            });
+  list.walk(
+      range, search.direction, search.matches_max != 0 ? Extent::may_stop_early : Extent::whole,
+      [&](CollectionMember element) {
+        const std::uint64_t index = search.direction == Direction::forward ? compared : size - 1 - compared;
+        ++compared;
+        if (element.name.size() != search.element.size()) return call.spend();
+        if (!call.spend(element.name.size() / sizeof(std::uint64_t))) return false;
+        if (element.name != search.element) return true;
+        if (!call.affords(found.size() / 4, 0)) return false;  // An index is smaller than a member.
+        if (search.skipped == 0) found.push_back(index);
+        if (search.skipped > 0) --search.skipped;
+        return search.matches_max == 0 || found.size() < search.matches_max;
+      },
+      Passed::released);
   return found;
 }
 

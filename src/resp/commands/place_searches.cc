@@ -189,7 +189,7 @@ struct FoundPlace {
   double distance = 0;  // It is in the unit of the query.
 };
 
-// Returns them in the order of their scores. The result is incomplete if the allowance is exceeded.
+// Returns them in the order of their scores. The result is incomplete if a limit is exceeded.
 std::vector<FoundPlace> places_within(Call& call, SortedSet& places, const PlaceQuery& query) {
   constexpr std::uint64_t all = std::numeric_limits<std::uint64_t>::max();
   const std::uint64_t enough = query.takes_any ? query.count.value_or(all) : all;

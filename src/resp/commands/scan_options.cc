@@ -5,6 +5,7 @@
 #include "core/text.h"
 #include "resp/commands/call.h"
 #include "resp/commands/options.h"
+#include "server/limit_refusals.h"
 
 namespace armazem::resp {
 
@@ -39,7 +40,7 @@ std::optional<ScanOptions> parse_scan_options(Arguments arguments, bool allows_t
 
 bool is_usable_pattern(std::string_view pattern, Reply& reply) {
   if (pattern.size() <= limits::key_bytes_max) return true;
-  reply.error("ERR a pattern may have " + std::to_string(limits::key_bytes_max) + " bytes");
+  reply.error(note_refusal("ERR a pattern may have " + std::to_string(limits::key_bytes_max) + " bytes"));
   return false;
 }
 

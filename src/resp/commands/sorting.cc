@@ -115,7 +115,7 @@ std::optional<double> parse_sort_weight(std::string_view bytes) {
   return *end != '\0' || errno == ERANGE || std::isnan(weight) ? std::nullopt : std::optional(weight);
 }
 
-// Returns false if it has answered with an error, or the allowance is exceeded.
+// Returns false if it has answered with an error, or a limit is exceeded.
 bool sort_elements(Call& call, Collection& elements, const SortOptions& options) {
   struct Weighted {
     std::pair<double, std::optional<std::string_view>> weight;
@@ -142,7 +142,7 @@ bool sort_elements(Call& call, Collection& elements, const SortOptions& options)
   return true;
 }
 
-// Returns the elements within LIMIT, or nullopt if it has answered or the allowance is exceeded.
+// Returns the elements within LIMIT, or nullopt if it has answered or a limit is exceeded.
 std::optional<Collection> sorted_elements(Call& call, SortOptions options) {
   const Shape shape = shape_of(call.entry().content_type);
   std::optional<Collection> elements;

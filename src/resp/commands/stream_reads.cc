@@ -224,7 +224,7 @@ std::vector<StreamId> deliver_history(Call& call, Stream& stream, const StreamRe
   return ids;
 }
 
-// Returns false if the allowance is exceeded.
+// Returns false if a limit is exceeded.
 bool deliver_from(Call& call, const StreamRead& read, std::size_t key, StreamId start, std::vector<ServedKey>& served) {
   auto stream = stream_of(call, key);
   if (!stream) return false;

@@ -26,7 +26,7 @@ inline constexpr std::size_t delivery_work = 3 * Tree::operation_work;
 // Reads "1-2", or "1" with the given sequence number.
 [[nodiscard]] std::optional<StreamId> parse_stream_id(std::string_view argument, std::uint64_t sequence = 0);
 
-// ---- If these return nullopt or false, they have answered with an error, or the allowance is exceeded.
+// ---- If these return nullopt or false, they have answered with an error, or a limit is exceeded.
 
 [[nodiscard]] std::optional<StreamId> id_in(Call& call, std::string_view argument);
 [[nodiscard]] std::optional<std::vector<StreamId>> ids_in(Call& call, Arguments arguments);

@@ -24,6 +24,9 @@ void get(Call& call) {
 }
 
 void mget(Call& call) {
+  std::size_t bytes = call.reply.size();
+  for (std::size_t i = 0; i < call.key_count(); ++i) bytes += call.entry(i).bytes.size();
+  if (!call.meter.hold_answer(bytes)) return;
   call.reply.array(call.key_count());
   for (std::size_t i = 0; i < call.key_count() && call.spend(); ++i) {
     const Call::Entry found = call.entry(i);

@@ -13,7 +13,6 @@ namespace armazem::resp {
 namespace {
 
 constexpr std::size_t compared_pair_work = 4;
-static_assert(compared_pair_work * compared_pairs_max < unit_work_min);
 
 struct SubsequenceOptions {
   bool wants_length = false;
@@ -68,8 +67,8 @@ void lcs(Call& call) {
   const std::string_view second = call.entry(1).bytes;
   const std::size_t pairs = first.size() * second.size();
   if (pairs > compared_pairs_max) {
-    return call.reply.error("ERR the product of both lengths is " + std::to_string(pairs) + ", but LCS allows " +
-                            std::to_string(compared_pairs_max) + "; compare shorter strings");
+    return call.refuse("ERR the product of both lengths is " + std::to_string(pairs) + ", but LCS allows " +
+                       std::to_string(compared_pairs_max) + "; compare shorter strings");
   }
   if (!call.spend(pairs * compared_pair_work)) return;
   std::vector<CommonRun> runs = longest_common_subsequence(first, second);

@@ -7,6 +7,7 @@
 
 #include "resp/limits.h"
 #include "resp/permissions.h"
+#include "server/limit_refusals.h"
 
 namespace armazem::resp {
 namespace {
@@ -51,7 +52,7 @@ Task<BlockingRunner::Finished> BlockingRunner::finish(std::shared_ptr<Run>& run)
     if (tried.outcome.waits) {
       note_empty_try(wait, tried);
       if (const auto error = wait.waiter ? std::nullopt : join_lines(wait, *run)) {
-        finished = finished_with_error(*run, *error);
+        finished = finished_with_error(*run, note_refusal(*error));
         break;
       }
     } else if (tried.may_be_repeated && wait.kept) {
@@ -66,7 +67,7 @@ Task<BlockingRunner::Finished> BlockingRunner::finish(std::shared_ptr<Run>& run)
     finished = co_await sleep(wait, *run);
     if (!finished) co_await owner_.await_turn();
   }
-  session_.shares.release_wait();
+  session_.shares.waiter.release();
   co_return std::move(*finished);
 }
 
@@ -75,7 +76,12 @@ Task<BlockingRunner::Finished> BlockingRunner::finish(std::shared_ptr<Run>& run)
 std::optional<std::string> BlockingRunner::join_lines(Wait& wait, const Run& run) {
   const Step& step = run.steps.front();
   const std::size_t bytes = waiter_bytes + 2 * run.size_bytes() + step.key_count * (waited_key_bytes + line_.size());
-  if (auto error = session_.shares.hold_wait(bytes)) return error;
+  if (MemoryShare& share = session_.shares.waiter; !share.grow_to(bytes)) {
+    // Until there is memory, it polls.
+    wait.retry_at = MonotonicClock::now() + failed_try_pause;
+    const bool polls = share.may_wait_for(bytes) && bytes <= uncounted_answer_bytes;
+    return polls ? std::nullopt : std::optional("OOM " + share.refusal().detail);
+  }
   std::vector<const Key*> keys;
   const std::size_t count = step.command->has(flags::waits_for_first_key) ? 1 : step.key_count;
   for (const DeclaredKey& declared : std::span(run.keys).first(count)) keys.push_back(&declared.key);
@@ -97,7 +103,7 @@ void BlockingRunner::note_empty_try(Wait& wait, Try& empty) {
   wait.timeout_answer = std::move(empty.finished.answer).value_or("");
   wait.retry_at = MonotonicTime::max();
   has_waited_ = true;
-  runner_.forget_room();
+  runner_.forget_value_sizes();
   owner_.on_empty_try(empty.finished);
 }
 

@@ -9,6 +9,7 @@
 #include "resp/protocol/words.h"
 #include "resp/scripts/interpreter.h"
 #include "resp/store_calls.h"
+#include "server/limit_refusals.h"
 
 namespace armazem::resp {
 namespace {
@@ -18,7 +19,7 @@ std::string sha_of(const Command& command, Arguments arguments) {
 }
 
 // A run keeps its scripts in memory, and no share counts them. Those of BullMQ have up to 40 KB each.
-constexpr std::size_t run_script_bytes_max = script_limits::source_bytes_max;
+constexpr std::size_t run_script_bytes_max = script_source_bytes_max;
 
 bool has_script(const Run& run, const ScriptStore::Found& script) noexcept {
   return std::ranges::any_of(run.steps.rbegin(), run.steps.rend(),
@@ -49,13 +50,14 @@ bool Planner::plan(Request& request, Run& run) {
     return true;
   }
   Multi& multi = session_.multi;
-  if (const auto error = multi.queues(*command) ? multi.admit(*command, request, sizeof(Step)) : std::nullopt) {
+  if (const auto error = multi.queues(*command) ? multi.admit(*command, request, sizeof(Step) + sizeof(CheckedCommand))
+                                                : std::nullopt) {
     refuse(command, *error, run);
     return true;
   }
   const bool is_queued_as_it_is = multi.queues(*command) && command->in_transaction != nullptr;
   if (command->exclusive_for(arguments) != nullptr && !is_queued_as_it_is) return false;
-  if (command->prepare != nullptr) return false;
+  if (command->prepare != nullptr || is_bulk(*command, request)) return false;
   if (command->has(flags::blocks) && !multi.queues(*command)) return false;
   if (command->has(flags::changes_api_key) && !run.steps.empty()) return false;
   ScriptStore::Found script;
@@ -66,6 +68,12 @@ bool Planner::plan(Request& request, Run& run) {
   }
   accept({command, std::move(request), std::move(script)}, run);
   return true;
+}
+
+bool Planner::is_bulk(const Command& command, const Request& request) const noexcept {
+  if (session_.multi.is_open()) return command.has(flags::runs_queue) && session_.multi.queued_bytes() > bulk_bytes_min;
+  return command.on_data != nullptr &&
+         (request.size_bytes() > bulk_bytes_min || request.arguments().size() > bulk_arguments_min);
 }
 
 Task<void> Planner::plan_exclusive(Request request, Run& run) {
@@ -81,6 +89,7 @@ Task<void> Planner::plan_exclusive(Request request, Run& run) {
     run.steps.back().request = std::move(request);  // SLOWLOG may show it.
     co_return;
   }
+  run.is_large = is_bulk(command, request);
   if (command.prepare != nullptr) co_await command.prepare(session_, arguments);
   if (!command.runs_script()) co_return accept({&command, std::move(request)}, run);
   ScriptStore& scripts = session_.services.scripts;
@@ -102,7 +111,7 @@ Task<void> Planner::plan_exclusive(Request request, Run& run) {
 
 void Planner::refuse_dropped(std::string_view name, std::string_view error, Run& run) {
   const Command* const command = find_command(name);
-  refuse(command, error, run);
+  refuse(command, note_refusal(std::string(error)), run);
   // This is WATCH. A client that overlooks the error must not get its EXEC.
   if (command != nullptr && command->has(flags::not_queued) && command->has_keys()) session_.multi.fail_watch();
 }
@@ -179,9 +188,6 @@ void Planner::add_step(CheckedCommand checked, Run& run) {
     return;
   }
   const KeyUses uses = command.key_uses(arguments);
-  if (uses.size() > command_keys_max) {
-    return answer(&command, run).error("ERR a command may have " + std::to_string(command_keys_max) + " keys");
-  }
   for (const KeyUse& use : uses) {
     run.keys.push_back({session_.key_of(arguments[use.argument], use.database), (use.needs & needs::value) != 0,
                         use.needs == needs::overwrite});
@@ -199,7 +205,8 @@ void Planner::add_exec(const Command& exec, Run& run) {
   using Verdict = Multi::Exec::Verdict;
   Multi::Exec taken = session_.multi.take_exec();
   if (taken.verdict == Verdict::command_refused) {
-    return answer(&exec, run).error("EXECABORT Transaction discarded because of previous errors.");
+    const std::string reason = taken.error.empty() ? "" : " " + taken.error;
+    return answer(&exec, run).error("EXECABORT Transaction discarded because of previous errors." + reason);
   }
   if (taken.verdict == Verdict::watch_failed) return answer(&exec, run).null_array();
   for (const Watched& one : taken.watched) run.keys.push_back({one.key, false});
@@ -211,10 +218,12 @@ void Planner::add_exec(const Command& exec, Run& run) {
 
 // Commands such as SELECT take effect at once, because later members depend on them. The connection then gets its old
 // choices back until the EXEC has succeeded.
-void Planner::add_members(std::vector<CheckedCommand> members, Run& run) {
+void Planner::add_members(Multi::Queue members, Run& run) {
   const std::size_t exec = run.steps.size() - 1;
   std::optional<ConnectionChoices> before;
-  for (CheckedCommand& member : members) {
+  if (members.size() > run_steps_max) run.steps.reserve(run.steps.size() + members.size());
+  for (; !members.empty(); members.pop_front()) {
+    CheckedCommand& member = members.front();
     const bool changes_connection = member.command->has(flags::changes_connection, member.request.arguments());
     if (changes_connection && !before) before = session_.choices();
     add_step(std::move(member), run);

@@ -7,7 +7,6 @@
 #include <cstddef>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "resp/execution/run.h"
 #include "resp/session/session.h"
@@ -34,13 +33,14 @@ class Planner {
   void begin_run() noexcept { uncounted_bytes_ = script_bytes_ = 0; }
 
  private:
+  [[nodiscard]] bool is_bulk(const Command& command, const Request& request) const noexcept;
   // Returns the error if the command is unknown, has a wrong arity, or is not permitted.
   [[nodiscard]] std::optional<std::string> refusal(const Command* command, Arguments arguments);
   void refuse(const Command* command, std::string_view error, Run& run);
   void accept(CheckedCommand checked, Run& run);
   void add_step(CheckedCommand checked, Run& run);
   void add_exec(const Command& exec, Run& run);
-  void add_members(std::vector<CheckedCommand> members, Run& run);
+  void add_members(Multi::Queue members, Run& run);
   // Adds a step that needs nothing of the store, and returns the place for its answer.
   Reply answer(const Command* command, Run& run) const;
 

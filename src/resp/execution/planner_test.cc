@@ -42,13 +42,13 @@ TEST_F(PlannerTest, AnErrorTakesThePlaceOfItsCommand) {
             "-ERR unknown command 'FLY', with args beginning with: 'high' \r\n:2\r\n");
 }
 
-TEST_F(PlannerTest, ACommandWithTooManyKeysDeclaresNone) {
+TEST_F(PlannerTest, ACommandWithVeryManyKeysIsALargeRunOfItsOwn) {
   std::string line = "DEL";
-  for (std::size_t i = 0; i < command_keys_max; ++i) line += " k";
-  EXPECT_EQ(client_.plan_all({line})->keys.size(), command_keys_max);
-  const auto run = client_.plan_all({line + " k"});
-  EXPECT_TRUE(run->keys.empty());
-  EXPECT_EQ(client_.finish(run), "-ERR a command may have 20000 keys\r\n");
+  for (std::size_t i = 0; i < bulk_arguments_min; ++i) line += " k";
+  EXPECT_FALSE(client_.plan(line, *client_.plan_all({"PING"})));
+  const auto run = client_.plan_all({line});
+  EXPECT_TRUE(run->is_large);
+  EXPECT_EQ(client_.finish(run), ":0\r\n");
 }
 
 TEST_F(PlannerTest, CommandsThatNeedTheStoreFirstWaitForTheRun) {

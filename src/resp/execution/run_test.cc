@@ -1,43 +1,42 @@
 // One call of Run::run in the store's write step, without the runner that would go on with the rest.
 #include "resp/execution/run.h"
 
+#include <stdexcept>
+
+#include "collections/list.h"
 #include "resp/resp_fixture.h"
 
 namespace armazem::resp {
 namespace {
 
-// Inside a test, `Run` names a method of GoogleTest.
-using RunStop = Run::Stop;
-
 class RunTest : public RespTest {
  protected:
-  static constexpr std::size_t answer_bytes_max = 100;
-  const std::string too_long_ = std::string(answer_bytes_max, 'x');
+  const std::string too_long_ = std::string(uncounted_answer_bytes, 'x');
+  AllMemory taken_{budget_};
+  MemoryShare answers_{budget_, MemoryUse::answers};
 
   std::shared_ptr<resp::Run> write(const Lines& lines) {
     std::shared_ptr<resp::Run> run = client_.plan_all(lines);
-    run->limits.value_bytes_max = services_.value_bytes_max;
-    run->limits.answer_bytes_max = answer_bytes_max;
-    run->limits.script_time_max = services_.script_time_max;
-    run->limits.scripts_paid_at = paid_at_;
-    submit(run);
-    return run;
-  }
-  // The client owes no time before it.
-  std::shared_ptr<resp::Run> write_without_limits(const Lines& lines) {
-    std::shared_ptr<resp::Run> run = client_.plan_all(lines);
-    run->is_large = true;
-    run->limits.value_bytes_max = run->limits.answer_bytes_max = services_.value_bytes_max;
-    run->limits.scripts_paid_at = paid_at_;
-    *paid_at_ = MonotonicTime();
     submit(run);
     return run;
   }
   void submit(const std::shared_ptr<resp::Run>& run) {
+    run->meter.begin_attempt({.is_large = run->is_large, .answer_share = &answers_});
     EXPECT_EQ(test::value_of(executor_.run(transactor_.write(run, client_.session.deadline()))), Transactor::Done::yes);
   }
-
-  std::shared_ptr<std::atomic<MonotonicTime>> paid_at_ = std::make_shared<std::atomic<MonotonicTime>>();
+  // Runs a list of 200 elements through a command that fails after it has changed a page. Returns the answer.
+  std::string run_faulty(void (*function)(Call&)) {
+    std::string push = "RPUSH list";
+    for (int i = 0; i < 200; ++i) push += " x";
+    other_.ask(push);
+    Command faulty = *find_command("lpop");
+    faulty.on_data = function;
+    const auto run = client_.plan_all({"LPOP list"});
+    run->steps.front().command = &faulty;
+    std::string answer = client_.finish(run);
+    EXPECT_EQ(other_.ask("LREM list 0 x"), ":200\r\n");
+    return answer;
+  }
 };
 
 TEST_F(RunTest, ACommandThatFailsDoesNotUndoTheOthers) {
@@ -52,7 +51,6 @@ TEST_F(RunTest, ACommandWhoseAnswerDoesNotFitIsRolledBackAndEndsTheRun) {
   const auto run = write({"INCR before", "GETDEL long", "INCR after"});
   EXPECT_EQ(run->answers, ":1\r\n");
   EXPECT_EQ(run->steps_done, 1U);
-  EXPECT_EQ(run->stop, RunStop::none);
   EXPECT_EQ(other_.ask("EXISTS before long"), ":2\r\n");
   EXPECT_EQ(other_.ask("EXISTS after"), ":0\r\n");
 }
@@ -60,11 +58,10 @@ TEST_F(RunTest, ACommandWhoseAnswerDoesNotFitIsRolledBackAndEndsTheRun) {
 TEST_F(RunTest, IfThatIsTheFirstCommandItAsksForMoreAndBeginsAnew) {
   other_.ask("SET long " + too_long_);
   const auto run = write({"GETDEL long"});
-  EXPECT_EQ(run->stop, RunStop::needs_room);
+  EXPECT_EQ(run->meter.exceeded(), Exceeded::memory);
   EXPECT_EQ(run->steps_done, 0U);
-  run->limits.answer_bytes_max *= 2;
+  taken_.release();
   submit(run);
-  EXPECT_EQ(run->stop, RunStop::none);
   EXPECT_EQ(run->answers, bulk_of(too_long_));
 }
 
@@ -72,7 +69,7 @@ TEST_F(RunTest, AnExecIsRolledBackAsAWhole) {
   other_.ask("SET long " + too_long_);
   client_.ask_in_turn({"MULTI", "INCR n", "GET long"});
   const auto run = write({"EXEC"});
-  EXPECT_EQ(run->stop, RunStop::needs_room);
+  EXPECT_EQ(run->meter.exceeded(), Exceeded::memory);
   EXPECT_FALSE(run->steps.front().has_succeeded);
   EXPECT_EQ(other_.ask("EXISTS n"), ":0\r\n");
 }
@@ -80,54 +77,34 @@ TEST_F(RunTest, AnExecIsRolledBackAsAWhole) {
 TEST_F(RunTest, ACommandThatWritesTooManyPagesLeavesNone) {
   const std::string element(transaction_bytes_max / 2, 'x');
   const auto run = write({"RPUSH list " + element + " " + element + " " + element});
-  EXPECT_THAT(run->answers, testing::HasSubstr("without the permission 'script'"));
-  run->limits.may_be_large = true;
-  submit(run);
-  EXPECT_EQ(run->stop, RunStop::needs_to_be_large);
+  EXPECT_EQ(run->meter.exceeded(), Exceeded::ordinary_limit);
   EXPECT_EQ(run->answers, "");
   EXPECT_EQ(other_.ask("EXISTS list"), ":0\r\n");
   EXPECT_EQ(memory_.page_count(), 0U);
 }
 
-// Otherwise a script that needs several passes on SQL would wait for the time of its own first one, for ever.
-TEST_F(RunTest, AScriptWaitsForItsTurnOnlyBeforeItsFirstPass) {
-  const auto run = write({R"lua(EVAL "return redis.call('INCR', 'n')" 0)lua"});
-  *paid_at_ = MonotonicClock::now() + std::chrono::hours(1);
-  submit(run);
-  EXPECT_EQ(run->answers, ":2\r\n");
-  run->steps_begun = 0;
-  submit(run);
-  EXPECT_EQ(run->stop, RunStop::scripts_must_wait);
-  EXPECT_EQ(run->steps_done, 0U);
-}
-
-// BullMQ sends many short scripts. If they were charged, the write step would be idle for half of the time.
-TEST_F(RunTest, OnlyALongScriptIsChargedToItsClient) {
-  const auto times_charged = [this](const std::string& line) {
-    int count = 0;
-    for (int i = 0; i < 10; ++i) {
-      EXPECT_THAT(write_without_limits({line})->answers, testing::StartsWith(":"));
-      if (paid_at_->load() != MonotonicTime()) ++count;
-    }
-    return count;
+TEST_F(RunTest, AnExceptionUndoesItsCommand) {
+  const auto pop_and_throw = [](Call& call) {
+    List list(call.view, call.key(0));
+    list.erase({0, 1});
+    list.save();
+    throw std::out_of_range("planted");
   };
-  // The first call compiles the script, and a busy machine can stretch another.
-  EXPECT_LT(times_charged(R"lua(EVAL "return redis.call('INCR', KEYS[1])" 1 n)lua"), 5);
-  EXPECT_EQ(times_charged(R"lua(EVAL "for i = 1, 3e6 do end return 1" 1 n)lua"), 10);
+  EXPECT_EQ(run_faulty(pop_and_throw), "-ERR 'lpop' has failed unexpectedly (planted); nothing was changed\r\n");
 }
 
-// Nothing can come between them, so together they are one long script.
-TEST_F(RunTest, ManyShortScriptsInAnExecAreChargedToTheirClient) {
-  Lines lines(302, R"lua(EVAL "for i = 1, 20000 do end" 0)lua");
-  write({lines.front()});  // That compiles it.
-  lines.front() = "MULTI";
-  lines.back() = "EXEC";
-  EXPECT_THAT(write_without_limits(lines)->answers, testing::HasSubstr("*300\r\n"));
-  EXPECT_NE(paid_at_->load(), MonotonicTime());
+TEST_F(RunTest, PagesAreNotCommittedWithoutTheirHead) {
+  const auto pop_without_saving = [](Call& call) {
+    List(call.view, call.key(0)).erase({0, 1});
+    call.reply.ok();
+  };
+  EXPECT_THAT(run_faulty(pop_without_saving), testing::EndsWith("nothing was changed\r\n"));
 }
 
 TEST_F(RunTest, ManyShortScriptsLetOthersGoFirst) {
-  const auto pipeline = write_without_limits(Lines(1000, R"lua(EVAL "for i = 1, 20000 do end" 0)lua"));
+  const auto pipeline = client_.plan_all(Lines(1000, R"lua(EVAL "for i = 1, 20000 do end" 0)lua"));
+  pipeline->is_large = true;
+  submit(pipeline);
   EXPECT_GT(pipeline->steps_done, 0U);
   EXPECT_LT(pipeline->steps_done, pipeline->steps.size());
 }

@@ -4,14 +4,21 @@
 #include <tuple>
 #include <utility>
 
-#include "resp/limits.h"
+#include "core/text.h"
+#include "io/log.h"
 #include "resp/pubsub/broker.h"
 #include "resp/store_calls.h"
+#include "server/limit_refusals.h"
 
 namespace armazem::resp {
 namespace {
 
 using RunDone = Result<Transactor::Done>;
+
+// The store reads values before their size is known, so the memory for them is taken in steps.
+constexpr std::size_t read_growth = 8;
+constexpr std::size_t ordinary_read_bytes_max = std::size_t{4} << 20;
+constexpr std::chrono::seconds logged_script_time{1};
 
 std::size_t middle_unit(const Run& run) noexcept {
   std::size_t step = run.end_of_unit(0);
@@ -32,143 +39,171 @@ bool is_publication(const Step& step) noexcept {
   return step.command != nullptr && step.command->has(flags::publishes);
 }
 
+const Script* first_script(const Run& run) noexcept {
+  const auto found =
+      std::ranges::find_if(run.steps, [](const Step& step) { return step.script && step.script->script; });
+  return found != run.steps.end() ? found->script->script.get() : nullptr;
+}
+
+std::size_t bytes_of_slots(const Run& run) {
+  std::vector<const Key*> keys;
+  keys.reserve(run.keys.size());
+  for (const DeclaredKey& declared : run.keys) keys.push_back(&declared.key);
+  return count_different(keys) * limits::declared_key_bytes;
+}
+
+std::string refusal_of(Run& run) {
+  run.meter.refuse(
+      "ERR the command needs too many round trips to the database for --script-time; pass its keys in KEYS, or "
+      "work on smaller ranges");
+  std::string error = note_refusal(run.meter.error()) + run.meter.detail();
+  const bool aborts_exec = run.steps.front().kind == Step::Kind::exec && error.starts_with("ERR");
+  return aborts_exec ? error.replace(0, 3, "EXECABORT Transaction discarded because") : error;
+}
+
 }  // namespace
 
 Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent) {
-  if (room_ > uncounted_room && !session_.shares.hold_answer(unsent + room_)) forget_room();
   Progress progress;
   const auto keep_first = [&](std::size_t steps) {
     if (steps < run->steps.size()) progress.rest = joined(run->split_off(steps), progress.rest);
   };
-  if (owes_time_ && run->writes()) {
-    owes_time_ = false;
-    const MonotonicTime turn = ScriptTime(session_.shares.client()->scripts_paid_at).next_turn();
-    progress.waited = MonotonicClock::now() < turn;
-    if (progress.waited) co_await sleep_until(turn);
-  }
   if (session_.services.broker->is_behind() && std::ranges::any_of(run->steps, is_publication)) {
     co_await session_.services.broker->pause_publisher();
     progress.waited = true;
   }
-  while (true) {
-    const RunDone done = co_await execute(run, progress);
+  for (bool repeats = true; repeats;) {
+    Task<RunDone> attempting = attempt(run, unsent);
+    progress.waited = progress.waited || !attempting.ready();
+    const RunDone done = co_await std::move(attempting);
     if (!done) {
       run->refuse(store_error(done.error()), out);
+      session_.shares.leave_command_memory();
       progress.failed = true;
       progress.failure = done.error().code;
-      break;
+      co_return progress;
     }
-    const bool has_run = *done == Transactor::Done::yes;
-    if (has_run && run->steps_done > 0) {
-      out.append(run->answers);
-      keep_first(run->steps_done);
-      owes_time_ = owes_time_ || run->owes_time;
-      take_choices(*run);
-      log_denials_of_scripts(*run);
-      break;
+    if (!run->is_large && !run->writes()) session_.shares.turn().spend(run->meter.script_time());
+    const AttemptResult result = result_of(*run, *done, unsent);
+    if (!result.has_answers) free_buffer(run->answers);
+    switch (next_attempt(result)) {
+      case NextAttempt::none:
+        keep_first(run->steps_done);
+        take_answers(*run, out);
+        repeats = false;
+        break;
+      case NextAttempt::read_more: read_bytes_ *= read_growth; break;
+      case NextAttempt::first_half: keep_first(middle_unit(*run)); break;
+      case NextAttempt::first_unit_as_large:
+        keep_first(run->end_of_unit(0));
+        run->is_large = true;
+        break;
+      case NextAttempt::after_client_has_read:
+        keep_first(0);
+        progress.rest->is_large = run->is_large && progress.rest->end_of_unit(0) == progress.rest->steps.size();
+        progress.awaits_client = true;
+        repeats = false;
+        break;
+      case NextAttempt::after_memory_is_free:
+        progress.waited = true;
+        repeats = co_await wait_for_memory(run->meter.shortage());
+        if (repeats) break;
+        [[fallthrough]];
+      case NextAttempt::refuse_first_unit:
+        keep_first(run->end_of_unit(0));
+        run->refuse(refusal_of(*run), out);
+        repeats = false;
+        break;
     }
-    if (has_run && run->stop == Run::Stop::scripts_must_wait) {
-      co_await sleep_until(ScriptTime(session_.shares.client()->scripts_paid_at).next_turn());
-      progress.waited = true;
-      continue;
-    }
-    const bool is_one_unit = run->end_of_unit(0) == run->steps.size();
-    const bool took_too_many_passes = !has_run && run->has_missed && run->writes();
-    const bool may_grow = is_one_unit && !run->is_large && run->limits.may_be_large;
-    if (has_run ? run->stop == Run::Stop::needs_to_be_large : took_too_many_passes && may_grow) {
-      keep_first(run->end_of_unit(0));
-      run->is_large = true;
-      continue;
-    }
-    // Nothing was done, for lack of room.
-    const bool needs_room = has_run || !run->writes();
-    const std::size_t limit = room_limit(*run, has_run);
-    if (needs_room && grow_room(limit, unsent)) {
-      // Such a read takes too long for an I/O loop.
-      if (!has_run || !run->uses_large_collection || run->writes() || room_ <= shared_room_max) continue;
-      keep_first(run->end_of_unit(0));
-      run->is_large = true;
-      continue;
-    }
-    if (needs_room && room_ < limit && unsent > 0) {
-      keep_first(0);
-      progress.awaits_client = true;
-      break;
-    }
-    if (!is_one_unit) {
-      keep_first(has_run ? run->end_of_unit(0) : middle_unit(*run));
-      continue;
-    }
-    run->refuse(room_error(*run, has_run, needs_room && room_ < limit), out);
-    break;
   }
-  if (run->is_large) forget_room();  // Otherwise the next large read would begin on the I/O loop.
+  log_denials_of_scripts(*run);
+  run->shares->command.release();
   co_return progress;
 }
 
-// A large collection may have as much room as the client's share allows.
-std::size_t Runner::room_limit(const Run& run, bool has_run) const noexcept {
-  const std::size_t bytes_max = session_.services.transactor.bytes_max();
-  if (!has_run) return run.end_of_unit(0) == run.steps.size() ? bytes_max : shared_room_max;
-  if (!run.uses_large_collection) return 2 * bytes_max;
-  const std::size_t share = session_.services.budgets.answers.client_max();
-  return std::min({std::max(2 * room_, shared_room_max), share, limits::large_transaction_bytes_max});
-}
-
-std::string Runner::room_error(const Run& run, bool has_run, bool could_have_more) const {
-  const std::size_t bytes_max = session_.services.transactor.bytes_max();
-  if (could_have_more) return "TRYAGAIN too many bytes of answers were not taken yet (--answer-bytes)";
-  if (run.lists_keys()) {
-    return "ERR the database has too many keys for one transaction; " + std::string(send_outside_multi);
-  }
-  if (has_run && run.uses_large_collection) {
-    return "ERR the answer or the pages of this command have more than " + std::to_string(room_) +
-           " bytes (--answer-bytes); read smaller ranges, or use HSCAN, SSCAN or ZSCAN";
-  }
-  if (!has_run && run.has_missed && run.writes()) {
-    return "ERR the command needs too many round trips to the database for --store-timeout; pass its keys in KEYS, or "
-           "work on smaller ranges";
-  }
-  return "ERR one command or transaction may read " + std::to_string(bytes_max) + " bytes of values";
-}
-
-Task<RunDone> Runner::execute(const std::shared_ptr<Run>& run, Progress& progress) {
+Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsent) {
   const Services& services = session_.services;
-  run->limits.value_bytes_max = services.value_bytes_max;
-  run->limits.answer_bytes_max = room_;
-  run->limits.script_time_max = services.script_time_max;
-  run->limits.broker = services.broker;
-  run->limits.notified = services.broker->notifications().notified();
-  run->client = tag_of(session_.shares.client().get());
-  std::atomic<MonotonicTime>* const scripts_paid_at = &session_.shares.client()->scripts_paid_at;
-  if (run->limits.scripts_paid_at.get() != scripts_paid_at)
-    run->limits.scripts_paid_at = {session_.shares.client(), scripts_paid_at};
   const ApiKey* const api_key = session_.identity.api_key();
-  run->limits.may_be_large = api_key == nullptr || api_key->allows_somewhere(Right::script);
+  const bool writes = run->writes();
+  if (run->shares != session_.shares.command_memory()) run->shares = session_.shares.command_memory();
+  run->broker = services.broker;
+  run->notified = services.broker->notifications().notified();
+  run->client = tag_of(session_.shares.client().get());
   run->steps_begun = 0;
-  run->has_missed = false;
-  Task<RunDone> running = !run->writes() ? services.transactor.read(*run, room_, deadline_of(*run))
-                          : run->keys.size() > keys_without_line_max
-                              ? write_in_line(run)
-                              : services.transactor.write(run, deadline_of(*run));
-  progress.waited = progress.waited || !running.ready();
-  return running;
+  const CostLimits limits{
+      .is_large = run->is_large,
+      .may_take_long = !run->is_large || !writes || api_key == nullptr || api_key->allows_somewhere(Right::script),
+      .value_bytes_max = services.value_bytes_max,
+      .time = services.script_time,
+      .command_share = &run->shares->command,
+      .answer_share = &run->shares->answers,
+      .unsent_bytes = unsent};
+  std::size_t loaded_bytes = 0;
+  if (run->is_large && writes) loaded_bytes = bytes_of_slots(*run);
+  if (!run->is_large && !writes && !run->keys.empty()) loaded_bytes = read_bytes_;
+  if (!run->meter.begin_attempt(limits, loaded_bytes)) return Task<RunDone>(Transactor::Done::reads_too_much);
+  return run->is_large ? attempt_large(run) : submit(run);
 }
 
-// On SQL, a large transaction runs several times.
-Deadline Runner::deadline_of(const Run& run) const noexcept {
-  if (!run.is_large) return session_.deadline();
-  return Deadline::after(MonotonicClock::now(), session_.services.transactor.store_timeout());
+Task<RunDone> Runner::attempt_large(std::shared_ptr<Run> run) {
+  run->large_bytes_max = session_.services.memory.max();
+  large_ = run.get();
+  const Script* const script = first_script(*run);
+  const RunningScripts::Entry killable(*session_.services.running_scripts, session_.identity.owner(), run->meter);
+  std::optional<Line::Places> place;
+  if (script != nullptr && !run->writes()) co_await place.emplace(session_.shares.client()->reading_scripts, 1).free();
+  RunDone done = co_await submit(run);
+  large_ = nullptr;
+  if (!done) run->meter.interrupt();
+  if (!done || script == nullptr || !run->writes()) co_return done;
+  const MonotonicTime now = MonotonicClock::now();
+  if (const auto held = now - run->meter.long_script_begun().value_or(now); held >= logged_script_time) {
+    log::warn("a script has held other writes",
+              {{"sha", script->sha},
+               {"milliseconds", std::chrono::duration_cast<std::chrono::milliseconds>(held).count()},
+               {"api_key", session_.identity.owner()}});
+  }
+  co_return done;
 }
 
-Task<RunDone> Runner::write_in_line(std::shared_ptr<Run> run) {
-  const Deadline deadline = deadline_of(*run);
-  Line::Places places(session_.shares.client()->batch_writes, std::min(run->keys.size(), limits::batch_operations_max));
-  co_await places.free();
-  co_return co_await session_.services.transactor.write(std::move(run), deadline);
+// A read of the embedded store waits for a large transaction if that may renew one of its keys.
+Task<RunDone> Runner::submit(const std::shared_ptr<Run>& run) {
+  Transactor& transactor = session_.services.transactor;
+  Deadline deadline = session_.deadline();
+  if (run->writes()) return transactor.write(run, deadline, transactor.large_extra_time());
+  if (run->is_large || session_.services.is_alone)
+    deadline = Deadline::after(deadline.time(), transactor.large_extra_time());
+  return transactor.read(*run, run->is_large ? run->large_bytes_max : read_bytes_, deadline);
 }
 
-void Runner::take_choices(Run& run) {
+AttemptResult Runner::result_of(const Run& run, Transactor::Done done, std::size_t unsent) const noexcept {
+  const bool has_run = done == Transactor::Done::yes;
+  if (has_run && run.steps_done > 0) return {.has_answers = true};
+  const auto [share, bytes] = run.meter.shortage();
+  const bool lacks_memory = run.meter.exceeded() == Exceeded::memory;
+  // What a void pass has exceeded means nothing.
+  return {.exceeded = has_run || lacks_memory ? run.meter.exceeded() : Exceeded::nothing,
+          .was_large = run.is_large,
+          .is_one_unit = run.end_of_unit(0) == run.steps.size(),
+          .may_read_more = !run.writes() && read_bytes_ < ordinary_read_bytes_max,
+          .has_unsent_answers = unsent > 0,
+          .may_get_memory = lacks_memory && share->may_wait_for(bytes)};
+}
+
+// It asks for twice as much, so a command whose need grows is repeated only a few times.
+Task<bool> Runner::wait_for_memory(CostMeter::Shortage shortage) {
+  shortage.share->release();
+  const std::size_t bytes = std::max(shortage.bytes, std::min(2 * shortage.bytes, shortage.share->guaranteed() / 2));
+  return session_.shares.wait_for(*shortage.share, bytes);
+}
+
+void Runner::take_answers(Run& run, std::string& out) {
+  if (out.empty() && run.answers.size() > output_kept_bytes) {
+    out.swap(run.answers);
+  } else {
+    out.append(run.answers);
+  }
+  for (std::string& error : run.meter.answered_refusals) note_refusal(std::move(error));
   for (Step& step : run.steps) {
     if (step.choices && step.has_succeeded) session_.choose(std::move(*step.choices));
   }
@@ -181,14 +216,6 @@ void Runner::log_denials_of_scripts(const Run& run) {
     const std::optional<ScriptContext::Forbidden>& forbidden = step.script->forbidden;
     if (forbidden) std::ignore = session_.identity.may(forbidden->wanted, forbidden->name, step.command->name);
   }
-}
-
-bool Runner::grow_room(std::size_t limit, std::size_t unsent) {
-  constexpr std::size_t factor = 4;
-  const std::size_t more = std::min(factor * room_, limit);
-  if (more <= room_ || !session_.shares.hold_answer(unsent + more)) return false;
-  room_ = more;
-  return true;
 }
 
 }  // namespace armazem::resp

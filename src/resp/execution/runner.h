@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "resp/execution/next_attempt.h"
 #include "resp/execution/run.h"
 #include "resp/session/session.h"
 
@@ -25,31 +26,31 @@ class Runner {
     bool waited = false;  // others had the loop meanwhile
     bool failed = false;  // the store did
     std::optional<ErrorCode> failure = {};  // It says why.
-    bool awaits_client = false;  // `rest` has no room until the client has taken the earlier answers
+    bool awaits_client = false;  // `rest` has no memory until the client has taken the earlier answers
   };
   // Answers the first steps, usually all, into `out`, and leaves only these in `run`. After `failed`, the store may
   // still have `run`. `unsent`: bytes of earlier answers that the connection still holds.
   Task<Progress> advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent);
 
-  // Begins with small answers again.
-  void forget_room() noexcept { room_ = uncounted_room; }
+  // Expects small values again.
+  void forget_value_sizes() noexcept { read_bytes_ = uncounted_answer_bytes; }
+  // Stops a large transaction that is under way. Its client must get no answer.
+  void interrupt() noexcept {
+    if (large_ != nullptr) large_->meter.interrupt();
+  }
 
  private:
-  static constexpr std::size_t uncounted_room = 4 * uncounted_bytes_max;
-
-  Task<Result<Transactor::Done>> execute(const std::shared_ptr<Run>& run, Progress& progress);
-  Task<Result<Transactor::Done>> write_in_line(std::shared_ptr<Run> run);
-  [[nodiscard]] Deadline deadline_of(const Run& run) const noexcept;
-  // `has_run` says that the run itself has asked for room. Otherwise the store could not load its keys.
-  [[nodiscard]] std::size_t room_limit(const Run& run, bool has_run) const noexcept;
-  [[nodiscard]] std::string room_error(const Run& run, bool has_run, bool could_have_more) const;
-  void take_choices(Run& run);
+  Task<Result<Transactor::Done>> attempt(const std::shared_ptr<Run>& run, std::size_t unsent);
+  Task<Result<Transactor::Done>> attempt_large(std::shared_ptr<Run> run);
+  Task<Result<Transactor::Done>> submit(const std::shared_ptr<Run>& run);
+  [[nodiscard]] AttemptResult result_of(const Run& run, Transactor::Done done, std::size_t unsent) const noexcept;
+  Task<bool> wait_for_memory(CostMeter::Shortage shortage);
+  void take_answers(Run& run, std::string& out);
   void log_denials_of_scripts(const Run& run);
-  [[nodiscard]] bool grow_room(std::size_t limit, std::size_t unsent);
 
   Session& session_;
-  std::size_t room_ = uncounted_room;  // for the values that a run reads, and for its answers
-  bool owes_time_ = false;  // See Run::owes_time.
+  std::size_t read_bytes_ = uncounted_answer_bytes;  // An ordinary attempt that only reads may load this much.
+  Run* large_ = nullptr;
 };
 
 }  // namespace armazem::resp

@@ -27,7 +27,7 @@ TEST_F(RunnerTest, ALargeAnswerGetsItsMemoryBeforeItIsMade) {
   std::string out;
   EXPECT_EQ(client_.advance(client_.plan_all({"GET a"}), out).rest, nullptr);
   EXPECT_TRUE(out == answer);
-  EXPECT_GE(budgets_.answers.used(), answer.size());
+  EXPECT_GE(budget_.used(MemoryUse::answers), answer.size());
 }
 
 TEST_F(RunnerTest, AWriteWhoseAnswerNeedsMoreMemoryHappensOnce) {
@@ -60,9 +60,9 @@ TEST_F(RunnerTest, WritesThatDoNotFitTogetherAreDividedAndKeepTheirOrder) {
 
 TEST_F(RunnerTest, WithoutMemoryItWaitsForTheClientOrSaysSo) {
   const std::string answer = given_large("a");
-  BudgetShare all(budgets_.answers);
-  ASSERT_TRUE(all.grow_to(budget_bytes));
-  EXPECT_THAT(client_.ask("GETDEL a"), testing::StartsWith("-TRYAGAIN too many bytes of answers"));
+  AllMemory all(budget_);
+  EXPECT_THAT(client_.ask("GETDEL a"),
+              testing::StartsWith("-TRYAGAIN all clients together have too many bytes of answers"));
 
   std::string out;
   const Runner::Progress progress = client_.advance(client_.plan_all({"GETDEL a"}), out, 1);
@@ -96,26 +96,28 @@ TEST_F(RunnerTest, AScriptThatOpensTooMuchRunsAgainAndWritesOnce) {
 }
 
 TEST_F(RunnerTest, AScriptThatExceedsItsWholeTimeGetsAnErrorAndWritesNothing) {
-  services_.script_time_max = std::chrono::milliseconds(30);
+  services_.script_time.total = std::chrono::milliseconds(30);
   const auto run = client_.plan_all({R"lua(EVAL "redis.call('INCR', 'n') while true do end" 0)lua", "INCR n"});
   EXPECT_THAT(client_.finish(run), testing::AllOf(testing::StartsWith("-ERR"), testing::HasSubstr("30 ms"),
                                                   testing::EndsWith("\r\n:1\r\n")));
 }
 
-TEST_F(RunnerTest, DeclaredValuesThatDoNotFitAreRefusedWithoutAnEffect) {
-  for (const std::string key : {"a", "b"}) given_large(key);
-  EXPECT_EQ(client_.ask_in_turn({"MULTI", "INCR n", "STRLEN a", "STRLEN b", "EXEC"}),
-            "-ERR one command or transaction may read 1048576 bytes of values\r\n");
-  EXPECT_EQ(client_.ask("EXISTS n"), ":0\r\n");
+TEST_F(RunnerTest, ALargeTransactionLoadsTheDeclaredValuesThatABatchCannot) {
+  const std::string answers = given_large("a") + given_large("b");
+  EXPECT_TRUE(client_.ask_in_turn({"MULTI", "INCR n", "GET a", "GET b", "EXEC"}) == "*3\r\n:1\r\n" + answers);
 }
 
-TEST_F(RunnerTest, AScriptWaitsForItsClientsTurn) {
-  const auto run = client_.plan_all({R"lua(EVAL "return redis.call('INCR', KEYS[1])" 1 n)lua"});
-  std::atomic<MonotonicTime>& paid_at = client_.session.shares.client()->scripts_paid_at;
-  paid_at = MonotonicClock::now() + std::chrono::milliseconds(100);
-  const MonotonicTime turn = ScriptTime(paid_at).next_turn();
-  EXPECT_EQ(client_.finish(run), ":1\r\n");
-  EXPECT_GE(MonotonicClock::now(), turn);
+TEST_F(RunnerTest, WhatCanNeverFitIsRefusedWithoutAnEffectAndCounted) {
+  given_large("a");
+  std::string push = "RPUSH list";
+  for (int i = 0; i < 100; ++i) push += " a";
+  client_.ask(push);
+  const double refusals = metric_value("armazem_limit_refusals_total", "memory-budget");
+  EXPECT_THAT(client_.ask_in_turn({"MULTI", "INCR n", "SORT list BY no GET * STORE copy", "EXEC"}),
+              testing::HasSubstr("limit of 50331648 bytes of memory (--memory-budget): it needs at least"));
+  EXPECT_EQ(metric_value("armazem_limit_refusals_total", "memory-budget"), refusals + 1);
+  EXPECT_EQ(client_.ask("EXISTS n copy"), ":0\r\n");
+  EXPECT_EQ(budget_.used(MemoryUse::commands), 0U);
 }
 
 TEST_F(RunnerTest, WhenTheStoreFailsEachUnitGetsOneError) {

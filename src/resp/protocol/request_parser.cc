@@ -21,12 +21,14 @@ ParserStep malformed(std::string_view error) { return {ParserStep::Kind::malform
 constexpr std::string_view unauthenticated_length = "unauthenticated bulk length";
 constexpr std::string_view longer_than_announced = "a bulk string is longer than its length";
 
-std::string over_limit_error(std::size_t arguments, RequestLimits limits) {
+std::string over_limit_error(std::size_t arguments, std::size_t bytes, RequestLimits limits) {
+  const std::string setting = " (" + std::string(limits.setting) + "), but this one has ";
   if (arguments > limits.arguments_max) {
-    return "ERR a request may have " + std::to_string(limits.arguments_max) + " arguments";
+    return "ERR a request may have " + std::to_string(limits.arguments_max) + " arguments" + setting +
+           std::to_string(arguments);
   }
-  return "ERR a request may have " + std::to_string(limits.bytes_max) + " bytes, and a value " +
-         std::to_string(limits.value_bytes_max) + " (--value-max)";
+  return "ERR a request may have " + std::to_string(limits.bytes_max) + " bytes" + setting + "at least " +
+         std::to_string(bytes);
 }
 
 // A line such as "$5\r\n".
@@ -190,7 +192,7 @@ ParserStep RequestParser::next_array(std::string_view input, RequestLimits limit
     const std::size_t end = begin + line.length;
     // The command's name is read in any case.
     if (end > limits.bytes_max || (has_too_many && !pieces_.empty())) {
-      begin_to_drop(input, over_limit_error(announced_, limits));
+      begin_to_drop(input, over_limit_error(announced_, end, limits));
       return next_dropped(input, limits, into);
     }
     if (end + 2 > input.size()) return {};
@@ -199,6 +201,7 @@ ParserStep RequestParser::next_array(std::string_view input, RequestLimits limit
     at_ = end + 2;
   }
   boost::container::small_vector<std::string_view, 8> arguments;
+  arguments.reserve(pieces_.size());
   for (const Piece piece : pieces_) arguments.push_back(input.substr(piece.begin, piece.size));
   into.assign({arguments.data(), arguments.size()});
   return {Step::Kind::request, at_};

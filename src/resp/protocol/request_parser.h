@@ -42,7 +42,7 @@ struct RequestLimits {
   std::size_t arguments_max = 0;
   std::size_t bytes_max = 0;  // of a whole request
   bool before_auth = false;  // A request above the limits is then malformed.
-  std::size_t value_bytes_max = 0;  // Only errors need it.
+  std::string_view setting = {};  // Errors name it as the way to raise the limits.
 };
 
 // Each byte of a request that arrives in pieces is looked at once. An array above the limits is dropped as it arrives, so
@@ -68,6 +68,8 @@ class RequestParser {
   // After `incomplete`: drops that request, which will get this error. Returns the bytes that it has used of `input`. If
   // that is 0, the request cannot be dropped, and nothing has changed.
   [[nodiscard]] std::size_t give_up(std::string_view input, std::string_view error);
+  // Returns how many arguments of an incomplete request have arrived.
+  [[nodiscard]] std::size_t arguments_read() const noexcept { return pieces_.size(); }
   [[nodiscard]] bool is_dropping() const noexcept { return dropped_ && dropped_->arguments_left > 0; }
 
  private:

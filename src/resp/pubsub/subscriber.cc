@@ -26,12 +26,12 @@ Subscriber::Subscriber(Session& session)
     : session_(session),
       demand_(session.services.feed),
       client_(session.shares.client()),
-      for_names_(session.services.budgets.bodies),
-      for_messages_(session.services.budgets.answers),
+      for_names_(session.services.memory, MemoryUse::requests),
+      for_messages_(session.services.memory, MemoryUse::answers),
       api_key_(session.identity.shared_api_key()),
       out_(&session.outlet->push_buffer()) {
-  for_names_.belong_to(&client_->bodies);
-  for_messages_.belong_to(&client_->answers);
+  for_names_.belong_to(client_);
+  for_messages_.belong_to(client_);
   session_.services.broker->enter(session_.shares.loop_index(), *this);
 }
 
@@ -44,13 +44,19 @@ Subscriber::~Subscriber() {
 
 // ---- subscriptions
 
-std::optional<std::string> Subscriber::subscribe(SubscriptionKind kind, Arguments names, std::string_view word) {
-  Names& own = names_[static_cast<std::size_t>(kind)];
+std::size_t Subscriber::bytes_with(SubscriptionKind kind, Arguments more) const {
   std::size_t bytes = name_bytes_;
-  for (const std::string_view name : names) bytes += own.contains(name) ? 0 : bytes_of_subscription(kind, name);
-  if (!for_names_.grow_to(bytes)) {
-    return "OOM " + for_names_.refusal("bytes of subscriptions and commands", "--inflight-bytes").detail;
-  }
+  for (const std::string_view name : more) bytes += names(kind).contains(name) ? 0 : bytes_of_subscription(kind, name);
+  return bytes;
+}
+
+Task<bool> Subscriber::wait_for_memory(SubscriptionKind kind, Arguments names) {
+  return session_.shares.wait_for(for_names_, bytes_with(kind, names));
+}
+
+std::optional<std::string> Subscriber::subscribe(SubscriptionKind kind, Arguments names, std::string_view word) {
+  if (!for_names_.grow_to(bytes_with(kind, names))) return memory_error(for_names_);
+  Names& own = names_[static_cast<std::size_t>(kind)];
   out_ = &held_;
   Reply reply(held_, session_.dialect);
   for (const std::string_view name : names) {

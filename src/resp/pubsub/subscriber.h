@@ -34,6 +34,7 @@ class Subscriber : public std::enable_shared_from_this<Subscriber> {
 
   // ---- for the commands
 
+  Task<bool> wait_for_memory(SubscriptionKind kind, Arguments names);
   // Subscribes to all names and confirms each. If the client's share is too small, it returns the error instead.
   // The confirmations and all later messages are held back until `release`.
   [[nodiscard]] std::optional<std::string> subscribe(SubscriptionKind kind, Arguments names, std::string_view word);
@@ -60,6 +61,7 @@ class Subscriber : public std::enable_shared_from_this<Subscriber> {
   void sweep();
 
  private:
+  [[nodiscard]] std::size_t bytes_with(SubscriptionKind kind, Arguments more) const;
   void follow_api_key();
   [[nodiscard]] bool is_permitted() const;
   void send();
@@ -67,8 +69,8 @@ class Subscriber : public std::enable_shared_from_this<Subscriber> {
   Session& session_;
   const FeedDemand demand_;
   const std::shared_ptr<Client> client_;  // It has the accounts of the shares, also after an AUTH with another API key.
-  BudgetShare for_names_;
-  BudgetShare for_messages_;
+  MemoryShare for_names_;
+  MemoryShare for_messages_;
   std::shared_ptr<const ApiKey> api_key_;
   std::array<Names, subscription_kinds> names_;
   std::size_t name_bytes_ = 0;

@@ -12,6 +12,7 @@ namespace armazem::resp {
 namespace {
 
 constexpr int answer_depth_max = 64;
+constexpr int answer_part_slots = 4;
 constexpr std::size_t value_work = 64;
 
 void push_answer_part(lua_State* lua, std::string_view& rest);
@@ -38,6 +39,7 @@ void push_double(lua_State* lua, const std::string& digits) {
 void push_answer_part(lua_State* lua, std::string_view& rest) {
   // If pages are missing, an answer can have fewer elements than it announces. That pass is void, and is repeated.
   if (rest.empty()) return lua_pushboolean(lua, 0);
+  luaL_checkstack(lua, answer_part_slots, "the answer of a command");
   const char type = rest.front();
   const std::string_view line = rest.substr(1, rest.find('\r') - 1);
   rest.remove_prefix(line.size() + 3);
@@ -73,7 +75,7 @@ void reply_with_array(lua_State* lua, Call& call, int depth) {
     lua_rawgeti(lua, table, i);
     reply_with_value(lua, call, depth + 1);
   }
-  call.allowance.work += static_cast<std::size_t>(size);
+  call.meter.add_work(static_cast<std::size_t>(size));
 }
 
 void reply_with_map_or_set(lua_State* lua, Call& call, bool is_map, int depth) {

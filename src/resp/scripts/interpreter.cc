@@ -3,17 +3,17 @@
 #include <algorithm>
 #include <map>
 #include <memory>
-#include <new>
 #include <utility>
 
+#include "core/assert.h"
 #include "resp/scripts/lua_state.h"
 #include "resp/scripts/shebang.h"
 #include "resp/scripts/step_meter.h"
+#include "server/limit_refusals.h"
 
 namespace armazem::resp {
 namespace {
 
-constexpr std::size_t string_header_bytes = 64;
 // An interpreter is kept if its compiled scripts fit into this. All of BullMQ's take 400 KiB.
 constexpr std::size_t kept_bytes_max = std::size_t{2} << 20;
 // Lua collects garbage when its memory has doubled, so ordinary scripts stay below this.
@@ -52,10 +52,9 @@ std::string_view name_of_other_error(lua_State* lua) {
 class Interpreter {
  public:
   Interpreter() {
-    begin(nullptr);
-    usage_.time_max = script_limits::time_default;  // This is no script's time, so it needs no tight limit.
+    begin(nullptr, nullptr);
     lua_ = lua_newstate(allocate_for_lua, &usage_);
-    if (lua_ == nullptr) throw std::bad_alloc();
+    ARMAZEM_ASSERT(lua_ != nullptr && has_known_string_table(lua_));
     protect([this](lua_State* lua) {
       push_globals(lua);
       globals_ = luaL_ref(lua, LUA_REGISTRYINDEX);
@@ -63,6 +62,7 @@ class Interpreter {
       lua_pushcfunction(lua, note_error_line);
       error_handler_ = luaL_ref(lua, LUA_REGISTRYINDEX);
     });
+    ARMAZEM_ASSERT(!usage_.is_stopped);  // The system has no memory.
   }
   Interpreter(const Interpreter&) = delete;
   Interpreter& operator=(const Interpreter&) = delete;
@@ -70,7 +70,7 @@ class Interpreter {
 
   // Whether it can run another script.
   [[nodiscard]] bool tidy_up() {
-    if (!usage_.exceeded.empty()) return false;
+    if (usage_.is_stopped) return false;
     const bool has_large_operand = usage_.operand_bytes > uncollected_operand_bytes_max;
     if (usage_.memory_bytes <= uncollected_bytes_max && !has_large_operand) return true;
     protect([this](lua_State* lua) {
@@ -79,37 +79,37 @@ class Interpreter {
       lua_gc(lua, LUA_GCCOLLECT, 0);
     });
     usage_.operand_bytes = longest_source_bytes_;  // Only compiled scripts are left, with their constants.
-    return usage_.exceeded.empty() && usage_.memory_bytes <= kept_bytes_max;
+    return !usage_.is_stopped && usage_.memory_bytes <= kept_bytes_max;
   }
 
   std::optional<std::string> compile(const Script& script) {
     std::optional<std::string> error;
-    begin(nullptr);
+    CostMeter meter;
+    meter.begin_attempt({});
+    begin(nullptr, &meter);
     protect([&](lua_State* lua) { error = push_function(lua, script); });
-    return usage_.exceeded.empty() ? error : refusal();
+    usage_.meter = nullptr;
+    if (!usage_.is_stopped) return error;
+    return note_refusal("ERR the script exceeded its limit of 10 ms of processor time to compile it");
   }
 
   void run(Call& call) {
-    begin(&call);
+    call.meter.begin_script();
+    begin(&call, &call.meter);
     protect([&](lua_State* lua) { call_function(lua, call); });
-    call.allowance.script_time += usage_.stopwatch.elapsed();
-    if (!usage_.exceeded.empty()) call.allowance.refusal = refusal();
+    usage_.meter = nullptr;
+    call.meter.end_script();
   }
 
  private:
-  void begin(Call* call) {
-    const std::size_t value_bytes_max = call != nullptr ? call->allowance.value_bytes_max : 0;
+  void begin(Call* call, CostMeter* meter) {
     const ScriptUsage before = std::exchange(usage_, ScriptUsage());
     usage_.call = call;
+    usage_.meter = meter;
     usage_.blocks = &blocks_;
-    usage_.time_max = call != nullptr ? call->allowance.script_time_max : script_limits::short_time_max;
-    usage_.memory_bytes = before.memory_bytes;
-    usage_.memory_bytes_max = before.memory_bytes + script_limits::memory_bytes_max;
-    usage_.block_bytes_max = std::max(script_limits::block_bytes_max, value_bytes_max) + string_header_bytes;
-    usage_.operand_bytes =
-        before.operand_bytes;  // Lua uses a string again, without an allocation, until it is collected.
-    usage_.stopwatch = before.stopwatch;
-    usage_.stopwatch.restart();
+    usage_.memory_bytes = usage_.memory_bytes_before = before.memory_bytes;
+    // Lua uses a string again, without an allocation, until it is collected.
+    usage_.operand_bytes = before.operand_bytes;
   }
 
   // Every function of Lua that allocates may raise an error.
@@ -119,19 +119,8 @@ class Interpreter {
       (*static_cast<Work*>(lua_touserdata(lua, 1)))(lua);
       return 0;
     };
-    if (lua_cpcall(lua_, enter, &work) != 0 && usage_.exceeded.empty()) usage_.exceeded = script_memory_limit;
+    if (lua_cpcall(lua_, enter, &work) != 0) check_status(usage_, -1);  // Errors of the script do not come here.
     lua_settop(lua_, 0);
-  }
-
-  [[nodiscard]] std::string refusal() const {
-    std::string limit(usage_.exceeded);
-    if (limit == script_time_limit) {
-      limit = std::to_string(usage_.time_max.count()) + " ms of " + limit;
-      limit += usage_.call != nullptr ? " (--script-time)" : " to compile it";
-    }
-    const bool is_of_command = usage_.error_of_command.empty() && !usage_.failed_command.empty();
-    return "ERR the script exceeded its limit of " + limit + "; its writes were dropped" +
-           (is_of_command ? "." + usage_.failed_command : "");
   }
 
   // Or returns the error.
@@ -150,6 +139,7 @@ class Interpreter {
     std::string_view unread = shebang.code;
     const int failed = lua_load(lua, read_source, &unread, "@user_script");
     lua_gc(lua, LUA_GCRESTART, 0);
+    check_status(usage_, failed);
     check_limits(lua);
     longest_source_bytes_ = std::max(longest_source_bytes_, script.source.size());
     if (failed != 0) return error + std::string(lua_text(lua, -1));
@@ -180,15 +170,17 @@ class Interpreter {
     if (const auto error = push_function(lua, script)) return call.reply.error(*error);
     set_list(lua, "KEYS", call.arguments.subspan(3, call.key_count()));
     set_list(lua, "ARGV", call.arguments.subspan(3 + call.key_count()));
+    if (!call.meter.check_time()) return;  // An EXEC may have many scripts that are too short for the hook.
+    call.meter.enter(CostMeter::Phase::script);
     const int failed = call_within_limits(lua, -2);
-    if (!usage_.exceeded.empty()) return;
+    if (usage_.is_stopped) return;
     if (failed == 0) return reply_with_value(lua, call);
     const bool has_code = lua_istable(lua, -1) && push_member(lua, -1, "err") == LUA_TSTRING;
     const std::string_view message = lua_isstring(lua, -1) != 0 ? lua_text(lua, -1) : name_of_other_error(lua);
     const bool is_of_command = !usage_.error_of_command.empty() && message.ends_with(usage_.error_of_command);
     if (is_of_command && usage_.error_of_command == usage_.unexpected_error) {
-      call.allowance.refusal = usage_.error_of_command + "; the script's writes were dropped." + usage_.failed_command;
-      return;
+      call.meter.refuse(usage_.error_of_command + "; the script's writes were dropped.");
+      return call.meter.explain(usage_.failed_command);
     }
     call.reply.error((has_code ? "" : "ERR ") + std::string(message) + " script: " + script.sha + ", on @user_script:" +
                      std::to_string(usage_.error_line) + "." + (is_of_command ? usage_.failed_command : ""));
@@ -219,8 +211,8 @@ void with_interpreter(std::string_view owner, Work work) {
 }  // namespace
 
 std::optional<std::string> compile_error(std::string_view owner, const Script& script, Turn& turn) {
-  if (script.source.size() > script_limits::source_bytes_max) {
-    return "ERR a script may have " + std::to_string(script_limits::source_bytes_max) + " bytes";
+  if (script.source.size() > script_source_bytes_max) {
+    return note_refusal("ERR a script may have " + std::to_string(script_source_bytes_max) + " bytes");
   }
   std::optional<std::string> error;
   const MonotonicTime begun = MonotonicClock::now();

@@ -1,4 +1,4 @@
-// Runs scripts on Lua 5.1, within the limits of script_limits.
+// Runs scripts on Lua 5.1, within the limits of a CostMeter.
 //
 // Each thread keeps an interpreter for each API key, because a new one costs fifty times as much as a call. Nothing that
 // a script can reach outlives its call: globals and libraries are read-only.
@@ -19,7 +19,7 @@ namespace armazem::resp {
 // The error to answer with; nullopt: it compiles. `owner` as in ScriptStore. Its time counts against `turn`.
 [[nodiscard]] std::optional<std::string> compile_error(std::string_view owner, const Script& script, Turn& turn);
 
-// EVAL or one of its relatives, whose number of keys is valid. Over a limit, it sets Allowance::refusal.
+// EVAL or one of its relatives, whose number of keys is valid.
 void run_script(Call& call);
 
 }  // namespace armazem::resp

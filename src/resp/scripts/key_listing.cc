@@ -33,7 +33,7 @@ struct NameSearch {
   Needs wanted = needs::sight;
 };
 
-// Returns false if the page has left the database, or the allowance is exceeded.
+// Returns false if the page has left the database, or a limit is exceeded.
 bool take_names(Call& call, const KeyListing& listing, const NameSearch& search, std::vector<std::string>& names) {
   const ScanOptions& options = search.options;
   for (const KeyListing::Entry& entry : listing.entries) {

@@ -8,7 +8,6 @@
 #include <random>
 
 #include "resp/scripts/lua_state.h"
-#include "resp/scripts/script.h"
 #include "resp/scripts/step_meter.h"
 
 namespace armazem::resp {
@@ -41,11 +40,18 @@ int guarded_getmetatable(lua_State* lua) {
   return 1;
 }
 
+// Returns whether the call has succeeded. A script can catch only its own errors.
+bool call_protected(lua_State* lua, int arguments, int results) {
+  const int status = lua_pcall(lua, arguments, results, 0);
+  check_status(usage_of(lua), status);
+  check_limits(lua);
+  return status == 0;
+}
+
 // As in Redis, the error of a command becomes its text.
 int guarded_pcall(lua_State* lua) {
   luaL_checkany(lua, 1);
-  const bool succeeded = lua_pcall(lua, lua_gettop(lua) - 1, LUA_MULTRET, 0) == 0;
-  check_limits(lua);
+  const bool succeeded = call_protected(lua, lua_gettop(lua) - 1, LUA_MULTRET);
   if (!succeeded && lua_istable(lua, 1)) {
     push_member(lua, 1, "err") == LUA_TSTRING ? lua_remove(lua, 1) : lua_pop(lua, 1);
   }
@@ -59,13 +65,11 @@ int guarded_xpcall(lua_State* lua) {
   luaL_checkany(lua, 2);
   lua_settop(lua, 2);
   lua_insert(lua, 1);
-  const bool succeeded = lua_pcall(lua, 0, LUA_MULTRET, 0) == 0;
-  check_limits(lua);
+  const bool succeeded = call_protected(lua, 0, LUA_MULTRET);
   if (succeeded) {
     lua_remove(lua, 1);
   } else {
-    lua_pcall(lua, 1, 1, 0);
-    check_limits(lua);
+    call_protected(lua, 1, 1);
   }
   lua_pushboolean(lua, succeeded ? 1 : 0);
   lua_insert(lua, 1);
@@ -79,10 +83,12 @@ int own_rep(lua_State* lua) {
   const auto times = static_cast<std::size_t>(std::max(luaL_checkint(lua, 2), 0));
   check_string_size(lua, static_cast<double>(text.size()) * static_cast<double>(times));
   const std::size_t size = text.size() * times;
+  count_buffer(lua, 0, size);
   std::string repeated(text.substr(0, size));
   repeated.reserve(size);
   while (repeated.size() < size) repeated.append(repeated, 0, size - repeated.size());
   push_text(lua, repeated);
+  usage_of(lua).memory_bytes -= size;
   return 1;
 }
 
@@ -91,7 +97,7 @@ std::size_t checked_length(lua_State* lua) {
   constexpr std::size_t element_bytes = 16;
   luaL_checktype(lua, 1, LUA_TTABLE);
   const std::size_t length = lua_objlen(lua, 1);
-  luaL_argcheck(lua, length <= script_limits::block_bytes_max / element_bytes, 1, "table is too long");
+  check_string_size(lua, static_cast<double>(length * element_bytes));
   return length;
 }
 

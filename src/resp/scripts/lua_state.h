@@ -4,7 +4,6 @@
 
 #include <lua.hpp>
 
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
@@ -15,28 +14,25 @@
 
 #include "resp/commands/call.h"
 #include "resp/scripts/block_cache.h"
-#include "resp/scripts/processor_stopwatch.h"
 
 namespace armazem::resp {
 
-// What the running script has used. It belongs to an interpreter, which is never used again once `exceeded` is set.
+// What the running script has used. It belongs to an interpreter, which is never used again once `is_stopped` is set.
 struct ScriptUsage {
   Call* call = nullptr;
+  CostMeter* meter = nullptr;  // It is null between scripts.
   BlockCache* blocks = nullptr;
   std::size_t memory_bytes = 0;  // of the whole interpreter
-  std::size_t memory_bytes_max = 0;
-  std::size_t block_bytes_max = 0;
+  std::size_t memory_bytes_before = 0;  // It had this much when the script began.
   std::size_t operand_bytes = 0;  // No instruction takes longer than going through a string of this size.
   lua_State* running = nullptr;  // while the script's own code runs
   std::size_t steps = 0;  // StepMeter counts them, since the last look at the time.
-  std::chrono::milliseconds time_max{0};
-  ProcessorStopwatch stopwatch;
-  std::string_view exceeded;  // the limit
+  bool is_stopped = false;
   int error_line = 0;
   // The error that ends a script names the command that caused it. The script itself sees only the words of Redis, because
   // it may compare them.
   std::string failed_command;  // It is a sentence that begins with a blank.
-  std::string error_of_command;  // It is empty if the command has exceeded a limit.
+  std::string error_of_command;
   std::string unexpected_error;  // This is the last one. See Call::fail_unlike_redis.
   Dialect dialect = Dialect::resp2;  // of the answers that the script gets; it may choose
   bool forbids_writes = false;  // by its first line
@@ -45,9 +41,8 @@ struct ScriptUsage {
 
 // ---- usage.cc
 
-inline constexpr std::string_view script_time_limit = "processor time";
-inline constexpr std::string_view script_memory_limit = "128 MiB of memory";
-
+// Stops the script if this status of a protected call means neither success nor an error of the script itself.
+void check_status(ScriptUsage& usage, int status) noexcept;
 // The allocator of a Lua state. `of_usage` is its ScriptUsage.
 void* allocate_for_lua(void* of_usage, void* block, std::size_t old_size, std::size_t size);
 [[nodiscard]] ScriptUsage& usage_of(lua_State* lua) noexcept;
@@ -57,10 +52,15 @@ void* allocate_for_lua(void* of_usage, void* block, std::size_t old_size, std::s
 void check_limits(lua_State* lua);
 // The same, after a look at the time that the script has used.
 void look_at_limits(lua_State* lua);
-// Raises an error if a string of that size would exceed a limit.
+// Raises an error if a string or table of that size would exceed a limit.
 void check_string_size(lua_State* lua, double bytes);
 // Counts the growth of a buffer outside Lua as the script's memory, or raises an error.
 void count_buffer(lua_State* lua, std::size_t old_size, std::size_t size);
+
+// ---- string_table.cc
+
+// Returns whether this library of Lua keeps its strings as that file expects. The state must be new.
+[[nodiscard]] bool has_known_string_table(lua_State* lua) noexcept;
 
 // ---- for all functions of the library
 

@@ -32,7 +32,7 @@ std::size_t key_for_script(Call& script, std::string_view name, int database) {
   const Arguments declared = script.arguments.subspan(3, std::min(script.key_count(), searched_keys_max));
   const auto found = database == script.database ? std::ranges::find(declared, name) : declared.end();
   if (found != declared.end()) return script.key(static_cast<std::size_t>(found - declared.begin()));
-  script.allowance.work += opening_work;
+  script.meter.add_work(opening_work);
   return script.view.open(key_of_redis_name(database, name, name_digest));
 }
 
@@ -129,35 +129,29 @@ void run_command(lua_State* lua, Reply& reply) {
       return reply.error("ERR Lua redis lib command arguments must be strings or integers");
     }
     texts.push_back(lua_text(lua, i));
-    script.allowance.work += texts.back().size();
+    script.meter.add_work(texts.back().size());
   }
   if (texts.empty()) return reply.error("ERR Please specify at least one argument for this redis lib call");
-  if (!script.spend()) usage.exceeded = "bytes that its commands may read and write";
+  if (!script.meter.spend(0)) usage.is_stopped = true;
   check_limits(lua);
   const Arguments arguments(texts.data(), texts.size());
   const Command* const command = find_command(arguments.front());
   boost::container::small_vector<std::size_t, 2> keys;
   if (const auto error = admit_command(usage, command, arguments, keys)) return reply.error(*error);
 
-  Allowance allowance = script.allowance;
-  allowance.answer_bytes_max = script_limits::memory_bytes_max;
-  Call call(arguments, {keys.data(), keys.size()}, script.view, reply, allowance);
+  Call call(arguments, {keys.data(), keys.size()}, script.view, reply, script.meter);
   call.database = script.database;
   call.script = script.script;
-  call.writes = command->writes();
   call.broker = script.broker;
   call.notified = script.notified;
-  if (call.spend()) command->on_view()(call);
+  if (call.spend()) call.execute(*command);
+  script.view.close_opened();
   if (!call.unexpected_error.empty()) usage.unexpected_error = std::move(call.unexpected_error);
-  // In a void pass, the script may be waiting for a change that was ignored. Its error then means nothing.
-  if (!call.spend(reply.size()) || script.view.writes_too_much() || script.view.workspace().is_stuck()) {
-    usage.exceeded = "bytes that its commands may read and write";
-  }
-  script.allowance.work = allowance.work;
-  script.allowance.next_look = allowance.next_look;
-  if (!usage.exceeded.empty()) {
-    usage.error_of_command.clear();
-    usage.failed_command = describe_failed_command(lua, {});
+  // In a void pass, the script may be waiting for a change that was ignored.
+  if (script.view.workspace().is_stuck()) script.meter.exceed("round trips to the database (--script-time)");
+  if (!may_commit(script.view, script.meter) || !call.spend(reply.size())) {
+    usage.is_stopped = true;
+    script.meter.explain("." + describe_failed_command(lua, {}));
   }
   check_limits(lua);
 }
@@ -166,6 +160,8 @@ template <bool raises>
 int call_command(lua_State* lua) {
   std::string answer;
   Reply reply(answer, usage_of(lua).dialect);
+  CostMeter& meter = *usage_of(lua).meter;
+  meter.enter(CostMeter::Phase::command_of_script);
   run_command(lua, reply);
   const bool fails = raises && answer.starts_with('-');
   if (fails) {
@@ -175,6 +171,7 @@ int call_command(lua_State* lua) {
   }
   std::string_view rest = answer;
   push_answer(lua, rest);
+  meter.enter(CostMeter::Phase::script);
   return fails ? lua_error(lua) : 1;
 }
 

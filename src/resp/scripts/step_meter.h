@@ -30,11 +30,11 @@ class StepMeter {
   // For a function with any number of arguments, which cannot stop between them. One string of four million digits can
   // be thousands of them.
   void count_arguments() {
-    constexpr std::size_t largest_strings_max = 8;
+    constexpr double largest_strings_max = 8;
     const int arguments = lua_gettop(lua_);
     std::size_t bytes = 0;
     for (int i = 1; i <= arguments; ++i) bytes += lua_type(lua_, i) == LUA_TSTRING ? lua_objlen(lua_, i) : 0;
-    if (bytes / largest_strings_max > usage_.block_bytes_max) raise_error(lua_, "the arguments are too long");
+    check_string_size(lua_, static_cast<double>(bytes) / largest_strings_max);
     count(static_cast<std::size_t>(arguments) * value_steps + bytes / bytes_per_step);
   }
 

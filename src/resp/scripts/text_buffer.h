@@ -4,7 +4,6 @@
 // Thread rule: within one call of a Lua function. Every change may raise a Lua error.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -38,9 +37,11 @@ class TextBuffer {
     meter_.count_bytes(more);
     const std::size_t needed = text_.size() + more;
     if (needed <= counted_bytes_) return;
-    const std::size_t room = std::max(needed, std::min(2 * needed, usage_of(lua_).block_bytes_max));
+    const std::size_t room = 2 * needed;
+    check_string_size(lua_, static_cast<double>(needed));
     count_buffer(lua_, counted_bytes_, room);
     counted_bytes_ = room;
+    text_.reserve(room);
   }
 
   lua_State* const lua_;

@@ -5,6 +5,7 @@
 // time runs more often when the interpreter holds a large block. Functions whose work is not proportional to one block
 // use a StepMeter.
 #include <algorithm>
+#include <utility>
 
 #include "resp/scripts/lua_state.h"
 #include "resp/scripts/step_meter.h"
@@ -13,21 +14,19 @@ namespace armazem::resp {
 namespace {
 
 constexpr std::size_t instructions_between_looks_max = 1'000;
-// So the slowest instructions exceed the limit of time by less than 100 ms.
-constexpr std::size_t operand_bytes_between_looks = std::size_t{8} << 20;
+constexpr std::size_t allocator_header_bytes = 16;
 // Strings never grow. A block that does is an array, and going through its elements is this much faster.
 constexpr std::size_t array_discount = 16;
-constexpr std::string_view block_limit = "4 MiB of memory for one string or table";
 
 void look_at_time(ScriptUsage& usage) noexcept {
   usage.steps = 0;
-  if (usage.stopwatch.elapsed() > usage.time_max) usage.exceeded = script_time_limit;
+  if (usage.meter != nullptr && !usage.meter->check_time()) usage.is_stopped = true;
 }
 
 void on_instructions(lua_State* lua, lua_Debug*) { look_at_limits(lua); }
 
 int instructions_between_looks(const ScriptUsage& usage) noexcept {
-  const std::size_t instructions = operand_bytes_between_looks / std::max<std::size_t>(usage.operand_bytes, 1);
+  const std::size_t instructions = usage.meter->unchecked_bytes_max() / std::max<std::size_t>(usage.operand_bytes, 1);
   return static_cast<int>(std::clamp<std::size_t>(instructions, 1, instructions_between_looks_max));
 }
 
@@ -43,19 +42,20 @@ void note_operand(ScriptUsage& usage, std::size_t bytes) noexcept {
 }
 
 bool has_room(ScriptUsage& usage, std::size_t old_size, std::size_t size) noexcept {
-  if (usage.memory_bytes + (size - old_size) > usage.memory_bytes_max) {
-    usage.exceeded = script_memory_limit;
-  } else if (size > usage.block_bytes_max) {
-    usage.exceeded = block_limit;
-  }
-  return usage.exceeded.empty();
+  if (usage.meter == nullptr || usage.is_stopped) return !usage.is_stopped;
+  const std::size_t bytes = usage.memory_bytes + (size - old_size);
+  usage.is_stopped = !usage.meter->hold(CostMeter::Memory::script, bytes - std::min(bytes, usage.memory_bytes_before));
+  return !usage.is_stopped;
 }
 
-// It counts steps, too: Lua compares each new string with all of the same hash, and that skips most of their bytes.
+std::size_t allocated_bytes(std::size_t size) noexcept { return size == 0 ? 0 : size + allocator_header_bytes; }
+
+// It counts steps, too, because Lua hashes and copies each new string.
 bool may_grow(ScriptUsage& usage, std::size_t old_size, std::size_t size) noexcept {
   note_operand(usage, old_size == 0 ? size : size / array_discount);
   usage.steps += StepMeter::steps_of_text(size);
   if (usage.steps >= StepMeter::steps_between_looks) look_at_time(usage);
+  if (usage.meter != nullptr && !usage.meter->affords_block(static_cast<double>(size))) usage.is_stopped = true;
   return has_room(usage, old_size, size);
 }
 
@@ -65,9 +65,19 @@ void* allocate_for_lua(void* of_usage, void* block, std::size_t old_size, std::s
   auto& usage = *static_cast<ScriptUsage*>(of_usage);
   if (size > old_size && !may_grow(usage, old_size, size)) return nullptr;
   void* const moved = usage.blocks->resize(block, old_size, size);
-  if (moved == nullptr && size > 0) return nullptr;
-  usage.memory_bytes += size - old_size;
+  if (moved == nullptr && size > 0) {
+    check_status(usage, LUA_ERRMEM);
+    return nullptr;
+  }
+  usage.memory_bytes += allocated_bytes(size) - allocated_bytes(old_size);
   return moved;
+}
+
+// Lua catches every exception, and gives one that is not its own a negative status.
+void check_status(ScriptUsage& usage, int status) noexcept {
+  if ((status >= 0 && status != LUA_ERRMEM) || std::exchange(usage.is_stopped, true) || usage.meter == nullptr) return;
+  usage.meter->refuse(status < 0 ? "ERR the script has failed unexpectedly; its writes were dropped"
+                                 : "ERR the system has no memory for the script; its writes were dropped");
 }
 
 ScriptUsage& usage_of(lua_State* lua) noexcept {
@@ -83,11 +93,12 @@ int call_within_limits(lua_State* lua, int error_handler) {
   const int failed = lua_pcall(lua, 0, 1, error_handler);
   lua_sethook(lua, nullptr, 0, 0);
   usage.running = nullptr;
+  check_status(usage, failed);
   return failed;
 }
 
 void check_limits(lua_State* lua) {
-  if (usage_of(lua).exceeded.empty()) return;
+  if (!usage_of(lua).is_stopped) return;
   lua_pushnil(lua);
   lua_error(lua);
 }
@@ -99,7 +110,7 @@ void look_at_limits(lua_State* lua) {
 
 void check_string_size(lua_State* lua, double bytes) {
   ScriptUsage& usage = usage_of(lua);
-  if (bytes > static_cast<double>(usage.block_bytes_max)) usage.exceeded = block_limit;
+  if (!usage.meter->affords_block(bytes)) usage.is_stopped = true;
   check_limits(lua);
 }
 

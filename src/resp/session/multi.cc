@@ -6,8 +6,15 @@
 #include "core/limits.h"
 #include "resp/limits.h"
 #include "resp/session/shares.h"
+#include "server/limit_refusals.h"
 
 namespace armazem::resp {
+namespace {
+
+// This is a key's entry in the run and in the write step. Its record is counted once, when the run begins.
+constexpr std::size_t queued_key_bytes = 96;
+
+}  // namespace
 
 bool Watched::has_changed(const TransactionView& view, std::size_t index) const {
   const Record* const record = view.record(index);
@@ -24,22 +31,30 @@ std::optional<std::string> Multi::admit(const Command& command, const Request& r
                          command.has(flags::runs_when_queued, arguments);
   if (!has_a_way || command.has(flags::not_in_multi)) return "ERR Command not allowed inside a transaction";
   if (state_ != State::queuing) return std::nullopt;
-  const std::size_t keys = command.key_uses(arguments).size();
-  weight_ += command.on_session != nullptr ? session_command_weight : std::max<std::size_t>(keys, 1);
-  if (weight_ > queued_commands_max) {
-    return "ERR a transaction may have " + std::to_string(queued_commands_max) + " commands or keys";
+  const bool asks_server = command.on_session != nullptr && !command.has(flags::changes_connection, arguments);
+  if (asks_server && ++server_commands_ > queued_server_commands_max) {
+    return note_refusal("ERR a transaction may have " + std::to_string(queued_server_commands_max) +
+                        " commands such as INFO");
   }
-  bytes_ += request.size_bytes() + step_bytes + keys * limits::declared_key_bytes;
-  return shares_.hold_queue(bytes_);
+  bytes_ += request.size_bytes() + step_bytes;
+  for (const KeyUse& use : command.key_uses(arguments)) bytes_ += queued_key_bytes + arguments[use.argument].size();
+  return check_memory();
 }
 
 std::optional<std::string> Multi::enqueue(CheckedCommand checked) {
   if (state_ != State::queuing) return std::nullopt;
-  if (checked.script) bytes_ += checked.script->source.size();
+  if (checked.script && scripts_.insert(checked.script).second) bytes_ += checked.script->source.size();
   bytes_ += checked.answer.size();
-  if (auto error = shares_.hold_queue(bytes_)) return error;
   commands_.push_back(std::move(checked));
-  return std::nullopt;
+  return check_memory();
+}
+
+// Until the end of the run, the share of the input covers what has been queued.
+std::optional<std::string> Multi::check_memory() {
+  MemoryShare& share = shares_.queue;
+  if (bytes_ <= uncounted_bytes_max || share.claim(bytes_) || share.may_wait_for(bytes_)) return std::nullopt;
+  memory_error_ = share.refusal().detail;
+  return memory_error(share);
 }
 
 void Multi::refuse() noexcept {
@@ -50,6 +65,7 @@ void Multi::refuse() noexcept {
 
 void Multi::close() noexcept {
   state_ = State::closed;
+  memory_error_.clear();
   empty_queue();
 }
 
@@ -59,17 +75,27 @@ void Multi::discard() noexcept {
 }
 
 void Multi::empty_queue() noexcept {
-  commands_ = std::vector<CheckedCommand>();
-  weight_ = 0;
-  bytes_ = 0;
+  commands_ = Queue();
+  scripts_.clear();
+  server_commands_ = bytes_ = 0;
 }
 
-void Multi::release_memory() noexcept {
-  if (state_ != State::queuing) shares_.release_queue();
+bool Multi::settle_memory() noexcept {
+  shares_.watches.shrink_to(watched_bytes_);
+  shares_.queue.shrink_to(bytes_);
+  return bytes_ <= std::max(uncounted_bytes_max, shares_.queue.held());
 }
 
-Multi::Exec Multi::take_exec() noexcept {
-  Exec exec{Exec::Verdict::runs, std::move(commands_), std::move(watched_)};
+Task<void> Multi::wait_for_memory() {
+  const bool has_memory = co_await shares_.wait_for(shares_.queue, bytes_);
+  if (has_memory) co_return;
+  memory_error_ = note_refusal(shares_.queue.refusal().detail);
+  refuse();
+  settle_memory();
+}
+
+Multi::Exec Multi::take_exec() {
+  Exec exec{Exec::Verdict::runs, std::move(commands_), {watched_.begin(), watched_.end()}, std::move(memory_error_)};
   if (state_ == State::refused) {
     exec.verdict = Exec::Verdict::command_refused;
   } else if (has_watch_failed_) {
@@ -81,26 +107,21 @@ Multi::Exec Multi::take_exec() noexcept {
 
 // ---- the watches
 
-std::optional<std::string> Multi::check_watch_count(std::size_t more) const {
-  if (watched_.size() + more <= watched_keys_max) return std::nullopt;
-  return "ERR a connection may watch " + std::to_string(watched_keys_max) + " keys";
-}
-
-std::optional<std::string> Multi::reserve_watches(std::span<const DeclaredKey> more) {
-  std::size_t bytes = (watched_.size() + more.size()) * sizeof(Watched);
-  for (const Watched& one : watched_) bytes += one.key.text().size();
-  for (const DeclaredKey& one : more) bytes += one.key.text().size();
-  return shares_.hold_watches(bytes);
+std::size_t Multi::bytes_with_watches(Arguments names) const noexcept {
+  std::size_t bytes = watched_bytes_;
+  for (const std::string_view name : names) bytes += 2 * (limits::declared_key_bytes + name.size());
+  return bytes;
 }
 
 void Multi::watch(Watched key) {
-  if (std::ranges::find(watched_, key.key, &Watched::key) == watched_.end()) watched_.push_back(std::move(key));
+  const std::size_t bytes = 2 * (sizeof(Watched) + key.key.text().size());
+  if (watched_.insert(std::move(key)).second) watched_bytes_ += bytes;
 }
 
 void Multi::unwatch() noexcept {
-  watched_ = std::vector<Watched>();
+  watched_.clear();
+  watched_bytes_ = 0;
   has_watch_failed_ = false;
-  shares_.release_watches();
 }
 
 }  // namespace armazem::resp

@@ -7,9 +7,12 @@
 // Thread rule: the connection's loop.
 #pragma once
 
+#include <boost/container/deque.hpp>
+
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -31,6 +34,7 @@ struct Watched {
 
   // Whether EXEC must fail because of this key, which has that index in the view. Any thread may call it.
   [[nodiscard]] bool has_changed(const TransactionView& view, std::size_t index) const;
+  friend bool operator<(const Watched& a, const Watched& b) noexcept { return a.key < b.key; }
 };
 
 // A command whose arity and permissions have been checked.
@@ -44,6 +48,9 @@ struct CheckedCommand {
 
 class Multi {
  public:
+  // Unlike std::deque, it allocates nothing while it is empty.
+  using Queue = boost::container::deque<CheckedCommand>;
+
   // `shares` must outlive it.
   explicit Multi(Shares& shares) noexcept : shares_(shares) {}
 
@@ -51,6 +58,7 @@ class Multi {
 
   [[nodiscard]] bool is_open() const noexcept { return state_ != State::closed; }
   [[nodiscard]] std::size_t queued() const noexcept { return commands_.size(); }
+  [[nodiscard]] std::size_t queued_bytes() const noexcept { return bytes_; }
   // It must not be open.
   void open() noexcept { state_ = State::queuing; }
   [[nodiscard]] bool queues(const Command& command) const noexcept {
@@ -67,24 +75,26 @@ class Multi {
   void close() noexcept;
   // Leaves MULTI and ends the watches.
   void discard() noexcept;
-  // Gives back the memory of a queue that has ended. Call it only after the run, which holds the commands of an EXEC.
-  void release_memory() noexcept;
+  // Call it after each run, which holds the commands of an EXEC. It gives back what the queue no longer needs. If it
+  // returns false, the queue has outgrown its memory: await `wait_for_memory` before the next command is read.
+  bool settle_memory() noexcept;
+  Task<void> wait_for_memory();
 
   struct Exec {
     enum class Verdict : std::uint8_t { runs, command_refused, watch_failed };
     Verdict verdict = Verdict::runs;
-    std::vector<CheckedCommand> commands;
-    std::vector<Watched> watched;
+    Queue commands;
+    std::vector<Watched> watched = {};
+    std::string error = {};  // It may say why a command was refused.
   };
   // Returns what EXEC must do, and then acts as `discard`.
-  [[nodiscard]] Exec take_exec() noexcept;
+  [[nodiscard]] Exec take_exec();
 
   // ---- the watches
 
   [[nodiscard]] bool has_watches() const noexcept { return !watched_.empty(); }
-  // These two return the error if the connection cannot watch so many more keys, or keys with such long names.
-  [[nodiscard]] std::optional<std::string> check_watch_count(std::size_t more) const;
-  [[nodiscard]] std::optional<std::string> reserve_watches(std::span<const DeclaredKey> more);
+  // Returns the memory that the watches need while these names are looked up.
+  [[nodiscard]] std::size_t bytes_with_watches(Arguments names) const noexcept;
   // A key that is watched already keeps its first version.
   void watch(Watched key);
   // Makes the next EXEC answer as if a watched key had changed.
@@ -94,14 +104,18 @@ class Multi {
  private:
   enum class State : std::uint8_t { closed, queuing, refused };
 
+  [[nodiscard]] std::optional<std::string> check_memory();
   void empty_queue() noexcept;
 
   Shares& shares_;
   State state_ = State::closed;
-  std::vector<CheckedCommand> commands_;
-  std::size_t weight_ = 0;  // It counts against `queued_commands_max`.
+  Queue commands_;
+  std::set<std::shared_ptr<const Script>> scripts_;
+  std::size_t server_commands_ = 0;
   std::size_t bytes_ = 0;
-  std::vector<Watched> watched_;
+  std::string memory_error_;  // EXEC repeats it, because libraries show only that answer.
+  std::set<Watched> watched_;
+  std::size_t watched_bytes_ = 0;
   bool has_watch_failed_ = false;
 };
 

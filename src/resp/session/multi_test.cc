@@ -61,36 +61,45 @@ TEST_F(MultiTest, AWatchThatFailsMakesExecFailUntilUnwatch) {
   EXPECT_EQ(client_.ask_in_turn({"WATCH a", "UNWATCH", "MULTI", "EXEC"}), "*0\r\n");
 }
 
-TEST_F(MultiTest, TheNumberOfWatchesHasALimit) {
+TEST_F(MultiTest, WatchesCountAgainstTheBudget) {
   std::string line = "WATCH";
-  for (std::size_t i = 0; i < watched_keys_max; ++i) line += " " + std::to_string(i);
+  for (std::size_t i = 0; i < 2'000; ++i) line += " " + std::to_string(i);
   EXPECT_EQ(client_.ask(line), "+OK\r\n");
-  EXPECT_GT(budgets_.bodies.used(), 0U);
-  EXPECT_EQ(client_.ask("WATCH more"), "-ERR a connection may watch 1000 keys\r\n");
+  const std::size_t used = budget_.used(MemoryUse::requests);
+  EXPECT_GT(used, 0U);
+  client_.ask(line);
+  EXPECT_EQ(budget_.used(MemoryUse::requests), used);
+  const AllMemory rest(budget_);
+  EXPECT_THAT(client_.ask("WATCH more"), testing::StartsWith("-OOM"));
   EXPECT_EQ(client_.ask_in_turn({"MULTI", "EXEC"}), exec_failed);
-  EXPECT_EQ(budgets_.bodies.used(), 0U);
+  EXPECT_EQ(budget_.used(MemoryUse::requests), 0U);
+}
+
+TEST_F(MultiTest, TheSourceOfAScriptCountsOnce) {
+  const std::string source = "return 1 --" + std::string(30'000, 'x');
+  client_.ask_in_turn({"SCRIPT LOAD '" + source + "'", "MULTI"});
+  EXPECT_EQ(client_.ask_in_turn(Lines(10, "EVALSHA " + sha1_text(source) + " 0")), "+QUEUED\r\n");
+  EXPECT_EQ(budget_.used(MemoryUse::requests) / source.size(), 1U);
 }
 
 TEST_F(MultiTest, TheQueueHasALimitThatBeginsAnewWithEachMulti) {
-  const Lines most(queued_commands_max / session_command_weight, "CLIENT ID");
+  const Lines most(queued_server_commands_max, "CLIENT ID");
   for (int round = 0; round < 2; ++round) {
     client_.ask("MULTI");
     EXPECT_EQ(client_.ask_in_turn(most), "+QUEUED\r\n");
-    EXPECT_THAT(client_.ask("PING"), testing::StartsWith("-ERR a transaction may have"));
+    EXPECT_THAT(client_.ask("CLIENT ID"), testing::StartsWith("-ERR a transaction may have"));
     EXPECT_EQ(client_.ask("EXEC"), exec_aborted);
   }
 }
 
 TEST_F(MultiTest, TheQueueCountsAgainstTheBudgetUntilItIsRefused) {
-  const std::string write = "SET a " + std::string(2 * uncounted_bytes_max, 'x');
-  client_.ask_in_turn({"MULTI", write});
-  EXPECT_GT(budgets_.bodies.used(), write.size());
-  BudgetShare rest(budgets_.bodies);
-  ASSERT_TRUE(rest.grow_to(budget_bytes - budgets_.bodies.used()));
-  EXPECT_THAT(client_.ask(write), testing::StartsWith("-OOM"));
-  rest.release();
-  EXPECT_EQ(budgets_.bodies.used(), 0U);
-  EXPECT_EQ(client_.ask("EXEC"), exec_aborted);
+  const std::string write = "SET a " + std::string(budget_bytes / 100, 'x');
+  client_.ask("MULTI");
+  EXPECT_EQ(client_.ask_in_turn(Lines(74, write)), "+QUEUED\r\n");
+  EXPECT_THAT(client_.ask(write), testing::StartsWith("-OOM this needs at least"));
+  EXPECT_EQ(budget_.used(MemoryUse::requests), 0U);
+  EXPECT_THAT(client_.ask("EXEC"),
+              testing::AllOf(testing::StartsWith("-EXECABORT"), testing::HasSubstr("--memory-budget")));
 }
 
 TEST_F(MultiTest, SelectLastsOnlyIfExecSucceeds) {

@@ -10,9 +10,10 @@
 
 #include "access/access.h"
 #include "ports/feed.h"
+#include "resp/scripts/running_scripts.h"
 #include "resp/scripts/script_store.h"
 #include "resp/session/spare_cursors.h"
-#include "server/clients.h"
+#include "server/memory_budget.h"
 #include "service/lister.h"
 #include "service/transactor.h"
 
@@ -33,11 +34,11 @@ struct Services {
   ScriptStore& scripts;
   Access& access;
   Clients& clients;
-  Budgets& budgets;
+  MemoryBudget& memory;
   const TimeSource& time;
   std::size_t value_bytes_max = limits::value_bytes_default;
-  std::chrono::milliseconds store_timeout{4'000};  // less than most clients wait before they send a command again
-  std::chrono::milliseconds script_time_max = script_limits::time_default;
+  std::chrono::milliseconds store_timeout{10'000};
+  TimeLimits script_time = {};
   bool may_flush_database_0 = false;
   Broker* broker = nullptr;  // It must be set before the first command.
   Introspection* introspection = nullptr;  // It must be set before the first connection.
@@ -47,6 +48,7 @@ struct Services {
   HandOver* hand_over = nullptr;  // It is null if the hand-over is turned off.
   MonotonicTime started = MonotonicClock::now();
   std::shared_ptr<SpareCursors> spare_cursors = std::make_shared<SpareCursors>();
+  std::shared_ptr<RunningScripts> running_scripts = std::make_shared<RunningScripts>();
 };
 
 }  // namespace armazem::resp

@@ -3,44 +3,38 @@
 #include <algorithm>
 #include <chrono>
 
+#include "server/limit_refusals.h"
+
 namespace armazem::resp {
 namespace {
 
 // A client that waits for its rate notices within this time that the server stops.
 constexpr std::chrono::milliseconds rate_pause_max{200};
 
-std::optional<std::string> hold_commands(BudgetShare& share, std::size_t bytes) {
-  if (bytes <= uncounted_bytes_max || share.grow_to(bytes)) return std::nullopt;
-  return "OOM " + share.refusal("bytes of commands under way", "--inflight-bytes").detail;
-}
-
 }  // namespace
 
+std::string memory_error(const MemoryShare& share) { return note_refusal("OOM " + share.refusal().detail); }
+
 Shares::Shares(const Services& services, const Identity& identity, std::size_t loop_index, const bool& ending)
-    : services_(services),
+    : input(services.memory, MemoryUse::requests, this),
+      queue(services.memory, MemoryUse::requests, this),
+      watches(services.memory, MemoryUse::requests, this),
+      waiter(services.memory, MemoryUse::requests),
+      services_(services),
       identity_(identity),
       loop_index_(loop_index),
-      ending_(ending),
-      input_(services.budgets.bodies),
-      queue_(services.budgets.bodies),
-      watches_(services.budgets.bodies),
-      wait_(services.budgets.bodies),
-      answers_(services.budgets.answers) {
+      ending_(ending) {
   find_client();
 }
 
 void Shares::find_client() {
   const ClientId now = client_of(identity_.caller("", {}));
   if (client_ && now == client_id_) return;
-  for (BudgetShare* const share : {&input_, &queue_, &watches_, &wait_, &answers_}) share->release();
   client_id_ = now;
   client_ = services_.clients.find(now);
   turn_ = &client_->turns[loop_index_];
-  input_.belong_to(&client_->bodies);
-  queue_.belong_to(&client_->bodies);
-  watches_.belong_to(&client_->bodies);
-  wait_.belong_to(&client_->bodies);
-  answers_.belong_to(&client_->answers);
+  for (MemoryShare* const share : {&input, &queue, &watches, &waiter}) share->belong_to(client_);
+  leave_command_memory();
 }
 
 bool Shares::counts(std::size_t commands, MonotonicTime now) {
@@ -58,23 +52,21 @@ Task<void> Shares::pay_for(std::size_t commands) {
   }
 }
 
-bool Shares::hold_input(std::size_t bytes) {
-  if (bytes > 0) return input_.grow_to(bytes);
-  input_.release();
-  return true;
+void Shares::leave_command_memory() {
+  command_memory_ = std::make_shared<CommandMemory>(services_.memory, this);
+  command_memory_->command.belong_to(client_);
+  command_memory_->answers.belong_to(client_);
 }
 
 bool Shares::hold_answer(std::size_t bytes) {
-  return bytes <= 4 * uncounted_bytes_max || (identity_.is_authenticated() && answers_.grow_to(bytes));
+  return bytes <= uncounted_answer_bytes || command_memory_->answers.claim(bytes);
 }
 
-std::optional<std::string> Shares::hold_queue(std::size_t bytes) { return hold_commands(queue_, bytes); }
-
-std::optional<std::string> Shares::hold_watches(std::size_t bytes) { return hold_commands(watches_, bytes); }
-
-std::optional<std::string> Shares::hold_wait(std::size_t bytes) {
-  if (wait_.grow_to(bytes)) return std::nullopt;
-  return "OOM " + wait_.refusal("bytes of commands under way", "--inflight-bytes").detail;
+bool Shares::hold_unsent(std::size_t bytes) {
+  MemoryShare& answers = command_memory_->answers;
+  const bool is_counted = bytes > uncounted_answer_bytes;
+  answers.shrink_to(is_counted ? bytes : 0);
+  return !is_counted || (identity_.is_authenticated() && answers.grow_to(bytes) && !answers.uses_reserve());
 }
 
 }  // namespace armazem::resp

@@ -14,6 +14,17 @@
 
 namespace armazem::resp {
 
+// A running command grows these from the store's thread.
+struct CommandMemory {
+  CommandMemory(MemoryBudget& budget, const void* connection) noexcept
+      : command(budget, MemoryUse::commands, connection), answers(budget, MemoryUse::answers, connection) {}
+  MemoryShare command;
+  MemoryShare answers;
+};
+
+// Returns the error for a share that could not grow, and notes the refusal.
+[[nodiscard]] std::string memory_error(const MemoryShare& share);
+
 class Shares {
  public:
   // `ending` becomes true when the server stops or the client is gone. The references must outlive the shares.
@@ -33,21 +44,22 @@ class Shares {
   // Waits until the rates allow the commands, or the connection ends. Redis has no error that makes clients slow down.
   Task<void> pay_for(std::size_t commands);
 
-  // ---- memory. `bytes` is the total that the connection needs for that purpose, and a share only grows until it is
-  // released. A call fails, and changes nothing, if the client or the server is at its limit.
+  // ---- memory
 
-  // 0 releases the share.
-  [[nodiscard]] bool hold_input(std::size_t bytes);
+  MemoryShare input;
+  MemoryShare queue;  // This is for MULTI.
+  MemoryShare watches;
+  MemoryShare waiter;  // This is for a blocking command.
+  Task<bool> wait_for(MemoryShare& share, std::size_t bytes) const { return share.wait_for(bytes, ending_); }
+  [[nodiscard]] bool delays_others() const noexcept { return services_.memory.is_awaited(this); }
+
+  [[nodiscard]] const std::shared_ptr<CommandMemory>& command_memory() const noexcept { return command_memory_; }
+  // Leaves it to a run that the store may still have.
+  void leave_command_memory();
+  // Takes the memory for an answer that is being made outside a run.
   [[nodiscard]] bool hold_answer(std::size_t bytes);
-  void release_answers() noexcept { answers_.release(); }
-  // These two return the error if they fail.
-  [[nodiscard]] std::optional<std::string> hold_queue(std::size_t bytes);
-  [[nodiscard]] std::optional<std::string> hold_watches(std::size_t bytes);
-  // A command that waits always counts, however small it is.
-  [[nodiscard]] std::optional<std::string> hold_wait(std::size_t bytes);
-  void release_wait() noexcept { wait_.release(); }
-  void release_queue() noexcept { queue_.release(); }
-  void release_watches() noexcept { watches_.release(); }
+  // Holds no more than the unsent answers need. Returns false if the client must read them before its next command.
+  bool hold_unsent(std::size_t bytes);
 
  private:
   const Services& services_;
@@ -55,13 +67,9 @@ class Shares {
   const std::size_t loop_index_;
   const bool& ending_;
   ClientId client_id_{};
-  std::shared_ptr<Client> client_;  // It has the accounts of the shares below, so it must outlive them.
+  std::shared_ptr<Client> client_;
   Turn* turn_ = nullptr;
-  BudgetShare input_;
-  BudgetShare queue_;
-  BudgetShare watches_;
-  BudgetShare wait_;
-  BudgetShare answers_;
+  std::shared_ptr<CommandMemory> command_memory_;
 };
 
 }  // namespace armazem::resp

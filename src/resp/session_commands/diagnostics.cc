@@ -10,6 +10,7 @@
 #include "resp/introspection/shown_commands.h"
 #include "resp/limits.h"
 #include "resp/permissions.h"
+#include "server/limit_refusals.h"
 
 namespace armazem::resp {
 namespace {
@@ -74,7 +75,7 @@ Task<void> begin_monitoring(Session& session, Arguments /*arguments*/, Reply& re
     co_return reply.error(no_permission_for_command("monitor", "'admin', and 'read' without a prefix"));
   }
   if (!session.services.introspection->monitors.add(session)) {
-    co_return reply.error("ERR a server may have " + std::to_string(monitors_max) + " monitors");
+    co_return reply.error(note_refusal("ERR a server may have " + std::to_string(monitors_max) + " monitors"));
   }
   session.identity.log_operation("monitor");
   // An ordinary answer could wait for the client's rate, and the first line would overtake it.

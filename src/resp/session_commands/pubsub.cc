@@ -18,6 +18,7 @@
 #include "resp/pubsub/broker.h"
 #include "resp/pubsub/subscriber.h"
 #include "resp/store_calls.h"
+#include "server/limit_refusals.h"
 
 namespace armazem::resp {
 namespace {
@@ -33,17 +34,13 @@ std::string long_channel_error() { return "ERR a channel may have " + std::to_st
 
 bool is_usable_channel(std::string_view channel, Reply& reply) {
   if (channel.size() <= channel_bytes_max) return true;
-  reply.error(long_channel_error());
+  reply.error(note_refusal(long_channel_error()));
   return false;
 }
 
 // Returns false if it has answered with an error.
 bool check_subscriptions(Session& session, SubscriptionKind kind, Arguments names, std::string_view command,
                          Reply& reply) {
-  if (names.size() > command_keys_max) {
-    reply.error("ERR a command may have " + std::to_string(command_keys_max) + " channels");
-    return false;
-  }
   spend_turn_on_names(session, names.size());
   return std::ranges::all_of(names, [&](std::string_view name) {
     if (!(kind == SubscriptionKind::pattern ? is_usable_pattern(name, reply) : is_usable_channel(name, reply)))
@@ -66,7 +63,9 @@ void publish(Call& call) {
   if (!call.fits(call.arguments[2].size())) return;
   if (!call.view.workspace().takes_new_forms()) return call.fail_unlike_redis(std::string(upgrade_before_messages));
   call.view.publish({is_sharded ? ChannelKind::sharded : ChannelKind::plain, channel, call.arguments[2]});
-  call.reply.integer(call.broker->receivers(channel, is_sharded, call.allowance.work));
+  std::size_t work = 0;
+  call.reply.integer(call.broker->receivers(channel, is_sharded, work));
+  call.meter.add_work(work);
 }
 
 // ---- subscribing
@@ -81,8 +80,9 @@ Task<void> subscribe(Session& session, Arguments arguments, Reply& reply) {
   const std::string word = in_lower_case(arguments[0]);
   if (!check_subscriptions(session, kind, arguments.subspan(1), word, reply)) co_return;
   Broker& broker = *session.services.broker;
-  const Deadline deadline = session.deadline();
   if (!session.subscriber) session.subscriber = std::make_shared<Subscriber>(session);
+  co_await session.subscriber->wait_for_memory(kind, arguments.subspan(1));
+  const Deadline deadline = session.deadline();
   const Result<void> listening = co_await session.services.feed.ready(deadline);
   co_await broker.catch_up(session.shares.loop_index());
   const MonotonicTime begun = MonotonicClock::now();
@@ -153,7 +153,8 @@ Task<void> pubsub_channels(Session& session, Arguments arguments, Reply& reply) 
   for (std::string& name : *names) {
     work += (name.size() + 1) * pattern.size();
     if (work > pattern_steps_max) {
-      if (deadline.expired(MonotonicClock::now())) co_return reply.error("ERR too many channels for this pattern");
+      if (deadline.expired(MonotonicClock::now()))
+        co_return reply.error(note_refusal("ERR too many channels for this pattern"));
       co_await others_first(&session.shares.turn());
       work = 0;
     }

@@ -11,6 +11,7 @@
 #include "resp/scripts/interpreter.h"
 #include "resp/session/session.h"
 #include "resp/store_calls.h"
+#include "server/limit_refusals.h"
 
 namespace armazem::resp {
 namespace {
@@ -44,7 +45,8 @@ Task<void> script_load(Session& session, Arguments arguments, Reply& reply) {
 Task<void> script_exists(Session& session, Arguments arguments, Reply& reply) {
   const Arguments digests = arguments.subspan(2);
   if (digests.size() > scripts_asked_max) {
-    co_return reply.error("ERR one command may ask for " + std::to_string(scripts_asked_max) + " scripts");
+    co_return reply.error(
+        note_refusal("ERR one command may ask for " + std::to_string(scripts_asked_max) + " scripts"));
   }
   const Deadline deadline = session.deadline();
   std::vector<bool> known;
@@ -65,15 +67,26 @@ Task<void> script_flush(Session& session, Arguments arguments, Reply& reply) {
   flushed ? reply.ok() : reply.error(store_error(flushed.error()));
 }
 
-// A script ends at its time limit, and nothing can stop it earlier.
-void script_kill(Session& /*session*/, Arguments /*arguments*/, Reply& reply) {
-  reply.error("NOTBUSY No scripts in execution right now.");
+// Unlike Redis, it also ends a script that has written, because the writes can be undone.
+Task<void> script_kill(Session& session, Arguments /*arguments*/, Reply& reply) {
+  const Services& services = session.services;
+  const ApiKey* const api_key = session.identity.api_key();
+  std::optional<std::string> owner;
+  if (api_key != nullptr && !api_key->allows_somewhere(Right::admin)) owner = api_key->id;
+  Result<bool> killed = services.running_scripts->kill(owner);
+  if (!*killed && !services.is_alone) {
+    killed = co_await RunningScripts::kill_elsewhere(services.transactor, std::move(owner), session.deadline());
+  }
+  if (!killed) co_return reply.error(store_error(killed.error()));
+  if (!*killed) co_return reply.error("NOTBUSY No scripts in execution right now.");
+  session.identity.log_operation("script kill");
+  reply.ok();
 }
 
 constexpr auto script_subcommand_rows = std::to_array<Subcommand>({
     {"exists", -3, "EXISTS <sha1> [<sha1> ...]", nullptr, script_exists, flags::runs_when_queued},
     {"flush", -2, "FLUSH [ASYNC|SYNC]", nullptr, script_flush},
-    {"kill", -2, "KILL", script_kill, nullptr, flags::runs_when_queued},
+    {"kill", -2, "KILL", nullptr, script_kill, flags::runs_when_queued},
     {"load", 3, "LOAD <script>", nullptr, script_load, flags::runs_when_queued},
 });
 

@@ -32,13 +32,15 @@ void unwatch(Session& session, Arguments /*arguments*/, Reply& reply) {
 
 // Returns the error if the keys cannot be watched.
 Task<std::optional<std::string>> add_watches(Session& session, Arguments names) {
-  if (auto error = session.multi.check_watch_count(names.size())) co_return error;
+  if (const std::size_t bytes = session.multi.bytes_with_watches(names); bytes > uncounted_bytes_max) {
+    const bool has_memory = co_await session.shares.wait_for(session.shares.watches, bytes);
+    if (!has_memory) co_return memory_error(session.shares.watches);
+  }
   std::vector<DeclaredKey> keys;
   for (const std::string_view name : names) {
     if (!session.identity.may(needs::sight, name, "watch")) co_return std::string(no_permission_for_key);
     keys.push_back({session.key_of(name), false});
   }
-  if (auto error = session.multi.reserve_watches(keys)) co_return error;
   const MonotonicTime since = MonotonicClock::now();
   const Result<std::vector<Observation>> seen = co_await observe(session.services.transactor, keys, session.deadline());
   if (!seen) co_return store_error(seen.error());

@@ -1,0 +1,17 @@
+// Lets a transaction take memory from a budget while it runs, for code that knows nothing of budgets.
+#pragma once
+
+#include <cstddef>
+
+namespace armazem {
+
+class MemoryMeter {
+ public:
+  // The transaction's keys and pages need this much memory now. Returns false if it cannot have it. It never waits.
+  [[nodiscard]] virtual bool hold_data(std::size_t bytes) noexcept = 0;
+
+ protected:
+  ~MemoryMeter() = default;
+};
+
+}  // namespace armazem
