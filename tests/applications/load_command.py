@@ -1,4 +1,4 @@
-"""Builds the load program of `bullmq` or `asynq` for bench/job_queues.py, and prints its command as JSON."""
+"""Builds a program for the benchmarks, and prints its command as JSON."""
 
 import json
 import sys
@@ -9,6 +9,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 import toolchains
 
 PROGRAMS = {"bullmq": lambda: toolchains.node_jobs("load.mjs"), "asynq": toolchains.asynq}
+PROGRAMS |= {f"{library}-weekend": build for library, build in toolchains.LONG_WEEKENDS.items()}
 
 if __name__ == "__main__":
     print(json.dumps({"command": [str(word) for word in PROGRAMS[sys.argv[1]]()]}))

@@ -131,13 +131,13 @@ def gitea() -> Path:
     return built(PROGRAMS / "gitea", install) / "prefix/bin/gitea"
 
 
-def laravel() -> list[str | Path]:
+def laravel(program: str = "laravel.php") -> list[str | Path]:
     """The libraries are the distribution's."""
     need("php")
     probe = "echo extension_loaded('redis') && stream_resolve_include_path('Illuminate/autoload.php');"
     if step(PROGRAMS, "php", "-r", probe) != "1":
         pytest.skip("phpredis or Laravel is not installed (Debian packages php-redis and php-laravel-framework)")
-    return ["php", PROGRAMS / "php/laravel.php"]
+    return ["php", PROGRAMS / "php" / program]
 
 
 def php() -> list[str | Path]:
@@ -195,3 +195,14 @@ def java() -> list[str | Path]:
 
 def spring_session_example() -> list[str | Path]:
     return spring_boot(ROOT / "examples/spring-session", "shop.jar")
+
+
+# Bull has its version in its name, so that pytest's -k can tell it from BullMQ.
+LONG_WEEKENDS: dict[str, Callable[[], list[str | Path]]] = {
+    "sidekiq": lambda: sidekiq("weekend.rb"),
+    "bullmq": lambda: node_jobs("bullmq-weekend.mjs"),
+    "bull4": lambda: node_jobs("bull-weekend.mjs"),
+    "celery": lambda: python_jobs("celery_weekend.py"),
+    "rq": lambda: python_jobs("rq_weekend.py"),
+    "laravel": lambda: laravel("laravel_weekend.php"),
+}
