@@ -13,8 +13,9 @@ Usage: ./test.sh [STAGE] [OPTIONS]
   check         linters and type checkers on what has changed since the last commit that passed them. It builds
                 nothing, so run it after each commit. --since COMMIT, --fix
   ci            what CI runs, until the first failure: the linters, the run without STAGE, the rest of the stages from
-                unit to crash, a short simulation, the unit tests under AddressSanitizer, and three job queues through
-                kill -9. Other stages take turns until ARMAZEM_CI_MINUTES (default 50) have passed
+                unit to crash, a short simulation, the unit tests under AddressSanitizer, three job queues through
+                kill -9, and large calls of job libraries. Other stages take turns until ARMAZEM_CI_MINUTES (default 50)
+                have passed
   all           every stage except fuzz, ageing and soak. Run it before a release or after a large change
 
 Single stages:
@@ -38,6 +39,9 @@ Single stages:
   cluster       the servers of a cluster, the HTTP contract through NGINX, and the Redis protocol through HAProxy
   applications  clients, libraries and job queues for Redis, unchanged, on a single server and on a cluster.
                 ARMAZEM_JOBS=100000 gives the tests that kill servers under job queues that many jobs
+  backlogs      long scripts, large requests and large values of job libraries, also with 1 GiB of memory and on PostgreSQL
+  weekend       six job libraries add, inspect, retry, promote and remove 100,000 jobs, or ARMAZEM_JOBS
+  weekend_1gib  the same on a server with 1 GiB of memory
   failover      a cluster under load loses a tier or a node, or is restarted
   machines      three machines in namespaces: the guide's commands, and the loss of each machine under load
   current       contract tests, HTTP contract and the loss of each tier on RabbitMQ 4, Valkey and PostgreSQL 18
@@ -250,14 +254,26 @@ job_queues_through_a_kill() {
   ARMAZEM_CRASH_ROUNDS=1 pytests "Sidekiq, BullMQ and Celery through kill -9" release \
     tests/applications/test_no_job_is_lost.py::test_through_kill_9 -n 3
 }
+backlog_tests() {  # backlog_tests NAME PYTEST_OPTION…
+  packages php-cli php-redis php-laravel-framework ruby-sidekiq
+  build_release
+  pytests "$1" release tests/applications/backlogs -n 2 "${@:2}"
+}
+quick_large_calls() { backlog_tests "large calls of job libraries, in short" -k armazem -m "not slow"; }
+stage_backlogs() {
+  backlog_tests "large calls of job libraries" -k "large_calls and (armazem or 1gib or postgres and not slow)"
+}
+stage_weekend() { backlog_tests "the long weekend" -k "long_weekend and armazem"; }
+stage_weekend_1gib() { backlog_tests "the long weekend with 1 GiB" -k "long_weekend and 1gib"; }
 stage_applications() {
+  local software=(tests/applications --ignore tests/applications/backlogs)
   # Without Java, Maven, PHP, Ruby or Go their tests are skipped, with the reason.
   need_packages load php-cli php-redis php-symfony-cache php-laravel-framework ruby-sidekiq ruby-webrick prometheus-redis-exporter || true
   build_release
-  pytests "software for Redis" release tests/applications
+  pytests "software for Redis" release "${software[@]}"
   wait_for_cluster
   ARMAZEM_URL="$ARMAZEM_CLUSTER_URL" ARMAZEM_REDIS_URL="$ARMAZEM_CLUSTER_REDIS_URL" \
-    pytests "software for Redis on a cluster" release tests/applications -k "not with-key and not two-apis and not kill_9"
+    pytests "software for Redis on a cluster" release "${software[@]}" -k "not with-key and not two-apis and not kill_9"
 }
 stage_failover() { build_release; wait_for_cluster; pytests "the cluster loses tiers and nodes" release tests/e2e; }
 stage_machines() { need_packages machines; build_release; stop_cluster; pytests "several machines" release tests/machines; }
@@ -362,6 +378,7 @@ stage_ci() {
   short_simulation
   sanitized_units
   job_queues_through_a_kill
+  quick_large_calls
   rotate "$ARMAZEM_TEST_SEED" $((10#$minutes))
 }
 
