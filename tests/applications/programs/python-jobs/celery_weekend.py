@@ -27,7 +27,8 @@ def collect_results() -> None:
         result = chord([render.s(10) for _ in range(TENTH)], measure.s()).apply_async()
     expect(counts(), (TENTH, 0))
     with timed("worker, chord"), running_worker():
-        expect(result.get(), [TENTH, 10 * TENTH])
+        # Otherwise, Celery looks at every task of the chord again after each result.
+        expect(result.get(follow_parents=False), [TENTH, 10 * TENTH])
     expect(counts(), (0, 0))
     with timed("GroupResult.save, restore"):
         group = app.GroupResult.restore(result.parent.save().id)

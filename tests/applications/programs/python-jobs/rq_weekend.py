@@ -50,7 +50,9 @@ def fill_and_inspect() -> None:
         ids = queue.get_job_ids()
     expect(len(set(ids)), JOBS)
     with timed("Job.fetch_many"):
-        expect([job.id for job in Job.fetch_many(ids, redis)], ids)
+        for first in range(0, JOBS, BATCH):
+            batch = ids[first : first + BATCH]
+            expect([job.id for job in Job.fetch_many(batch, redis)], batch)
     with timed("get_jobs"):
         expect([job.id for job in queue.get_jobs(JOBS - TENTH, TENTH)], ids[-TENTH:])
     with timed("get_job_position"):
