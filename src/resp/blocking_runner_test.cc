@@ -130,6 +130,17 @@ TEST_F(BlockingRunnerTest, TheNextPopErasesAConfirmedEntry) {
   EXPECT_EQ(queue(), "*1\r\n" + bulk_of("unconfirmed"));
 }
 
+TEST_F(BlockingRunnerTest, TheNextPopAlsoErasesALargeEntry) {
+  const std::string large(20'000, 'x');
+  other_.ask("rpush queue " + large + " unconfirmed");
+  begin("blpop queue 0");
+  hand_over_.confirm(end().entry.value_or(0), large.size());
+  begin("blpop queue 0");
+  EXPECT_EQ(end().answer, popped("unconfirmed"));
+  crash();
+  EXPECT_EQ(other_.ask("llen queue"), ":1\r\n");
+}
+
 TEST_F(BlockingRunnerTest, AConfirmationSurvivesAPopThatFindsNothing) {
   other_.ask("rpush queue confirmed removed");
   begin("blpop queue 0");

@@ -164,6 +164,7 @@ void HandOver::Ticket::store(TransactionView& view, std::size_t key, Direction e
     put_text(entry, element.value);
   }
   erase_entries(view, *holder_, confirmed_);
+  erase_entries(view, *holder_, confirmed_large_);
   holder_->put(view, name_of_entry(id_), entry);
 }
 
@@ -188,6 +189,7 @@ HandOver::Ticket HandOver::begin_try() {
   const MutexLock lock(mutex_);
   ticket.id_ = ++last_id_;
   ticket.confirmed_ = take_last(confirmed_, erased_by_pop_max);
+  ticket.confirmed_large_ = take_last(confirmed_large_, 1);
   return ticket;
 }
 
@@ -197,6 +199,7 @@ void HandOver::end_try(const Ticket& ticket, Stored stored) {
   if (stored == Stored::yes) return;
   const MutexLock lock(mutex_);
   append_ids(confirmed_, ticket.confirmed_);
+  append_ids(confirmed_again_, ticket.confirmed_large_);
   if (stored == Stored::unknown) given_back_.push_back(ticket.id_);
 }
 
@@ -219,7 +222,8 @@ void HandOver::presume(EntryId entry) {
 
 bool HandOver::has_work() {
   const MutexLock lock(mutex_);
-  return !confirmed_.empty() || !confirmed_large_.empty() || !presumed_.empty() || !given_back_.empty();
+  return !confirmed_.empty() || !confirmed_large_.empty() || !confirmed_again_.empty() || !presumed_.empty() ||
+         !given_back_.empty();
 }
 
 void HandOver::tick(TaskScope& scope, MonotonicTime now) {
@@ -244,6 +248,7 @@ Task<Result<void>> HandOver::flush(Deadline deadline) {
     const MutexLock lock(mutex_);
     confirmed.swap(confirmed_);
     append_ids(confirmed, std::exchange(confirmed_large_, {}));
+    append_ids(confirmed, std::exchange(confirmed_again_, {}));
     presumed.swap(presumed_);
     given_back.swap(given_back_);
   }
@@ -253,7 +258,7 @@ Task<Result<void>> HandOver::flush(Deadline deadline) {
   const Result<void> erased = co_await settle(confirmed, false, deadline);
   const MutexLock lock(mutex_);
   for (const EntryId id : confirmed) {
-    (std::ranges::binary_search(presumed, id) ? given_back_ : confirmed_large_).push_back(id);
+    (std::ranges::binary_search(presumed, id) ? given_back_ : confirmed_again_).push_back(id);
   }
   append_ids(given_back_, given_back);
   co_return returned ? erased : returned;

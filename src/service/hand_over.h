@@ -47,7 +47,9 @@ class HandOver {
     friend class HandOver;
     std::shared_ptr<const LeaseHolder> holder_;
     EntryId id_ = 0;
-    std::vector<EntryId> confirmed_;  // `store` erases these entries.
+    // `store` erases these entries.
+    std::vector<EntryId> confirmed_;
+    std::vector<EntryId> confirmed_large_;
   };
 
   // Both must outlive it.
@@ -94,7 +96,8 @@ class HandOver {
   Mutex mutex_;
   EntryId last_id_ GUARDED_BY(mutex_) = 0;
   std::vector<EntryId> confirmed_ GUARDED_BY(mutex_);
-  std::vector<EntryId> confirmed_large_ GUARDED_BY(mutex_);  // Erasing them would load too much for a pop.
+  std::vector<EntryId> confirmed_large_ GUARDED_BY(mutex_);  // A pop erases only one of these, because it loads it.
+  std::vector<EntryId> confirmed_again_ GUARDED_BY(mutex_);  // Erasing these has failed, so no pop may depend on it.
   std::vector<EntryId> presumed_ GUARDED_BY(mutex_);
   std::vector<EntryId> given_back_ GUARDED_BY(mutex_);
 };
