@@ -207,9 +207,6 @@ struct ServerNode {
     services.hand_over = settings.redis_pop_at_most_once ? nullptr : &hand_over;
     services.script_time_max = settings.script_time;
     services.may_flush_database_0 = settings.redis_allow_flush;
-    if (settings.store == StoreKind::rocksdb) {
-      services.estimate_keys = [] { return static_cast<std::uint64_t>(metric_value("armazem_store_keys")); };
-    }
     return services;
   }
 

@@ -42,7 +42,6 @@ struct Services {
   Broker* broker = nullptr;  // It must be set before the first command.
   Introspection* introspection = nullptr;  // It must be set before the first connection.
   bool is_alone = true;  // No other process uses the store.
-  std::function<std::uint64_t()> estimate_keys = nullptr;  // null: the store has no estimate
   WaiterLines* waiters = nullptr;  // Connections need it.
   HandOver* hand_over = nullptr;  // It is null if the hand-over is turned off.
   MonotonicTime started = MonotonicClock::now();

@@ -7,6 +7,7 @@
 
 #include "algorithms/pattern.h"
 #include "async/turns.h"
+#include "core/byte_codec.h"
 #include "core/redis_names.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
@@ -23,7 +24,7 @@
 namespace armazem::resp {
 namespace {
 
-constexpr std::chrono::seconds count_time{1};
+constexpr std::size_t bulk_frame_bytes = 8;
 constexpr std::size_t matching_work_max = std::size_t{2} << 20;  // between two turns: a few milliseconds
 
 // The keys of one database that begin alike, and for which the API key has `wanted`, a page at a time.
@@ -146,39 +147,36 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
 
 // ---- KEYS and DBSIZE
 
+// Each page has its own deadline. After that of the first, a walk goes on only while the client waits for it.
+bool is_abandoned(Session& session, Deadline of_first_page) {
+  return of_first_page.expired(MonotonicClock::now()) && !session.outlet->stays_open();
+}
+
 Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
   if (!is_usable_pattern(arguments[1], reply)) co_return;
   if (!session.identity.may_somewhere(Right::read, "keys")) co_return reply.error(no_permission_for_key);
   const Deadline deadline = session.deadline();
-  std::vector<std::string> names;
-  std::size_t bytes = 0;
+  std::string names;  // Each has its length before it.
+  std::size_t count = 0;
   for (KeyPages pages(session, session.database, needs::sight, literal_beginning(arguments[1])); !pages.ended();) {
-    auto found = co_await pages.next(arguments[1], deadline);
-    const bool too_slow = !found && found.error().code == ErrorCode::deadline_exceeded;
-    if (!found && !too_slow) co_return reply.error(store_error(found.error()));
-    if (too_slow || !session.shares.hold_answer(bytes)) co_return reply.error("ERR too many keys for KEYS; use SCAN");
-    for (KeyPages::Found& one : *found) {
-      bytes += 2 * one.name.size() + sizeof(std::string);
-      names.push_back(std::move(one.name));
+    auto found = co_await pages.next(arguments[1], session.deadline());
+    if (!found) co_return reply.error(store_error(found.error()));
+    if (is_abandoned(session, deadline) || !session.shares.hold_answer(2 * names.size() + count * bulk_frame_bytes)) {
+      co_return reply.error("ERR too many keys for KEYS; use SCAN");
     }
+    for (const KeyPages::Found& one : *found) put_text(names, one.name);
+    count += found->size();
   }
-  reply.array(names.size());
-  for (const std::string& name : names) reply.bulk(name);
+  reply.array(count);
+  for (ByteReader rest(names); count > 0; --count) reply.bulk(rest.text(names.size()));
 }
 
-// Each page has its own deadline. After that of the first, the count goes on only while the client waits for it.
 Task<void> dbsize(Session& session, Arguments /*arguments*/, Reply& reply) {
   if (!session.identity.may_somewhere(Right::read, "dbsize")) co_return reply.error(no_permission_for_key);
   const Deadline deadline = session.deadline();
-  const MonotonicTime estimate_at = MonotonicClock::now() + count_time;
-  const bool may_estimate = session.services.estimate_keys && session.database == 0 &&
-                            !missing_right(session.identity.api_key(), needs::sight, "");
   std::uint64_t count = 0;
   for (KeyPages pages(session, session.database, needs::sight, ""); !pages.ended();) {
-    if (may_estimate && MonotonicClock::now() > estimate_at) {
-      co_return reply.integer(std::max(count, session.services.estimate_keys()));
-    }
-    if (deadline.expired(MonotonicClock::now()) && !session.outlet->stays_open()) {
+    if (is_abandoned(session, deadline)) {
       co_return reply.error("ERR too many keys to count in time; there are at least " + std::to_string(count));
     }
     const auto found = co_await pages.next("*", session.deadline());
