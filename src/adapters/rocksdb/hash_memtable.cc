@@ -1,5 +1,8 @@
 #include "adapters/rocksdb/hash_memtable.h"
 
+#include <rocksdb/comparator.h>
+#include <rocksdb/options.h>
+
 #include <algorithm>
 #include <array>
 #include <cstddef>
@@ -153,6 +156,13 @@ class HashMemtable final : public rocksdb::MemTableRep {
 class HashMemtables final : public rocksdb::MemTableRepFactory {
  public:
   [[nodiscard]] const char* Name() const override { return "HashMemtables"; }
+
+  [[nodiscard]] rocksdb::Status ValidateOptions(const rocksdb::DBOptions& /*database*/,
+                                                const rocksdb::ColumnFamilyOptions& family) const override {
+    if (family.comparator == rocksdb::BytewiseComparator() && !family.prefix_extractor) return rocksdb::Status::OK();
+    return rocksdb::Status::InvalidArgument(
+        "the hash write buffer needs the bytewise comparator and no prefix extractor");
+  }
 
   using MemTableRepFactory::CreateMemTableRep;
   rocksdb::MemTableRep* CreateMemTableRep(const rocksdb::MemTableRep::KeyComparator& /*order*/,

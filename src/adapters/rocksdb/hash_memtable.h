@@ -1,8 +1,8 @@
 // A write buffer for RocksDB that finds keys by a hash, and sorts them only for a scan or a flush (docs/adr/0027).
 //
 // It changes nothing that is stored: the log, the tables, recovery and snapshots are RocksDB's own. It uses only
-// RocksDB's public headers. The family must have the bytewise comparator and no prefix extractor, and the database must
-// have `allow_concurrent_memtable_write` off.
+// RocksDB's public headers. The database must have `allow_concurrent_memtable_write` off. Its order is bytewise, so it
+// refuses to open a family with another comparator, or with a prefix extractor.
 #pragma once
 
 #include <rocksdb/memtablerep.h>

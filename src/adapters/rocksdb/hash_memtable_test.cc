@@ -2,6 +2,8 @@
 #include "adapters/rocksdb/hash_memtable.h"
 
 #include <gtest/gtest.h>
+#include <malloc.h>
+#include <rocksdb/comparator.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/write_buffer_manager.h>
@@ -210,6 +212,30 @@ TEST(HashMemtable, ReadersSeeWholeBatchesBesideAWriter) {
     EXPECT_TRUE(db->Write({}, &batch).ok());
     written = number;
   }
+}
+
+TEST(HashMemtableOptions, AnotherOrderIsRefused) {
+  const std::unique_ptr<rocksdb::Env> env(rocksdb::NewMemEnv(rocksdb::Env::Default()));
+  rocksdb::Options options;
+  options.env = env.get();
+  options.create_if_missing = true;
+  options.allow_concurrent_memtable_write = false;
+  options.memtable_factory = hash_memtables();
+  options.comparator = rocksdb::ReverseBytewiseComparator();
+  rocksdb::DB* opened = nullptr;
+  const rocksdb::Status status = rocksdb::DB::Open(options, "/data", OpenedInto(opened));
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  EXPECT_NE(status.ToString().find("bytewise"), std::string::npos) << status.ToString();
+}
+
+// RocksDB takes them for a part of its arena, and only calls their destructors.
+TEST(HashMemtableIterators, FreeTheirMemory) {
+  constexpr std::size_t iterators = 20'000;
+  const MemoryDatabase database(true);
+  ASSERT_TRUE(database->Put({}, "key", "value").ok());
+  const std::size_t before = mallinfo2().uordblks;
+  for (std::size_t i = 0; i < iterators; ++i) database.iterator()->SeekToFirst();
+  EXPECT_LT(mallinfo2().uordblks, before + iterators * sizeof(void*));
 }
 
 }  // namespace
