@@ -96,6 +96,7 @@ bool Container::should_be_paged() const noexcept {
 Collection Container::begin_pages() {
   Head& head = head_.emplace();
   head.id = view_->new_collection_id();
+  head.has_sizes = view_->workspace().takes_sized_heads();
   head.trees.resize(row_of(shape_).trees);
   changed_ = true;
   return std::exchange(flat_, {});
@@ -144,7 +145,9 @@ void Container::store() {
 Head& Container::head() noexcept { return *head_; }
 
 Tree Container::tree(std::size_t which, Tree::Order order) noexcept {
-  return {view_->workspace(), *head_, which, order, view_->page_bytes()};
+  const bool is_index = which > 0 && which + 1 == head_->trees.size();
+  const std::optional<Shape> sized_as = head_->has_sizes && !is_index ? std::optional(shape_) : std::nullopt;
+  return {view_->workspace(), *head_, which, order, view_->page_bytes(), sized_as};
 }
 
 std::string Container::key_of(std::string_view name) const { return key_of_name(head_->id, shape_, name); }

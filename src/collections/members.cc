@@ -35,7 +35,7 @@ Collection Members::in_order(Collection members) {
 
 std::optional<Collection> Members::all_within(std::size_t bytes_max) {
   if (!is_paged()) return flat_;
-  if (size() > bytes_max) return std::nullopt;
+  if (size() > bytes_max || head().flat_size() > bytes_max) return std::nullopt;
   Collection members;
   std::size_t bytes = 0;
   bool are_all_large = true;

@@ -47,9 +47,16 @@ class Tree {
   // About what one operation on one entry costs, for Workspace::work.
   static constexpr std::size_t operation_work = 512;
 
-  // `workspace` and `head` must outlive the tree. `which` is its index in the head.
-  Tree(Workspace& workspace, Head& head, std::size_t which, Order order, std::size_t page_bytes) noexcept
-      : workspace_(workspace), head_(head), root_(head.trees[which]), order_(order), page_bytes_(page_bytes) {}
+  // `workspace` and `head` must outlive the tree. `which` is its index in the head. With `sized_as`, its entries are
+  // members of that shape, and it keeps TreeRoot::flat_bytes.
+  Tree(Workspace& workspace, Head& head, std::size_t which, Order order, std::size_t page_bytes,
+       std::optional<Shape> sized_as) noexcept
+      : workspace_(workspace),
+        head_(head),
+        root_(head.trees[which]),
+        order_(order),
+        page_bytes_(page_bytes),
+        sized_as_(sized_as) {}
 
   [[nodiscard]] std::uint64_t size() const noexcept { return root_.count; }
 
@@ -120,6 +127,9 @@ class Tree {
   [[nodiscard]] PageChild child_of(const PageSlot& slot) const noexcept;
   [[nodiscard]] static End end_at(const Path& path) noexcept;
   void add_to_counts(const Path& path, int difference);
+  [[nodiscard]] std::size_t flat_bytes_of(PageEntry entry) const noexcept;
+  void subtract_entries(const PageView& leaf, RankRange range) noexcept;
+  void subtract_child(const PageView& parent, std::size_t index, bool is_whole_range);
   void insert_at(Path& path, PageEntry entry);
   void replace_at(Path& path, PageEntry entry);
   [[nodiscard]] std::vector<Piece> add_leaf_beside(const PageSlot& leaf, PageEntry entry, End end);
@@ -134,6 +144,8 @@ class Tree {
   TreeRoot& root_;
   const Order order_;
   const std::size_t page_bytes_;
+  const std::optional<Shape> sized_as_;
+  std::uint64_t erased_unread_ = 0;  // It counts entries during the erasure of a range.
 };
 
 }  // namespace armazem

@@ -24,6 +24,33 @@ std::string leaf_of(PageEntry entry) {
 
 }  // namespace
 
+// ---- sizes
+
+std::size_t Tree::flat_bytes_of(PageEntry entry) const noexcept {
+  if (!sized_as_) return 0;
+  if (order_ == Order::by_position) return flat_size_of({entry.value}, *sized_as_);
+  if (order_ == Order::by_key) entry.key.remove_prefix(std::min(entry.key.size(), name_hash_bytes));
+  return flat_size_of({entry.key, entry.value}, *sized_as_);
+}
+
+void Tree::subtract_entries(const PageView& leaf, RankRange range) noexcept {
+  for (std::size_t i = range.first; sized_as_ && i < range.first + range.count; ++i) {
+    root_.flat_bytes -= std::min<std::uint64_t>(root_.flat_bytes, flat_bytes_of(leaf.entry(i)));
+  }
+}
+
+// A pop has just read its element, so looking at that again costs nothing.
+void Tree::subtract_child(const PageView& parent, std::size_t index, bool is_whole_range) {
+  if (!sized_as_) return;
+  if (!is_whole_range || parent.child(index).count > 1) {
+    erased_unread_ += parent.child(index).count;
+    return;
+  }
+  const PageSlot* below = load_child(parent, index);
+  while (below != nullptr && !PageView(below->bytes).is_leaf()) below = load_child(PageView(below->bytes), 0);
+  if (below != nullptr) subtract_entries(PageView(below->bytes), {0, 1});
+}
+
 // ---- inserting
 
 bool Tree::put(PageEntry entry) {
@@ -75,6 +102,7 @@ void Tree::add_to_counts(const Path& path, int difference) {
 
 void Tree::insert_at(Path& path, PageEntry entry) {
   add_to_counts(path, 1);
+  root_.flat_bytes += flat_bytes_of(entry);
   if (path.empty()) {
     root_.page = add_page(leaf_of(entry)).name.number;
     return;
@@ -91,6 +119,8 @@ void Tree::replace_at(Path& path, PageEntry entry) {
   PageSlot& leaf = *path.back().page;
   const std::string_view old = PageView(leaf.bytes).entry(path.back().index).value;
   if (old == entry.value) return;
+  subtract_entries(PageView(leaf.bytes), {path.back().index, 1});
+  root_.flat_bytes += flat_bytes_of(entry);
   std::string& bytes = workspace_.edit(leaf, entry.value.size() - std::min(entry.value.size(), old.size()));
   erase_entries(bytes, path.back().index, 1);
   insert_entry(bytes, path.back().index, entry);
@@ -166,6 +196,7 @@ bool Tree::erase(std::string_view key) {
   Path path;
   if (!descend_to_key(key, path) || !is_at(path, key)) return false;
   add_to_counts(path, -1);
+  subtract_entries(PageView(path.back().page->bytes), {path.back().index, 1});
   for (; !path.empty() && PageView(path.back().page->bytes).size() == 1; path.pop_back()) {
     workspace_.remove(*path.back().page);
   }
@@ -191,6 +222,11 @@ void Tree::erase(RankRange range) {
   PageSlot* const root = load_root();
   if (root == nullptr) return;
   root_.count -= erase_below(*root, range, root_.count);
+  if (const std::uint64_t unread = std::exchange(erased_unread_, 0); unread > 0) {
+    // These are taken to be of the mean size.
+    root_.flat_bytes =
+        static_cast<std::uint64_t>(__uint128_t{root_.flat_bytes} * root_.count / (__uint128_t{root_.count} + unread));
+  }
   collapse(*root);
 }
 
@@ -204,6 +240,7 @@ std::uint64_t Tree::erase_below(PageSlot& slot, RankRange range, std::uint64_t t
       workspace_.note(Obstacle::damaged);
       return 0;
     }
+    subtract_entries(page, range);
     erase_entries(bytes, range.first, range.count);
     return range.count;
   }
@@ -218,6 +255,7 @@ std::uint64_t Tree::erase_below(PageSlot& slot, RankRange range, std::uint64_t t
     if (begin >= end || end > child.count) {
       workspace_.note(Obstacle::damaged);
     } else if (end - begin == child.count) {
+      subtract_child(page, i, child.count == range.count);
       workspace_.drop({head_.id, child.number});
       dropped = {dropped.count == 0 ? i : dropped.first, dropped.count + 1};
       erased += child.count;

@@ -3,11 +3,12 @@
 // A head has ValueForm::paged and the content type of its shape. Its bytes:
 //
 //   byte   what
-//   0      format: 0x01, or 0x02 if it has a state
+//   0      format: 0x01, plus 1 if it has a state, plus 2 if it has sizes
 //   1..16  the collection's id
 //   -      the next page number, varint; numbers begin with 1 and are never used again
-//   -      only in format 0x02: a varint length and the state
-//   -      for each tree, the number of its root page and its number of entries, varints; both are 0 if it is empty
+//   -      only with a state: a varint length and the state
+//   -      for each tree, the number of its root page and its number of entries, varints; both are 0 if it is empty.
+//          With sizes, TreeRoot::flat_bytes follows as a third varint
 //
 // A page is a record under the internal key "page ", the id, and its number in 8 bytes, big-endian. An inner page has
 // ValueForm::paged as well, because the sweep needs its bytes.
@@ -32,6 +33,9 @@ using CollectionId = std::array<char, 16>;
 struct TreeRoot {
   std::uint64_t page = 0;
   std::uint64_t count = 0;
+  // Its entries take this much in the flat form. It is 0 for an index. Of a list or a stream it can be an estimate,
+  // because a trim drops pages without reading them.
+  std::uint64_t flat_bytes = 0;
 };
 
 struct Head {
@@ -41,6 +45,7 @@ struct Head {
   std::uint64_t next_page = 1;
   boost::container::static_vector<TreeRoot, trees_max> trees;
   std::string state = {};  // Only a stream has one (core/stream_members.h).
+  bool has_sizes = false;  // Otherwise TreeRoot::flat_bytes means nothing. It never changes for one collection.
 
   [[nodiscard]] std::string encode() const;
   // Returns nullopt if these bytes are no head.
@@ -50,7 +55,12 @@ struct Head {
 
   // Returns the number of members, or of the entries of a stream.
   [[nodiscard]] std::uint64_t count() const noexcept { return trees.front().count; }
+  // Returns the size of the flat form, or 0 if it has no sizes.
+  [[nodiscard]] std::uint64_t flat_size() const noexcept;
 };
+
+// The same for its bytes. It is 0 if they are no head.
+[[nodiscard]] std::uint64_t flat_size_in_head(std::string_view bytes);
 
 // In a tree of names, each key begins with a hash of this size (collections/name_hash.h).
 inline constexpr std::size_t name_hash_bytes = 5;

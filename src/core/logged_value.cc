@@ -2,6 +2,7 @@
 
 #include <boost/container/small_vector.hpp>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -89,8 +90,8 @@ class SmallTreeReader {
 }  // namespace
 
 std::optional<Value> logged_value(Workspace& workspace, const Head& head, Shape shape) {
-  if (!is_ordered_by_name(shape) || head.count() == 0 || head.count() > limits::change_value_bytes_max)
-    return std::nullopt;
+  const bool is_too_large = std::max(head.count(), head.flat_size()) > limits::change_value_bytes_max;
+  if (!is_ordered_by_name(shape) || head.count() == 0 || is_too_large) return std::nullopt;
   SmallTreeReader reader(workspace, head, shape);
   std::optional<Collection> members = reader.read() && !workspace.is_void() ? reader.members() : std::nullopt;
   if (!members) return std::nullopt;

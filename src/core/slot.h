@@ -112,6 +112,8 @@ class RecordSource {
 
   // Returns false while programs may use the store that know no heads, lists and sorted sets.
   [[nodiscard]] virtual bool takes_new_forms() const noexcept { return true; }
+  // Returns false if programs may use the store that know no heads with sizes.
+  [[nodiscard]] virtual bool takes_sized_heads() const noexcept { return true; }
 };
 
 }  // namespace armazem

@@ -64,6 +64,10 @@ std::optional<std::uint64_t> place_of(std::string_view key, const Record& record
   return place_in(Lane::release, record.version.ms() + short_retention_ms);
 }
 
+bool is_anonymous_delete(std::string_view key, const Record& record) noexcept {
+  return record.tombstone && !Key::is_internal(key) && was_deleted(record) && record.history.is_anonymous();
+}
+
 std::optional<std::uint64_t> retention_start_ms(const Record& record) noexcept {
   if (record.tombstone) return record.version.ms();
   if (!record.expires_at_ms) return std::nullopt;

@@ -37,6 +37,10 @@ inline constexpr std::uint64_t lane_time_max = (std::uint64_t{1} << lane_shift) 
 // Where a write puts the record; nullopt: it stays for ever.
 [[nodiscard]] std::optional<std::uint64_t> place_of(std::string_view key, const Record& record) noexcept;
 
+// Returns whether it is the tombstone of a delete that no client can repeat or ask for, as those of Redis commands are.
+// Nothing happens to it but its removal after the retention, so a store may do without its place.
+[[nodiscard]] bool is_anonymous_delete(std::string_view key, const Record& record) noexcept;
+
 [[nodiscard]] constexpr std::uint64_t place_of_dropped_page(std::uint64_t now_ms) noexcept {
   return place_in(Lane::release, now_ms);
 }

@@ -79,6 +79,7 @@ class Workspace {
   // that a void pass ignores, so it should stop.
   [[nodiscard]] bool is_stuck() const noexcept { return repeated_misses_ > repeated_misses_max; }
   [[nodiscard]] bool takes_new_forms() const noexcept { return source_.takes_new_forms(); }
+  [[nodiscard]] bool takes_sized_heads() const noexcept { return source_.takes_sized_heads(); }
 
   // These count for the running transaction.
   [[nodiscard]] std::size_t loaded_bytes() const noexcept { return loaded_bytes_; }

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "core/apply.h"
+#include "core/result.h"
 #include "core/seeded_hash.h"
 #include "core/time.h"
 #include "core/transaction.h"
@@ -45,6 +46,16 @@ struct BatchResult {
   std::vector<std::pair<Key, Record>> changed;  // by transactions, as the batch left them; only if it asks for them
   std::vector<std::chrono::nanoseconds> run_times;  // Each transaction has run for this long.
   std::chrono::nanoseconds load_time{0};  // A store that reads on the caller's thread has read for this long.
+  std::optional<Error> refusal;  // If it is set, the items that are `refused` have met this error, and may pass later.
+
+  [[nodiscard]] Result<Outcome> outcome_of(std::size_t mutation) const {
+    if (refusal && outcomes[mutation].verdict == Verdict::refused) return fail(*refusal);
+    return outcomes[mutation];
+  }
+  [[nodiscard]] Result<Ending> ending_of(std::size_t transaction) const {
+    if (refusal && endings[transaction] == Ending::refused) return fail(*refusal);
+    return endings[transaction];
+  }
 };
 
 // The items of a batch in the order of their decision. An item is the index of a mutation, or the number of mutations

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -85,6 +86,17 @@ struct ExpireReport {
 // Ready if `writing` is.
 Task<Result<std::vector<Outcome>>> outcomes_of(Task<Result<BatchResult>> writing);
 
+// The store as it was at one moment, for a reader that needs many calls. While it lives, the store keeps what is
+// overwritten or deleted. It must not outlive the store. Its calls fail as unavailable if the store had to give it up.
+class StoreMoment {
+ public:
+  virtual ~StoreMoment() = default;
+
+  // These work as those of Store do, but the moment's own time decides what has expired.
+  virtual Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) = 0;
+  virtual Task<Result<Ending>> read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) = 0;
+};
+
 class Store {
  public:
   virtual ~Store() = default;
@@ -116,12 +128,16 @@ class Store {
   // One page of live records. Not a snapshot across pages: a key written meanwhile appears if it lies after the cursor.
   virtual Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) = 0;
 
+  // The moment has every write that had ended before the call. It is null if this store cannot hold one.
+  virtual Task<Result<std::unique_ptr<StoreMoment>>> hold_moment(Deadline) { co_return std::unique_ptr<StoreMoment>(); }
+
   // One small step of core/sweep.h: announces expiries in the change log, and removes values and pages. Notes the trusted
   // time durably now and then. Safe beside any other call, also of other processes; each expiry is announced by one.
   virtual Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) = 0;
 
   // Removes old tombstones in one small step. Safe beside any other call. The store's clock must agree that they are
-  // old: one process whose clock is ahead must not delete what proves that a write was applied.
+  // old: one process whose clock is ahead must not delete what proves that a write was applied. A store may
+  // remove the tombstones of anonymous deletes later, without counting them.
   virtual Task<Result<PurgeReport>> purge(PurgeRequest request, Deadline deadline) = 0;
 
   // The wall clock of the store's own machine, in Unix microseconds. nullopt: the store runs in this process.

@@ -79,10 +79,8 @@ Task<void> GroupCommit::run() {
       const std::chrono::nanoseconds waited = time_.now() - now - charge(writes, transactions, *decided);
       work_time = std::clamp<std::chrono::nanoseconds>(waited, options_.work_time_min, options_.work_time_max);
     }
-    writes.answer(
-        [&](std::size_t i) { return decided ? Result<Outcome>(decided->outcomes[i]) : fail(decided.error()); });
-    transactions.answer(
-        [&](std::size_t i) { return decided ? Result<Ending>(decided->endings[i]) : fail(decided.error()); });
+    writes.answer([&](std::size_t i) { return decided ? decided->outcome_of(i) : fail(decided.error()); });
+    transactions.answer([&](std::size_t i) { return decided ? decided->ending_of(i) : fail(decided.error()); });
     co_await yield_now();
   }
 }

@@ -7,6 +7,7 @@ import pytest
 
 from compatibility.recorded import assert_usable, assert_whole, clock, expected_of, fixtures, unpack
 from compatibility.sample import transact
+from support.wait import until
 from support.watching import EventStream, wait_for_a_sweep
 
 
@@ -45,6 +46,27 @@ def test_receipts_give_their_answers(name, start_server, make_client, tmp_path):
     client = make_client(start_server(*clock(hours=1 / 60), data=unpack(name, tmp_path / "data")))
     for before in expected_of(name)["transactions"]:
         assert transact(client, before) == before["results"]
+
+
+@pytest.mark.parametrize("name", fixtures("data-stopped.tar.gz"))
+def test_an_old_tombstone_does_not_hide_a_new_one(name, start_server, make_client, tmp_path):
+    """Before format 5, tombstones lay among the records, which are read first."""
+    server = start_server(*clock(), data=unpack(name, tmp_path / "data"))
+    assert make_client(server).delete("deleted", {"Idempotency-Key": "again"}).status == 404
+    server.kill()
+    client = make_client(server.restart())
+    assert client.put("deleted", b"new").status == 201
+    assert client.delete("deleted", {"Idempotency-Key": "again"}).status == 404
+    assert client.get_raw("deleted").body == b"new"
+
+
+@pytest.mark.parametrize("name", fixtures("data-stopped.tar.gz"))
+def test_an_old_tombstone_is_purged(name, start_server, make_client, tmp_path):
+    eager = "--purge-interval", "100ms", "--clock-trusted-after", "0s"
+    client = make_client(start_server(*clock(hours=25), *eager, data=unpack(name, tmp_path / "data")))
+    operation = f"/operations/{expected_of(name)['tombstones']['deleted']['version']}?key=deleted"
+    until(lambda: "effect" not in client.request("GET", operation).json(), 30, "the delete is forgotten")
+    assert (client.get("deleted").status, client.get("text").status) == (404, 200)
 
 
 def test_age_removes_nothing_from_the_change_log(start_server):

@@ -72,6 +72,32 @@ TEST_F(DiskFull, BelowTheReserveWritesAreRefusedAndReadsGoOn) {
   EXPECT_TRUE(health(*store).ok);
 }
 
+TEST_F(DiskFull, ABatchThatWouldReachIntoTheReserveLosesOnlyItsPuts) {
+  RocksdbOptions options = options_at(disk_.sub("data"));
+  options.reserve_bytes = std::uint64_t{64} << 20;
+  const auto store = open(options);
+  ASSERT_TRUE(apply(*store, {put("old", "v", 1)}).has_value());
+  Batch batch{{put("large", std::string(std::size_t{20} << 20, 'x'), 2), remove("old", 3)}};
+  const BatchResult result = executor_.run(store->write(std::move(batch), {}, soon())).value();
+  ASSERT_FALSE(result.outcome_of(0).has_value());
+  EXPECT_EQ(result.outcome_of(0).error().code, ErrorCode::storage_full);
+  EXPECT_EQ(result.outcome_of(1).value().effect, Effect::deleted);
+  EXPECT_EQ(bytes(*store, "large"), "(none)");
+}
+
+TEST_F(DiskFull, ABatchThatIsLargerThanTheChangeLogLeavesTheEndOfTheLog) {
+  RocksdbOptions options = options_at(disk_.sub("data"));
+  options.change_log_bytes_max = std::size_t{2} << 20;
+  auto store = open(options);
+  std::vector<Mutation> batch;
+  while (++written_ <= 1'000) batch.push_back(put(std::to_string(written_), incompressible().substr(0, 4'000), 1));
+  ASSERT_TRUE(apply(*store, std::move(batch)).has_value());
+  store.reset();
+  store = open(options);
+  EXPECT_TRUE(eventually([&] { return executor_.run(store->read_changes({0, 1}, soon())).value().changes.empty(); }));
+  EXPECT_EQ(executor_.run(store->read_changes({999, 1}, soon())).value().changes.size(), 1U);
+}
+
 TEST_F(DiskFull, ExpiryMakesRoomWithoutARestart) {
   RocksdbOptions options = options_at(disk_.sub("data"));
   options.reserve_bytes = std::uint64_t{32} << 20;

@@ -71,6 +71,17 @@ TEST_F(RocksdbFault, TheFirstWriteAfterARecoveryMayFailToo) {
   EXPECT_EQ(bytes(*after_power_loss(), "k"), "after");
 }
 
+TEST_F(RocksdbFault, AMomentEndsWhenTheDatabaseIsOpenedAgain) {
+  ASSERT_TRUE(put_works("k", "before"));
+  const auto moment = executor_.run(store_->hold_moment(soon())).value();
+  ASSERT_TRUE(put_works("k", "after"));
+  EXPECT_EQ(executor_.run(moment->scan({}, soon())).value().entries.at(0).record.value.bytes, "before");
+  file_system_->fail_appends(".log", 1);
+  ASSERT_EQ(error_of_put("k", "failed"), ErrorCode::outcome_unknown);
+  ASSERT_TRUE(eventually([&] { return health(*store_).ok; }));
+  EXPECT_FALSE(executor_.run(moment->scan({}, soon())).has_value());
+}
+
 TEST_F(RocksdbFault, HealthAloneBringsTheStoreBack) {
   ASSERT_TRUE(put_works("k", "kept"));
   file_system_->fail_appends(".log", 1);

@@ -134,7 +134,9 @@ class RocksdbOpen : public RocksdbTest {
   void set_format(const std::string& text) {
     rocksdb::DBOptions options;
     std::vector<rocksdb::ColumnFamilyDescriptor> families;
-    for (const char* name : {"default", "records", "purge", "changes", "meta"}) families.push_back({name, {}});
+    for (const char* name : {"default", "records", "purge", "changes", "meta", "tombstones"}) {
+      families.push_back({name, {}});
+    }
     std::vector<rocksdb::ColumnFamilyHandle*> handles;
     rocksdb::DB* opened = nullptr;
     ASSERT_TRUE(rocksdb::DB::Open(options, data(), families, &handles, &opened).ok());
@@ -148,13 +150,16 @@ class RocksdbOpen : public RocksdbTest {
     set_format("1");
     rocksdb::DBOptions options;
     std::vector<rocksdb::ColumnFamilyDescriptor> families;
-    for (const char* name : {"default", "records", "purge", "changes", "meta"}) families.push_back({name, {}});
+    for (const char* name : {"default", "records", "purge", "changes", "meta", "tombstones"}) {
+      families.push_back({name, {}});
+    }
     std::vector<rocksdb::ColumnFamilyHandle*> handles;
     rocksdb::DB* opened = nullptr;
     ASSERT_TRUE(rocksdb::DB::Open(options, data(), families, &handles, &opened).ok());
     const std::unique_ptr<rocksdb::DB> db(opened);
     ASSERT_TRUE(db->Delete({}, handles[4], "change_log").ok());
     ASSERT_TRUE(db->DropColumnFamily(handles[3]).ok());
+    ASSERT_TRUE(db->DropColumnFamily(handles[5]).ok());
     for (auto* handle : handles) ASSERT_TRUE(db->DestroyColumnFamilyHandle(handle).ok());
   }
 
@@ -215,8 +220,8 @@ TEST_F(RocksdbOpen, FinishesACreationThatWasCutShort) {
 
 TEST_F(RocksdbOpen, RefusesANewerFormat) {
   make_database();
-  set_format("5");
-  expect_refused(ErrorCode::precondition, "has format 5");
+  set_format("6");
+  expect_refused(ErrorCode::precondition, "has format 6");
 }
 
 TEST_F(RocksdbOpen, ADatabaseOfFormat1GetsAChangeLog) {

@@ -32,6 +32,8 @@ class FetchedRows final : public RecordSource {
   void load_page(PageSlot& page) override;
   std::optional<KeyListing> list_keys(const KeyQuery& query) override;
   [[nodiscard]] bool takes_new_forms() const noexcept override { return takes_new_forms_; }
+  // Schema 3 is shared with 0.3.0.
+  [[nodiscard]] bool takes_sized_heads() const noexcept override { return false; }
 
   struct Round {
     std::optional<PgFailure> failure = {};

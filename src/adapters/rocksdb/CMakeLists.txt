@@ -8,6 +8,7 @@ armazem_layer(rocksdb
     damaged_files.cc
     data_directory.cc
     database.cc
+    disk_space.cc
     engine.cc
     entry_index.cc
     examination.cc
@@ -17,15 +18,23 @@ armazem_layer(rocksdb
     log_checker.cc
     log_files.cc
     noted_time.cc
+    reclaimer.cc
     record_codec.cc
     record_reads.cc
     record_sweep.cc
     record_writer.cc
+    reserve_rules.cc
+    reserve_writes.cc
     rocksdb_store.cc
     synced_mark.cc
     writer_pages.cc
   USES armazem_ports armazem_io
   PRIVATE_USES armazem_collections armazem_message_codec armazem_rocksdb_driver)
+
+armazem_test(reserve_rules_test
+  LABEL unit
+  SOURCES reserve_rules_test.cc
+  USES armazem_rocksdb)
 
 armazem_test(hash_memtable_test
   LABEL unit

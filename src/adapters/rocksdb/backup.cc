@@ -62,6 +62,12 @@ Result<std::unique_ptr<Engine>> create_target(RocksdbOptions options, const fs::
 
 constexpr std::size_t batch_bytes = std::size_t{1} << 20;
 
+// Whether the key was written again after its tombstone.
+bool is_hidden(const Engine& source, const rocksdb::Slice& key) {
+  rocksdb::PinnableSlice record;
+  return source.db->Get(rocksdb::ReadOptions(), source.records(), key, &record).ok();
+}
+
 Result<BackupReport> copy_family(const Engine& source, const Engine& target, FamilyIndex family) {
   rocksdb::ReadOptions all;
   all.fill_cache = false;
@@ -79,6 +85,7 @@ Result<BackupReport> copy_family(const Engine& source, const Engine& target, Fam
   BackupReport report;
   rocksdb::Status status;
   for (from->SeekToFirst(); from->Valid() && status.ok(); from->Next()) {
+    if (family == tombstones_at && is_hidden(source, from->key())) continue;
     status = batch.Put(target.families[family], from->key(), from->value());
     ++report.records;
     report.bytes += from->key().size() + from->value().size();
@@ -108,6 +115,12 @@ Result<BackupReport> copy(const RocksdbOptions& from, const fs::path& into) {
   if (!target) return fail(target.error());
   auto report = copy_family(**source, **target, records_at);
   if (!report) return report;
+  if ((*source)->has(tombstones_at)) {
+    auto tombstones = copy_family(**source, **target, tombstones_at);
+    if (!tombstones) return tombstones;
+    report->records += tombstones->records;
+    report->bytes += tombstones->bytes;
+  }
   if (auto purge_entries = copy_family(**source, **target, purge_at); !purge_entries) return purge_entries;
   rocksdb::Status status = copy_noted_time(**source, **target);
   if (status.ok()) status = finish_backup(**target);

@@ -16,6 +16,8 @@ namespace {
 constexpr std::size_t filter_bits = std::size_t{1} << 23;
 // The database cannot be opened again, and its old files stay, while a piece of the survey is read.
 constexpr std::chrono::milliseconds survey_piece_time{50};
+// The locks of jobs expire within this time. They would fill the filter, and their entries do not stay for long.
+constexpr std::uint64_t near_expiry_ms = 60'000;
 
 }  // namespace
 
@@ -24,7 +26,8 @@ std::size_t BlindWrites::bit_of(std::string_view key) const noexcept { return ha
 void BlindWrites::add(Summary& summary, std::string_view key, const Record& record) const {
   summary.highest = std::max(summary.highest, record.version.tick());
   const bool is_head = record.value.form == ValueForm::paged && !key.starts_with(page_key_prefix);
-  if (record.history.is_anonymous() && !is_head) return;
+  const bool expires_late = record.expires_at_ms > record.version.ms() + near_expiry_ms;
+  if (record.history.is_anonymous() && !is_head && !expires_late) return;
   const std::size_t bit = bit_of(key);
   summary.must_be_read.resize(filter_bits / word_bits);
   summary.must_be_read[bit / word_bits].set(bit % word_bits);
@@ -47,20 +50,21 @@ std::optional<Tick> BlindWrites::allow(std::string_view key, std::uint64_t now_m
 // It works half of the time, so that requests get the disk, too.
 void BlindWrites::survey(const std::stop_token& stop) {
   pthread_setname_np(pthread_self(), "armazem-survey");
-  std::optional<std::string> next = survey_from("");
-  while (next && !next->empty()) {
-    if (stop.stop_requested()) return;
-    std::this_thread::sleep_for(survey_piece_time);
-    next = survey_from(*next);
-  }
-  if (next) {
-    state_ = Survey::ended;
-  } else {
+  for (const FamilyIndex family : {records_at, tombstones_at}) {
+    std::optional<std::string> next = survey_from(family, "");
+    while (next && !next->empty()) {
+      if (stop.stop_requested()) return;
+      std::this_thread::sleep_for(survey_piece_time);
+      next = survey_from(family, *next);
+    }
+    if (next) continue;
     log::warn("not all records can be read, so each SET reads the record that it replaces; run 'armazem doctor'");
+    return;
   }
+  state_ = Survey::ended;
 }
 
-std::optional<std::string> BlindWrites::survey_from(const std::string& first) {
+std::optional<std::string> BlindWrites::survey_from(FamilyIndex family, const std::string& first) {
   constexpr std::size_t records_per_clock_reading = 16;
   const Database::ReadAccess access = database_.read();
   const Engine* const engine = database_.engine();
@@ -68,7 +72,7 @@ std::optional<std::string> BlindWrites::survey_from(const std::string& first) {
   stop_counting();
   rocksdb::ReadOptions read;
   read.fill_cache = false;
-  const std::unique_ptr<rocksdb::Iterator> at(engine->db->NewIterator(read, engine->records()));
+  const std::unique_ptr<rocksdb::Iterator> at(engine->db->NewIterator(read, engine->families[family]));
   at->Seek(first);
   const MonotonicTime end = MonotonicClock::now() + survey_piece_time;
   for (std::size_t count = 1; at->Valid(); at->Next(), ++count) {

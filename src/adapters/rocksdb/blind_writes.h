@@ -1,9 +1,10 @@
 // Decides when a write may replace a record without reading it. With much data, that read costs more than the write.
 //
-// The old record gives a plain SET three things (docs/adr/0027):
+// The old record gives a plain SET four things (docs/adr/0027):
 // - Its history, which recognises a repeated request with an Idempotency-Key. A filter has one bit for many keys, and
 //   the bit is set if one of them has a history that is not anonymous. Such keys are always read.
 // - The pages to drop, if it is the head of a collection. Heads set that bit, too.
+// - The entry of its expiry, which would stay in the index until it is due. An expiry that is not near sets that bit.
 // - A lower bound for the new version. The highest version of the whole store is one, too.
 //
 // None of this is stored. When a blind write is first wanted, a thread reads all records once, and the writer reports each
@@ -51,7 +52,7 @@ class BlindWrites {
   void add(Summary& summary, std::string_view key, const Record& record) const;
   void survey(const std::stop_token& stop);
   // Returns the key at which to go on, an empty one at the end, or nullopt if a record cannot be read.
-  [[nodiscard]] std::optional<std::string> survey_from(const std::string& first);
+  [[nodiscard]] std::optional<std::string> survey_from(FamilyIndex family, const std::string& first);
   void merge_survey();
 
   Database& database_;

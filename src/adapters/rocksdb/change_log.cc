@@ -188,6 +188,12 @@ rocksdb::Status stage_log_begin(const Engine& engine, rocksdb::WriteBatch& batch
   return batch.Put(engine.changes(), numbered_key(0), chunk_head(0));
 }
 
+void stage_log_end(const Engine& engine, rocksdb::WriteBatch& batch) {
+  const auto at = entries(engine);
+  at->SeekToLast();
+  if (at->Valid()) batch.Put(engine.changes(), at->key(), at->value());
+}
+
 Result<std::uint64_t> newest_position(const Engine& engine) {
   const auto at = entries(engine);
   at->SeekToLast();

@@ -25,7 +25,8 @@ constexpr const char* backup_mark_key = "unfinished_backup";
 //   2   the change log; a database of format 1 gets one when it is opened
 //   3   expiries in the change log, lanes in the purge index, internal keys; what format 2 has is read as it is
 //   4   records whose entry in the purge index lies before their expiry; a history may have a fifth effect
-constexpr std::uint64_t database_format = 4;
+//   5   the family `tombstones`, and heads with sizes; tombstones in `records` stay there until their purge
+constexpr std::uint64_t database_format = 5;
 
 tl::unexpected<Error> unfit(const fs::path& path, const std::string& why) {
   return fail(ErrorCode::precondition, "data directory '" + path.string() + "' " + why);
@@ -113,7 +114,7 @@ Result<void> check_finished_database(const std::string& path, const Engine& foun
     return damaged_directory(path, ": the database is damaged, its log file is missing (*.log)");
   }
   if (auto whole = check_synced_mark(path, found); !whole) return whole;
-  if (found.families.size() <= meta_at) return {};  // format 1 has no change log
+  if (!found.has(changes_at)) return {};  // format 1 has no change log
   // The start reads the beginning of the change log, so damage there must be found here.
   rocksdb::WriteBatch unwritten;
   if (const auto status = stage_log_begin(found, unwritten); !status.ok()) return fail(open_error(path, status));

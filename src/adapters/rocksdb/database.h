@@ -14,9 +14,10 @@
 #include <atomic>
 #include <memory>
 #include <optional>
-#include <thread>
 
+#include "adapters/rocksdb/disk_space.h"
 #include "adapters/rocksdb/engine.h"
+#include "adapters/rocksdb/reclaimer.h"
 #include "core/metrics.h"
 #include "core/mutex.h"
 
@@ -53,34 +54,29 @@ class Database {
   [[nodiscard]] std::optional<Error> trouble() const;
   // True when `admit_write` would try to open the database again.
   [[nodiscard]] bool recovery_due() const;
-  // Asks the system at most every 100 ms while there is plenty.
-  [[nodiscard]] std::uint64_t free_bytes() const;
+  [[nodiscard]] const DiskSpace& disk() const noexcept { return disk_; }
 
   // ---- the writer
 
   // Before a write. Opens the database again when that is due. An error means that nothing was done.
+  // It does not guard the reserve: that depends on what the write does (reserve_rules.h).
   [[nodiscard]] Result<void> admit_write();
-  // The same before a purge, which makes room, so it may use the reserve.
+  // The same before a purge, which needs only room for a flush.
   [[nodiscard]] Result<void> admit_purge();
+  // Waits while RocksDB holds space that it will soon free. Returns DiskSpace::has_room_for.
+  [[nodiscard]] bool wait_for_room(std::uint64_t bytes, Deadline deadline);
   // After `admit_…`. If RocksDB cannot finish it, the error is outcome_unknown.
   [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch);
   // Something that every write needs has failed: the store is not ready until it was opened again. Returns `error`.
   [[nodiscard]] Error cannot_write(Error error);
-  // Bytes that were deleted, and still take space.
-  void note_garbage(std::uint64_t bytes) noexcept { garbage_bytes_ += bytes; }
-  // Frees that space in the background, if it is worth it. RocksDB only does so while writes keep coming.
-  void collect_garbage();
+  // After `admit_…`.
+  [[nodiscard]] Reclaimer& reclaimer() noexcept { return *reclaimer_; }
 
  private:
   class FaultListener;
   void set_fault(std::optional<Error> fault);
   [[nodiscard]] std::optional<Error> fault() const;
-  [[nodiscard]] bool disk_is_low() const;
-  [[nodiscard]] Error disk_low_error() const;
-  [[nodiscard]] bool has_room_to_flush() const;
-  [[nodiscard]] Result<void> admit_if_healthy();
   void reopen();
-  void compact();
 
   const RocksdbOptions options_;
   const TimeSource& time_;
@@ -99,18 +95,10 @@ class Database {
   int recoveries_tried_ = 0;  // since the last that succeeded
   std::atomic<MonotonicTime> next_recovery_{MonotonicTime()};
 
-  mutable std::atomic<std::uint64_t> free_bytes_{0};
-  mutable std::atomic<MonotonicTime> next_look_{MonotonicTime::min()};
-  // Memtables that are still to be flushed, as of the last write near the reserve: a flush must always find room.
-  std::atomic<std::uint64_t> unflushed_bytes_{0};
+  DiskSpace disk_{options_, time_};
+  std::unique_ptr<Reclaimer> reclaimer_;  // It belongs to the engine, if that is open for writing.
 
   std::atomic<bool> has_new_log_{true};  // that may have no write in the file SYNCED yet
-
-  std::uint64_t garbage_bytes_ = 0;  // since the last compaction of ours
-  MonotonicTime next_flush_ = MonotonicTime::min();
-  MonotonicTime next_compaction_ = MonotonicTime::min();
-  std::atomic<bool> compacts_{false};
-  std::thread compaction_;  // a reader, which `shut_` cancels
 
   Counter write_failures_{"armazem_store_write_failures_total", "Batches that failed with an unknown outcome."};
   Counter recoveries_{"armazem_store_recoveries_total", "Times the database was opened again after a failure."};

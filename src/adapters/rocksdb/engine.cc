@@ -92,7 +92,10 @@ rocksdb::ColumnFamilyOptions family_options(const RocksdbOptions& options,
   // Half, so that one buffer can fill while the other is being flushed.
   family.write_buffer_size = std::max<std::size_t>(options.write_buffer_bytes / 2, std::size_t{64} << 10);
   family.max_write_buffer_number = 3;
-  family.target_file_size_base = std::uint64_t{64} << 20;
+  // A compaction needs room for its output before it frees its input. With these sizes, one fits the default reserve.
+  family.target_file_size_base = std::uint64_t{16} << 20;
+  family.max_bytes_for_level_base = std::uint64_t{32} << 20;
+  family.max_compaction_bytes = std::uint64_t{48} << 20;
   family.level_compaction_dynamic_level_bytes = true;
   return family;
 }
@@ -122,7 +125,8 @@ rocksdb::ColumnFamilyOptions changes_options(const RocksdbOptions& options, rock
 }
 
 std::vector<rocksdb::ColumnFamilyDescriptor> all_families(const RocksdbOptions& options,
-                                                          const std::shared_ptr<rocksdb::Cache>& cache) {
+                                                          const std::shared_ptr<rocksdb::Cache>& cache,
+                                                          const TombstoneFilter& filter) {
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = cache;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));  // bits per key: 1 % false positives
@@ -143,11 +147,10 @@ std::vector<rocksdb::ColumnFamilyDescriptor> all_families(const RocksdbOptions& 
       rocksdb::NewCompactOnDeletionCollectorFactory(window, deletions_in_window));
   rocksdb::ColumnFamilyOptions records = purge;
   records.memtable_factory = hash_memtables();
-  return {{rocksdb::kDefaultColumnFamilyName, plain},
-          {"records", records},
-          {"purge", purge},
-          {"changes", changes_options(options, table)},
-          {"meta", plain}};
+  rocksdb::ColumnFamilyOptions tombstones = records;
+  tombstones.compaction_filter = &filter;
+  return {{rocksdb::kDefaultColumnFamilyName, plain},   {"records", records},       {"purge", purge},
+          {"changes", changes_options(options, table)}, {"tombstones", tombstones}, {"meta", plain}};
 }
 
 // Half of each shard is for indexes and filters, which data blocks cannot push out. Those of one table have up to 2 MiB.
@@ -164,10 +167,11 @@ std::size_t hot_bytes(const RocksdbOptions& options) noexcept {
   return (options.block_cache_bytes - std::min(options.block_cache_bytes, options.write_buffer_bytes)) / 4;
 }
 
-// The records of a batch. They point into it.
+// The records and tombstones of a batch, in its order. They point into it.
 class WrittenRecords final : public rocksdb::WriteBatch::Handler {
  public:
-  WrittenRecords(const Engine& engine, const rocksdb::WriteBatch& batch) : family_(engine.records()->GetID()) {
+  WrittenRecords(const Engine& engine, const rocksdb::WriteBatch& batch)
+      : records_(engine.records()->GetID()), tombstones_(engine.tombstones()->GetID()) {
     keys.reserve(batch.Count());
     stored.reserve(batch.Count());
     const rocksdb::Status status = batch.Iterate(this);
@@ -186,14 +190,15 @@ class WrittenRecords final : public rocksdb::WriteBatch::Handler {
 
  private:
   rocksdb::Status add(std::uint32_t family, const rocksdb::Slice& key, std::optional<std::string_view> value) {
-    if (family == family_) {
+    if (family == records_ || family == tombstones_) {
       keys.push_back(key.ToStringView());
       stored.push_back(value);
     }
     return rocksdb::Status::OK();
   }
 
-  std::uint32_t family_;
+  std::uint32_t records_;
+  std::uint32_t tombstones_;
 };
 
 ErrorCode code_of(const rocksdb::Status& status) noexcept {
@@ -216,7 +221,7 @@ Engine::Engine(const RocksdbOptions& options, const std::shared_ptr<rocksdb::Fil
                                                    : options.test_file_system)),
       hot(std::make_unique<HotRecords>(hot_bytes(options))) {
   const auto cache = block_cache(options.block_cache_bytes - hot->bytes_max());
-  wanted = all_families(options, cache);
+  wanted = all_families(options, cache, tombstone_filter);
   settings.env = env.get();
   // Write buffers are charged to the cache, so the cache's size bounds both.
   settings.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(options.write_buffer_bytes, cache);
@@ -228,6 +233,8 @@ Engine::Engine(const RocksdbOptions& options, const std::shared_ptr<rocksdb::Fil
   settings.track_and_verify_wals_in_manifest = true;
   // Otherwise `purge` and `meta`, which change rarely, would keep every log. Also bounds replay, to about a second.
   settings.max_total_wal_size = 4 * options.write_buffer_bytes;
+  // Otherwise each log would take the size of all write buffers at once, which a full disk does not have.
+  settings.allow_fallocate = false;
   settings.avoid_flush_during_shutdown = true;  // Database does it, where it can
   settings.max_open_files = 512;  // leaves most of the usual 1,024 descriptors to connections
   settings.bytes_per_sync = std::uint64_t{1} << 20;  // no burst of writeback in front of a log sync
@@ -277,8 +284,22 @@ Result<std::unique_ptr<Engine>> Engine::open(const RocksdbOptions& options, Open
 }
 
 Engine::~Engine() {
+  snapshots.release_all();
   for (rocksdb::ColumnFamilyHandle* family : families) db->DestroyColumnFamilyHandle(family).PermitUncheckedError();
   delete db;
+}
+
+rocksdb::Status Engine::find(const rocksdb::ReadOptions& read, std::string_view key,
+                             rocksdb::PinnableSlice& stored) const {
+  rocksdb::Status status = db->Get(read, records(), key, &stored);
+  if (!status.IsNotFound() || Key::is_internal(key)) return status;
+  return db->Get(read, tombstones(), key, &stored);
+}
+
+std::uint64_t Engine::property(FamilyIndex family, const std::string& name) const {
+  std::uint64_t value = 0;
+  db->GetIntProperty(families[family], name, &value);
+  return value;
 }
 
 void Engine::flush() const {

@@ -14,8 +14,10 @@
 #include <string_view>
 #include <vector>
 
+#include "adapters/rocksdb/held_snapshots.h"
 #include "adapters/rocksdb/hot_records.h"
 #include "adapters/rocksdb/rocksdb_store.h"
+#include "adapters/rocksdb/tombstone_filter.h"
 #include "core/result.h"
 
 namespace armazem::rocks {
@@ -27,7 +29,7 @@ namespace armazem::rocks {
 
 // The column families, in this order. RocksDB requires `default`, which stays empty. `meta` is created last: a database
 // that has it was created by us.
-enum FamilyIndex : std::size_t { default_at, records_at, purge_at, changes_at, meta_at };
+enum FamilyIndex : std::size_t { default_at, records_at, purge_at, changes_at, tombstones_at, meta_at };
 
 // The key in `meta` of the trusted time that was noted last (core/clock_guard.h).
 inline constexpr const char* clock_key = "clock";
@@ -58,6 +60,15 @@ struct Engine {
   [[nodiscard]] rocksdb::ColumnFamilyHandle* purge_entries() const noexcept { return families[purge_at]; }
   [[nodiscard]] rocksdb::ColumnFamilyHandle* changes() const noexcept { return families[changes_at]; }
   [[nodiscard]] rocksdb::ColumnFamilyHandle* meta() const noexcept { return families.back(); }
+  [[nodiscard]] rocksdb::ColumnFamilyHandle* tombstones() const noexcept { return families[tombstones_at]; }
+  // An older format that is open for reading lacks the last families before `meta`.
+  [[nodiscard]] bool has(FamilyIndex family) const noexcept { return family + 1 < families.size(); }
+  // Finds the key's record, or else its tombstone. A write never removes the tombstone that it hides, so the two
+  // lookups need no snapshot.
+  [[nodiscard]] rocksdb::Status find(const rocksdb::ReadOptions& read, std::string_view key,
+                                     rocksdb::PinnableSlice& stored) const;
+  // Returns one of rocksdb::DB::Properties, or 0.
+  [[nodiscard]] std::uint64_t property(FamilyIndex family, const std::string& name) const;
   // The most that a flush of all memtables would write.
   [[nodiscard]] std::uint64_t memtable_bytes() const { return settings.write_buffer_manager->memory_usage(); }
   // Flushes all memtables, for example before closing, so that the next start has no log to replay.
@@ -68,6 +79,8 @@ struct Engine {
   const bool has_table_files;  // its reads obey `no_waiting`; false with a file system that was replaced
   const std::unique_ptr<rocksdb::Env> env;
   const std::unique_ptr<HotRecords> hot;
+  mutable TombstoneFilter tombstone_filter;
+  mutable HeldSnapshots snapshots;
   rocksdb::DBOptions settings;
   std::vector<rocksdb::ColumnFamilyDescriptor> wanted;  // to be opened
   rocksdb::DB* db = nullptr;
@@ -154,6 +167,10 @@ class ChangeChunk {
 
 // Stages the beginning of a log where there is none.
 [[nodiscard]] rocksdb::Status stage_log_begin(const Engine& engine, rocksdb::WriteBatch& batch);
+
+// Stages the newest entry once more. RocksDB drops a table that is larger than the whole log may be, so after a large
+// batch the end of the log must also be in the next table.
+void stage_log_end(const Engine& engine, rocksdb::WriteBatch& batch);
 
 // Position of the newest change; the next one continues from it. May touch the disk, as do the functions below.
 [[nodiscard]] Result<std::uint64_t> newest_position(const Engine& engine);

@@ -1,4 +1,4 @@
-// What lies in the column families `records` and `purge`.
+// What lies in the column families `records`, `tombstones` and `purge`.
 //
 // `records`: key → record:
 //
@@ -18,6 +18,9 @@
 // Varints are LEB128, shortest form only. The value comes last, so that it goes into a write without another copy.
 // There is no checksum of our own: RocksDB checks one over every block and log record that it reads from disk. What is
 // checked here is the form, every byte of it, so that wrong bytes become data_damaged and never a wrong record.
+//
+// `tombstones`: the same, for the tombstones of keys that are not internal. One counts only while `records` lacks its key.
+// Those of anonymous deletes have no entry in `purge` (tombstone_filter.h).
 //
 // `purge`: one empty entry per record that will have to go, written with it, so that a step costs what is due and not
 // what is stored. Its key is the record's place (core/sweep.h), 8 bytes big-endian, then the record's key.

@@ -8,7 +8,7 @@
 namespace armazem::rocks {
 namespace {
 
-// Records, tombstones included, that one page looks at: some milliseconds, also when all of them are tombstones.
+// One page looks at this many records, also if they have expired. That takes some milliseconds.
 constexpr std::size_t scanned_max = 10'000;
 // An event loop loads and checks this many pages in about a millisecond.
 constexpr std::size_t loads_on_loop_max = 384;
@@ -36,12 +36,12 @@ Result<Lookup> find_record(const Engine& engine, std::string_view key, rocksdb::
   read.snapshot = snapshot;
   read.read_tier = tier;
   rocksdb::PinnableSlice stored;
-  rocksdb::Status status = engine.db->Get(read, engine.records(), key, &stored);
+  rocksdb::Status status = engine.find(read, key, stored);
   // A block is missing, and its table is open. Otherwise this thread could wait for another one that opens the table.
   if (status.IsIncomplete() && engine.has_table_files) {
     read.read_tier = rocksdb::kReadAllTier;
     no_waiting = true;
-    status = engine.db->Get(read, engine.records(), key, &stored);
+    status = engine.find(read, key, stored);
     no_waiting = false;
   }
   if (status.IsIncomplete() || status.IsBusy()) return Lookup::needs_disk;

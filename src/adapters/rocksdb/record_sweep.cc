@@ -26,6 +26,22 @@ Result<IndexEntry> parse_index_entry(std::string_view entry) {
   return IndexEntry{get_u64(entry), entry.substr(sizeof(std::uint64_t))};
 }
 
+// Leaves are deleted unread, and one may hold a large element. The indexes of the tables know their sizes, and a
+// sample is enough.
+std::uint64_t stored_bytes_of(const Engine& engine, const std::vector<Key>& leaves) {
+  std::uint64_t sum = 0;
+  constexpr std::size_t leaves_per_sample = 8;
+  for (std::size_t i = 0; i < leaves.size(); i += leaves_per_sample) {
+    const Key& leaf = leaves[i];
+    const std::string end = leaf.text() + '\0';
+    const rocksdb::Range range(leaf.text(), end);
+    std::uint64_t bytes = 0;
+    engine.db->GetApproximateSizes(engine.records(), &range, 1, &bytes).PermitUncheckedError();
+    sum += bytes * std::min(leaves_per_sample, leaves.size() - i);
+  }
+  return std::max<std::uint64_t>(sum, leaves.size() * limits::page_bytes_default);
+}
+
 }  // namespace
 
 // ---- the sweep
@@ -78,10 +94,8 @@ Result<ExpireReport> RecordWriter::sweep_slice(const ExpireRequest& request) {
     return fail(std::move(done.error()));
   }
   if (notes) noted_ms_ = trusted_ms;
-  if (!sweeping.report.more) {
-    sweep_debt_.settle();
-    database_.collect_garbage();
-  }
+  if (!sweeping.report.more) sweep_debt_.settle();
+  database_.reclaimer().tick();
   return sweeping.report;
 }
 
@@ -122,6 +136,7 @@ Result<void> RecordWriter::sweep_entry(std::string_view entry, Sweeping& sweepin
   }
   sweeping.bytes_read += stored.size();
   auto head = decode_head(stored);
+  const bool was_tombstone = head && head->record.tombstone;
   // A damaged record stays as it is, and must not hold up those behind it.
   const Swept swept = status.ok() && head ? sweep(key, head->record, place, sweeping.time) : Swept();
   if (swept.place == place) return {};
@@ -133,22 +148,21 @@ Result<void> RecordWriter::sweep_entry(std::string_view entry, Sweeping& sweepin
     ++sweeping.report.announced;
   }
   if (swept.action == Swept::Action::keep) return {};
-  database_.note_garbage(head->value.size());
+  garbage_bytes_ += head->value.size();
   sweep_pages(swept, sweeping);
   if (swept.action == Swept::Action::release) {
     stage_record(key, head->record, {});
   } else {
-    batch_.Delete(engine().records(), key);
+    stage_removal(key, was_tombstone);
     ++sweeping.report.removed;
   }
   return {};
 }
 
-// Leaves are deleted unread, so their size is a guess.
 void RecordWriter::sweep_pages(const Swept& swept, Sweeping& sweeping) {
   for (const Key& page : swept.dropped_pages) stage_place(page.text(), place_of_dropped_page(sweeping.time.trusted_ms));
-  for (const Key& page : swept.removed_pages) batch_.Delete(engine().records(), page.text());
-  database_.note_garbage(swept.removed_pages.size() * limits::page_bytes_default);
+  for (const Key& page : swept.removed_pages) stage_deletion(page.text());
+  garbage_bytes_ += stored_bytes_of(engine(), swept.removed_pages);
   // The entry itself is counted by the caller.
   const std::size_t written = swept.dropped_pages.size() + swept.removed_pages.size();
   sweeping.records_left -= std::min(sweeping.records_left - 1, written);
@@ -161,7 +175,10 @@ rocksdb::Status RecordWriter::read_record(std::string_view key, std::string& sto
   if (!engine().hot->find(key, [&stored](std::string_view hot) { stored = hot; })) return rocksdb::Status::OK();
   rocksdb::ReadOptions read;
   read.fill_cache = false;
-  return engine().db->Get(read, engine().records(), key, &stored);
+  rocksdb::PinnableSlice found(&stored);
+  rocksdb::Status status = engine().find(read, key, found);
+  if (status.ok() && found.IsPinned()) stored = found.ToStringView();
+  return status;
 }
 
 // The entry that was deleted at `place` may have been the only one of a value whose entry has a lead.
@@ -200,7 +217,8 @@ Task<Result<PurgeReport>> RecordWriter::purge(PurgeRequest request, Deadline dea
   if (deadline.expired(time_.now())) co_return too_late("the write");
   if (auto admitted = database_.admit_purge(); !admitted) co_return fail(std::move(admitted.error()));
   if (auto begun = begin(); !begun) co_return fail(std::move(begun.error()));
-  const std::string end = numbered_key(place_in(Lane::retention, request.before_at(time_.wall_ms())));
+  const std::uint64_t before_ms = request.before_at(time_.wall_ms());
+  const std::string end = numbered_key(place_in(Lane::retention, before_ms));
   const rocksdb::Slice end_slice(end);
   rocksdb::ReadOptions read;
   read.iterate_upper_bound = &end_slice;
@@ -212,18 +230,18 @@ Task<Result<PurgeReport>> RecordWriter::purge(PurgeRequest request, Deadline dea
     batch_.Delete(engine().purge_entries(), at->key());
     const Result<IndexEntry> entry = parse_index_entry(at->key().ToStringView());
     if (!entry) co_return fail(entry.error());
-    rocksdb::PinnableSlice stored;
-    const rocksdb::Status status = engine().db->Get(rocksdb::ReadOptions(), engine().records(), entry->key, &stored);
+    std::string stored;
+    const rocksdb::Status status = read_record(entry->key, stored);
     if (status.IsNotFound()) continue;
     if (!status.ok()) co_return fail(to_error(status, "reading a record before purging it"));
-    const auto head = decode_head(stored.ToStringView());
+    const auto head = decode_head(stored);
     if (!head) co_return fail(head.error());
     if (retention_start_ms(head->record) != entry->place) {  // It was written again.
       if (auto moved = move_on(entry->key, *head, entry->place); !moved) co_return fail(moved.error());
       continue;
     }
-    batch_.Delete(engine().records(), entry->key);
-    database_.note_garbage(stored.size());
+    stage_removal(entry->key, head->record.tombstone);
+    garbage_bytes_ += head->value.size();
     ++report.removed;
   }
   if (!at->status().ok()) co_return fail(to_error(at->status(), "looking for records to purge"));
@@ -232,7 +250,7 @@ Task<Result<PurgeReport>> RecordWriter::purge(PurgeRequest request, Deadline dea
 
   if (auto committed = commit(); !committed) co_return fail(std::move(committed.error()));
   purge_from_ = std::move(next);
-  if (!report.more) database_.collect_garbage();
+  if (!report.more) database_.reclaimer().purge_tombstones(before_ms, request.retention_ms);
   co_return report;
 }
 

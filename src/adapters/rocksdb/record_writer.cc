@@ -17,6 +17,13 @@ constexpr std::size_t batch_bytes_kept = std::size_t{8} << 20;
 // have at most this many bytes if all values are of the largest size.
 constexpr std::size_t loaded_bytes_max = std::size_t{32} << 20;
 constexpr std::size_t loaded_keys_max = 32;  // RocksDB looks up no more than this at a time.
+constexpr std::size_t large_batch_bytes = std::size_t{4} << 20;  // See `stage_log_end`.
+// A deleted record and its marker take about this much besides key and value.
+constexpr std::size_t deletion_bytes = 64;
+
+std::optional<std::uint64_t> indexed_place_of(std::string_view key, const Record& record) noexcept {
+  return is_anonymous_delete(key, record) ? std::nullopt : place_of(key, record);
+}
 
 }  // namespace
 
@@ -27,7 +34,8 @@ RecordWriter::RecordWriter(Database& database, BatchClock& batch_clock, const Ti
       time_(time),
       blind_writes_(database),
       pages_(options.writer_page_bytes()),
-      keys_loaded_at_once_(std::clamp<std::size_t>(loaded_bytes_max / options.value_bytes_max, 1, loaded_keys_max)) {}
+      keys_loaded_at_once_(std::clamp<std::size_t>(loaded_bytes_max / options.value_bytes_max, 1, loaded_keys_max)),
+      reserve_(options.reserve_bytes) {}
 
 // ---- batches
 
@@ -47,6 +55,7 @@ class RecordWriter::Source final : public EngineSource {
 
   void load_page(PageSlot& page) override {
     if (!writer_.pages_.take(page)) EngineSource::load_page(page);
+    if (writer_.uses_reserve_) writer_.page_bytes_before_[page.name] = page.bytes.size();
   }
 
  private:
@@ -57,35 +66,50 @@ Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Dea
   if (deadline.expired(time_.now())) co_return too_late("the write");
   if (auto checked = check_batch(batch.mutations); !checked) co_return fail(std::move(checked.error()));
   if (auto admitted = database_.admit_write(); !admitted) co_return fail(std::move(admitted.error()));
-  if (auto ready = begin(); !ready) co_return fail(std::move(ready.error()));
-  const MonotonicTime begun = time_.now();
-  const std::vector<std::uint32_t> order = step_order(batch);
-  WriteStep step(batch, order, &hash_);
-  if (auto loaded = load(step, batch.bytes_max); !loaded) co_return fail(std::move(loaded.error()));
+  if (!database_.disk().is_full()) {
+    BatchResult result(batch);
+    const Result<bool> written = write_step({batch, step_order(batch), guard, deadline}, result);
+    if (!written) co_return fail(written.error());
+    if (*written) {
+      reserve_.reset();
+      outcomes_.add(result);
+      co_return result;
+    }
+  }
+  Result<BatchResult> result = write_in_reserve(batch, guard, deadline);
+  if (result) outcomes_.add(*result);
+  co_return result;
+}
 
-  BatchResult result(batch);
-  result.load_time = time_.now() - begun;
+Result<bool> RecordWriter::write_step(const StepRequest& request, BatchResult& result) {
+  if (auto ready = begin(); !ready) return fail(std::move(ready.error()));
+  uses_reserve_ = request.uses_reserve;
+  const MonotonicTime begun = time_.now();
+  WriteStep step(request.batch, request.items, &hash_);
+  if (auto loaded = load(step, request.batch.bytes_max); !loaded) return fail(std::move(loaded.error()));
+
+  result.load_time += time_.now() - begun;
   const BatchClock::InProgress in_progress = batch_clock_.begin();
   const std::uint64_t now_ms = batch_clock_.batch_ms();
   Source source(*this);
-  if (!step.decide(guard.at(now_ms), source, *this, result)) {
-    co_return fail(source.failure().value_or(Error{ErrorCode::internal, "a full read was incomplete"}));
+  if (!step.decide(request.guard.at(now_ms), source, *this, result)) {
+    return fail(source.failure().value_or(Error{ErrorCode::internal, "a full read was incomplete"}));
   }
   step.workspace().for_each_slot([this, now_ms](const Slot& slot) {
     if (slot.changed) stage_slot(slot, before_[slot.index], now_ms);
   });
   stage_pages(step.workspace(), now_ms);
+  if (!claim_room(step.workspace(), request.deadline)) return false;
   sweep_debt_.add_batch(std::exchange(entries_added_, 0));
-  if (auto committed = commit(); !committed) co_return fail(std::move(committed.error()));
+  if (auto committed = commit(); !committed) return fail(std::move(committed.error()));
   step.workspace().for_each_page([this](PageSlot& page) { pages_.give_back(page); });
   step.return_records(result);
-  outcomes_.add(result);
-  co_return result;
+  return true;
 }
 
 Result<void> RecordWriter::load(WriteStep& step, std::size_t bytes_max) {
   before_.assign(step.slots().size(), {});
-  skip_unwanted_records(step);
+  if (!uses_reserve_) skip_unwanted_records(step);
   std::size_t room = bytes_max + 1;  // 0: a value did not fit
   for (auto rest = step.loads(); !rest.empty() && room > 0;) {
     const auto some = rest.first(std::min(rest.size(), keys_loaded_at_once_));
@@ -141,6 +165,9 @@ Result<void> RecordWriter::load(std::span<const WriteStep::Load> loads, std::siz
   engine().db->MultiGet(rocksdb::ReadOptions(), engine().records(), keys.size(), keys.data(), stored.data(),
                         statuses.data(), sorted);
   for (std::size_t i = 0; i < cold.size(); ++i) {
+    if (statuses[i].IsNotFound()) {
+      statuses[i] = engine().db->Get(rocksdb::ReadOptions(), engine().tombstones(), keys[i], &stored[i]);
+    }
     if (statuses[i].ok()) {
       take(cold[i], stored[i].ToStringView(), room);
     } else if (statuses[i].IsNotFound()) {
@@ -159,7 +186,8 @@ void RecordWriter::take(WriteStep::Load load, std::string_view stored, std::size
   auto head = decode_head(stored);
   slot.state = head ? Slot::State::loaded : Slot::State::damaged;
   if (!head) return;
-  before_[slot.index] = {place_of(slot.key->text(), head->record), head->lead_ms, head->value.size()};
+  before_[slot.index] = {indexed_place_of(slot.key->text(), head->record), head->lead_ms, head->value.size()};
+  if (uses_reserve_) before_[slot.index].outline = outline_of(head->record, head->value);
   slot.record = std::move(head->record);
   if (!slot.wants_value) slot.unwanted_bytes = head->value.size();
   if (!load.with_value) return;
@@ -180,7 +208,10 @@ Result<void> RecordWriter::begin() {
     noted_ms_.reset();
   }
   newest_staged_ = *newest_change_;
+  if (batch_.GetDataSize() > batch_bytes_kept) batch_ = rocksdb::WriteBatch();  // It was refused.
   batch_.Clear();
+  if (!page_bytes_before_.empty()) page_bytes_before_ = decltype(page_bytes_before_)();
+  garbage_bytes_ = 0;
   chunk_.clear();
   events_.clear();
   if (std::exchange(has_lost_events_, false)) feed_.report_gap(FeedGap::loss);
@@ -206,8 +237,8 @@ void RecordWriter::stage_slot(const Slot& slot, const Before& before, std::uint6
   const std::string& key = slot.key->text();
   const Record& record = *slot.record;
   blind_writes_.note(key, record);
-  if (record.tombstone) database_.note_garbage(before.value_bytes);
-  const std::optional<std::uint64_t> place = place_of(key, record);
+  garbage_bytes_ += before.value_bytes - std::min(before.value_bytes, slot.bytes().size());
+  const std::optional<std::uint64_t> place = indexed_place_of(key, record);
   // An entry that is due may have been moved to the old expiry, or to another lane.
   const std::uint64_t entry = before.place.value_or(0) - before.lead_ms;
   const bool entry_waits = lane_of(entry) == Lane::expiry && entry > place_in(Lane::expiry, now_ms);
@@ -231,13 +262,15 @@ void RecordWriter::stage_pages(Workspace& workspace, std::uint64_t now_ms) {
     const PageName::KeyBytes key_bytes = page.name.key_bytes();
     const std::string_view key(key_bytes.data(), key_bytes.size());
     if (page.fate == PageSlot::Fate::removed) {
-      if (!page.is_new) batch_.Delete(engine().records(), key);
-      return;
+      if (page.is_new) return;
+      garbage_bytes_ +=
+          std::max(page.bytes.size(), limits::page_bytes_default);  // Earlier batches may have emptied it.
+      return stage_deletion(key);
     }
     if (page.changed) {
       std::string& head = PageView(page.bytes).is_leaf() ? leaf_head : inner_head;
       if (head.empty()) head = encode_head(record_of_page(page, now_ms));
-      stage_parts(key, head, page.bytes);
+      stage_parts(records_at, key, head, page.bytes);
     }
     if (page.fate == PageSlot::Fate::stays) return;
     stage_place(key, place_of_dropped_page(now_ms));
@@ -249,13 +282,27 @@ void RecordWriter::stage_record(std::string_view key, const Record& record, std:
                                 std::uint64_t lead_ms) {
   head_.clear();
   append_head(head_, record, lead_ms);
-  stage_parts(key, head_, bytes);
+  if (!record.tombstone || Key::is_internal(key)) return stage_parts(records_at, key, head_, bytes);
+  stage_deletion(key);
+  stage_parts(tombstones_at, key, head_, {});
 }
 
-void RecordWriter::stage_parts(std::string_view key, std::string_view head, std::string_view bytes) {
+void RecordWriter::stage_deletion(std::string_view key) {
+  batch_.Delete(engine().records(), key);
+  garbage_bytes_ += key.size() + deletion_bytes;
+}
+
+// Earlier formats have their tombstones in `records`.
+void RecordWriter::stage_removal(std::string_view key, bool is_tombstone) {
+  stage_deletion(key);
+  if (is_tombstone && !Key::is_internal(key)) batch_.Delete(engine().tombstones(), key);
+}
+
+void RecordWriter::stage_parts(FamilyIndex family, std::string_view key, std::string_view head,
+                               std::string_view bytes) {
   const rocksdb::Slice key_part(key);
   const std::array<rocksdb::Slice, 2> value_parts = {head, bytes};
-  batch_.Put(engine().records(), rocksdb::SliceParts(&key_part, 1), rocksdb::SliceParts(value_parts.data(), 2));
+  batch_.Put(engine().families[family], rocksdb::SliceParts(&key_part, 1), rocksdb::SliceParts(value_parts.data(), 2));
 }
 
 void RecordWriter::stage_place(std::string_view key, std::uint64_t place) {
@@ -266,6 +313,17 @@ void RecordWriter::stage_place(std::string_view key, std::uint64_t place) {
   if (lane_of(place) != Lane::retention && entry < from) from = std::move(entry);
 }
 
+Result<void> RecordWriter::write_staged() {
+  if (auto written = database_.write(batch_); !written) return written;
+  if (batch_.GetDataSize() > large_batch_bytes) {
+    rocksdb::WriteBatch log_end;
+    stage_log_end(engine(), log_end);
+    if (auto written = database_.write(log_end); !written) return written;
+  }
+  database_.reclaimer().note_batch(batch_.GetDataSize(), garbage_bytes_);
+  return {};
+}
+
 Result<void> RecordWriter::commit() {
   newest_staged_ = chunk_.stage(engine(), batch_, newest_staged_);
   if (batch_.Count() == 0) {
@@ -273,7 +331,7 @@ Result<void> RecordWriter::commit() {
     return {};
   }
   const MonotonicTime begun = time_.now();
-  const Result<void> written = database_.write(batch_);
+  const Result<void> written = write_staged();
   batches_.add();
   sync_time_.observe(time_.now() - begun);
   if (batch_.GetDataSize() > batch_bytes_kept) batch_ = rocksdb::WriteBatch();

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "adapters/common/local_feed.h"
@@ -16,6 +17,7 @@
 #include "adapters/rocksdb/database.h"
 #include "adapters/rocksdb/record_codec.h"
 #include "adapters/rocksdb/record_reads.h"
+#include "adapters/rocksdb/reserve_rules.h"
 #include "adapters/rocksdb/sweep_debt.h"
 #include "adapters/rocksdb/writer_pages.h"
 
@@ -40,6 +42,14 @@ class RecordWriter final : private ChangeSink {
     std::optional<std::uint64_t> place;
     std::uint64_t lead_ms = 0;
     std::size_t value_bytes = 0;
+    std::optional<ValueOutline> outline = {};  // It is only set in a step that uses the reserve.
+  };
+  struct StepRequest {
+    const Batch& batch;
+    std::span<const std::uint32_t> items;
+    ApplyGuard guard;
+    Deadline deadline;
+    bool uses_reserve = false;
   };
   class Source;
   struct Sweeping {
@@ -51,10 +61,18 @@ class RecordWriter final : private ChangeSink {
 
   [[nodiscard]] const Engine& engine() const noexcept { return *database_.engine(); }
   [[nodiscard]] Result<void> begin();
+  // Returns false if the disk has no room for it. Then it has had no effect.
+  [[nodiscard]] Result<bool> write_step(const StepRequest& request, BatchResult& result);
   [[nodiscard]] Result<void> load(WriteStep& step, std::size_t bytes_max);
   void skip_unwanted_records(WriteStep& step);
   [[nodiscard]] Result<void> load(std::span<const WriteStep::Load> loads, std::size_t& room, bool sorted);
   void take(WriteStep::Load load, std::string_view stored, std::size_t& room);
+
+  // These are in reserve_writes.cc.
+  [[nodiscard]] Result<BatchResult> write_in_reserve(const Batch& batch, ApplyGuard guard, Deadline deadline);
+  [[nodiscard]] bool claim_room(Workspace& workspace, Deadline deadline);
+  [[nodiscard]] static std::optional<ValueOutline> outline_of(const Record& record, std::string_view bytes);
+  [[nodiscard]] Footprint footprint_of(Workspace& workspace);
 
   // These are in record_sweep.cc.
   [[nodiscard]] Result<ExpireReport> sweep_slice(const ExpireRequest& request);
@@ -70,10 +88,13 @@ class RecordWriter final : private ChangeSink {
   void add_message(const ChannelMessage& message) override;
   void stage_slot(const Slot& slot, const Before& before, std::uint64_t now_ms);
   void stage_pages(Workspace& workspace, std::uint64_t now_ms);
-  void stage_parts(std::string_view key, std::string_view head, std::string_view bytes);
+  void stage_parts(FamilyIndex family, std::string_view key, std::string_view head, std::string_view bytes);
   void stage_record(std::string_view key, const Record& record, std::string_view bytes, std::uint64_t lead_ms = 0);
+  void stage_deletion(std::string_view key);
+  void stage_removal(std::string_view key, bool is_tombstone);
   void stage_place(std::string_view key, std::uint64_t place);
   [[nodiscard]] Result<void> commit();
+  [[nodiscard]] Result<void> write_staged();
 
   Database& database_;
   BatchClock& batch_clock_;
@@ -87,6 +108,10 @@ class RecordWriter final : private ChangeSink {
   std::string head_;
   std::string swept_record_;
   std::vector<Before> before_;  // by Slot::index
+  ReserveRules reserve_;
+  bool uses_reserve_ = false;  // It holds for the step that is being staged, as do the next two.
+  std::unordered_map<PageName, std::size_t, PageName::Hash> page_bytes_before_;  // Only the reserve needs them.
+  std::uint64_t garbage_bytes_ = 0;
   std::string purge_from_;  // where the next purge step continues; empty: at the front
   // By lane: no entry of the index lies before this one. Otherwise each sweep would step over all that earlier ones
   // deleted.

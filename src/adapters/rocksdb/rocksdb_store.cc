@@ -166,6 +166,16 @@ class EmbeddedStore final : public RocksdbStore {
     if (!waited) co_return fail(waited.error());
     co_return co_await on_reader(deadline, read);
   }
+  // After the wait, no batch can renew what has expired at the moment's time.
+  Task<Result<std::unique_ptr<StoreMoment>>> hold_moment(Deadline deadline) override {
+    const std::uint64_t now_ms = time_.wall_ms();
+    const Result<void> waited = co_await batch_clock_.wait_for_batch_before(now_ms, deadline);
+    if (!waited) co_return fail(waited.error());
+    const auto hold = [&](const Engine& engine) -> Result<std::unique_ptr<StoreMoment>> {
+      return std::make_unique<Moment>(*this, engine.snapshots.hold(engine.db), now_ms);
+    };
+    co_return co_await on_reader(deadline, hold);
+  }
   Task<Result<ChangePage>> read_changes(ChangesRequest request, Deadline deadline) override {
     return on_reader(deadline, [request](const Engine& engine) { return read_log(engine, request); });
   }
@@ -191,6 +201,45 @@ class EmbeddedStore final : public RocksdbStore {
   }
 
  private:
+  class Moment final : public StoreMoment {
+   public:
+    Moment(EmbeddedStore& store, HeldSnapshots::Handle snapshot, std::uint64_t now_ms) noexcept
+        : store_(store), snapshot_(std::move(snapshot)), now_ms_(now_ms) {}
+    // Without access, the engine is being closed, which releases the snapshot.
+    ~Moment() override {
+      const auto access = store_.database_.try_read();
+      if (access && !snapshot_.expired()) store_.database_.engine()->snapshots.release(snapshot_);
+    }
+
+    Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) override {
+      request.now_ms = now_ms_;
+      return store_.on_reader(deadline, [this, request](const Engine& engine) -> Result<ScanPage> {
+        if (snapshot_.expired()) return lost();
+        bool in_doubt = false;
+        return scan_page(engine, request, now_ms_, in_doubt, snapshot_.lock()->snapshot());
+      });
+    }
+    Task<Result<Ending>> read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) override {
+      const auto run = [this, &transaction, bytes_max](const Engine& engine) -> Result<Ending> {
+        if (snapshot_.expired()) return lost();
+        const EngineSource::Options options{.snapshot = snapshot_.lock()->snapshot()};
+        const Result<ReadOutcome> done = run_on_engine(engine, transaction, bytes_max, options, {now_ms_, now_ms_});
+        if (!done) return fail(done.error());
+        return done->ending;
+      };
+      return store_.on_thread_of(store_.large_read_threads_, deadline, run);
+    }
+
+   private:
+    static tl::unexpected<Error> lost() {
+      return fail(ErrorCode::unavailable, "the database was opened again meanwhile");
+    }
+
+    EmbeddedStore& store_;
+    const HeldSnapshots::Handle snapshot_;
+    const std::uint64_t now_ms_;
+  };
+
   Task<Result<void>> recover() { co_return database_.admit_write(); }
 
   Task<Result<Snapshot>> read_snapshot(std::span<const DeclaredKey> keys, std::size_t bytes_max, std::uint64_t now_ms,
@@ -274,9 +323,7 @@ class EmbeddedStore final : public RocksdbStore {
   using OfHotRecords = std::size_t (HotRecords::*)() const;
   std::function<double()> property(const std::string& name, OfHotRecords plus = nullptr) {
     return of_engine([name, plus](const Engine& engine) {
-      std::uint64_t value = 0;
-      engine.db->GetIntProperty(engine.records(), name, &value);
-      return value + (plus != nullptr ? (*engine.hot.*plus)() : 0);
+      return engine.property(records_at, name) + (plus != nullptr ? (*engine.hot.*plus)() : 0);
     });
   }
 
@@ -300,9 +347,12 @@ class EmbeddedStore final : public RocksdbStore {
   Reading data_bytes_{"armazem_store_live_data_bytes", "Estimated size of the data on disk.",
                       property(Property::kEstimateLiveDataSize)};
   Reading keys_{"armazem_store_keys", "Estimated number of records, tombstones included.",
-                property(Property::kEstimateNumKeys)};
+                of_engine([](const Engine& engine) {
+                  return engine.property(records_at, Property::kEstimateNumKeys) +
+                         engine.property(tombstones_at, Property::kEstimateNumKeys);
+                })};
   Reading free_bytes_{"armazem_store_free_bytes", "Free space on the disk.",
-                      [this] { return static_cast<double>(database_.free_bytes()); }};
+                      [this] { return static_cast<double>(database_.disk().free_bytes()); }};
   Reading healthy_{"armazem_store_healthy", "1 when writes are accepted.",
                    [this] { return database_.trouble() ? 0 : 1; }};
 

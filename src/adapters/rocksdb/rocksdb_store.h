@@ -5,8 +5,8 @@
 // strand (io/strand.h). Durability: `write` answers after the write-ahead log was synced (fdatasync). A write that fails midway
 // is answered outcome_unknown; after that, writes are refused without effect until the database could be opened again,
 // which later writes and health checks try. Reads continue meanwhile, and wait only while it is being opened. Disk:
-// below `reserve_bytes` of free space writes are refused as storage_full, deletes too. The way out is a larger disk, or
-// the sweep and the purge, which may use the reserve.
+// below `reserve_bytes` of free space, writes that add data are refused as storage_full. The others, the sweep and the
+// purge use the reserve (reserve_rules.h).
 #pragma once
 
 #include <cstdint>

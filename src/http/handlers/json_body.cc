@@ -635,7 +635,7 @@ void append_entry_members(std::string& out, std::string_view key, const Record& 
   append_json_member(out, "written_at", rfc3339(record.version.ms()));
   const Value& value = record.value;
   const bool is_head = value.form == ValueForm::paged;
-  out.append(",\"size\":").append(std::to_string(is_head ? 0 : value_bytes));
+  out.append(",\"size\":").append(std::to_string(is_head ? flat_size_in_head(value.bytes) : value_bytes));
   append_json_member(out, "content_type", record.value.content_type);
   if (record.expires_at_ms) append_json_member(out, "expires_at", rfc3339(*record.expires_at_ms));
   if (form == EntryValue::left_out || is_head) {

@@ -1,0 +1,42 @@
+// The free space of the data disk, and how much of it RocksDB needs for its own work (docs/adr/0038).
+//
+// Thread rule: `measure` on the writer's strand, the rest on any thread.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+#include "adapters/rocksdb/engine.h"
+
+namespace armazem::rocks {
+
+class DiskSpace {
+ public:
+  // Both must outlive it.
+  DiskSpace(const RocksdbOptions& options, const TimeSource& time) noexcept : options_(options), time_(time) {}
+
+  // Learns what the next flush and the next compaction will write.
+  void measure(const Engine& engine);
+
+  // It asks the system at most every 100 ms while there is plenty.
+  [[nodiscard]] std::uint64_t free_bytes() const;
+  // Returns whether this much can be written without using the reserve.
+  [[nodiscard]] bool has_spare(std::uint64_t bytes) const;
+  [[nodiscard]] bool is_full() const { return !has_spare(0); }
+  // Returns whether this much can be written, with the reserve, and the write buffers can still be flushed.
+  [[nodiscard]] bool has_room_for(std::uint64_t bytes) const;
+  [[nodiscard]] Error full_error() const;
+
+ private:
+  [[nodiscard]] std::uint64_t kept_bytes() const noexcept;
+
+  const RocksdbOptions& options_;
+  const TimeSource& time_;
+  mutable std::atomic<std::uint64_t> free_bytes_{0};
+  mutable std::atomic<MonotonicTime> next_look_{MonotonicTime::min()};
+  std::atomic<std::uint64_t> flush_bytes_{0};
+  std::atomic<std::uint64_t> compaction_bytes_{0};
+  std::uint64_t measured_version_ = 0;  // RocksDB counts it up when its tables change.
+};
+
+}  // namespace armazem::rocks

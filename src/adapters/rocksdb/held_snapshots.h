@@ -1,0 +1,38 @@
+// Snapshots that outlast one access to the engine. The engine owns them, so that it can close while readers refer to them.
+//
+// Thread rule: any thread that has access to the engine (database.h).
+#pragma once
+
+#include <rocksdb/db.h>
+#include <rocksdb/snapshot.h>
+
+#include <memory>
+#include <set>
+
+#include "core/mutex.h"
+
+namespace armazem::rocks {
+
+class HeldSnapshots {
+ public:
+  using Handle = std::weak_ptr<rocksdb::ManagedSnapshot>;
+
+  [[nodiscard]] Handle hold(rocksdb::DB* db) {
+    const MutexLock lock(mutex_);
+    return *held_.insert(std::make_shared<rocksdb::ManagedSnapshot>(db)).first;
+  }
+  void release(const Handle& handle) {
+    const MutexLock lock(mutex_);
+    held_.erase(handle.lock());
+  }
+  void release_all() {
+    const MutexLock lock(mutex_);
+    held_.clear();
+  }
+
+ private:
+  Mutex mutex_;
+  std::set<std::shared_ptr<rocksdb::ManagedSnapshot>> held_ GUARDED_BY(mutex_);
+};
+
+}  // namespace armazem::rocks

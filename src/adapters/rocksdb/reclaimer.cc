@@ -1,0 +1,160 @@
+#include "adapters/rocksdb/reclaimer.h"
+
+#include <pthread.h>
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace armazem::rocks {
+namespace {
+
+// The logs shrink this long before the reserve is reached, so that no write is refused because of them.
+constexpr std::uint64_t nearly_full_bytes = std::uint64_t{64} << 20;
+constexpr std::uint64_t short_log_bytes = std::uint64_t{8} << 20;
+constexpr std::uint64_t short_change_log_bytes = std::uint64_t{16} << 20;  // It must hold two of its write buffers.
+
+// The store is quiet if it has written less than this in that time. Heartbeats of workers stay below it.
+constexpr std::uint64_t quiet_bytes_max = std::uint64_t{64} << 10;
+constexpr std::chrono::seconds quiet_time{1};
+
+constexpr std::uint64_t much_garbage_bytes = std::uint64_t{8} << 20;
+constexpr std::uint64_t some_garbage_bytes = std::uint64_t{16} << 10;  // These are a few hundred small keys.
+constexpr std::chrono::seconds long_compaction_pause{20};
+constexpr std::chrono::seconds short_compaction_pause{1};
+constexpr std::chrono::milliseconds compaction_poll{50};
+constexpr std::uint64_t purges_per_retention = 4;
+
+using TablesByLevel = std::set<std::pair<int, std::string>>;
+
+// Returns the tables that have others below them.
+TablesByLevel upper_tables(const Engine& engine, FamilyIndex family) {
+  rocksdb::ColumnFamilyMetaData found;
+  engine.db->GetColumnFamilyMetaData(engine.families[family], &found);
+  TablesByLevel upper;
+  TablesByLevel lowest;
+  for (const rocksdb::LevelMetaData& level : found.levels) {
+    if (!level.files.empty()) upper.merge(lowest);
+    for (const rocksdb::SstFileMetaData& table : level.files) lowest.emplace(level.level, table.name);
+  }
+  return upper;
+}
+
+std::uint64_t table_bytes(const Engine& engine, FamilyIndex family) {
+  return engine.property(family, rocksdb::DB::Properties::kLiveSstFilesSize);
+}
+
+}  // namespace
+
+Reclaimer::~Reclaimer() {
+  is_cancelled_ = true;
+  if (thread_.joinable()) thread_.join();
+}
+
+void Reclaimer::note_batch(std::uint64_t batch_bytes, std::uint64_t garbage_bytes) {
+  logged_bytes_ += batch_bytes;
+  garbage_bytes_ += garbage_bytes;
+  activity_bytes_ += batch_bytes;
+  if (activity_bytes_ < quiet_bytes_max) return;
+  activity_bytes_ = 0;
+  active_at_ = time_.now();
+  shorten_logs();
+}
+
+void Reclaimer::tick() {
+  shorten_logs();
+  const bool is_quiet = time_.now() >= active_at_ + quiet_time;
+  if (is_compacting_ || !is_worth_compacting(is_quiet)) return;
+  if (logged_bytes_ >= short_log_bytes || disk_.is_full()) flush_all();
+  garbage_bytes_ = 0;
+  has_compacted_ = true;
+  compacted_at_ = time_.now();
+  begin_compaction(records_at);
+}
+
+void Reclaimer::purge_tombstones(std::uint64_t before_ms, std::uint64_t retention_ms) {
+  engine_.tombstone_filter.remove_before(before_ms);
+  if (is_compacting_ || before_ms <= tombstones_purged_before_ms_ + retention_ms / purges_per_retention) return;
+  tombstones_purged_before_ms_ = before_ms;
+  if (table_bytes(engine_, tombstones_at) > 0) begin_compaction(tombstones_at);
+}
+
+// ---- logs
+
+void Reclaimer::shorten_logs() {
+  const bool is_nearly_full = !disk_.has_spare(nearly_full_bytes);
+  if (is_nearly_full && logged_bytes_ >= short_log_bytes) flush_all();
+  const std::uint64_t usual = options_.change_log_bytes_max;
+  if (has_short_change_log_ ? !disk_.has_spare(nearly_full_bytes + usual) : !is_nearly_full) return;
+  if (!disk_.has_room_for(0)) return;  // RocksDB writes its options to a file.
+  has_short_change_log_ = !has_short_change_log_;
+  const std::uint64_t bytes = has_short_change_log_ ? std::min(usual, short_change_log_bytes) : usual;
+  const std::string bound = "{max_table_files_size=" + std::to_string(bytes) + "}";
+  engine_.db->SetOptions(engine_.changes(), {{"compaction_options_fifo", bound}}).PermitUncheckedError();
+}
+
+// A write-ahead log stays until each family has flushed its part of it. A failure reaches Database's listener.
+void Reclaimer::flush_all() {
+  if (!disk_.has_room_for(0)) return;
+  logged_bytes_ = 0;
+  rocksdb::FlushOptions in_background;
+  in_background.wait = false;
+  in_background.allow_write_stall = true;
+  engine_.db->Flush(in_background, engine_.families).PermitUncheckedError();
+}
+
+// ---- compactions
+
+// A compaction may rewrite all records, so it must free a good part of them, unless writes are refused without it.
+bool Reclaimer::is_worth_compacting(bool is_quiet) const {
+  const MonotonicTime now = time_.now();
+  if (now < compacted_at_ + short_compaction_pause) return false;
+  const bool has_rested = now >= compacted_at_ + long_compaction_pause;
+  const bool has_much = garbage_bytes_ >= much_garbage_bytes;
+  const bool has_some = garbage_bytes_ >= some_garbage_bytes;
+  if (disk_.is_full()) return !has_compacted_ || has_much || (has_some && (is_quiet || has_rested));
+  if (is_quiet ? !has_some : !has_much || !has_rested) return false;
+  return 3 * garbage_bytes_ >= table_bytes(engine_, records_at);
+}
+
+void Reclaimer::begin_compaction(FamilyIndex family) {
+  if (thread_.joinable()) thread_.join();
+  is_compacting_ = true;
+  thread_ = std::thread([this, family] {
+    pthread_setname_np(pthread_self(), "armazem-reclaim");
+    compact(family);
+    is_compacting_ = false;
+  });
+}
+
+// One step of CompactRange can take in all tables between two distant keys. So it needs room for a copy of the family,
+// unless there is only one level.
+void Reclaimer::compact(FamilyIndex family) {
+  rocksdb::ColumnFamilyHandle* const handle = engine_.families[family];
+  rocksdb::FlushOptions at_once;
+  at_once.allow_write_stall = true;
+  if (!engine_.db->Flush(at_once, handle).ok()) return;
+  if (!disk_.has_spare(table_bytes(engine_, family)) && !push_tables_down(family)) return;
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  options.canceled = &is_cancelled_;
+  engine_.db->CompactRange(options, handle, nullptr, nullptr).PermitUncheckedError();
+}
+
+// RocksDB compacts suggested tables one at a time, each into the next level. Returns whether only one level is left.
+bool Reclaimer::push_tables_down(FamilyIndex family) {
+  for (int round = engine_.db->NumberLevels(engine_.families[family]); round > 0; --round) {
+    const TablesByLevel suggested = upper_tables(engine_, family);
+    if (suggested.empty()) return true;
+    if (!engine_.db->SuggestCompactRange(engine_.families[family], nullptr, nullptr).ok()) return false;
+    const auto is_suggested = [&suggested](const auto& table) { return suggested.contains(table); };
+    while (std::ranges::any_of(upper_tables(engine_, family), is_suggested)) {
+      if (is_cancelled_) return false;
+      std::this_thread::sleep_for(compaction_poll);
+    }
+  }
+  return false;
+}
+
+}  // namespace armazem::rocks

@@ -1,0 +1,64 @@
+// Gives the space of deleted data back. RocksDB alone does that only while writes keep coming (docs/adr/0038).
+//
+// It compacts when enough was deleted, which also removes the markers of deleted keys that lists would step over. When
+// the disk is nearly full, it keeps the write-ahead log and the change log short.
+//
+// Thread rule: the writer's strand. Compactions run on a thread of its own.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <thread>
+
+#include "adapters/rocksdb/disk_space.h"
+#include "adapters/rocksdb/engine.h"
+
+namespace armazem::rocks {
+
+class Reclaimer {
+ public:
+  // All must outlive it.
+  Reclaimer(const Engine& engine, const DiskSpace& disk, const RocksdbOptions& options, const TimeSource& time) noexcept
+      : engine_(engine), disk_(disk), options_(options), time_(time) {}
+  Reclaimer(const Reclaimer&) = delete;
+  Reclaimer& operator=(const Reclaimer&) = delete;
+  // Cancels its compaction.
+  ~Reclaimer();
+
+  // Call it after each batch. `garbage_bytes` is what the batch has deleted from `records`.
+  void note_batch(std::uint64_t batch_bytes, std::uint64_t garbage_bytes);
+  // Call it a few times per second.
+  void tick();
+  // Lets compactions remove the tombstones before this time, and begins one a few times per retention.
+  void purge_tombstones(std::uint64_t before_ms, std::uint64_t retention_ms);
+
+ private:
+  void shorten_logs();
+  void flush_all();
+  [[nodiscard]] bool is_worth_compacting(bool is_quiet) const;
+  void begin_compaction(FamilyIndex family);
+
+  // These run on its thread.
+  void compact(FamilyIndex family);
+  bool push_tables_down(FamilyIndex family);
+
+  const Engine& engine_;
+  const DiskSpace& disk_;
+  const RocksdbOptions& options_;
+  const TimeSource& time_;
+
+  std::uint64_t logged_bytes_ = 0;  // It counts since the last `flush_all`.
+  std::uint64_t garbage_bytes_ = 0;  // It counts since the last compaction of `records` began.
+  bool has_compacted_ = false;  // Before that, the garbage of earlier processes is unknown.
+  bool has_short_change_log_ = false;
+  std::uint64_t tombstones_purged_before_ms_ = 0;
+  std::uint64_t activity_bytes_ = 0;  // It counts since `active_at_`.
+  MonotonicTime active_at_ = time_.now();
+  MonotonicTime compacted_at_ = MonotonicTime::min();
+
+  std::atomic<bool> is_compacting_{false};
+  std::atomic<bool> is_cancelled_{false};
+  std::thread thread_;
+};
+
+}  // namespace armazem::rocks

@@ -1,0 +1,34 @@
+// Removes old tombstones while RocksDB compacts their family, so they need no entry in an index (docs/adr/0037).
+//
+// The hot records may keep a tombstone that was removed here. That is harmless, because the retention is only a minimum.
+//
+// Thread rule: any thread.
+#pragma once
+
+#include <rocksdb/compaction_filter.h>
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+
+#include "adapters/rocksdb/record_codec.h"
+
+namespace armazem::rocks {
+
+class TombstoneFilter final : public rocksdb::CompactionFilter {
+ public:
+  // The time must follow the trusted time (core/clock_guard.h). Until the first call, nothing is removed.
+  void remove_before(std::uint64_t ms) noexcept { before_ms_ = ms; }
+
+  [[nodiscard]] const char* Name() const override { return "TombstoneFilter"; }
+  bool Filter(int /*level*/, const rocksdb::Slice& /*key*/, const rocksdb::Slice& stored, std::string* /*new_value*/,
+              bool* /*value_changed*/) const override {
+    const Result<StoredRecord> found = decode_head(stored.ToStringView());
+    return found && found->record.tombstone && found->record.version.ms() < before_ms_;
+  }
+
+ private:
+  std::atomic<std::uint64_t> before_ms_{0};
+};
+
+}  // namespace armazem::rocks
