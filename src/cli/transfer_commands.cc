@@ -169,6 +169,10 @@ class Export {
       if (parts_) failure.message += "; the key is '" + printable(parts_->entry().key) + "'";
       parts_.reset();
       if (failure.exit_code != client_exit::unavailable || ++failures_ == export_attempts_max) co_return failure;
+      if (failures_ == 1 && last_ && !options_.quiet && !options_.json) {
+        print_line("armazem: the list was interrupted; the keys after '" + printable(*last_) +
+                   "' are of a later moment");
+      }
       co_await session_.pause(failures_);
     }
   }

@@ -55,7 +55,8 @@ Task<Result<ListPage>> Lister::page(ListRequest request, Deadline deadline) {
   ListPage page;
   // A store looks at a bounded number of records at a time, dead ones included; so its pages may be short.
   while (true) {
-    Result<ScanPage> found = co_await store_.scan(scan, deadline);
+    auto scanning = request.moment != nullptr ? request.moment->scan(scan, deadline) : store_.scan(scan, deadline);
+    Result<ScanPage> found = co_await std::move(scanning);
     if (!found) co_return fail(std::move(found.error()));
     const std::size_t bytes = bytes_of(*found);
     const std::size_t entries = found->entries.size();

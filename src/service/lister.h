@@ -8,6 +8,7 @@
 #pragma once
 
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -30,6 +31,7 @@ struct ListRequest {
   bool prefixes_only = false;  // with a delimiter: leaves out the entries
   std::chrono::milliseconds time_max = std::chrono::milliseconds::max();  // if less than ListerOptions::page_time
   bool with_expired = false;  // For deletes, without a delimiter: a clock that is ahead may only hide these values.
+  StoreMoment* moment = nullptr;  // With it, and without a delimiter, the page shows that moment.
 };
 
 struct ListPage : ScanPage {
@@ -55,6 +57,8 @@ class Lister {
   // A full page, or the last one, or as much of it as could be found in the time. `next_after` is set whenever more may
   // follow. Errors are the store's; overloaded also when `pages_max` are being made.
   Task<Result<ListPage>> page(ListRequest request, Deadline deadline);
+  // As in ports/store.h.
+  Task<Result<std::unique_ptr<StoreMoment>>> hold_moment(Deadline deadline) { return store_.hold_moment(deadline); }
 
  private:
   Task<Result<ListPage>> grouped_page(ListRequest request, Deadline deadline);

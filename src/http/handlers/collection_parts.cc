@@ -37,7 +37,7 @@ Task<std::optional<Problem>> CollectionParts::append_next(std::string& out) {
   const Deadline deadline = Deadline::after(MonotonicClock::now(), services_.store_timeout);
   const std::size_t loaded_bytes_max = 2 * (bytes + services_.transactor->bytes_max());
   const Result<Transactor::Done> done =
-      co_await read_in_turn(services_, request_, read, members, loaded_bytes_max, deadline);
+      co_await read_in_turn(services_, request_, read, members, loaded_bytes_max, deadline, moment_);
   if (!done) co_return problem_of(done.error());
   if (*done != Transactor::Done::yes) co_return Problem{"internal", "a member is much larger than --value-max allows"};
   if (parts_ > 0 && (!read.record || read.record->version != version_)) {

@@ -29,10 +29,11 @@ std::size_t loaded_for_one_value(const Services& services) noexcept { return 2 *
 
 // `members` decides whether it waits for the client's turn.
 Task<Result<ReadAnswer>> read_assembled(const Services& services, const Request& request, const Key& key,
-                                        const Record& head, std::uint64_t members, Deadline deadline) {
+                                        const Record& head, std::uint64_t members, Deadline deadline,
+                                        StoreMoment* moment) {
   AssemblingRead read(key, services.value_bytes_max);
   const Result<Transactor::Done> done =
-      co_await read_in_turn(services, request, read, members, loaded_for_one_value(services), deadline);
+      co_await read_in_turn(services, request, read, members, loaded_for_one_value(services), deadline, moment);
   if (!done) co_return fail(done.error());
   ReadAnswer answer;
   answer.record = *done == Transactor::Done::yes ? std::move(read.record) : head;
@@ -58,7 +59,8 @@ void append_members_page(std::string& out, const WalkedMembers& page, Shape shap
 }  // namespace
 
 Task<Result<Transactor::Done>> read_in_turn(const Services& services, const Request& request, Transaction& read,
-                                            std::uint64_t members, std::size_t loaded_bytes_max, Deadline deadline) {
+                                            std::uint64_t members, std::size_t loaded_bytes_max, Deadline deadline,
+                                            StoreMoment* moment) {
   std::optional<Line::Places> place;
   if (members > members_without_turn_max && request.list_pages != nullptr) {
     place.emplace(*request.list_pages, 1);
@@ -68,16 +70,20 @@ Task<Result<Transactor::Done>> read_in_turn(const Services& services, const Requ
     }
   }
   read.client = request.client;
-  co_return co_await services.transactor->read(read, loaded_bytes_max, deadline);
+  if (moment == nullptr) co_return co_await services.transactor->read(read, loaded_bytes_max, deadline);
+  const Result<Ending> ending = co_await moment->read(read, loaded_bytes_max, deadline);
+  if (!ending) co_return fail(ending.error());
+  if (*ending == Ending::damaged) co_return fail(ErrorCode::data_damaged, "a stored record fails its checks");
+  co_return *ending == Ending::done ? Transactor::Done::yes : Transactor::Done::reads_too_much;
 }
 
 Task<Result<ReadAnswer>> assemble(const Services& services, const Request& request, const Key& key, const Record& head,
                                   Deadline deadline) {
-  return read_assembled(services, request, key, head, count_in_head(head), deadline);
+  return read_assembled(services, request, key, head, count_in_head(head), deadline, nullptr);
 }
 
 Task<Result<void>> assemble_entries(const Services& services, const Request& request, ListPage& page,
-                                    std::size_t bytes_max, Deadline deadline) {
+                                    std::size_t bytes_max, Deadline deadline, StoreMoment* moment) {
   const MonotonicTime stop = MonotonicClock::now() + assembling_time;
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < page.entries.size(); ++i) {
@@ -87,7 +93,8 @@ Task<Result<void>> assemble_entries(const Services& services, const Request& req
         end_page_after(page, i);
         break;
       }
-      Result<ReadAnswer> found = co_await read_assembled(services, request, entry.key, entry.record, 0, deadline);
+      Result<ReadAnswer> found =
+          co_await read_assembled(services, request, entry.key, entry.record, 0, deadline, moment);
       if (!found) co_return fail(std::move(found.error()));
       entry.record = std::move(found->record).value_or(Record{{}, true, {}, {}, {}});
       entry.value_bytes = has_head(entry.record) ? 0 : entry.record.value.bytes.size();

@@ -19,8 +19,10 @@ namespace armazem::http {
 }
 
 // Runs a read of up to `members` members. If these are many, it first waits for one of the client's places for a page.
+// Without a `moment`, it reads the present.
 Task<Result<Transactor::Done>> read_in_turn(const Services& services, const Request& request, Transaction& read,
-                                            std::uint64_t members, std::size_t loaded_bytes_max, Deadline deadline);
+                                            std::uint64_t members, std::size_t loaded_bytes_max, Deadline deadline,
+                                            StoreMoment* moment = nullptr);
 
 // Reads the key again from the store, which is at least as new as `head`, wherever that came from.
 Task<Result<ReadAnswer>> assemble(const Services& services, const Request& request, const Key& key, const Record& head,
@@ -28,7 +30,7 @@ Task<Result<ReadAnswer>> assemble(const Services& services, const Request& reque
 // Does that for the entries of a page. Ends the page early after `bytes_max` or a second. The caller has the client's
 // place for a page.
 Task<Result<void>> assemble_entries(const Services& services, const Request& request, ListPage& page,
-                                    std::size_t bytes_max, Deadline deadline);
+                                    std::size_t bytes_max, Deadline deadline, StoreMoment* moment = nullptr);
 
 [[nodiscard]] Problem collection_too_large(std::uint64_t count, std::size_t limit);
 [[nodiscard]] Problem collection_too_large(const Record& head, std::size_t limit);

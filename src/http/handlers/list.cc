@@ -86,9 +86,13 @@ std::optional<Problem> check_values(const Request& request, const ListPage& page
 //                                           connection is then cut
 class ListStream final : public BodyStream {
  public:
-  // Both must outlive the stream.
-  ListStream(const Services& services, const Request& request)
-      : services_(services), request_(request), query_(request.list), request_id_(request_id_or_new(request.head)) {}
+  // Both must outlive the stream. Without a `moment`, each page shows its own.
+  ListStream(const Services& services, const Request& request, std::unique_ptr<StoreMoment> moment)
+      : services_(services),
+        request_(request),
+        moment_(std::move(moment)),
+        query_(request.list),
+        request_id_(request_id_or_new(request.head)) {}
 
   // The next page, or the end line. The first one is read before the answer begins, so that a store that is unavailable
   // is still answered with a problem of its own.
@@ -109,6 +113,7 @@ class ListStream final : public BodyStream {
     ListRequest asked = list_request(query_);
     asked.entries_max = std::min(left, limits::scan_entries_max);
     asked.bytes_max = piece_bytes;
+    asked.moment = moment_.get();
     if (shows_progress_) asked.time_max = progress_interval;
     const Deadline deadline = Deadline::after(MonotonicClock::now(), services_.store_timeout);
     Result<ListPage> page = co_await read_list_page(services_, request_, std::move(asked), deadline);
@@ -163,7 +168,7 @@ class ListStream final : public BodyStream {
                                   "list it with values=parts, as 'armazem export' does since 0.3.0");
     }
     if (stopped_) co_return Problem{"shutting-down", "the server stops; the list is not complete"};
-    if (!parts_) parts_.emplace(services_, request_, large_->key);
+    if (!parts_) parts_.emplace(services_, request_, moment_.get(), large_->key);
     if (auto problem = co_await parts_->append_next(piece_)) co_return problem;
     if (parts_->state() == CollectionParts::State::more) co_return std::nullopt;
     if (parts_->state() == CollectionParts::State::complete) ++entries_;
@@ -174,6 +179,7 @@ class ListStream final : public BodyStream {
 
   const Services& services_;
   const Request& request_;
+  const std::unique_ptr<StoreMoment> moment_;
   ListQuery query_;  // `after` moves on
   const std::string request_id_;
   const bool shows_progress_ = parse_prefer(request_.head.header(Header::prefer).value_or("")).progress;
@@ -215,7 +221,11 @@ Task<std::optional<Problem>> answer_page(const Services& services, Request& requ
 }
 
 Task<std::optional<Problem>> answer_lines(const Services& services, Request& request, Response& response) {
-  auto lines = std::make_unique<ListStream>(services, request);
+  Result<std::unique_ptr<StoreMoment>> moment;
+  const Deadline deadline = Deadline::after(request.begun, services.store_timeout);
+  if (request.list.parts) moment = co_await services.lister->hold_moment(deadline);  // Exports ask for parts.
+  if (!moment) co_return problem_of(moment.error());
+  auto lines = std::make_unique<ListStream>(services, request, std::move(*moment));
   if (auto problem = co_await lines->read_page()) co_return problem;
   add_list_headers("application/x-ndjson", response);
   response.headers.append("X-Accel-Buffering: no\r\n");  // for NGINX: a proxy shall not gather it on its disk
@@ -281,9 +291,10 @@ Task<Result<ListPage>> read_list_page(const Services& services, const Request& r
   }
   const bool has_values = !asked.keys_only;
   const std::size_t bytes_max = asked.bytes_max;
+  StoreMoment* const moment = asked.moment;
   Result<ListPage> page = co_await services.lister->page(std::move(asked), deadline);
   if (page && has_values) {
-    const Result<void> assembled = co_await assemble_entries(services, request, *page, bytes_max, deadline);
+    const Result<void> assembled = co_await assemble_entries(services, request, *page, bytes_max, deadline, moment);
     if (!assembled) co_return fail(assembled.error());
   }
   co_return page;
@@ -338,7 +349,7 @@ Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Requ
       break;
     }
     for (const ScanEntry& entry : page->entries) {
-      step.value_bytes += has_head(entry.record) ? 0 : entry.value_bytes;
+      step.value_bytes += has_head(entry.record) ? flat_size_in_head(entry.record.value.bytes) : entry.value_bytes;
       if (deletes) deleting.spawn(delete_key(services, entry, request.write.idempotency_key, step));
       else ++step.keys;
     }
