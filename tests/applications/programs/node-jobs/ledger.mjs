@@ -1,4 +1,5 @@
 // The producer or the worker of test_no_job_is_lost.py.
+import { randomBytes } from "node:crypto";
 import { appendFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
@@ -10,9 +11,10 @@ import { name, producerAddress, workerAddress } from "./connect.mjs";
 const report = (error) => console.error(error.message);
 
 async function add(queue, number) {
+  const padding = randomBytes(Number(process.env.PADDING_BYTES ?? 0) / 2).toString("hex");
   for (;;) {
     try {
-      await queue.add("note", number, { removeOnComplete: true });
+      await queue.add("note", { number, padding }, { removeOnComplete: true });
       return appendFileSync(process.env.ADDED_FILE, `${number}\n`);
     } catch (error) {
       report(error);
@@ -32,7 +34,7 @@ function produce() {
 
 async function note(job) {
   await pause(10);
-  appendFileSync(process.env.DONE_FILE, `${job.data}\n`);
+  appendFileSync(process.env.DONE_FILE, `${job.data.number}\n`);
 }
 
 // A job whose delivery was lost returns as a stalled one. These times are 15 to 30 s by default.

@@ -34,14 +34,14 @@ def append(variable, number):
 
 
 @app.task(name="note")
-def note(number):
+def note(number, _padding):
     append("DONE_FILE", number)
 
 
 def add(number):
     while True:
         try:
-            note.delay(number)
+            note.delay(number, os.urandom(int(os.environ.get("PADDING_BYTES", "0")) // 2).hex())
             return append("ADDED_FILE", number)
         except (OperationalError, RedisError) as error:
             print(error, flush=True)

@@ -5,14 +5,14 @@ class Note
   include Sidekiq::Worker
   sidekiq_options queue: QUEUE
 
-  def perform(number)
+  def perform(number, _padding)
     sleep 0.01
     File.write(ENV.fetch("DONE_FILE"), "#{number}\n", mode: "a")
   end
 end
 
 def add(number)
-  Note.perform_async(number)
+  Note.perform_async(number, SecureRandom.hex(Integer(ENV.fetch("PADDING_BYTES", "0")) / 2))
   File.write(ENV.fetch("ADDED_FILE"), "#{number}\n", mode: "a")
 rescue Redis::BaseError => error
   warn error.inspect

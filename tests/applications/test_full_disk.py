@@ -1,0 +1,63 @@
+"""Producers fill the disk and keep trying. Workers that start only then do every job, and the space returns.
+
+ARMAZEM_JOB_BYTES sets the size of a job (try 1000).
+"""
+
+import contextlib
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from endpoint import Endpoint
+from support.client import Client
+from support.metrics import fetch_metrics
+from support.resp_checks import REDIS_PORT, MiB, Start
+from support.small_disk import small_disk
+from support.wait import until
+from test_no_job_is_lost import LIBRARIES, SILENCE_SECONDS, Numbers
+
+DISK_BYTES = 240 * MiB  # Of these, 128 MiB are the default reserve.
+JOB_BYTES = int(os.environ.get("ARMAZEM_JOB_BYTES", "30000"))
+JOBS = 150 * MiB // JOB_BYTES
+
+
+def start_role(library: str, role: str, environment: dict[str, str], folder: Path, stack: contextlib.ExitStack) -> Path:
+    """Returns its log. Its input has the numbers of all jobs and stays open, because a producer ends with it."""
+    log = folder / f"{role}.log"
+    with log.open("w") as out:
+        command = [*LIBRARIES[library](), role]
+        process = subprocess.Popen(command, env=environment, stdin=subprocess.PIPE, stdout=out, stderr=out)
+    for started in process, subprocess.Popen(["seq", str(JOBS)], stdout=process.stdin):
+        stack.enter_context(started)
+        stack.callback(started.kill)
+    return log
+
+
+@pytest.mark.usefixtures("owns_process")
+@pytest.mark.parametrize("library", LIBRARIES)
+def test_workers_drain_a_full_disk(start_server: Start, tmp_path: Path, library: str) -> None:
+    added, done = Numbers(tmp_path / "added"), Numbers(tmp_path / "done")
+    (tmp_path / "disk").mkdir()
+    with small_disk(tmp_path / "disk", DISK_BYTES // 1024) as disk, contextlib.ExitStack() as stack:
+        server = start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter)
+        client = stack.enter_context(contextlib.closing(Client(server.address)))
+        files = {"ADDED_FILE": str(added.path), "DONE_FILE": str(done.path)}
+        environment = {**Endpoint(*server.redis_address).environment, **files, "PADDING_BYTES": str(JOB_BYTES)}
+
+        refusals = start_role(library, "produce", environment, tmp_path, stack)
+        until(lambda: refusals.read_text().count("no room") >= 50, 600, "the producer is refused", every=0.2)
+        # Now no compaction can end the shortage. Only the workers can.
+        (disk.seen / "ballast").write_bytes(bytes(16 * MiB))
+        assert JOBS // 5 < len(added) < JOBS
+        assert client.put("more", b"x").status == 503
+
+        log = start_role(library, "work", environment, tmp_path, stack)
+        while (before := len(done)) < JOBS:
+            until(lambda: len(done) > before, SILENCE_SECONDS, f"more than {before} jobs are done; see {log}", every=0.2)
+        assert "no room" not in log.read_text()
+        (disk.seen / "ballast").unlink()
+        until(lambda: shutil.disk_usage(disk.seen).used < 48 * MiB, 120, "the space returns", every=0.2)
+        assert fetch_metrics(server.address).value("armazem_store_write_failures_total") == 0
