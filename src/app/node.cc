@@ -210,9 +210,6 @@ struct ServerNode {
     services.running_scripts = running_scripts;
     services.script_time = settings.script_time;
     services.may_flush_database_0 = settings.redis_allow_flush;
-    if (settings.store == StoreKind::rocksdb) {
-      services.estimate_keys = [] { return static_cast<std::uint64_t>(metric_value("armazem_store_keys")); };
-    }
     return services;
   }
 
