@@ -55,7 +55,7 @@ class Front:
         self.listen = values.get("listen", LOOPBACK)
         self.host = {"0.0.0.0": LOOPBACK, "::": "::1"}.get(self.listen, self.listen)
         self.tls = "tls-certificate" in values
-        self.has_keys = "keys" in values
+        self.has_keys = "keys" in values or "redis-password-file" in values
 
     def check(self, redis_port: int) -> None:
         """Settings that do not fit together."""

@@ -18,6 +18,7 @@ from cluster import settings_file
 from cluster.settings_file import Entry
 
 Values = dict[str, str]
+PASSWORD_FILE = "redis-password-file"
 
 # NGINX and HAProxy apply them. The APIs also count the connections of each Redis client's address.
 OF_FRONT = ("listen", "tls-certificate", "tls-key", "without-keys", "connections-per-address")
@@ -35,6 +36,7 @@ OF_APIS = (
     *"inflight-bytes answer-bytes watch-heartbeat connections-per-address store-confirm-reads page-size".split(),
     "redis-pop-at-most-once",
     "length-metrics",
+    PASSWORD_FILE,
 )
 ACCEPTED = {*OF_FRONT, *OF_APIS, *OF_WORKERS}
 OWN_OPTIONS = ("port", "redis-port", "hosts", "queue-when", "data")
@@ -46,14 +48,15 @@ WITHOUT_EFFECT = {
         ("block-cache write-buffer store-reserve", "only the embedded store has it"),
         ("header-timeout body-timeout idle-timeout send-timeout", "NGINX has the connections of the clients"),
         ("trusted-proxies", "NGINX has the connections of the clients"),
+        ("redis-socket", "HAProxy has the connections of the clients; use redis-port"),
         ("test-clock-offset", "it is for tests of one process"),
     )
     for name in names.split()
 }
 KNOWN = {*ACCEPTED, *OWN_OPTIONS, *WITHOUT_EFFECT}
-FILES = ("keys", "tls-certificate", "tls-key")
+FILES = ("keys", PASSWORD_FILE, "tls-certificate", "tls-key")
 FLAGS = ("without-keys", "redis-allow-flush", "redis-pop-at-most-once")
-OPTIONS = ("listen", "keys", "without-keys", "tls-certificate", "tls-key", "value-max")
+OPTIONS = ("listen", "keys", PASSWORD_FILE, "without-keys", "tls-certificate", "tls-key", "value-max")
 
 UNITS = {"": 1, "b": 1, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "kb": 10**3, "mb": 10**6, "gb": 10**9}
 VALUE_BYTES_DEFAULT = 1 << 20
@@ -75,6 +78,13 @@ def connections_per_address(values: Mapping[str, str]) -> int:
     if not re.fullmatch(r"[0-9]{1,5}", text) or int(text) > CONNECTIONS_PER_ADDRESS_MAX:
         raise ValueError(f"connections-per-address: '{text}' is not a number from 0 to {CONNECTIONS_PER_ADDRESS_MAX}.")
     return int(text)
+
+
+def password_in(file: Path) -> str:
+    password = settings_file.text_of(file).rstrip("\r\n")
+    if not password.strip() or re.search(r"[\x00-\x1f\x7f]", password):
+        raise ValueError(f"{PASSWORD_FILE}: {file} must have one line, with a password that is not empty.")
+    return password
 
 
 def checked(name: str, value: str, folder: Path) -> str:
@@ -102,6 +112,8 @@ def checked(name: str, value: str, folder: Path) -> str:
         file = (folder / value).absolute()
         if not file.is_file() or not os.access(file, os.R_OK):
             raise ValueError(f"{name}: {file} is no file that this user can read.")
+        if name == PASSWORD_FILE:
+            password_in(file)
         return str(file)
     return value
 
@@ -132,7 +144,7 @@ def chosen(config: str, options: Values) -> Values:
 def update(saved_config: str, saved: Values, given: Mapping[str, str]) -> tuple[str, Values]:
     """The file and the options to remember. `given` is from `given_options`."""
     options = {**saved}
-    if "listen" in given or "keys" in given:
+    if "listen" in given or "keys" in given or PASSWORD_FILE in given:
         options.pop("without-keys", None)  # It must be said again for another address.
     options |= {name: checked(name, value, Path.cwd()) for name, value in given.items() if name != "config"}
     config = given.get("config", saved_config or "none")
@@ -144,6 +156,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     for option, kind, text in (
         ("--listen", "ADDRESS", "IP address for clients (default 127.0.0.1); others need --keys or --without-keys"),
         ("--keys", "FILE", "API keys, from 'armazem keys create'; requests without a key are refused"),
+        ("--redis-password-file", "FILE", "a password of your own, which counts as a key with all permissions"),
         ("--tls-certificate", "FILE", "clients need TLS, also on the Redis port (PEM, with its chain)"),
         ("--tls-key", "FILE", "the private key of the certificate"),
         ("--value-max", "SIZE", "largest value (default 1MiB)"),
@@ -168,7 +181,7 @@ def as_words(config: str, options: Values) -> list[str]:
 
 def refuse_variables(advice: str, own: Mapping[str, str] | None = None) -> None:
     """The processes of a cluster see no variable of its starter. `own` are those that the start sets itself."""
-    for name in sorted({*KNOWN, "config"}):
+    for name in sorted({*KNOWN, "config", "redis-password"}):
         variable = "ARMAZEM_" + name.upper().replace("-", "_")
         value = os.environ.get(variable)
         if value is not None and value != (own or {}).get(variable) and not value.startswith("tcp://"):

@@ -120,11 +120,15 @@ def _armazem(deployment, has_checks):
 
 
 def _keys(deployment):
-    """The containers' user cannot read the operator's file, so the APIs get a copy. Running ones load it at once."""
+    """The containers' user cannot read the operator's files, so the APIs get copies. Running ones load the keys at once."""
     if not deployment.front.has_keys:
         return {"without_keys": "true"}
-    write_private(_config(deployment, "api") / KEYS, Path(deployment.choices.values["keys"]).read_bytes(), deployment.user())
-    return {"keys": f"/etc/armazem/{KEYS}"}
+    copies = {}
+    for setting, name in ("keys", KEYS), (operator_settings.PASSWORD_FILE, "redis-password"):
+        if file := deployment.choices.values.get(setting):
+            write_private(_config(deployment, "api") / name, Path(file).read_bytes(), deployment.user())
+            copies[setting.replace("-", "_")] = f"/etc/armazem/{name}"
+    return copies
 
 
 def _pem(deployment, service):

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "access/password.h"
 #include "access/request_id.h"
 #include "io/log.h"
 
@@ -71,8 +72,9 @@ RateLimiter::Subject subject_of(std::string_view id) noexcept {
 
 }  // namespace
 
-Access::Access(const KeyRing* keys, const AccessOptions& options, const TimeSource& time)
+Access::Access(const KeyRing* keys, const AccessOptions& options, const TimeSource& time, Password* password)
     : keys_(keys),
+      password_(password),
       time_(time),
       per_address_(options.per_address),
       per_key_(options.per_key),
@@ -100,26 +102,45 @@ std::optional<Denial> Access::count_for_key(const Caller& caller, std::string_vi
 
 Access::Authenticated Access::authenticate(const Caller& caller, std::string_view text, std::string_view if_malformed) {
   const auto given = split_key_text(text);
+  if (password_ != nullptr) {
+    const Password::Verdict verdict = password_->check(text, caller.address, caller.now);
+    if (verdict.is_right) return accept(caller, password_->key());
+    if (verdict.wait) {
+      const std::string detail = "too many wrong passwords came from this address; see --bad-keys-per-minute";
+      return tl::unexpected(deny(caller, {}, {Denial::Kind::bad_keys_rate, detail, *verdict.wait}));
+    }
+    if (!given || keys_ == nullptr) {
+      return tl::unexpected(deny(caller, {}, {Denial::Kind::bad_key, "this is neither the password nor an API key"}));
+    }
+  }
   if (!given) return tl::unexpected(refuse_key(caller, {}, std::string(if_malformed)));
   auto key = keys_->find(*given, time_.wall_ms());
   if (!key) return tl::unexpected(refuse_key(caller, keys_->knows(given->id) ? given->id : "", key.error().message));
-  if (auto denial = count_for_key(caller, (*key)->id, 1, 0)) return tl::unexpected(std::move(*denial));
-  log_first_use(caller, (*key)->id);
-  return std::move(*key);
+  return accept(caller, std::move(*key));
+}
+
+Access::Authenticated Access::accept(const Caller& caller, std::shared_ptr<const ApiKey> key) {
+  if (auto denial = count_for_key(caller, key->id, 1, 0)) return tl::unexpected(std::move(*denial));
+  log_first_use(caller, key->id);
+  return key;
 }
 
 Denial Access::deny_without_key(const Caller& caller, std::string detail) {
   return deny(caller, {}, {Denial::Kind::no_key, std::move(detail)});
 }
 
-bool Access::would_allow(std::string_view text, Right right) const {
+bool Access::would_allow(const Caller& caller, std::string_view text, Right right) const {
+  if (password_ != nullptr && password_->check(text, caller.address, caller.now).is_right) return true;
   const auto given = split_key_text(text);
-  if (!given) return false;
+  if (!given || keys_ == nullptr) return false;
   const auto key = keys_->find(*given, time_.wall_ms());
   return key && (*key)->allows(right, {});
 }
 
-std::shared_ptr<const ApiKey> Access::renew(const ApiKey& key) const { return keys_->renew(key, time_.wall_ms()); }
+std::shared_ptr<const ApiKey> Access::renew(const ApiKey& key) const {
+  if (password_ != nullptr && &key == password_->key().get()) return password_->key();
+  return keys_->renew(key, time_.wall_ms());
+}
 
 // A key that turns up at a new address may have been stolen.
 void Access::log_first_use(const Caller& caller, std::string_view id) {

@@ -5,7 +5,8 @@
 // request is allowed, and only the rates count.
 //
 // Wrong keys from an address never block a right one: 256 bits cannot be guessed, and behind a proxy all clients have
-// one address. The limit on wrong keys only bounds what they cost, above all in the log.
+// one address. The limit on wrong keys only bounds what they cost, above all in the log. A password that the operator
+// has chosen has a stricter rule (access/password.h).
 //
 // Denials, administrative operations and the first use of a key from an address go to the log with the id of the API
 // key; keys, values and secrets never do.
@@ -104,14 +105,17 @@ struct Denial {
 using ClientId = RateLimiter::Subject;
 [[nodiscard]] ClientId client_of(const Caller& caller) noexcept;
 
+class Password;
+
 class Access {
  public:
   using Authenticated = tl::expected<std::shared_ptr<const ApiKey>, Denial>;
 
-  // `keys` is nullptr when there are none. Both must outlive this.
-  Access(const KeyRing* keys, const AccessOptions& options, const TimeSource& time);
+  // `keys` and `password` are nullptr when there are none. They and `time` must outlive this.
+  Access(const KeyRing* keys, const AccessOptions& options, const TimeSource& time, Password* password = nullptr);
 
-  [[nodiscard]] bool needs_keys() const noexcept { return keys_ != nullptr; }
+  [[nodiscard]] bool needs_keys() const noexcept { return keys_ != nullptr || password_ != nullptr; }
+  [[nodiscard]] bool has_password() const noexcept { return password_ != nullptr; }
 
   // Counts requests against the rate of the address, then against that of the key, if the caller has one. `counted` of
   // them were counted before.
@@ -125,17 +129,18 @@ class Access {
 
   // ---- Only if `needs_keys`
 
-  // The key for `id.secret`. A right one counts as a request of that key, a wrong one against the address's limit on
-  // wrong keys. `if_malformed` is the detail for a text of another form.
+  // The key for `id.secret`, or for the password. A right one counts as a request of that key, a wrong one against the
+  // address's limit on wrong keys. `if_malformed` is the detail for a text of another form.
   [[nodiscard]] Authenticated authenticate(const Caller& caller, std::string_view text, std::string_view if_malformed);
   // For a caller that needs a key and has sent none.
   [[nodiscard]] Denial deny_without_key(const Caller& caller, std::string detail);
-  // Whether `id.secret` has a right of the whole server. Nothing is counted or logged.
-  [[nodiscard]] bool would_allow(std::string_view text, Right right) const;
+  // Whether that text has a right of the whole server. Nothing is logged, and only a guess of the password is counted.
+  [[nodiscard]] bool would_allow(const Caller& caller, std::string_view text, Right right) const;
   // The same key as it is now; nullptr when it was revoked, removed or replaced, or has expired.
   [[nodiscard]] std::shared_ptr<const ApiKey> renew(const ApiKey& key) const;
 
  private:
+  Authenticated accept(const Caller& caller, std::shared_ptr<const ApiKey> key);
   void log_first_use(const Caller& caller, std::string_view id);
   std::optional<Denial> count_for_key(const Caller& caller, std::string_view id, std::size_t requests,
                                       std::size_t counted);
@@ -146,6 +151,7 @@ class Access {
   [[nodiscard]] bool may_log(RateLimiter& lines, const RateLimiter::Subject& subject, MonotonicTime now);
 
   const KeyRing* const keys_;
+  Password* const password_;
   const TimeSource& time_;
   RateLimiter per_address_;
   RateLimiter per_key_;

@@ -1,7 +1,7 @@
 armazem_layer(app
   SOURCES ../cli/server_commands.cc budgets.cc command_line.cc credentials.cc doctor.cc doctor_report.cc drivers.cc
           environment.cc housekeeping.cc node.cc program.cc settings.cc clock_check.cc ticker.cc tiers.cc worker_node.cc
-          failover_checks.cc length_metrics.cc machine_sizes.cc redundancy.cc redundancy_watch.cc
+          failover_checks.cc length_metrics.cc machine_sizes.cc redis_habits.cc redundancy.cc redundancy_watch.cc
   USES armazem_http armazem_resp armazem_worker armazem_cli armazem_rocksdb armazem_memory armazem_io
   PRIVATE_USES Boost::json)
 target_compile_definitions(armazem_app PRIVATE ARMAZEM_CLUSTER_DRIVERS=$<BOOL:${ARMAZEM_CLUSTER_DRIVERS}>)

@@ -39,7 +39,7 @@ std::string memory_as_text(const Settings& settings) {
        "values that a batch of transactions reads and writes (grows with --value-max)"},
       {2 * budgets.bodies.max(), "request bodies, twice while they are read (--inflight-bytes)"},
       {budgets.answers.max(), "answers that clients have not received yet (--answer-bytes)"},
-      {settings.redis_port ? (settings.server.threads + std::size_t{1}) * resp::script_limits::memory_bytes_max : 0,
+      {settings.speaks_redis() ? (settings.server.threads + std::size_t{1}) * resp::script_limits::memory_bytes_max : 0,
        "Lua scripts, on each I/O thread and in the write step (--redis-port, --threads)"},
       {ListerOptions().pages_max * page, "pages of lists (grows with --value-max)"},
       {settings.server.connections_max * connection_bytes_max,

@@ -12,6 +12,7 @@
 
 #include "app/drivers.h"
 #include "app/environment.h"
+#include "app/redis_habits.h"
 #include "cli/command.h"
 #include "cli/config_file.h"
 #include "cli/help_pages.h"
@@ -46,7 +47,7 @@ Several servers that share their data (keep passwords in a file or in the enviro
   armazem deadletters list --config cluster.toml
 
 For clients on other machines, with API keys ('armazem keys --help' has more):
-  armazem keys create --keys keys.jsonl --allow read,write,delete
+  armazem keys create --keys keys.jsonl --allow read,write,delete,script
   armazem serve --listen 0.0.0.0 --keys keys.jsonl
 
 To measure the speed ('armazem bench --help' has more):
@@ -265,7 +266,8 @@ Result<Texts> read_file(const std::string& path) {
       return fail(ErrorCode::invalid_argument, std::string(path)
                                                    .append(": unknown setting '")
                                                    .append(name)
-                                                   .append("'; 'armazem settings' lists the known ones"));
+                                                   .append("'; 'armazem settings' lists the known ones")
+                                                   .append(advice_for_redis_setting(name)));
     }
     Result<std::string> text = flag_text(*setting, value);
     if (!text) return fail(std::move(text.error()).with_context(path));
@@ -279,7 +281,14 @@ Result<void> read_settings(Invocation& invocation, Texts texts, char** environme
   const Command command = invocation.command;
   Result<Texts> variables = read_environment(environment, command, invocation.warnings);
   if (!variables) return fail(std::move(variables.error()));
-  if (command == Command::client || command == Command::bench) return {};
+  if (auto password = variables->extract(std::string(password_variable))) {
+    invocation.settings.password = std::move(password.mapped());
+  }
+  if (command == Command::client || command == Command::bench) {
+    invocation.client.local_password = invocation.settings.password.value_or("");
+    invocation.client.local_password_file = (*variables)["redis-password-file"];
+    return {};
+  }
   texts.merge(*variables);
   if (const auto path = texts.find("config"); path != texts.end()) {
     Result<Texts> file = read_file(path->second);
@@ -344,7 +353,11 @@ std::variant<Invocation, ExitRequest> parse_command_line(int argc, char** argv, 
     bool manual = false;
     const CommandSpec program = describe_program(invocation, flags, script, manual);
     const std::string version = "armazem " + std::string(build::version) + " (" + std::string(build::commit) + ")";
-    if (auto exit = cli::parse(program, version, argc, argv)) return *std::move(exit);
+    if (auto exit = cli::parse(program, version, argc, argv)) {
+      std::string advice = advice_for_redis_arguments({argv + 1, argv + argc});
+      if (exit->code != 0 && !advice.empty()) exit->err = std::move(advice);
+      return *std::move(exit);
+    }
     if (!script.empty()) return ExitRequest{0, script, ""};
     if (manual) return ExitRequest{0, cli::man_page(program, bench_manual()), ""};
     if (invocation.client.command) invocation.command = Command::client;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "io/log.h"
+#include "io/password_file.h"
 
 namespace armazem {
 
@@ -19,6 +20,19 @@ Result<std::unique_ptr<KeyRing>> open_keys(const Settings& settings) {
   auto opened = KeyRing::open(settings.keys_file);
   if (!opened) return fail(std::move(opened.error()).with_context("--keys"));
   return opened;
+}
+
+Result<std::unique_ptr<Password>> open_password(const Settings& settings) {
+  if (!settings.has_password()) return std::unique_ptr<Password>();
+  const std::string source(settings.password ? password_variable : "--redis-password-file");
+  if (settings.password && !settings.password_file.empty()) {
+    return fail(ErrorCode::invalid_argument, source + " and --redis-password-file are both set; keep one");
+  }
+  const Result<std::string> text =
+      settings.password ? *settings.password : io::read_password_file(settings.password_file);
+  Result<void> valid = text ? Password::validate(*text) : fail(text.error());
+  if (!valid) return fail(std::move(valid.error()).with_context(source));
+  return std::make_unique<Password>(*text, settings.access.bad_keys);
 }
 
 void reload(Reloadable* files, std::string_view name, bool force) {

@@ -40,7 +40,11 @@ void check_api_keys(const Settings& settings, const TimeSource& time, Findings& 
   if (const Result<void> allowed = check_access_settings(settings); !allowed) {
     return findings.problem("access", allowed.error().message, "'armazem serve' refuses to start until then");
   }
+  if (const auto password = open_password(settings); !password) {
+    return findings.problem("access", password.error().message, "'armazem serve' refuses to start until then");
+  }
   if (settings.keys_file.empty()) {
+    if (settings.has_password()) return findings.ok("access", "clients need the password");
     if (!settings.without_keys) return findings.ok("access", "no API keys, and only this machine can connect");
     return findings.note("access", "no API keys: everybody who can reach the port can read and write",
                          "Make sure that only a proxy that authenticates can reach it");
@@ -49,7 +53,7 @@ void check_api_keys(const Settings& settings, const TimeSource& time, Findings& 
   if (!keys) return findings.problem("access", keys.error().message, "Correct the file, or --keys");
   const auto valid = std::ranges::count_if(
       *keys, [now = time.wall_ms()](const ApiKey& key) { return !key.revoked_at_ms && !key.expired(now); });
-  if (valid > 0) return findings.ok("access", "valid API keys: " + std::to_string(valid));
+  if (valid > 0 || settings.has_password()) return findings.ok("access", "valid API keys: " + std::to_string(valid));
   findings.warning("access", "no API key is valid, so every client is refused", "Run 'armazem keys create'");
 }
 

@@ -78,6 +78,10 @@ Result<SettingTexts> read_environment(char** environment, Command command, std::
     const std::string_view text(*entry);
     const std::string name(text.substr(0, text.find('=')));
     const std::string_view value = text.substr(std::min(text.size(), name.size() + 1));
+    if (name == password_variable) {
+      values[name] = value;
+      continue;
+    }
     // Images and installers keep the version of a program in such a variable.
     if (!name.starts_with(variable_prefix) || name == "ARMAZEM_VERSION" || describes_a_service(name, value)) continue;
     const auto setting = std::ranges::find(settings, name, [](const Setting& s) { return environment_name(s.name); });

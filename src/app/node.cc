@@ -72,9 +72,10 @@ struct ServerNode {
   Tiers tiers;
   const io::ServerCertificate* const certificate;  // nullptr: plain HTTP
   const KeyRing* const keys;                       // nullptr: no API keys
+  Password* const password;                        // nullptr: none
 
   const HostNames hosts{settings.hosts};
-  Access access{keys, settings.access, runtime.time};
+  Access access{keys, settings.access, runtime.time, password};
   RandomOpIds ops = {};
   Applier applier{*tiers.store, tiers.cache.get(), runtime.time};
   GroupCommit group_commit{applier, *tiers.write_executor, runtime.time, settings.group_commit};
@@ -110,7 +111,7 @@ struct ServerNode {
   RedundancyWatch redundancy{settings};
   const Exposition exposition{{[this](std::vector<LabelledMetric>& to) {
     http::report_requests(metrics, to);
-    if (settings.redis_port) resp::report_commands(redis_metrics, to);
+    if (settings.speaks_redis()) resp::report_commands(redis_metrics, to);
     redundancy.report(to);
     length_metrics.report(to);
   }}};
@@ -124,7 +125,7 @@ struct ServerNode {
   const bool separate_admin = !settings.admin_address.empty();
   std::atomic<std::uint16_t> main_port{0};  // for links between the consoles of both listeners; 0: not open yet
   std::atomic<std::uint16_t> admin_port{0};
-  http::Api api{http::Router(settings.value_bytes_max, runtime.clock, keys == nullptr ? &hosts : nullptr, &access,
+  http::Api api{http::Router(settings.value_bytes_max, runtime.clock, access.needs_keys() ? nullptr : &hosts, &access,
                              {.metrics = !separate_admin, .other_port = separate_admin ? &admin_port : nullptr}),
                 {.reader = &reader,
                  .writer = &writer,
@@ -140,16 +141,16 @@ struct ServerNode {
                  .store_timeout = settings.store_timeout},
                 admin_handlers};
   // Beyond loopback it needs the same API keys.
-  const bool admin_needs_key = keys != nullptr && is_beyond_loopback(settings.admin_address);
+  const bool admin_needs_key = access.needs_keys() && is_beyond_loopback(settings.admin_address);
   http::Api admin_api{http::Router(settings.value_bytes_max, runtime.clock, admin_needs_key ? nullptr : &hosts,
                                    admin_needs_key ? &access : nullptr, {.store = false, .other_port = &main_port}),
                       {},
                       admin_handlers};
   resp::ScriptStore scripts{transactor};
   const std::unique_ptr<resp::Broker> broker =  // It is null without the Redis port.
-      settings.redis_port ? std::make_unique<resp::Broker>(runtime.loops, *tiers.feed, transactor, runtime.time,
-                                                           settings.store == StoreKind::sql)
-                          : nullptr;
+      settings.speaks_redis() ? std::make_unique<resp::Broker>(runtime.loops, *tiers.feed, transactor, runtime.time,
+                                                               settings.store == StoreKind::sql)
+                              : nullptr;
   HandOver hand_over{transactor, runtime.time, hand_over_options(settings)};
   resp::Introspection introspection{runtime.loops, lister, runtime.time, redis_metrics, introspection_options()};
   resp::Server redis{redis_services(), redis_options(), redis_metrics};
@@ -175,9 +176,9 @@ struct ServerNode {
     changes.expire(now);
     clock_check.tick(scope, now);
     if (broker) broker->tick(scope, now);
-    if (settings.redis_port) hand_over.tick(scope, now);
-    if (settings.redis_port) introspection.tick(scope, now);
-    if (settings.redis_port) waiter_counts.tick(scope, now);
+    if (settings.speaks_redis()) hand_over.tick(scope, now);
+    if (settings.speaks_redis()) introspection.tick(scope, now);
+    if (settings.speaks_redis()) waiter_counts.tick(scope, now);
     length_metrics.tick(scope, now);
     if (!enqueuer) housekeeping.tick(scope, now);  // with a queue, the workers do it
   }
@@ -221,16 +222,20 @@ struct ServerNode {
             same.write_timeout,   connections.places.client_max()};
   }
 
-  Result<void> listen_for_redis(std::uint16_t port) {
+  Result<void> listen_for_redis() {
     io::run_to_end(runtime.loops[0], broker->notifications().refresh());
     // After a crash, the first client finds the unfinished pops in their places again.
     if (settings.store != StoreKind::sql) {
       io::run_to_end(runtime.loops[0], warn_if_failed(hand_over.recover(), "blocking pops could not be undone yet"));
     }
-    const ListenerOptions options{settings.server.address, port, {}, settings.leaves_core_to_local_clients};
+    const ListenerOptions options{settings.server.address, settings.redis_port.value_or(0), settings.redis_socket,
+                                  settings.leaves_core_to_local_clients, settings.redis_port.has_value()};
     auto started = Listener::start(options, runtime.loops, connections, redis);
-    if (!started) return fail(std::move(started.error()).with_context("--redis-port"));
+    const char* const flags = settings.redis_socket.empty() ? "--redis-port" : "--redis-port, --redis-socket";
+    if (!started) return fail(std::move(started.error()).with_context(flags));
     redis_listener = std::move(*started);
+    if (!options.socket_path.empty()) log::info("Redis socket", {{"path", options.socket_path}});
+    if (!options.has_port) return {};
     log::info("Redis protocol", {{"address", settings.server.address}, {"port", redis_listener->port()}});
     return {};
   }
@@ -259,7 +264,7 @@ struct ServerNode {
       admin_port = admin_server->listener().port();
       log::info("administration", {{"address", settings.admin_address}, {"port", admin_server->listener().port()}});
     }
-    if (auto listening = settings.redis_port ? listen_for_redis(*settings.redis_port) : Result<void>(); !listening) {
+    if (auto listening = settings.speaks_redis() ? listen_for_redis() : Result<void>(); !listening) {
       return listening;
     }
     if (settings.slow_log.count() > 0) options.slow_requests = &slow_requests;
@@ -340,10 +345,12 @@ Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end) {
   if (!certificate) return fail(certificate.error());
   const Result<std::unique_ptr<KeyRing>> keys = open_keys(settings);
   if (!keys) return fail(keys.error());
+  const Result<std::unique_ptr<Password>> password = open_password(settings);
+  if (!password) return fail(password.error());
   Runtime runtime(settings, "http");
   Result<Tiers> tiers = open_for_server(settings, runtime);
   if (!tiers) return fail(std::move(tiers.error()));
-  ServerNode node{settings, runtime, std::move(*tiers), certificate->get(), keys->get()};
+  ServerNode node{settings, runtime, std::move(*tiers), certificate->get(), keys->get(), password->get()};
   node.check_clock();
   if (Result<void> listening = node.listen(); !listening) return listening;
   warn_about_open_data(settings);

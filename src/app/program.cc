@@ -49,7 +49,7 @@ void limit_connections(Settings& settings) {
 }
 
 void warn_about_settings(const Settings& settings) {
-  if (is_beyond_loopback(settings.server.address) && settings.keys_file.empty()) {
+  if (is_beyond_loopback(settings.server.address) && !settings.authenticates()) {
     log::warn("no API keys: everybody who can reach this port can read and write",
               {{"address", settings.server.address}});
   }

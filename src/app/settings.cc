@@ -215,12 +215,18 @@ Result<void> put_script_time(Settings& settings, std::string_view value) {
 #define PUT [](Settings & s, std::string_view v) -> Result<void>
 constexpr Setting table[] = {
     {"listen", "127.0.0.1", "IP address", for_listeners, PUT { return put_address(s.server.address, v); },
-     "Address to listen on. With `serve`, any address but loopback also needs `--keys`, or `--without-keys`."},
+     "Address to listen on. With `serve`, any address but loopback also needs `--keys`, a password, or "
+     "`--without-keys`."},
     {"port", "8000", "number", for_listeners, PUT { return put_number(s.server.port, v, 0, 65535); },
      "Port; 0: any free port, which the log shows. A worker serves /health and /metrics there, by default on 8100."},
     {"redis-port", "none", "number", for_serve, put_redis_port,
      "Also speak the Redis protocol, on this port; 0: any free port, which the log shows. It has the same address, "
      "certificate, API keys and limits as HTTP."},
+    {"redis-socket", "none", "path", for_serve, PUT { return put_text(s.redis_socket, v); },
+     "Speak the Redis protocol on this Unix socket, with or without `--redis-port`. The rules of `--socket` apply."},
+    {"redis-password-file", "none", "file", for_serve, PUT { return put_text(s.password_file, v); },
+     "File with a password of your own, like `requirepass`. `ARMAZEM_REDIS_PASSWORD` can hold the password itself. It "
+     "counts as an API key with all permissions, also over HTTP, and is read at the start."},
     {"redis-allow-flush", "false", "flag", for_serve, PUT { return put_flag(s.redis_allow_flush, v); },
      "Let FLUSHDB and FLUSHALL delete all of database 0, which is also the store of HTTP."},
     {"redis-pop-at-most-once", "false", "flag", for_serve, PUT { return put_flag(s.redis_pop_at_most_once, v); },
@@ -281,7 +287,8 @@ constexpr Setting table[] = {
      "Requests per second with one API key, like `--rate-per-address`."},
     {"bad-keys-per-minute", "30", "number", for_serve,
      PUT { return put_rate(s.access.bad_keys, v, std::chrono::minutes(1)); },
-     "Requests with invalid API keys per minute and address. Further ones get 429 instead of 401. 0: no limit."},
+     "Requests with invalid API keys per minute and address. Further ones get 429 instead of 401. Also the number of "
+     "different wrong passwords. 0: no limit."},
     {"store", "rocksdb", "choice or URL", for_tiers, put_store,
      "Where the data is: `rocksdb` (on disk), `memory` (lost when the server stops; for tests), or "
      "`postgres://user:password@host:port,host:port/database` (PostgreSQL, CockroachDB)."},
@@ -416,20 +423,24 @@ Result<void> check_access_settings(const Settings& settings) {
   if (!settings.keys_file.empty() && settings.without_keys) {
     return fail(ErrorCode::invalid_argument, "--keys and --without-keys contradict each other");
   }
+  if (settings.has_password() && settings.without_keys) {
+    return fail(ErrorCode::invalid_argument, "a password and --without-keys contradict each other");
+  }
   const std::vector<std::string>& origins = settings.server.cors_origins;
-  if (settings.keys_file.empty() && !origins.empty() && origins.front() == "*") {
+  if (!settings.authenticates() && !origins.empty() && origins.front() == "*") {
     return fail(ErrorCode::invalid_argument,
                 "with --cors-origins *, every web site could use its visitors' browsers to read and change all data; "
                 "name the origins, or use --keys");
   }
-  if (!settings.keys_file.empty() || settings.without_keys) return {};
+  if (settings.authenticates() || settings.without_keys) return {};
   for (const auto& [flag, address] :
        {std::pair("--listen ", settings.server.address), std::pair("--admin-listen ", settings.admin_address)}) {
     if (address.empty() || !is_beyond_loopback(address)) continue;
     return fail(ErrorCode::invalid_argument,
                 flag + address +
                     " is open to other machines, but there are no API keys. Create some with 'armazem keys create' "
-                    "and give --keys FILE, or use --without-keys behind a proxy that authenticates");
+                    "and give --keys FILE, give --redis-password-file FILE, or use --without-keys behind a proxy that "
+                    "authenticates");
   }
   return {};
 }

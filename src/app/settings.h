@@ -51,6 +51,9 @@ struct Settings {
   EnqueuerOptions enqueuer;
   OperationsOptions operations;
   std::optional<std::uint16_t> redis_port;
+  std::string redis_socket;
+  std::string password_file;
+  std::optional<std::string> password;  // It comes from `password_variable`.
   bool leaves_core_to_local_clients = false;  // See ListenerOptions.
   bool redis_allow_flush = false;
   bool redis_pop_at_most_once = false;
@@ -86,7 +89,13 @@ struct Settings {
   std::chrono::milliseconds test_clock_offset{0};
 
   [[nodiscard]] bool has_queue() const noexcept { return !rabbitmq.url.empty(); }
+  [[nodiscard]] bool speaks_redis() const noexcept { return redis_port || !redis_socket.empty(); }
+  [[nodiscard]] bool has_password() const noexcept { return password || !password_file.empty(); }
+  [[nodiscard]] bool authenticates() const noexcept { return !keys_file.empty() || has_password(); }
 };
+
+// It has no flag and no line in the configuration file, because other users can see both.
+inline constexpr std::string_view password_variable = "ARMAZEM_REDIS_PASSWORD";
 
 enum class Command {
   serve,

@@ -14,6 +14,7 @@
 #include "core/time.h"
 #include "io/build_info.h"
 #include "io/passwords.h"
+#include "io/password_file.h"
 #include "io/saved_text.h"
 
 namespace armazem::cli {
@@ -48,6 +49,17 @@ bool is_from_older_server(std::string_view problem_type, std::string_view detail
 
 constexpr std::size_t api_key_bytes_max = 4096;
 constexpr std::size_t api_key_file_bytes_max = 64 * 1024;
+
+// A command in the container of a server needs no API key, because it has the server's variables.
+Result<std::string> local_authorization(const ClientOptions& options, const Endpoint& endpoint) {
+  const std::string& host = endpoint.name.host;
+  if (host != "127.0.0.1" && host != "localhost" && host != "::1") return std::string();
+  const std::string& file = options.local_password_file;
+  Result<std::string> password = file.empty() || file == "none" ? options.local_password : io::read_password_file(file);
+  if (!password || password->empty()) return password;
+  if (has_control_characters(*password)) return fail(ErrorCode::invalid_argument, "the password must be one line");
+  return "Authorization: Bearer " + *password + "\r\n";
+}
 
 }  // namespace
 
@@ -94,8 +106,10 @@ int run_client(const ClientOptions& options, const TimeSource& time) {
                    (from_file ? "--api-key-file: " : "ARMAZEM_API_KEY: ") + key_line.error().message},
                   options.json);
   }
+  const Result<std::string> credentials = key_line->empty() ? local_authorization(options, *endpoint) : key_line;
+  if (!credentials) return report({client_exit::local_data, credentials.error().message}, options.json);
   const std::string headers =
-      *key_line + "Accept-Encoding: identity\r\nUser-Agent: armazem/" + std::string(build::version) + "\r\n";
+      *credentials + "Accept-Encoding: identity\r\nUser-Agent: armazem/" + std::string(build::version) + "\r\n";
   int exit_code = client_exit::unavailable;
   // NOLINTNEXTLINE(cppcoreguidelines-avoid-capturing-lambda-coroutines): it outlives its run
   const ServerWork work = [&](io::IoLoop& loop, Sweeper& sweeper) -> Task<Result<void>> {

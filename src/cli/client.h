@@ -57,6 +57,9 @@ struct ClientOptions : ServerAccess {
   ClientCommand command = nullptr;
   std::chrono::milliseconds timeout{30'000};
   bool json = false;
+  // These come from the variables of a server. Without an API key, they are used for a server on this machine.
+  std::string local_password;
+  std::string local_password_file;
 
   // get, put, delete, touch, add
   std::string key;  // also of watch

@@ -22,7 +22,7 @@ armazem_layer(io
 add_dependencies(armazem_io armazem_commit)
 set_source_files_properties("${CMAKE_BINARY_DIR}/build_info.cc" PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-armazem_layer(saved_text SOURCES saved_text.cc USES armazem_core)
+armazem_layer(saved_text SOURCES password_file.cc saved_text.cc USES armazem_core)
 
 armazem_test(io_test
   LABEL unit

@@ -46,7 +46,7 @@ class Listener::OnLoop {
 
   void start() {
     running_.start(context_.loop, sweep_all());  // first: Protocol::begin_sweep promises it
-    running_.start(context_.loop, accept_all(*listener_));
+    if (listener_) running_.start(context_.loop, accept_all(*listener_));
     if (shared_listener_) running_.start(context_.loop, accept_all(*shared_listener_));
   }
 
@@ -62,7 +62,7 @@ class Listener::OnLoop {
   Task<void> stop_within(MonotonicTime grace_end) {
     context_.stopping = true;
     grace_end_ = grace_end;
-    listener_->cancel();
+    if (listener_) listener_->cancel();
     if (shared_listener_) shared_listener_->cancel();  // the file stays: it may already be another server's
     for (auto next = connections_.begin(); next != connections_.end();) (next++)->begin_stop();
     co_return;
@@ -167,12 +167,12 @@ Result<std::unique_ptr<Listener>> Listener::start(const ListenerOptions& options
   std::unique_ptr<Listener> listener(new Listener(budget, protocol));
   std::uint16_t port = options.port;
   for (std::size_t i = 0; i < loops.size(); ++i) {
-    auto one = std::make_unique<OnLoop>(*listener, loops[i], i);
+    const auto& one = listener->on_loops_.emplace_back(std::make_unique<OnLoop>(*listener, loops[i], i));
+    if (!options.has_port) continue;
     // The first decides the port when any will do.
     const Result<std::uint16_t> listening = one->listen(options.address, port, i == 0);
     if (!listening) return fail(listening.error());
     port = *listening;
-    listener->on_loops_.push_back(std::move(one));
   }
   listener->port_ = port;
   listener->leaves_core_to_local_clients_ = options.leaves_core_to_local_clients;

@@ -32,6 +32,7 @@ struct ListenerOptions {
   // The last loop passes the connections of this machine's own clients to the other loops. Such a client needs a core,
   // too. When it has to share one with a loop, batches get smaller and each of them wakes more threads.
   bool leaves_core_to_local_clients = false;
+  bool has_port = true;  // Without it, there is only the Unix socket.
 };
 
 // What a listener tells its connections on one loop. Outlives them.

@@ -111,3 +111,12 @@ def test_a_folder_with_other_files_is_left_alone(bundle, tmp_path):
     (tmp_path / "bundles/api-key").write_text("mine")
     assert "has other files" in bundle(THREE).stderr
     assert [file.read_text() for file in (tmp_path / "bundles").iterdir()] == ["mine"]
+
+
+def test_the_first_key_runs_scripts_and_the_password_reaches_every_machine(made, bundle, tmp_path):
+    text = SETTINGS + "redis-password-file = password\n"
+    (tmp_path / "password").write_text("\n")
+    assert "not empty" in bundle(text).stderr
+    (tmp_path / "password").write_bytes(WAYS_TO_SAVE["bom and crlf"]("our own\n"))
+    assert [one["files"]["redis.password"] for one in made(text).values()] == ["our own"] * 3
+    assert "script" in (tmp_path / "bundles/keys.jsonl").read_text()

@@ -21,6 +21,8 @@ class SecuredFront:
         self.config = folder / "more.toml"
         self.config.write_text('cors-origins = ["https://app.example"]\nlanes = 2\n')
         self.options = ["--listen", LISTEN, "--keys", str(self.keys), *self.certificate.options]
+        (folder / "password").write_text("our own\r\n")
+        self.options += ["--redis-password-file", str(folder / "password")]
         self.options += ["--value-max", "20MiB", "--config", str(self.config)]
 
     def ask(self, port, method, path, body=None, key=None, **headers):
@@ -48,6 +50,7 @@ class SecuredFront:
             refused = redis("STRLEN", "large")
             assert isinstance(refused, Error) and refused.text.startswith("NOAUTH")
             assert [redis("AUTH", self.key), redis("STRLEN", "large")] == ["OK", len(LARGE)]
+            assert [redis("AUTH", "our own"), redis("EVAL", "return 1", 0)] == ["OK", 1]
 
     def revoke(self) -> None:
         api_keys.create(self.keys, "--allow", "read")

@@ -35,7 +35,8 @@ export const forgetKey = () => sessionStorage.removeItem(STORAGE);
 
 function authorization() {
   const key = sessionStorage.getItem(STORAGE);
-  return key ? { Authorization: `Bearer ${key}` } : {};
+  // A header takes one character for each byte, and a password may have any letters.
+  return key ? { Authorization: `Bearer ${String.fromCharCode(...new TextEncoder().encode(key))}` } : {};
 }
 
 let skew = 0; // how far the server's clock is ahead of this one

@@ -34,6 +34,7 @@ OF_SERVERS = (
     *("rabbitmq-operator", "rabbitmq-admin", "erlang-cookie", "redis-operator", "redis-replication"),
 )
 AUTHORITY, LINK, FRONT, KEYS = "ca.pem", "link.pem", "front.pem", "keys.jsonl"
+PASSWORD = "redis.password"
 OWN_KEY = "own-api-key"
 
 
@@ -85,7 +86,7 @@ def api_keys(folder: DataDirectory, plan: plans.Plan) -> str:
         scopes = "--allow", "metrics", "--scope", f"read,write,delete:{PREFIX}"
         create_key(own, own.with_name(OWN_KEY), *scopes, "--note", "the cluster itself")
     if not keys.exists():
-        create_key(keys, folder.data / "api-key", "--allow", "read,write,delete,metrics,admin")
+        create_key(keys, folder.data / "api-key", "--allow", "read,write,delete,metrics,admin,script")
     elif complaint := operator_settings.complaint_of_program(binary(), {"keys": str(keys)}):
         raise ValueError(complaint)
     return "".join(f"{line}\n" for file in (own, keys) for line in settings_file.text_of(file).splitlines() if line)
@@ -109,6 +110,8 @@ def make(file: Path, out: Path) -> list[tuple[Host, Path]]:
     authority = Authority(folder.directory("secrets"))
     write_private(out / AUTHORITY, authority.certificate())
     shared = {AUTHORITY: authority.certificate(), KEYS: api_keys(folder, plan)}
+    if password_file := plan.values.get(operator_settings.PASSWORD_FILE):
+        shared[PASSWORD] = operator_settings.password_in(Path(password_file))
     values = {name: value for name, value in plan.values.items() if name not in operator_settings.FILES}
     made, now = [], time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime())
     for host in plan.hosts:

@@ -26,7 +26,8 @@ class Configured(Component):
         return self.daemon.pid_file.with_suffix(".loaded")
 
     def fingerprint(self) -> str:
-        files = sorted(file for file in self.home.iterdir() if file.suffix in (".cfg", ".conf", ".toml", ".pem"))
+        suffixes = ".cfg", ".conf", ".toml", ".pem", ".password"
+        files = sorted(file for file in self.home.iterdir() if file.suffix in suffixes)
         return hashlib.sha256(b"".join(file.read_bytes() for file in files)).hexdigest()
 
     def remember(self) -> None:

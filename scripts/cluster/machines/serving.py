@@ -17,7 +17,7 @@ from cluster.armazem import Migrate, Process, binary
 from cluster.component import Component, Tier
 from cluster.haproxy import HAProxy
 from cluster.machines.brokers import Brokers
-from cluster.machines.bundles import KEYS
+from cluster.machines.bundles import KEYS, PASSWORD
 from cluster.machines.certificates import openssl
 from cluster.machines.reloading import POLL_SECONDS, Configured, ReloadedHAProxy
 from cluster.machines.settings import MachineSettings
@@ -56,13 +56,18 @@ class OwnProcess(Configured, Process):
     def threads(self) -> int:
         return min(THREADS_MAX[self.verb], max(1, len(os.sched_getaffinity(0)) // 2))
 
+    def credentials(self) -> dict[str, str]:
+        """The files of the bundle that this process needs, by their settings."""
+        files = {"keys": KEYS, "redis_password_file": PASSWORD} if self.verb == "serve" else {}
+        return {setting: name for setting, name in files.items() if name in self.settings.bundle.files}
+
     def chosen(self) -> dict[str, str]:
-        return super().chosen() | ({"keys": str(self.home / KEYS)} if self.verb == "serve" else {})
+        return super().chosen() | {setting: str(self.home / name) for setting, name in self.credentials().items()}
 
     def prepare(self) -> None:
-        if self.verb == "serve":
+        for name in self.credentials().values():
             owner = pwd.getpwnam(USER)
-            write_private(self.home / KEYS, self.settings.bundle.files[KEYS], (owner.pw_uid, owner.pw_gid))
+            write_private(self.home / name, self.settings.bundle.files[name], (owner.pw_uid, owner.pw_gid))
         super().prepare()
 
     def note(self) -> str:

@@ -53,12 +53,15 @@ std::optional<Problem> Access::admit(armazem::Access& access, Request& request) 
   }
   if (!access.needs_keys()) return std::nullopt;
   const auto authorization = request.head.header(Header::authorization);
-  if (row.key == KeyNeed::for_details) request.details = access.would_allow(bearer_of(authorization), Right::metrics);
+  if (row.key == KeyNeed::for_details) {
+    request.details = access.would_allow(caller, bearer_of(authorization), Right::metrics);
+  }
   const bool needs_key = row.key == KeyNeed::always || (row.key == KeyNeed::if_sent && authorization);
   if (!needs_key || request.head.method == Method::options) return std::nullopt;
   if (!authorization) {
-    return problem_of_denial(
-        access.deny_without_key(caller, "an API key is needed: send 'Authorization: Bearer <id>.<secret>'"));
+    std::string detail = "an API key is needed: send 'Authorization: Bearer <id>.<secret>'";
+    if (access.has_password()) detail += ", or the server's password in its place";
+    return problem_of_denial(access.deny_without_key(caller, std::move(detail)));
   }
   auto key = access.authenticate(
       caller, bearer_of(authorization),

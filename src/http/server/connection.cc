@@ -44,6 +44,16 @@ std::string key_or_prefix_of(const Request& request) {
   return percent_decode(path_below(request)).value_or("");
 }
 
+constexpr std::string_view answer_to_redis_client =
+    "-ERR this is the HTTP listener of Armazem. Start the server with --redis-port 6379 or --redis-socket PATH, and "
+    "connect there\r\n";
+
+// The first line of a Redis client has the number of its words, like "*3".
+bool is_redis_request(std::string_view bytes) noexcept {
+  const std::string_view line = bytes.substr(0, bytes.find("\r\n"));
+  return line == "PING" || (line.starts_with('*') && parse_digits<std::uint32_t>(line.substr(1)));
+}
+
 }  // namespace
 
 Connection::Connection(io::FileDescriptor socket, const PeerAddress& peer, const ListenerLoop& on, LoopContext& context)
@@ -97,6 +107,11 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
       if (received.error == 0) continue;
       if (!timed_out_ || in_.unread().empty()) break;
       problem = timed_out("the request's headers");
+    }
+    if (problem && is_redis_request(in_.unread())) {
+      out_.append(answer_to_redis_client);
+      keep_alive_ = false;
+      break;
     }
     if (turn_->over()) {
       enter(Phase::handling);  // the request is here: its client is not late

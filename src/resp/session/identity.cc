@@ -18,7 +18,9 @@ std::optional<std::string> Identity::authenticate(std::string_view password) {
     api_key_ = std::move(*key);
     return std::nullopt;
   }
-  if (key.error().kind == Denial::Kind::key_rate) return "TRYAGAIN " + key.error().detail;
+  const Denial::Kind kind = key.error().kind;
+  const bool may_be_right = kind == Denial::Kind::bad_keys_rate && access_.has_password();
+  if (kind == Denial::Kind::key_rate || may_be_right) return "TRYAGAIN " + key.error().detail;
   return "WRONGPASS invalid username-password pair or user is disabled.";
 }
 
