@@ -20,7 +20,9 @@ Result<MeasuredKey> parse_measured_key(std::string_view item) {
   const std::size_t sign = item.find('=');
   const std::optional<unsigned> database =
       item.starts_with("db") && sign != item.npos ? parse_digits<unsigned>(item.substr(2, sign - 2)) : std::nullopt;
-  if (database.value_or(0) >= unsigned{redis_databases}) return refuse("names no database; use db0 to db15");
+  if (database.value_or(0) >= unsigned{redis_databases}) {
+    return refuse("names no database; use db0 to db" + std::to_string(redis_databases - 1));
+  }
   const std::string_view name = database ? item.substr(sign + 1) : item;
   if (name.empty() || !is_utf8(name)) return refuse("is not the name of a key; write for example jobs,db2=celery");
   if (name.find('*') != name.npos) return refuse("is a pattern; name each key");

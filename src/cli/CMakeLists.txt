@@ -37,6 +37,10 @@ armazem_layer(cli
   SOURCES
     client.cc
     command_group.cc
+    export/blocking_redis.cc
+    export/redis_commands.cc
+    export/redis_export.cc
+    export/redis_target.cc
     files.cc
     flags.cc
     import/collection_upload.cc

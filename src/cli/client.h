@@ -99,8 +99,9 @@ struct ClientOptions : ServerAccess {
   std::string path = "-";
   std::string format;  // empty: export writes our own, and import recognises it
   std::string encoding;
-  std::string from_password_file;  // of a Redis server
-  std::string from_ca_file;
+  std::string redis_password_file;
+  std::string redis_ca_file;
+  bool overwrite = false;
   bool resume = false;
   std::uint64_t skip = 0;  // lines
   bool allow_incomplete = false;
@@ -160,6 +161,7 @@ Task<int> run_with_lock(ClientSession& session);
 Task<int> list_keys(ClientSession& session);
 Task<int> watch_keys(ClientSession& session);
 Task<int> export_entries(ClientSession& session);
+Task<int> export_to_redis(ClientSession& session);
 Task<int> import_entries(ClientSession& session);
 
 // ---- Output

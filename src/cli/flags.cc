@@ -88,6 +88,7 @@ Examples:
   armazem export --prefix orders/ --to orders.ndjson --resume      continues an export that was interrupted
   armazem export --prefix flags/ --format csv --to flags.csv       for a spreadsheet; it can be imported again
   armazem export --url http://old:8000 | armazem import --url http://new:8000
+  armazem export --to redis://other:6379                           copies all databases into a Redis or Valkey
 )";
 
 constexpr std::string_view import_examples = R"(
@@ -173,9 +174,19 @@ Result<std::chrono::milliseconds> parse_lock_ttl(std::string_view text) {
   return fail(ErrorCode::invalid_argument, "at most 1d; the lock is renewed while the command runs");
 }
 
+Result<void> choose_export_target(ClientOptions& options) {
+  if (!is_redis_url(options.path)) {
+    if (options.redis_password_file.empty() && options.redis_ca_file.empty() && !options.overwrite) return {};
+    return fail(ErrorCode::invalid_argument, "--to-password-file, --to-ca-file and --overwrite need --to redis://…");
+  }
+  options.command = export_to_redis;
+  if (options.format.empty() && !options.resume) return {};
+  return fail(ErrorCode::invalid_argument, "--format and --resume are for files, not for a Redis server");
+}
+
 Result<void> check_import_source(const ClientOptions& options) {
   if (!is_redis_url(options.path)) {
-    if (options.from_password_file.empty() && options.from_ca_file.empty()) return {};
+    if (options.redis_password_file.empty() && options.redis_ca_file.empty()) return {};
     return fail(ErrorCode::invalid_argument, "--from-password-file and --from-ca-file need --from redis://…");
   }
   if (options.format.empty() && options.encoding.empty() && options.skip == 0) return {};
@@ -218,6 +229,7 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
       if (options.resume && !options.format.empty() && options.format != "armazem") {
         return fail(ErrorCode::invalid_argument, "--resume works only with --format armazem");
       }
+      if (command == export_entries) return choose_export_target(options);
       if (command == import_entries) return check_import_source(options);
       if (command != put_key || options.value || !options.file.empty()) return {};
       return fail(ErrorCode::invalid_argument, "VALUE is missing: give it, or --file, or '-' for standard input");
@@ -306,7 +318,15 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
        {"--count", "number", "Stop after this many events", into(options.count, number_from(1))}});
   add(export_entries, "export", "Write all keys with versions and expiry, one JSON object a line.", export_examples,
       {or_empty({"--prefix", "prefix", "Only keys that begin with this [all keys]", into(options.prefix)}),
-       {"--to", "file", "File to write, compressed if it ends in .gz; '-' for standard output [-]", into(options.path)},
+       {"--to", "file",
+        "File to write, compressed if it ends in .gz; '-' for standard output; or a Redis server: "
+        "redis[s]://[USER:PASSWORD@]HOST[:PORT][/DATABASE] [-]",
+        into(options.path)},
+       {"--to-password-file", "file", "File with the password of Redis; REDISCLI_AUTH can hold the password itself",
+        into(options.redis_password_file)},
+       {"--to-ca-file", "file", "With rediss: PEM file of the authorities to trust [the system's]",
+        into(options.redis_ca_file)},
+       {"--overwrite", "", "Replace keys that the Redis server has already", into(options.overwrite)},
        {"--format", "armazem|csv|json", "csv and json are for people, and have no versions [armazem]",
         into(options.format, one_of("armazem|csv|json"))},
        {"--resume", "", "Continue an interrupted export, from FILE.partial", into(options.resume)},
@@ -320,9 +340,9 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
         into(options.path),
         {"FILE"}},
        {"--from-password-file", "file", "File with the password of Redis; REDISCLI_AUTH can hold the password itself",
-        into(options.from_password_file)},
+        into(options.redis_password_file)},
        {"--from-ca-file", "file", "With rediss: PEM file of the authorities to trust [the system's]",
-        into(options.from_ca_file)},
+        into(options.redis_ca_file)},
        {"--format", std::string(import_format_names), "The format of the file [recognised by its content]",
         into(options.format, one_of(import_format_names))},
        {"--prefix", "prefix", "Put the keys into this folder, like shop/ or user:", into(options.prefix, parse_folder)},

@@ -5,22 +5,21 @@
 
 #include "core/redis_names.h"
 #include "core/text.h"
+#include "io/password_file.h"
 #include "io/saved_text.h"
 
 namespace armazem::cli {
 namespace {
 
 constexpr std::uint16_t redis_default_port = 6379;
-constexpr std::size_t password_file_bytes_max = std::size_t{64} << 10;
 
 std::string scheme_of(std::string_view url) { return io::lower_case(io::without_blanks(url.substr(0, url.find(':')))); }
 
-tl::unexpected<Failure> wrong_redis_url(const std::string& why) {
-  const std::string form = ". Write redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE], or rediss://… for TLS";
-  return tl::unexpected(Failure{client_exit::usage, "--from: " + why + form});
-}
-
-OrFailure<RedisAddress> parse_redis_url(std::string_view text, const std::string& ca_file) {
+OrFailure<RedisAddress> parse_redis_url(std::string_view text, const std::string& ca_file, const std::string& flag) {
+  const auto wrong_redis_url = [&flag](const std::string& why) {
+    const std::string form = ". Write redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE], or rediss://… for TLS";
+    return tl::unexpected(Failure{client_exit::usage, flag + ": " + why + form});
+  };
   text = io::without_blanks(text);
   const std::string scheme = scheme_of(text);
   Result<io::ServerUrl> url =
@@ -30,27 +29,20 @@ OrFailure<RedisAddress> parse_redis_url(std::string_view text, const std::string
   if (url->hosts.size() > 1) return wrong_redis_url("the URL has more than one host");
   if (!url->options.empty()) return wrong_redis_url("the URL has a query");
   RedisAddress address{std::move(url->hosts.front()), nullptr, std::move(url->user), std::move(url->password), {}};
+  address.flag = flag;
   if (!url->path.empty()) {
     const unsigned database = parse_digits<unsigned>(url->path).value_or(redis_databases);
-    if (database >= unsigned{redis_databases}) return wrong_redis_url("the database is not a number from 0 to 15");
+    if (database >= unsigned{redis_databases}) {
+      return wrong_redis_url("the database is not a number from 0 to " + std::to_string(redis_databases - 1));
+    }
     address.database = static_cast<int>(database);
   }
-  if (!url->tls && !ca_file.empty()) return wrong_redis_url("--from-ca-file is given, but the URL has no TLS");
+  if (!url->tls && !ca_file.empty()) return wrong_redis_url(flag + "-ca-file is given, but the URL has no TLS");
   if (!url->tls) return address;
   auto context = io::TlsContext::for_client(ca_file);
-  if (!context) return tl::unexpected(Failure{client_exit::local_data, "--from-ca-file: " + context.error().message});
+  if (!context) return tl::unexpected(Failure{client_exit::local_data, flag + "-ca-file: " + context.error().message});
   address.tls = std::move(*context);
   return address;
-}
-
-// Blanks may belong to a password; the end of its line does not.
-OrFailure<std::string> password_in(const std::string& path) {
-  Result<std::string> text = io::read_plain_text(path, password_file_bytes_max);
-  if (text) text->erase(text->find_last_not_of("\r\n") + 1);
-  if (text && !text->empty()) return std::move(*text);
-  const std::string why = text ? "it is empty" : text.error().message;
-  return tl::unexpected(
-      Failure{client_exit::local_data, printable("cannot read a password from " + path + ": " + why)});
 }
 
 }  // namespace
@@ -67,11 +59,12 @@ bool is_redis_url(std::string_view path) {
 }
 
 OrFailure<RedisAddress> redis_address_of(const ClientOptions& options) {
-  OrFailure<RedisAddress> address = parse_redis_url(options.path, options.from_ca_file);
+  const std::string flag = options.command == export_to_redis ? "--to" : "--from";
+  OrFailure<RedisAddress> address = parse_redis_url(options.path, options.redis_ca_file, flag);
   if (!address) return address;
-  if (!options.from_password_file.empty()) {
-    OrFailure<std::string> password = password_in(options.from_password_file);
-    if (!password) return tl::unexpected(std::move(password.error()));
+  if (!options.redis_password_file.empty()) {
+    Result<std::string> password = io::read_password_file(options.redis_password_file);
+    if (!password) return tl::unexpected(Failure{client_exit::local_data, printable(password.error().message)});
     address->password = std::move(*password);
   }
   // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment

@@ -1,4 +1,4 @@
-// The Redis server that an import reads: what its URL, the flags and the environment say.
+// The Redis server that an import reads or an export writes: what its URL, the flags and the environment say.
 #pragma once
 
 #include <memory>
@@ -22,6 +22,7 @@ struct RedisAddress {
   std::string user;
   std::string password;
   std::optional<int> database;  // nullopt: all
+  std::string flag = {};        // It is "--from" or "--to", for messages.
 
   // For messages: without user and password.
   [[nodiscard]] std::string text() const;

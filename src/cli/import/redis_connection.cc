@@ -34,7 +34,7 @@ void RedisConnection::give_up(int exit_code, const std::string& why) {
 void RedisConnection::give_up_for(const std::string& error_of_redis) {
   const std::string_view code = std::string_view(error_of_redis).substr(0, error_of_redis.find(' '));
   std::string why = "it says: " + std::string(utf8_prefix(error_of_redis, redis_error_shown_bytes_max));
-  if (code == "NOAUTH") why = "it needs a password; give it with --from-password-file or in REDISCLI_AUTH";
+  if (code == "NOAUTH") why = "it needs a password; give it with " + address_.flag + "-password-file or in REDISCLI_AUTH";
   if (code == "MOVED" || code == "ASK") why = "it is a replica of a Redis Cluster, or its slots are moving; " + why;
   const bool passes = code == "LOADING" || code == "BUSY" || code == "MASTERDOWN" || code == "CLUSTERDOWN";
   give_up(passes ? client_exit::unavailable : client_exit::refused, why);
@@ -80,7 +80,7 @@ Task<void> RedisConnection::shake_hands() {
   io::ShakeHands shake(socket);
   const int error = co_await shake;
   if (error == EPROTO) {
-    const std::string advice = "; --from-ca-file names the authorities to trust";
+    const std::string advice = "; " + address_.flag + "-ca-file names the authorities to trust";
     give_up(client_exit::unavailable, "no TLS: " + socket.tls()->problem() + advice);
   } else if (error != 0) {
     lost("no TLS", error);
@@ -101,7 +101,7 @@ Task<void> RedisConnection::sign_in() {
                                     : "it refuses to sign in; perhaps it has no password, or no users");
 }
 
-void RedisConnection::ask(std::initializer_list<std::string_view> command) {
+void RedisConnection::ask_words(std::span<const std::string_view> command) {
   unsent_.append("*").append(std::to_string(command.size())).append("\r\n");
   for (const std::string_view word : command) {
     unsent_.append("$").append(std::to_string(word.size())).append("\r\n").append(word).append("\r\n");

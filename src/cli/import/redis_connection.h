@@ -1,4 +1,4 @@
-// One connection to the Redis server that an import reads. Commands are gathered, and sent when an answer is wanted.
+// One connection to the Redis server of an import or export. Commands are gathered, and sent when an answer is wanted.
 //
 // Thread rule: the session's loop. One call at a time.
 #pragma once
@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <initializer_list>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -27,7 +28,8 @@ class RedisConnection final : private Sweepable {
 
   // Connects and signs in.
   Task<void> open();
-  void ask(std::initializer_list<std::string_view> command);
+  void ask_words(std::span<const std::string_view> command);
+  void ask(std::initializer_list<std::string_view> command) { ask_words(command); }
   // The next one, within --timeout. After a failure it is empty.
   Task<RedisAnswer> answer(std::size_t bytes_max = small_answer_bytes_max,
                            RedisAnswerParser::Form form = RedisAnswerParser::Form::strings);

@@ -63,7 +63,7 @@ Task<std::optional<Failure>> RedisSource::open() {
                    "it is a node of a Redis Cluster, so it has only a part of the keys. Import each primary that "
                    "CLUSTER NODES lists, with --allow-incomplete");
   }
-  leave_out("database above 15", survey_.keys_in_higher_databases);
+  leave_out("database above " + std::to_string(redis_databases - 1), survey_.keys_in_higher_databases);
   databases_.assign(survey_.databases.begin(), survey_.databases.end());
   databases_.insert(databases_.end(), survey_.higher_databases.begin(), survey_.higher_databases.end());
   co_return redis_.failure();
@@ -98,7 +98,7 @@ Task<OrFailure<bool>> RedisSource::read_more() {
 Task<void> RedisSource::find_keys() {
   std::vector<std::string> names = co_await scan();
   if (survey_.selected >= redis_databases) {
-    for (const std::string& name : names) leave_out_key(name, "database above 15");
+    for (const std::string& name : names) leave_out_key(name, "database above " + std::to_string(redis_databases - 1));
     co_return;
   }
   std::vector<RedisKey> keys = co_await find_types(std::move(names));

@@ -1,0 +1,23 @@
+// The application of three_queues.py, with BullMQ's default settings.
+import { appendFileSync } from "node:fs";
+import { setTimeout as pause } from "node:timers/promises";
+
+import { Queue, Worker } from "bullmq";
+
+import { producerAddress as connection } from "./connect.mjs";
+
+async function work(job) {
+  appendFileSync(process.env.DONE_FILE, `${job.data.number}\n`);
+  await pause(1000 * Number(process.env.JOB_SECONDS));
+}
+
+if (process.argv[2] === "work") {
+  const worker = new Worker("plain", work, { connection });
+  process.on("SIGTERM", () => worker.close());
+} else {
+  const [delay, delayed, ...immediate] = process.argv.slice(2).map(Number);
+  const queue = new Queue("plain", { connection });
+  for (const number of immediate) await queue.add("note", { number });
+  await queue.add("note", { number: delayed }, { delay: 1000 * delay });
+  await queue.close();
+}
