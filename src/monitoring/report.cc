@@ -270,6 +270,7 @@ void append_commands(std::string& out, const ServiceState& state) {
     append_figure(items, "per_second", servers.rate(command_counts, same));
     append_figure(items, "p50_seconds", servers.quantile(0.5, command_durations, same));
     append_figure(items, "p99_seconds", servers.quantile(0.99, command_durations, same));
+    append_figure(items, "errors_per_second", servers.rate("armazem_resp_command_failures_total", same));
     items.append("}");
   }
   append_list(out, "commands", items);

@@ -27,13 +27,19 @@ void report_commands(const ServerMetrics& server, std::vector<LabelledMetric>& t
   LabelledMetric total{Metric::Kind::counter, "armazem_resp_commands_total", "Commands of the Redis protocol."};
   LabelledMetric duration{Metric::Kind::histogram, "armazem_resp_command_duration_seconds",
                           "Time from a command's arrival to its answer. Those of a pipeline share it."};
+  LabelledMetric failures{Metric::Kind::counter, "armazem_resp_command_failures_total",
+                          "Commands that the store did not answer, by name."};
   for (std::size_t i = 0; i <= all_commands().size(); ++i) {
     const LatencyTotal latency = latency_of(server, i);
     if (latency.count == 0) continue;
     const std::string name(i < all_commands().size() ? all_commands()[i].name : "other");
     total.samples.push_back({{{"command", name}}, static_cast<double>(latency.count)});
     duration.samples.push_back({{{"command", name}}, 0, latency});
+    std::uint64_t failed = 0;
+    for (const LoopMetrics& loop : server) failed += loop.failed_by_command[i].read();
+    failures.samples.push_back({{{"command", name}}, static_cast<double>(failed)});
   }
+  to.push_back(std::move(failures));
   to.push_back(std::move(total));
   to.push_back(std::move(duration));
   const auto add = [&](Metric::Kind kind, const char* name, const char* help, LoopCounter LoopMetrics::* counter) {

@@ -13,6 +13,7 @@ namespace armazem::resp {
 struct alignas(64) LoopMetrics {
   std::vector<LatencyHistogram> commands = std::vector<LatencyHistogram>(all_commands().size() + 1);  // last: unknown
   LoopCounter failed;  // commands, by the store
+  std::vector<LoopCounter> failed_by_command = std::vector<LoopCounter>(commands.size());
   LoopCounter connections;  // open now
   LoopCounter accepted;  // connections
   LoopCounter refused;  // connections
@@ -24,6 +25,10 @@ struct alignas(64) LoopMetrics {
 
   void count(const Command* command, std::uint64_t nanoseconds) noexcept {
     commands[command != nullptr ? command->index : commands.size() - 1].observe(nanoseconds);
+  }
+  void count_failure(const Command* command) noexcept {
+    failed.add();
+    failed_by_command[command != nullptr ? command->index : commands.size() - 1].add();
   }
 };
 using ServerMetrics = std::deque<LoopMetrics>;

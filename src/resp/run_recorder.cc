@@ -28,7 +28,7 @@ void RunRecorder::record(const Run& done, const Runner::Progress& progress, Mono
   for (const Step& step : done.steps) {
     if (!step.is_counted) continue;
     metrics_.count(step.command, static_cast<std::uint64_t>(spent.count()));
-    if (progress.failed && step.kind == Step::Kind::command) metrics_.failed.add();
+    if (progress.failed && step.kind == Step::Kind::command) metrics_.count_failure(step.command);
   }
   if (!progress.failed) {
     metrics_.hits.add(done.lookups.hits);

@@ -12,8 +12,9 @@ await visit('/#/queues', { viewport: { width: 1440, height: 900 } }, async (page
     await page.setViewportSize({ width: 1440, height: 900 });
   }
 
-  await shows('tr.queue .length', ['100,000', '30', '1', '0']);
-  await shows('tr.queue .clients', ['0', '0', '0', '1']);
+  await shows('tr.queue .length', ['100,000', '0', '1', '30']);
+  await shows('tr.queue:first-child .length', ['100,000', '1']);
+  await shows('tr.queue .clients', ['0', '1', '0', '0']);
   await page.getByRole('button', { name: 'Groups' }).click();
   await page.getByRole('button', { name: '<i>mail</i>' }).waitFor();
   await page.getByRole('button', { name: 'Next' }).click();
@@ -33,4 +34,6 @@ await visit('/#/queues', { viewport: { width: 1440, height: 900 } }, async (page
   await pictures('filter');
   await page.getByRole('combobox', { name: 'Filter by type' }).selectOption('list');
   await shows('.grid .c-type', ['list']);
+  await page.locator('.grid .c-type').click();
+  await page.locator('.members.of-list .json').first().waitFor();
 });

@@ -46,8 +46,8 @@ await visit('/', {}, async (page, seen) => {
   seen.errors.length = 0; // of the first load, without /access
   await assertAccessible(page, 'signing in');
   await picture(page, 'console-sign-in');
-  await signIn(page, 'no key');
-  await page.getByText('An API key has the form id.secret.').waitFor();
+  await signIn(page, ' ');
+  await page.getByText('Enter an API key or the password.').waitFor();
   assert.deepEqual(seen.errors, []);
   await signIn(page, `${everything}0`);
   await page.getByText('The server does not accept this key.').waitFor();

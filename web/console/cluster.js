@@ -197,9 +197,9 @@ const drawRoutes = (requests) => drawTable('routes', ['Request', 'Rate', 'p50', 
 /** Those of the Redis protocol, the busiest first. */
 function drawCommands({ commands }) {
   if (!commands) return el('section.routes', { hidden: true });
-  return drawTable('routes.commands', ['Redis command', 'Rate', 'p50', 'p99'],
+  return drawTable('routes.commands', ['Redis command', 'Rate', 'p50', 'p99', 'Errors'],
     commands.toSorted((a, b) => (b.per_second ?? 0) - (a.per_second ?? 0)).map((each) => el('tr',
       el('th', { scope: 'row' }, el('b.method', each.command.toUpperCase())),
       el('td', figure(each.per_second, perSecond)), el('td', figure(each.p50_seconds, tookOf)),
-      el('td', figure(each.p99_seconds, tookOf)))));
+      el('td', figure(each.p99_seconds, tookOf)), el('td', figure(each.errors_per_second, perSecond)))));
 }

@@ -67,7 +67,7 @@ export function membersTable(members, shape, indexOf = (place) => place) {
     el(`table.members.of-${shape}`, el('thead', el('tr', titles)), el('tbody', rows));
   if (shape === 'stream') return table(heads(t('Entry'), t('Fields')), members.map(entryRow));
   const row = (/** @type {unknown} */ head, /** @type {Uint8Array} */ content) =>
-    el('tr', el('th', { scope: 'row' }, head), el('td', shape === 'hash' ? fieldText(content) : memberText(content)));
+    el('tr', el('th', { scope: 'row' }, head), el('td', fieldText(content)));
   const rows = members.map(({ name, value, score }, place) =>
     (shape === 'hash' ? row(memberText(name), value) : row(score ? dated(score) : number(indexOf(place)), name)));
   const titles = { hash: fieldHeads(), list: heads(t('Index'), t('Value')), zset: heads(t('Score'), t('Member')) };

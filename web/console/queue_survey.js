@@ -1,6 +1,7 @@
 // Finds the longest lists, sorted sets and streams of a prefix, and follows their lengths. No page in here.
 import * as api from './api.js';
 import { SEARCHED_MAX } from './collection.js';
+import { folderOf } from './folders.js';
 import { MINUTE, SECOND } from './format.js';
 
 /** @typedef {{key: string, type: string, count: number, clients: number, points: [number, number][]}} Queue */
@@ -16,6 +17,13 @@ export function trendOf(/** @type {Queue} */ { points }) {
   const [first, last] = [points[0], points.at(-1)];
   if (!first || !last || last[0] - first[0] < SECOND) return null;
   return ((last[1] - first[1]) * MINUTE) / (last[0] - first[0]);
+}
+
+/** The keys of a folder stay together. Its lists come first, because jobs wait in them; else the order is kept. */
+export function byFolder(/** @type {Queue[]} */ queues) {
+  const rank = (/** @type {Queue} */ { type }) => TYPES.indexOf(type || 'list');
+  const folders = new Set(queues.map(({ key }) => folderOf(key)));
+  return [...folders].map((folder) => queues.filter(({ key }) => folderOf(key) === folder).sort((a, b) => rank(a) - rank(b)));
 }
 
 export class QueueSurvey {

@@ -1,8 +1,8 @@
-// The page Queues: lists, sorted sets and streams by length. It only reads.
+// The page Queues: lists, sorted sets and streams by folder. It only reads.
 import { button, el, keyText, patch, svg } from './elements.js';
 import { folderOf } from './folders.js';
 import { number } from './format.js';
-import { QUEUES_MAX, QueueSurvey, trendOf } from './queue_survey.js';
+import { QUEUES_MAX, QueueSurvey, byFolder, trendOf } from './queue_survey.js';
 import { address, readable, reasonOf } from './session.js';
 import { streamGroups } from './stream_groups.js';
 import { t } from './words.js';
@@ -105,17 +105,18 @@ export function queuesPage(main, where) {
     const { queues, isComplete, isPaused, examined } = survey;
     const further = () => { survey.searchFurther(); renew(); };
     const progress = t('Keys examined so far: {n}.', { n: number(examined) });
-    patch(about, el('p', t('Longest first. The trend covers up to five minutes since you opened this page.'), ' ',
+    patch(about, el('p', t('By folder, lists first. The trend covers up to five minutes since you opened this page.'), ' ',
       queues.length >= QUEUES_MAX && t('Only the {n} longest are shown.', { n: number(QUEUES_MAX) }), ' ',
       !isComplete && progress, ' ',
       isPaused && [t('A prefix shortens the search.'), ' ', button('.link', t('Search further'), further)]));
     const heads = Object.entries({
       name: t('Key'), type: t('Type'), length: t('Length'), trend: t('Trend'), clients: t('Waiting clients'),
     }).map(([name, text]) => el(`th.${name}`, { scope: 'col' }, text));
+    const folders = byFolder(queues).map((folder) => el('tbody', folder.map(drawQueue)));
     const reason = failure ? reasonOf(failure) : null;
     patch(content, el('div.queues',
       el('p.problem', { role: 'alert' }, reason && `${reason.title}: ${reason.detail}`),
-      queues.length > 0 ? el('table', el('thead', el('tr', heads)), el('tbody', queues.map(drawQueue)))
+      queues.length > 0 ? el('table', el('thead', el('tr', heads)), folders)
         : isComplete && el('div.empty', el('h2', t('No queues')),
           el('p', t('Lists, sorted sets and streams appear here, and keys at which clients wait.')))));
   }

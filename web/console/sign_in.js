@@ -31,7 +31,7 @@ export function signInPage(main, { enter, changeLanguage, unsaved }) {
   async function signIn(event) {
     event.preventDefault();
     const key = field.value.trim();
-    if (!/^[^.\s]+\.[^.\s]+$/.test(key)) { refuse(t('An API key has the form id.secret.')); return; }
+    if (!key) { refuse(t('Enter an API key or the password.')); return; }
     submit.disabled = true;
     try {
       enter(await api.signIn(key));

@@ -199,7 +199,7 @@ export const PORTUGUESE = {
   'On the server, run:': 'No servidor, execute:',
   'The server does not accept this key. It is wrong, revoked or expired.':
     'O servidor não aceita esta chave. Está errada, revogada ou expirada.',
-  'An API key has the form id.secret.': 'Uma chave de API tem a forma id.segredo.',
+  'Enter an API key or the password.': 'Introduza uma chave de API ou a palavra-passe.',
 
   // Folders and the list
   'Folders': 'Pastas',
@@ -425,8 +425,8 @@ export const PORTUGUESE = {
   'No queues': 'Sem filas',
   'Lists, sorted sets and streams appear here, and keys at which clients wait.':
     'Aqui aparecem listas, conjuntos ordenados, streams e chaves com clientes à espera.',
-  'Longest first. The trend covers up to five minutes since you opened this page.':
-    'As mais longas primeiro. A tendência abrange até cinco minutos desde que abriu esta página.',
+  'By folder, lists first. The trend covers up to five minutes since you opened this page.':
+    'Por pasta, com as listas primeiro. A tendência abrange até cinco minutos desde que abriu esta página.',
   'Keys examined so far: {n}.': 'Chaves examinadas até agora: {n}.',
   'Only the {n} longest are shown.': 'Só aparecem as {n} mais longas.',
   'A prefix shortens the search.': 'Um prefixo encurta a procura.',
