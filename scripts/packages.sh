@@ -15,9 +15,9 @@ test_packages="$quick_test_packages chromium-headless-shell groff-base zsh fish 
 sanitizer_packages="clang-19 libclang-rt-19-dev"
 # For tests/hygiene/lint.py. Its other tools are too old in Debian 12, and come from PyPI and npm.
 lint_packages="clang-19 clang-format-19 clang-tools-19 libgtest-dev libgmock-dev shellcheck git python3 python3-venv"
-# For the Debian package, and for its tests.
-package_packages="dpkg-dev file"
-package_test_packages="debootstrap lintian"
+# For the Debian package and the portable archive, and for their tests.
+package_packages="dpkg-dev file patchelf python3"
+package_test_packages="debootstrap lintian ruby-sidekiq"
 # Shared libraries that the program needs at run time (of build_packages).
 runtime_packages="libboost-json1.81.0 librocksdb7.8 libssl3 zlib1g libprometheus-cpp-core1.0 libspdlog1.10 libfmt9 libpq5
   libhiredis0.14 librabbitmq4 libtomlplusplus3 liblua5.1-0 ca-certificates"
@@ -29,7 +29,7 @@ deploy_packages="prometheus python3-yaml python3-venv"
 
 # The system in containers, and replacements for images if there is no registry (tests/docker).
 docker_packages="docker.io iptables"
-docker_test_packages="python3 debootstrap binutils"
+docker_test_packages="python3 debootstrap binutils ruby-sidekiq"
 # The load test with JMeter. JMeter itself comes from Maven Central (load/jmeter.sh). maven installs Java, too.
 load_packages="python3 maven wrk"
 # The fault campaign drops packets and uses its own namespaces.

@@ -8,9 +8,9 @@ usage() {
   cat <<'EOT'
 Usage: scripts/release.sh [--dry-run]
 
-Builds the release that CMakeLists.txt names, in build/release/VERSION: the Debian package for this system, the container
-image if Docker is running, a list of libraries (SBOM), release notes from CHANGELOG.md, and checksums. Then it creates the
-tag vVERSION. Nothing is published.
+Builds the release that CMakeLists.txt names, in build/release/VERSION: the Debian package for this system, an archive
+for other Linux systems, the container image if Docker is running, a list of libraries (SBOM), release notes from
+CHANGELOG.md, and checksums. Then it creates the tag vVERSION. Nothing is published.
 
   --dry-run  also work with uncommitted changes or without a date in CHANGELOG.md, and create no tag
 EOT
@@ -45,6 +45,7 @@ mkdir -p "$into"
 (cd build/package && cpack -B "$into")
 rm -rf "$into/_CPack_Packages"
 scripts/sbom.py "$version" build/package/bin/armazem build/package/bin/armazem-bench >"$into/armazem.cdx.json"
+scripts/portable_archive.py "$version" "$into" build/package/bin/armazem build/package/bin/armazem-bench
 # The section of this version, without its heading.
 awk -v heading="## [$version]" '/^## / { wanted = index($0, heading) == 1; next } wanted' CHANGELOG.md >"$into/notes.md"
 if docker info >/dev/null 2>&1; then
