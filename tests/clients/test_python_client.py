@@ -352,3 +352,5 @@ def test_the_wheel_works_in_a_new_environment(start_server, tmp_path):
     done = subprocess.run([tmp_path / "venv/bin/python", "-I", "-c", program], check=True, capture_output=True, text=True)
     installed = Path(done.stdout.strip())
     assert installed.is_relative_to(tmp_path / "venv") and installed.with_name("py.typed").exists()
+    [licence] = installed.parent.parent.glob("armazem-*.dist-info/licenses/LICENSE")
+    assert licence.read_bytes() == (ROOT / "LICENSE").read_bytes()

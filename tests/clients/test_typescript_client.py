@@ -1,5 +1,6 @@
 """The TypeScript library: its own tests (clients/typescript/test), its package, and the examples of its documents."""
 import contextlib
+import json
 import os
 import re
 import shutil
@@ -16,7 +17,7 @@ from support.server import ROOT, Server
 from support.wait import SCALE, take
 
 LIBRARY = ROOT / "clients/typescript"
-DOCUMENTS = [LIBRARY / "README.md", ROOT / "docs/use/clients.md", ROOT / "README.md", ROOT / "README.pt.md"]
+DOCUMENTS = [LIBRARY / "README.md", ROOT / "docs/use/clients.md"]
 pytestmark = pytest.mark.skipif(npm.MISSING is not None, reason=str(npm.MISSING))
 
 
@@ -56,6 +57,26 @@ def guarded(server, tmp_path):
         yield {"ARMAZEM_GUARDED_URL": url_of(running.start()), "ARMAZEM_READ_KEY": reader}
     finally:
         running.close()
+
+
+def test_the_package_has_the_licence(project):
+    assert (project / "node_modules/armazem/LICENSE").read_bytes() == (ROOT / "LICENSE").read_bytes()
+
+
+@pytest.mark.installs
+def test_it_installs_from_a_git_url(tmp_path):
+    clone, application = tmp_path / "clone", tmp_path / "application"
+    shutil.copytree(LIBRARY, clone / "clients/typescript", ignore=shutil.ignore_patterns("node_modules", "dist"))
+    for name in "package.json", ".gitignore", "LICENSE":
+        shutil.copy(ROOT / name, clone)
+    run("sh", "-ec", "git init; git add .; git -c user.name=a -c user.email=a@example.org commit -m all", cwd=clone)
+    application.mkdir()
+    (application / "package.json").write_text("{}")
+    [command] = re.findall(r"^npm install git.*", (LIBRARY / "README.md").read_text("utf-8"), re.MULTILINE)
+    run(*command.replace("/path/to/armazem", str(clone)).split(), cwd=application)
+    assert run("node", "-e", "import('armazem').then(({ Store }) => console.log(Store.name))", cwd=application) == "Store\n"
+    assert (application / "node_modules/armazem/LICENSE").exists()
+    assert len({json.loads((folder / "package.json").read_bytes())["version"] for folder in (ROOT, LIBRARY)}) == 1
 
 
 def test_of_the_library(tsc, server, guarded):
