@@ -77,6 +77,19 @@ start_docker() {
   PYTHONPATH=scripts PYTHONDONTWRITEBYTECODE=1 exec python3 -m containers start ${arguments[@]+"${arguments[@]}"}
 }
 
+if [ "$(uname -s)" != Linux ] && [[ " $* " != *" --docker "* && " $* " != *" --help "* && " $* " != *" -h "* ]]; then
+  cat >&2 <<'EOT'
+Armazém needs Linux. On this system, run it with Docker; the last command shows its password:
+
+  docker build -f deploy/Dockerfile -t armazem .
+  docker run -d --name armazem --log-driver local -p 127.0.0.1:8000:8000 -p 127.0.0.1:6379:6379 -v armazem-data:/var/lib/armazem armazem
+  docker exec armazem cat /var/lib/armazem/api-key
+
+For a whole cluster: ./start.sh --docker
+EOT
+  exit 1
+fi
+
 for argument in "$@"; do
   [ "$argument" = --cluster ] && start_cluster "$@"
   [ "$argument" = --docker ] && start_docker "$@"
@@ -94,6 +107,10 @@ while [ $# -gt 0 ]; do
   case $option in
     -h|--help) usage; exit 0 ;;
     --rebuild) rebuild=1; shift; continue ;;
+    --requirepass|--appendonly|--appendfsync|--save|--maxmemory|--maxmemory-policy|--bind|--dir|--unixsocket|--databases)
+      [ ! -x "$binary" ] || exec "$binary" serve "$option"  # It names the equivalent.
+      echo "start.sh: $option belongs to redis-server; docs/use/replace-redis.md has the equivalent." >&2
+      exit 2 ;;
   esac
   if [[ $with_value == *" $option "* ]]; then
     if [ "$option" = "$1" ]; then

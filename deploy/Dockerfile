@@ -14,10 +14,9 @@ ARG COMMIT=unknown
 LABEL org.opencontainers.image.title=armazem org.opencontainers.image.version=$VERSION org.opencontainers.image.revision=$COMMIT
 USER 10001:10001
 STOPSIGNAL SIGTERM
-EXPOSE 8000
+EXPOSE 6379 8000
 HEALTHCHECK --interval=10s --timeout=20s --start-period=30s CMD ["armazem", "health"]
-ENTRYPOINT ["armazem"]
-CMD ["serve"]
+ENTRYPOINT ["armazem-entry"]
 
 FROM ${BASE} AS build
 SHELL ["/bin/bash", "-o", "pipefail", "-c"]
@@ -37,5 +36,6 @@ RUN cmake --preset package -DARMAZEM_COMMIT=$COMMIT \
 FROM runtime
 COPY --from=build /source/build/package/bin/armazem /source/build/package/bin/armazem-bench /usr/local/bin/
 COPY deploy/single-server.sh /usr/local/bin/armazem-single
+COPY deploy/entry.sh /usr/local/bin/armazem-entry
 # Fails the build if a library is missing.
 RUN ["armazem", "--version"]

@@ -1,7 +1,7 @@
 #!/bin/sh
 # armazem-single [options of 'armazem serve']: the image's entry point for one server. Data and API keys are in
-# /var/lib/armazem, which should be a volume. The first start creates a key with all permissions. It is written to the
-# file api-key and not to the log, because logs are often copied to other systems.
+# /var/lib/armazem, which should be a volume. Without a password, the first start creates a key with all permissions.
+# It is written to the file api-key and not to the log, because logs are often copied to other systems.
 set -eu
 home=/var/lib/armazem
 keys=$home/keys.jsonl
@@ -11,14 +11,27 @@ if [ ! -w "$home" ]; then
   exit 1
 fi
 
-if [ ! -e "$keys" ]; then
+grep -q " ${home}[ /]" /proc/self/mounts || echo "warning: $home is no volume, so the data ends with this container." >&2
+
+access=keys
+[ -z "${ARMAZEM_REDIS_PASSWORD+set}${ARMAZEM_REDIS_PASSWORD_FILE+set}" ] || access=password
+[ "${ARMAZEM_WITHOUT_KEYS:-}" != true ] || access=open
+for argument; do
+  case $argument in
+    --redis-password-file|--redis-password-file=*) access=password ;;
+    --without-keys) access=open ;;
+  esac
+done
+
+if [ $access = keys ] && [ ! -e "$keys" ]; then
   umask 077
   # The file of keys gets its name last, so an interrupted start cannot leave a key that nobody knows.
   rm -f "$keys.first"
-  armazem keys create --keys "$keys.first" --allow read,write,delete,metrics,admin --note 'first start' >"$home/api-key"
+  armazem keys create --keys "$keys.first" --allow read,write,delete,metrics,admin,script --note 'first start' >"$home/api-key"
   sync "$home/api-key"
   mv "$keys.first" "$keys"
-  echo "The API key is in $home/api-key." >&2
+  echo "The API key is in $home/api-key. To choose a password, set ARMAZEM_REDIS_PASSWORD." >&2
 fi
 
-exec armazem serve --listen 0.0.0.0 --data "$home/data" --keys "$keys" "$@"
+[ $access = open ] || [ ! -e "$keys" ] || set -- --keys "$keys" "$@"
+exec armazem serve --listen 0.0.0.0 --data "$home/data" "$@"

@@ -22,10 +22,10 @@ def lines_of(readme):
 class Reader:
     def __init__(self, base):
         self.name = f"armazem-test-{secrets.token_hex(3)}"
-        [self.port] = free_ports(1)
+        self.port, self.redis_port = free_ports(2)
         text = "\n".join(lines_of("README.md"))
         text = re.sub(r"(?<= )armazem(?=\s|-data:)", self.name, text).replace(":8000:", f":{self.port}:")
-        self.build, self.run, self.show_key = text.splitlines()
+        self.build, self.run, self.show_key = text.replace(":6379:", f":{self.redis_port}:").splitlines()
         self.build += f" --build-arg BASE={base}"
 
     def type(self, line):
@@ -78,14 +78,16 @@ def test_data_and_key_survive_a_new_container(reader):
     assert docker("inspect", "-f", "{{.State.ExitCode}}", reader.name).stdout == "0\n"
 
 
-def test_the_redis_port_takes_the_same_key_and_has_the_same_data(reader):
-    [redis_port] = free_ports(1)
-    reader.run = reader.run.replace(" -p ", f" -p 127.0.0.1:{redis_port}:6379 -p ") + " --redis-port 6379"
+@pytest.mark.parametrize("with_flags", [False, True])
+def test_the_redis_port_takes_the_same_key_and_has_the_same_data(reader, with_flags):
+    if with_flags:
+        reader.run = reader.run.replace(" -v ", " --entrypoint armazem-single -v ") + " --redis-port 6379"
     key = reader.start()
     assert reader.request("PUT", key, "world")[0] == 201
-    with RespConnection(("127.0.0.1", redis_port)) as redis:
+    with RespConnection(("127.0.0.1", reader.redis_port)) as redis:
         assert redis("GET", "hello").text.startswith("NOAUTH")
         assert [redis("AUTH", key), redis("GET", "hello")] == ["OK", b"world"]
+        assert redis("EVAL", "return 1", 0) == 1
 
 
 def test_a_folder_of_another_user_is_refused(reader):

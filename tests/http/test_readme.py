@@ -1,29 +1,23 @@
-"""A reader follows the README: its commands give what it shows, and its programs print what their comments say. Only versions
-may differ."""
+"""A reader follows the README: its commands give what it shows. Only versions may differ."""
 import re
-import shutil
 import subprocess
 
 import pytest
 
-from support import npm
 from support.commands import url_of
 from support.server import ROOT, binary, child_environment
 from support.wait import SCALE
 
 READMES = ["README.md", "README.pt.md"]
 VERSION = r"[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}"
-INSTALLS = {"python": "venv/bin/pip install", "ts": "npm install"}
-RUNS = {"python": "venv/bin/python", "ts": "node"}
 # What is not run here, and why.
 NOT_RUN = {
     "scripts/release.sh --dry-run": "builds for minutes; tests/packages runs it",
     "sudo apt install ./build/release/0.4.0/armazem_*.deb": "needs root and changes the machine; tests/packages does it in a fresh system",
-    "./start.sh": "may install packages and build; tests/distributions runs it in a fresh system",
     "./start.sh --redis-port 6379": "takes a fixed port; tests/start runs it with a free one",
     "./test.sh": "is what runs this test",
     "docker build -f deploy/Dockerfile -t armazem .": "builds for minutes; tests/docker runs it",
-    "docker run -d --name armazem --log-driver local -p 127.0.0.1:8000:8000 -v armazem-data:/var/lib/armazem --entrypoint armazem-single armazem":
+    "docker run -d --name armazem --log-driver local -p 127.0.0.1:8000:8000 -p 127.0.0.1:6379:6379 -v armazem-data:/var/lib/armazem armazem":
         "needs that image; tests/docker runs it",
     "docker exec armazem cat /var/lib/armazem/api-key": "needs that container; tests/docker runs it",
     "./start.sh --docker": "starts a whole cluster; tests/docker runs it",
@@ -46,14 +40,12 @@ def scripts(readme):
 
 
 class Reader:
-    """Has the server where the README expects it, `armazem` installed, and a copy of clients/, because installing writes there."""
+    """Has the server where the README expects it, and `armazem` installed."""
 
     def __init__(self, server, folder):
         self.url, self.folder = url_of(server), folder
         self.redis_port = server.redis_address[1]
         (folder / "armazem").symlink_to(binary())
-        built = shutil.ignore_patterns("node_modules", "dist", "build", "*.egg-info", "*.tgz")
-        shutil.copytree(ROOT / "clients", folder / "clients", ignore=built)
         environment = child_environment({"ARMAZEM_URL": self.url})
         self.environment = {**environment, "PATH": f"{folder}:{environment['PATH']}"}
 
@@ -75,8 +67,7 @@ def reader(start_server, tmp_path):
 
 @pytest.mark.parametrize("readme", READMES)
 def test_every_command_is_run_or_has_a_reason(readme):
-    assert set(scripts(readme)) - set(NOT_RUN) == {line for line in scripts(readme) if any(word in line for word in INSTALLS.values())}
-    assert set(NOT_RUN) <= set(scripts(readme))
+    assert set(NOT_RUN) == set(scripts(readme))
 
 
 @pytest.mark.parametrize("readme", READMES)
@@ -85,17 +76,3 @@ def test_commands_give_what_is_shown(reader, readme):
     for step in re.split(r"^\$ ", session, flags=re.MULTILINE)[1:]:
         command, _, shown = step.partition("\n")
         assert re.sub(VERSION, "VERSION", reader.run(command)).strip() == re.sub(VERSION, "VERSION", shown).strip(), command
-
-
-@pytest.mark.installs
-@pytest.mark.parametrize("language", INSTALLS)
-def test_programs_print_what_their_comments_say(reader, language):
-    if language == "ts" and npm.MISSING:
-        pytest.skip(npm.MISSING)
-    [install] = {line for readme in READMES for line in scripts(readme) if INSTALLS[language] in line}
-    reader.run(install)
-    for readme in READMES:
-        [program] = blocks(readme, language)
-        (reader.folder / "example.mjs").write_text(reader.here(program), "utf-8")
-        expected = re.findall(r"^(?:print|console\.log)\(.*\);?  (?:#|//) (.+)", program, re.MULTILINE)
-        assert reader.run(f"{RUNS[language]} example.mjs").splitlines() == expected != [], readme

@@ -5,6 +5,7 @@ import hashlib
 import json
 import os
 import platform
+import re
 import shlex
 import shutil
 import socket
@@ -12,9 +13,13 @@ import subprocess
 
 import pytest
 
+from applications.endpoint import Endpoint
+from applications.three_queues import ThreeQueues
 from support.fresh_system import NotHere, fresh_system, terminate
+from support.replace_page import PASSWORD, block
+from support.resp import RespConnection
 from support.server import ROOT
-from support.wait import SCALE
+from support.wait import SCALE, until
 
 MAKE = ("scripts/release.sh --dry-run && "
         "cpack --config build/package/CPackConfig.cmake -B build/release/newer -D CPACK_DEBIAN_PACKAGE_RELEASE=9")
@@ -165,6 +170,65 @@ def test_under_systemd(system, package, newer_package):
         with pytest.raises(AssertionError, match="has format 99.*Use the newer program"):
             system.run("dpkg", "--install", "/root/older.deb")
     system.run("apt-get", "purge", "-y", "armazem")
+
+
+def test_replace_redis_and_go_back(system, package, tmp_path):
+    """The commands are those of the manual. The system has its own network, so the usual ports are free."""
+    install(system, package, "systemd", "sudo", "redis-server")
+    with (system.root / "etc/redis/redis.conf").open("a") as settings:
+        settings.write(f"requirepass {PASSWORD}\nmaxmemory 64mb\n")
+    with system.booted() as in_its_network:
+        queues, redis = ThreeQueues(tmp_path, in_its_network), Endpoint("127.0.0.1", 6379, PASSWORD)
+        queues.add(redis)
+        system.run("sh", "-ec", f"REDIS_PASSWORD={PASSWORD}\n" + block("systemctl restart"))
+        assert "NOAUTH" in system.run("redis-cli", "-p", "6379", "get", "a")
+        queues.prove(redis, lambda: system.run("systemctl", "restart", "armazem"))
+
+        queues.add(redis)
+        system.run("sh", "-ec", "echo port 6380 >>/etc/redis/redis.conf; rm /var/lib/redis/*; systemctl start redis-server")
+        system.run("sh", "-ec", f"REDIS_PASSWORD={PASSWORD}\n" + block(":6380"))
+        queues.finish(Endpoint("127.0.0.1", 6380, PASSWORD))
+    system.run("apt-get", "purge", "-y", "armazem", "redis-server")
+
+
+def test_the_settings_for_other_machines_work_as_they_say(system, package):
+    install(system, package, "systemd", "sudo", "redis-tools")
+    settings = system.root / SETTINGS
+    lines = settings.read_text().replace("#redis-port", "redis-port").splitlines(keepends=True)
+    [create] = re.findall(r"sudo .*", "".join(lines))
+    assert create in (ROOT / "docs/operate/server.md").read_text("utf-8")
+    with system.booted():
+        [key] = re.findall(r"\w{16}\.\w{64}", system.run("sh", "-c", create))
+        settings.write_text("".join(lines[:-2] + [line.removeprefix("#") for line in lines[-2:]]))
+        system.run("systemctl", "restart", "armazem")
+        assert system.run("env", f"REDISCLI_AUTH={key}", "redis-cli", "-h", "127.0.0.2", "-p", "6379", "eval", "return 7", "0") == "7\n"
+    system.run("apt-get", "purge", "-y", "armazem")
+
+
+@pytest.mark.parametrize("target", ["bookworm", "trixie"])
+def test_the_archive_needs_neither_packages_nor_root(made, release, target):
+    if (release, target) == ("trixie", "bookworm"):
+        pytest.skip("an archive needs a C library that is at least as new as that of its build")
+    with contextlib.ExitStack() as stack:
+        try:
+            bare = stack.enter_context(fresh_system(target))
+        except NotHere as why:
+            pytest.skip(f"not run: {why}")
+        shutil.copy(next(made.glob("*-linux-*.tar.gz")), bare.root / "tmp/archive.tar.gz")
+        nobody = "setpriv", "--reuid", "nobody", "--regid", "nogroup", "--clear-groups"
+        bare.run(*nobody, "sh", "-ec", "cd /tmp; tar xf archive.tar.gz; mv armazem-* 'any folder'")
+        assert list((bare.root / "tmp/any folder/licences").glob("librocksdb*"))
+        program, log = (*nobody, "/tmp/any folder/bin/armazem"), bare.root / "server.log"
+        serve = bare.command(*program, "serve", "--data", "/tmp/data", "--port", "0", "--redis-port", "0")
+        server = stack.enter_context(subprocess.Popen(serve, env=bare.environment, stderr=stack.enter_context(log.open("w"))))
+        stack.callback(server.kill)
+        until(lambda: '"listening"' in log.read_text(), 60, "the server of the archive")
+        said = {line["msg"]: line for line in map(json.loads, log.read_text().splitlines())}
+        bare.run(*program, "put", "--url", said["listening"]["url"], "a", "b")
+        with RespConnection(("127.0.0.1", said["Redis protocol"]["port"])) as redis:
+            assert redis("EVAL", "return redis.call('GET', 'a')", 0) == b"b"
+        assert "--rate" in bare.run(*program, "bench", "--help")
+        assert terminate(server) == 0
 
 
 def test_the_worker_waits_for_its_settings_which_other_users_cannot_read(system, package):

@@ -49,3 +49,14 @@ def test_redis_cli_reads_what_curl_wrote(checkout: Path, listen: str) -> None:
         text = "".join(itertools.takewhile(lambda line: "listening" not in line, server.stdout))
         lines = re.findall(r"^ +((?:curl -X PUT|redis-cli) .*)$", text, re.MULTILINE)
         assert [typed(line) for line in lines][1:] == ["world\n"], text
+
+
+def test_a_flag_of_redis_names_our_equivalent(checkout: Path) -> None:
+    assert "--redis-password-file" in typed(f"! {checkout}/start.sh --requirepass secret 2>&1")
+
+
+def test_a_mac_gets_the_docker_commands_of_the_readme(checkout: Path) -> None:
+    (checkout / "uname").write_text("#!/bin/sh\necho Darwin\n")
+    (checkout / "uname").chmod(0o755)
+    commands = re.findall(r"^  (docker .*)", typed(f"! PATH={checkout}:$PATH {checkout}/start.sh 2>&1"), re.MULTILINE)
+    assert len(commands) == 3 and "\n".join(commands) in (ROOT / "README.md").read_text("utf-8")

@@ -113,7 +113,7 @@ class FreshSystem:
 
     @contextlib.contextmanager
     def booted(self):
-        """Systemd runs in it, with a network of its own. Commands run beside it."""
+        """Systemd runs in it, with a network of its own. Commands run beside it. Yields a command that enters only that network."""
         mounts = map(str.split, Path("/proc/mounts").read_text().splitlines())
         group = Path(next(where for _, where, kind, *_ in mounts if kind == "cgroup2"), f"armazem-test-{os.getpid()}")
         group.mkdir()
@@ -125,7 +125,7 @@ class FreshSystem:
             self.command = lambda *arguments: ["nsenter", "-t", first, "-m", "-p", "-n", "-C", "-r", "-w", *arguments]
             until(lambda: subprocess.run(self.command("systemctl", "is-system-running"), capture_output=True, text=True).stdout.strip()
                   in ("running", "degraded"), 120, "the end of the boot")
-            yield
+            yield ["nsenter", "-t", first, "-n"]
         finally:
             vars(self).pop("command", None)
             process.kill()

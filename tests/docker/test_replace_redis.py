@@ -1,0 +1,125 @@
+"""A reader follows "Replace Redis" with Compose. Only the names of the images and a published port are the test's."""
+
+import os
+import re
+import secrets
+import shutil
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from applications.endpoint import Endpoint
+from applications.three_queues import ThreeQueues
+from docker_engine import docker
+from docker_stack import SCRIPT_SECONDS, free_ports
+from support.replace_page import PASSWORD, block, span
+from support.resp import RespConnection
+from support.server import ROOT
+from support.wait import until
+
+
+@pytest.fixture(scope="module")
+def image(images: dict[str, str]) -> Iterator[str]:
+    name = f"armazem-test-{secrets.token_hex(3)}"
+    line = block("docker build").replace("-t armazem", f"-t {name} --build-arg BASE={images['BASE_IMAGE']}")
+    subprocess.run(line, shell=True, cwd=ROOT, check=True, timeout=SCRIPT_SECONDS)
+    yield name
+    docker("image", "rm", "--no-prune", name)
+
+
+class Project:
+    def __init__(self, folder: Path, image: str, redis_image: str) -> None:
+        self.folder, self.redis_image = folder, redis_image
+        self.ours = block("services:").replace("image: armazem", f"image: {image}")
+        self.variables = {**os.environ, "COMPOSE_PROJECT_NAME": f"replace{secrets.token_hex(3)}"}
+        self.ports = dict(zip(("redis", "valkey"), free_ports(2), strict=True))
+        (folder / ".env").write_text(f"REDIS_PASSWORD={PASSWORD}\n")
+
+    def write(self, text: str, real_redis: str = "") -> None:
+        """`real_redis` names one more service."""
+        if real_redis:
+            command = f"redis-server --dir /tmp --maxmemory 64mb --requirepass {PASSWORD}"
+            service = f"  {real_redis}:\n    image: {self.redis_image}\n    command: {command}\n"
+            text = text.replace("services:\n", f"services:\n{service}")
+        for name, port in self.ports.items():
+            text = text.replace(f"  {name}:\n", f'  {name}:\n    ports: ["127.0.0.1:{port}:6379"]\n')
+        (self.folder / "compose.yaml").write_text(text)
+
+    def type(self, lines: str) -> str:
+        lines = lines.replace("compose exec", "compose exec -T")  # There is no terminal.
+        if shutil.which("docker-compose"):
+            lines = lines.replace("docker compose", "docker-compose")
+        command = ["sh", "-ec", lines]
+        return subprocess.check_output(command, cwd=self.folder, env=self.variables, text=True, timeout=SCRIPT_SECONDS)
+
+    def until_healthy(self, lines: str) -> None:
+        self.type(lines)
+        until(lambda: "(healthy)" in self.type("docker compose ps"), 120, "health", 1)
+
+    def endpoint(self, service: str) -> Endpoint:
+        return Endpoint("127.0.0.1", self.ports[service], PASSWORD)
+
+    def start_real_redis(self, service: str) -> None:
+        self.type(f"docker compose up -d {service}")
+        until(lambda: "Ready to accept" in self.type(f"docker compose logs {service}"), 120, service, 1)
+
+
+@pytest.fixture
+def project(tmp_path: Path, image: str, images: dict[str, str]) -> Iterator[Project]:
+    made = Project(tmp_path, image, images["REDIS_IMAGE"])
+    made.write(made.ours)
+    yield made
+    made.type("docker compose down --volumes --remove-orphans")
+
+
+@pytest.mark.parametrize("file", ["README.md", "README.pt.md", "deploy/compose.single.yaml"])
+def test_the_service_is_the_same_everywhere(file: str) -> None:
+    assert block("services:") in (ROOT / file).read_text("utf-8")
+
+
+def test_in_across_a_restart_and_back(project: Project, tmp_path: Path) -> None:
+    queues, redis = ThreeQueues(tmp_path), project.endpoint("redis")
+    project.write(project.ours.replace("  redis:", "  armazem:"), real_redis="redis")
+    project.start_real_redis("redis")
+    queues.add(redis)
+    project.type(block("up -d armazem"))
+
+    project.write(project.ours)
+    project.until_healthy(span("docker compose up"))
+    queues.prove(redis, lambda: project.until_healthy("docker compose kill; docker compose up -d --force-recreate"))
+    assert PASSWORD not in project.type("docker compose logs; docker compose top")
+
+    queues.add(redis)
+    project.write(project.ours, real_redis="valkey")
+    project.start_real_redis("valkey")
+    project.type(block("redis://valkey"))
+    queues.finish(project.endpoint("valkey"))
+
+
+def test_a_secret(project: Project, tmp_path: Path) -> None:
+    (tmp_path / "password").write_text(f"{PASSWORD}\n")
+    (tmp_path / "password").chmod(0o644)
+    lines = span("ARMAZEM_REDIS_PASSWORD_FILE:") + "\n    secrets: [redis-password]"
+    project.write(re.sub(r"ARMAZEM_REDIS_PASSWORD:.*", lines, project.ours) + "secrets: {redis-password: {file: password}}")
+    project.until_healthy(span("docker compose up"))
+    project.type("docker compose exec redis armazem put a b")
+    with RespConnection(("127.0.0.1", project.ports["redis"])) as redis:
+        assert redis("GET", "a").text.startswith("NOAUTH")
+        assert [redis("AUTH", PASSWORD), redis("GET", "a")] == ["OK", b"b"]
+
+
+def test_no_password(project: Project) -> None:
+    project.write(re.sub(r"ARMAZEM_REDIS_PASSWORD:.*", span("ARMAZEM_WITHOUT_KEYS"), project.ours))
+    project.until_healthy(span("docker compose up"))
+    with RespConnection(("127.0.0.1", project.ports["redis"])) as redis:
+        assert redis("SET", "a", "b") == "OK"
+
+
+def test_mistakes_are_named(image: str) -> None:
+    run = "run", "--rm", "--network", "none"
+    done = docker(*run, "-e", "ARMAZEM_REDIS_PASSWORD=", image, check=False)
+    assert done.returncode == 1 and "password is empty" in done.stderr and "is no volume" in done.stderr, done
+    done = docker(*run, image, "redis-server", "--appendonly", "yes", check=False)
+    assert done.returncode == 2 and "needs no command" in done.stderr, done
