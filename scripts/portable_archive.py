@@ -20,7 +20,7 @@ from sbom import ROOT, output, package_of
 def add_program(program: Path, tree: Path) -> None:
     copy = shutil.copy(program, tree / "bin")
     subprocess.run(["strip", copy], check=True)
-    # Unlike RUNPATH, RPATH also applies to the libraries of libraries. Unlike a variable, child processes do not get it.
+    # Unlike RUNPATH, RPATH also applies to the libraries of libraries. Child processes do not inherit it.
     subprocess.run(["patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib", copy], check=True)
 
 

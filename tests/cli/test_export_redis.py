@@ -157,6 +157,8 @@ def test_memory_does_not_grow_with_a_list(move: Move, begin) -> None:
     assert max(peaks) < 60 << 10
 
 
-@pytest.mark.parametrize("options", [["--overwrite"], ["--to", "redis://127.0.0.1:1", "--resume"], ["--to", "redis:/x"]])
+@pytest.mark.parametrize(
+    "options", [["--overwrite"], ["--to", "redis://127.0.0.1:1", "--resume"], ["--to", "redis:/x"]]
+)
 def test_flags_that_do_not_fit(ask, options: list[str]) -> None:
     assert ask("export", *options).code == 2

@@ -34,7 +34,8 @@ void RedisConnection::give_up(int exit_code, const std::string& why) {
 void RedisConnection::give_up_for(const std::string& error_of_redis) {
   const std::string_view code = std::string_view(error_of_redis).substr(0, error_of_redis.find(' '));
   std::string why = "it says: " + std::string(utf8_prefix(error_of_redis, redis_error_shown_bytes_max));
-  if (code == "NOAUTH") why = "it needs a password; give it with " + address_.flag + "-password-file or in REDISCLI_AUTH";
+  if (code == "NOAUTH")
+    why = "it needs a password; give it with " + address_.flag + "-password-file or in REDISCLI_AUTH";
   if (code == "MOVED" || code == "ASK") why = "it is a replica of a Redis Cluster, or its slots are moving; " + why;
   const bool passes = code == "LOADING" || code == "BUSY" || code == "MASTERDOWN" || code == "CLUSTERDOWN";
   give_up(passes ? client_exit::unavailable : client_exit::refused, why);
