@@ -79,10 +79,21 @@ std::string redis_name_of_key(int database, std::string_view key) {
 }
 
 std::string redis_database_prefix(int database) {
-  return database == 0 ? std::string() : std::string(database_mark) + "db" + std::to_string(database) + "/";
+  return database == 0 ? std::string() : redis_databases_prefix() + std::to_string(database) + "/";
 }
 
 bool is_in_redis_database(int database, std::string_view key) noexcept { return database != 0 || key < database_mark; }
+
+std::optional<int> redis_database_of_key(std::string_view key) {
+  if (is_in_redis_database(0, key)) return 0;
+  const std::string_view rest = key.substr(std::min(key.size(), redis_databases_prefix().size()));
+  const unsigned number = parse_digits<unsigned>(rest.substr(0, rest.find('/'))).value_or(0);
+  if (number == 0 || number >= unsigned{redis_databases}) return std::nullopt;
+  const auto database = static_cast<int>(number);
+  return key.starts_with(redis_database_prefix(database)) ? std::optional(database) : std::nullopt;
+}
+
+std::string redis_databases_prefix() { return std::string(database_mark) + "db"; }
 
 std::string key_prefix_of_redis_names(int database, std::string_view beginning) {
   // What follows decides whether the last bytes are a character.

@@ -1,4 +1,4 @@
-// Redis names its keys with any bytes, in sixteen databases. This maps such names to keys and back
+// Redis names its keys with any bytes, in 256 databases. This maps such names to keys and back
 // (docs/reference/redis-commands.md).
 //
 // An ordinary name in database 0 is its own key. NUL and each byte that is not UTF-8 become a private-use character, so
@@ -7,6 +7,7 @@
 #pragma once
 
 #include <array>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -14,7 +15,7 @@
 
 namespace armazem {
 
-inline constexpr int redis_databases = 16;
+inline constexpr int redis_databases = 256;
 
 // Returns a SHA-256 digest. The core has none of its own.
 using NameDigest = std::array<char, 32> (*)(std::string_view name);
@@ -27,6 +28,10 @@ using NameDigest = std::array<char, 32> (*)(std::string_view name);
 [[nodiscard]] std::string redis_database_prefix(int database);
 // For a key that begins with that prefix.
 [[nodiscard]] bool is_in_redis_database(int database, std::string_view key) noexcept;
+// Returns nullopt for a key that HTTP has stored where no database is.
+[[nodiscard]] std::optional<int> redis_database_of_key(std::string_view key);
+// The keys of all databases but 0 begin with this.
+[[nodiscard]] std::string redis_databases_prefix();
 // What the keys of all names with this beginning begin with.
 [[nodiscard]] std::string key_prefix_of_redis_names(int database, std::string_view beginning);
 

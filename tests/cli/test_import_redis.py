@@ -120,18 +120,18 @@ def test_expiry_times_are_kept(start_redis, copy, ours):
 @pytest.mark.slow
 @pytest.mark.parametrize("dry_run", [False, True])
 def test_what_cannot_be_copied_is_named_and_counted(start_redis, copy, ours, dry_run):
-    redis, theirs = start_redis("--databases", 20)
+    redis, theirs = start_redis("--databases", 300)
     fill(theirs, ("SET", "fits", b"v" * VALUE_MAX), ("SET", "string", b"v" * (VALUE_MAX + 1)))
     fill(theirs, ("HSET", "huge", "a", b"v" * (20 * VALUE_MAX)))
-    fill(theirs, ("SELECT", 17), *(("SET", f"x{i}\n", 1) for i in range(40)), ("CONFIG", "RESETSTAT"))
+    fill(theirs, ("SELECT", 257), *(("SET", f"x{i}\n", 1) for i in range(40)), ("CONFIG", "RESETSTAT"))
 
     done = copy(redis.url, "--json", *(["--dry-run"] if dry_run else []))
 
     assert done.code == 3, done
     assert done.json()["imported"] == 1
-    assert done.json()["left_out"] == {"too large": 2, "database above 15": 40}
-    assert "database above 15: 40, too large: 2" in done.err
-    named = [(f"x{i}\\x0a", 17, "database above 15") for i in range(40)]
+    assert done.json()["left_out"] == {"too large": 2, "database above 255": 40}
+    assert "database above 255: 40, too large: 2" in done.err
+    named = [(f"x{i}\\x0a", 257, "database above 255") for i in range(40)]
     named += [("string", 0, "too large"), ("huge", 0, "too large")]
     assert sorted(tuple(one.values()) for one in done.json()["left_out_keys"]) == sorted(named)
     assert all(f"left out '{key}' in database {database}: {why}" in done.err for key, database, why in named)
@@ -208,7 +208,7 @@ def test_passwords_are_taken_from_url_file_or_variable_and_never_shown(start_red
         (copy(f"redis://:s3cr/et@{host}"), 2, "percent-encoded"),
         (copy(f"redis:/:s3cr@{host}"), 2, "malformed"),
         (copy(f"redis+sentinel://:s3cr@{host}"), 2, "malformed"),
-        (copy(f"redis://:s3cr@{host}/16"), 2, "from 0 to 15"),
+        (copy(f"redis://:s3cr@{host}/256"), 2, "from 0 to 255"),
         (copy(f"redis://{host}?password=s3cr"), 2, "has a query"),
         (copy(f"redis://:s3cr@{host}", "--skip", 1), 2, "are for files"),
         (copy(f"redis://:s3cr@127.0.0.1:{free_port()}"), 4, "cannot connect"),

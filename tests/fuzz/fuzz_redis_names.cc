@@ -58,7 +58,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view text(reinterpret_cast<const char*>(data) + header, size - header);
   const std::size_t cut = std::min<std::size_t>(data[2], text.size());
   const int first_database = data[0] % redis_databases;
-  const int second_database = data[0] / redis_databases;
+  const int second_database = data[size - 1] % redis_databases;
   const std::string first = repeated(text.substr(0, cut), data[1]);
   const std::string second = repeated(text.substr(cut), data[1]);
   const Mapped one = map_and_check(first_database, first);

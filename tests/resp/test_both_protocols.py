@@ -118,7 +118,7 @@ def test_only_database_0_has_the_keys_of_http(redis: RespConnection, client: Cli
     assert redis.pipeline([("SELECT", 15), ("GET", key), ("SET", key, "15")]) == ["OK", NULL, "OK"]
     assert client.get_raw(key).body == b"0"
     assert client.get_raw(f"{DATABASE_MARK}db15/{key}").body == b"15"
-    assert_error(redis("SELECT", 16), "ERR DB index is out of range")
+    assert_error(redis("SELECT", 256), "ERR DB index is out of range")
 
 
 def test_a_flush_spares_the_data_of_http(start_server: Start, connect_redis: Connect) -> None:

@@ -34,15 +34,6 @@ constexpr std::string_view by_key_mark = "__keyspace@";
 constexpr std::string_view by_event_mark = "__keyevent@";
 constexpr std::string_view end_of_database = "__:";
 
-// Returns nullopt for a key that HTTP has stored where no database of Redis is.
-std::optional<int> database_of_key(std::string_view key) {
-  if (is_in_redis_database(0, key)) return 0;
-  for (int database = 1; database < redis_databases; ++database) {
-    if (key.starts_with(redis_database_prefix(database))) return database;
-  }
-  return std::nullopt;
-}
-
 // Returns what follows the mark, the number of a database and "__:".
 std::optional<std::string_view> after_database(std::string_view channel, std::string_view mark) noexcept {
   if (!channel.starts_with(mark)) return std::nullopt;
@@ -77,7 +68,7 @@ std::string event_classes_text(EventClasses classes) {
 void announce_event(EventClasses notified, EventClasses kind, std::string_view event, std::string_view key,
                     const PublishEvent& publish) {
   if ((notified & kind) == 0) return;
-  const std::optional<int> database = database_of_key(key);
+  const std::optional<int> database = redis_database_of_key(key);
   if (!database) return;
   const std::string name = redis_name_of_key(*database, key);
   const std::string middle = std::to_string(*database).append(end_of_database);

@@ -119,10 +119,10 @@ Task<void> KeyCensus::count_small_databases(Deadline deadline) {
   }
 }
 
-// The prefixes of the databases 1 to 15 differ only in a number before their last character.
+// The prefixes of the databases other than 0 differ only in a number before their last character.
 Task<std::optional<std::array<bool, redis_databases>>> KeyCensus::find_used_databases(Deadline deadline) {
   const std::string first = redis_database_prefix(1);
-  ListRequest request = census_request(first.substr(0, first.find('1')));
+  ListRequest request = census_request(redis_databases_prefix());
   request.delimiter = first.back();
   request.prefixes_only = true;
   const Result<ListPage> page = co_await lister_.page(std::move(request), deadline);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -147,7 +148,18 @@ void flushdb_in_transaction(Call& call) {
 }
 
 void flushall_in_transaction(Call& call) {
-  for (int database = 0; database < redis_databases && call.spend(); ++database) remove_all(call, database);
+  // On SQL each listing costs a pass, so only the databases that have keys are listed.
+  std::set<int> used{0};
+  for (std::optional<std::string> next = ""; next && call.spend(listed_key_work);) {
+    KeyListing listing = call.view.list_keys(redis_databases_prefix(), *next);
+    for (const KeyListing::Entry& entry : listing.entries) used.insert(redis_database_of_key(entry.key).value_or(0));
+    next = std::move(listing.next_after);
+    const int last = next ? redis_database_of_key(*next).value_or(0) : 0;
+    if (last == 0) continue;
+    used.insert(last);
+    next = redis_database_prefix(last) + '\xFF';
+  }
+  for (const int database : used) remove_all(call, database);
   call.reply.ok();
 }
 
