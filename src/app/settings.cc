@@ -484,7 +484,6 @@ void complete_settings(Settings& settings) {
   complete_memory(settings);
   commit.pending_bytes_max = TiB;  // The memory budget has counted them.
   commit.transaction_bytes_max = std::max(commit.transaction_bytes_max, 2 * settings.value_bytes_max);
-  settings.rocksdb.value_bytes_max = settings.value_bytes_max;
   if (settings.store == StoreKind::rocksdb) settings.expirer.step_max = 64 * settings.expirer.step;
   // Other servers of a SQL store may have a queue.
   settings.expirer.has_queue = settings.store == StoreKind::sql;

@@ -13,10 +13,6 @@ namespace armazem::rocks {
 namespace {
 
 constexpr std::size_t batch_bytes_kept = std::size_t{8} << 20;
-// RocksDB reads whole records, and their sizes are not known before. So the keys of a batch are loaded in pieces that
-// have at most this many bytes if all values are of the largest size.
-constexpr std::size_t loaded_bytes_max = std::size_t{32} << 20;
-constexpr std::size_t loaded_keys_max = 32;  // RocksDB looks up no more than this at a time.
 constexpr std::size_t large_batch_bytes = std::size_t{4} << 20;  // See `stage_log_end`.
 // A deleted record and its marker take about this much besides key and value.
 constexpr std::size_t deletion_bytes = 64;
@@ -34,7 +30,6 @@ RecordWriter::RecordWriter(Database& database, BatchClock& batch_clock, const Ti
       time_(time),
       blind_writes_(database),
       pages_(options.writer_page_bytes()),
-      keys_loaded_at_once_(std::clamp<std::size_t>(loaded_bytes_max / options.value_bytes_max, 1, loaded_keys_max)),
       reserve_(options.reserve_bytes) {}
 
 // ---- batches
@@ -50,7 +45,7 @@ class RecordWriter::Source final : public EngineSource {
     writer_.before_.resize(std::max<std::size_t>(writer_.before_.size(), slot.index + 1));
     const WriteStep::Load load{&slot, true};
     std::size_t room = std::numeric_limits<std::size_t>::max();
-    if (Result<void> loaded = writer_.load({&load, 1}, room, false); !loaded) fail_with(std::move(loaded.error()));
+    if (Result<void> loaded = writer_.load(load, room); !loaded) fail_with(std::move(loaded.error()));
   }
 
   void load_page(PageSlot& page) override {
@@ -111,22 +106,13 @@ Result<void> RecordWriter::load(WriteStep& step, std::size_t bytes_max) {
   before_.assign(step.slots().size(), {});
   if (!uses_reserve_) skip_unwanted_records(step);
   std::size_t room = bytes_max + 1;  // 0: a value did not fit
-  for (auto rest = step.loads(); !rest.empty() && room > 0;) {
-    const auto some = rest.first(std::min(rest.size(), keys_loaded_at_once_));
-    if (auto loaded = load(some, room, false); !loaded) return loaded;
-    rest = rest.subspan(some.size());
-  }
+  if (auto loaded = load(step.loads(), room); !loaded) return loaded;
   std::vector<WriteStep::Load> others;
-  others.reserve(step.slots().size());
   for (Slot& slot : step.slots()) {
     if (slot.of_mutation && slot.state == Slot::State::not_loaded) others.push_back({&slot, false});
   }
-  for (std::span<const WriteStep::Load> rest = others; !rest.empty();) {
-    const auto some = rest.first(std::min(rest.size(), keys_loaded_at_once_));
-    if (auto loaded = load(some, room, true); !loaded) return loaded;
-    rest = rest.subspan(some.size());
-  }
-  return {};
+  room = 1;  // They need no values.
+  return load(others, room);
 }
 
 void RecordWriter::skip_unwanted_records(WriteStep& step) {
@@ -141,42 +127,39 @@ void RecordWriter::skip_unwanted_records(WriteStep& step) {
   reads_skipped_.add(skipped);
 }
 
-Result<void> RecordWriter::load(std::span<const WriteStep::Load> loads, std::size_t& room, bool sorted) {
-  boost::container::static_vector<std::string_view, loaded_keys_max> wanted;
-  for (const WriteStep::Load& one : loads) {
-    if (!one.slot->unread_up_to) wanted.emplace_back(one.slot->key->text());
-  }
-  engine().hot->prefetch({wanted.data(), wanted.size()});
-  std::vector<WriteStep::Load> cold;
-  std::vector<rocksdb::Slice> keys;
-  for (const WriteStep::Load& one : loads) {
-    if (one.slot->unread_up_to) continue;
-    const std::string& key = one.slot->key->text();
-    // Values take their room in order. And a slot may be loaded twice, the second time with its value.
-    const bool may_be_hot = cold.empty() || !one.with_value;
-    const auto take_hot = [&](std::string_view stored) { take(one, stored, room); };
-    if (may_be_hot && !engine().hot->find(key, take_hot)) continue;
-    cold.push_back(one);
-    keys.emplace_back(key);
-  }
-  if (cold.empty()) return {};
-  std::vector<rocksdb::PinnableSlice> stored(cold.size());
-  std::vector<rocksdb::Status> statuses(cold.size());
-  engine().db->MultiGet(rocksdb::ReadOptions(), engine().records(), keys.size(), keys.data(), stored.data(),
-                        statuses.data(), sorted);
-  for (std::size_t i = 0; i < cold.size(); ++i) {
-    if (statuses[i].IsNotFound()) {
-      statuses[i] = engine().db->Get(rocksdb::ReadOptions(), engine().tombstones(), keys[i], &stored[i]);
+Result<void> RecordWriter::load(std::span<const WriteStep::Load> loads, std::size_t& room) {
+  while (!loads.empty() && room > 0) {
+    boost::container::static_vector<std::string_view, HotRecords::prefetched_keys_max> wanted;
+    const auto some = loads.first(std::min(loads.size(), wanted.capacity()));
+    for (const WriteStep::Load& one : some) {
+      if (!one.slot->unread_up_to) wanted.emplace_back(one.slot->key->text());
     }
-    if (statuses[i].ok()) {
-      take(cold[i], stored[i].ToStringView(), room);
-    } else if (statuses[i].IsNotFound()) {
-      cold[i].slot->state = Slot::State::loaded;
-    } else {
-      Error error = to_error(statuses[i], "reading a record before writing it");
-      if (error.code != ErrorCode::data_damaged) return fail(std::move(error));
-      cold[i].slot->state = Slot::State::damaged;
+    engine().hot->prefetch({wanted.data(), wanted.size()});
+    for (const WriteStep::Load& one : some) {
+      if (one.slot->unread_up_to || room == 0) continue;
+      if (auto loaded = load(one, room); !loaded) return loaded;
     }
+    loads = loads.subspan(some.size());
+  }
+  return {};
+}
+
+// RocksDB reads whole records of unknown size, so only one is held at a time.
+Result<void> RecordWriter::load(WriteStep::Load one, std::size_t& room) {
+  const std::string& key = one.slot->key->text();
+  if (!engine().hot->find(key, [&](std::string_view stored) { take(one, stored, room); })) return {};
+  rocksdb::PinnableSlice stored;
+  const rocksdb::ReadOptions options;
+  rocksdb::Status status = engine().db->Get(options, engine().records(), key, &stored);
+  if (status.IsNotFound()) status = engine().db->Get(options, engine().tombstones(), key, &stored);
+  if (status.ok()) {
+    take(one, stored.ToStringView(), room);
+  } else if (status.IsNotFound()) {
+    one.slot->state = Slot::State::loaded;
+  } else {
+    Error error = to_error(status, "reading a record before writing it");
+    if (error.code != ErrorCode::data_damaged) return fail(std::move(error));
+    one.slot->state = Slot::State::damaged;
   }
   return {};
 }

@@ -65,7 +65,8 @@ class RecordWriter final : private ChangeSink {
   [[nodiscard]] Result<bool> write_step(const StepRequest& request, BatchResult& result);
   [[nodiscard]] Result<void> load(WriteStep& step, std::size_t bytes_max);
   void skip_unwanted_records(WriteStep& step);
-  [[nodiscard]] Result<void> load(std::span<const WriteStep::Load> loads, std::size_t& room, bool sorted);
+  [[nodiscard]] Result<void> load(std::span<const WriteStep::Load> loads, std::size_t& room);
+  [[nodiscard]] Result<void> load(WriteStep::Load one, std::size_t& room);
   void take(WriteStep::Load load, std::string_view stored, std::size_t& room);
 
   // These are in reserve_writes.cc.
@@ -101,7 +102,6 @@ class RecordWriter final : private ChangeSink {
   const TimeSource& time_;
   BlindWrites blind_writes_;
   WriterPages pages_;
-  const std::size_t keys_loaded_at_once_;
   const SeededHash hash_;
   // These three are kept between calls for their memory.
   rocksdb::WriteBatch batch_;

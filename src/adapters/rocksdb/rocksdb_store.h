@@ -34,7 +34,6 @@ struct RocksdbOptions {
   // What the change log may take on the disk, compressed; beyond it the oldest changes go, many at once.
   std::uint64_t change_log_bytes_max = limits::change_log_bytes_max;
   // The largest value that is expected. It decides how many records a write reads at a time.
-  std::size_t value_bytes_max = limits::value_bytes_default;
   std::size_t reader_threads = 2;
   // Reads that wait for a reader thread; beyond them a read is refused as overloaded.
   std::size_t readers_waiting_max = 1024;
