@@ -138,6 +138,7 @@ struct ServerNode {
                  .waiters = &waiter_counts,
                  .clock = &runtime.clock,
                  .value_bytes_max = settings.value_bytes_max,
+                 .listed_collection_bytes_max = settings.listed_collection_bytes_max,
                  .store_timeout = settings.store_timeout},
                 admin_handlers};
   // Beyond loopback it needs the same API keys.

@@ -228,6 +228,13 @@ void complete_memory(Settings& settings) {
   memory.wait_max = settings.store_timeout + settings.group_commit.large_extra_time;
 }
 
+// By default, a list of keys does not read 64 MiB of each long queue.
+Result<void> put_value_max(Settings& settings, std::string_view value) {
+  Result<void> done = put_size(settings.value_bytes_max, value, 1, limits::value_bytes_max);
+  settings.listed_collection_bytes_max = settings.value_bytes_max;
+  return done;
+}
+
 #define PUT [](Settings & s, std::string_view v) -> Result<void>
 constexpr Setting table[] = {
     {"listen", "127.0.0.1", "IP address", for_listeners, PUT { return put_address(s.server.address, v); },
@@ -347,7 +354,7 @@ constexpr Setting table[] = {
     {"threads", "0", "number", for_both, PUT { return put_number(s.server.threads, v, 0, 256); },
      "I/O threads; 0: one per available core. With 0 and the embedded store, Redis clients on the same machine use all "
      "but one of them."},
-    {"value-max", "auto", "size", for_serve, PUT { return put_size(s.value_bytes_max, v, 1, limits::value_bytes_max); },
+    {"value-max", "auto", "size", for_serve, put_value_max,
      "Largest value. auto: 64MiB, or less if `--memory-budget` is below 1536MiB. Values above 1 MiB do not fit into the queue and are written directly to the store."},
     {"page-size", "1900", "size", for_serve,
      PUT { return put_size(s.group_commit.page_bytes, v, limits::page_bytes_min, limits::page_bytes_max); },

@@ -70,6 +70,7 @@ struct Settings {
   RabbitmqOptions rabbitmq;  // without a URL: no queue
 
   std::size_t value_bytes_max = 0;  // If it is 0, `complete_settings` chooses it.
+  std::size_t listed_collection_bytes_max = limits::value_bytes_default;
   std::chrono::milliseconds store_timeout{0};  // of a request
   StoreKind store = StoreKind::rocksdb;
   std::string cache_url;  // empty: no cache

@@ -124,7 +124,7 @@ TEST_F(CommandLineTest, DefaultsServeOnLoopbackWithRocksdb) {
   EXPECT_EQ(settings.store, StoreKind::rocksdb);
   EXPECT_EQ(settings.rocksdb.path, "./data");
   EXPECT_GE(settings.server.threads, 1U) << "0 becomes the usable cores";
-  EXPECT_EQ(settings.value_bytes_max, limits::value_bytes_default);
+  EXPECT_EQ(settings.listed_collection_bytes_max, limits::value_bytes_default);
   EXPECT_EQ(settings.purger.retention, std::chrono::hours(24));
   EXPECT_EQ(settings.log_level, log::Level::info);
 }

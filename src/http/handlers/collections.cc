@@ -29,9 +29,9 @@ std::size_t loaded_for_one_value(const Services& services) noexcept { return 2 *
 
 // `members` decides whether it waits for the client's turn.
 Task<Result<ReadAnswer>> read_assembled(const Services& services, const Request& request, const Key& key,
-                                        const Record& head, std::uint64_t members, Deadline deadline,
-                                        StoreMoment* moment) {
-  AssemblingRead read(key, services.value_bytes_max);
+                                        const Record& head, std::uint64_t members, std::size_t bytes_max,
+                                        Deadline deadline, StoreMoment* moment) {
+  AssemblingRead read(key, bytes_max);
   const Result<Transactor::Done> done =
       co_await read_in_turn(services, request, read, members, loaded_for_one_value(services), deadline, moment);
   if (!done) co_return fail(done.error());
@@ -79,7 +79,7 @@ Task<Result<Transactor::Done>> read_in_turn(const Services& services, const Requ
 
 Task<Result<ReadAnswer>> assemble(const Services& services, const Request& request, const Key& key, const Record& head,
                                   Deadline deadline) {
-  return read_assembled(services, request, key, head, count_in_head(head), deadline, nullptr);
+  return read_assembled(services, request, key, head, count_in_head(head), services.value_bytes_max, deadline, nullptr);
 }
 
 Task<Result<void>> assemble_entries(const Services& services, const Request& request, ListPage& page,
@@ -93,14 +93,15 @@ Task<Result<void>> assemble_entries(const Services& services, const Request& req
         end_page_after(page, i);
         break;
       }
-      Result<ReadAnswer> found =
-          co_await read_assembled(services, request, entry.key, entry.record, 0, deadline, moment);
+      Result<ReadAnswer> found = co_await read_assembled(services, request, entry.key, entry.record, 0,
+                                                         services.listed_collection_bytes_max, deadline, moment);
       if (!found) co_return fail(std::move(found.error()));
       entry.record = std::move(found->record).value_or(Record{{}, true, {}, {}, {}});
       entry.value_bytes = has_head(entry.record) ? 0 : entry.record.value.bytes.size();
       co_await others_first(request.turn);
     }
-    bytes += has_head(entry.record) ? services.value_bytes_max : entry.value_bytes;  // That much was read of it.
+    bytes +=
+        has_head(entry.record) ? services.listed_collection_bytes_max : entry.value_bytes;  // That much was read of it.
   }
   std::erase_if(page.entries, [](const ScanEntry& entry) { return entry.record.tombstone; });
   co_return Result<void>();

@@ -45,6 +45,7 @@ struct Services {
   WaiterCounts* waiters = nullptr;
   HybridClock* clock = nullptr;
   std::size_t value_bytes_max = limits::value_bytes_default;
+  std::size_t listed_collection_bytes_max = value_bytes_max;  // A list assembles paged collections up to this size.
   std::chrono::milliseconds store_timeout{5'000};
 };
 
