@@ -239,7 +239,8 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
     account_for(*next, begun, progress);
     if (progress.failed && next == run_) run_ = std::make_shared<Run>();  // The store may still have the old one.
     next = std::move(progress.rest);
-    if (!next) break;
+    ending_ = ending_ || progress.was_withdrawn;
+    if (!next || progress.was_withdrawn) break;
     out_.send();
     if (progress.awaits_client || !session_.shares.hold_unsent(out_.unsent())) co_await wait_for_client();
     if (session_.shares.turn().over()) co_await others_first(&session_.shares.turn());
@@ -449,6 +450,7 @@ Task<void> Connection::linger() {
 
 void Connection::sweep(MonotonicTime now) {
   count_output();
+  if (socket_.hung_up() && !std::exchange(has_seen_close_, true)) runner_.withdraw_stale_write(now);
   if (session_.subscriber) session_.subscriber->sweep();
   blocking_runner_.nudge();
   if (!deliveries_.empty()) deliveries_.presume(arrived_position(), now - hand_over_grace);

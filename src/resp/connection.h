@@ -110,6 +110,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
 
   bool reading_ = false;
   bool was_reset_ = false;  // A read has met ECONNRESET.
+  bool has_seen_close_ = false;
   bool wakes_to_shrink_ = false;
   std::uint64_t counted_output_bytes_ = 0;
   MonotonicTime read_due_ = MonotonicTime::max();

@@ -1,6 +1,8 @@
 """A script that does work finishes. Meanwhile reads go on, other writers wait, and SCRIPT KILL can end it."""
 
 import contextlib
+import select
+import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -51,6 +53,21 @@ def test_reads_go_on_and_writers_wait(start_server: Start, connect_redis: Connec
     assert_error(reader("SCRIPT", "KILL"), "NOTBUSY")
     sha = reader("SCRIPT", "LOAD", WORKING.format("incr")).decode()
     until(lambda: log_lines(server, msg="a script has held other writes", sha=sha), 10, "the line of the log")
+
+
+def test_a_waiting_write_is_dropped_if_its_client_gives_up(start_server: Start, connect_redis: Connect) -> None:
+    """redis-py sends it again on a new connection. `nc` closes its side at once, and still expects the answer."""
+    server = start_server(*REDIS_PORT)
+    script, impatient, netcat, other = (connect_redis(server) for _ in range(4))
+    begin_working(server, script)
+    impatient.send(encode("RPUSH", "jobs", "repeated"))
+    netcat.send(encode("RPUSH", "jobs", "kept"))
+    for closing in (netcat, impatient):
+        closing.socket.shutdown(socket.SHUT_WR)
+        assert select.select([impatient.socket], [], [], 2 * SCALE)[0] == []
+    assert other("SCRIPT", "KILL") == "OK"
+    assert_error(impatient.read(), "TRYAGAIN")
+    assert (netcat.read(), other("LRANGE", "jobs", 0, -1)) == (1, [b"kept"])
 
 
 def test_only_its_owner_or_an_admin_kills_a_script(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:

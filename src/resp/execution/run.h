@@ -4,6 +4,7 @@
 // A run may stop early, when it has used up what one client may take at a time. The rest is the next run.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -58,6 +59,9 @@ class Run final : public Transaction {
   bool is_closed = false;
   // Earlier passes of this attempt have begun these steps, so the end of the turn does not stop them.
   std::size_t steps_begun = 0;
+
+  // The connection sets this while the store has the run. If it has not begun by then, it never does.
+  std::atomic<bool> is_withdrawn{false};
 
   void run(TransactionView& view) override;
 

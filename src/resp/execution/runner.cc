@@ -18,6 +18,7 @@ using RunDone = Result<Transactor::Done>;
 // The store reads values before their size is known, so the memory for them is taken in steps.
 constexpr std::size_t read_growth = 8;
 constexpr std::size_t ordinary_read_bytes_max = std::size_t{4} << 20;
+constexpr std::chrono::seconds client_timeout_min{1};  // This is the default of redis-rb.
 constexpr std::chrono::seconds logged_script_time{1};
 
 std::size_t middle_unit(const Run& run) noexcept {
@@ -65,6 +66,7 @@ std::string refusal_of(Run& run) {
 
 Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent) {
   Progress progress;
+  submitted_at_.reset();
   const auto keep_first = [&](std::size_t steps) {
     if (steps < run->steps.size()) progress.rest = joined(run->split_off(steps), progress.rest);
   };
@@ -75,7 +77,13 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
   for (bool repeats = true; repeats;) {
     Task<RunDone> attempting = attempt(run, unsent);
     progress.waited = progress.waited || !attempting.ready();
-    const RunDone done = co_await std::move(attempting);
+    submitted_ = run.get();
+    if (!attempting.ready() && !submitted_at_) submitted_at_ = MonotonicClock::now();
+    RunDone done = co_await std::move(attempting);
+    submitted_ = nullptr;
+    progress.was_withdrawn = done && run->is_withdrawn && run->steps_begun == 0;
+    if (progress.was_withdrawn)
+      done = fail(ErrorCode::deadline_exceeded, "the client has closed while its write waited");
     if (!done) {
       run->refuse(store_error(done.error()), out);
       session_.shares.leave_command_memory();
@@ -121,6 +129,12 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
   co_return progress;
 }
 
+void Runner::withdraw_stale_write(MonotonicTime now) noexcept {
+  if (submitted_ != nullptr && submitted_->writes() && now - submitted_at_.value_or(now) >= client_timeout_min) {
+    submitted_->is_withdrawn = true;
+  }
+}
+
 Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsent) {
   const Services& services = session_.services;
   const ApiKey* const api_key = session_.identity.api_key();
@@ -130,6 +144,7 @@ Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsen
   run->notified = services.broker->notifications().notified();
   run->client = tag_of(session_.shares.client().get());
   run->steps_begun = 0;
+  run->is_withdrawn.store(false, std::memory_order_relaxed);
   const CostLimits limits{
       .is_large = run->is_large,
       .may_take_long = !run->is_large || !writes || api_key == nullptr || api_key->allows_somewhere(Right::script),
@@ -147,13 +162,11 @@ Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsen
 
 Task<RunDone> Runner::attempt_large(std::shared_ptr<Run> run) {
   run->large_bytes_max = session_.services.memory.max();
-  large_ = run.get();
   const Script* const script = first_script(*run);
   const RunningScripts::Entry killable(*session_.services.running_scripts, session_.identity.owner(), run->meter);
   std::optional<Line::Places> place;
   if (script != nullptr && !run->writes()) co_await place.emplace(session_.shares.client()->reading_scripts, 1).free();
   RunDone done = co_await submit(run);
-  large_ = nullptr;
   if (!done) run->meter.interrupt();
   if (!done || script == nullptr || !run->writes()) co_return done;
   const MonotonicTime now = MonotonicClock::now();

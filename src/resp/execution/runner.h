@@ -26,6 +26,7 @@ class Runner {
     bool waited = false;  // others had the loop meanwhile
     bool failed = false;  // the store did
     std::optional<ErrorCode> failure = {};  // It says why.
+    bool was_withdrawn = false;  // No later command of the connection may run.
     bool awaits_client = false;  // `rest` has no memory until the client has taken the earlier answers
   };
   // Answers the first steps, usually all, into `out`, and leaves only these in `run`. After `failed`, the store may
@@ -36,8 +37,12 @@ class Runner {
   void forget_value_sizes() noexcept { read_bytes_ = uncounted_answer_bytes; }
   // Stops a large transaction that is under way. Its client must get no answer.
   void interrupt() noexcept {
-    if (large_ != nullptr) large_->meter.interrupt();
+    if (submitted_ != nullptr && submitted_->is_large) submitted_->meter.interrupt();
   }
+
+  // Call it when the client closes. A write that has waited for long by then fails without an
+  // effect, because its client has probably timed out and sent it again.
+  void withdraw_stale_write(MonotonicTime now) noexcept;
 
  private:
   Task<Result<Transactor::Done>> attempt(const std::shared_ptr<Run>& run, std::size_t unsent);
@@ -50,7 +55,8 @@ class Runner {
 
   Session& session_;
   std::size_t read_bytes_ = uncounted_answer_bytes;  // An ordinary attempt that only reads may load this much.
-  Run* large_ = nullptr;
+  Run* submitted_ = nullptr;
+  std::optional<MonotonicTime> submitted_at_;
 };
 
 }  // namespace armazem::resp
