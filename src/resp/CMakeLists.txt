@@ -23,6 +23,7 @@ armazem_layer(resp
     commands/stream_entries.cc
     commands/stream_groups.cc
     commands/stream_info.cc
+    commands/stream_nodes.cc
     commands/stream_reads.cc
     commands/streams.cc
     commands/strings.cc

@@ -188,7 +188,8 @@ Connection::Gathered Connection::gather() {
   while (!in_.unread().empty()) {
     const bool is_enough = run_->steps.size() >= steps_max || run_->keys.size() >= run_keys_max ||
                            planner_.uncounted_bytes() > uncounted_bytes_max;
-    if (is_enough || run_->is_closed) return Gathered::enough;
+    const bool skips_one = session_.replies == Replies::skip_one && !run_->steps.empty();
+    if (is_enough || skips_one || run_->is_closed) return Gathered::enough;
     const RequestParser::Step step = parser_.next(in_.unread(), request_limits(), request_);
     if (step.kind == Kind::dropped || parser_.is_dropping()) {
       session_.shares.turn().spend(static_cast<std::int64_t>(step.used) * dropped_byte_cost);
@@ -227,14 +228,17 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
     if (!has_paid) co_return;
     begun = MonotonicClock::now();
   }
+  const bool is_silent = take_silence();
   for (std::shared_ptr<Run> next = run_; next && !lost_;) {
+    std::string dropped;
+    std::string& answers = is_silent ? dropped : out_.buffer();
     Runner::Progress progress;
     if (next->steps.size() == 1 && next->steps.front().kind == Step::Kind::answered) {
-      out_.buffer().append(next->steps.front().answer);  // It may be large, so it is not copied twice.
+      answers.append(next->steps.front().answer);  // It may be large, so it is not copied twice.
       const Command* const command = next->steps.front().command;
       progress.waited = command != nullptr && (command->exclusive != nullptr || command->prepare != nullptr);
     } else {
-      progress = co_await runner_.advance(next, out_.buffer(), out_.unsent());
+      progress = co_await runner_.advance(next, answers, out_.unsent());
     }
     account_for(*next, begun, progress);
     if (progress.failed && next == run_) run_ = std::make_shared<Run>();  // The store may still have the old one.
@@ -264,7 +268,7 @@ Task<void> Connection::finish_blocking_run() {
     ending_ = true;
     co_return;
   }
-  out_.buffer().append(*finished.answer);
+  if (!take_silence()) out_.buffer().append(*finished.answer);
   if (finished.entry) deliveries_.add(*finished.entry, finished.answer->size(), out_.end_position(), now);
   out_.send();
 }
@@ -300,6 +304,13 @@ void Connection::on_empty_try(const BlockingRunner::Finished& empty) {
 
 Task<void> Connection::await_turn() {
   if (session_.shares.turn().over()) co_await others_first(&session_.shares.turn());
+}
+
+bool Connection::take_silence() noexcept {
+  const Replies before = session_.replies;
+  if (before == Replies::skip_two) session_.replies = Replies::skip_one;
+  if (before == Replies::skip_one) session_.replies = Replies::on;
+  return before != Replies::on;
 }
 
 void Connection::account_for(const Run& done, MonotonicTime begun, const Runner::Progress& progress) {

@@ -53,6 +53,8 @@ class Connection final : public ClientConnection, private Output::Owner, private
   Task<void> finish_blocking_run();
   // Returns false, and refuses the run, if the connection ends before the client's rate allows its commands.
   Task<bool> pay_for_run(std::size_t commands);
+  // Call it once for each run. Returns whether CLIENT REPLY drops its answers.
+  [[nodiscard]] bool take_silence() noexcept;
   void account_for(const Run& done, MonotonicTime begun, const Runner::Progress& progress);
   void spend_turn(const Run& done, std::chrono::nanoseconds spent, const Runner::Progress& progress);
   // Keeps only as much of the input buffer as the unread bytes need.
@@ -86,6 +88,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   std::size_t send_pushed() override;
   void disconnect() override { abort(); }
   void end_after_answers() override;
+  bool unblock(Unblocking how) override { return blocking_runner_.unblock(how); }
   [[nodiscard]] std::size_t unsent() const noexcept override { return out_.unsent(); }
   [[nodiscard]] bool stays_open() const noexcept override { return !ending_ && !socket_.hung_up(); }
 

@@ -16,7 +16,7 @@ CALL = "return redis.call(unpack(ARGV))"
     [
         (["FLY", "text"], "ERR Unknown Redis command called from script", "Command 'FLY'."),
         (["subscribe", "news"], "ERR This Redis command is not allowed from script", "Command 'subscribe'."),
-        (["flushdb"], "ERR This Redis command is not allowed from script", "Command 'flushdb'."),
+        (["flushdb"], "ERR database 0 is also the store of HTTP", "Command 'flushdb'."),
         (["get"], "ERR Wrong number of args", "Command 'get'."),
         (["hget", "text", "field"], "WRONGTYPE", "Command 'hget', key 'text'."),
         (["sunion", "ação", "text"], "WRONGTYPE", "Command 'sunion', keys 'ação', 'text'."),

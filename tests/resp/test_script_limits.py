@@ -181,7 +181,7 @@ def test_a_bad_script_changes_nothing(redis: RespConnection, key: str) -> None:
     assert_error(redis("EVAL", WRITE + "end", 1, key), "ERR Error compiling script", "user_script:1")
     assert_error(redis("EVAL", "return " + "(" * 10_000, 0), "ERR Error compiling script")
     assert_error(redis("EVAL_RO", WRITE, 1, key), "ERR Write commands are not allowed from read-only scripts")
-    for command in ("'flushall'", "'select', 1", "'eval', 'return 1', 0", "'auth', 'a'"):
+    for command in ("'multi'", "'eval', 'return 1', 0", "'auth', 'a'"):
         assert_error(redis("EVAL", f"redis.call({command})", 1, key), "ERR This Redis command is not allowed")
     assert redis("GET", key) == NULL
 

@@ -227,6 +227,10 @@ INTENDED = [
 # Where the other server is not Redis 7.2.
 OF_OTHER_VERSIONS = [
     Difference(
+        "only later versions know + in XREAD",
+        lambda it: it.name == "xread" and "+" in it.words and "Invalid stream ID" in str(it.theirs),
+    ),
+    Difference(
         "earlier versions write scores with 17 digits",
         lambda it: it.version < (7, 2) and has_same_scores(it, lambda text: float(text) + 0.0),
     ),

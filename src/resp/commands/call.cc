@@ -17,10 +17,10 @@ constexpr std::int64_t end_of_year_9999_ms = 253'402'300'799'999;  // HTTP write
 
 }  // namespace
 
-void Call::execute(const Command& command) noexcept {
+void Call::execute(const Command& command, void (*function)(Call&)) noexcept {
   writes = command.writes();
   try {
-    command.on_view()(*this);
+    function(*this);
   } catch (const std::exception& failure) {
     meter.refuse("ERR '" + std::string(command.name) + "' has failed unexpectedly (" + failure.what() +
                  "); nothing was changed");

@@ -56,7 +56,7 @@ class Call {
   std::string unexpected_error;  // It is set by `fail_unlike_redis`.
 
   // An exception stops the command like a limit, so nothing of it is committed, and Lua never sees one.
-  void execute(const Command& command) noexcept;
+  void execute(const Command& command, void (*function)(Call&)) noexcept;
 
   [[nodiscard]] std::size_t key_count() const noexcept { return keys_.size(); }
   [[nodiscard]] std::size_t key(std::size_t i) const noexcept { return keys_[i]; }

@@ -261,11 +261,11 @@ void scan_members(Call& call, Shape shape) {
   if (!cursor) return;
   with_named_members(call, shape, [&](auto& members) {
     // As Redis, it does not look at the options for a key that does not exist.
-    const auto options =
-        parse_scan_options(members.empty() ? Arguments() : call.arguments.subspan(3), false, call.reply);
+    const auto options = parse_scan_options(members.empty() ? Arguments() : call.arguments.subspan(3),
+                                            shape == Shape::hash ? Scanned::fields : Scanned::members, call.reply);
     if (!options) return;
     const MemberPage page = scanned_page(call, members, *cursor, *options);
-    if (call.spend()) reply_scanned(call, page, shape);
+    if (call.spend()) reply_scanned(call, page, options->omits_values ? Shape::set : shape);
   });
 }
 

@@ -70,6 +70,9 @@ std::optional<std::string_view> advice_for_missing(std::string_view name) noexce
   if (is_word(name, "dump") || is_word(name, "restore")) {
     return "Armazem has no DUMP or RESTORE; use COPY, 'armazem export' or 'armazem import --from redis://...'";
   }
+  if (is_word(name, "save") || is_word(name, "bgsave") || is_word(name, "lastsave") || is_word(name, "bgrewriteaof")) {
+    return "every write is on disk before its answer; for a copy, use 'armazem backup'";
+  }
   if (is_word(name, "function") || is_word(name, "fcall") || is_word(name, "fcall_ro")) {
     return "Armazem has no functions; use EVAL";
   }

@@ -122,8 +122,10 @@ struct Command {
 
   // A command of the third kind can run inside MULTI and scripts if it has this function, too.
   void (*in_transaction)(Call&) = nullptr;
-  // Returns the error if the session may not run `in_transaction`. A script has no session, so it cannot call the command.
+  // Returns the error if the session may not run `in_transaction`.
   std::optional<std::string> (*admit)(Session&, Arguments) = nullptr;
+  // A script has no session. It calls this in place of a function that needs one.
+  void (*in_script)(Call&) = nullptr;
   // This is awaited before the function of the second kind, after all earlier commands of the connection.
   Task<void> (*prepare)(Session&, Arguments) = nullptr;
   // This runs instead on a connection that speaks RESP2 and has subscriptions.
@@ -148,6 +150,10 @@ struct Command {
   [[nodiscard]] bool has_keys() const noexcept { return keys.first != 0 || adjust_keys != nullptr; }
   // Returns the function that runs it on a TransactionView, or null.
   [[nodiscard]] decltype(on_data) on_view() const noexcept { return on_data != nullptr ? on_data : in_transaction; }
+  // Returns the function that a script calls, or null.
+  [[nodiscard]] decltype(on_data) for_script() const noexcept {
+    return in_script != nullptr || admit != nullptr || runs_script() ? in_script : on_view();
+  }
   [[nodiscard]] bool runs_script() const noexcept { return has(flags::script); }
   [[nodiscard]] bool writes() const noexcept {
     return has(flags::writes) || ((keys.of_first | keys.of_others) & (needs::write | needs::removal)) != 0;

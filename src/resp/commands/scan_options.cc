@@ -15,7 +15,7 @@ std::optional<std::uint64_t> parse_cursor(std::string_view argument, Reply& repl
   return cursor;
 }
 
-std::optional<ScanOptions> parse_scan_options(Arguments arguments, bool allows_type, Reply& reply) {
+std::optional<ScanOptions> parse_scan_options(Arguments arguments, Scanned scanned, Reply& reply) {
   const auto refuse = [&reply](std::string_view error) {
     reply.error(error);
     return std::nullopt;
@@ -24,13 +24,13 @@ std::optional<ScanOptions> parse_scan_options(Arguments arguments, bool allows_t
   for (Options given(arguments, 0); given.has_more();) {
     if (const auto pattern = given.take_value("match")) {
       options.pattern = *pattern;
-    } else if (const auto type = allows_type ? given.take_value("type") : std::nullopt) {
+    } else if (const auto type = scanned == Scanned::keys ? given.take_value("type") : std::nullopt) {
       options.type = in_lower_case(*type);
     } else if (const auto hint = given.take_value("count")) {
       const std::optional<std::int64_t> count = parse_counter(*hint);
       if (!count || *count < 1) return refuse(count ? syntax_error : not_an_integer);
       options.count = static_cast<std::size_t>(*count);
-    } else {
+    } else if (scanned != Scanned::fields || !given.take_flag("novalues", options.omits_values)) {
       return refuse(syntax_error);
     }
   }

@@ -12,14 +12,17 @@
 
 namespace armazem::resp {
 
+enum class Scanned : std::uint8_t { keys, fields, members };
+
 struct ScanOptions {
   std::string_view pattern = "*";
   std::optional<std::string> type = {};
   std::optional<std::size_t> count = {};
+  bool omits_values = false;
 };
 
 [[nodiscard]] std::optional<std::uint64_t> parse_cursor(std::string_view argument, Reply& reply);
-[[nodiscard]] std::optional<ScanOptions> parse_scan_options(Arguments arguments, bool allows_type, Reply& reply);
+[[nodiscard]] std::optional<ScanOptions> parse_scan_options(Arguments arguments, Scanned scanned, Reply& reply);
 [[nodiscard]] bool is_usable_pattern(std::string_view pattern, Reply& reply);
 
 }  // namespace armazem::resp

@@ -4,16 +4,13 @@
 
 #include "resp/commands/collections.h"
 #include "resp/commands/options.h"
+#include "resp/commands/stream_nodes.h"
 #include "resp/commands/streams.h"
 
 namespace armazem::resp {
 namespace {
 
-// With "~", Redis removes only whole nodes of its tree, which have these limits. Steps of the same size keep about as
-// many entries, and spare most appends the writing of the oldest pages.
-constexpr std::uint64_t trim_step_entries_max = 100;
-constexpr std::uint64_t trim_step_bytes = 4'096;
-constexpr std::uint64_t approximate_trim_limit = 100 * trim_step_entries_max;
+constexpr std::uint64_t approximate_trim_limit = 100 * node_entries_max;
 
 // ---- trimming
 
@@ -79,10 +76,7 @@ std::uint64_t count_to_trim(Stream& stream, const TrimRule& rule) {
   if (!rule.is_approximate || count == 0) return count;
   if (const std::uint64_t limit = rule.limit.value_or(approximate_trim_limit); limit > 0)
     count = std::min(count, limit);
-  if (count == length) return count;
-  const std::optional<StreamEntry> oldest = stream.entry_at(0);
-  if (!oldest) return 0;
-  return count - count % std::clamp<std::uint64_t>(trim_step_bytes / oldest->fields.size(), 1, trim_step_entries_max);
+  return count == length ? count : entries_in_whole_nodes(stream, count);
 }
 
 void xtrim(Call& call) {

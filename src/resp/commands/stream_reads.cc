@@ -124,8 +124,12 @@ void reply_served(Call& call, const StreamRead& read, const std::vector<ServedKe
 
 // ---- without a group
 
-std::optional<StreamId> start_of_read(Call& call, std::string_view given, const Stream& stream) {
-  if (given == "$") return stream.state().last_id;
+std::optional<StreamId> start_of_read(Call& call, std::string_view given, Stream& stream) {
+  if (given == "+" && stream.length() > 0) {
+    const std::optional<StreamEntry> before = stream.length() > 1 ? stream.entry_at(stream.length() - 2) : std::nullopt;
+    return before ? before->id : StreamId();
+  }
+  if (given == "$" || given == "+") return stream.state().last_id;
   if (given != ">") return id_in(call, given);
   call.reply.error(
       "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.");

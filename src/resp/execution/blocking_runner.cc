@@ -119,7 +119,13 @@ Task<std::optional<BlockingRunner::Finished>> BlockingRunner::sleep(Wait& wait, 
     const bool pauses = wait.retry_at != MonotonicTime::max();
     if (pauses ? now >= wait.retry_at : wait.waiter && wait.waiter->is_woken()) co_return std::nullopt;
     set_alarm(std::min(wait.timeout_at, wait.retry_at), now);
+    sleeps_ = true;
     co_await event_.wait();
+    sleeps_ = false;
+    const std::optional<Unblocking> unblocking = std::exchange(unblocking_, std::nullopt);
+    if (unblocking == Unblocking::error)
+      co_return finished_with_error(run, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
+    if (unblocking) wait.timeout_at = now;
   }
 }
 
@@ -143,6 +149,13 @@ BlockingRunner::Finished BlockingRunner::finished_with_error(const Run& run, std
   Finished finished;
   Reply(finished.answer.emplace(), run.steps.front().dialect).error(error);
   return finished;
+}
+
+bool BlockingRunner::unblock(Unblocking how) {
+  if (!sleeps_ || unblocking_) return false;
+  unblocking_ = how;
+  nudge();
+  return true;
 }
 
 void BlockingRunner::nudge() {

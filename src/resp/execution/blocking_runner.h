@@ -58,6 +58,8 @@ class BlockingRunner {
 
   // Makes a waiting command check its client, its API key and its timeout. To be called at least every 200 ms.
   void nudge();
+  // Returns false if no command is asleep.
+  bool unblock(Unblocking how);
   // A command waits between two tries.
   [[nodiscard]] bool is_asleep() const noexcept { return event_.awaited(); }
   // It must have ended before the runner is destroyed.
@@ -95,6 +97,8 @@ class BlockingRunner {
   Runner& runner_;
   Owner& owner_;
   Event event_;
+  bool sleeps_ = false;  // It stays true while a nudge is on its way.
+  std::optional<Unblocking> unblocking_;
   TaskScope alarms_;
   MonotonicTime next_alarm_ = MonotonicTime::max();
   std::shared_ptr<const ApiKey> checked_key_;  // The waiting command is permitted to this form of the API key.

@@ -197,8 +197,9 @@ void Planner::add_step(CheckedCommand checked, Run& run) {
       run.steps.emplace_back(Step{Step::Kind::command, &command, session_.dialect, session_.database, uses.size()});
   step.request = std::move(checked.request);
   if (!checked.script && command.in_transaction == nullptr) return;
-  step.script = std::make_unique<ScriptContext>(
-      ScriptContext{std::move(checked.script), session_.identity.shared_api_key(), !command.writes()});
+  step.script = std::make_unique<ScriptContext>(ScriptContext{std::move(checked.script),
+                                                              session_.identity.shared_api_key(), !command.writes(),
+                                                              &session_.services, session_.activity.local_port});
 }
 
 void Planner::add_exec(const Command& exec, Run& run) {

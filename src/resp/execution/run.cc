@@ -71,12 +71,12 @@ std::string Run::perform(TransactionView& view, const Step& step, std::size_t fi
   Call call(step.request.arguments(), {indexes.data(), indexes.size()}, view, reply, meter);
   call.database = step.database;
   call.script = step.script.get();
-  if (step.script) step.script->forbidden.reset();  // A void pass may have made up a name.
+  if (step.script) step.script->forget_pass();
   call.broker = broker;
   call.notified = notified;
   call.blocking = blocking.get();
   if (blocking) blocking->outcome = {};
-  call.execute(*step.command);
+  call.execute(*step.command, step.command->on_view());
   if (!call.writes && !step.script) {
     for (const std::size_t key : indexes) ++(view.get(key).live ? lookups.hits : lookups.misses);
   }

@@ -124,7 +124,7 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
         break;
     }
   }
-  log_denials_of_scripts(*run);
+  audit_scripts(*run);
   run->shares->command.release();
   co_return progress;
 }
@@ -222,10 +222,10 @@ void Runner::take_answers(Run& run, std::string& out) {
   }
 }
 
-void Runner::log_denials_of_scripts(const Run& run) {
-  if (session_.identity.api_key() == nullptr) return;
+void Runner::audit_scripts(const Run& run) {
   for (const Step& step : run.steps) {
     if (!step.script) continue;
+    if (!step.script->audited_command.empty()) session_.identity.log_operation(step.script->audited_command);
     const std::optional<ScriptContext::Forbidden>& forbidden = step.script->forbidden;
     if (forbidden) std::ignore = session_.identity.may(forbidden->wanted, forbidden->name, step.command->name);
   }

@@ -51,7 +51,7 @@ class Runner {
   [[nodiscard]] AttemptResult result_of(const Run& run, Transactor::Done done, std::size_t unsent) const noexcept;
   Task<bool> wait_for_memory(CostMeter::Shortage shortage);
   void take_answers(Run& run, std::string& out);
-  void log_denials_of_scripts(const Run& run);
+  void audit_scripts(const Run& run);
 
   Session& session_;
   std::size_t read_bytes_ = uncounted_answer_bytes;  // An ordinary attempt that only reads may load this much.

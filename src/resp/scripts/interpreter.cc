@@ -96,6 +96,7 @@ class Interpreter {
   void run(Call& call) {
     call.meter.begin_script();
     begin(&call, &call.meter);
+    usage_.database = call.database;
     protect([&](lua_State* lua) { call_function(lua, call); });
     usage_.meter = nullptr;
     call.meter.end_script();

@@ -109,7 +109,7 @@ void keys_in_transaction(Call& call) {
 
 void scan_in_transaction(Call& call) {
   const std::optional<std::uint64_t> given = parse_cursor(call.arguments[1], call.reply);
-  const auto options = given ? parse_scan_options(call.arguments.subspan(2), true, call.reply) : std::nullopt;
+  const auto options = given ? parse_scan_options(call.arguments.subspan(2), Scanned::keys, call.reply) : std::nullopt;
   if (!given || !options || !may_list(call)) return;
   std::string after;
   if (*given != 0) {

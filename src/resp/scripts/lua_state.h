@@ -35,6 +35,7 @@ struct ScriptUsage {
   std::string error_of_command;
   std::string unexpected_error;  // This is the last one. See Call::fail_unlike_redis.
   Dialect dialect = Dialect::resp2;  // of the answers that the script gets; it may choose
+  int database = 0;  // SELECT changes it for the script alone.
   bool forbids_writes = false;  // by its first line
   std::optional<std::minstd_rand> seeded_generator;  // It is set by `math.randomseed`.
 };

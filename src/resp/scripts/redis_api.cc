@@ -54,7 +54,7 @@ std::optional<std::string> admit_command(const ScriptUsage& usage, const Command
   Call& script = *usage.call;
   if (command == nullptr) return std::string(unknown_in_script);
   if (!command->takes(arguments.size())) return std::string(wrong_arity_in_script);
-  if (command->on_view() == nullptr || command->admit != nullptr || command->runs_script()) {
+  if (command->for_script() == nullptr) {
     return "ERR This Redis command is not allowed from script";
   }
   if (const auto error = subcommand_error(*command, arguments)) return std::string(*error);
@@ -71,7 +71,7 @@ std::optional<std::string> admit_command(const ScriptUsage& usage, const Command
       script.script->forbidden = ScriptContext::Forbidden{use.needs, std::string(name)};
       return std::string(no_permission_for_key);
     }
-    keys.push_back(key_for_script(script, name, use.database.value_or(script.database)));
+    keys.push_back(key_for_script(script, name, use.database.value_or(usage.database)));
   }
   if (command->read_prefixes == nullptr) return std::nullopt;
   for (const std::string_view prefix : command->read_prefixes(arguments)) {
@@ -140,11 +140,12 @@ void run_command(lua_State* lua, Reply& reply) {
   if (const auto error = admit_command(usage, command, arguments, keys)) return reply.error(*error);
 
   Call call(arguments, {keys.data(), keys.size()}, script.view, reply, script.meter);
-  call.database = script.database;
+  call.database = usage.database;
   call.script = script.script;
   call.broker = script.broker;
   call.notified = script.notified;
-  if (call.spend()) call.execute(*command);
+  if (call.spend()) call.execute(*command, command->for_script());
+  usage.database = call.database;
   script.view.close_opened();
   if (!call.unexpected_error.empty()) usage.unexpected_error = std::move(call.unexpected_error);
   // In a void pass, the script may be waiting for a change that was ignored.

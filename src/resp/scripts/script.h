@@ -1,6 +1,7 @@
 // Lua scripts, and what running one needs to know.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -10,6 +11,8 @@
 #include "resp/commands/command.h"
 
 namespace armazem::resp {
+
+struct Services;
 
 struct Script {
   std::string sha;  // of the source: 40 hexadecimal digits in lower case
@@ -23,6 +26,8 @@ struct ScriptContext {
   std::shared_ptr<const Script> script;  // It is null for such a command.
   std::shared_ptr<const ApiKey> api_key;  // null: there are no API keys
   bool read_only = false;
+  const Services* services = nullptr;
+  std::uint16_t local_port = 0;
 
   // The last thing that the API key did not allow. The connection logs it, because the write step knows no caller.
   struct Forbidden {
@@ -30,6 +35,13 @@ struct ScriptContext {
     std::string name;
   };
   mutable std::optional<Forbidden> forbidden = {};
+  mutable std::string_view audited_command = {};  // The connection writes it to the audit log.
+
+  // A void pass may have made up a name.
+  void forget_pass() noexcept {
+    forbidden.reset();
+    audited_command = {};
+  }
 };
 
 }  // namespace armazem::resp

@@ -4,9 +4,12 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 
 namespace armazem::resp {
+
+enum class Unblocking : std::uint8_t { timeout, error };
 
 class Outlet {
  public:
@@ -18,6 +21,8 @@ class Outlet {
   virtual void disconnect() = 0;
   // The same, except that commands which the store is running get their answers first.
   virtual void end_after_answers() = 0;
+  // Ends a blocking command. Returns false if none waits.
+  virtual bool unblock(Unblocking /*how*/) { return false; }
   [[nodiscard]] virtual std::size_t unsent() const noexcept = 0;
   // Returns false if the client has closed its side or was killed, or the server stops.
   [[nodiscard]] virtual bool stays_open() const noexcept = 0;

@@ -20,6 +20,7 @@ void Session::choose(ConnectionChoices chosen) noexcept {
 
 void Session::reset() {
   dialect = Dialect::resp2;
+  replies = Replies::on;
   database = 0;
   name.clear();
   multi.discard();

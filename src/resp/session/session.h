@@ -23,6 +23,9 @@ namespace armazem::resp {
 class Monitor;
 class Subscriber;
 
+// CLIENT REPLY SKIP drops its own answer and the next.
+enum class Replies : std::uint8_t { on, off, skip_one, skip_two };
+
 class Session {
  public:
   // `ending` becomes true when the server stops or the client is gone. It and `used` must outlive the session.
@@ -40,6 +43,7 @@ class Session {
   std::string name;
   std::string library_name;
   std::string library_version;
+  Replies replies = Replies::on;
   bool quits = false;
   Outlet* outlet = nullptr;  // The connection sets it.
   std::shared_ptr<Subscriber> subscriber;  // It is null while the connection has no subscription.

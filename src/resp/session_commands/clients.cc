@@ -200,4 +200,26 @@ Task<void> client_kill(Session& session, Arguments arguments, Reply& reply) {
   killed > 0 ? reply.ok() : reply.error("ERR No such client");
 }
 
+// Libraries stop their own workers with it, so it needs `admin` only for the connections of other API keys.
+Task<void> client_unblock(Session& session, Arguments arguments, Reply& reply) {
+  if (arguments.size() > 4) co_return reply.error(arity_error("client|unblock"));
+  const std::string_view reason = arguments.size() == 4 ? arguments[3] : "timeout";
+  if (!is_word(reason, "timeout") && !is_word(reason, "error")) {
+    co_return reply.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+  }
+  const std::optional<std::int64_t> id = parse_counter(arguments[2]);
+  if (!id) co_return reply.error(not_an_integer);
+  ClientFilter filter;
+  filter.ids.insert(static_cast<std::uint64_t>(*id));
+  const ApiKey* const api_key = session.identity.api_key();
+  if (api_key != nullptr && !api_key->allows_somewhere(Right::admin)) filter.api_key = api_key->id;
+  bool has_unblocked = false;
+  const ConnectionDirectory::Visitor unblock = [&](Session& one) {
+    if (filter.matches(one))
+      has_unblocked = one.outlet->unblock(is_word(reason, "error") ? Unblocking::error : Unblocking::timeout);
+  };
+  co_await session.services.introspection->connections.visit(unblock);
+  reply.integer(has_unblocked);
+}
+
 }  // namespace armazem::resp

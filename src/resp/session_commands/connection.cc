@@ -37,6 +37,13 @@ void select_database(Session& session, Arguments arguments, Reply& reply) {
   reply.ok();
 }
 
+void select_in_script(Call& call) {
+  const std::optional<int> database = parse_database(call.arguments[1], call.reply);
+  if (!database) return;
+  call.database = *database;
+  call.reply.ok();
+}
+
 void quit(Session& session, Arguments /*arguments*/, Reply& reply) {
   session.quits = true;
   session.subscriber.reset();
@@ -99,6 +106,19 @@ void client_setname(Session& session, Arguments arguments, Reply& reply) {
   reply.ok();
 }
 
+Task<void> client_reply(Session& session, Arguments arguments, Reply& reply) {
+  if (is_word(arguments[2], "on")) {
+    session.replies = Replies::on;
+  } else if (is_word(arguments[2], "off")) {
+    session.replies = Replies::off;
+  } else if (!is_word(arguments[2], "skip")) {
+    co_return reply.error(syntax_error);
+  } else if (session.replies != Replies::off) {
+    session.replies = Replies::skip_two;
+  }
+  reply.ok();
+}
+
 void client_tracking(Session& /*session*/, Arguments /*arguments*/, Reply& reply) {
   reply.error("ERR Armazem has no CLIENT TRACKING; turn off client-side caching");
 }
@@ -110,9 +130,11 @@ constexpr auto client_rows = std::to_array<Subcommand>({
     {"kill", -3, "KILL <ip:port> | [ID <id>] [TYPE <type>] [USER <api-key>] [ADDR|LADDR <ip:port>] [SKIPME YES|NO]",
      nullptr, client_kill},
     {"list", -2, "LIST [TYPE <type> | ID <id> ...]", nullptr, client_list},
+    {"reply", 3, "REPLY ON|OFF|SKIP", nullptr, client_reply},
     {"setinfo", 4, "SETINFO LIB-NAME|LIB-VER <value>", client_setinfo, nullptr, flags::changes_connection},
     {"setname", 3, "SETNAME <name>", client_setname, nullptr, flags::changes_connection},
     {"tracking", -2, "", client_tracking},
+    {"unblock", -3, "UNBLOCK <id> [TIMEOUT|ERROR]", nullptr, client_unblock},
 });
 
 void describe_server(const Session& session, Reply& reply) {
@@ -179,7 +201,11 @@ constexpr auto connection_rows = std::to_array<Command>({
     {.name = "readonly", .arity = 1, .on_session = read_from_anywhere},
     {.name = "readwrite", .arity = 1, .on_session = read_from_anywhere},
     {.name = "reset", .arity = 1, .on_session = reset, .flags = always_runs | flags::changes_api_key},
-    {.name = "select", .arity = 2, .on_session = select_database, .flags = flags::changes_connection},
+    {.name = "select",
+     .arity = 2,
+     .on_session = select_database,
+     .in_script = select_in_script,
+     .flags = flags::changes_connection},
 });
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "io/build_info.h"
+#include "resp/commands/call.h"
 #include "resp/commands/command.h"
 #include "resp/introspection/introspection.h"
 #include "resp/protocol/redis_version.h"
@@ -51,9 +52,20 @@ class InfoLines {
   std::string text_;
 };
 
+// It is a connection or a script.
+struct InfoReader {
+  const Services& services;
+  const ApiKey* api_key;
+  std::uint16_t port;
+};
+
+InfoReader reader_of(const Session& session) noexcept {
+  return {session.services, session.identity.api_key(), session.activity.local_port};
+}
+
 // The figures cover all clients and all keys, so an API key with a prefix does not get them.
-bool may_see_figures(const Session& session) noexcept {
-  const ApiKey* const key = session.identity.api_key();
+bool may_see_figures(const InfoReader& reader) noexcept {
+  const ApiKey* const key = reader.api_key;
   return key == nullptr || key->allows_somewhere(Right::metrics) || key->allows(Right::read, "");
 }
 
@@ -61,37 +73,37 @@ std::uint64_t whole_metric(std::string_view name) { return static_cast<std::uint
 
 // ---- the sections
 
-void server_section(const Session& session, InfoLines& lines) {
-  const MonotonicClock::duration uptime = MonotonicClock::now() - session.services.started;
+void server_section(const InfoReader& reader, InfoLines& lines) {
+  const MonotonicClock::duration uptime = MonotonicClock::now() - reader.services.started;
   lines.add("redis_version", redis_version);
   lines.add("armazem_version", build::version);
   lines.add("redis_mode", "standalone");
   lines.add("arch_bits", 8 * sizeof(void*));
-  lines.add("tcp_port", session.activity.local_port);
+  lines.add("tcp_port", reader.port);
   lines.add("uptime_in_seconds", uptime / std::chrono::seconds(1));
   lines.add("uptime_in_days", uptime / std::chrono::days(1));
-  if (!may_see_figures(session)) return;
+  if (!may_see_figures(reader)) return;
   lines.add("process_id", ::getpid());
-  lines.add("run_id", session.services.introspection->run_id);
+  lines.add("run_id", reader.services.introspection->run_id);
   if (utsname system{}; ::uname(&system) == 0) {
     lines.add("os", std::string(std::data(system.sysname)) + " " + std::data(system.release) + " " +
                         std::data(system.machine));
   }
 }
 
-void clients_section(const Session& session, InfoLines& lines) {
-  if (!may_see_figures(session)) return;
-  const Introspection& process = *session.services.introspection;
+void clients_section(const InfoReader& reader, InfoLines& lines) {
+  if (!may_see_figures(reader)) return;
+  const Introspection& process = *reader.services.introspection;
   lines.add("connected_clients", sum_of(process.metrics, &LoopMetrics::connections));
   lines.add("maxclients", process.options.connections_max);
-  if (session.services.waiters != nullptr) lines.add("blocked_clients", session.services.waiters->size());
+  if (reader.services.waiters != nullptr) lines.add("blocked_clients", reader.services.waiters->size());
   lines.add("pubsub_clients", whole_metric("armazem_resp_subscribers"));
 }
 
-void memory_section(const Session& session, InfoLines& lines) {
+void memory_section(const InfoReader& reader, InfoLines& lines) {
   lines.add("maxmemory", 0);
   lines.add("maxmemory_policy", "noeviction");
-  if (!may_see_figures(session)) return;
+  if (!may_see_figures(reader)) return;
   std::ifstream status("/proc/self/status");
   for (std::string word; status >> word;) {
     std::uint64_t kibibytes = 0;
@@ -105,10 +117,10 @@ void memory_section(const Session& session, InfoLines& lines) {
   if (system_bytes > 0) lines.add_bytes("total_system_memory", static_cast<std::uint64_t>(system_bytes));
 }
 
-void persistence_section(const Session& session, InfoLines& lines) {
+void persistence_section(const InfoReader& reader, InfoLines& lines) {
   lines.add("loading", 0);
   lines.add("aof_enabled", 1);
-  const std::function<bool()>& accepts_writes = session.services.introspection->options.accepts_writes;
+  const std::function<bool()>& accepts_writes = reader.services.introspection->options.accepts_writes;
   if (accepts_writes) lines.add("aof_last_write_status", accepts_writes() ? "ok" : "err");
 }
 
@@ -124,10 +136,10 @@ void add_state_of_counts(const KeyCensus::Counts& counts, InfoLines& lines) {
   if (oldest) lines.add("armazem_key_counts_age", (now - *oldest) / std::chrono::seconds(1));
 }
 
-void stats_section(const Session& session, InfoLines& lines) {
-  if (!may_see_figures(session)) return;
-  Introspection& process = *session.services.introspection;
-  const SubscriberCounts& subscriptions = session.services.broker->counts();
+void stats_section(const InfoReader& reader, InfoLines& lines) {
+  if (!may_see_figures(reader)) return;
+  Introspection& process = *reader.services.introspection;
+  const SubscriberCounts& subscriptions = reader.services.broker->counts();
   lines.add("total_connections_received", sum_of(process.metrics, &LoopMetrics::accepted));
   lines.add("total_commands_processed", command_count_of(process.metrics));
   lines.add("instantaneous_ops_per_sec", process.commands_per_second());
@@ -135,7 +147,7 @@ void stats_section(const Session& session, InfoLines& lines) {
   lines.add("total_net_output_bytes", sum_of(process.metrics, &LoopMetrics::output_bytes));
   lines.add("rejected_connections", sum_of(process.metrics, &LoopMetrics::refused));
   // On a shared store, any process may be the one that sweeps.
-  if (session.services.is_alone) lines.add("expired_keys", whole_metric("armazem_expired_total"));
+  if (reader.services.is_alone) lines.add("expired_keys", whole_metric("armazem_expired_total"));
   lines.add("evicted_keys", 0);
   lines.add("keyspace_hits", sum_of(process.metrics, &LoopMetrics::hits));
   lines.add("keyspace_misses", sum_of(process.metrics, &LoopMetrics::misses));
@@ -145,15 +157,15 @@ void stats_section(const Session& session, InfoLines& lines) {
   add_state_of_counts(process.census.counts(), lines);
 }
 
-void replication_section(const Session& /*session*/, InfoLines& lines) {
+void replication_section(const InfoReader& /*reader*/, InfoLines& lines) {
   lines.add("role", "master");
   lines.add("connected_slaves", 0);
 }
 
-void cpu_section(const Session& session, InfoLines& lines) {
+void cpu_section(const InfoReader& reader, InfoLines& lines) {
   constexpr int decimals = 6;
   rusage usage{};
-  if (!may_see_figures(session) || ::getrusage(RUSAGE_SELF, &usage) != 0) return;
+  if (!may_see_figures(reader) || ::getrusage(RUSAGE_SELF, &usage) != 0) return;
   const auto seconds = [](const timeval& time) {
     return with_decimals(static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6, decimals);
   };
@@ -161,10 +173,10 @@ void cpu_section(const Session& session, InfoLines& lines) {
   lines.add("used_cpu_user", seconds(usage.ru_utime));
 }
 
-void commandstats_section(const Session& session, InfoLines& lines) {
-  if (!may_see_figures(session)) return;
+void commandstats_section(const InfoReader& reader, InfoLines& lines) {
+  if (!may_see_figures(reader)) return;
   for (const Command& command : all_commands()) {
-    const LatencyTotal total = latency_of(session.services.introspection->metrics, command.index);
+    const LatencyTotal total = latency_of(reader.services.introspection->metrics, command.index);
     if (total.count == 0) continue;
     const double microseconds = total.sum_seconds * 1e6;
     lines.add("cmdstat_" + std::string(command.name),
@@ -173,13 +185,13 @@ void commandstats_section(const Session& session, InfoLines& lines) {
   }
 }
 
-void cluster_section(const Session& /*session*/, InfoLines& lines) { lines.add("cluster_enabled", 0); }
+void cluster_section(const InfoReader& /*reader*/, InfoLines& lines) { lines.add("cluster_enabled", 0); }
 
 // Returns false if nothing is known. The heading alone would say that all databases are empty.
-bool add_key_counts(const Session& session, InfoLines& lines) {
-  if (!may_see_figures(session)) return false;
-  const KeyCensus::Counts counts = session.services.introspection->census.counts();
-  const auto now_ms = static_cast<double>(session.services.time.wall_ms());
+bool add_key_counts(const InfoReader& reader, InfoLines& lines) {
+  if (!may_see_figures(reader)) return false;
+  const KeyCensus::Counts counts = reader.services.introspection->census.counts();
+  const auto now_ms = static_cast<double>(reader.services.time.wall_ms());
   for (std::size_t database = 0; database < counts.size(); ++database) {
     const KeyCensus::Count count = counts[database].value_or(KeyCensus::Count());
     if (count.keys == 0) continue;
@@ -195,7 +207,7 @@ bool add_key_counts(const Session& session, InfoLines& lines) {
 
 struct InfoSection {
   std::string_view heading;
-  void (*fill)(const Session&, InfoLines&) = nullptr;
+  void (*fill)(const InfoReader&, InfoLines&) = nullptr;
   bool is_default = true;
 };
 
@@ -225,10 +237,10 @@ Task<void> count_keys_for_info(Session& session, Arguments arguments) {
   KeyCensus& census = session.services.introspection->census;
   const bool needs_counts =
       names_section(arguments, "keyspace") || (asks_for_default(arguments) && !census.is_recent());
-  if (needs_counts && may_see_figures(session)) co_await census.refresh(session.deadline());
+  if (needs_counts && may_see_figures(reader_of(session))) co_await census.refresh(session.deadline());
 }
 
-void info(Session& session, Arguments arguments, Reply& reply) {
+std::string info_text(const InfoReader& reader, Arguments arguments) {
   std::string text;
   const auto append = [&text](std::string_view heading, const InfoLines& lines) {
     text.append(text.empty() ? "# " : "\r\n# ").append(heading).append("\r\n").append(lines.text());
@@ -237,17 +249,25 @@ void info(Session& session, Arguments arguments, Reply& reply) {
   for (const InfoSection& section : info_sections) {
     if (!(is_default && section.is_default) && !names_section(arguments, in_lower_case(section.heading))) continue;
     InfoLines lines;
-    section.fill(session, lines);
+    section.fill(reader, lines);
     if (!lines.text().empty()) append(section.heading, lines);
   }
   InfoLines counts;
-  if ((is_default || names_section(arguments, "keyspace")) && add_key_counts(session, counts))
+  if ((is_default || names_section(arguments, "keyspace")) && add_key_counts(reader, counts))
     append("Keyspace", counts);
-  reply.text(text);
+  return text;
+}
+
+void info(Session& session, Arguments arguments, Reply& reply) { reply.text(info_text(reader_of(session), arguments)); }
+
+// It has the last count of the keys.
+void info_in_script(Call& call) {
+  const ScriptContext& script = *call.script;
+  call.reply.bulk(info_text({*script.services, script.api_key.get(), script.local_port}, call.arguments));
 }
 
 constexpr auto info_rows = std::to_array<Command>({
-    {.name = "info", .arity = -1, .on_session = info, .prepare = count_keys_for_info},
+    {.name = "info", .arity = -1, .on_session = info, .in_script = info_in_script, .prepare = count_keys_for_info},
 });
 
 }  // namespace

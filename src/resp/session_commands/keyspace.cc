@@ -20,6 +20,7 @@
 #include "resp/scripts/key_listing.h"
 #include "resp/session/session.h"
 #include "resp/store_calls.h"
+#include "server/limit_refusals.h"
 
 namespace armazem::resp {
 namespace {
@@ -120,7 +121,7 @@ Task<void> keep_cursor(Session& session, std::uint64_t cursor, std::string posit
 Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   const std::optional<std::uint64_t> given = parse_cursor(arguments[1], reply);
   if (!given) co_return;
-  const std::optional<ScanOptions> options = parse_scan_options(arguments.subspan(2), true, reply);
+  const std::optional<ScanOptions> options = parse_scan_options(arguments.subspan(2), Scanned::keys, reply);
   if (!options) co_return;
   if (!session.identity.may_somewhere(Right::read, "scan")) co_return reply.error(no_permission_for_key);
   const Deadline deadline = session.deadline();
@@ -162,7 +163,8 @@ Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
     auto found = co_await pages.next(arguments[1], session.deadline());
     if (!found) co_return reply.error(store_error(found.error()));
     if (is_abandoned(session, deadline) || !session.shares.hold_answer(2 * names.size() + count * bulk_frame_bytes)) {
-      co_return reply.error("ERR too many keys for KEYS; use SCAN");
+      co_return reply.error(
+          note_refusal("ERR too many keys for KEYS within --memory-budget or --answer-bytes; use SCAN"));
     }
     for (const KeyPages::Found& one : *found) put_text(names, one.name);
     count += found->size();
@@ -253,19 +255,40 @@ Task<Result<void>> empty_database(Session& session, int database) {
 }
 
 // Logs the operation if it may begin.
+// Django's cache.clear() is a FLUSHDB.
+bool may_flush_database_0(const Services& services, const ApiKey* api_key) noexcept {
+  return services.may_flush_database_0 || missing_right(api_key, needs::removal, "");
+}
+
+constexpr std::string_view database_0_is_shared =
+    "ERR database 0 is also the store of HTTP. Use another database or an API key with a prefix, or start the "
+    "server with --redis-allow-flush";
+
 template <bool all>
 std::optional<std::string> admit_flush(Session& session, Arguments arguments) {
   if (!has_only_flush_mode(arguments, 1)) return std::string(syntax_error);
   const std::string_view name = all ? "flushall" : "flushdb";
   if (!session.identity.may_somewhere(Right::remove, name)) return std::string(no_permission_for_key);
-  // Django's cache.clear() is a FLUSHDB.
-  if ((all || session.database == 0) && !session.services.may_flush_database_0 &&
-      !missing_right(session.identity.api_key(), needs::removal, "")) {
-    return "ERR database 0 is also the store of HTTP. Use another database or an API key with a prefix, or start the "
-           "server with --redis-allow-flush";
+  if ((all || session.database == 0) && !may_flush_database_0(session.services, session.identity.api_key())) {
+    return std::string(database_0_is_shared);
   }
   session.identity.log_operation(name);
   return std::nullopt;
+}
+
+template <bool all>
+void flush_in_script(Call& call) {
+  const ScriptContext& script = *call.script;
+  if (!has_only_flush_mode(call.arguments, 1)) return call.reply.error(syntax_error);
+  if (script.api_key && !script.api_key->allows_somewhere(Right::remove)) {
+    script.forbidden = ScriptContext::Forbidden{needs::removal, ""};
+    return call.reply.error(no_permission_for_key);
+  }
+  if ((all || call.database == 0) && !may_flush_database_0(*script.services, script.api_key.get())) {
+    return call.reply.error(database_0_is_shared);
+  }
+  script.audited_command = all ? "flushall" : "flushdb";
+  all ? flushall_in_transaction(call) : flushdb_in_transaction(call);
 }
 
 Task<void> flush_databases(Session& session, Arguments arguments, Reply& reply, bool all) {
@@ -292,6 +315,7 @@ constexpr Command flush_row() {
           .exclusive = flush<all>,
           .in_transaction = all ? flushall_in_transaction : flushdb_in_transaction,
           .admit = admit_flush<all>,
+          .in_script = flush_in_script<all>,
           .flags = flags::writes};
 }
 

@@ -92,7 +92,7 @@ void describe_command(const Command& command, Reply& reply) {
   constexpr std::size_t fields = 10;
   std::vector<std::string_view> shown;
   const bool finds_own_keys = command.keys.first == 0 && command.adjust_keys != nullptr;
-  if (command.on_data == nullptr || command.runs_script()) {
+  if (command.for_script() == nullptr) {
     shown.emplace_back("noscript");
   } else if (command.has_keys()) {
     shown.emplace_back(command.writes() ? "write" : "readonly");
@@ -167,9 +167,17 @@ void wait_for_replicas(Session& /*session*/, Arguments arguments, Reply& reply) 
   *timeout < 0 ? reply.error("ERR timeout is negative") : reply.integer(0);
 }
 
+void role(Session& /*session*/, Arguments /*arguments*/, Reply& reply) {
+  reply.array(3);
+  reply.bulk("master");
+  reply.integer(0);
+  reply.array(0);
+}
+
 constexpr auto server_rows = std::to_array<Command>({
     {.name = "command", .arity = -1, .on_session = command, .subcommands = command_rows},
     {.name = "config", .arity = -2, .on_session = run_subcommand, .subcommands = config_rows},
+    {.name = "role", .arity = 1, .on_session = role},
     {.name = "time", .arity = 1, .on_data = time_of_store},
     {.name = "wait", .arity = 3, .on_session = wait_for_replicas},
 });
