@@ -459,8 +459,17 @@ Task<void> Connection::linger() {
 
 // ---- from the listener
 
+// A client that still sends gets longer, but those who wait for it must not run out of time.
+bool Connection::hoards_memory(MonotonicTime now) noexcept {
+  if (!session_.shares.delays_others()) last_unawaited_ = now;
+  if (last_unawaited_ == now || (!reading_ && !blocking_runner_.is_asleep())) return false;
+  const bool is_silent = now >= session_.activity.last_input + options_.request_timeout;
+  return is_silent || now >= last_unawaited_ + session_.services.memory.wait_max() / 2;
+}
+
 void Connection::sweep(MonotonicTime now) {
   count_output();
+  if (hoards_memory(now)) return abort();
   if (socket_.hung_up() && !std::exchange(has_seen_close_, true)) runner_.withdraw_stale_write(now);
   if (session_.subscriber) session_.subscriber->sweep();
   blocking_runner_.nudge();
@@ -469,8 +478,6 @@ void Connection::sweep(MonotonicTime now) {
   const bool is_late_for_auth =
       !session_.identity.is_authenticated() && now >= session_.activity.accepted + options_.unauthenticated_timeout;
   if (out_.is_overdue(now) || (reading_ && is_late_for_auth) || now >= read_due_) return abort();
-  const bool is_silent = reading_ && now >= session_.activity.last_input + options_.request_timeout;
-  if (is_silent && session_.shares.delays_others()) return abort();
   const bool is_idle = reading_ && !out_.is_waiting() && in_.unread().empty() &&
                        now >= session_.activity.last_input + idle_before_shrinking;
   if (is_idle && in_.capacity() > Input::first_capacity) {

@@ -74,6 +74,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   [[nodiscard]] bool is_delivery_overdue(MonotonicTime now) const noexcept;
   Task<void> end_deliveries();
   Task<void> linger();
+  [[nodiscard]] bool hoards_memory(MonotonicTime now) noexcept;
   void count_output() noexcept;
 
   void on_write_error() override { ending_ = lost_ = true; }
@@ -116,6 +117,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   bool has_seen_close_ = false;
   bool wakes_to_shrink_ = false;
   std::uint64_t counted_output_bytes_ = 0;
+  MonotonicTime last_unawaited_ = on_.coarse_now;  // Nobody waited for its memory then.
   MonotonicTime read_due_ = MonotonicTime::max();
 };
 

@@ -107,7 +107,8 @@ Task<bool> MemoryShare::wait_for(std::size_t bytes, const bool& stops) {
 }
 
 void MemoryShare::shrink_to(std::size_t bytes) noexcept {
-  if (bytes >= held_) return;
+  if (bytes >= held_ && of_reserve_ == 0) return;
+  bytes = std::min(bytes, held_);
   if (of_reserve_ > 0) {
     const bool fits_pool = bytes <= pool_.client_max() && of_pool_.grow_to(bytes);
     const std::size_t part = fits_pool ? 0 : std::min(bytes, of_reserve_);

@@ -96,6 +96,7 @@ class MemoryShare {
   [[nodiscard]] bool may_wait_for(std::size_t bytes) const noexcept;
   // Waits until `claim` succeeds. Returns false if it cannot, after MemoryOptions::wait_max, or when `stops` is true.
   Task<bool> wait_for(std::size_t bytes, const bool& stops);
+  // A small rest moves from the reserve to the pool, if that has room.
   void shrink_to(std::size_t bytes) noexcept;
   void release() noexcept { shrink_to(0); }
 

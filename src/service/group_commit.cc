@@ -86,7 +86,8 @@ Task<void> GroupCommit::run() {
     }
     batches_.add();
     mutations_.add(writes.items.size());
-    const bool is_large = std::ranges::any_of(transactions.items, &Transaction::is_large);
+    const bool is_large = std::ranges::any_of(transactions.items, &Transaction::is_large) ||
+                          (has_writes && writes.sizes.front() > options_.batch_bytes_max);
     const MonotonicTime pause_end = is_large ? now + options_.large_extra_time : now;
     if (is_large) pause_until(pause_end);
     const Deadline deadline = Deadline::after(pause_end, options_.store_timeout);

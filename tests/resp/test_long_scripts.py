@@ -11,7 +11,7 @@ from support.api_keys import create
 from support.client import Client
 from support.metrics import fetch_metrics
 from support.resp import NULL, RespConnection, encode
-from support.resp_checks import REDIS_PORT, Connect, Start, assert_error, log_lines, signed_in
+from support.resp_checks import REDIS_PORT, Connect, Start, assert_error, fill, log_lines, scan_pages, signed_in
 from support.server import Server
 from support.wait import SCALE, until
 
@@ -28,8 +28,9 @@ def test_reads_go_on_and_writers_wait(start_server: Start, connect_redis: Connec
     timeout = 2 * SCALE
     server = start_server(*REDIS_PORT, "--store-timeout", f"{int(1000 * timeout)}ms", "--threads", "1")
     script, writer, reader = (connect_redis(server) for _ in range(3))
-    assert writer("SET", "count", 1) == "OK"
+    fill(writer, ["count", *map(str, range(1500))])
     begin_working(server, script)
+    assert (len(scan_pages(reader)), reader("EVAL_RO", "return 7", 0)) == (2, 7)
     with (
         contextlib.closing(Client(server.address)) as http,
         contextlib.closing(Client(server.address)) as health,

@@ -17,6 +17,7 @@ from support.wait import until
 
 SMALL_BUDGET = (*REDIS_PORT, "--memory-budget", "32MiB")
 VALUE = b"v" * MiB
+XADD_OF_ALL = "redis.call('xadd', 'made', '*', unpack(t))"
 TOO_LARGE = {
     "sort-store": [("SORT", "list", "BY", "no", "GET", "mi*", "STORE", "made")],
     "sort-answer": [("SORT", "list", "BY", "no", "GET", "mi*")],
@@ -29,6 +30,7 @@ TOO_LARGE = {
     "script-pages": [("EVAL", "while true do redis.call('rpush', 'made', ARGV[1]) end", 0, b"j" * 1_000)],
     "script-keys": [("EVAL", "for i = 1, 1e9 do redis.call('set', 'made' .. i, 1) end", 0)],
     "script-messages": [("EVAL", "while true do redis.call('publish', 'c', ARGV[1]) end", 0, VALUE)],
+    "script-arguments": [("EVAL", "local t = {} for i = 1, 4000 do t[i] = ARGV[1] end " + XADD_OF_ALL, 0, VALUE)],
     "multi": [("MULTI",), *[("SET", "made", VALUE)] * 400, ("EXEC",)],
     "request": [("RPUSH", "made", *[VALUE] * 100)],
     "watch": [("WATCH", *["k"] * 500_000)],
@@ -111,6 +113,15 @@ def test_a_silent_connection_loses_memory_that_others_wait_for(start_server: Sta
     holder = connect_redis(server)
     fill_budget(holder)
     assert connect_redis(server)("SET", "large", VALUE) == "OK"
+    assert holder.rest() == b""
+
+
+def test_a_blocked_connection_does_not_keep_the_reserve(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*SMALL_BUDGET, "--body-timeout", "3s")
+    holder = connect_redis(server)
+    assert holder("WATCH", *(f"{i:0200}" for i in range(9_000))) == "OK"
+    holder.send(encode("BRPOP", "none", 0))
+    assert connect_redis(server)("EVAL", "return #('x'):rep(6e6)", 0) == 6_000_000
     assert holder.rest() == b""
 
 

@@ -136,7 +136,6 @@ Result<void> RecordWriter::sweep_entry(std::string_view entry, Sweeping& sweepin
   }
   sweeping.bytes_read += stored.size();
   auto head = decode_head(stored);
-  const bool was_tombstone = head && head->record.tombstone;
   // A damaged record stays as it is, and must not hold up those behind it.
   const Swept swept = status.ok() && head ? sweep(key, head->record, place, sweeping.time) : Swept();
   if (swept.place == place) return {};
@@ -153,7 +152,7 @@ Result<void> RecordWriter::sweep_entry(std::string_view entry, Sweeping& sweepin
   if (swept.action == Swept::Action::release) {
     stage_record(key, head->record, {});
   } else {
-    stage_removal(key, was_tombstone);
+    stage_removal(key);
     ++sweeping.report.removed;
   }
   return {};
@@ -240,7 +239,7 @@ Task<Result<PurgeReport>> RecordWriter::purge(PurgeRequest request, Deadline dea
       if (auto moved = move_on(entry->key, *head, entry->place); !moved) co_return fail(moved.error());
       continue;
     }
-    stage_removal(entry->key, head->record.tombstone);
+    stage_removal(entry->key);
     garbage_bytes_ += head->value.size();
     ++report.removed;
   }

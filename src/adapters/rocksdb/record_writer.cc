@@ -275,10 +275,10 @@ void RecordWriter::stage_deletion(std::string_view key) {
   garbage_bytes_ += key.size() + deletion_bytes;
 }
 
-// Earlier formats have their tombstones in `records`.
-void RecordWriter::stage_removal(std::string_view key, bool is_tombstone) {
+// Earlier formats have their tombstones in `records`. A record may hide an old tombstone, which WATCH must not see again.
+void RecordWriter::stage_removal(std::string_view key) {
   stage_deletion(key);
-  if (is_tombstone && !Key::is_internal(key)) batch_.Delete(engine().tombstones(), key);
+  if (!Key::is_internal(key)) batch_.Delete(engine().tombstones(), key);
 }
 
 void RecordWriter::stage_parts(FamilyIndex family, std::string_view key, std::string_view head,

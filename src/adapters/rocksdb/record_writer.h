@@ -92,7 +92,7 @@ class RecordWriter final : private ChangeSink {
   void stage_parts(FamilyIndex family, std::string_view key, std::string_view head, std::string_view bytes);
   void stage_record(std::string_view key, const Record& record, std::string_view bytes, std::uint64_t lead_ms = 0);
   void stage_deletion(std::string_view key);
-  void stage_removal(std::string_view key, bool is_tombstone);
+  void stage_removal(std::string_view key);
   void stage_place(std::string_view key, std::uint64_t place);
   [[nodiscard]] Result<void> commit();
   [[nodiscard]] Result<void> write_staged();

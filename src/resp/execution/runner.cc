@@ -163,7 +163,8 @@ Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsen
 Task<RunDone> Runner::attempt_large(std::shared_ptr<Run> run) {
   run->large_bytes_max = session_.services.memory.max();
   const Script* const script = first_script(*run);
-  const RunningScripts::Entry killable(*session_.services.running_scripts, session_.identity.owner(), run->meter);
+  const RunningScripts::Entry killable(*session_.services.running_scripts, session_.identity.owner(), run->meter,
+                                       run->writes());
   std::optional<Line::Places> place;
   if (script != nullptr && !run->writes()) co_await place.emplace(session_.shares.client()->reading_scripts, 1).free();
   RunDone done = co_await submit(run);

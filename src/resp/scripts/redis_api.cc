@@ -123,16 +123,18 @@ void run_command(lua_State* lua, Reply& reply) {
   ScriptUsage& usage = usage_of(lua);
   Call& script = *usage.call;
   boost::container::small_vector<std::string_view, 8> texts;
+  std::size_t bytes = 0;
   for (int i = 1; i <= lua_gettop(lua); ++i) {
     if (lua_type(lua, i) == LUA_TNUMBER) write_out_number(lua, i);
     if (lua_type(lua, i) != LUA_TSTRING) {
       return reply.error("ERR Lua redis lib command arguments must be strings or integers");
     }
     texts.push_back(lua_text(lua, i));
-    script.meter.add_work(texts.back().size());
+    bytes += texts.back().size();
   }
   if (texts.empty()) return reply.error("ERR Please specify at least one argument for this redis lib call");
-  if (!script.meter.spend(0)) usage.is_stopped = true;
+  // One string can be thousands of arguments, and a command may copy them all before it looks at a limit.
+  if (!script.meter.spend(bytes) || !script.meter.hold(CostMeter::Memory::members, bytes)) usage.is_stopped = true;
   check_limits(lua);
   const Arguments arguments(texts.data(), texts.size());
   const Command* const command = find_command(arguments.front());

@@ -6,6 +6,7 @@
 // Thread rule: any thread.
 #pragma once
 
+#include <atomic>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,13 +24,16 @@ class RunningScripts {
   class Entry {
    public:
     // `owner` is the id of an API key, or empty. The references must outlive the entry.
-    Entry(RunningScripts& scripts, std::string_view owner, CostMeter& meter) : scripts_(scripts), meter_(meter) {
+    Entry(RunningScripts& scripts, std::string_view owner, CostMeter& meter, bool writes)
+        : scripts_(scripts), meter_(meter), writes_(writes) {
+      if (writes_) ++scripts_.writing_;
       const MutexLock lock(scripts_.mutex_);
       scripts_.owners_.emplace(&meter_, owner);
     }
     Entry(const Entry&) = delete;
     Entry& operator=(const Entry&) = delete;
     ~Entry() {
+      if (writes_) --scripts_.writing_;
       const MutexLock lock(scripts_.mutex_);
       scripts_.owners_.erase(&meter_);
     }
@@ -37,8 +41,11 @@ class RunningScripts {
    private:
     RunningScripts& scripts_;
     CostMeter& meter_;
+    const bool writes_;
   };
 
+  // Returns whether a write may now have to wait for long.
+  [[nodiscard]] bool delay_writes() const noexcept { return writing_ > 0; }
   // Ends the scripts of one owner, or of all. Returns whether there was one.
   bool kill(std::optional<std::string_view> owner);
   // The same for another process on the same store.
@@ -49,6 +56,7 @@ class RunningScripts {
  private:
   Task<void> serve_request(Transactor& transactor);
 
+  std::atomic<int> writing_{0};
   bool is_serving_ = false;
   Mutex mutex_;
   std::unordered_map<CostMeter*, std::string> owners_ GUARDED_BY(mutex_);

@@ -111,9 +111,11 @@ Task<Result<std::optional<std::string>>> position_of(Session& session, std::uint
   co_return position;
 }
 
-// SCAN only reads, so it must go on while the store refuses writes.
+// SCAN only reads, so it must go on while the store refuses or delays writes.
 Task<void> keep_cursor(Session& session, std::uint64_t cursor, std::string position, Deadline deadline) {
   const Key key = cursor_key(session.identity.owner(), cursor);
+  if (session.services.running_scripts->delay_writes())
+    co_return session.services.spare_cursors->keep(key, std::move(position));
   const Result<void> kept = co_await keep_record(session.services.transactor, key, position, cursor_life, deadline);
   if (!kept) session.services.spare_cursors->keep(key, std::move(position));
 }
