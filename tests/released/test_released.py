@@ -17,6 +17,7 @@ import pytest
 
 from released.history import extract
 from released.left_out import LEFT_OUT
+from released.small_limits import SMALL_SETTINGS, WITH_SMALL_LIMITS
 from support.server import ROOT, binary
 from support.wait import SCALE
 
@@ -53,8 +54,7 @@ TIMED = {
     ],
     "f91dfdf": ["resp/test_info.py::test_dbsize_may_take_longer_than_one_call_to_the_store"],
 }
-# The timed tests of 0.2.0 get its limit for scripts. With today's 2 s of processor time, an endless script on a busy
-# machine outlasts the 4 s that a write may take.
+# The timed tests of 0.2.0 get its limit for scripts. With today's, endless scripts would take minutes.
 TIMED_SETTINGS = {"a593ab0": ["ARMAZEM_SCRIPT_TIME=10ms"]}
 
 
@@ -132,7 +132,8 @@ def test_the_tests_of_the_release_pass(
 ) -> None:
     folder = tree / "tests" / suite
     paths = sorted(file for name in LIBRARY_TESTS for file in folder.glob(name)) if suite == "clients" else [folder]
-    lines = run_pytest(tree, *paths, "-n", "6", "--dist", "loadfile", *without([*left_out(release), *TIMED[release]]))
+    others = without([*left_out(release), *TIMED[release], *WITH_SMALL_LIMITS])
+    lines = run_pytest(tree, *paths, "-n", "6", "--dist", "loadfile", *others)
     notes = (
         f"left out ({entry.reason.value}): {name} demands {entry.demands}"
         for entry in LEFT_OUT[release]
@@ -140,6 +141,15 @@ def test_the_tests_of_the_release_pass(
         if name.startswith(f"{suite}/")
     )
     report(capsys, f"tests/{suite} of {release}", lines, notes)
+
+
+@pytest.mark.parametrize("release", SUITES)
+def test_the_limits_of_the_release_hold_as_settings(release: str, tree: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    folders = [f"tests/{suite}" for suite in SUITES[release] if suite != "clients"]
+    known = {case.partition("[")[0] for case in run_pytest(tree, "--collect-only", *folders)}
+    tests = [f"tests/{name}" for name in WITH_SMALL_LIMITS if name in known]
+    lines = run_pytest(tree, *tests, *without(left_out(release)), ARMAZEM_BIN=program_with(SMALL_SETTINGS, tree))
+    report(capsys, f"tests of the limits of {release}", lines)
 
 
 @pytest.mark.parametrize("release", TIMED)
