@@ -26,8 +26,8 @@ std::string entry_line(const ClientOptions& options, const std::vector<JsonMembe
   const char end = options.null_ends_keys ? '\0' : '\n';
   if (!options.details) return shown + end;
   std::string size = text_of(members, "size");
-  // The server does not know the bytes of a paged collection, but it knows the number of its members.
-  if (size == "0" && find_member(members, "count")) size = "#" + text_of(members, "count");
+  // Only a paged collection has a count without its value. The server may not know its bytes.
+  if (find_member(members, "count") && !find_member(members, "value_base64")) size = "#" + text_of(members, "count");
   size.insert(0, size.size() < 10 ? 10 - size.size() : 0, ' ');
   std::string expiry = text_of(members, "expires_at");
   if (expiry.empty()) expiry = "never";

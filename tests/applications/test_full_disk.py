@@ -56,7 +56,9 @@ def test_workers_drain_a_full_disk(start_server: Start, tmp_path: Path, library:
 
         log = start_role(library, "work", environment, tmp_path, stack)
         while (before := len(done)) < JOBS:
-            until(lambda: len(done) > before, SILENCE_SECONDS, f"more than {before} jobs are done; see {log}", every=0.2)
+            until(
+                lambda: len(done) > before, SILENCE_SECONDS, f"more than {before} jobs are done; see {log}", every=0.2
+            )
         assert "no room" not in log.read_text()
         (disk.seen / "ballast").unlink()
         until(lambda: shutil.disk_usage(disk.seen).used < 48 * MiB, 120, "the space returns", every=0.2)

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from armazem import AsyncStore, HashValue, ListValue, Refused, SetValue, SortedSetValue, Store, Transaction
+from armazem import AsyncStore, Conflict, HashValue, ListValue, Refused, SetValue, SortedSetValue, Store, Transaction
 from support.client import Client
 from support.commands import url_of
 from support.server import Server
@@ -156,6 +156,21 @@ def test_members_of_a_large_collection(store: Store, server: Server, client: Cli
     else:
         assert sorted(found) == list(map(text, stored))
     assert list(store.members(f"{key}-absent")) == []
+
+
+@pytest.mark.parametrize("deletes", [False, True])
+def test_members_notices_a_change_between_two_pages(store: Store, key: str, deletes: bool) -> None:
+    store.put(key, ListValue(["job"] * 1500))
+    assert len(list(store.members(key, unchanged=True))) == 1500
+    strict, lenient = store.members(key, unchanged=True), store.members(key)
+    assert next(strict) == next(lenient) == "job"
+    if deletes:
+        store.delete(key)
+    else:
+        store.put(key, ListValue(["job"] * 1100))
+    assert len(list(lenient)) == (999 if deletes else 1099)
+    with pytest.raises(Conflict, match="has changed"):
+        list(strict)
 
 
 def test_members_that_json_cannot_hold(store: Store, key: str) -> None:

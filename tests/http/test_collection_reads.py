@@ -32,6 +32,11 @@ def server(request: pytest.FixtureRequest) -> Iterator[Server | External]:
         yield own.start()
 
 
+def paged_size(kind: str, members: list[Any]) -> int:
+    """A SQL store does not know it."""
+    return 0 if os.environ.get("ARMAZEM_URL") else len(flat(kind, members))
+
+
 def above_the_limit(kind: str) -> list[Any]:
     return sample(kind, 1100, padding=1000)
 
@@ -61,7 +66,7 @@ def test_a_paged_collection_reads_like_a_flat_one(client: Client, key: str, kind
     version = upload(client, key, kind, members)
     assert client.put(f"{key}-flat", flat(kind, members), content_type(kind)).status == 201
     paged, _ = listed(client, f"prefix={key}&keys_only")
-    assert (paged["type"], paged["count"], paged["size"]) == (kind, 700, 0)
+    assert (paged["type"], paged["count"], paged["size"]) == (kind, 700, paged_size(kind, members))
 
     answer, raw = client.get(key), client.get_raw(key)
     assert answer.body == client.get(f"{key}-flat").body
@@ -221,13 +226,15 @@ def test_lists_assemble_what_fits(client: Client, key: str) -> None:
     upload(client, f"{key}/b", "list", above_the_limit("list"))
     client.put(f"{key}/c", b"text")
     stored = flat("hash", sample("hash", 200))
+    large_size = paged_size("list", above_the_limit("list"))
     for values in ("readable", "base64"):
         fits, large, text = listed(client, f"prefix={key}&values={values}")
         assert (bytes_in(fits), fits["size"]) == (stored, len(stored))
         assert (fits.get("type"), fits.get("count")) == (("hash", 200) if values == "readable" else (None, None))
-        assert (large["type"], large["count"], large["size"]) == ("list", 1100, 0)
+        assert (large["type"], large["count"], large["size"]) == ("list", 1100, large_size)
         assert not {"value", "value_base64"} & large.keys() and "type" not in text
-    assert client.request("GET", f"/store?prefix={key}&count").json() == {"count": 3, "value_bytes": 4}
+    value_bytes = paged_size("hash", sample("hash", 200)) + large_size + 4
+    assert client.request("GET", f"/store?prefix={key}&count").json() == {"count": 3, "value_bytes": value_bytes}
 
 
 def test_a_page_of_bytes_lacks_no_value_unless_the_client_allows_it(client: Client, key: str) -> None:
@@ -301,6 +308,7 @@ def test_watches_show_type_and_count(server: Server, client: Client, key: str) -
         version = upload(client, key, "zset", sample("zset", 700))
         client.put_json(key, {"a": "1"}, type="hash")
         paged, small = watch.next().data, watch.next().data
-    assert (paged["version"], paged["type"], paged["count"], paged["size"]) == (version, "zset", 700, 0)
+    assert (paged["version"], paged["type"], paged["count"]) == (version, "zset", 700)
+    assert paged["size"] == paged_size("zset", sample("zset", 700))
     assert not {"value", "value_base64"} & paged.keys()
     assert (small["type"], small["count"], small["value"]) == ("hash", 1, {"a": "1"})

@@ -47,9 +47,15 @@ def test_a_folder_behind_dead_keys_is_listed(client: Client, key: str, last_dead
 
 
 @pytest.mark.slow
-def test_lines_show_progress_only_if_asked(own_server: Server, make_client: Callable[..., Client], key: str) -> None:
-    client = make_client(own_server)
-    bury(client, (f"{key}/{number}" for number in range(12 * SCAN)))
+def test_lines_show_progress_only_if_asked(
+    start_server: Callable[..., Server], make_client: Callable[..., Client], key: str
+) -> None:
+    """After a jump of the clock, expired values stay in the way of lists for a while."""
+    server = start_server()
+    batch(make_client(server), {"op": "put", "value": "x", "ttl": 3600}, (f"{key}/{n}" for n in range(12 * SCAN)))
+    server.stop()
+    server.args.append("--test-clock-offset=7200s")
+    client = make_client(server.restart())
     client.put(key + "/live", b"x")
     plain = client.request("GET", f"/store?prefix={key}", LINES).body.splitlines()
     assert len(plain) == 2

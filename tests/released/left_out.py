@@ -135,7 +135,14 @@ OF_8FE25FE = [
     ),
 ]
 
+PROGRESS_BEHIND_DELETED_KEYS = LeftOut(
+    "http/test_many_keys.py::test_lines_show_progress_only_if_asked",
+    Reason.WRONG_RESULT,
+    "that deleted keys make a list so slow that it reports progress",
+)
+
 OF_A593AB0 = [
+    PROGRESS_BEHIND_DELETED_KEYS,
     LeftOut(
         "resp/test_both_protocols.py::test_dead_records_of_a_cache_go_after_a_minute",
         Reason.WRONG_RESULT,
@@ -261,7 +268,6 @@ OF_A593AB0_AND_F91DFDF = [
 ]
 
 OF_F91DFDF = [
-    LeftOut('http/test_collection_reads.py::test_lists_assemble_what_fits', Reason.WRONG_RESULT, 'a size of 0 for a paged collection', cases=['1900', '64']),
     LeftOut('cli/test_import_redis.py::test_what_cannot_be_copied_is_named_and_counted', Reason.LIFTED_LIMIT, 'that database 17 is left out', cases=['False', 'True']),
     LeftOut('resp/test_algorithm_limits.py::test_bitop_has_a_limit_of_work', Reason.LIFTED_LIMIT, 'the refusal of 100 MiB of work'),
     LeftOut('resp/test_algorithm_limits.py::test_a_union_of_hyperloglogs_has_a_limit_of_work', Reason.LIFTED_LIMIT, 'the refusal of 2,100 keys'),
@@ -281,6 +287,25 @@ OF_F91DFDF = [
     LeftOut('resp/test_script_limits.py::test_after_a_long_script_its_client_waits_as_long', Reason.LIFTED_LIMIT, 'a pause although no other client writes'),
     LeftOut('resp/test_script_limits.py::test_the_time_of_scripts_has_a_range', Reason.LIFTED_LIMIT, 'the refusal of more than 4 s', cases=['4001ms-at most 4s']),
     LeftOut('resp/test_script_limits.py::test_a_bad_script_changes_nothing', Reason.LIFTED_LIMIT, 'that scripts have no SELECT or FLUSHALL'),
+    PROGRESS_BEHIND_DELETED_KEYS,
+    LeftOut(
+        "http/test_collection_reads.py::test_a_paged_collection_reads_like_a_flat_one",
+        Reason.WRONG_RESULT,
+        "the size 0 for a paged collection",
+        cases=[f"{page}-{kind}" for page in (1900, 64) for kind in ("hash", "set", "list", "zset")],
+    ),
+    LeftOut(
+        "http/test_collection_reads.py::test_lists_assemble_what_fits",
+        Reason.WRONG_RESULT,
+        "the size 0 for a paged collection",
+        cases=["1900", "64"],
+    ),
+    LeftOut(
+        "http/test_collection_reads.py::test_watches_show_type_and_count",
+        Reason.WRONG_RESULT,
+        "the size 0 for a paged collection",
+        cases=["1900", "64"],
+    ),
     LeftOut(
         "cli/test_import_redis_dumps.py::test_a_dump_with_types_is_refused_as_a_whole",
         Reason.WRONG_RESULT,

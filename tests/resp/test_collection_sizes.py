@@ -25,7 +25,11 @@ def listed_size(client: Client) -> int:
 
 @pytest.mark.parametrize("kind", COMMANDS)
 def test_it_is_that_of_the_value(
-    start_server: Start, connect_redis: Connect, make_client: Callable[[Server], Client], seeded: random.Random, kind: str
+    start_server: Start,
+    connect_redis: Connect,
+    make_client: Callable[[Server], Client],
+    seeded: random.Random,
+    kind: str,
 ) -> None:
     server = start_server(*REDIS_PORT, *TINY_PAGES)
     redis, client = connect_redis(server), make_client(server)

@@ -169,7 +169,7 @@ def test_dbsize_may_take_longer_than_one_call_to_the_store(start_server: Start, 
     """After a restart the keys are on the disk. Its delays make each of the 30 pages take about 0.2 s."""
     server = start_server(*REDIS_PORT, "--store-timeout", "4s")
     with RespConnection(server.redis_address) as redis:
-        redis("SELECT", 1)  # The size of database 0 may be estimated.
+        redis("SELECT", 1)
         for batch in range(6):
             fill(redis, (f"{batch}-{number}" for number in range(5000)))
     server.stop()

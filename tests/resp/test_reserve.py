@@ -64,12 +64,14 @@ def test_a_queue_of_several_times_the_reserve_gives_its_space_back(
         server = start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter)
         redis = connect_redis(server)
 
-        def fill_up() -> bool:
-            while not is_error(redis("LPUSH", "jobs", *(os.urandom(job_bytes) for _ in range(at_once))), "TRYAGAIN"):
-                pass
-            return bool(redis("LLEN", "jobs") * job_bytes > 380 * MiB)
+        def pushes() -> bool:
+            return not is_error(redis("LPUSH", "jobs", *(os.urandom(job_bytes) for _ in range(at_once))), "TRYAGAIN")
 
-        until(fill_up, 120, "jobs, not logs, fill the disk")
+        # A compaction can take the room for a while, but then jobs must get it.
+        for _ in range(400 * MiB // 500_000):
+            until(pushes, 120, "a push finds room", every=0.2)
+        while pushes():
+            pass
         while redis("EXISTS", "jobs"):
             assert not is_error(redis("RPOP", "jobs", at_once) if remedy == "RPOP" else redis("DEL", "jobs"))
         until(lambda: shutil.disk_usage(disk.seen).used < 48 * MiB, 120, "the space returns", every=0.2)

@@ -1,5 +1,6 @@
 import {
   checkOptions, checkStoreOptions, conditionFields, expiryFields, flagOf, keysOf, pairsOf, textOf, timeoutOf,
+  versionIn,
 } from './arguments.js';
 import { collectionTypeOf, membersIn, type MembersPage } from './collection.js';
 import type { Member } from './collection_values.js';
@@ -126,16 +127,24 @@ export class Store {
   /**
    * The members of a collection of any size: pairs of name and value for a hash, of member and score for a sorted
    * set, and of id and fields for a stream. `reverse` begins at the end of a list, sorted set or stream. The pages are
-   * not a snapshot.
+   * not a snapshot: while a list, sorted set or stream changes, even members that stay can be skipped or repeated. With
+   * `unchanged`, a change between two pages throws Conflict.
    */
   async* members<T = Member | [Member, Member | number] | [string, [Member, Member][]]>(
-    key: string, options: { reverse?: boolean } = {},
+    key: string, options: { reverse?: boolean; unchanged?: boolean } = {},
   ): AsyncGenerator<T> {
-    checkOptions('members()', options, ['reverse']);
+    checkOptions('members()', options, ['reverse', 'unchanged']);
     key = textOf('key', key);
     const how = flagOf('reverse', options.reverse) ? 'limit=1000&reverse' : 'limit=1000';
+    const unchanged = flagOf('unchanged', options.unchanged);
+    let firstVersion: string | undefined;
     for (let after: string | undefined = ''; after !== undefined;) {
       const answer = await this.#session.get(key, `members_after=${after}&${how}`);
+      const version = answer ? versionIn(headerOf(answer.response, 'ETag')) : undefined;
+      firstVersion ??= version;
+      if (unchanged && version !== firstVersion) {
+        throw new Conflict(`The collection ${JSON.stringify(key)} has changed while its members were read.`);
+      }
       if (!answer) return;
       const page: MembersPage = JSON.parse(new TextDecoder().decode(answer.body));
       yield* membersIn(page) as T[];

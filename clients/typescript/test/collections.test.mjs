@@ -117,6 +117,18 @@ test('members() pages through a large list from both ends', async () => {
   assert.deepEqual(await all(store.members(key, { reverse: true })), elements.reverse());
 });
 
+test('members() notices a change between two pages', async () => {
+  const key = newKey();
+  for (const change of [() => store.touch(key, 100), () => store.delete(key)]) {
+    await store.put(key, ListValue.from(Array(1500).fill('job')));
+    assert.equal((await all(store.members(key, { unchanged: true }))).length, 1500);
+    const members = store.members(key, { unchanged: true });
+    await members.next();
+    await change();
+    await assert.rejects(all(members), { name: 'Conflict' });
+  }
+});
+
 test('a stream is bytes, and its members are its entries', async () => {
   const key = newKey();
   const value = [{ id: '1-0', fields: [['n', 'a'], ['n', inBase64]] }, { id: '2-0', fields: { n: 'b' } },

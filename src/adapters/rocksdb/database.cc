@@ -76,11 +76,21 @@ Database::ReadAccess Database::read() noexcept {
 
 // ---- writes
 
+bool Database::is_flushing() const {
+  return !fault() && (engine_->property(records_at, rocksdb::DB::Properties::kNumImmutableMemTable) > 0 ||
+                      engine_->property(records_at, rocksdb::DB::Properties::kNumRunningFlushes) > 0);
+}
+
+void Database::wait_for_flush(Deadline deadline) {
+  if (disk_.has_spare(options_.write_buffer_bytes)) return;
+  while (is_flushing() && !deadline.expired(time_.now())) std::this_thread::sleep_for(room_poll);
+  disk_.measure(*engine_);
+}
+
 bool Database::wait_for_room(std::uint64_t bytes, Deadline deadline) {
-  using Properties = rocksdb::DB::Properties;
   while (true) {
-    const bool is_working = engine_->property(records_at, Properties::kNumRunningCompactions) > 0 ||
-                            engine_->property(records_at, Properties::kNumRunningFlushes) > 0;
+    const bool is_working =
+        is_flushing() || engine_->property(records_at, rocksdb::DB::Properties::kNumRunningCompactions) > 0;
     disk_.measure(*engine_);
     if (disk_.has_room_for(bytes)) return true;
     if (!is_working || deadline.expired(time_.now())) return false;

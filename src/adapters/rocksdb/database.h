@@ -63,6 +63,8 @@ class Database {
   [[nodiscard]] Result<void> admit_write();
   // The same before a purge, which needs only room for a flush.
   [[nodiscard]] Result<void> admit_purge();
+  // Close to the reserve, it waits for the end of a flush. Until then, the data takes room both in a log and in a table.
+  void wait_for_flush(Deadline deadline);
   // Waits while RocksDB holds space that it will soon free. Returns DiskSpace::has_room_for.
   [[nodiscard]] bool wait_for_room(std::uint64_t bytes, Deadline deadline);
   // After `admit_…`. If RocksDB cannot finish it, the error is outcome_unknown.
@@ -76,6 +78,7 @@ class Database {
   class FaultListener;
   void set_fault(std::optional<Error> fault);
   [[nodiscard]] std::optional<Error> fault() const;
+  [[nodiscard]] bool is_flushing() const;
   void reopen();
 
   const RocksdbOptions options_;

@@ -13,13 +13,15 @@ constexpr std::uint64_t slack_bytes = std::uint64_t{8} << 20;  // It is for a ne
 constexpr std::chrono::milliseconds look_interval{100};
 constexpr std::uint64_t plenty_bytes = std::uint64_t{1} << 30;  // The fastest disk takes less in that time.
 
-// All tables of level 0 are merged with the base level in one compaction. No option bounds it.
-std::uint64_t first_compaction_bytes(const Engine& engine) {
+// All tables of level 0 are merged with the base level in one compaction. No option bounds it. Returns its size if it
+// has outgrown the default reserve, and otherwise 0.
+std::uint64_t backlog_bytes(const Engine& engine) {
   rocksdb::ColumnFamilyMetaData family;
   engine.db->GetColumnFamilyMetaData(engine.records(), &family);
   const std::uint64_t base = engine.property(records_at, rocksdb::DB::Properties::kBaseLevel);
   if (family.levels.front().files.empty() || base >= family.levels.size()) return 0;
-  return family.levels.front().size + family.levels[base].size + slack_bytes;
+  const std::uint64_t bytes = family.levels.front().size + family.levels[base].size + slack_bytes;
+  return bytes > RocksdbOptions().reserve_bytes ? bytes : 0;
 }
 
 }  // namespace
@@ -28,7 +30,7 @@ void DiskSpace::measure(const Engine& engine) {
   flush_bytes_ = engine.memtable_bytes();
   if (has_spare(plenty_bytes)) return;
   const std::uint64_t version = engine.property(records_at, rocksdb::DB::Properties::kCurrentSuperVersionNumber);
-  if (std::exchange(measured_version_, version) != version) compaction_bytes_ = first_compaction_bytes(engine);
+  if (std::exchange(measured_version_, version) != version) compaction_bytes_ = backlog_bytes(engine);
 }
 
 std::uint64_t DiskSpace::free_bytes() const {

@@ -69,6 +69,7 @@ void Reclaimer::tick() {
   if (logged_bytes_ >= short_log_bytes || disk_.is_full()) flush_all();
   garbage_bytes_ = 0;
   has_compacted_ = true;
+  was_quiet_ = is_quiet;
   compacted_at_ = time_.now();
   begin_compaction(records_at);
 }
@@ -114,8 +115,9 @@ bool Reclaimer::is_worth_compacting(bool is_quiet) const {
   const bool has_much = garbage_bytes_ >= much_garbage_bytes;
   const bool has_some = garbage_bytes_ >= some_garbage_bytes;
   if (disk_.is_full()) return !has_compacted_ || has_much || (has_some && (is_quiet || has_rested));
-  if (is_quiet ? !has_some : !has_much || !has_rested) return false;
-  return 3 * garbage_bytes_ >= table_bytes(engine_, records_at);
+  // The end of a burst is cleaned up at once, but a trickle of deletes must not cause a flush every second.
+  const bool is_due = is_quiet ? has_much || (has_some && (has_rested || !was_quiet_)) : has_much && has_rested;
+  return is_due && 3 * garbage_bytes_ >= table_bytes(engine_, records_at);
 }
 
 void Reclaimer::begin_compaction(FamilyIndex family) {

@@ -50,6 +50,7 @@ class Reclaimer {
   std::uint64_t logged_bytes_ = 0;  // It counts since the last `flush_all`.
   std::uint64_t garbage_bytes_ = 0;  // It counts since the last compaction of `records` began.
   bool has_compacted_ = false;  // Before that, the garbage of earlier processes is unknown.
+  bool was_quiet_ = false;  // The store was quiet at that compaction.
   bool has_short_change_log_ = false;
   std::uint64_t tombstones_purged_before_ms_ = 0;
   std::uint64_t activity_bytes_ = 0;  // It counts since `active_at_`.

@@ -61,6 +61,7 @@ Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Dea
   if (deadline.expired(time_.now())) co_return too_late("the write");
   if (auto checked = check_batch(batch.mutations); !checked) co_return fail(std::move(checked.error()));
   if (auto admitted = database_.admit_write(); !admitted) co_return fail(std::move(admitted.error()));
+  if (!uses_reserve_) database_.wait_for_flush(deadline);
   if (!database_.disk().is_full()) {
     BatchResult result(batch);
     const Result<bool> written = write_step({batch, step_order(batch), guard, deadline}, result);

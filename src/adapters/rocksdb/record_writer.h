@@ -109,7 +109,7 @@ class RecordWriter final : private ChangeSink {
   std::string swept_record_;
   std::vector<Before> before_;  // by Slot::index
   ReserveRules reserve_;
-  bool uses_reserve_ = false;  // It holds for the step that is being staged, as do the next two.
+  bool uses_reserve_ = false;  // It holds for the latest step, as do the next two.
   std::unordered_map<PageName, std::size_t, PageName::Hash> page_bytes_before_;  // Only the reserve needs them.
   std::uint64_t garbage_bytes_ = 0;
   std::string purge_from_;  // where the next purge step continues; empty: at the front

@@ -13,6 +13,8 @@ namespace {
 
 // Each step has its own sync. After this time, the remaining transactions wait for the next batch.
 constexpr std::chrono::milliseconds reserve_batch_time{20};
+// A batch may reach this far into the reserve. So when ordinary writes are refused, the health check says so, too.
+constexpr std::uint64_t overdraft_bytes_max = std::uint64_t{2} << 20;
 
 void set_ending(BatchResult& result, std::uint32_t item, Ending ending) {
   result.endings[item - result.outcomes.size()] = ending;
@@ -58,7 +60,7 @@ Result<BatchResult> RecordWriter::write_in_reserve(const Batch& batch, ApplyGuar
 // The batch is written twice, to the log and to tables.
 bool RecordWriter::claim_room(Workspace& workspace, Deadline deadline) {
   const std::uint64_t bytes = 2 * batch_.GetDataSize();
-  if (!uses_reserve_) return database_.disk().has_spare(bytes);
+  if (!uses_reserve_) return bytes <= overdraft_bytes_max || database_.disk().has_spare(bytes);
   if (batch_.Count() == 0) return true;
   const Footprint footprint = footprint_of(workspace);
   if (!reserve_.admits(footprint) || !database_.wait_for_room(bytes, deadline)) return false;

@@ -55,8 +55,8 @@ class AsyncStore(Calls):
             for entry in await pages.next():
                 yield entry["key"], entry_of(entry, self._session.collections_as_bytes)
 
-    async def members(self, key: str, *, reverse: bool = False) -> AsyncGenerator[Any, None]:
-        pages = MemberPages(self._session, key, reverse)
+    async def members(self, key: str, *, reverse: bool = False, unchanged: bool = False) -> AsyncGenerator[Any, None]:
+        pages = MemberPages(self._session, key, reverse, unchanged)
         while not pages.is_done:
             for member in await pages.next():
                 yield member

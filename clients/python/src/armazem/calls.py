@@ -21,6 +21,7 @@ from .arguments import (
     keys_of,
     text_of,
     timeout_of,
+    version_in,
 )
 from .collection import collection_type_of, members_in
 from .entries import Entry
@@ -182,15 +183,21 @@ class Pages:
 class MemberPages:
     """The members of one collection, page by page."""
 
-    def __init__(self, session: Session, key: str, reverse: bool):
+    def __init__(self, session: Session, key: str, reverse: bool, unchanged: bool):
         self.is_done = False
         self._session = session
         self._key = text_of("key", key)
         self._options = "&limit=1000" + ("&reverse" if flag_of("reverse", reverse) else "")
         self._after = ""
+        self._unchanged = flag_of("unchanged", unchanged)
+        self._version: str | None = None
 
     async def next(self) -> list[Any]:
         answer = await self._session.get(self._key, f"members_after={self._after}{self._options}", {})
+        version = version_in(answer.header("ETag")) if answer else None
+        if self._unchanged and self._after and version != self._version:
+            raise Conflict(f"The collection {self._key!r} has changed while its members were read.")
+        self._version = version
         page = json.loads(answer.body) if answer else {"members": []}
         self.is_done = "next" not in page
         self._after = page.get("next", "")

@@ -100,11 +100,12 @@ class Store:
             for entry in run(pages.next()):
                 yield entry["key"], entry_of(entry, self._session.collections_as_bytes)
 
-    def members(self, key: str, *, reverse: bool = False) -> Iterator[Any]:
+    def members(self, key: str, *, reverse: bool = False, unchanged: bool = False) -> Iterator[Any]:
         """The members of a collection of any size: pairs of name and value for a hash, of member and score for a
         sorted set, and of id and fields for a stream. `reverse` begins at the end of a list, sorted set or stream. The
-        pages are not a snapshot."""
-        pages = MemberPages(self._session, key, reverse)
+        pages are not a snapshot: while a list, sorted set or stream changes, even members that stay can be skipped or
+        repeated. With `unchanged`, a change between two pages raises Conflict."""
+        pages = MemberPages(self._session, key, reverse, unchanged)
         while not pages.is_done:
             yield from run(pages.next())
 
