@@ -10,6 +10,7 @@
 #pragma once
 
 #include <boost/container/deque.hpp>
+#include <boost/unordered/unordered_flat_map.hpp>
 
 #include <cstddef>
 #include <cstdint>
@@ -150,7 +151,8 @@ class Workspace {
   const std::span<Slot> declared_;
   RecordSource& source_;
   boost::container::deque<Opened> opened_;  // Unlike std::deque, it allocates nothing while it is empty.
-  std::unordered_map<std::string_view, Slot*, TextHash> by_key_;  // It is filled when the first key is opened.
+  // It is filled when the first key is opened. A flat table finds that a key is new without following any pointer.
+  boost::unordered_flat_map<std::string_view, Slot*, TextHash> by_key_;
   std::vector<Opened*> added_;  // These are the candidates of `release_absent_keys`.
   std::vector<Opened*> released_;  // They are used again.
   std::unordered_map<PageName, PageSlot, PageName::Hash> pages_;
