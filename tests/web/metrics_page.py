@@ -23,6 +23,7 @@ PAGE = ROOT / "docs/reference/metrics.md"
 SUBJECTS = {
     "Requests": ("armazem_http_",),
     "Redis protocol": ("armazem_resp_", "armazem_key_length"),
+    "Memory and limits": ("armazem_memory_", "armazem_limit_"),
     "API keys and TLS": ("armazem_access_", "armazem_keys", "armazem_tls_"),
     "Store": ("armazem_store_", "armazem_batcher_", "armazem_purged_", "armazem_expired_", "armazem_sweep_"),
     "Watches": ("armazem_watch",),
