@@ -130,6 +130,8 @@ def check_changes(before, deployment, containers):
         raise compose.Unusable(f"to turn the Redis port on or off, {stop}")
     if (before.choices.values, before.choices.hosts) != (deployment.choices.values, deployment.choices.hosts):
         raise compose.Unusable(f"to change settings, {stop}")
+    if render.has_new_password(deployment):
+        raise compose.Unusable(f"to change the password, {stop}")
 
 
 def get_images(deployment):

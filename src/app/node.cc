@@ -333,6 +333,7 @@ void log_start(const Settings& settings, std::uint16_t port) {
                           {"cache", settings.cache_url.empty() ? "none" : "redis"},
                           {"queue", settings.has_queue() ? "rabbitmq" : "none"},
                           {"keys", settings.keys_file.empty() ? "none" : settings.keys_file},
+                          {"has_password", settings.has_password()},
                           {"threads", settings.server.threads},
                           {"version", build::version},
                           {"commit", build::commit},

@@ -68,6 +68,7 @@ TEST(LoggedValue, TheLimitIsExact) {
         names.insert(names.end(), {"", "~"});
         while (flat_form_of(names, shape).size() < limits::change_value_bytes_max + excess) names.back() += '~';
         TestStore store(length);
+        store.has_sized_heads = false;
         add_named(store, names, shape);
         store.later_percent = 50;
         EXPECT_GT(touch_head(store), 0U);
@@ -79,15 +80,26 @@ TEST(LoggedValue, TheLimitIsExact) {
 
 TEST(LoggedValue, ALargeSetCostsFewReadsOrNone) {
   TestStore store(1, limits::page_bytes_default);
+  store.has_sized_heads = false;
   add_named(store, names_of_length(500, 100));
   EXPECT_LT(touch_head(store), 2 * limits::change_value_bytes_max);
   add_named(store, names_of_length(2'049, 100));
   EXPECT_EQ(touch_head(store), 0U);
 }
 
+TEST(LoggedValue, AHeadWithSizesKnowsTheLimitWithoutARead) {
+  TestStore store(1);
+  const Names names = names_of_length(limits::change_value_bytes_max / 64, 63);
+  add_named(store, names);
+  EXPECT_EQ(store.logged_values, Names{flat_form_of(names, Shape::set)});
+  add_named(store, {""});
+  EXPECT_EQ(touch_head(store), 0U);
+}
+
 TEST(LoggedValue, NeedsNoPassOfItsOwn) {
   for (const std::size_t length : {3U, 8U, 40U}) {
     TestStore store(1, limits::page_bytes_default);
+    store.has_sized_heads = false;
     add_named(store, names_of_length(900, length));
     store.later_percent = 100;
     add_named(store, {"new"});
@@ -130,6 +142,7 @@ TEST(AllWithin, TheLimitIsExactAlsoForUnevenMembers) {
   const std::string flat = flat_form_of(names, Shape::set);
   for (std::uint64_t seed = 0; seed < 20; ++seed) {
     TestStore store(seed, limits::page_bytes_default);
+    store.has_sized_heads = seed % 2 == 0;
     add_named(store, names);
     store.later_percent = 50;
     EXPECT_EQ(set_within(store, flat.size()), flat) << "seed " << seed;
@@ -139,6 +152,7 @@ TEST(AllWithin, TheLimitIsExactAlsoForUnevenMembers) {
 
 TEST(AllWithin, ReadsLittleOfAMuchLargerSet) {
   TestStore store(1, limits::page_bytes_default);
+  store.has_sized_heads = false;
   add_named(store, names_of_length(25'000, 100));
   store.run([](TransactionView& view) {
     EXPECT_FALSE(Members(view, 0, Shape::set).all_within(limits::ordered_collection_bytes_max));

@@ -470,7 +470,9 @@ bool Connection::hoards_memory(MonotonicTime now) noexcept {
 void Connection::sweep(MonotonicTime now) {
   count_output();
   if (hoards_memory(now)) return abort();
-  if (socket_.hung_up() && !std::exchange(has_seen_close_, true)) runner_.withdraw_stale_write(now);
+  // A client that wants no answers does not send anything again.
+  const bool has_just_closed = socket_.hung_up() && !std::exchange(has_seen_close_, true);
+  if (has_just_closed && session_.replies != Replies::off) runner_.withdraw_stale_write(now);
   if (session_.subscriber) session_.subscriber->sweep();
   blocking_runner_.nudge();
   if (!deliveries_.empty()) deliveries_.presume(arrived_position(), now - hand_over_grace);

@@ -112,6 +112,14 @@ def test_eviction_is_a_failure(move: Move) -> None:
     assert done.code == 3 and "has evicted" in done.err, done
 
 
+def test_a_target_that_could_hide_evictions_is_refused(move: Move) -> None:
+    theirs = move.to()
+    assert theirs("ACL", "SETUSER", "default", "-info") == "OK"
+    move.fill(("SET", "a", 1))
+    done = move.export()
+    assert (done.code, "refuses INFO" in done.err, theirs("DBSIZE")) == (3, True, 0), done
+
+
 def test_password_and_tls(move: Move, tmp_path: Path) -> None:
     certificate = Certificate(tmp_path).make()
     theirs = move.to("--requirepass", "s3 cret", certificate=certificate)

@@ -46,6 +46,10 @@ std::uint64_t RedisTarget::examine() {
   redis_.ask({"INFO"});
   const RedisAnswer info = redis_.exchange().front();
   if (info.error && !concerns_one_key(*info.error)) redis_.give_up_for(*info.error);
+  if (info.error) redis_.give_up("it refuses INFO, so evicted keys would go unnoticed; allow that command");
+  if (!info.strings.empty() && info.strings.front().find("armazem_version:") != std::string::npos) {
+    redis_.give_up("it is an Armazem, perhaps this one; use 'armazem export' and 'armazem import'");
+  }
   if (info_number(info, "cluster_enabled:") == 1) redis_.give_up("it is a node of a Redis Cluster; use a single Redis");
   return info_number(info, "evicted_keys:");
 }
@@ -109,6 +113,8 @@ void RedisTarget::take_answer(const Asked& asked, const RedisAnswer& answer) {
   } else if (answer.error) {
     key.refusal = *answer.error;
     if (!concerns_one_key(key.refusal) && fatal_error_.empty()) fatal_error_ = key.refusal;
+  } else if (asked.command == "PEXPIREAT" && answer.number == 0) {
+    key.refusal = "Redis has lost its copy";
   } else if (asked.command == "RENAMENX" && answer.number == 0) {
     key.refusal = "it exists already; --overwrite replaces it";
   } else if (asked.command == "XCLAIM" && answer.strings.empty()) {

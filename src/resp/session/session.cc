@@ -20,7 +20,7 @@ void Session::choose(ConnectionChoices chosen) noexcept {
 
 void Session::reset() {
   dialect = Dialect::resp2;
-  replies = Replies::on;
+  if (replies == Replies::off) replies = Replies::on;
   database = 0;
   name.clear();
   multi.discard();
