@@ -38,7 +38,9 @@ def test_another_process_waits_for_a_script_and_kills_it(apis: list[Server]) -> 
     with contextlib.ExitStack() as stack:
         script, writer, other = (stack.enter_context(RespConnection(apis[i].redis_address)) for i in (0, 1, 1))
         assert other("SET", "count", 1) == "OK"
-        script.send(encode("EVAL", "local s = ('x'):rep(5e6) while true do redis.call('incr', KEYS[1]) end", 1, "count"))
+        script.send(
+            encode("EVAL", "local s = ('x'):rep(5e6) while true do redis.call('incr', KEYS[1]) end", 1, "count")
+        )
         until(lambda: fetch_metrics(apis[0].address).value("armazem_memory_command_bytes") > 0, 30, "the script")
         writer.send(encode("INCR", "count"))
         end = time.monotonic() + HELD_SECONDS

@@ -256,37 +256,147 @@ OF_A593AB0 = [
 ]
 
 OF_A593AB0_AND_F91DFDF = [
-    LeftOut('cli/test_import_redis.py::test_passwords_are_taken_from_url_file_or_variable_and_never_shown', Reason.LIFTED_LIMIT, 'the refusal of database 16'),
-    LeftOut('resp/test_bad_input.py::test_matching_has_a_limit', Reason.WORDING, 'the words "reads or writes more"'),
-    LeftOut('resp/test_bad_input.py::test_keys_and_queued_commands_have_limits', Reason.LIFTED_LIMIT, 'the refusal of 20,001 keys'),
-    LeftOut('resp/test_bad_input.py::test_what_waits_for_exec_is_counted', Reason.LIFTED_LIMIT, "that each EVALSHA counts its script's source"),
-    LeftOut('resp/test_both_protocols.py::test_only_database_0_has_the_keys_of_http', Reason.LIFTED_LIMIT, 'the refusal of database 16'),
-    LeftOut('resp/test_script_limits.py::test_over_a_limit_its_writes_are_dropped', Reason.LIFTED_LIMIT, 'quadratic time for similar strings', cases=['arguments-with-one-hash']),
-    LeftOut('resp/test_script_limits.py::test_time_is_counted_where_instructions_are_few', Reason.LIFTED_LIMIT, 'quadratic time for similar strings', cases=['arguments-with-one-hash']),
-    LeftOut('resp/test_script_limits.py::test_the_answer_of_a_command_counts_as_its_time', Reason.LIFTED_LIMIT, 'quadratic time for similar strings'),
-    LeftOut('resp/test_script_limits.py::test_library_functions_take_no_endless_ranges', Reason.WORDING, 'the words "table is too long"'),
+    LeftOut(
+        "cli/test_import_redis.py::test_passwords_are_taken_from_url_file_or_variable_and_never_shown",
+        Reason.LIFTED_LIMIT,
+        "the refusal of database 16",
+    ),
+    LeftOut("resp/test_bad_input.py::test_matching_has_a_limit", Reason.WORDING, 'the words "reads or writes more"'),
+    LeftOut(
+        "resp/test_bad_input.py::test_keys_and_queued_commands_have_limits",
+        Reason.LIFTED_LIMIT,
+        "the refusal of 20,001 keys",
+    ),
+    LeftOut(
+        "resp/test_bad_input.py::test_what_waits_for_exec_is_counted",
+        Reason.LIFTED_LIMIT,
+        "that each EVALSHA counts its script's source",
+    ),
+    LeftOut(
+        "resp/test_both_protocols.py::test_only_database_0_has_the_keys_of_http",
+        Reason.LIFTED_LIMIT,
+        "the refusal of database 16",
+    ),
+    LeftOut(
+        "resp/test_script_limits.py::test_over_a_limit_its_writes_are_dropped",
+        Reason.LIFTED_LIMIT,
+        "quadratic time for similar strings",
+        cases=["arguments-with-one-hash"],
+    ),
+    LeftOut(
+        "resp/test_script_limits.py::test_time_is_counted_where_instructions_are_few",
+        Reason.LIFTED_LIMIT,
+        "quadratic time for similar strings",
+        cases=["arguments-with-one-hash"],
+    ),
+    LeftOut(
+        "resp/test_script_limits.py::test_the_answer_of_a_command_counts_as_its_time",
+        Reason.LIFTED_LIMIT,
+        "quadratic time for similar strings",
+    ),
+    LeftOut(
+        "resp/test_script_limits.py::test_library_functions_take_no_endless_ranges",
+        Reason.WORDING,
+        'the words "table is too long"',
+    ),
 ]
 
 OF_F91DFDF = [
-    LeftOut('cli/test_import_redis.py::test_what_cannot_be_copied_is_named_and_counted', Reason.LIFTED_LIMIT, 'that database 17 is left out', cases=['False', 'True']),
-    LeftOut('resp/test_algorithm_limits.py::test_bitop_has_a_limit_of_work', Reason.LIFTED_LIMIT, 'the refusal of 100 MiB of work'),
-    LeftOut('resp/test_algorithm_limits.py::test_a_union_of_hyperloglogs_has_a_limit_of_work', Reason.LIFTED_LIMIT, 'the refusal of 2,100 keys'),
-    LeftOut('resp/test_algorithm_limits.py::test_sort_cannot_multiply_its_result_without_bound', Reason.WORDING, 'that the error names --answer-bytes'),
-    LeftOut('resp/test_bad_input.py::test_an_answer_has_a_limit', Reason.WORDING, 'that the error names --answer-bytes'),
-    LeftOut('resp/test_large_requests.py::test_the_rest_of_the_pipeline_runs', Reason.LIFTED_LIMIT, 'the refusal of a request above 8 MiB', cases=['value', 'value-of-commands', 'many-values', 'name', 'arguments']),
-    LeftOut('resp/test_large_requests.py::test_a_transaction_with_it_has_no_effect', Reason.LIFTED_LIMIT, 'the refusal of a request above 8 MiB'),
-    LeftOut('resp/test_large_requests.py::test_it_is_not_kept_in_memory', Reason.LIFTED_LIMIT, 'the refusal of a request above 8 MiB'),
-    LeftOut('resp/test_large_values.py::test_a_client_pays_for_values_that_its_writes_only_look_at', Reason.LIFTED_LIMIT, 'a pause although no other client writes'),
-    LeftOut('resp/test_large_values.py::test_long_members_count_as_work', Reason.WORDING, 'the words "reads or writes more"'),
-    LeftOut('resp/test_manual.py::test_the_list_of_commands_is_current', Reason.LIFTED_LIMIT, 'that no command was added'),
-    LeftOut('resp/test_multi_on_databases.py::test_a_database_may_be_too_large_for_it', Reason.LIFTED_LIMIT, 'the refusal of 24 MiB in one flush'),
-    LeftOut('resp/test_pubsub.py::test_bad_subscriptions_change_nothing', Reason.LIFTED_LIMIT, 'the refusal of 20,001 channels'),
-    LeftOut('resp/test_script_errors.py::test_a_command_that_fails', Reason.LIFTED_LIMIT, 'that scripts have no FLUSHDB', cases=["command2-ERR This Redis command is not allowed from script-Command 'flushdb'."]),
-    LeftOut('resp/test_script_limits.py::test_one_call_cannot_convert_a_long_number_thousands_of_times', Reason.LIFTED_LIMIT, 'the refusal of arguments that fit its time', cases=['math.max', 'math.min', 'string.char', 'string.format', 'bit.bor']),
-    LeftOut('resp/test_script_limits.py::test_the_error_names_the_other_limits', Reason.LIFTED_LIMIT, '128 MiB for a script, and 4 MiB for a string', cases=['strings', 'nested-buffers', 'rep', 'gsub', 'cjson', 'cmsgpack', 'struct']),
-    LeftOut('resp/test_script_limits.py::test_after_a_long_script_its_client_waits_as_long', Reason.LIFTED_LIMIT, 'a pause although no other client writes'),
-    LeftOut('resp/test_script_limits.py::test_the_time_of_scripts_has_a_range', Reason.LIFTED_LIMIT, 'the refusal of more than 4 s', cases=['4001ms-at most 4s']),
-    LeftOut('resp/test_script_limits.py::test_a_bad_script_changes_nothing', Reason.LIFTED_LIMIT, 'that scripts have no SELECT or FLUSHALL'),
+    LeftOut(
+        "cli/test_import_redis.py::test_what_cannot_be_copied_is_named_and_counted",
+        Reason.LIFTED_LIMIT,
+        "that database 17 is left out",
+        cases=["False", "True"],
+    ),
+    LeftOut(
+        "resp/test_algorithm_limits.py::test_bitop_has_a_limit_of_work",
+        Reason.LIFTED_LIMIT,
+        "the refusal of 100 MiB of work",
+    ),
+    LeftOut(
+        "resp/test_algorithm_limits.py::test_a_union_of_hyperloglogs_has_a_limit_of_work",
+        Reason.LIFTED_LIMIT,
+        "the refusal of 2,100 keys",
+    ),
+    LeftOut(
+        "resp/test_algorithm_limits.py::test_sort_cannot_multiply_its_result_without_bound",
+        Reason.WORDING,
+        "that the error names --answer-bytes",
+    ),
+    LeftOut(
+        "resp/test_bad_input.py::test_an_answer_has_a_limit", Reason.WORDING, "that the error names --answer-bytes"
+    ),
+    LeftOut(
+        "resp/test_large_requests.py::test_the_rest_of_the_pipeline_runs",
+        Reason.LIFTED_LIMIT,
+        "the refusal of a request above 8 MiB",
+        cases=["value", "value-of-commands", "many-values", "name", "arguments"],
+    ),
+    LeftOut(
+        "resp/test_large_requests.py::test_a_transaction_with_it_has_no_effect",
+        Reason.LIFTED_LIMIT,
+        "the refusal of a request above 8 MiB",
+    ),
+    LeftOut(
+        "resp/test_large_requests.py::test_it_is_not_kept_in_memory",
+        Reason.LIFTED_LIMIT,
+        "the refusal of a request above 8 MiB",
+    ),
+    LeftOut(
+        "resp/test_large_values.py::test_a_client_pays_for_values_that_its_writes_only_look_at",
+        Reason.LIFTED_LIMIT,
+        "a pause although no other client writes",
+    ),
+    LeftOut(
+        "resp/test_large_values.py::test_long_members_count_as_work", Reason.WORDING, 'the words "reads or writes more"'
+    ),
+    LeftOut(
+        "resp/test_manual.py::test_the_list_of_commands_is_current", Reason.LIFTED_LIMIT, "that no command was added"
+    ),
+    LeftOut(
+        "resp/test_multi_on_databases.py::test_a_database_may_be_too_large_for_it",
+        Reason.LIFTED_LIMIT,
+        "the refusal of 24 MiB in one flush",
+    ),
+    LeftOut(
+        "resp/test_pubsub.py::test_bad_subscriptions_change_nothing",
+        Reason.LIFTED_LIMIT,
+        "the refusal of 20,001 channels",
+    ),
+    LeftOut(
+        "resp/test_script_errors.py::test_a_command_that_fails",
+        Reason.LIFTED_LIMIT,
+        "that scripts have no FLUSHDB",
+        cases=["command2-ERR This Redis command is not allowed from script-Command 'flushdb'."],
+    ),
+    LeftOut(
+        "resp/test_script_limits.py::test_one_call_cannot_convert_a_long_number_thousands_of_times",
+        Reason.LIFTED_LIMIT,
+        "the refusal of arguments that fit its time",
+        cases=["math.max", "math.min", "string.char", "string.format", "bit.bor"],
+    ),
+    LeftOut(
+        "resp/test_script_limits.py::test_the_error_names_the_other_limits",
+        Reason.LIFTED_LIMIT,
+        "128 MiB for a script, and 4 MiB for a string",
+        cases=["strings", "nested-buffers", "rep", "gsub", "cjson", "cmsgpack", "struct"],
+    ),
+    LeftOut(
+        "resp/test_script_limits.py::test_after_a_long_script_its_client_waits_as_long",
+        Reason.LIFTED_LIMIT,
+        "a pause although no other client writes",
+    ),
+    LeftOut(
+        "resp/test_script_limits.py::test_the_time_of_scripts_has_a_range",
+        Reason.LIFTED_LIMIT,
+        "the refusal of more than 4 s",
+        cases=["4001ms-at most 4s"],
+    ),
+    LeftOut(
+        "resp/test_script_limits.py::test_a_bad_script_changes_nothing",
+        Reason.LIFTED_LIMIT,
+        "that scripts have no SELECT or FLUSHALL",
+    ),
     PROGRESS_BEHIND_DELETED_KEYS,
     LeftOut(
         "http/test_collection_reads.py::test_a_paged_collection_reads_like_a_flat_one",
@@ -321,4 +431,8 @@ OF_F91DFDF = [
     ),
 ]
 
-LEFT_OUT = {"8fe25fe": OF_8FE25FE, "a593ab0": OF_A593AB0 + OF_A593AB0_AND_F91DFDF, "f91dfdf": OF_F91DFDF + OF_A593AB0_AND_F91DFDF}
+LEFT_OUT = {
+    "8fe25fe": OF_8FE25FE,
+    "a593ab0": OF_A593AB0 + OF_A593AB0_AND_F91DFDF,
+    "f91dfdf": OF_F91DFDF + OF_A593AB0_AND_F91DFDF,
+}

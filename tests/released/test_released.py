@@ -144,7 +144,9 @@ def test_the_tests_of_the_release_pass(
 
 
 @pytest.mark.parametrize("release", SUITES)
-def test_the_limits_of_the_release_hold_as_settings(release: str, tree: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_limits_of_the_release_hold_as_settings(
+    release: str, tree: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     folders = [f"tests/{suite}" for suite in SUITES[release] if suite != "clients"]
     known = {case.partition("[")[0] for case in run_pytest(tree, "--collect-only", *folders)}
     tests = [f"tests/{name}" for name in WITH_SMALL_LIMITS if name in known]

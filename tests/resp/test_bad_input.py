@@ -7,7 +7,7 @@ import pytest
 
 from support.api_keys import create
 from support.metrics import fetch_metrics
-from support.resp import NULL, NULL_ARRAY, RespConnection, encode
+from support.resp import NULL, RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, held_bytes, is_error, signed_in
 from support.server import Server
 from support.wait import until

@@ -53,7 +53,9 @@ def test_approximate_trimming_keeps_about_as_many_events_as_redis(both: list[Res
     assert abs(ours - theirs) <= 1
 
 
-def test_an_api_key_unblocks_only_its_own_connections(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:
+def test_an_api_key_unblocks_only_its_own_connections(
+    start_server: Start, connect_redis: Connect, tmp_path: Path
+) -> None:
     own, foreign = (create(tmp_path / "keys", "--allow", "read,write,delete") for _ in range(2))
     server = start_server(*REDIS_PORT, "--keys", tmp_path / "keys")
     worker, owner, other = (signed_in(connect_redis(server), key) for key in (own, own, foreign))
@@ -69,7 +71,9 @@ def test_an_api_key_unblocks_only_its_own_connections(start_server: Start, conne
     assert owner.pipeline([("RPUSH", "jobs", "a"), ("LLEN", "jobs")]) == [1, 1]
 
 
-def test_a_script_flushes_only_what_its_api_key_may_delete(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:
+def test_a_script_flushes_only_what_its_api_key_may_delete(
+    start_server: Start, connect_redis: Connect, tmp_path: Path
+) -> None:
     writer = create(tmp_path / "keys", "--allow", "read,write,script")
     cleaner = create(tmp_path / "keys", "--allow", "delete,script", "--prefix", "cache:")
     redis = signed_in(connect_redis(start_server(*REDIS_PORT, "--keys", tmp_path / "keys")), writer)
