@@ -125,8 +125,8 @@ void reply_served(Call& call, const StreamRead& read, const std::vector<ServedKe
 // ---- without a group
 
 std::optional<StreamId> start_of_read(Call& call, std::string_view given, Stream& stream) {
-  if (given == "+" && stream.length() > 0) {
-    const std::optional<StreamEntry> before = stream.length() > 1 ? stream.entry_at(stream.length() - 2) : std::nullopt;
+  if (const std::uint64_t length = given == "+" ? stream.length() : 0; length > 0) {
+    const std::optional<StreamEntry> before = length > 1 ? stream.entry_at(length - 2) : std::nullopt;
     return before ? before->id : StreamId();
   }
   if (given == "$" || given == "+") return stream.state().last_id;

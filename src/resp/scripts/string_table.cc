@@ -28,7 +28,7 @@ struct String {
   std::uint32_t hash;
   std::size_t size;
 
-  [[nodiscard]] char* bytes() noexcept { return static_cast<char*>(static_cast<void*>(this + 1)); }
+  [[nodiscard]] char* bytes() noexcept { return reinterpret_cast<char*>(this + 1); }
 };
 
 // These two are only the beginnings of Lua's structures.
@@ -60,7 +60,7 @@ void* reallocate(lua_State* lua, void* block, std::size_t old_size,
                  std::size_t size) asm("_Z13luaM_realloc_P9lua_StatePvmm");
 void resize_string_table(lua_State* lua, int bucket_count) asm("_Z11luaS_resizeP9lua_Statei");
 
-inline Globals& globals_of(lua_State* lua) noexcept { return *static_cast<State*>(static_cast<void*>(lua))->globals; }
+inline Globals& globals_of(lua_State* lua) noexcept { return *reinterpret_cast<State*>(lua)->globals; }
 
 String* intern(lua_State* lua, const char* bytes, std::size_t size) {
   if (size <= fully_hashed_bytes_max) return intern_with_own_hash(lua, bytes, size);

@@ -240,7 +240,7 @@ Task<void> count_keys_for_info(Session& session, Arguments arguments) {
   if (needs_counts && may_see_figures(reader_of(session))) co_await census.refresh(session.deadline());
 }
 
-std::string info_text(const InfoReader& reader, Arguments arguments) {
+std::string info_sections_text(const InfoReader& reader, Arguments arguments) {
   std::string text;
   const auto append = [&text](std::string_view heading, const InfoLines& lines) {
     text.append(text.empty() ? "# " : "\r\n# ").append(heading).append("\r\n").append(lines.text());
@@ -258,12 +258,14 @@ std::string info_text(const InfoReader& reader, Arguments arguments) {
   return text;
 }
 
-void info(Session& session, Arguments arguments, Reply& reply) { reply.text(info_text(reader_of(session), arguments)); }
+void info(Session& session, Arguments arguments, Reply& reply) {
+  reply.text(info_sections_text(reader_of(session), arguments));
+}
 
 // It has the last count of the keys.
 void info_in_script(Call& call) {
   const ScriptContext& script = *call.script;
-  call.reply.bulk(info_text({*script.services, script.api_key.get(), script.local_port}, call.arguments));
+  call.reply.bulk(info_sections_text({*script.services, script.api_key.get(), script.local_port}, call.arguments));
 }
 
 constexpr auto info_rows = std::to_array<Command>({
