@@ -301,7 +301,25 @@ OF_A593AB0_AND_F91DFDF = [
     ),
 ]
 
+DIFFERENTIAL_CASES = [f"{size}-pages-RESP{protocol}" for size in ("normal", "tiny") for protocol in (2, 3)]
 OF_F91DFDF = [
+    LeftOut(
+        "resp/test_api_keys.py::test_the_tables_of_this_file_have_every_command",
+        Reason.LIFTED_LIMIT,
+        "that no command was added",
+    ),
+    LeftOut(
+        "resp/test_differential.py::test_random_commands",
+        Reason.LIFTED_LIMIT,
+        "the refusal of database 16",
+        cases=[f"{case}-RandomCommands" for case in DIFFERENTIAL_CASES],
+    ),
+    LeftOut(
+        "resp/test_differential_streams.py::test_random_commands",
+        Reason.LIFTED_LIMIT,
+        "the refusal of `XREAD … +`",
+        cases=DIFFERENTIAL_CASES,
+    ),
     LeftOut(
         "cli/test_import_redis.py::test_what_cannot_be_copied_is_named_and_counted",
         Reason.LIFTED_LIMIT,

@@ -62,13 +62,11 @@ class StreamTwin:
         our = self.ours(*sent)
         if self.version < (7, 2) and our == CHECKED_SINCE_7_2:
             return
-        if (
-            self.version > (7, 2)
-            and command[0] in ("xread", "xreadgroup")
-            and "+" in command
-            and isinstance(our, Error)
-        ):
-            return  # Later versions take "+" for the last entry.
+        # Later versions take "+" for the last entry, and have their own words to refuse it for a group.
+        if "+" in command and command[0] == "xread":
+            return
+        if "+" in command and command[0] == "xreadgroup" and isinstance(our, Error):
+            return
         their = self.theirs(*sent)
         if isinstance(our, Error) and isinstance(their, Error) and self.may_be_reworded(our, their):
             our, their = our.text.split()[0], their.text.split()[0]

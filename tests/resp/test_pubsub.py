@@ -17,7 +17,7 @@ Listen = Callable[..., RespConnection]
 
 @pytest.fixture(scope="module")
 def sides() -> Iterator[Sides]:
-    with own_sides("--threads", "2", "--script-time", "200ms") as made:
+    with own_sides("--threads", "2", "--script-time", "200ms", "--value-max", "1MiB") as made:
         yield made
 
 

@@ -243,7 +243,7 @@ class RandomCommands:
         return self.of([*EXPIRY_OPTIONS, "persist", "pxat 1"])
 
     def database(self):
-        return [self.random.choice([*self.databases * 4, "16", "-1", "x", "4294967296"])]
+        return [self.random.choice([*self.databases * 4, "256", "-1", "x", "4294967296"])]
 
     def pattern(self):
         return ["".join(self.random.choices(PATTERN_PARTS, k=self.random.randint(1, 4)))]
