@@ -77,7 +77,7 @@ start_docker() {
   PYTHONPATH=scripts PYTHONDONTWRITEBYTECODE=1 exec python3 -m containers start ${arguments[@]+"${arguments[@]}"}
 }
 
-if [ "$(uname -s 2>/dev/null)" != Linux ] && [[ " $* " != *" --docker "* && " $* " != *" --help "* && " $* " != *" -h "* ]]; then
+if [ "$(uname -s 2>/dev/null || echo Linux)" != Linux ] && [[ " $* " != *" --docker "* && " $* " != *" --help "* && " $* " != *" -h "* ]]; then
   cat >&2 <<'EOT'
 Armazém needs Linux. On this system, run it with Docker; the last command shows its password:
 
