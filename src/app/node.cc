@@ -204,7 +204,8 @@ struct ServerNode {
     resp::Services services{
         transactor, *tiers.feed, lister, scripts, access, clients, memory, runtime.time, settings.value_bytes_max};
     services.is_alone = settings.store != StoreKind::sql;
-    services.store_timeout = settings.store_timeout;
+    services.store_timeout = settings.redis_store_timeout;
+    services.shows_outage_as_restart = settings.redis_outage_as_restart;
     services.broker = broker.get();
     services.introspection = &introspection;
     services.waiters = &waiters;

@@ -212,6 +212,12 @@ Result<void> put_script_time(Settings& settings, std::string_view value) {
   return wrong(value, "is too long; at most " + std::to_string(most.count()) + "h");
 }
 
+Result<void> put_store_timeout(Settings& settings, std::string_view value) {
+  Result<void> done = put_timeout(settings.store_timeout, value);
+  settings.redis_store_timeout = settings.store_timeout;
+  return done;
+}
+
 // A pool that has its own setting must not grow for a size of values that nobody has asked for.
 std::size_t default_value_max(const Settings& settings) {
   if (settings.postgres.url.starts_with("cockroachdb://")) return limits::value_bytes_default;
@@ -255,6 +261,9 @@ constexpr Setting table[] = {
     {"redis-pop-at-most-once", "false", "flag", for_serve, PUT { return put_flag(s.redis_pop_at_most_once, v); },
      "Do not keep the element of a blocking pop until its client has it. As in Redis, a crash can then lose a job, but "
      "never delivers one twice."},
+    {"redis-outage-as-restart", "false", "flag", for_serve, PUT { return put_flag(s.redis_outage_as_restart, v); },
+     "When the store stays down beyond --store-timeout, act like a Redis that restarts: answer LOADING instead of "
+     "TRYAGAIN, and close the connection if an outcome is unknown. Celery's workers then outlive an outage of any length."},
     {"script-time", "auto", "duration", for_serve, put_script_time,
      "Processor time for one Lua script, or for all scripts of one EXEC; from 10ms to 1h. auto: 60s, but only 2s without "
      "a command. Other writes wait while a script runs."},
@@ -397,8 +406,9 @@ constexpr Setting table[] = {
      "How long a client may take to receive an answer."},
     {"watch-heartbeat", "15s", "duration", for_serve, PUT { return put_timeout(s.changes.heartbeat, v); },
      "How often a watch gets a comment when nothing changes. Choose it shorter than the idle timeout of proxies."},
-    {"store-timeout", "10s", "duration", for_both, PUT { return put_timeout(s.store_timeout, v); },
-     "How long a request may wait for the store. After that the client gets 503 or 504."},
+    {"store-timeout", "auto", "duration", for_both, put_store_timeout,
+     "How long a request may wait for the store. After that the client gets 503, 504 or an error of the Redis port. "
+     "auto: 10s, but 60s for Redis commands, which wait through a failover."},
     {"retention", "24h", "duration", commands(Command::serve, Command::worker, Command::dead_letters),
      PUT { return put_duration(s.purger.retention, v, Milliseconds(1000)); },
      "How long deleted and expired keys are remembered after their last write, so that a delayed copy of an older write cannot restore them. "
@@ -482,6 +492,7 @@ void complete_settings(Settings& settings) {
   settings.writer.store_timeout = settings.store_timeout;
   settings.group_commit.store_timeout = settings.store_timeout;
   settings.worker.store_timeout = settings.store_timeout;
+  settings.postgres.settle_time = settings.redis_store_timeout;
   settings.reader.retention = settings.purger.retention;
   settings.operations.retention = settings.purger.retention;
   settings.worker.retention = settings.purger.retention;

@@ -58,6 +58,7 @@ struct Settings {
   bool leaves_core_to_local_clients = false;  // See ListenerOptions.
   bool redis_allow_flush = false;
   bool redis_pop_at_most_once = false;
+  bool redis_outage_as_restart = false;
   resp::TimeLimits script_time;
   MemoryOptions memory;
   std::vector<MeasuredKey> length_metrics;
@@ -71,7 +72,8 @@ struct Settings {
 
   std::size_t value_bytes_max = 0;  // If it is 0, `complete_settings` chooses it.
   std::size_t listed_collection_bytes_max = limits::value_bytes_default;
-  std::chrono::milliseconds store_timeout{0};  // of a request
+  std::chrono::milliseconds store_timeout{10'000};  // of a request
+  std::chrono::milliseconds redis_store_timeout{60'000};
   StoreKind store = StoreKind::rocksdb;
   std::string cache_url;  // empty: no cache
   std::chrono::milliseconds cache_ttl{0};

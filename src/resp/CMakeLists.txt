@@ -75,6 +75,7 @@ armazem_layer(resp
     session/session.cc
     session/shares.cc
     session/spare_cursors.cc
+    session/store_wait.cc
     session_commands/clients.cc
     session_commands/connection.cc
     session_commands/diagnostics.cc
@@ -103,4 +104,5 @@ armazem_test(resp_test LABEL unit
     pubsub/subscriber_counts_test.cc
     scripts/block_cache_test.cc
     session/multi_test.cc
+    session/store_wait_test.cc
   USES armazem_resp armazem_test_doubles armazem_io)

@@ -243,8 +243,8 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
     account_for(*next, begun, progress);
     if (progress.failed && next == run_) run_ = std::make_shared<Run>();  // The store may still have the old one.
     next = std::move(progress.rest);
-    ending_ = ending_ || progress.was_withdrawn;
-    if (!next || progress.was_withdrawn) break;
+    ending_ = ending_ || progress.closes;
+    if (!next || progress.closes) break;
     out_.send();
     if (progress.awaits_client || !session_.shares.hold_unsent(out_.unsent())) co_await wait_for_client();
     if (session_.shares.turn().over()) co_await others_first(&session_.shares.turn());
@@ -470,9 +470,11 @@ bool Connection::hoards_memory(MonotonicTime now) noexcept {
 void Connection::sweep(MonotonicTime now) {
   count_output();
   if (hoards_memory(now)) return abort();
-  // A client that wants no answers does not send anything again.
+  // A client that wants no answers does not send anything again. One process keeps a client's writes in order, so it
+  // runs those whose client has closed at once.
   const bool has_just_closed = socket_.hung_up() && !std::exchange(has_seen_close_, true);
-  if (has_just_closed && session_.replies != Replies::off) runner_.withdraw_stale_write(now);
+  const bool may_be_overtaken = has_seen_close_ && !session_.services.is_alone;
+  if ((has_just_closed || may_be_overtaken) && session_.replies != Replies::off) runner_.withdraw_stale_write(now);
   if (session_.subscriber) session_.subscriber->sweep();
   blocking_runner_.nudge();
   if (!deliveries_.empty()) deliveries_.presume(arrived_position(), now - hand_over_grace);

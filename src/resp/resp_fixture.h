@@ -34,11 +34,13 @@ inline std::string bulk_of(std::string_view bytes) {
   return answer;
 }
 
-class TestClient {
+class TestClient final : private Outlet {
  public:
   // Both must outlive the client.
   TestClient(const Services& services, test::TestExecutor& executor)
-      : session(services, 1, {}, 0, ending), executor_(executor) {}
+      : session(services, 1, {}, 0, ending), executor_(executor) {
+    session.outlet = this;
+  }
 
   bool ending = false;
   Session session;
@@ -86,7 +88,15 @@ class TestClient {
     co_return true;
   }
 
+  [[nodiscard]] std::string& push_buffer() noexcept override { return pushed_; }
+  std::size_t send_pushed() override { return 0; }
+  void disconnect() override { ending = true; }
+  void end_after_answers() override { ending = true; }
+  [[nodiscard]] std::size_t unsent() const noexcept override { return 0; }
+  [[nodiscard]] bool stays_open() const noexcept override { return !ending; }
+
   test::TestExecutor& executor_;
+  std::string pushed_;
 };
 
 // Takes the whole pool and the reserve.

@@ -70,10 +70,4 @@ Task<Result<void>> delete_keys(Transactor& transactor, std::vector<DeclaredKey> 
   return write_transaction(transactor, std::move(deletion), deadline);
 }
 
-std::string store_error(const Error& error) {
-  if (error.code == ErrorCode::outcome_unknown) return "ERR the command may or may not take effect: " + error.message;
-  const bool lasts = error.code == ErrorCode::data_damaged || error.code == ErrorCode::internal;
-  return (lasts ? "ERR " : "TRYAGAIN ") + error.message;
-}
-
 }  // namespace armazem::resp

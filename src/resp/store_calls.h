@@ -26,8 +26,4 @@ Task<Result<void>> keep_record(Transactor& transactor, Key key, std::string byte
 Task<Result<void>> delete_keys(Transactor& transactor, std::vector<DeclaredKey> keys, ClientTag client,
                                Deadline deadline);
 
-// TRYAGAIN if the command has certainly had no effect and may pass later. Never a reason to close the connection:
-// clients would send the command again, and an INCR would count twice.
-[[nodiscard]] std::string store_error(const Error& error);
-
 }  // namespace armazem::resp

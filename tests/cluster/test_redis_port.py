@@ -18,7 +18,7 @@ from cluster.settings import ROOT
 from support.client import Client
 from support.cluster_view import ClusterView
 from support.metrics import fetch_metrics
-from support.resp import NULL, NULL_ARRAY, Error, RespConnection, encode
+from support.resp import NULL, NULL_ARRAY, RespConnection, encode
 from support.wait import until
 from support.waiting import waiting_clients
 from support.watching import EventStream
@@ -159,19 +159,21 @@ def test_connections_are_spread_and_new_ones_avoid_a_dead_api(started: Started, 
         started.view.heal()
 
 
-def test_without_the_store_commands_get_errors_and_connections_stay(started: Started, key: str) -> None:
-    with started.balanced() as redis:
+def test_without_the_store_commands_wait_and_connections_stay(started: Started, key: str) -> None:
+    with started.balanced() as redis, contextlib.ExitStack() as stack:
         assert redis("GET", key) == NULL
         started.cluster.stop("sql", "rabbitmq")
         try:
             haproxy = started.cluster.components["haproxy"]
             until(lambda: set(haproxy.servers(["resp"]).values()) == {"DOWN"}, 60, "no API to be ready", every=0.2)
-            with started.balanced() as late:
-                answers = [redis("INCR", key), late("INCR", key)]
-            assert all(isinstance(answer, Error) and answer.text.startswith("TRYAGAIN") for answer in answers), answers
+            late = stack.enter_context(started.balanced())
+            assert late("PING") == "PONG"
+            for each in redis, late:
+                each.send(encode("INCR", key))
+            started.cluster.start("sql")
+            assert {redis.read(), late.read()} == {1, 2}
         finally:
             started.view.heal()
-        until(lambda: redis("GET", key) == NULL, 60, "the same connection to work again", every=0.2)
 
 
 def test_the_port_is_turned_off_and_on_and_the_data_stays(started: Started, key: str) -> None:

@@ -119,7 +119,7 @@ def test_a_stop_has_time_to_end():
     for name in ("armazem-api", "armazem-worker"):
         template = pods(found)[name]
         values = {**known, **variables(found, template)}
-        seconds = [int(DURATION.fullmatch(values[key])[1]) for key in ("ARMAZEM_GRACE", "ARMAZEM_STORE_TIMEOUT")]
+        seconds = [int(DURATION.fullmatch(values[key].replace("auto", "10s"))[1]) for key in ("ARMAZEM_GRACE", "ARMAZEM_STORE_TIMEOUT")]
         before = template["spec"]["containers"][0].get("lifecycle", {}).get("preStop", {}).get("sleep", {}).get("seconds", 0)
         assert before + sum(seconds) + 5 <= template["spec"]["terminationGracePeriodSeconds"], name
         assert before or name == "armazem-worker", "new connections come until every proxy has heard of the end"

@@ -67,7 +67,7 @@ def test_a_waiting_write_is_dropped_if_its_client_gives_up(start_server: Start, 
         closing.socket.shutdown(socket.SHUT_WR)
         assert select.select([impatient.socket], [], [], 2 * SCALE)[0] == []
     assert other("SCRIPT", "KILL") == "OK"
-    assert_error(impatient.read(), "TRYAGAIN")
+    assert impatient.socket.recv(1) == b""
     assert (netcat.read(), other("LRANGE", "jobs", 0, -1)) == (1, [b"kept"])
 
 

@@ -14,6 +14,5 @@ data:
   # the connections of all pods must fit into max_connections (operators/postgres.yaml).
   ARMAZEM_THREADS: "2"
   # Without ARMAZEM_TRUSTED_PROXIES, all clients without an API key count as one. overlays/example sets it.
-  # terminationGracePeriodSeconds includes both.
+  # terminationGracePeriodSeconds includes it.
   ARMAZEM_GRACE: 15s
-  ARMAZEM_STORE_TIMEOUT: 10s

@@ -8,7 +8,7 @@
 //
 // Retries: serialization failures, lost connections and servers that shut down are retried until the deadline, which is
 // noticed up to 50 ms late. After an unanswered COMMIT the store finds out what became of it (write_batch.cc); if the
-// deadline comes first, the answer is outcome_unknown. Before any COMMIT was sent it is deadline_exceeded.
+// deadline and `settle_time` come first, the answer is outcome_unknown. Before any COMMIT it is deadline_exceeded.
 //
 // Reads come only from a server that has proved to be the primary still (primary_check.h).
 //
@@ -50,6 +50,8 @@ struct PostgresOptions {
   // Calls that wait for a connection, per loop, reads and writes apart. Further calls are refused as overloaded.
   std::size_t waiters_max = 4096;
   std::chrono::milliseconds connect_timeout{3000};
+  // A batch with transactions whose COMMIT was not answered may take this long to find out, even beyond its deadline.
+  std::chrono::milliseconds settle_time{0};
   bool confirms_reads = false;  // A standby confirms every round of reads; see primary_check.h.
   // Without a notification, the feed reads the change log after this time.
   std::chrono::milliseconds feed_poll_interval{50};

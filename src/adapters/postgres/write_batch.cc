@@ -186,7 +186,7 @@ class PostgresStore::BatchWriter {
       const NextStep next = co_await attempt(part);
       if (next != NextStep::repeat) co_return next;
       store_.transactions_[TransactionEnd::retried].add();
-      if (attempts == write_attempts_max) {
+      if (attempts >= write_attempts_max && MonotonicClock::now() >= settles_until_) {
         co_return give_up({ErrorCode::overloaded, "the database rolled the transaction back " +
                                                       std::to_string(attempts) + " times: " + error_.message});
       }
@@ -206,7 +206,8 @@ class PostgresStore::BatchWriter {
     if (!lease) {
       error_ = lease.error();
       // Only a later attempt can tell what became of an unanswered COMMIT, and the connection may come back.
-      const bool tries_again = maybe_committed_ && error_.code == ErrorCode::unavailable && !pool_.closing;
+      const bool tries_again =
+          (maybe_committed_ || some_committed_) && error_.code == ErrorCode::unavailable && !pool_.closing;
       co_return tries_again ? NextStep::repeat : give_up(lease.error());
     }
     const MonotonicTime begin = MonotonicClock::now();
@@ -418,6 +419,7 @@ class PostgresStore::BatchWriter {
     }
     if (maybe_committed && step_->has_transactions() && !std::exchange(in_doubt_, true)) {
       maybe_committed_before_ = maybe_committed_;
+      allow_settling();
     }
     maybe_committed_ = maybe_committed_ || maybe_committed;
     if (maybe_committed) store_.commits_ambiguous_.add();
@@ -451,6 +453,7 @@ class PostgresStore::BatchWriter {
     }
     step_->return_records(result_);
     some_committed_ = true;
+    if (!batch_.transactions.empty()) allow_settling();
     return NextStep::done;
   }
 
@@ -491,6 +494,12 @@ class PostgresStore::BatchWriter {
     }
   }
 
+  // From now on a failure is an unknown outcome, and the caller must not repeat a transaction.
+  void allow_settling() {
+    settles_until_ = begun_ + store_.options_.settle_time;
+    deadline_ = Deadline::at(std::max(deadline_.time(), settles_until_));
+  }
+
   NextStep give_up(Error error) {
     error_ = std::move(error);
     if (maybe_committed_ || some_committed_) error_.code = ErrorCode::outcome_unknown;
@@ -501,7 +510,9 @@ class PostgresStore::BatchWriter {
   PgPool& pool_;
   const Batch batch_;
   const ApplyGuard guard_;
-  const Deadline deadline_;
+  Deadline deadline_;
+  const MonotonicTime begun_ = MonotonicClock::now();
+  MonotonicTime settles_until_ = begun_;
   std::vector<std::uint32_t> order_ = order_of(batch_);
   BatchResult result_{batch_};
   std::vector<Key> expected_;  // Earlier attempts at this part have opened these keys.

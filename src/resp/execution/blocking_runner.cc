@@ -196,6 +196,7 @@ Task<BlockingRunner::Try> BlockingRunner::run_try(std::shared_ptr<Run>& run, con
     run = copy_of_command(*run);
     const bool lasts = failure == ErrorCode::data_damaged || failure == ErrorCode::internal;
     tried.may_be_repeated = !lasts && (!is_unknown || hand_over != nullptr);
+    if (tried.finished.progress.closes) tried.finished.answer.reset();
   } else {
     if (!answer.starts_with('-')) tried.outcome = std::move(blocking->outcome);
     if (only_looks && !tried.outcome.waits) tried.outcome.needs_write_step = true;

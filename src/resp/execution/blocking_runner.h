@@ -27,7 +27,7 @@ class BlockingRunner {
   enum class Interruption : std::uint8_t { none, server_stops, client_is_gone };
 
   struct Finished {
-    std::optional<std::string> answer;  // There is none if the client is gone.
+    std::optional<std::string> answer;  // There is none if the connection must close.
     std::optional<HandOver::EntryId> entry = {};  // The caller must confirm it or give it back.
     Runner::Progress progress = {};  // It is that of the last try.
     std::chrono::nanoseconds busy{0};  // The last try has taken this time.

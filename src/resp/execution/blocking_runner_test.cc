@@ -80,10 +80,11 @@ TEST_F(BlockingRunnerTest, AWaitGoesOnWhileTheStoreIsDown) {
   EXPECT_EQ(end().answer, popped("job"));
 }
 
-TEST_F(BlockingRunnerTest, AFirstTryReportsThatTheStoreIsDown) {
+TEST_F(BlockingRunnerTest, AFirstTryWaitsForTheStoreToo) {
+  other_.ask("rpush queue job");
   store_.fail_next(1, {ErrorCode::unavailable, "down"});
   begin("blpop queue 0");
-  EXPECT_EQ(end().answer, "-TRYAGAIN down\r\n");
+  EXPECT_EQ(end().answer, popped("job"));
 }
 
 TEST_F(BlockingRunnerTest, APopWithAnUnknownOutcomeIsUndone) {

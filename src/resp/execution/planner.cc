@@ -8,7 +8,7 @@
 #include "resp/permissions.h"
 #include "resp/protocol/words.h"
 #include "resp/scripts/interpreter.h"
-#include "resp/store_calls.h"
+#include "resp/session/store_wait.h"
 #include "server/limit_refusals.h"
 
 namespace armazem::resp {
@@ -97,7 +97,7 @@ Task<void> Planner::plan_exclusive(Request request, Run& run) {
   Script given{sha_of(command, arguments), {}};
   Result<ScriptStore::Found> found;
   if (command.has(flags::names_script)) {
-    found = co_await scripts.find(owner, std::move(given.sha), session_.deadline());
+    found = co_await call_store(session_, [&](Deadline until) { return scripts.find(owner, given.sha, until); });
   } else {
     given.source = arguments[1];
     if (const auto error = compile_error(owner, given, session_.shares.turn()))
@@ -106,9 +106,9 @@ Task<void> Planner::plan_exclusive(Request request, Run& run) {
     if (!command.writes() && session_.services.running_scripts->delay_writes()) {
       co_return accept({&command, std::move(request), std::make_shared<Script>(std::move(given))}, run);
     }
-    found = co_await scripts.add(owner, std::move(given), session_.deadline());
+    found = co_await call_store(session_, [&](Deadline until) { return scripts.add(owner, given, until); });
   }
-  if (!found) co_return refuse(&command, store_error(found.error()), run);
+  if (!found) co_return refuse(&command, store_error(session_, found.error()), run);
   if (!*found) co_return accept({&command, {}, nullptr, "NOSCRIPT No matching script. Please use EVAL."}, run);
   accept({&command, std::move(request), std::move(*found)}, run);
 }

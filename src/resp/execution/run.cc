@@ -27,7 +27,8 @@ void Run::run(TransactionView& view) {
   lookups = {};
   steps_done = 0;
   meter.begin_pass();
-  if (steps_begun == 0 && is_withdrawn) return;
+  was_skipped = is_withdrawn && !meter.long_script_begun();
+  if (was_skipped) return;
   const std::size_t prefetched = writes() ? std::min(steps.size(), steps_kept) : 0;
   for (std::size_t i = 0; i < prefetched; ++i) steps[i].request.prefetch();
   for (std::size_t first_key = 0; steps_done < steps.size(); steps_done = end_of_unit(steps_done)) {

@@ -60,7 +60,8 @@ class Run final : public Transaction {
   // Earlier passes of this attempt have begun these steps, so the end of the turn does not stop them.
   std::size_t steps_begun = 0;
 
-  // The connection sets this while the store has the run. If it has not begun by then, it never does.
+  // The connection sets this while the store has the run. No further pass begins then, except of a long script:
+  // that would never finish for a client with a short timeout.
   std::atomic<bool> is_withdrawn{false};
 
   void run(TransactionView& view) override;
@@ -83,6 +84,7 @@ class Run final : public Transaction {
     std::size_t misses = 0;
   };
   Lookups lookups;
+  bool was_skipped = false;  // It was withdrawn in time.
   std::string answers;
   std::size_t steps_done = 0;  // If it is 0, the meter says why.
 

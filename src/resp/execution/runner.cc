@@ -7,7 +7,6 @@
 #include "core/text.h"
 #include "io/log.h"
 #include "resp/pubsub/broker.h"
-#include "resp/store_calls.h"
 #include "server/limit_refusals.h"
 
 namespace armazem::resp {
@@ -74,23 +73,27 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     co_await session_.services.broker->pause_publisher();
     progress.waited = true;
   }
+  std::optional<StoreWait> store_wait;
   for (bool repeats = true; repeats;) {
-    Task<RunDone> attempting = attempt(run, unsent);
+    if (!store_wait) store_wait.emplace(session_);
+    Task<RunDone> attempting = attempt(run, unsent, store_wait->deadline());
     progress.waited = progress.waited || !attempting.ready();
     submitted_ = run.get();
     if (!attempting.ready() && !submitted_at_) submitted_at_ = MonotonicClock::now();
     RunDone done = co_await std::move(attempting);
     submitted_ = nullptr;
-    progress.was_withdrawn = done && run->is_withdrawn && run->steps_begun == 0;
-    if (progress.was_withdrawn)
-      done = fail(ErrorCode::deadline_exceeded, "the client has closed while its write waited");
+    if (done && run->was_skipped) done = fail(ErrorCode::deadline_exceeded, "the client has closed");
     if (!done) {
-      run->refuse(store_error(done.error()), out);
-      session_.shares.leave_command_memory();
+      progress.waited = true;
+      repeats = co_await pause_after(done.error().code, *run, *store_wait);
+      if (repeats) continue;
       progress.failed = true;
       progress.failure = done.error().code;
+      progress.closes = closes_at(session_, done.error().code);
+      if (!progress.closes) run->refuse(store_error(session_, done.error()), out);
       co_return progress;
     }
+    store_wait.reset();
     if (!run->is_large && !run->writes()) session_.shares.turn().spend(run->meter.script_time());
     const AttemptResult result = result_of(*run, *done, unsent);
     if (!result.has_answers) free_buffer(run->answers);
@@ -129,13 +132,26 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
   co_return progress;
 }
 
+Task<bool> Runner::pause_after(ErrorCode failure, Run& run, StoreWait& store_wait) {
+  if (failure == ErrorCode::outcome_unknown) {
+    run.is_withdrawn = true;  // The store still has it, with its memory.
+    session_.shares.leave_command_memory();
+    return Task<bool>(false);
+  }
+  free_buffer(run.answers);
+  run.shares->command.release();
+  // A command that already waits for its keys keeps its own timeout.
+  if (run.blocking && run.blocking->kept) return Task<bool>(false);
+  return store_wait.pause_after(failure);
+}
+
 void Runner::withdraw_stale_write(MonotonicTime now) noexcept {
   if (submitted_ != nullptr && submitted_->writes() && now - submitted_at_.value_or(now) >= client_timeout_min) {
     submitted_->is_withdrawn = true;
   }
 }
 
-Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsent) {
+Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsent, Deadline deadline) {
   const Services& services = session_.services;
   const ApiKey* const api_key = session_.identity.api_key();
   const bool writes = run->writes();
@@ -144,6 +160,7 @@ Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsen
   run->notified = services.broker->notifications().notified();
   run->client = tag_of(session_.shares.client().get());
   run->steps_begun = 0;
+  run->was_skipped = false;
   run->is_withdrawn.store(false, std::memory_order_relaxed);
   const CostLimits limits{
       .is_large = run->is_large,
@@ -157,17 +174,20 @@ Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsen
   if (run->is_large && writes) loaded_bytes = bytes_of_slots(*run);
   if (!run->is_large && !writes && !run->keys.empty()) loaded_bytes = read_bytes_;
   if (!run->meter.begin_attempt(limits, loaded_bytes)) return Task<RunDone>(Transactor::Done::reads_too_much);
-  return run->is_large ? attempt_large(run) : submit(run);
+  return run->is_large ? attempt_large(run, deadline) : submit(run, deadline);
 }
 
-Task<RunDone> Runner::attempt_large(std::shared_ptr<Run> run) {
+Task<RunDone> Runner::attempt_large(std::shared_ptr<Run> run, Deadline deadline) {
   run->large_bytes_max = session_.services.memory.max();
   const Script* const script = first_script(*run);
   const RunningScripts::Entry killable(*session_.services.running_scripts, session_.identity.owner(), run->meter,
                                        run->writes());
   std::optional<Line::Places> place;
-  if (script != nullptr && !run->writes()) co_await place.emplace(session_.shares.client()->reading_scripts, 1).free();
-  RunDone done = co_await submit(run);
+  if (script != nullptr && !run->writes()) {
+    co_await place.emplace(session_.shares.client()->reading_scripts, 1).free();
+    deadline = session_.deadline();
+  }
+  RunDone done = co_await submit(run, deadline);
   if (!done) run->meter.interrupt();
   if (!done || script == nullptr || !run->writes()) co_return done;
   const MonotonicTime now = MonotonicClock::now();
@@ -181,9 +201,8 @@ Task<RunDone> Runner::attempt_large(std::shared_ptr<Run> run) {
 }
 
 // A read of the embedded store waits for a large transaction if that may renew one of its keys.
-Task<RunDone> Runner::submit(const std::shared_ptr<Run>& run) {
+Task<RunDone> Runner::submit(const std::shared_ptr<Run>& run, Deadline deadline) {
   Transactor& transactor = session_.services.transactor;
-  Deadline deadline = session_.deadline();
   if (run->writes()) return transactor.write(run, deadline, transactor.large_extra_time());
   if (run->is_large || session_.services.is_alone)
     deadline = Deadline::after(deadline.time(), transactor.large_extra_time());

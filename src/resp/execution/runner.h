@@ -12,7 +12,7 @@
 
 #include "resp/execution/next_attempt.h"
 #include "resp/execution/run.h"
-#include "resp/session/session.h"
+#include "resp/session/store_wait.h"
 
 namespace armazem::resp {
 
@@ -26,7 +26,7 @@ class Runner {
     bool waited = false;  // others had the loop meanwhile
     bool failed = false;  // the store did
     std::optional<ErrorCode> failure = {};  // It says why.
-    bool was_withdrawn = false;  // No later command of the connection may run.
+    bool closes = false;  // There is no answer, and no later command of the connection may run.
     bool awaits_client = false;  // `rest` has no memory until the client has taken the earlier answers
   };
   // Answers the first steps, usually all, into `out`, and leaves only these in `run`. After `failed`, the store may
@@ -45,9 +45,11 @@ class Runner {
   void withdraw_stale_write(MonotonicTime now) noexcept;
 
  private:
-  Task<Result<Transactor::Done>> attempt(const std::shared_ptr<Run>& run, std::size_t unsent);
-  Task<Result<Transactor::Done>> attempt_large(std::shared_ptr<Run> run);
-  Task<Result<Transactor::Done>> submit(const std::shared_ptr<Run>& run);
+  Task<Result<Transactor::Done>> attempt(const std::shared_ptr<Run>& run, std::size_t unsent, Deadline deadline);
+  Task<Result<Transactor::Done>> attempt_large(std::shared_ptr<Run> run, Deadline deadline);
+  Task<Result<Transactor::Done>> submit(const std::shared_ptr<Run>& run, Deadline deadline);
+  // Returns true when the attempt is to be repeated.
+  Task<bool> pause_after(ErrorCode failure, Run& run, StoreWait& store_wait);
   [[nodiscard]] AttemptResult result_of(const Run& run, Transactor::Done done, std::size_t unsent) const noexcept;
   Task<bool> wait_for_memory(CostMeter::Shortage shortage);
   void take_answers(Run& run, std::string& out);

@@ -121,10 +121,10 @@ TEST_F(RunnerTest, WhatCanNeverFitIsRefusedWithoutAnEffectAndCounted) {
 }
 
 TEST_F(RunnerTest, WhenTheStoreFailsEachUnitGetsOneError) {
-  store_.fail_next(1, {ErrorCode::unavailable, "down"});
+  store_.fail_next(1, {ErrorCode::storage_full, "full"});
   std::string out;
   EXPECT_TRUE(client_.advance(client_.plan_all({"INCR n", "MULTI", "INCR n", "INCR n", "EXEC"}), out).failed);
-  EXPECT_EQ(out, "-TRYAGAIN down\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n-TRYAGAIN down\r\n");
+  EXPECT_EQ(out, "-TRYAGAIN full\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n-TRYAGAIN full\r\n");
   EXPECT_EQ(client_.ask("EXISTS n"), ":0\r\n");
 }
 

@@ -55,8 +55,8 @@ TEST_F(MultiTest, AKeyThatCameAndWentHasChanged) {
 }
 
 TEST_F(MultiTest, AWatchThatFailsMakesExecFailUntilUnwatch) {
-  store_.fail_next(2, {ErrorCode::unavailable, "down"});
-  EXPECT_EQ(client_.ask("WATCH a"), "-TRYAGAIN down\r\n");
+  store_.fail_next(2, {ErrorCode::data_damaged, "damaged"});
+  EXPECT_EQ(client_.ask("WATCH a"), "-ERR damaged\r\n");
   EXPECT_EQ(client_.ask_in_turn({"MULTI", "EXEC"}), exec_failed);
   EXPECT_EQ(client_.ask_in_turn({"WATCH a", "UNWATCH", "MULTI", "EXEC"}), "*0\r\n");
 }

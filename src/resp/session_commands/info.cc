@@ -237,7 +237,8 @@ Task<void> count_keys_for_info(Session& session, Arguments arguments) {
   KeyCensus& census = session.services.introspection->census;
   const bool needs_counts =
       names_section(arguments, "keyspace") || (asks_for_default(arguments) && !census.is_recent());
-  if (needs_counts && may_see_figures(reader_of(session))) co_await census.refresh(session.deadline());
+  const Deadline deadline = Deadline::after(MonotonicClock::now(), session.services.transactor.store_timeout());
+  if (needs_counts && may_see_figures(reader_of(session))) co_await census.refresh(deadline);
 }
 
 std::string info_sections_text(const InfoReader& reader, Arguments arguments) {

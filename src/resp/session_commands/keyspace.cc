@@ -19,6 +19,7 @@
 #include "resp/permissions.h"
 #include "resp/scripts/key_listing.h"
 #include "resp/session/session.h"
+#include "resp/session/store_wait.h"
 #include "resp/store_calls.h"
 #include "server/limit_refusals.h"
 
@@ -49,11 +50,12 @@ class KeyPages {
     std::size_t value_bytes = 0;
   };
   // Those of the next page that match.
-  Task<Result<std::vector<Found>>> next(std::string_view pattern, Deadline deadline) {
+  Task<Result<std::vector<Found>>> next(std::string_view pattern) {
     if (ended()) co_return std::vector<Found>();
     Line::Places place(session_.shares.client()->list_pages, 1);
     co_await place.free();
-    Result<ListPage> page = co_await session_.services.lister.page(request_, deadline);
+    Result<ListPage> page =
+        co_await call_store(session_, [&](Deadline until) { return session_.services.lister.page(request_, until); });
     if (!page) co_return fail(std::move(page.error()));
     go_on_after(std::move(page->next_after).value_or(end_of(request_.prefix)));
     std::vector<Found> found;
@@ -101,22 +103,24 @@ class KeyPages {
 // ---- SCAN
 
 // nullopt: the server did not give this cursor, or it has expired.
-Task<Result<std::optional<std::string>>> position_of(Session& session, std::uint64_t cursor, Deadline deadline) {
+Task<Result<std::optional<std::string>>> position_of(Session& session, std::uint64_t cursor) {
   std::vector<DeclaredKey> key{{cursor_key(session.identity.owner(), cursor), true}};
   std::optional<std::string> position = session.services.spare_cursors->find(key.front().key);
   if (position) co_return position;
-  Result<std::vector<Observation>> seen = co_await observe(session.services.transactor, std::move(key), deadline);
+  Result<std::vector<Observation>> seen =
+      co_await call_store(session, [&](Deadline until) { return observe(session.services.transactor, key, until); });
   if (!seen) co_return fail(std::move(seen.error()));
   if (seen->front().live) position = std::move(seen->front().bytes);
   co_return position;
 }
 
 // SCAN only reads, so it must go on while the store refuses or delays writes.
-Task<void> keep_cursor(Session& session, std::uint64_t cursor, std::string position, Deadline deadline) {
+Task<void> keep_cursor(Session& session, std::uint64_t cursor, std::string position) {
   const Key key = cursor_key(session.identity.owner(), cursor);
   if (session.services.running_scripts->delay_writes())
     co_return session.services.spare_cursors->keep(key, std::move(position));
-  const Result<void> kept = co_await keep_record(session.services.transactor, key, position, cursor_life, deadline);
+  const Result<void> kept =
+      co_await keep_record(session.services.transactor, key, position, cursor_life, session.deadline());
   if (!kept) session.services.spare_cursors->keep(key, std::move(position));
 }
 
@@ -126,20 +130,19 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   const std::optional<ScanOptions> options = parse_scan_options(arguments.subspan(2), Scanned::keys, reply);
   if (!options) co_return;
   if (!session.identity.may_somewhere(Right::read, "scan")) co_return reply.error(no_permission_for_key);
-  const Deadline deadline = session.deadline();
   std::string after;
   if (*given != 0) {
-    const Result<std::optional<std::string>> known = co_await position_of(session, *given, deadline);
-    if (!known) co_return reply.error(store_error(known.error()));
+    const Result<std::optional<std::string>> known = co_await position_of(session, *given);
+    if (!known) co_return reply.error(store_error(session, known.error()));
     const std::optional<std::string>& position = *known;
     if (!position) co_return reply.error("ERR invalid cursor");
     after = *position;
   }
   KeyPages pages(session, session.database, needs::sight, literal_beginning(options->pattern), std::move(after));
-  auto found = co_await pages.next(options->pattern, deadline);
-  if (!found) co_return reply.error(store_error(found.error()));
+  auto found = co_await pages.next(options->pattern);
+  if (!found) co_return reply.error(store_error(session, found.error()));
   const std::uint64_t cursor = pages.ended() ? 0 : cursor_at(pages.position());
-  if (cursor != 0) co_await keep_cursor(session, cursor, pages.position(), deadline);
+  if (cursor != 0) co_await keep_cursor(session, cursor, pages.position());
   std::erase_if(*found,
                 [&](const KeyPages::Found& one) { return options->type && options->type != row_of(one.shape).name; });
   reply.array(2);
@@ -150,21 +153,21 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
 
 // ---- KEYS and DBSIZE
 
-// Each page has its own deadline. After that of the first, a walk goes on only while the client waits for it.
-bool is_abandoned(Session& session, Deadline of_first_page) {
-  return of_first_page.expired(MonotonicClock::now()) && !session.outlet->stays_open();
+// A long walk goes on only while the client waits for it.
+bool is_abandoned(Session& session, MonotonicTime begun) {
+  return MonotonicClock::now() - begun >= session.services.transactor.store_timeout() && !session.outlet->stays_open();
 }
 
 Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
   if (!is_usable_pattern(arguments[1], reply)) co_return;
   if (!session.identity.may_somewhere(Right::read, "keys")) co_return reply.error(no_permission_for_key);
-  const Deadline deadline = session.deadline();
+  const MonotonicTime begun = MonotonicClock::now();
   std::string names;  // Each has its length before it.
   std::size_t count = 0;
   for (KeyPages pages(session, session.database, needs::sight, literal_beginning(arguments[1])); !pages.ended();) {
-    auto found = co_await pages.next(arguments[1], session.deadline());
-    if (!found) co_return reply.error(store_error(found.error()));
-    if (is_abandoned(session, deadline) || !session.shares.hold_answer(2 * names.size() + count * bulk_frame_bytes)) {
+    auto found = co_await pages.next(arguments[1]);
+    if (!found) co_return reply.error(store_error(session, found.error()));
+    if (is_abandoned(session, begun) || !session.shares.hold_answer(2 * names.size() + count * bulk_frame_bytes)) {
       co_return reply.error(
           note_refusal("ERR too many keys for KEYS within --memory-budget or --answer-bytes; use SCAN"));
     }
@@ -177,14 +180,14 @@ Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
 
 Task<void> dbsize(Session& session, Arguments /*arguments*/, Reply& reply) {
   if (!session.identity.may_somewhere(Right::read, "dbsize")) co_return reply.error(no_permission_for_key);
-  const Deadline deadline = session.deadline();
+  const MonotonicTime begun = MonotonicClock::now();
   std::uint64_t count = 0;
   for (KeyPages pages(session, session.database, needs::sight, ""); !pages.ended();) {
-    if (is_abandoned(session, deadline)) {
+    if (is_abandoned(session, begun)) {
       co_return reply.error("ERR too many keys to count in time; there are at least " + std::to_string(count));
     }
-    const auto found = co_await pages.next("*", session.deadline());
-    if (!found) co_return reply.error(store_error(found.error()));
+    const auto found = co_await pages.next("*");
+    if (!found) co_return reply.error(store_error(session, found.error()));
     count += found->size();
   }
   reply.integer(count);
@@ -207,7 +210,6 @@ std::string leap_from(std::string key, std::minstd_rand& random) {
 Task<void> randomkey(Session& session, Arguments /*arguments*/, Reply& reply) {
   if (!session.identity.may_somewhere(Right::read, "randomkey")) co_return reply.error(no_permission_for_key);
   constexpr int pages_max = 6;
-  const Deadline deadline = session.deadline();
   std::minstd_rand random(std::random_device{}());
   std::optional<std::string> drawn;
   std::size_t seen = 0;
@@ -215,8 +217,8 @@ Task<void> randomkey(Session& session, Arguments /*arguments*/, Reply& reply) {
   std::string last_key;
   for (int page = 0; page < pages_max; page += drawn ? 1 : 0) {
     KeyPages pages(session, session.database, needs::sight, "", position);
-    auto found = co_await pages.next("*", deadline);
-    if (!found) co_return reply.error(store_error(found.error()));
+    auto found = co_await pages.next("*");
+    if (!found) co_return reply.error(store_error(session, found.error()));
     for (KeyPages::Found& one : *found) {
       if (random() % ++seen == 0) drawn = std::move(one.name);
     }
@@ -243,13 +245,14 @@ std::vector<DeclaredKey> take_doomed_keys(std::span<KeyPages::Found>& found) {
 
 Task<Result<void>> empty_database(Session& session, int database) {
   for (KeyPages pages(session, database, needs::removal, ""); !pages.ended();) {
-    auto found = co_await pages.next("*", session.deadline());
+    auto found = co_await pages.next("*");
     if (!found) co_return fail(std::move(found.error()));
     for (std::span<KeyPages::Found> rest = *found; !rest.empty();) {
       std::vector<DeclaredKey> doomed = take_doomed_keys(rest);
       co_await session.shares.pay_for(doomed.size());
-      const Result<void> deleted = co_await delete_keys(session.services.transactor, std::move(doomed),
-                                                        tag_of(session.shares.client().get()), session.deadline());
+      const Result<void> deleted = co_await call_store(session, [&](Deadline until) {
+        return delete_keys(session.services.transactor, doomed, tag_of(session.shares.client().get()), until);
+      });
       if (!deleted) co_return deleted;
     }
   }

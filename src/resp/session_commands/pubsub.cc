@@ -17,7 +17,7 @@
 #include "resp/protocol/words.h"
 #include "resp/pubsub/broker.h"
 #include "resp/pubsub/subscriber.h"
-#include "resp/store_calls.h"
+#include "resp/session/store_wait.h"
 #include "server/limit_refusals.h"
 
 namespace armazem::resp {
@@ -83,11 +83,12 @@ Task<void> subscribe(Session& session, Arguments arguments, Reply& reply) {
   if (!session.subscriber) session.subscriber = std::make_shared<Subscriber>(session);
   co_await session.subscriber->wait_for_memory(kind, arguments.subspan(1));
   const Deadline deadline = session.deadline();
-  const Result<void> listening = co_await session.services.feed.ready(deadline);
+  const Result<void> listening =
+      co_await call_store(session, [&](Deadline until) { return session.services.feed.ready(until); });
   co_await broker.catch_up(session.shares.loop_index());
   const MonotonicTime begun = MonotonicClock::now();
-  const std::optional<std::string> error =
-      listening ? session.subscriber->subscribe(kind, arguments.subspan(1), word) : store_error(listening.error());
+  const std::optional<std::string> error = listening ? session.subscriber->subscribe(kind, arguments.subspan(1), word)
+                                                     : store_error(session, listening.error());
   session.shares.turn().spend(MonotonicClock::now() - begun);
   if (error) {
     leave_if_empty(session);
@@ -125,9 +126,9 @@ template <SubscriptionKind kind>
 Task<void> pubsub_numsub(Session& session, Arguments arguments, Reply& reply) {
   const Arguments channels = arguments.subspan(2);
   if (!check_subscriptions(session, kind, channels, "pubsub", reply)) co_return;
-  const Result<std::vector<std::uint64_t>> counts =
-      co_await session.services.broker->counts().count(kind, channels, session.deadline());
-  if (!counts) co_return reply.error(store_error(counts.error()));
+  const Result<std::vector<std::uint64_t>> counts = co_await call_store(
+      session, [&](Deadline until) { return session.services.broker->counts().count(kind, channels, until); });
+  if (!counts) co_return reply.error(store_error(session, counts.error()));
   reply.array(2 * channels.size());
   for (std::size_t i = 0; i < channels.size(); ++i) {
     reply.bulk(channels[i]);
@@ -145,8 +146,9 @@ Task<void> pubsub_channels(Session& session, Arguments arguments, Reply& reply) 
   if (!is_usable_pattern(pattern, reply)) co_return;
   if (!session.identity.may_somewhere(Right::read, "pubsub")) co_return reply.error(no_permission_for_channel);
   const Deadline deadline = session.deadline();
-  Result<std::vector<std::string>> names = co_await session.services.broker->counts().list(kind, deadline);
-  if (!names) co_return reply.error(store_error(names.error()));
+  Result<std::vector<std::string>> names =
+      co_await call_store(session, [&](Deadline until) { return session.services.broker->counts().list(kind, until); });
+  if (!names) co_return reply.error(store_error(session, names.error()));
   spend_turn_on_names(session, names->size());
   std::vector<std::string> shown;
   std::size_t work = 0;
@@ -167,9 +169,10 @@ Task<void> pubsub_channels(Session& session, Arguments arguments, Reply& reply) 
 
 Task<void> pubsub_numpat(Session& session, Arguments /*arguments*/, Reply& reply) {
   if (!session.identity.may_somewhere(Right::read, "pubsub")) co_return reply.error(no_permission_for_channel);
-  const Result<std::vector<std::string>> patterns =
-      co_await session.services.broker->counts().list(SubscriptionKind::pattern, session.deadline());
-  if (!patterns) co_return reply.error(store_error(patterns.error()));
+  const Result<std::vector<std::string>> patterns = co_await call_store(session, [&](Deadline until) {
+    return session.services.broker->counts().list(SubscriptionKind::pattern, until);
+  });
+  if (!patterns) co_return reply.error(store_error(session, patterns.error()));
   spend_turn_on_names(session, patterns->size());
   reply.integer(patterns->size());
 }

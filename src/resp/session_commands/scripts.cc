@@ -10,7 +10,7 @@
 #include "resp/protocol/words.h"
 #include "resp/scripts/interpreter.h"
 #include "resp/session/session.h"
-#include "resp/store_calls.h"
+#include "resp/session/store_wait.h"
 #include "server/limit_refusals.h"
 
 namespace armazem::resp {
@@ -34,12 +34,13 @@ void eval(Call& call) {
 }
 
 Task<void> script_load(Session& session, Arguments arguments, Reply& reply) {
-  Script script{sha1_text(arguments[2]), std::string(arguments[2])};
+  const Script script{sha1_text(arguments[2]), std::string(arguments[2])};
   if (const auto error = compile_error(session.identity.owner(), script, session.shares.turn()))
     co_return reply.error(*error);
-  const Result<ScriptStore::Found> added = co_await session.services.scripts.add(std::string(session.identity.owner()),
-                                                                                 std::move(script), session.deadline());
-  added ? reply.bulk((*added)->sha) : reply.error(store_error(added.error()));
+  const Result<ScriptStore::Found> added = co_await call_store(session, [&](Deadline until) {
+    return session.services.scripts.add(std::string(session.identity.owner()), script, until);
+  });
+  added ? reply.bulk((*added)->sha) : reply.error(store_error(session, added.error()));
 }
 
 Task<void> script_exists(Session& session, Arguments arguments, Reply& reply) {
@@ -48,12 +49,12 @@ Task<void> script_exists(Session& session, Arguments arguments, Reply& reply) {
     co_return reply.error(
         note_refusal("ERR one command may ask for " + std::to_string(scripts_asked_max) + " scripts"));
   }
-  const Deadline deadline = session.deadline();
   std::vector<bool> known;
   for (const std::string_view sha : digests) {
-    const Result<ScriptStore::Found> found =
-        co_await session.services.scripts.find(std::string(session.identity.owner()), in_lower_case(sha), deadline);
-    if (!found) co_return reply.error(store_error(found.error()));
+    const Result<ScriptStore::Found> found = co_await call_store(session, [&](Deadline until) {
+      return session.services.scripts.find(std::string(session.identity.owner()), in_lower_case(sha), until);
+    });
+    if (!found) co_return reply.error(store_error(session, found.error()));
     known.push_back(*found != nullptr);
   }
   reply.array(known.size());
@@ -62,9 +63,10 @@ Task<void> script_exists(Session& session, Arguments arguments, Reply& reply) {
 
 Task<void> script_flush(Session& session, Arguments arguments, Reply& reply) {
   if (!has_only_flush_mode(arguments, 2)) co_return reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
-  const Result<void> flushed =
-      co_await session.services.scripts.flush(std::string(session.identity.owner()), session.deadline());
-  flushed ? reply.ok() : reply.error(store_error(flushed.error()));
+  const Result<void> flushed = co_await call_store(session, [&](Deadline until) {
+    return session.services.scripts.flush(std::string(session.identity.owner()), until);
+  });
+  flushed ? reply.ok() : reply.error(store_error(session, flushed.error()));
 }
 
 // Unlike Redis, it also ends a script that has written, because the writes can be undone.
@@ -77,7 +79,7 @@ Task<void> script_kill(Session& session, Arguments /*arguments*/, Reply& reply) 
   if (!*killed && !services.is_alone) {
     killed = co_await RunningScripts::kill_elsewhere(services.transactor, std::move(owner), session.deadline());
   }
-  if (!killed) co_return reply.error(store_error(killed.error()));
+  if (!killed) co_return reply.error(store_error(session, killed.error()));
   if (!*killed) co_return reply.error("NOTBUSY No scripts in execution right now.");
   session.identity.log_operation("script kill");
   reply.ok();

@@ -16,7 +16,7 @@
 #include "resp/protocol/words.h"
 #include "resp/pubsub/broker.h"
 #include "resp/session/session.h"
-#include "resp/store_calls.h"
+#include "resp/session/store_wait.h"
 
 namespace armazem::resp {
 namespace {
@@ -76,8 +76,9 @@ Task<void> config_set(Session& session, Arguments arguments, Reply& reply) {
     co_return reply.error(no_permission_for_command("config|set", "'admin'"));
   }
   session.identity.log_operation("config set");
-  const Result<bool> changed = co_await setting.change(*classes, session.deadline());
-  if (!changed) co_return reply.error(store_error(changed.error()));
+  const Result<bool> changed =
+      co_await call_store(session, [&](Deadline until) { return setting.change(*classes, until); });
+  if (!changed) co_return reply.error(store_error(session, changed.error()));
   *changed ? reply.ok() : reply.error(upgrade_before_messages);
 }
 

@@ -5,6 +5,7 @@
 #include "resp/commands/command.h"
 #include "resp/permissions.h"
 #include "resp/session/session.h"
+#include "resp/session/store_wait.h"
 #include "resp/store_calls.h"
 
 namespace armazem::resp {
@@ -42,8 +43,9 @@ Task<std::optional<std::string>> add_watches(Session& session, Arguments names) 
     keys.push_back({session.key_of(name), false});
   }
   const MonotonicTime since = MonotonicClock::now();
-  const Result<std::vector<Observation>> seen = co_await observe(session.services.transactor, keys, session.deadline());
-  if (!seen) co_return store_error(seen.error());
+  const Result<std::vector<Observation>> seen =
+      co_await call_store(session, [&](Deadline until) { return observe(session.services.transactor, keys, until); });
+  if (!seen) co_return store_error(session, seen.error());
   const MonotonicTime observed = MonotonicClock::now();
   for (std::size_t i = 0; i < keys.size(); ++i) {
     session.multi.watch({std::move(keys[i].key), (*seen)[i].version, (*seen)[i].live, since});

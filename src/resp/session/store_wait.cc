@@ -1,0 +1,37 @@
+#include "resp/session/store_wait.h"
+
+#include <algorithm>
+
+#include "resp/limits.h"
+
+namespace armazem::resp {
+namespace {
+
+// A full disk does not count. It may last for hours, and a waiting push would hold up the pops of its connection.
+bool is_outage(ErrorCode code) noexcept {
+  return code == ErrorCode::unavailable || code == ErrorCode::overloaded || code == ErrorCode::deadline_exceeded;
+}
+
+}  // namespace
+
+Task<bool> StoreWait::pause_after(ErrorCode failure) {
+  const MonotonicTime next = MonotonicClock::now() + pause_;
+  // A write that meets its deadline in the store has an unknown outcome, so the last try needs some time.
+  if (!is_outage(failure) || deadline_.expired(next + pause_)) co_return false;
+  pause_ = std::min(2 * pause_, failed_try_pause);
+  co_await sleep_until(next);
+  co_return session_->outlet->stays_open();
+}
+
+std::string store_error(const Session& session, const Error& error) {
+  if (error.code == ErrorCode::outcome_unknown) return "ERR the command may or may not take effect: " + error.message;
+  if (error.code == ErrorCode::data_damaged || error.code == ErrorCode::internal) return "ERR " + error.message;
+  return (is_outage(error.code) && session.services.shows_outage_as_restart ? "LOADING " : "TRYAGAIN ") + error.message;
+}
+
+bool closes_at(const Session& session, ErrorCode failure) noexcept {
+  if (failure == ErrorCode::outcome_unknown) return session.services.shows_outage_as_restart;
+  return is_outage(failure) && !session.outlet->stays_open();
+}
+
+}  // namespace armazem::resp
