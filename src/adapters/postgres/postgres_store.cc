@@ -176,7 +176,8 @@ PostgresStore::PostgresStore(const PostgresOptions& options, PgTarget target, io
   }
   for (const auto& pool : pools_) io::run_to_end(pool->loop, pool->start());
   const auto notify = [this](Deadline deadline) {
-    return run_on_pool("the notification", deadline, [=](PgPool& pool) { return pool.read(sql::notify, {}, deadline); });
+    return run_on_pool("the notification", deadline,
+                       [=](PgPool& pool) { return pool.read(sql::notify, {}, deadline); });
   };
   feed_ = std::make_unique<PostgresFeed>(*pools_.front(), *this, target_, options_, notify);
 }
@@ -252,8 +253,14 @@ Task<Result<Snapshot>> PostgresStore::get_many(std::span<const DeclaredKey> keys
 }
 
 Task<Result<Ending>> PostgresStore::read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) {
-  std::optional<Line::Places> place;
-  if (transaction.is_large) co_await place.emplace(large_read_line_, 1).free();
+  constexpr std::chrono::milliseconds place_poll{10};
+  std::optional<Semaphore::Place> place;
+  while (transaction.is_large && !place.emplace(large_read_places_)) {
+    place.reset();
+    const MonotonicTime next = MonotonicClock::now() + place_poll;
+    if (deadline.expired(next)) co_return fail(ErrorCode::deadline_exceeded, "other large reads have taken too long");
+    co_await sleep_until(next);
+  }
   const auto read = [&](PgPool& pool) { return read_in_passes(pool, transaction, bytes_max, deadline); };
   co_return co_await run_on_pool("the read", deadline, read);
 }

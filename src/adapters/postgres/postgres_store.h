@@ -28,7 +28,7 @@
 #include <vector>
 
 #include "adapters/common/store_rules.h"
-#include "async/line.h"
+#include "async/semaphore.h"
 #include "core/mutex.h"
 #include "io/io_loop.h"
 #include "io/socket.h"
@@ -148,9 +148,10 @@ class PostgresStore final : public Store, public ChangeLog {
   std::atomic<bool> takes_new_forms_{false};  // See RecordSource. Once it is true, it stays so.
   // A batch holds its locks while it waits for a thread, so it never waits behind a read.
   ThreadPool large_writes_{"armazem-write", 1};
-  ThreadPool large_reads_{"armazem-large", 2};
+  static constexpr std::size_t large_read_threads = 2;
+  ThreadPool large_reads_{"armazem-large", large_read_threads};
   // A large read keeps its connection for seconds, so half of the connections are kept for others.
-  Line large_read_line_{std::max<std::size_t>(options_.write_connections / 2, 1)};
+  Semaphore large_read_places_{std::clamp<std::size_t>(options_.write_connections / 2, 1, large_read_threads)};
 
   enum class TransactionEnd : std::uint8_t { committed, unchanged, retried };
   Counters<3> transactions_{
