@@ -420,10 +420,14 @@ std::uint64_t Connection::sent_position() const noexcept {
   return position_before_queue(socket_.descriptor(), SIOCOUTQNSD, out_.written());
 }
 
+std::chrono::seconds Connection::delivery_grace() const noexcept {
+  return proxy_line_.was_taken() ? proxy_failure_max : hand_over_grace;
+}
+
 // The system may have taken the whole answer, so the timeout of the output is not enough. After the grace, only answers
 // that have not arrived are open.
 bool Connection::is_delivery_overdue(MonotonicTime now) const noexcept {
-  const MonotonicTime since = now - std::max<std::chrono::milliseconds>(options_.write_timeout, hand_over_grace);
+  const MonotonicTime since = now - std::max<std::chrono::milliseconds>(options_.write_timeout, delivery_grace());
   return session_.activity.last_input <= since && deliveries_.has_any_since(since);
 }
 
@@ -435,8 +439,11 @@ Task<void> Connection::end_deliveries() {
     co_await sleep_until(MonotonicClock::now() + acknowledgement_poll);
   }
   const int descriptor = socket_.descriptor();
-  const bool reset_acknowledges = (was_reset_ || has_unread_reset(descriptor)) && !is_retransmitting(descriptor);
-  deliveries_.presume(reset_acknowledges ? sent_position() : arrived_position());
+  const bool is_reset = was_reset_ || has_unread_reset(descriptor);
+  const bool reset_acknowledges = is_reset && !is_retransmitting(descriptor);
+  const bool proxy_has_failed =
+      is_reset && proxy_line_.was_taken() && deliveries_.has_any_since(MonotonicClock::now() - proxy_failure_min);
+  if (!proxy_has_failed) deliveries_.presume(reset_acknowledges ? sent_position() : arrived_position());
   if (deliveries_.empty()) co_return;
   deliveries_.give_back_all();
   reset_at_close(descriptor);
@@ -477,7 +484,7 @@ void Connection::sweep(MonotonicTime now) {
   if ((has_just_closed || may_be_overtaken) && session_.replies != Replies::off) runner_.withdraw_stale_write(now);
   if (session_.subscriber) session_.subscriber->sweep();
   blocking_runner_.nudge();
-  if (!deliveries_.empty()) deliveries_.presume(arrived_position(), now - hand_over_grace);
+  if (!deliveries_.empty()) deliveries_.presume(arrived_position(), now - delivery_grace());
   if (is_delivery_overdue(now)) return abort();
   const bool is_late_for_auth =
       !session_.identity.is_authenticated() && now >= session_.activity.accepted + options_.unauthenticated_timeout;

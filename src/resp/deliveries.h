@@ -2,7 +2,7 @@
 //
 // An answer has arrived when the client's system has acknowledged its last byte. It is confirmed when the client then
 // sends more, and presumed when it closes or after `hand_over_grace`. One that has not arrived when the connection ends
-// is given back.
+// is given back. Behind a proxy the grace is longer, so that the proxy can report a failure (resp/limits.h).
 //
 // A position counts the bytes of the connection's output from its beginning.
 //

@@ -8,6 +8,7 @@ namespace armazem::resp {
 
 ProxyLine::Outcome ProxyLine::take(Arguments arguments, Session& session) {
   if (!std::exchange(is_allowed_, false) || arguments.front() != "PROXY") return Outcome::is_command;
+  was_taken_ = true;
   const auto client = arguments.size() > 2 ? parse_address(arguments[2]) : std::nullopt;
   if (!client) return Outcome::taken;
   session.identity.come_from(*client);

@@ -25,9 +25,11 @@ class ProxyLine {
   };
   // Call it with each request. Only the first can be the line, which gives the session its address.
   [[nodiscard]] Outcome take(Arguments arguments, Session& session);
+  [[nodiscard]] bool was_taken() const noexcept { return was_taken_; }
 
  private:
   bool is_allowed_;
+  bool was_taken_ = false;
   const NetworkList& trusted_proxies_;
   std::shared_ptr<Client> named_client_;  // It has the account of `place_`.
   BudgetShare place_;

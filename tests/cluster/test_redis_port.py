@@ -20,7 +20,7 @@ from support.cluster_view import ClusterView
 from support.metrics import fetch_metrics
 from support.resp import NULL, NULL_ARRAY, RespConnection, encode
 from support.wait import until
-from support.waiting import waiting_clients
+from support.waiting import drop_all_packets, reset_at_close, waiting_clients
 from support.watching import EventStream
 
 
@@ -157,6 +157,28 @@ def test_connections_are_spread_and_new_ones_avoid_a_dead_api(started: Started, 
                 assert redis("INCR", key) == count
     finally:
         started.view.heal()
+
+
+def test_the_jobs_of_workers_that_vanish_return_and_no_others(started: Started, key: str) -> None:
+    jobs = [b"job %d" % number for number in range(10)]
+    with started.balanced() as redis, contextlib.ExitStack() as stack:
+        assert redis("RPUSH", key, "done", "done", "done") == 3
+        with started.balanced() as closing, started.balanced() as jedis:
+            busy = stack.enter_context(started.balanced())
+            assert [worker("BRPOP", key, 0)[1] for worker in (closing, jedis, busy)] == [b"done"] * 3
+            reset_at_close(jedis.socket)
+        workers = [stack.enter_context(started.balanced()) for _ in jobs]
+        for worker in workers:
+            worker.send(encode("BRPOP", key, 0))
+        until(lambda: sum(waiting_clients(started.view.api(number)) for number in (1, 2)) == 10, 20, "ten waiters")
+        for worker in workers:
+            drop_all_packets(worker.socket)
+        redis("RPUSH", key, *jobs)
+        until(lambda: redis("LLEN", key) == 0, 20, "the pops")
+        until(lambda: redis("LLEN", key) > 0, 40, "the first job to return")
+        busy.close()
+        assert sorted(redis("BRPOP", key, 10)[1] for _ in jobs) == jobs
+        assert redis("BRPOP", key, 2) == NULL_ARRAY
 
 
 def test_without_the_store_commands_wait_and_connections_stay(started: Started, key: str) -> None:
