@@ -43,6 +43,7 @@ Single stages:
   weekend       six job libraries add, inspect, retry, promote and remove 100,000 jobs, or ARMAZEM_JOBS
   weekend_1gib  the same on a server with 1 GiB of memory
   failover      a cluster under load loses a tier or a node, or is restarted
+  workers       the workers of five job libraries, idle and busy, through each kind of failover
   machines      three machines in namespaces: the guide's commands, and the loss of each machine under load
   current       contract tests, HTTP contract and the loss of each tier on RabbitMQ 4, Valkey and PostgreSQL 18
   released      the HTTP, Redis, CLI and library tests of earlier releases against today's program
@@ -266,7 +267,7 @@ stage_backlogs() {
 stage_weekend() { backlog_tests "the long weekend" -k "long_weekend and armazem"; }
 stage_weekend_1gib() { backlog_tests "the long weekend with 1 GiB" -k "long_weekend and 1gib"; }
 stage_applications() {
-  local software=(tests/applications --ignore tests/applications/backlogs)
+  local software=(tests/applications --ignore=tests/applications/{backlogs,test_workers_live.py})
   # Without Java, Maven, PHP, Ruby or Go their tests are skipped, with the reason.
   need_packages load php-cli php-redis php-symfony-cache php-laravel-framework ruby-sidekiq ruby-webrick prometheus-redis-exporter || true
   build_release
@@ -276,6 +277,10 @@ stage_applications() {
     pytests "software for Redis on a cluster" release "${software[@]}" -k "not with-key and not two-apis and not kill_9"
 }
 stage_failover() { build_release; wait_for_cluster; pytests "the cluster loses tiers and nodes" release tests/e2e; }
+stage_workers() {
+  packages ruby-sidekiq; build_release; stop_cluster
+  pytests "workers through failovers" release tests/applications/test_workers_live.py
+}
 stage_machines() { need_packages machines; build_release; stop_cluster; pytests "several machines" release tests/machines; }
 stage_current() {
   local servers status=0

@@ -4,9 +4,12 @@ import contextlib
 
 import pytest
 
+from cluster import Cluster, ports
 from endpoint import Endpoint
 from resp.conftest import server  # noqa: F401 (with ARMAZEM_URL and ARMAZEM_REDIS_URL it is that cluster)
 from support import api_keys
+from support.cluster_view import ClusterView
+from support.scratch import scratch_directory
 from support.server import Server
 
 
@@ -19,6 +22,21 @@ def guarded_server(request, tmp_path_factory):
     password = api_keys.create(keys, "--allow", "read,write,delete,script")
     with contextlib.closing(Server("--redis-port", "0", "--keys", keys)) as guarded:
         yield guarded.start(), password
+
+
+@pytest.fixture(scope="module")
+def cluster(request):
+    if not request.getfixturevalue("server").owned:
+        pytest.skip("ARMAZEM_URL is set: this test needs its own cluster")
+    with scratch_directory() as path:
+        made = Cluster.make(
+            path / "data", free_ports=True, apis=2, workers=1, sql="patroni", redis_port=ports.FROM_BASE
+        )
+        try:
+            made.start()
+            yield ClusterView(made)
+        finally:
+            made.stop(say=lambda text: None)
 
 
 @pytest.fixture(params=["without-key", "with-key"])

@@ -8,17 +8,14 @@ import contextlib
 import os
 import subprocess
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import pytest
 
 import toolchains
-from cluster import Cluster, ports
 from endpoint import Endpoint
 from killing import kill_and_restart
-from support.cluster_view import ClusterView
-from support.scratch import scratch_directory
 from support.wait import until
 
 JOBS = int(os.environ.get("ARMAZEM_JOBS", "1200"))
@@ -131,21 +128,6 @@ def test_kill_9_of_a_server_without_a_disk_loses_jobs(start_server, tmp_path):
         application.order(range(5000, 5100))
         until(lambda: 5099 in application.done.counts(), SILENCE_SECONDS, "the last job is done")
         assert min(application.missing()) < 5000
-
-
-@pytest.fixture(scope="module")
-def cluster(server) -> Iterator[ClusterView]:
-    if not server.owned:
-        pytest.skip("ARMAZEM_URL is set: this test needs its own cluster")
-    with scratch_directory() as path:
-        made = Cluster.make(
-            path / "data", free_ports=True, apis=2, workers=1, sql="patroni", redis_port=ports.FROM_BASE
-        )
-        try:
-            made.start()
-            yield ClusterView(made)
-        finally:
-            made.stop(say=lambda text: None)
 
 
 @pytest.mark.parametrize("library", LIBRARIES)

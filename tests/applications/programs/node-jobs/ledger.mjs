@@ -37,9 +37,9 @@ async function note(job) {
   appendFileSync(process.env.DONE_FILE, `${job.data.number}\n`);
 }
 
-// A job whose delivery was lost returns as a stalled one. These times are 15 to 30 s by default.
+// A job whose delivery was lost returns as a stalled one. These times are 30 s by default.
 function work() {
-  const recovery = { lockDuration: 4000, stalledInterval: 1000, runRetryDelay: 500, maxStalledCount: 100 };
+  const recovery = { lockDuration: 4000, stalledInterval: 1000, maxStalledCount: 100 };
   new Worker(name, note, { connection: workerAddress, concurrency: 20, ...recovery }).on("error", report);
 }
 

@@ -13,8 +13,6 @@ app = Celery(broker=URL)
 app.conf.update(
     task_default_queue=NAME,
     task_acks_late=True,
-    worker_prefetch_multiplier=32,
-    broker_channel_error_retry=True,
     # With `retry_on_timeout`, a worker hangs when the subscription for remote control breaks. So it does on Valkey.
     worker_enable_remote_control=False,
     broker_transport_options={
@@ -50,7 +48,7 @@ def add(number):
 
 if __name__ == "__main__":
     if sys.argv[1] == "work":
-        app.worker_main(["worker", "--pool=solo", "--without-mingle", "--without-gossip"])
+        app.worker_main(["worker", "--pool=solo"])
     else:
         for line in sys.stdin:
             add(int(line))

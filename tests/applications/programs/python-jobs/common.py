@@ -27,6 +27,17 @@ def worker(module, *arguments):
             process.terminate()
 
 
+def become_worker(module, *arguments):
+    os.chdir(Path(__file__).parent)
+    os.execv(sys.executable, [sys.executable, "-m", module, *arguments])
+
+
+def note_number(number):
+    with open(os.environ["DONE_FILE"], "a") as file:
+        file.write(f"{number}\n")
+    time.sleep(float(os.environ["JOB_SECONDS"]))
+
+
 def assert_stops_cleanly(process):
     process.terminate()
     assert process.wait(SECONDS) == 0
