@@ -6,7 +6,7 @@
     python3 bench/job_queues.py --only cluster           through one and two API processes on its own PostgreSQL
 
 Each part has its own section of bench/RESULTS.md. Valkey needs about 4 GiB of memory for `backlog`.
-It needs Node.js, Go and pytest, because tests/applications builds its programs. Peers that are not in PATH are
+It needs Node.js, Go, Sidekiq and pytest, because tests/applications builds its programs. Peers that are not in PATH are
 installed with micromamba.
 """
 
@@ -24,6 +24,8 @@ from lib.redis_servers import PEERS
 ROOT = Path(__file__).resolve().parents[1]
 PARTS: dict[str, tuple[str, Callable[[Setup], str]]] = {
     "rates": ("Job queues", job_figures.rates),
+    "replay": ("CPU per job", job_figures.replay),
+    "slow-disk": ("Job queues on a slow disk", job_figures.slow_disk),
     "wake-up": ("Waking a client", job_figures.wake_up),
     "idle": ("Idle workers", job_figures.idle),
     "messages": ("Pub/sub", job_figures.messages),
@@ -38,12 +40,13 @@ def measure(part: Callable[[Setup], str], options: argparse.Namespace) -> str:
     place.mkdir(parents=True, exist_ok=True)
     sizes = (options.rounds, options.seconds, options.jobs, options.cluster_jobs, options.backlog)
     with tempfile.TemporaryDirectory(prefix="jobs-", dir=place) as scratch, Processes(Path(scratch)) as processes:
-        return part(Setup(processes, options.program, options.peers, *sizes))
+        return part(Setup(processes, options.program, options.before, options.peers, *sizes))
 
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--program", type=Path, default=ROOT / "build/release/bin/armazem")
+    parser.add_argument("--before", type=Path, nargs="+", default=[], help="other builds, named by their folders")
     parser.add_argument("--only", nargs="+", choices=PARTS, default=list(PARTS))
     parser.add_argument("--peers", nargs="*", choices=PEERS, default=list(PEERS))
     parser.add_argument("--rounds", type=int, default=3)

@@ -1,13 +1,15 @@
 """The measurements of job queues. Each starts its own servers, and returns its part of the page."""
 
 import itertools
+import os
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
+from unittest import mock
 
-from lib import cpu, job_libraries, redis_servers, rounds, waiting_clients
+from lib import cpu, job_libraries, job_replay, redis_servers, rounds, waiting_clients
 from lib.armazem import Armazem
 from lib.collection_figures import processor_seconds
 from lib.hot_key import own_postgres
@@ -20,6 +22,7 @@ from lib.rounds import Contestant
 
 IDLE_WORKERS = 1000
 SUBSCRIBERS = 100
+REPLAY_TURNS = 10  # in each round
 BLOCK_CACHE = "128MiB"
 BACKLOG_QUEUE = "backlog"
 BACKLOG_MEMORY_BYTES_MAX = 16 << 30  # of Valkey
@@ -30,6 +33,7 @@ SETTLE_SECONDS = 120
 class Setup:
     processes: Processes
     program: Path
+    before: list[Path]
     peers: list[str]
     rounds: int
     seconds: float
@@ -50,7 +54,8 @@ class Setup:
         return [PEERS[name](self.processes, self.folder()) for name in self.peers]
 
     def servers(self) -> list[RedisServer]:
-        return [self.armazem(), *self.start_peers()]
+        earlier = [replace(replace(self, program=one).armazem(), name=one.parent.name) for one in self.before]
+        return [self.armazem(), *earlier, *self.start_peers()]
 
     def in_turns(self, servers: list[RedisServer], load: Callable[[int], Sample]) -> Results:
         """`load` gets a server's port."""
@@ -61,9 +66,14 @@ class Setup:
         return rounds.run([contestant(server) for server in servers], self.rounds)
 
 
-def rates(setup: Setup) -> str:
+def replay(setup: Setup) -> str:
+    servers = replace(setup, peers=[name for name in setup.peers if name == "valkey"]).servers()
+    return job_replay.compare(setup.processes, servers, REPLAY_TURNS * setup.rounds)
+
+
+def rates(setup: Setup, libraries: tuple[str, ...] = LIBRARIES) -> str:
     servers, tables = setup.servers(), []
-    for library in LIBRARIES:
+    for library in libraries:
         able = [server for server in servers if (server.name, library) != ("Kvrocks", "BullMQ")]
         rows = {}
         for verb, participle in VERBS.items():
@@ -73,7 +83,7 @@ def rates(setup: Setup) -> str:
             ]
             rows[f"{library}, jobs {participle}"] = rounds.run(entrants, setup.rounds)
         tables.append(table(rows))
-    method = f"{setup.jobs:,} jobs of 200 bytes, 50 at once, from one process. BullMQ refuses Kvrocks."
+    method = f"{setup.jobs:,} jobs of 200 bytes, 50 at once (Sidekiq: 10), from one process. BullMQ refuses Kvrocks."
     return "\n\n".join([f"{setup.method()}\n{method}", *tables])
 
 
@@ -87,6 +97,13 @@ def wake_up(setup: Setup) -> str:
     rows = [[name, *milliseconds(one), f"{ours / one['p50_us']['median']:.2f}"] for name, one in results.items()]
     head = ["from RPUSH to the answer of a waiting BLPOP", "median", "p99", "Armazém's median, relative"]
     return f"{setup.method()}\n\n{markdown(head, rows)}"
+
+
+def slow_disk(setup: Setup) -> str:
+    source, library = Path(__file__).parents[1] / "slow_disk.cc", setup.processes.scratch / "slow_disk.so"
+    setup.processes.run("build", ["c++", "-shared", "-fPIC", "-o", library, source], job_libraries.BUILD_SECONDS_MAX)
+    with mock.patch.dict(os.environ, LD_PRELOAD=str(library)):
+        return "\n\n".join(["Each sync of each server takes 1.5 ms more.", rates(setup, ("BullMQ",)), wake_up(setup)])
 
 
 def backlog_row(setup: Setup, start: Callable[[], RedisServer]) -> list[str]:
@@ -158,7 +175,7 @@ def cluster(setup: Setup) -> str:
     jobs = setup.cluster_jobs
     with own_postgres(setup.processes) as url:
         apis, rows = [setup.armazem("--store", url) for _ in range(2)], []
-        for library, (verb, participle) in itertools.product(LIBRARIES, VERBS.items()):
+        for library, (verb, participle) in itertools.product(("BullMQ", "asynq"), VERBS.items()):
             entrants = [
                 job_libraries.contestant(setup.processes, f"{count} API", apis[:count], library, verb, jobs)
                 for count in (1, 2)

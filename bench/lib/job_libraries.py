@@ -1,4 +1,4 @@
-"""Runs BullMQ and asynq against a server. The programs are those of tests/applications."""
+"""Runs job libraries against a server. The programs are those of tests/applications."""
 
 import os
 import sys
@@ -13,7 +13,7 @@ from lib.rounds import Contestant
 LOAD_COMMAND = Path(__file__).resolve().parents[2] / "tests/applications/load_command.py"
 BUILD_SECONDS_MAX = 1200
 RUN_SECONDS_MAX = 7200
-LIBRARIES = ("BullMQ", "asynq")
+LIBRARIES = ("BullMQ", "asynq", "Sidekiq")
 # Of two workers, the faster takes some jobs beyond its share. Without spare ones, the other would wait for these.
 SPARE_JOBS = 1000
 VERBS = {"add": "added", "finish": "finished"}
@@ -25,14 +25,15 @@ def command_of(processes: Processes, library: str) -> list[str]:
     return last_json_object(said)["command"]
 
 
+def environment_of(port: int, queue: str) -> dict[str, str]:
+    address = {"REDIS_HOST": "127.0.0.1", "REDIS_PORT": str(port), "REDIS_WORKER_PORT": str(port)}
+    return {**os.environ, **address, "REDIS_PASSWORD": "", "KEY_PREFIX": queue}
+
+
 def run(processes: Processes, library: str, ports: list[int], queue: str, verb: str, jobs: int) -> Sample:
     """One client process for each port, each with its share of the jobs, all on the same queue."""
     command, share = command_of(processes, library), jobs // len(ports)
-    clients = []
-    for port in ports:
-        address = {"REDIS_HOST": "127.0.0.1", "REDIS_PORT": str(port), "REDIS_WORKER_PORT": str(port)}
-        environment = {**os.environ, **address, "REDIS_PASSWORD": "", "KEY_PREFIX": queue}
-        clients.append(processes.start(library, [*command, verb, share], environment))
+    clients = [processes.start(library, [*command, verb, share], environment_of(port, queue)) for port in ports]
     seconds = 0.0
     for client in clients:
         if (code := client.wait(RUN_SECONDS_MAX)) != 0:

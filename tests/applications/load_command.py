@@ -9,6 +9,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 import toolchains
 
 PROGRAMS = {"bullmq": lambda: toolchains.node_jobs("load.mjs"), "asynq": toolchains.asynq}
+PROGRAMS["sidekiq"] = lambda: toolchains.sidekiq("load.rb")
 PROGRAMS |= {f"{library}-weekend": build for library, build in toolchains.LONG_WEEKENDS.items()}
 
 if __name__ == "__main__":

@@ -69,5 +69,22 @@ async function finish() {
   return performance.now() - begun;
 }
 
-const milliseconds = await { add, fill, finish }[process.argv[2]]();
+// It prints the commands that add, take and finish the job with the id COUNT, with their arguments in base64.
+async function record() {
+  await new Redis(producerAddress).set(`bull:${name}:id`, count - 1);
+  const scripts = [];
+  const send = Redis.prototype.sendCommand;
+  Redis.prototype.sendCommand = function (command, ...rest) {
+    if (command.name.startsWith("eval")) scripts.push(command);
+    return send.call(this, command, ...rest);
+  };
+  const worker = new Worker(name, null, { connection: workerAddress });
+  await new Queue(name, { connection: producerAddress }).add("job", data(), { removeOnComplete: true });
+  await (await worker.getNextJob("token")).moveToCompleted(undefined, "token", true);
+  const encoded = scripts.map(({ args }) => args.map((argument) => Buffer.from(argument).toString("base64")));
+  console.log(`recorded ${JSON.stringify({ scripts: encoded })}`);
+  return 0;
+}
+
+const milliseconds = await { add, fill, finish, record }[process.argv[2]]();
 process.stdout.write(`${JSON.stringify({ seconds: milliseconds / 1000 })}\n`, () => process.exit());
