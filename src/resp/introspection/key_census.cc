@@ -79,13 +79,23 @@ void KeyCensus::note_flush(int database) {
 }
 
 KeyCensus::Counts KeyCensus::counts() {
+  // Libraries send INFO whenever they connect. A count of a million keys is good enough for them for 100 s.
+  constexpr std::chrono::microseconds life_for_each_key{100};
+  const MonotonicTime now = time_.now();
   Counts all;
   const MutexLock lock(mutex_);
   for (std::size_t i = 0; i < all.size(); ++i) {
     all[i] = databases_[i].count;
-    databases_[i].is_wanted = true;
+    const Count last = all[i].value_or(Count());
+    const bool is_old = now - last.begun >= life_for_each_key * static_cast<std::int64_t>(last.keys);
+    if (!last.is_complete || is_old) databases_[i].is_wanted = true;
   }
   return all;
+}
+
+void KeyCensus::want_all() {
+  const MutexLock lock(mutex_);
+  for (auto& database : databases_) database.is_wanted = true;
 }
 
 // ---- while a client waits

@@ -40,8 +40,10 @@ class KeyCensus {
   Task<void> refresh(Deadline deadline);
   // Whether a client that did not ask for the keyspace by name should get the counts as they are.
   [[nodiscard]] bool is_recent() const;
-  // It also notes that the large databases are of interest.
+  // It also asks for a new count of the large databases whose count is old for their size.
   [[nodiscard]] Counts counts();
+  // Asks for a new count of all large databases.
+  void want_all();
   // Call it after a flush. The next refresh then counts this database, also if it was large.
   void note_flush(int database);
 

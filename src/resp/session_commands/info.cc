@@ -235,10 +235,11 @@ bool asks_for_default(Arguments arguments) noexcept {
 
 Task<void> count_keys_for_info(Session& session, Arguments arguments) {
   KeyCensus& census = session.services.introspection->census;
-  const bool needs_counts =
-      names_section(arguments, "keyspace") || (asks_for_default(arguments) && !census.is_recent());
-  const Deadline deadline = Deadline::after(MonotonicClock::now(), session.services.transactor.store_timeout());
-  if (needs_counts && may_see_figures(reader_of(session))) co_await census.refresh(deadline);
+  const bool is_named = names_section(arguments, "keyspace");
+  const bool needs_counts = is_named || (asks_for_default(arguments) && !census.is_recent());
+  if (!needs_counts || !may_see_figures(reader_of(session))) co_return;
+  co_await census.refresh(Deadline::after(MonotonicClock::now(), session.services.transactor.store_timeout()));
+  if (is_named) census.want_all();
 }
 
 std::string info_sections_text(const InfoReader& reader, Arguments arguments) {
