@@ -20,6 +20,12 @@ add_library(armazem_rocksdb_driver INTERFACE)
 target_include_directories(armazem_rocksdb_driver SYSTEM INTERFACE "${ARMAZEM_ROCKSDB_INCLUDE}")
 target_link_libraries(armazem_rocksdb_driver INTERFACE "${ARMAZEM_ROCKSDB_LIBRARY}")
 
+add_library(armazem_allocator INTERFACE)
+if(NOT ARMAZEM_SANITIZE)
+  find_library(ARMAZEM_JEMALLOC_LIBRARY jemalloc REQUIRED)
+  target_link_libraries(armazem_allocator INTERFACE "${ARMAZEM_JEMALLOC_LIBRARY}")
+endif()
+
 if(ARMAZEM_CLUSTER_DRIVERS)
   # libpq, the client library of PostgreSQL, which CockroachDB's documentation supports too.
   find_package(PostgreSQL REQUIRED)

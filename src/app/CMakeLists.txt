@@ -1,6 +1,7 @@
 armazem_layer(app
   SOURCES ../cli/server_commands.cc budgets.cc command_line.cc credentials.cc doctor.cc doctor_report.cc drivers.cc
           environment.cc housekeeping.cc node.cc program.cc settings.cc clock_check.cc ticker.cc tiers.cc worker_node.cc
+          allocator.cc
           failover_checks.cc length_metrics.cc machine_sizes.cc redis_habits.cc redundancy.cc redundancy_watch.cc
   USES armazem_http armazem_resp armazem_worker armazem_cli armazem_rocksdb armazem_memory armazem_io
   PRIVATE_USES Boost::json)
@@ -16,8 +17,11 @@ else()
 endif()
 
 add_executable(armazem main.cc)
-target_link_libraries(armazem PRIVATE armazem_app armazem_flags)
+target_link_libraries(armazem PRIVATE armazem_allocator armazem_app armazem_flags)
 armazem_precompiled(armazem)
+if(NOT ARMAZEM_SANITIZE)
+  target_sources(armazem PRIVATE jemalloc_setup.cc)
+endif()
 
 armazem_test(app_test
   LABEL unit

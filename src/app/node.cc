@@ -1,6 +1,5 @@
 #include "app/node.h"
 
-#include <malloc.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -160,8 +159,6 @@ struct ServerNode {
   std::unique_ptr<Listener> redis_listener = nullptr;
   std::unique_ptr<http::Server> admin_server = nullptr;
   std::unique_ptr<http::Server> server = nullptr;
-  std::size_t freed_before = 0;  // at the last look: bytes of large bodies and answers, since the start
-  std::size_t freed_at_trimming = 0;
 
   // Finishes waiting writes. The enqueuer first, because group commit takes the writes that the queue does not.
   ~ServerNode() {
@@ -279,15 +276,6 @@ struct ServerNode {
     return {};
   }
 
-  // Returns freed memory to the system when large requests have ended; glibc keeps it otherwise. Each thread's own heap
-  // may still keep some MiB.
-  void release_memory() {
-    const std::size_t freed = memory.given_back();
-    // While large requests come and go, they use the freed memory again.
-    const bool quiet = freed == std::exchange(freed_before, freed);
-    if (quiet && std::exchange(freed_at_trimming, freed) != freed) ::malloc_trim(0);
-  }
-
   // Serves everything for the time of --drain, but /health/ready returns 503 and each answer closes its connection.
   // Then accepts no more connections and lets running requests end within --grace.
   void stop() {
@@ -361,7 +349,6 @@ Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end) {
   wait_for_end([&](bool force) {
     reload(certificate->get(), "certificate and key", force);
     reload(keys->get(), "API keys", force);
-    node.release_memory();
   });
   node.stop();
   return {};

@@ -20,6 +20,7 @@
 #include <new>
 #include <string>
 
+#include "app/allocator.h"
 #include "app/budgets.h"
 #include "app/command_line.h"
 #include "app/doctor.h"
@@ -94,6 +95,7 @@ void wait_for_end(sigset_t signals, const Settings& settings, const std::functio
     const bool terminal_closed = signal == SIGHUP && in_terminal && ::isatty(STDIN_FILENO) != 1;
     if (signal <= 0 || (signal == SIGHUP && !terminal_closed)) {
       look_after(signal == SIGHUP);
+      release_unused_memory();
       continue;
     }
     log::info(

@@ -102,7 +102,6 @@ armazem_test(resp_test LABEL unit
     execution/runner_test.cc
     pubsub/broker_test.cc
     pubsub/subscriber_counts_test.cc
-    scripts/block_cache_test.cc
     session/multi_test.cc
     session/store_wait_test.cc
   USES armazem_resp armazem_test_doubles armazem_io)

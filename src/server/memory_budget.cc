@@ -117,7 +117,6 @@ void MemoryShare::shrink_to(std::size_t bytes) noexcept {
     if (budget_.reserve_used_ == 0) budget_.holder_ = nullptr;
   }
   of_pool_.shrink_to(bytes - of_reserve_);
-  budget_.given_back_ += held_ - bytes;
   count(bytes);
 }
 

@@ -39,8 +39,6 @@ class MemoryBudget {
   // Returns the size of all pools and the reserve.
   [[nodiscard]] std::size_t max() const noexcept;
   [[nodiscard]] std::size_t used(MemoryUse use) const noexcept { return used_[static_cast<std::size_t>(use)]; }
-  // Returns the sum of all that has been released since the start.
-  [[nodiscard]] std::size_t given_back() const noexcept { return given_back_; }
   [[nodiscard]] std::chrono::milliseconds wait_max() const noexcept { return wait_max_; }
   // Returns whether this connection has the reserve while others wait.
   [[nodiscard]] bool is_awaited(const void* connection) const noexcept { return holder_ == connection && waiting_ > 0; }
@@ -55,7 +53,6 @@ class MemoryBudget {
   const std::size_t reserve_bytes_;
   const std::chrono::milliseconds wait_max_;
   std::array<std::atomic<std::size_t>, 3> used_{};
-  std::atomic<std::size_t> given_back_{0};
   std::atomic<std::size_t> waiting_{0};
 
   Mutex mutex_;

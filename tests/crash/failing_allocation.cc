@@ -1,5 +1,6 @@
 // A library for LD_PRELOAD that lets one allocation fail. The file that FAILING_ALLOCATION names has a counter of 8 bytes.
 // Each allocation counts it down, and the one that reaches 0 fails.
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <sys/mman.h>
 
@@ -7,9 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
-
-void* real_malloc(std::size_t size) asm("__libc_malloc");
-void* real_realloc(void* block, std::size_t size) asm("__libc_realloc");
+#include <new>
 
 namespace {
 
@@ -27,7 +26,21 @@ bool allocation_fails() noexcept { return allocations_left != nullptr && --*allo
 
 }  // namespace
 
-extern "C" void* malloc(std::size_t size) noexcept { return allocation_fails() ? nullptr : real_malloc(size); }
+extern "C" void* malloc(std::size_t size) noexcept {
+  static const auto next = reinterpret_cast<void* (*)(std::size_t)>(::dlsym(RTLD_NEXT, "malloc"));
+  return allocation_fails() ? nullptr : next(size);
+}
+
 extern "C" void* realloc(void* ptr, std::size_t size) noexcept {
-  return allocation_fails() ? nullptr : real_realloc(ptr, size);
+  static const auto next = reinterpret_cast<void* (*)(void*, std::size_t)>(::dlsym(RTLD_NEXT, "realloc"));
+  return allocation_fails() ? nullptr : next(ptr, size);
+}
+
+// jemalloc's own `operator new` does not call `malloc`. Its `operator delete` fits this one.
+void* operator new(std::size_t size) {  // NOLINT(misc-new-delete-overloads,cert-dcl54-cpp)
+  while (true) {
+    if (void* const block = malloc(size)) return block;  // NOLINT(cppcoreguidelines-no-malloc)
+    if (std::get_new_handler() == nullptr) throw std::bad_alloc();
+    std::get_new_handler()();
+  }
 }

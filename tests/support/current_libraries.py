@@ -19,6 +19,7 @@ PACKAGES = (
     "cli11",
     "cpp-expected",
     "fmt",
+    "jemalloc",
     "openssl",
     "prometheus-cpp",
     "tomlplusplus",

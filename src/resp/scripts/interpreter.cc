@@ -107,7 +107,6 @@ class Interpreter {
     const ScriptUsage before = std::exchange(usage_, ScriptUsage());
     usage_.call = call;
     usage_.meter = meter;
-    usage_.blocks = &blocks_;
     usage_.memory_bytes = usage_.memory_bytes_before = before.memory_bytes;
     // Lua uses a string again, without an allocation, until it is collected.
     usage_.operand_bytes = before.operand_bytes;
@@ -187,7 +186,6 @@ class Interpreter {
                      std::to_string(usage_.error_line) + "." + (is_of_command ? usage_.failed_command : ""));
   }
 
-  BlockCache blocks_;
   ScriptUsage usage_;
   lua_State* lua_ = nullptr;
   int globals_ = LUA_NOREF;

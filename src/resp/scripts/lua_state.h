@@ -13,7 +13,6 @@
 #include <string_view>
 
 #include "resp/commands/call.h"
-#include "resp/scripts/block_cache.h"
 
 namespace armazem::resp {
 
@@ -21,7 +20,6 @@ namespace armazem::resp {
 struct ScriptUsage {
   Call* call = nullptr;
   CostMeter* meter = nullptr;  // It is null between scripts.
-  BlockCache* blocks = nullptr;
   std::size_t memory_bytes = 0;  // of the whole interpreter
   std::size_t memory_bytes_before = 0;  // It had this much when the script began.
   std::size_t operand_bytes = 0;  // No instruction takes longer than going through a string of this size.

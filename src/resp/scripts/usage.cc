@@ -59,12 +59,23 @@ bool may_grow(ScriptUsage& usage, std::size_t old_size, std::size_t size) noexce
   return has_room(usage, old_size, size);
 }
 
+// NOLINTBEGIN(cppcoreguidelines-no-malloc): Lua resizes its blocks, which only `realloc` can do in place.
+void* resize_block(void* block, std::size_t old_size, std::size_t size) noexcept {
+  if (size == 0) {
+    if (block != nullptr) std::free(block);
+    return nullptr;
+  }
+  void* const moved = block == nullptr ? std::malloc(size) : std::realloc(block, size);
+  return moved == nullptr && size <= old_size ? block : moved;  // Lua demands that shrinking never fails.
+}
+// NOLINTEND(cppcoreguidelines-no-malloc)
+
 }  // namespace
 
 void* allocate_for_lua(void* of_usage, void* block, std::size_t old_size, std::size_t size) {
   auto& usage = *static_cast<ScriptUsage*>(of_usage);
   if (size > old_size && !may_grow(usage, old_size, size)) return nullptr;
-  void* const moved = usage.blocks->resize(block, old_size, size);
+  void* const moved = resize_block(block, old_size, size);
   if (moved == nullptr && size > 0) {
     check_status(usage, LUA_ERRMEM);
     return nullptr;
