@@ -372,6 +372,12 @@ constexpr Setting table[] = {
     {"block-cache", "0", "size", for_serve, PUT { return put_block_cache(s.rocksdb.block_cache_bytes, v); },
      "Memory for the store's data, index and filter blocks, including write buffers. 0: an eighth of the memory of the "
      "machine or container, but at least 256MiB."},
+    {"key-filter", "auto", "size", for_serve,
+     PUT { return put_size(s.rocksdb.key_filter_bytes, v, 64, std::size_t{16} << 30); },
+     "Most memory for the filter that saves writes from reading absent keys. It works well with two bytes for each key that "
+     "exists or was deleted within --retention. auto: an eighth of --block-cache, besides it."},
+    {"check-key-filter", "false", "flag", for_serve, PUT { return put_flag(s.rocksdb.checks_key_filter, v); },
+     "For tests: read each key that this filter calls absent, and end the server if it exists."},
     {"write-buffer", "0", "size", for_serve, PUT { return put_write_buffer(s.rocksdb.write_buffer_bytes, v); },
      "Memory for writes that are in the log but not yet in a table file. 0: a quarter of `--block-cache`, from 32MiB to "
      "128MiB."},

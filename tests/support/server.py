@@ -43,6 +43,8 @@ def binary():
 def child_environment(extra=None):
     """Ours without ARMAZEM_*: those steer the tests, and the server refuses settings it doesn't know."""
     clean = {name: value for name, value in os.environ.items() if not name.startswith("ARMAZEM_")}
+    if size := os.environ.get("ARMAZEM_TEST_KEY_FILTER"):
+        clean |= {"ARMAZEM_KEY_FILTER": size, "ARMAZEM_CHECK_KEY_FILTER": "true"}
     return {**clean, **(extra or {})}
 
 

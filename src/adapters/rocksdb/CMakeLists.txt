@@ -2,7 +2,6 @@ armazem_layer(rocksdb
   SOURCES
     backup.cc
     batch_clock.cc
-    blind_writes.cc
     change_log.cc
     collections_check.cc
     damaged_files.cc
@@ -26,6 +25,7 @@ armazem_layer(rocksdb
     reserve_rules.cc
     reserve_writes.cc
     rocksdb_store.cc
+    stored_keys.cc
     synced_mark.cc
     writer_pages.cc
   USES armazem_ports armazem_io

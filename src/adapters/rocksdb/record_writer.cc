@@ -28,7 +28,8 @@ RecordWriter::RecordWriter(Database& database, BatchClock& batch_clock, const Ti
     : database_(database),
       batch_clock_(batch_clock),
       time_(time),
-      blind_writes_(database),
+      stored_keys_(database, options.key_filter_bytes != 0 ? options.key_filter_bytes : options.block_cache_bytes / 8),
+      checks_absent_keys_(options.checks_key_filter),
       pages_(options.writer_page_bytes()),
       reserve_(options.reserve_bytes) {}
 
@@ -120,7 +121,7 @@ void RecordWriter::skip_unwanted_records(WriteStep& step) {
   const std::uint64_t now_ms = time_.wall_ms();
   std::uint64_t skipped = 0;
   for (Slot& slot : step.slots()) {
-    if (!slot.wants_record) slot.unread_up_to = blind_writes_.allow(slot.key->text(), now_ms);
+    if (!slot.wants_record) slot.unread_up_to = stored_keys_.allow_blind_write(slot.key->text(), now_ms);
     if (!slot.unread_up_to) continue;
     slot.state = Slot::State::loaded;
     ++skipped;
@@ -145,17 +146,26 @@ Result<void> RecordWriter::load(std::span<const WriteStep::Load> loads, std::siz
   return {};
 }
 
-// RocksDB reads whole records of unknown size, so only one is held at a time.
+// RocksDB reads whole records of unknown size, so only one is held at a time. The hot records come before the filter:
+// they may still show readers a tombstone that a compaction has removed.
 Result<void> RecordWriter::load(WriteStep::Load one, std::size_t& room) {
   const std::string& key = one.slot->key->text();
   if (!engine().hot->find(key, [&](std::string_view stored) { take(one, stored, room); })) return {};
+  const bool is_absent = stored_keys_.is_absent(key);
+  if (is_absent) {
+    absent_keys_.add();
+    one.slot->state = Slot::State::loaded;
+    if (!checks_absent_keys_) return {};
+  }
   rocksdb::PinnableSlice stored;
   const rocksdb::ReadOptions options;
   rocksdb::Status status = engine().db->Get(options, engine().records(), key, &stored);
   if (status.IsNotFound()) status = engine().db->Get(options, engine().tombstones(), key, &stored);
   if (status.ok()) {
+    ARMAZEM_ASSERT(!is_absent && "the filter of stored keys lacks a key");
     take(one, stored.ToStringView(), room);
   } else if (status.IsNotFound()) {
+    if (!is_absent) stored_keys_.note_needless_read();
     one.slot->state = Slot::State::loaded;
   } else {
     Error error = to_error(status, "reading a record before writing it");
@@ -192,6 +202,7 @@ Result<void> RecordWriter::begin() {
     noted_ms_.reset();
   }
   newest_staged_ = *newest_change_;
+  stored_keys_.look_after();
   if (batch_.GetDataSize() > batch_bytes_kept) batch_ = rocksdb::WriteBatch();  // It was refused.
   batch_.Clear();
   if (!page_bytes_before_.empty()) page_bytes_before_ = decltype(page_bytes_before_)();
@@ -220,7 +231,6 @@ void RecordWriter::add_message(const ChannelMessage& message) { events_.add(even
 void RecordWriter::stage_slot(const Slot& slot, const Before& before, std::uint64_t now_ms) {
   const std::string& key = slot.key->text();
   const Record& record = *slot.record;
-  blind_writes_.note(key, record);
   garbage_bytes_ += before.value_bytes - std::min(before.value_bytes, slot.bytes().size());
   const std::optional<std::uint64_t> place = indexed_place_of(key, record);
   // An entry that is due may have been moved to the old expiry, or to another lane.
@@ -264,6 +274,7 @@ void RecordWriter::stage_pages(Workspace& workspace, std::uint64_t now_ms) {
 
 void RecordWriter::stage_record(std::string_view key, const Record& record, std::string_view bytes,
                                 std::uint64_t lead_ms) {
+  stored_keys_.note(key, record);
   head_.clear();
   append_head(head_, record, lead_ms);
   if (!record.tombstone || Key::is_internal(key)) return stage_parts(records_at, key, head_, bytes);

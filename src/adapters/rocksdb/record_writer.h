@@ -13,11 +13,11 @@
 #include "adapters/common/local_feed.h"
 #include "adapters/common/store_rules.h"
 #include "adapters/rocksdb/batch_clock.h"
-#include "adapters/rocksdb/blind_writes.h"
 #include "adapters/rocksdb/database.h"
 #include "adapters/rocksdb/record_codec.h"
 #include "adapters/rocksdb/record_reads.h"
 #include "adapters/rocksdb/reserve_rules.h"
+#include "adapters/rocksdb/stored_keys.h"
 #include "adapters/rocksdb/sweep_debt.h"
 #include "adapters/rocksdb/writer_pages.h"
 
@@ -100,7 +100,8 @@ class RecordWriter final : private ChangeSink {
   Database& database_;
   BatchClock& batch_clock_;
   const TimeSource& time_;
-  BlindWrites blind_writes_;
+  StoredKeys stored_keys_;
+  const bool checks_absent_keys_;
   WriterPages pages_;
   const SeededHash hash_;
   // These three are kept between calls for their memory.
@@ -131,6 +132,7 @@ class RecordWriter final : private ChangeSink {
   OutcomeMetrics outcomes_;
   Counter batches_{"armazem_store_batches_total", "Batches written, one sync each."};
   Counter reads_skipped_{"armazem_store_blind_writes_total", "Records that were replaced without being read."};
+  Counter absent_keys_{"armazem_store_absent_keys_total", "Keys that a write knew to be absent without reading them."};
   static constexpr std::array<double, 12> sync_bounds_seconds = {0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005,
                                                                  0.01,   0.025,   0.05,   0.1,   0.25,   1.0};
   DurationHistogram sync_time_{"armazem_store_sync_seconds", "Time to write and sync one batch.", sync_bounds_seconds};

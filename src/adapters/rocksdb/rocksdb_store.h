@@ -33,7 +33,8 @@ struct RocksdbOptions {
   std::uint64_t reserve_bytes = std::uint64_t{128} << 20;
   // What the change log may take on the disk, compressed; beyond it the oldest changes go, many at once.
   std::uint64_t change_log_bytes_max = limits::change_log_bytes_max;
-  // The largest value that is expected. It decides how many records a write reads at a time.
+  std::size_t key_filter_bytes = 0;  // It bounds stored_keys.h. 0: an eighth of `block_cache_bytes`, besides it.
+  bool checks_key_filter = false;  // Each key that it calls absent is read all the same.
   std::size_t reader_threads = 2;
   // Reads that wait for a reader thread; beyond them a read is refused as overloaded.
   std::size_t readers_waiting_max = 1024;
