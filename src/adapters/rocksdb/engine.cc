@@ -145,8 +145,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> all_families(const RocksdbOptions& 
   rocksdb::ColumnFamilyOptions purge = plain;
   purge.table_properties_collector_factories.push_back(
       rocksdb::NewCompactOnDeletionCollectorFactory(window, deletions_in_window));
-  rocksdb::ColumnFamilyOptions records = purge;
-  records.memtable_factory = hash_memtables();
+  purge.memtable_factory = hash_memtables();
+  const rocksdb::ColumnFamilyOptions records = purge;
   rocksdb::ColumnFamilyOptions tombstones = records;
   tombstones.compaction_filter = &filter;
   return {{rocksdb::kDefaultColumnFamilyName, plain},   {"records", records},       {"purge", purge},
