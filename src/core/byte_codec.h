@@ -69,7 +69,7 @@ class ByteReader {
   std::string_view take(std::uint64_t size) noexcept {
     ok_ = ok_ && size <= rest_.size();
     if (!ok_) return {};
-    const std::string_view taken = rest_.substr(0, size);
+    const std::string_view taken(rest_.data(), size);
     rest_.remove_prefix(size);
     return taken;
   }
@@ -80,6 +80,19 @@ class ByteReader {
   }
 
   std::uint64_t varint() noexcept {
+    if (!ok_ || rest_.empty() || static_cast<std::uint8_t>(rest_.front()) >= 0x80) return long_varint();
+    return static_cast<std::uint8_t>(take(1).front());
+  }
+
+  // As `put_text` writes it.
+  std::string_view text(std::uint64_t size_max) noexcept {
+    const std::uint64_t size = varint();
+    ok_ = ok_ && size <= size_max;
+    return take(size);
+  }
+
+ private:
+  std::uint64_t long_varint() noexcept {
     std::uint64_t value = 0;
     for (int shift = 0; ok_; shift += 7) {
       const std::uint8_t next = byte();
@@ -92,14 +105,6 @@ class ByteReader {
     return ok_ ? value : 0;
   }
 
-  // As `put_text` writes it.
-  std::string_view text(std::uint64_t size_max) noexcept {
-    const std::uint64_t size = varint();
-    ok_ = ok_ && size <= size_max;
-    return take(size);
-  }
-
- private:
   std::string_view rest_;
   bool ok_ = true;
 };

@@ -20,6 +20,14 @@ std::size_t size_with_length(std::string_view text) noexcept {
   return bytes;
 }
 
+// As `put_text`, into memory that has room for it.
+char* write_text(char* out, std::string_view text) noexcept {
+  std::size_t size = text.size();
+  for (; size >= 0x80; size >>= 7U) *out++ = static_cast<char>(size | 0x80U);
+  *out++ = static_cast<char>(size);
+  return std::ranges::copy(text, out).out;
+}
+
 }  // namespace
 
 // Positive numbers get their sign bit set, and negative ones have all bits inverted.
@@ -44,8 +52,9 @@ bool is_before_by_score(const CollectionMember& a, const CollectionMember& b) no
   return by_score != 0 ? by_score < 0 : a.name < b.name;
 }
 
-std::optional<Collection> decode_collection(std::string_view bytes, Shape shape) {
-  constexpr std::size_t usual_members = 16;
+// One job decodes ten collections, so the reader must be inlined.
+[[gnu::flatten]] std::optional<Collection> decode_collection(std::string_view bytes, Shape shape) {
+  const std::size_t usual_members = shape == Shape::list ? 64 : 16;
   Collection members;
   members.reserve(usual_members);
   MemberReader reader(bytes, shape);
@@ -60,13 +69,15 @@ std::optional<Collection> decode_collection(std::string_view bytes, Shape shape)
 Value encode_collection(std::span<const CollectionMember> members, Shape shape) {
   Value value{{}, std::string(row_of(shape).content_type), ValueForm::bytes};
   std::size_t bytes = 0;
-  for (const CollectionMember& member : members) bytes += member.name.size() + member.value.size() + 4;
-  value.bytes.reserve(bytes);
+  for (const CollectionMember& member : members) bytes += flat_size_of(member, shape);
+  value.bytes.resize(bytes);
+  char* out = value.bytes.data();
   for (const CollectionMember& member : members) {
-    put_text(value.bytes, member.name);
-    if (has_values(shape)) put_text(value.bytes, member.value);
-    if (shape == Shape::sorted_set) value.bytes.append(member.value);
+    out = write_text(out, member.name);
+    if (has_values(shape)) out = write_text(out, member.value);
+    if (shape == Shape::sorted_set) out = std::ranges::copy(member.value, out).out;
   }
+  value.bytes.resize(static_cast<std::size_t>(out - value.bytes.data()));
   return value;
 }
 
@@ -111,11 +122,23 @@ const CollectionMember* find_member(const Collection& members, std::string_view 
 }
 
 std::size_t merge_members(Collection& members, Collection more) {
-  if (more.size() > 1) {
-    std::ranges::reverse(more);
-    std::ranges::stable_sort(more, {}, &CollectionMember::name);
-    more.erase(std::ranges::unique(more, {}, &CollectionMember::name).begin(), more.end());
+  constexpr std::size_t inserted_singly_max = 8;
+  if (more.size() <= inserted_singly_max) {
+    const std::size_t before = members.size();
+    members.reserve(before + more.size());
+    for (const CollectionMember& member : more) {
+      const auto at = std::ranges::lower_bound(members, member.name, {}, &CollectionMember::name);
+      if (at != members.end() && at->name == member.name) {
+        *at = member;
+      } else {
+        members.insert(at, member);
+      }
+    }
+    return members.size() - before;
   }
+  std::ranges::reverse(more);
+  std::ranges::stable_sort(more, {}, &CollectionMember::name);
+  more.erase(std::ranges::unique(more, {}, &CollectionMember::name).begin(), more.end());
   Collection merged;
   merged.reserve(members.size() + more.size());
   // Of equal names, it takes the one of its first range.

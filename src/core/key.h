@@ -16,6 +16,9 @@ class Key {
   // Fails with invalid_argument and a message that says which rule was broken.
   static Result<Key> parse(std::string text);
 
+  // ASCII without NUL is the usual key, and quick to check.
+  [[nodiscard]] static bool is_plain(std::string_view text) noexcept;
+
   // A key of the server's own records. It begins with a byte that UTF-8 does not have, so no client can name it, and
   // lists, watches and the cache never see it.
   static Key internal(std::string_view name) { return Key(internal_mark + std::string(name)); }

@@ -94,6 +94,7 @@ std::uint64_t PageView::total() const noexcept {
 }
 
 std::size_t PageView::lower_bound(std::string_view key) const noexcept {
+  if (size_ > 0 && entry(size_ - 1).key < key) return size_;  // Streams and schedules grow at their end.
   std::size_t low = 0;
   for (std::size_t high = size_; low < high;) {
     const std::size_t middle = (low + high) / 2;
@@ -107,6 +108,7 @@ std::size_t PageView::lower_bound(std::string_view key) const noexcept {
 }
 
 std::size_t PageView::child_for(std::string_view key) const noexcept {
+  if (size_ > 1 && entry(size_ - 1).key <= key) return size_ - 1;
   std::size_t low = 0;
   for (std::size_t high = size_; high - low > 1;) {
     const std::size_t middle = (low + high) / 2;

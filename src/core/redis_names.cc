@@ -27,7 +27,7 @@ std::size_t plain_length(std::string_view text) noexcept {
 }
 
 void append_escaped(std::string& out, std::string_view name) {
-  if (std::ranges::all_of(name, [](char c) { return c != '\0' && is_ascii(c); })) {
+  if (Key::is_plain(name)) {
     out.append(name);
     return;
   }
@@ -48,6 +48,7 @@ void append_escaped(std::string& out, std::string_view name) {
 }  // namespace
 
 Key key_of_redis_name(int database, std::string_view name, NameDigest digest) {
+  if (database == 0 && Key::is_plain(name)) return Key::parse(std::string(name)).value();
   std::string text = redis_database_prefix(database);
   const std::size_t prefix = text.size();
   if (name.empty()) text.append(empty_name);

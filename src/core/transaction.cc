@@ -80,6 +80,13 @@ std::size_t TransactionView::open(Key key) {
   return slots_.size() + opened_.size() - 1;
 }
 
+std::size_t TransactionView::open_plain(std::string_view key) {
+  Slot* const known = workspace_.open_again(key);
+  if (known == nullptr) return open(Key::parse(std::string(key)).value());
+  opened_.push_back(known);
+  return slots_.size() + opened_.size() - 1;
+}
+
 void TransactionView::close_opened() {
   opened_.clear();
   workspace_.release_absent_keys();

@@ -123,6 +123,8 @@ class TransactionView {
   [[nodiscard]] std::uint64_t now_ms() const noexcept { return now_ms_; }
   // Returns the index of any key, which is loaded with its value.
   [[nodiscard]] std::size_t open(Key key);
+  // The same for a text that is Key::is_plain. It is copied only if the key is new to the batch.
+  [[nodiscard]] std::size_t open_plain(std::string_view key);
   // Ends all indexes that `open` has returned, so that a long transaction need not keep every key that it has passed.
   void close_opened();
   [[nodiscard]] Entry get(std::size_t key) const noexcept { return entry_of(slot_at(key)); }

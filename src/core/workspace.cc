@@ -49,18 +49,23 @@ void Workspace::meter_memory() noexcept {
 
 // ---- reading
 
-Slot& Workspace::open(Key key) {
-  if (by_key_.empty()) {
+Slot* Workspace::open_again(std::string_view key) {
+  if (!std::exchange(has_opened_keys_, true)) {
     by_key_.reserve(2 * declared_.size());
     for (Slot& slot : declared_) by_key_.emplace(slot.key->text(), &slot);
   }
-  auto found = by_key_.find(key.text());
-  if (found == by_key_.end()) {
-    Opened& added = *added_.emplace_back(&add_slot(std::move(key)));
-    found = by_key_.emplace(added.key.text(), &added.slot).first;
-  }
+  const auto found = by_key_.find(key);
+  if (found == by_key_.end()) return nullptr;
   load(*found->second);
-  return *found->second;
+  return found->second;
+}
+
+Slot& Workspace::open(Key key) {
+  if (Slot* const known = open_again(key.text())) return *known;
+  Opened& added = *added_.emplace_back(&add_slot(std::move(key)));
+  by_key_.emplace(added.key.text(), &added.slot);
+  load(added.slot);
+  return added.slot;
 }
 
 Workspace::Opened& Workspace::add_slot(Key key) {

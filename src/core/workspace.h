@@ -49,6 +49,8 @@ class Workspace {
 
   // Finds or adds the key's slot, and loads it with its value.
   Slot& open(Key key);
+  // The same, but it returns null instead of adding a slot. So the caller need not make a Key.
+  Slot* open_again(std::string_view key);
   void load(Slot& slot);
   // Check `is_usable()`.
   PageSlot& page(const PageName& name);
@@ -120,7 +122,7 @@ class Workspace {
   void for_each_page(const Visit& visit) {
     for (auto& [name, page] : pages_) visit(page);
   }
-  [[nodiscard]] bool has_opened_keys() const noexcept { return !by_key_.empty(); }
+  [[nodiscard]] bool has_opened_keys() const noexcept { return has_opened_keys_; }
 
  private:
   static constexpr std::size_t repeated_misses_max = 1'024;
@@ -153,6 +155,7 @@ class Workspace {
   boost::container::deque<Opened> opened_;  // Unlike std::deque, it allocates nothing while it is empty.
   // It is filled when the first key is opened. A flat table finds that a key is new without following any pointer.
   boost::unordered_flat_map<std::string_view, Slot*, TextHash> by_key_;
+  bool has_opened_keys_ = false;
   std::vector<Opened*> added_;  // These are the candidates of `release_absent_keys`.
   std::vector<Opened*> released_;  // They are used again.
   std::unordered_map<PageName, PageSlot, PageName::Hash> pages_;

@@ -1,8 +1,9 @@
 #include "resp/commands/command.h"
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include <algorithm>
 #include <array>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -16,7 +17,7 @@ constexpr std::size_t command_name_max = std::string_view("georadiusbymember_ro"
 
 struct CommandTable {
   std::vector<Command> rows;
-  std::unordered_map<std::string_view, const Command*> by_name;
+  boost::unordered_flat_map<std::string_view, const Command*> by_name;
 
   CommandTable() {
     const std::vector<std::pair<std::string_view, std::span<const Command>>> families{
@@ -114,7 +115,7 @@ const Command* find_command(std::string_view name) {
   if (name.size() > lower.size()) return nullptr;
   std::ranges::transform(name, lower.begin(), lower_letter);
   const auto& by_name = command_table().by_name;
-  const auto found = by_name.find({lower.data(), name.size()});
+  const auto found = by_name.find(std::string_view(lower.data(), name.size()));
   return found == by_name.end() ? nullptr : found->second;
 }
 

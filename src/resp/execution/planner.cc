@@ -191,7 +191,10 @@ void Planner::add_step(CheckedCommand checked, Run& run) {
     uncounted_bytes_ += reply.size();
     return;
   }
-  const KeyUses uses = command.key_uses(arguments);
+  KeyUses uses = command.key_uses(arguments);
+  // Scripts name many keys that they do not use, and only a store with round trips gains from loading them early. The
+  // first one stays, for the slow log.
+  if (checked.script && command.writes() && session_.services.is_alone && uses.size() > 1) uses.resize(1);
   for (const KeyUse& use : uses) {
     run.keys.push_back({session_.key_of(arguments[use.argument], use.database), (use.needs & needs::value) != 0,
                         use.needs == needs::overwrite});

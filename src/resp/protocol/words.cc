@@ -43,6 +43,8 @@ std::string decimal_text(long double number) {
 std::string double_text(double number) {
   if (std::isnan(number)) return "nan";
   const double size = std::fabs(number);
+  if (size >= 1 && size < 0x1p53 && std::trunc(number) == number)
+    return std::to_string(static_cast<std::int64_t>(number));
   const bool needs_exponent = size > 0x1p62 || (size > 0 && size < 1e-6);
   std::array<char, 32> digits{};
   const auto format = needs_exponent ? std::chars_format::scientific : std::chars_format::fixed;

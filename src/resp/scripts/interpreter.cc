@@ -168,8 +168,9 @@ class Interpreter {
     const Script& script = *call.script->script;
     lua_rawgeti(lua, LUA_REGISTRYINDEX, error_handler_);
     if (const auto error = push_function(lua, script)) return call.reply.error(*error);
-    set_list(lua, "KEYS", call.arguments.subspan(3, call.key_count()));
-    set_list(lua, "ARGV", call.arguments.subspan(3 + call.key_count()));
+    const auto key_count = static_cast<std::size_t>(call.integer(2).value_or(0));
+    set_list(lua, "KEYS", call.arguments.subspan(3, key_count));
+    set_list(lua, "ARGV", call.arguments.subspan(3 + key_count));
     if (!call.meter.check_time()) return;  // An EXEC may have many scripts that are too short for the hook.
     call.meter.enter(CostMeter::Phase::script);
     const int failed = call_within_limits(lua, -2);

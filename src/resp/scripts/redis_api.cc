@@ -33,6 +33,7 @@ std::size_t key_for_script(Call& script, std::string_view name, int database) {
   const auto found = database == script.database ? std::ranges::find(declared, name) : declared.end();
   if (found != declared.end()) return script.key(static_cast<std::size_t>(found - declared.begin()));
   script.meter.add_work(opening_work);
+  if (database == 0 && Key::is_plain(name)) return script.view.open_plain(name);
   return script.view.open(key_of_redis_name(database, name, name_digest));
 }
 
@@ -122,11 +123,12 @@ std::string describe_failed_command(lua_State* lua, std::string_view error) {
 void run_command(lua_State* lua, Reply& reply) {
   ScriptUsage& usage = usage_of(lua);
   Call& script = *usage.call;
-  boost::container::small_vector<std::string_view, 8> texts;
+  boost::container::small_vector<std::string_view, 16> texts;
   std::size_t bytes = 0;
-  for (int i = 1; i <= lua_gettop(lua); ++i) {
-    if (lua_type(lua, i) == LUA_TNUMBER) write_out_number(lua, i);
-    if (lua_type(lua, i) != LUA_TSTRING) {
+  for (int i = 1, count = lua_gettop(lua); i <= count; ++i) {
+    if (const int type = lua_type(lua, i); type == LUA_TNUMBER) {
+      write_out_number(lua, i);
+    } else if (type != LUA_TSTRING) {
       return reply.error("ERR Lua redis lib command arguments must be strings or integers");
     }
     texts.push_back(lua_text(lua, i));
@@ -161,7 +163,10 @@ void run_command(lua_State* lua, Reply& reply) {
 
 template <bool raises>
 int call_command(lua_State* lua) {
-  std::string answer;
+  constexpr std::size_t kept_answer_bytes = std::size_t{16} << 10;
+  thread_local std::string kept;
+  std::string answer = std::exchange(kept, {});
+  answer.clear();
   Reply reply(answer, usage_of(lua).dialect);
   CostMeter& meter = *usage_of(lua).meter;
   meter.enter(CostMeter::Phase::command_of_script);
@@ -174,6 +179,7 @@ int call_command(lua_State* lua) {
   }
   std::string_view rest = answer;
   push_answer(lua, rest);
+  if (answer.capacity() <= kept_answer_bytes) kept.swap(answer);
   meter.enter(CostMeter::Phase::script);
   return fails ? lua_error(lua) : 1;
 }

@@ -27,7 +27,7 @@ void eval(Call& call) {
   const std::optional<std::int64_t> count = call.integer(2);
   if (!count) return;
   if (*count < 0) return call.reply.error("ERR Number of keys can't be negative");
-  if (std::cmp_not_equal(*count, call.key_count())) {
+  if (std::cmp_greater(*count, call.arguments.size() - 3)) {
     return call.reply.error("ERR Number of keys can't be greater than number of args");
   }
   run_script(call);
