@@ -61,6 +61,7 @@ class Transaction {
   MemoryMeter* memory = nullptr;  // If it is set, it must live as long as the transaction.
   // The SQL store sets this if it postpones the transaction for its many passes. Only the first of a batch gets more.
   bool goes_first = false;
+  bool goes_last = false;  // It wants to see what the others of its batch write.
   std::uint64_t seed = 0;  // All its passes draw the same random numbers from this. If it is 0, the first draw sets it.
 };
 

@@ -51,7 +51,12 @@ std::size_t count_different(std::span<const Key* const> keys) {
 
 std::vector<std::uint32_t> step_order(const Batch& batch) {
   std::vector<std::uint32_t> order = batch_order(batch.mutations);
-  for (std::size_t i = 0; i < batch.transactions.size(); ++i) order.push_back(static_cast<std::uint32_t>(order.size()));
+  for (const bool is_last : {false, true}) {
+    for (std::size_t i = 0; i < batch.transactions.size(); ++i) {
+      if (batch.transactions[i]->goes_last == is_last)
+        order.push_back(static_cast<std::uint32_t>(batch.mutations.size() + i));
+    }
+  }
   return order;
 }
 

@@ -46,7 +46,7 @@ void Strand::choose_runner(IoLoop* loop) {
   if (queue_.empty()) {
     runner_ = Runner::nobody;
     if (stopping_) wake_.notify_one();
-  } else if (loop != nullptr && average_run_ < options_.short_run_max && loop->after_round(*this)) {
+  } else if (loop != nullptr && loop->after_round(*this)) {
     runner_ = Runner::loop;
   } else {
     runner_ = Runner::own_thread;
@@ -72,6 +72,8 @@ void Strand::run_next() {
 // It runs only one coroutine, so that the loop sends the answers before the next batch begins.
 void Strand::run_instead_of(IoLoop& loop) {
   const MutexLock lock(mutex_);
+  // A long run, too, begins only now, so that it has all writes of the round.
+  if (average_run_ >= options_.short_run_max) return choose_runner(nullptr);
   unattended_ = &loop;
   left_at_ = MonotonicClock::now();
   if (!watches_) wake_.notify_one();

@@ -484,6 +484,7 @@ void Connection::sweep(MonotonicTime now) {
   if ((has_just_closed || may_be_overtaken) && session_.replies != Replies::off) runner_.withdraw_stale_write(now);
   if (session_.subscriber) session_.subscriber->sweep();
   blocking_runner_.nudge();
+  runner_.nudge();
   if (!deliveries_.empty()) deliveries_.presume(arrived_position(), now - delivery_grace());
   if (is_delivery_overdue(now)) return abort();
   const bool is_late_for_auth =

@@ -68,6 +68,7 @@ Task<TransactionDone> Transactor::write(std::shared_ptr<Transaction> transaction
     transaction->not_before = clock_.stamp(OpId()).tick();
     const Result<Ending> ending = co_await group_commit_.submit(transaction, deadline);
     if (!ending) co_return fail(ending.error());
+    transaction->goes_last = false;  // Otherwise full batches could postpone it for ever.
     if (*ending == Ending::done) {
       // A repetition commits nothing, and its first attempt may still be waiting.
       const Tick newest = std::max(transaction->newest, transaction->not_before);

@@ -44,9 +44,51 @@ void WaiterLines::on_gap(FeedGap /*gap*/) {
 
 void WaiterLines::wake(const KeyLine& line, std::uint64_t count, Wakeups& woken) {
   for (Waiter* const waiter : line.waiters) {
-    if (!waiter->is_woken_.exchange(true)) waiter->event_.signal(woken);
+    waiter->wake(woken);
     if (!line.interest.wakes_all && --count == 0) return;
   }
+}
+
+// ---- one push
+
+WaiterLines::Announcement::~Announcement() {
+  const MutexLock lock(lines_.mutex_);
+  for (Waiter* const waiter : waiters_) waiter->announcement_ = nullptr;
+}
+
+void WaiterLines::Announcement::add(std::string_view key, std::uint64_t elements) {
+  Wakeups woken;
+  const MutexLock lock(lines_.mutex_);
+  for (auto line = lines_.lines_.lower_bound(key); line != lines_.lines_.end() && line->first == key; ++line) {
+    std::uint64_t left = line->second.interest.wakes_all ? 0 : elements;
+    std::uint64_t passed = 0;
+    for (Waiter* const waiter : line->second.waiters) {
+      if (left == 0 || ++passed > woken_together_max) break;
+      if (waiter->announcement_ != nullptr) continue;
+      waiter->announcement_ = this;
+      waiters_.push_back(waiter);
+      waiter->wake(woken);
+      --left;
+    }
+  }
+}
+
+Task<void> WaiterLines::Announcement::served(Deadline deadline) {
+  note_commit();
+  while (has_waiters() && !deadline.expired(MonotonicClock::now())) co_await event_.wait();
+}
+
+// A try may have come too early for the push.
+void WaiterLines::Announcement::note_commit() {
+  Wakeups woken;
+  const MutexLock lock(lines_.mutex_);
+  is_committed_ = true;
+  for (Waiter* const waiter : waiters_) waiter->wake(woken);
+}
+
+bool WaiterLines::Announcement::has_waiters() {
+  const MutexLock lock(lines_.mutex_);
+  return !waiters_.empty();
 }
 
 // ---- one waiter
@@ -71,6 +113,7 @@ WaiterLines::Waiter::Waiter(WaiterLines& lines, std::span<const Key* const> keys
 WaiterLines::Waiter::~Waiter() {
   Wakeups woken;
   const MutexLock lock(lines_.mutex_);
+  leave_announcement(woken);
   const bool passes_on = owes_wake_up_ || is_woken_.exchange(true);
   for (const Place& place : places_) {
     KeyLine& line = place.line->second;
@@ -78,15 +121,37 @@ WaiterLines::Waiter::~Waiter() {
     if (line.waiters.empty()) {
       lines_.lines_.erase(place.line);
     } else if (passes_on && !line.interest.wakes_all) {
-      wake(line, std::clamp<std::uint64_t>(place.left, 1, woken_together_max), woken);
+      WaiterLines::wake(line, std::clamp<std::uint64_t>(place.left, 1, woken_together_max), woken);
     }
   }
   --lines_.size_;
 }
 
-void WaiterLines::Waiter::begin_try() noexcept {
+bool WaiterLines::Waiter::begin_try() noexcept {
+  const MutexLock lock(lines_.mutex_);
   is_woken_.store(false);
   owes_wake_up_ = true;
+  sees_announced_push_ = announcement_ != nullptr && announcement_->is_committed_;
+  return announcement_ != nullptr && !sees_announced_push_;
+}
+
+void WaiterLines::Waiter::found_nothing() {
+  owes_wake_up_ = false;
+  if (!sees_announced_push_) return;
+  Wakeups woken;
+  const MutexLock lock(lines_.mutex_);
+  leave_announcement(woken);
+}
+
+void WaiterLines::Waiter::wake(Wakeups& woken) {
+  if (!is_woken_.exchange(true)) event_.signal(woken);
+}
+
+void WaiterLines::Waiter::leave_announcement(Wakeups& woken) {
+  Announcement* const left = std::exchange(announcement_, nullptr);
+  if (left == nullptr) return;
+  std::erase(left->waiters_, this);
+  if (left->waiters_.empty()) left->event_.signal(woken);
 }
 
 }  // namespace armazem

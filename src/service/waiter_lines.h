@@ -28,6 +28,7 @@ namespace armazem {
 
 class WaiterLines final : private FeedListener {
  public:
+  class Announcement;
   class Waiter;
 
   // `feed` must outlive the lines, and they must outlive their waiters.
@@ -65,6 +66,34 @@ class WaiterLines final : private FeedListener {
                    [this] { return static_cast<double>(size()); }};
 };
 
+// A push that is on its way to the store. Its waiters try at once, so their pops can share its batch and its sync.
+class WaiterLines::Announcement {
+ public:
+  explicit Announcement(WaiterLines& lines) noexcept : lines_(lines) {}
+  Announcement(const Announcement&) = delete;
+  Announcement& operator=(const Announcement&) = delete;
+  ~Announcement();
+
+  // Wakes a waiter of each line for each element, except those that expect another push.
+  void add(std::string_view key, std::uint64_t elements);
+  // Call it after the commit. It returns when each of these waiters has left, or has tried since. The deadline is noticed
+  // at a `nudge`.
+  Task<void> served(Deadline deadline);
+  void nudge() { event_.signal(); }
+
+ private:
+  friend class Waiter;
+
+  [[nodiscard]] bool has_waiters();
+  void note_commit();
+
+  WaiterLines& lines_;
+  Event event_;
+  // The mutex of the lines guards these two.
+  std::vector<Waiter*> waiters_;
+  bool is_committed_ = false;
+};
+
 // It is in the lines of its keys while it lives.
 class [[nodiscard]] WaiterLines::Waiter {
  public:
@@ -77,14 +106,16 @@ class [[nodiscard]] WaiterLines::Waiter {
   // A new waiter counts as woken.
   [[nodiscard]] bool is_woken() const noexcept { return is_woken_.load(); }
   // Uses up the wake-up. One that comes during the try is remembered.
-  void begin_try() noexcept;
+  // Returns true if it expects a push, which a snapshot may not show yet.
+  bool begin_try() noexcept;
   // The try has found nothing in any key.
-  void found_nothing() noexcept { owes_wake_up_ = false; }
+  void found_nothing();
   // The try has left `count` elements in `keys[key]`. That many waiters are woken together, so a burst shares batches.
   void found_more(std::size_t key, std::uint64_t count) noexcept { places_[key].left = count; }
 
  private:
   friend class WaiterLines;
+  friend class Announcement;
 
   struct Place {
     Lines::iterator line;
@@ -92,12 +123,18 @@ class [[nodiscard]] WaiterLines::Waiter {
     std::uint64_t left = 0;
   };
 
+  // The caller holds the mutex of the lines.
+  void wake(Wakeups& woken);
+  void leave_announcement(Wakeups& woken);
+
   WaiterLines& lines_;
   const FeedDemand demand_;
   Event& event_;
   std::vector<Place> places_;
   std::atomic<bool> is_woken_{true};
   bool owes_wake_up_ = false;
+  bool sees_announced_push_ = false;
+  Announcement* announcement_ = nullptr;  // The mutex of the lines guards it.
 };
 
 }  // namespace armazem

@@ -45,8 +45,9 @@ Task<BlockingRunner::Finished> BlockingRunner::finish(std::shared_ptr<Run>& run)
   if (std::exchange(has_waited_, false)) std::ignore = join_lines(wait, *run);
   std::optional<Finished> finished;
   while (!finished) {
-    if (wait.waiter) wait.waiter->begin_try();
-    const bool looks_first = !std::exchange(has_left_elements_, false) && run->steps.front().command->writes();
+    run->goes_last = wait.waiter && wait.waiter->begin_try();
+    const bool looks_first =
+        !std::exchange(has_left_elements_, false) && !run->goes_last && run->steps.front().command->writes();
     Try tried = co_await run_try(run, wait, looks_first);
     if (tried.outcome.needs_write_step) tried = co_await run_try(run, wait, false);
     if (tried.outcome.waits) {

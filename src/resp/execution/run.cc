@@ -143,7 +143,7 @@ void Run::clear() {
   blocking.reset();
   lookups = {};
   argument_bytes = 0;
-  is_closed = is_large = false;
+  is_closed = is_large = goes_last = false;
   if (answers.capacity() > answers_kept_bytes) free_buffer(answers);
   if (steps.capacity() > steps_kept) steps.shrink_to_fit();
   if (keys.capacity() > steps_kept) keys.shrink_to_fit();

@@ -18,6 +18,8 @@ using RunDone = Result<Transactor::Done>;
 constexpr std::size_t read_growth = 8;
 constexpr std::size_t ordinary_read_bytes_max = std::size_t{4} << 20;
 constexpr std::chrono::seconds client_timeout_min{1};  // This is the default of redis-rb.
+// A push waits this long for the pops of its waiters. They may be waiting for its memory.
+constexpr std::chrono::seconds serving_time_max{1};
 constexpr std::chrono::seconds logged_script_time{1};
 
 std::size_t middle_unit(const Run& run) noexcept {
@@ -37,6 +39,16 @@ std::shared_ptr<Run> joined(std::shared_ptr<Run> first, const std::shared_ptr<Ru
 
 bool is_publication(const Step& step) noexcept {
   return step.command != nullptr && step.command->has(flags::publishes);
+}
+
+// It may count too many, because a wake-up is only a hint.
+std::size_t pushed_elements(const Step& step) noexcept {
+  if (step.kind != Step::Kind::command) return 0;
+  const std::string_view name = step.command->name;
+  const std::size_t arguments = step.request.arguments().size();
+  if (name == "lpush" || name == "rpush") return arguments - 2;
+  if (name == "zadd") return arguments / 2 - 1;
+  return name == "xadd" ? 1 : 0;
 }
 
 const Script* first_script(const Run& run) noexcept {
@@ -82,6 +94,8 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     if (!attempting.ready() && !submitted_at_) submitted_at_ = MonotonicClock::now();
     RunDone done = co_await std::move(attempting);
     submitted_ = nullptr;
+    if (announcement_ && done) co_await announcement_->served(Deadline::after(MonotonicClock::now(), serving_time_max));
+    announcement_.reset();
     if (done && run->was_skipped) done = fail(ErrorCode::deadline_exceeded, "the client has closed");
     if (!done) {
       progress.waited = true;
@@ -174,7 +188,22 @@ Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsen
   if (run->is_large && writes) loaded_bytes = bytes_of_slots(*run);
   if (!run->is_large && !writes && !run->keys.empty()) loaded_bytes = read_bytes_;
   if (!run->meter.begin_attempt(limits, loaded_bytes)) return Task<RunDone>(Transactor::Done::reads_too_much);
+  if (writes) announce_pushes(*run);
   return run->is_large ? attempt_large(run, deadline) : submit(run, deadline);
+}
+
+// On SQL, a pop that comes too early would cost a commit.
+void Runner::announce_pushes(const Run& run) {
+  WaiterLines* const waiters = session_.services.waiters;
+  if (waiters == nullptr || waiters->size() == 0 || !session_.services.is_alone) return;
+  std::size_t key = 0;
+  for (const Step& step : std::span(run.steps).first(std::min(run.steps.size(), run_steps_max))) {
+    if (const std::size_t elements = pushed_elements(step)) {
+      if (!announcement_) announcement_.emplace(*waiters);
+      announcement_->add(run.keys[key].key.text(), elements);
+    }
+    key += step.key_count;
+  }
 }
 
 Task<RunDone> Runner::attempt_large(std::shared_ptr<Run> run, Deadline deadline) {

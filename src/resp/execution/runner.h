@@ -13,6 +13,7 @@
 #include "resp/execution/next_attempt.h"
 #include "resp/execution/run.h"
 #include "resp/session/store_wait.h"
+#include "service/waiter_lines.h"
 
 namespace armazem::resp {
 
@@ -43,8 +44,13 @@ class Runner {
   // Call it when the client closes. A write that has waited for long by then fails without an
   // effect, because its client has probably timed out and sent it again.
   void withdraw_stale_write(MonotonicTime now) noexcept;
+  // Makes a push that waits for its waiters check its deadline.
+  void nudge() {
+    if (announcement_) announcement_->nudge();
+  }
 
  private:
+  void announce_pushes(const Run& run);
   Task<Result<Transactor::Done>> attempt(const std::shared_ptr<Run>& run, std::size_t unsent, Deadline deadline);
   Task<Result<Transactor::Done>> attempt_large(std::shared_ptr<Run> run, Deadline deadline);
   Task<Result<Transactor::Done>> submit(const std::shared_ptr<Run>& run, Deadline deadline);
@@ -57,6 +63,7 @@ class Runner {
 
   Session& session_;
   std::size_t read_bytes_ = uncounted_answer_bytes;  // An ordinary attempt that only reads may load this much.
+  std::optional<WaiterLines::Announcement> announcement_;
   Run* submitted_ = nullptr;
   std::optional<MonotonicTime> submitted_at_;
 };
