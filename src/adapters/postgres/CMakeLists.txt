@@ -14,6 +14,7 @@ armazem_layer(postgres
     read_passes.cc
     renewals.cc
     replication_check.cc
+    row_hints.cc
     row_writes.cc
     scan_rows.cc
     snapshots.cc
@@ -27,5 +28,5 @@ armazem_layer(postgres
 
 armazem_test(postgres_test
   LABEL unit
-  SOURCES wire_test.cc
+  SOURCES row_hints_test.cc wire_test.cc
   USES armazem_postgres armazem_libpq)

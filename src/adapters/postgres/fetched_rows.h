@@ -44,6 +44,7 @@ class FetchedRows final : public RecordSource {
   // Also sends what the connection has gathered. `pass_ms` is the time of the passes.
   Task<Round> fetch(PgConnection& connection, std::uint64_t pass_ms, Deadline deadline);
   void want(const Key& key) { wanted_keys_.push_back(key); }
+  void want(const PageName& page) { wanted_pages_.push_back(page.key()); }
   void forget_misses() noexcept;
   // This is for a new SQL transaction.
   void clear() noexcept;

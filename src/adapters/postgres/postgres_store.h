@@ -28,6 +28,7 @@
 #include <vector>
 
 #include "adapters/common/store_rules.h"
+#include "adapters/postgres/row_hints.h"
 #include "async/semaphore.h"
 #include "core/mutex.h"
 #include "io/io_loop.h"
@@ -145,6 +146,7 @@ class PostgresStore final : public Store, public ChangeLog {
   const std::string purger_name_;
   std::atomic<MonotonicTime> disk_full_until_{MonotonicTime::min()};
   LockedKeys locked_keys_;
+  RowHints row_hints_;
   std::atomic<bool> takes_new_forms_{false};  // See RecordSource. Once it is true, it stays so.
   // A batch holds its locks while it waits for a thread, so it never waits behind a read.
   ThreadPool large_writes_{"armazem-write", 1};

@@ -272,6 +272,9 @@ class PostgresStore::BatchWriter {
     for (int passes = 1;; ++passes) {
       WriteStep& step = passes == 1 ? *step_ : begin_step(part);
       if (Result<void> loaded = declared.load_into(step); !loaded) co_return give_up(std::move(loaded.error()));
+      if (passes == 1 && step.has_transactions() && want_hinted_rows()) {
+        if (const std::optional<NextStep> next = co_await fetch(connection, part, declared.now_ms)) co_return next;
+      }
       step.run_at_most(transactions_max);
       writes = RowWrites();
       bool is_complete = false;
@@ -294,12 +297,26 @@ class PostgresStore::BatchWriter {
         }
       }
       store_.void_passes_.add();
-      const FetchedRows::Round round = co_await fetched.fetch(connection, declared.now_ms, deadline_);
-      if (round.failure) co_return after_failure(connection, *round.failure, part);
-      if (round.met_lock && !skips_locked_) co_return begin_again_with_opened_keys();
-      // The time must not lie before the lock on a row that has expired since (renewals.h).
-      if (round.met_expiry) declared.now_ms = round.now_ms;
+      if (const std::optional<NextStep> next = co_await fetch(connection, part, declared.now_ms)) co_return next;
     }
+  }
+
+  // Returns whether there is any.
+  bool want_hinted_rows() {
+    const RowHints::Rows rows = store_.row_hints_.guess(step_->slots());
+    for (const Key& key : rows.keys) fetched_->want(key);
+    for (const PageName& page : rows.pages) fetched_->want(page);
+    return !rows.keys.empty() || !rows.pages.empty();
+  }
+
+  // Returns nullopt if the next pass can begin.
+  Task<std::optional<NextStep>> fetch(PgConnection& connection, BatchPart part, std::uint64_t& now_ms) {
+    const FetchedRows::Round round = co_await fetched_->fetch(connection, now_ms, deadline_);
+    if (round.failure) co_return after_failure(connection, *round.failure, part);
+    if (round.met_lock && !skips_locked_) co_return begin_again_with_opened_keys();
+    // The time must not lie before the lock on a row that has expired since (renewals.h).
+    if (round.met_expiry) now_ms = round.now_ms;
+    co_return std::nullopt;
   }
 
   [[nodiscard]] const Transaction* large_of(BatchPart part) const {
@@ -319,8 +336,10 @@ class PostgresStore::BatchWriter {
 
   bool run_pass(WriteStep& step, std::uint64_t now_ms, RowWrites& writes) {
     const bool is_complete = step.decide(guard_.at(now_ms), *fetched_, writes, result_);
-    if (is_complete) gather_rows(step, now_ms, writes);
-    return is_complete;
+    if (!is_complete) return false;
+    gather_rows(step, now_ms, writes);
+    if (step.has_transactions()) store_.row_hints_.learn(step.slots(), step.workspace());
+    return true;
   }
   Task<bool> run_pass_later(WriteStep& step, std::uint64_t now_ms, RowWrites& writes) {
     co_return run_pass(step, now_ms, writes);
