@@ -37,6 +37,7 @@ constexpr std::chrono::microseconds waiting_run_cost{10};
 constexpr std::chrono::microseconds waiting_command_cost{1};
 // Receiving and dropping a request that is too large costs about this much for each byte.
 constexpr std::chrono::nanoseconds dropped_byte_cost{1};
+constexpr std::chrono::seconds client_timeout_min{1};  // This is the default of redis-rb.
 constexpr std::chrono::seconds idle_before_shrinking{1};
 constexpr std::chrono::milliseconds acknowledgement_poll{10};
 
@@ -146,6 +147,7 @@ Task<void> Connection::serve() {
     }
     if (session_.shares.turn().over()) co_await others_first(&session_.shares.turn());
     const MonotonicTime begun = MonotonicClock::now();
+    last_progress_ = begun;
     gathered = gather();
     session_.shares.find_client();
     // The share now covers the copy of a large request.
@@ -315,6 +317,7 @@ bool Connection::take_silence() noexcept {
 
 void Connection::account_for(const Run& done, MonotonicTime begun, const Runner::Progress& progress) {
   const MonotonicTime now = MonotonicClock::now();
+  last_progress_ = now;
   spend_turn(done, now - begun, progress);
   recorder_.record(done, progress, begun, now);
 }
@@ -474,14 +477,20 @@ bool Connection::hoards_memory(MonotonicTime now) noexcept {
   return is_silent || now >= last_unawaited_ + session_.services.memory.wait_max() / 2;
 }
 
+// A client that closes during a long wait has timed out, and sends its commands again. One that has closed before may
+// still want them. But with several processes, its newer writes could overtake them.
+void Connection::drop_stale_commands(MonotonicTime now) noexcept {
+  const bool has_just_closed = !std::exchange(has_seen_close_, true);
+  const bool waits_for_store = !reading_ && !out_.is_waiting();
+  if (!waits_for_store || session_.replies == Replies::off || now - last_progress_ < client_timeout_min) return;
+  if (has_just_closed) ending_ = session_.has_given_up = true;
+  if (has_just_closed || !session_.services.is_alone) runner_.withdraw_write();
+}
+
 void Connection::sweep(MonotonicTime now) {
   count_output();
   if (hoards_memory(now)) return abort();
-  // A client that wants no answers does not send anything again. One process keeps a client's writes in order, so it
-  // runs those whose client has closed at once.
-  const bool has_just_closed = socket_.hung_up() && !std::exchange(has_seen_close_, true);
-  const bool may_be_overtaken = has_seen_close_ && !session_.services.is_alone;
-  if ((has_just_closed || may_be_overtaken) && session_.replies != Replies::off) runner_.withdraw_stale_write(now);
+  if (socket_.hung_up()) drop_stale_commands(now);
   if (session_.subscriber) session_.subscriber->sweep();
   blocking_runner_.nudge();
   runner_.nudge();

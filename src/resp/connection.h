@@ -75,6 +75,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   [[nodiscard]] bool is_delivery_overdue(MonotonicTime now) const noexcept;
   Task<void> end_deliveries();
   Task<void> linger();
+  void drop_stale_commands(MonotonicTime now) noexcept;
   [[nodiscard]] bool hoards_memory(MonotonicTime now) noexcept;
   void count_output() noexcept;
 
@@ -115,6 +116,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
 
   bool reading_ = false;
   bool was_reset_ = false;  // A read has met ECONNRESET.
+  MonotonicTime last_progress_;  // Commands were last read or answered then.
   bool has_seen_close_ = false;
   bool wakes_to_shrink_ = false;
   std::uint64_t counted_output_bytes_ = 0;

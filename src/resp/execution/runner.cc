@@ -17,7 +17,6 @@ using RunDone = Result<Transactor::Done>;
 // The store reads values before their size is known, so the memory for them is taken in steps.
 constexpr std::size_t read_growth = 8;
 constexpr std::size_t ordinary_read_bytes_max = std::size_t{4} << 20;
-constexpr std::chrono::seconds client_timeout_min{1};  // This is the default of redis-rb.
 // A push waits this long for the pops of its waiters. They may be waiting for its memory.
 constexpr std::chrono::seconds serving_time_max{1};
 constexpr std::chrono::seconds logged_script_time{1};
@@ -77,7 +76,6 @@ std::string refusal_of(Run& run) {
 
 Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent) {
   Progress progress;
-  submitted_at_.reset();
   const auto keep_first = [&](std::size_t steps) {
     if (steps < run->steps.size()) progress.rest = joined(run->split_off(steps), progress.rest);
   };
@@ -91,7 +89,6 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     Task<RunDone> attempting = attempt(run, unsent, store_wait->deadline());
     progress.waited = progress.waited || !attempting.ready();
     submitted_ = run.get();
-    if (!attempting.ready() && !submitted_at_) submitted_at_ = MonotonicClock::now();
     RunDone done = co_await std::move(attempting);
     submitted_ = nullptr;
     if (announcement_ && done) co_await announcement_->served(Deadline::after(MonotonicClock::now(), serving_time_max));
@@ -104,7 +101,9 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
       progress.failed = true;
       progress.failure = done.error().code;
       progress.closes = closes_at(session_, done.error().code);
-      if (!progress.closes) run->refuse(store_error(session_, done.error()), out);
+      // Libraries connect again if they get no answer. A client that has only closed its sending side needs one.
+      const bool is_silent = progress.closes && (session_.ending || progress.failure == ErrorCode::outcome_unknown);
+      if (!is_silent) run->refuse(store_error(session_, done.error()), out);
       co_return progress;
     }
     store_wait.reset();
@@ -159,12 +158,6 @@ Task<bool> Runner::pause_after(ErrorCode failure, Run& run, StoreWait& store_wai
   return store_wait.pause_after(failure);
 }
 
-void Runner::withdraw_stale_write(MonotonicTime now) noexcept {
-  if (submitted_ != nullptr && submitted_->writes() && now - submitted_at_.value_or(now) >= client_timeout_min) {
-    submitted_->is_withdrawn = true;
-  }
-}
-
 Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsent, Deadline deadline) {
   const Services& services = session_.services;
   const ApiKey* const api_key = session_.identity.api_key();
@@ -175,7 +168,7 @@ Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsen
   run->client = tag_of(session_.shares.client().get());
   run->steps_begun = 0;
   run->was_skipped = false;
-  run->is_withdrawn.store(false, std::memory_order_relaxed);
+  run->is_withdrawn.store(session_.has_given_up, std::memory_order_relaxed);
   const CostLimits limits{
       .is_large = run->is_large,
       .may_take_long = !run->is_large || !writes || api_key == nullptr || api_key->allows_somewhere(Right::script),

@@ -27,7 +27,7 @@ class Runner {
     bool waited = false;  // others had the loop meanwhile
     bool failed = false;  // the store did
     std::optional<ErrorCode> failure = {};  // It says why.
-    bool closes = false;  // There is no answer, and no later command of the connection may run.
+    bool closes = false;  // No later command of the connection may run.
     bool awaits_client = false;  // `rest` has no memory until the client has taken the earlier answers
   };
   // Answers the first steps, usually all, into `out`, and leaves only these in `run`. After `failed`, the store may
@@ -41,9 +41,10 @@ class Runner {
     if (submitted_ != nullptr && submitted_->is_large) submitted_->meter.interrupt();
   }
 
-  // Call it when the client closes. A write that has waited for long by then fails without an
-  // effect, because its client has probably timed out and sent it again.
-  void withdraw_stale_write(MonotonicTime now) noexcept;
+  // Makes a write that waits in the store fail without an effect, if it is not too late.
+  void withdraw_write() noexcept {
+    if (submitted_ != nullptr && submitted_->writes()) submitted_->is_withdrawn = true;
+  }
   // Makes a push that waits for its waiters check its deadline.
   void nudge() {
     if (announcement_) announcement_->nudge();
@@ -65,7 +66,6 @@ class Runner {
   std::size_t read_bytes_ = uncounted_answer_bytes;  // An ordinary attempt that only reads may load this much.
   std::optional<WaiterLines::Announcement> announcement_;
   Run* submitted_ = nullptr;
-  std::optional<MonotonicTime> submitted_at_;
 };
 
 }  // namespace armazem::resp

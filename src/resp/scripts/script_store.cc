@@ -75,7 +75,10 @@ Task<Result<ScriptStore::Found>> ScriptStore::load(std::string owner, std::strin
   if (!is_stored || stored.time_left < script_life / 2) {
     const Result<void> kept = co_await keep_record(transactor_, key, last_flush + *source, script_life, deadline);
     // Whatever became of this write, the command that needs the script has had no effect.
-    if (!kept && !is_stored) co_return fail(ErrorCode::unavailable, kept.error().message);
+    if (!kept && !is_stored) {
+      const ErrorCode code = kept.error().code;
+      co_return fail(code == ErrorCode::outcome_unknown ? ErrorCode::unavailable : code, kept.error().message);
+    }
   }
   const Found script = std::make_shared<const Script>(Script{std::move(sha), std::move(*source)});
   remember(owner, script);

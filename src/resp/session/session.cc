@@ -8,8 +8,12 @@
 namespace armazem::resp {
 
 Session::Session(const Services& used, std::uint64_t number, const PeerAddress& peer, std::size_t loop_index,
-                 const bool& ending)
-    : services(used), id(number), identity(used.access, peer), shares(used, identity, loop_index, ending) {}
+                 const bool& is_ending)
+    : services(used),
+      id(number),
+      ending(is_ending),
+      identity(used.access, peer),
+      shares(used, identity, loop_index, ending) {}
 
 void Session::choose(ConnectionChoices chosen) noexcept {
   database = chosen.database;

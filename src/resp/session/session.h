@@ -28,12 +28,13 @@ enum class Replies : std::uint8_t { on, off, skip_one, skip_two };
 
 class Session {
  public:
-  // `ending` becomes true when the server stops or the client is gone. It and `used` must outlive the session.
+  // `is_ending` becomes true when the server stops or the client is gone. It and `used` must outlive the session.
   Session(const Services& used, std::uint64_t number, const PeerAddress& peer, std::size_t loop_index,
-          const bool& ending);
+          const bool& is_ending);
 
   const Services& services;
   const std::uint64_t id;
+  const bool& ending;
   Identity identity;
   Shares shares;
   Multi multi{shares};
@@ -45,6 +46,7 @@ class Session {
   std::string library_version;
   Replies replies = Replies::on;
   bool quits = false;
+  bool has_given_up = false;  // The client has closed during a long wait, so no further write may begin.
   Outlet* outlet = nullptr;  // The connection sets it.
   std::shared_ptr<Subscriber> subscriber;  // It is null while the connection has no subscription.
   std::shared_ptr<Monitor> monitor;  // It is null unless the connection has sent MONITOR.

@@ -12,6 +12,11 @@ bool is_outage(ErrorCode code) noexcept {
   return code == ErrorCode::unavailable || code == ErrorCode::overloaded || code == ErrorCode::deadline_exceeded;
 }
 
+// A client that wants no answers does not send anything again, so its commands run although it has closed.
+bool is_still_wanted(const Session& session) noexcept {
+  return session.replies == Replies::off ? !session.ending : session.outlet->stays_open();
+}
+
 }  // namespace
 
 Task<bool> StoreWait::pause_after(ErrorCode failure) {
@@ -20,7 +25,7 @@ Task<bool> StoreWait::pause_after(ErrorCode failure) {
   if (!is_outage(failure) || deadline_.expired(next + pause_)) co_return false;
   pause_ = std::min(2 * pause_, failed_try_pause);
   co_await sleep_until(next);
-  co_return session_->outlet->stays_open();
+  co_return is_still_wanted(*session_);
 }
 
 std::string store_error(const Session& session, const Error& error) {
@@ -31,7 +36,7 @@ std::string store_error(const Session& session, const Error& error) {
 
 bool closes_at(const Session& session, ErrorCode failure) noexcept {
   if (failure == ErrorCode::outcome_unknown) return session.services.shows_outage_as_restart;
-  return is_outage(failure) && !session.outlet->stays_open();
+  return is_outage(failure) && !is_still_wanted(session);
 }
 
 }  // namespace armazem::resp

@@ -45,6 +45,13 @@ TEST_F(StoreWaitTest, TheWriteOfAClientThatHasClosedIsNotRepeated) {
   EXPECT_EQ(other_.ask("EXISTS n"), ":0\r\n");
 }
 
+TEST_F(StoreWaitTest, NoFurtherWriteBeginsWhenTheClientHasGivenUp) {
+  client_.ask_in_turn({"SELECT 1", "SET a 1"});
+  client_.ending = client_.session.has_given_up = true;
+  client_.ask_in_turn({"INCR a", R"(EVAL "return redis.call('incr', 'a') " 0)", "FLUSHDB"});
+  EXPECT_EQ(other_.ask_in_turn({"SELECT 1", "GET a"}), bulk_of("1"));
+}
+
 TEST_F(StoreWaitTest, AnOutageCanLookLikeARestart) {
   services_.shows_outage_as_restart = true;
   store_.lose_answers(1);

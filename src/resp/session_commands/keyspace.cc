@@ -250,6 +250,7 @@ Task<Result<void>> empty_database(Session& session, int database) {
     for (std::span<KeyPages::Found> rest = *found; !rest.empty();) {
       std::vector<DeclaredKey> doomed = take_doomed_keys(rest);
       co_await session.shares.pay_for(doomed.size());
+      if (session.has_given_up) co_return fail(ErrorCode::unavailable, "the client has closed");
       const Result<void> deleted = co_await call_store(session, [&](Deadline until) {
         return delete_keys(session.services.transactor, doomed, tag_of(session.shares.client().get()), until);
       });
