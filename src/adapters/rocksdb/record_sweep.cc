@@ -93,6 +93,7 @@ Result<ExpireReport> RecordWriter::sweep_slice(const ExpireRequest& request) {
     sweep_from_ = {};
     return fail(std::move(done.error()));
   }
+  if (uses_reserve_) reserve_.credit(sweeping.freed_bytes);
   if (notes) noted_ms_ = trusted_ms;
   if (!sweeping.report.more) sweep_debt_.settle();
   database_.reclaimer().tick();
@@ -136,6 +137,7 @@ Result<void> RecordWriter::sweep_entry(std::string_view entry, Sweeping& sweepin
   }
   sweeping.bytes_read += stored.size();
   auto head = decode_head(stored);
+  const bool had_value = head && !head->record.tombstone;
   // A damaged record stays as it is, and must not hold up those behind it.
   const Swept swept = status.ok() && head ? sweep(key, head->record, place, sweeping.time) : Swept();
   if (swept.place == place) return {};
@@ -148,6 +150,7 @@ Result<void> RecordWriter::sweep_entry(std::string_view entry, Sweeping& sweepin
   }
   if (swept.action == Swept::Action::keep) return {};
   garbage_bytes_ += head->value.size();
+  if (had_value) sweeping.freed_bytes += key.size() + head->value.size();
   sweep_pages(swept, sweeping);
   if (swept.action == Swept::Action::release) {
     stage_record(key, head->record, {});
@@ -161,7 +164,9 @@ Result<void> RecordWriter::sweep_entry(std::string_view entry, Sweeping& sweepin
 void RecordWriter::sweep_pages(const Swept& swept, Sweeping& sweeping) {
   for (const Key& page : swept.dropped_pages) stage_place(page.text(), place_of_dropped_page(sweeping.time.trusted_ms));
   for (const Key& page : swept.removed_pages) stage_deletion(page.text());
-  garbage_bytes_ += stored_bytes_of(engine(), swept.removed_pages);
+  const std::uint64_t page_bytes = stored_bytes_of(engine(), swept.removed_pages);
+  garbage_bytes_ += page_bytes;
+  sweeping.freed_bytes += page_bytes;
   // The entry itself is counted by the caller.
   const std::size_t written = swept.dropped_pages.size() + swept.removed_pages.size();
   sweeping.records_left -= std::min(sweeping.records_left - 1, written);

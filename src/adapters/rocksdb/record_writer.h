@@ -57,6 +57,7 @@ class RecordWriter final : private ChangeSink {
     std::size_t records_left = 0;
     std::size_t bytes_read = 0;
     ExpireReport report;
+    std::uint64_t freed_bytes = 0;  // of live keys, values and pages
   };
 
   [[nodiscard]] const Engine& engine() const noexcept { return *database_.engine(); }

@@ -56,6 +56,8 @@ class ReserveRules {
 
   [[nodiscard]] bool admits(const Footprint& footprint) const noexcept;
   void charge(const Footprint& footprint) noexcept { growth_ += footprint.growth(); }
+  // Call it with what has expired, or short-lived counters would use up the part of the workers.
+  void credit(std::uint64_t bytes) noexcept { growth_ -= static_cast<std::int64_t>(bytes); }
   // Call it while the disk is not full.
   void reset() noexcept { growth_ = 0; }
 
