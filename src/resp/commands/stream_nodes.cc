@@ -57,6 +57,9 @@ class RedisNode {
 }  // namespace
 
 std::uint64_t entries_in_whole_nodes(Stream& stream, std::uint64_t count) {
+  // Reading the oldest entries at each append would cost a job of BullMQ a tenth more.
+  constexpr std::uint64_t percent = 100;
+  if (count < node_entries_max && count < stream.length() / percent) return 0;
   // A long trim reads only its last entries.
   std::uint64_t whole = (std::max<std::uint64_t>(count / node_entries_max, 3) - 3) * node_entries_max;
   const RankRange ranks{whole, count - whole + 1};
