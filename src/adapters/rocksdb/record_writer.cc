@@ -146,17 +146,16 @@ Result<void> RecordWriter::load(std::span<const WriteStep::Load> loads, std::siz
   return {};
 }
 
-// RocksDB reads whole records of unknown size, so only one is held at a time. The hot records come before the filter:
-// they may still show readers a tombstone that a compaction has removed.
+// RocksDB reads whole records of unknown size, so only one is held at a time.
 Result<void> RecordWriter::load(WriteStep::Load one, std::size_t& room) {
   const std::string& key = one.slot->key->text();
-  if (!engine().hot->find(key, [&](std::string_view stored) { take(one, stored, room); })) return {};
   const bool is_absent = stored_keys_.is_absent(key);
   if (is_absent) {
     absent_keys_.add();
     one.slot->state = Slot::State::loaded;
     if (!checks_absent_keys_) return {};
   }
+  if (!is_absent && !engine().hot->find(key, [&](std::string_view stored) { take(one, stored, room); })) return {};
   rocksdb::PinnableSlice stored;
   const rocksdb::ReadOptions options;
   rocksdb::Status status = engine().db->Get(options, engine().records(), key, &stored);

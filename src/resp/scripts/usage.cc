@@ -14,6 +14,7 @@ namespace armazem::resp {
 namespace {
 
 constexpr std::size_t instructions_between_looks_max = 1'000;
+constexpr std::size_t small_block_bytes_max = 1'024;
 constexpr std::size_t allocator_header_bytes = 16;
 // Strings never grow. A block that does is an array, and going through its elements is this much faster.
 constexpr std::size_t array_discount = 16;
@@ -41,7 +42,7 @@ void note_operand(ScriptUsage& usage, std::size_t bytes) noexcept {
   look_at_time(usage);
 }
 
-bool has_room(ScriptUsage& usage, std::size_t old_size, std::size_t size) noexcept {
+inline bool has_room(ScriptUsage& usage, std::size_t old_size, std::size_t size) noexcept {
   if (usage.meter == nullptr || usage.is_stopped) return !usage.is_stopped;
   const std::size_t bytes = usage.memory_bytes + (size - old_size);
   usage.is_stopped = !usage.meter->hold(CostMeter::Memory::script, bytes - std::min(bytes, usage.memory_bytes_before));
@@ -55,7 +56,9 @@ bool may_grow(ScriptUsage& usage, std::size_t old_size, std::size_t size) noexce
   note_operand(usage, old_size == 0 ? size : size / array_discount);
   usage.steps += StepMeter::steps_of_text(size);
   if (usage.steps >= StepMeter::steps_between_looks) look_at_time(usage);
-  if (usage.meter != nullptr && !usage.meter->affords_block(static_cast<double>(size))) usage.is_stopped = true;
+  const bool is_large = size > small_block_bytes_max;
+  if (is_large && usage.meter != nullptr && !usage.meter->affords_block(static_cast<double>(size)))
+    usage.is_stopped = true;
   return has_room(usage, old_size, size);
 }
 
