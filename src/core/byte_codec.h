@@ -69,7 +69,7 @@ class ByteReader {
   std::string_view take(std::uint64_t size) noexcept {
     ok_ = ok_ && size <= rest_.size();
     if (!ok_) return {};
-    const std::string_view taken(rest_.data(), size);
+    const std::string_view taken(rest_.data(), size);  // NOLINT(bugprone-suspicious-stringview-data-usage)
     rest_.remove_prefix(size);
     return taken;
   }

@@ -1,4 +1,4 @@
-"""The workers of five libraries live through each kind of failover. They get only the address, and nothing restarts them."""
+"""Workers of five libraries live through each kind of failover, with only the address set and without restarts."""
 
 import contextlib
 import itertools
