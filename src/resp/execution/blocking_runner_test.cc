@@ -40,6 +40,7 @@ class BlockingRunnerTest : public RespTest, private BlockingRunner::Owner {
   }
   // The waiting command does not run during this call.
   void push_unseen(const std::string& element) {
+    services_.is_alone = false;  // Otherwise the push would wait for the waiter.
     test::TestExecutor elsewhere;
     TestClient(services_, elsewhere).ask("rpush queue " + element);
   }

@@ -104,7 +104,7 @@ TEST_F(MultiTest, TheQueueCountsAgainstTheBudgetUntilItIsRefused) {
 
 TEST_F(MultiTest, SelectLastsOnlyIfExecSucceeds) {
   const Lines transaction{"MULTI", "SELECT 3", "INCR a", "EXEC"};
-  store_.fail_next(1, {ErrorCode::unavailable, "down"});
+  store_.fail_next(1, {ErrorCode::storage_full, "full"});
   EXPECT_THAT(client_.ask_in_turn(transaction), testing::StartsWith("-TRYAGAIN"));
   EXPECT_EQ(client_.session.database, 0);
   const auto run = client_.plan_all(transaction);
