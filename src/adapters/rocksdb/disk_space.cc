@@ -40,7 +40,7 @@ std::uint64_t DiskSpace::free_bytes() const {
     // A file system that cannot answer must not stop writes: a full one still fails them safely.
     const bool known = ::statvfs(options_.path.c_str(), &found) == 0;
     free_bytes_ = known ? std::uint64_t{found.f_bavail} * found.f_frsize : std::numeric_limits<std::uint64_t>::max();
-    next_look_ = now + look_interval;
+    if (known) next_look_ = now + look_interval;  // At the first look, the directory may not exist yet.
   }
   return free_bytes_;
 }
