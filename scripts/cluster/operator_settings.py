@@ -36,6 +36,7 @@ OF_APIS = (
     "memory-budget",
     *"inflight-bytes answer-bytes watch-heartbeat connections-per-address store-confirm-reads page-size".split(),
     "redis-pop-at-most-once",
+    "redis-outage-as-restart",
     "length-metrics",
     PASSWORD_FILE,
 )
@@ -46,7 +47,7 @@ WITHOUT_EFFECT = {
     for names, reason in (
         ("store cache queue socket admin-listen peers balancer-stats drain grace", "the cluster sets it itself"),
         ("patroni etcd queue-management queue-management-user", "the cluster sets it itself"),
-        ("block-cache write-buffer store-reserve", "only the embedded store has it"),
+        ("block-cache write-buffer store-reserve key-filter check-key-filter", "only the embedded store has it"),
         ("header-timeout body-timeout idle-timeout send-timeout", "NGINX has the connections of the clients"),
         ("trusted-proxies", "NGINX has the connections of the clients"),
         ("redis-socket", "HAProxy has the connections of the clients; use redis-port"),
@@ -56,7 +57,7 @@ WITHOUT_EFFECT = {
 }
 KNOWN = {*ACCEPTED, *OWN_OPTIONS, *WITHOUT_EFFECT}
 FILES = ("keys", PASSWORD_FILE, "tls-certificate", "tls-key")
-FLAGS = ("without-keys", "redis-allow-flush", "redis-pop-at-most-once")
+FLAGS = ("without-keys", "redis-allow-flush", "redis-pop-at-most-once", "redis-outage-as-restart")
 OPTIONS = ("listen", "keys", PASSWORD_FILE, "without-keys", "tls-certificate", "tls-key", "value-max")
 
 UNITS = {"": 1, "b": 1, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "kb": 10**3, "mb": 10**6, "gb": 10**9}
