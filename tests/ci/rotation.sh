@@ -3,7 +3,7 @@
 
 # Each stage stands with its minutes on two idle cores, after the stages that always run.
 rotation=(released:25 failover:10 simulation:4 applications:19 asan:8 faults:9 cluster:29 extras:7 current:10 machines:14
-  weekend:12 tsan:10 backlogs:8 docker:30 weekend_1gib:12 deploy:4 workers:15)
+  weekend:35 tsan:10 backlogs:20 docker:30 weekend_1gib:35 deploy:4 workers:20)
 
 # rotate TURN MINUTES: goes once round the list, beginning at TURN, and runs each stage that should end before the whole
 # run is MINUTES old. The first may take 15 minutes more, or long stages would never run. A stage must also end
