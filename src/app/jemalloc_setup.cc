@@ -1,5 +1,6 @@
 // What jemalloc needs from the program, before `main` begins.
 #include <dlfcn.h>
+#include <pthread.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -13,11 +14,26 @@ namespace {
 // It is null until all libraries are initialised.
 const auto next_clock_gettime = reinterpret_cast<int (*)(clockid_t, timespec*)>(::dlsym(RTLD_NEXT, "clock_gettime"));
 
+// Where glibc has two versions of this function, dlsym finds the obsolete one before glibc 2.36.
+void* find_cond_init() {
+  void* versioned = ::dlvsym(RTLD_NEXT, "pthread_cond_init", "GLIBC_2.3.2");
+  return versioned != nullptr ? versioned : ::dlsym(RTLD_NEXT, "pthread_cond_init");
+}
+
 }  // namespace
 
-// jemalloc reads the clock while it starts, and libfaketime allocates while it starts. Without this, the program would
-// hang under `faketime`.
+// jemalloc calls the two functions below while it starts. libfaketime replaces both, and allocates at their first call,
+// so the program would hang under `faketime` if those calls reached it.
 extern "C" int clock_gettime(clockid_t clock_id, timespec* tp) noexcept {
   if (next_clock_gettime != nullptr) return next_clock_gettime(clock_id, tp);
   return static_cast<int>(::syscall(SYS_clock_gettime, clock_id, tp));  // NOLINT(cppcoreguidelines-pro-type-vararg)
+}
+
+extern "C" int pthread_cond_init(pthread_cond_t* cond, const pthread_condattr_t* cond_attr) noexcept {
+  if (cond_attr == nullptr) {
+    *cond = PTHREAD_COND_INITIALIZER;
+    return 0;
+  }
+  static const auto next = reinterpret_cast<int (*)(pthread_cond_t*, const pthread_condattr_t*)>(find_cond_init());
+  return next(cond, cond_attr);
 }
