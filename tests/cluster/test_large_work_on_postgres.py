@@ -13,10 +13,15 @@ from support.own_servers import Database
 from support.resp import RespConnection, encode
 from support.resp_checks import REDIS_PORT, MiB, assert_error
 from support.server import Server
-from support.wait import until
+from support.wait import SCALE, until
 
 # This is longer than --store-timeout, and than PostgreSQL lets an ordinary transaction idle.
 HELD_SECONDS = 12
+# The first INSERT of many rows does what is filled in here.
+FIRST_INSERT = """CREATE SEQUENCE inserts; GRANT ALL ON inserts TO armazem;
+CREATE FUNCTION disturb() RETURNS trigger LANGUAGE plpgsql
+  AS $$BEGIN IF nextval('inserts') = 1 THEN {}; END IF; RETURN NEW; END$$;
+CREATE TRIGGER disturb BEFORE INSERT ON armazem_records FOR EACH ROW WHEN (NEW.key = '1') EXECUTE FUNCTION disturb()"""
 
 
 @pytest.fixture
@@ -32,6 +37,20 @@ def test_the_largest_value(apis: list[Server]) -> None:
         assert http.put("string", value).status == 201
         assert redis("EVAL", "return redis.call('rpush', 'list', redis.call('get', 'string'))", 0) == 1
         assert [answer == value for answer in (redis("GET", "string"), redis("BRPOP", "list", 1)[1])] == [True, True]
+
+
+@pytest.mark.parametrize(
+    ("action", "inserts"),
+    [(f"PERFORM pg_sleep({HELD_SECONDS})", "1"), ("RAISE serialization_failure", "2")],
+    ids=["slow", "conflict"],
+)
+def test_a_large_write_is_repeated_only_after_a_failure(database, apis, action, inserts):
+    database.sql(FIRST_INSERT.format(action))
+    with RespConnection(apis[0].redis_address) as redis:
+        redis.socket.settimeout(120 * SCALE)
+        assert redis("EVAL", "for i = 1, 30000 do redis.call('append', i, ('x'):rep(1000)) end return 1", 0) == 1
+        assert redis("STRLEN", 30000) == 1000
+    assert database.sql("SELECT last_value FROM inserts") == inserts
 
 
 def test_another_process_waits_for_a_script_and_kills_it(apis: list[Server]) -> None:

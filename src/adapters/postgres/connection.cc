@@ -68,6 +68,8 @@ void PgConnection::close() noexcept {
   limits_lock_waits_ = false;
   transaction_tuned_ = false;
   is_tuning_.clear();
+  held_.clear();
+  unanswered_ = 0;
   standing = {.opened_at = MonotonicClock::now()};
 }
 
@@ -146,8 +148,8 @@ bool PgConnection::allow_time_for(std::size_t rows, std::size_t bytes) {
   constexpr std::size_t bytes_per_ms = 4'000;
   const std::chrono::milliseconds needed(rows / rows_per_ms + bytes / bytes_per_ms);
   if (needed < pg_statement_timeout / 2) return false;
-  data_time_ = needed;
   send(sql::raise_timeout, {"statement_timeout", std::to_string((pg_statement_timeout + needed).count())});
+  data_time_ = needed;
   return true;
 }
 
@@ -165,6 +167,7 @@ Task<void> PgConnection::limit_lock_waits() {
 }
 
 void PgConnection::gather(const PgStatement& statement, std::span<const std::string_view> parameters) {
+  if (data_time_.count() > 0) return held_.push_back({statement, {parameters.begin(), parameters.end()}});
   constexpr std::size_t parameters_max = 9;
   constexpr int binary = 1;
   ARMAZEM_ASSERT(parameters.size() <= parameters_max);
@@ -182,6 +185,20 @@ void PgConnection::gather(const PgStatement& statement, std::span<const std::str
                                       : PQsendQueryParams(connection_.get(), statement.text, count, nullptr,
                                                           values.data(), lengths.data(), formats.data(), binary);
   if (sent != 1) broken_ = true;
+  ++unanswered_;
+}
+
+// The last statement is followed by the sync. After a failure, the server would skip the others.
+PgConnection::PgProgress PgConnection::send_next(const PgReply& reply) {
+  if (reply.failure) held_.clear();
+  if (!held_.empty()) {
+    const auto& [statement, parameters] = held_.front();
+    gather(statement, std::vector<std::string_view>(parameters.begin(), parameters.end()));
+    held_.pop_front();
+  }
+  if (broken_) return PgProgress::broken;
+  const int sent = held_.empty() ? PQpipelineSync(connection_.get()) : PQsendFlushRequest(connection_.get());
+  return sent == 1 ? PgProgress::wait : PgProgress::broken;
 }
 
 Task<PgReply> PgConnection::finish(Deadline deadline) {
@@ -190,10 +207,14 @@ Task<PgReply> PgConnection::finish(Deadline deadline) {
   due_ = std::min(deadline.time(),
                   MonotonicClock::now() + pg_statement_timeout + extra_wait + std::exchange(data_time_, {}));
   bool in_time = true;
-  PgProgress progress = !broken_ && PQpipelineSync(connection_.get()) == 1 ? PgProgress::wait : PgProgress::broken;
+  PgProgress progress = send_next(reply);
   while (progress == PgProgress::wait) {
     const int unsent = PQflush(connection_.get());
     progress = unsent < 0 ? PgProgress::broken : take_results(reply);
+    if (progress == PgProgress::send_next) {
+      progress = send_next(reply);
+      continue;
+    }
     if (progress != PgProgress::wait) break;
     // While there is something to send, also receive: the server may not take more before we do.
     auto ready = unsent > 0 ? socket_->readable_or_writable() : socket_->readable();
@@ -215,6 +236,8 @@ Task<PgReply> PgConnection::finish(Deadline deadline) {
     reply.failure->message = "the wait for a standby was canceled, so the commit may not last";
   }
   is_tuning_.clear();
+  held_.clear();
+  unanswered_ = 0;
   transaction_tuned_ = PQtransactionStatus(connection_.get()) == PQTRANS_INTRANS;
   co_return reply;
 }
@@ -254,6 +277,7 @@ PgConnection::PgProgress PgConnection::take_results(PgReply& reply) {
       if (severity == "FATAL" || severity == "PANIC" || failure.sqlstate.empty()) broken_ = true;
     }
     if (broken_ || PQstatus(connection_.get()) == CONNECTION_BAD) return PgProgress::broken;
+    if (--unanswered_ == 0 && !held_.empty()) return PgProgress::send_next;
   }
   return PgProgress::wait;
 }

@@ -64,7 +64,8 @@ class PgConnection {
   // Gathers a BEGIN: SERIALIZABLE on CockroachDB, READ COMMITTED on PostgreSQL, where row locks do the rest.
   void begin() { send(cockroach() ? sql::begin_serializable : sql::begin_read_committed); }
   // Within a transaction, gives the next round trip the time for so much data. Returns whether it has gathered a
-  // statement for that.
+  // statement for that. Each later statement is then sent when the one before it is answered. The server reads nothing
+  // while it works, and TCP's user timeout, here or at a proxy, also ends a connection whose window stays full.
   bool allow_time_for(std::size_t rows, std::size_t bytes);
   // Gathers a statement that lets the transaction stay idle while a large one computes.
   void allow_idling(Deadline deadline);
@@ -104,7 +105,11 @@ class PgConnection {
   PgStanding standing;  // `close` forgets it.
 
  private:
-  enum class PgProgress : std::uint8_t { wait, done, broken };
+  enum class PgProgress : std::uint8_t { send_next, wait, done, broken };
+  struct HeldStatement {
+    PgStatement statement;
+    std::vector<std::string> parameters;
+  };
 
   Task<Result<void>> connect(std::string address, MonotonicTime due);
   Task<Result<void>> start_session(Deadline deadline);
@@ -115,6 +120,7 @@ class PgConnection {
   Task<std::optional<PgFailure>> create_schema(Deadline deadline);
 
   void gather(const PgStatement& statement, std::span<const std::string_view> parameters);
+  PgProgress send_next(const PgReply& reply);
   void tune_transaction();
   void take_result(PgResult result, PgReply& reply);
   static void take_notice(void* connection, const PGresult* notice);
@@ -129,6 +135,8 @@ class PgConnection {
   std::string server_;
   MonotonicTime due_ = MonotonicTime::max();
   std::chrono::milliseconds data_time_{0};  // It is added to the timeout of the next round trip.
+  std::deque<HeldStatement> held_;
+  int unanswered_ = 0;  // It counts the statements that `gather` has given to libpq.
   bool ready_ = false;
   bool broken_ = false;
   bool idle_ = false;
