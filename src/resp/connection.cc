@@ -38,6 +38,7 @@ constexpr std::chrono::microseconds waiting_command_cost{1};
 // Receiving and dropping a request that is too large costs about this much for each byte.
 constexpr std::chrono::nanoseconds dropped_byte_cost{1};
 constexpr std::chrono::seconds client_timeout_min{1};  // This is the default of redis-rb.
+constexpr std::chrono::seconds half_closed_wait_max{10};
 constexpr std::chrono::seconds idle_before_shrinking{1};
 constexpr std::chrono::milliseconds acknowledgement_poll{10};
 
@@ -478,13 +479,14 @@ bool Connection::hoards_memory(MonotonicTime now) noexcept {
 }
 
 // A client that closes during a long wait has timed out, and sends its commands again. One that has closed before may
-// still want them. But with several processes, its newer writes could overtake them.
+// still want them. With several processes, its newer writes could overtake them, so their wait is limited.
 void Connection::drop_stale_commands(MonotonicTime now) noexcept {
   const bool has_just_closed = !std::exchange(has_seen_close_, true);
   const bool waits_for_store = !reading_ && !out_.is_waiting();
   if (!waits_for_store || session_.replies == Replies::off || now - last_progress_ < client_timeout_min) return;
   if (has_just_closed) ending_ = session_.has_given_up = true;
-  if (has_just_closed || !session_.services.is_alone) runner_.withdraw_write();
+  const bool is_overdue = !session_.services.is_alone && now - last_progress_ >= half_closed_wait_max;
+  if (has_just_closed || is_overdue) runner_.withdraw_write();
 }
 
 void Connection::sweep(MonotonicTime now) {

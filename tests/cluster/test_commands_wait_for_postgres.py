@@ -2,6 +2,7 @@
 
 import contextlib
 import select
+import socket
 from collections.abc import Iterator
 
 import pytest
@@ -78,6 +79,17 @@ def test_an_unanswered_commit_is_settled(database: Database, api: Server, stays:
             assert_silence([other], OUTAGE_SECONDS if stays else 2)
         assert not stays or redis.read() == 2
         assert other.read() == 2 + stays
+
+
+def test_a_client_that_closes_its_sending_side_at_once_waits_for_a_slow_commit(database: Database, api: Server) -> None:
+    with RespConnection(api.redis_address) as redis, RespConnection(api.redis_address) as netcat:
+        assert redis("INCR", "count") == 1
+        database.sql(SLOW_COMMIT.replace("pg_sleep(60)", "pg_sleep(2.5)"))
+        redis.send(encode("INCR", "count"))
+        until(lambda: database.sql("SELECT is_called FROM commits") == "t", 20, "the commit")
+        netcat.send(encode("INCR", "count"))
+        netcat.socket.shutdown(socket.SHUT_WR)
+        assert (redis.read(), netcat.read()) == (2, 3)
 
 
 @pytest.mark.parametrize(("flags", "word"), [((), "TRYAGAIN"), (("--redis-outage-as-restart",), "LOADING")])
