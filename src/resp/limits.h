@@ -77,10 +77,10 @@ inline constexpr std::chrono::milliseconds failed_try_pause{250};
 // The element of a pop is kept this long if its client stays silent. Celery first copies a job to another key, on another
 // connection, and forgets the job if that fails.
 inline constexpr std::chrono::seconds hand_over_grace{2};
-// A proxy acknowledges for its client. With `tcp-ut 10s`, HAProxy resets the connection between these two times after
+// A proxy acknowledges for its client. With `tcp-ut 30s`, HAProxy resets the connection between these two times after
 // an answer that it cannot pass on. An earlier reset is the client's own, as Jedis sends it.
-inline constexpr std::chrono::seconds proxy_failure_min{9};
-inline constexpr std::chrono::seconds proxy_failure_max{15};
+inline constexpr std::chrono::seconds proxy_failure_min{29};
+inline constexpr std::chrono::seconds proxy_failure_max{35};
 
 // ---- pub/sub
 

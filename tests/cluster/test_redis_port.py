@@ -3,6 +3,7 @@
 import contextlib
 import os
 import re
+import select
 import socket
 import subprocess
 import sys
@@ -175,10 +176,21 @@ def test_the_jobs_of_workers_that_vanish_return_and_no_others(started: Started, 
             drop_all_packets(worker.socket)
         redis("RPUSH", key, *jobs)
         until(lambda: redis("LLEN", key) == 0, 20, "the pops")
-        until(lambda: redis("LLEN", key) > 0, 40, "the first job to return")
+        until(lambda: redis("LLEN", key) > 0, 60, "the first job to return")
         busy.close()
         assert sorted(redis("BRPOP", key, 10)[1] for _ in jobs) == jobs
         assert redis("BRPOP", key, 2) == NULL_ARRAY
+
+
+def test_a_client_may_pause_within_an_answer(started: Started, key: str) -> None:
+    value = os.urandom(1 << 20)
+    with started.balanced() as redis:
+        assert redis("SET", key, value) == "OK"
+        redis.send(encode("GET", key) * 8)
+        end_of_connection = select.poll()
+        end_of_connection.register(redis.socket, select.POLLRDHUP)
+        assert end_of_connection.poll(20_000) == []
+        assert [redis.read() == value for _ in range(8)] == [True] * 8
 
 
 def test_without_the_store_commands_wait_and_connections_stay(started: Started, key: str) -> None:
