@@ -21,7 +21,8 @@ HELD_SECONDS = 12
 FIRST_INSERT = """CREATE SEQUENCE inserts; GRANT ALL ON inserts TO armazem;
 CREATE FUNCTION disturb() RETURNS trigger LANGUAGE plpgsql
   AS $$BEGIN IF nextval('inserts') = 1 THEN {}; END IF; RETURN NEW; END$$;
-CREATE TRIGGER disturb BEFORE INSERT ON armazem_records FOR EACH ROW WHEN (NEW.key = '1') EXECUTE FUNCTION disturb()"""
+CREATE TRIGGER disturb BEFORE INSERT ON armazem_records
+  FOR EACH ROW WHEN (NEW.key = '1' AND NOT NEW.tombstone) EXECUTE FUNCTION disturb()"""
 
 
 @pytest.fixture
