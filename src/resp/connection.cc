@@ -38,6 +38,8 @@ constexpr std::chrono::microseconds waiting_command_cost{1};
 // Receiving and dropping a request that is too large costs about this much for each byte.
 constexpr std::chrono::nanoseconds dropped_byte_cost{1};
 constexpr std::chrono::seconds client_timeout_min{1};  // This is the default of redis-rb.
+// `nc` closes its sending side within this time after its last command, and then waits for the answers.
+constexpr std::chrono::milliseconds half_close_delay_max{50};
 constexpr std::chrono::seconds half_closed_wait_max{10};
 constexpr std::chrono::seconds idle_before_shrinking{1};
 constexpr std::chrono::milliseconds acknowledgement_poll{10};
@@ -485,14 +487,16 @@ void Connection::drop_stale_commands(MonotonicTime now) noexcept {
   const bool waits_for_store = !reading_ && !out_.is_waiting();
   if (!waits_for_store || session_.replies == Replies::off || now - last_progress_ < client_timeout_min) return;
   if (has_just_closed) ending_ = session_.has_given_up = true;
-  const bool is_overdue = !session_.services.is_alone && now - last_progress_ >= half_closed_wait_max;
-  if (has_just_closed || is_overdue) runner_.withdraw_write();
+  const bool may_still_wait =
+      last_seen_open_ < last_progress_ + half_close_delay_max && now < last_progress_ + half_closed_wait_max;
+  if (has_just_closed || (!session_.services.is_alone && !may_still_wait)) runner_.withdraw_write();
 }
 
 void Connection::sweep(MonotonicTime now) {
   count_output();
   if (hoards_memory(now)) return abort();
   if (socket_.hung_up()) drop_stale_commands(now);
+  else last_seen_open_ = now;
   if (session_.subscriber) session_.subscriber->sweep();
   blocking_runner_.nudge();
   runner_.nudge();

@@ -117,6 +117,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   bool reading_ = false;
   bool was_reset_ = false;  // A read has met ECONNRESET.
   MonotonicTime last_progress_;  // Commands were last read or answered then.
+  MonotonicTime last_seen_open_;
   bool has_seen_close_ = false;
   bool wakes_to_shrink_ = false;
   std::uint64_t counted_output_bytes_ = 0;
