@@ -46,7 +46,8 @@ def running_stack(images, say):
     with scratch_directory() as path:
         stack = Stack(path / f"test-{secrets.token_hex(3)}", images, os.environ.get("ARMAZEM_TEST_DOCKER_STORE", "patroni"))
         try:
-            stack.first_words = stack.start()
+            # The suites of both protocols, which run against this stack, expect this limit.
+            stack.first_words = stack.start("--value-max", "1MiB")
             say(stack.first_words)
             yield stack
         finally:
