@@ -312,7 +312,18 @@ OF_F91DFDF = [
         "resp/test_differential.py::test_random_commands",
         Reason.LIFTED_LIMIT,
         "the refusal of database 16",
-        cases=[f"{case}-RandomCommands" for case in DIFFERENTIAL_CASES],
+        cases=[f"{case}-{kind}" for case in DIFFERENTIAL_CASES for kind in ("RandomCommands", "LargeCollections")],
+    ),
+    LeftOut(
+        "resp/test_differential.py::test_what_aborts_a_watch",
+        Reason.LIFTED_LIMIT,
+        "the refusal of database 16",
+        cases=DIFFERENTIAL_CASES,
+    ),
+    LeftOut(
+        "resp/test_pubsub_differential.py::test_random_commands_have_the_events_of_redis",
+        Reason.LIFTED_LIMIT,
+        "the refusal of database 16",
     ),
     LeftOut(
         "resp/test_differential_streams.py::test_random_commands",

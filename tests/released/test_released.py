@@ -147,7 +147,7 @@ def test_the_tests_of_the_release_pass(
 def test_the_limits_of_the_release_hold_as_settings(
     release: str, tree: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    folders = [f"tests/{suite}" for suite in SUITES[release] if suite != "clients"]
+    folders = [f"tests/{suite}" for suite in SUITES[release]]
     known = {case.partition("[")[0] for case in run_pytest(tree, "--collect-only", *folders)}
     tests = [f"tests/{name}" for name in WITH_SMALL_LIMITS if name in known]
     lines = run_pytest(tree, *tests, *without(left_out(release)), ARMAZEM_BIN=program_with(SMALL_SETTINGS, tree))
