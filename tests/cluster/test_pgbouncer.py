@@ -9,9 +9,10 @@ import pytest
 
 from support.client import Client
 from support.own_servers import Database, await_health, pgbouncer
+from support.resp import RespConnection
 from support.server import Server, run_to_exit
 from support.transactions import add, atomically
-from support.wait import until
+from support.wait import SCALE, until
 from support.watching import EventStream
 
 Start = Callable[..., Server]
@@ -81,6 +82,18 @@ def test_every_commit_has_the_settings(
         server.stop()
     assert int(database.sql("SELECT count(*) FROM seen")) > 2 * CLIENTS * ROUNDS
     assert database.sql("SELECT DISTINCT * FROM seen") == f"{expected}|5s|5s|1s|warning|read committed"
+
+
+@pytest.mark.parametrize("mode", ["transaction", "session"])
+def test_a_large_write_passes_statement_by_statement(database: Database, start_server: Start, mode: str) -> None:
+    script = "for i = 1, 12000 do redis.call('append', i, ('x'):rep(1000)) end return redis.call('strlen', 12000)"
+    with pgbouncer(database, mode, 30) as url:
+        server = start_server("--store", url, "--redis-port", 0)
+        await_health(server, "store", "ok")
+        with RespConnection(server.redis_address) as redis:
+            redis.socket.settimeout(60 * SCALE)
+            assert [redis("EVAL", script, 0) for _ in range(2)] == [1000, 2000]
+        server.stop()
 
 
 def test_other_clients_of_the_pool_inherit_nothing(database: Database, start_server: Start) -> None:
