@@ -65,7 +65,7 @@ set(CPACK_INSTALLED_DIRECTORIES "${package}/etc;/etc")
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_RELEASE "${revision}")
 set(CPACK_DEBIAN_PACKAGE_SECTION database)
-set(CPACK_DEBIAN_PACKAGE_DEPENDS adduser)
+set(CPACK_DEBIAN_PACKAGE_DEPENDS "adduser, ca-certificates")
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS ca-certificates)
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS
   "python3, openssl, haproxy, nginx-light, rabbitmq-server, redis-server, postgresql, patroni, python3-psycopg2, etcd-server")

@@ -1,5 +1,5 @@
 # Arrows point one way: core <- collections, algorithms, async <- io; core, async <- ports <- service <- http,
-# resp, worker; io <- access <- server, monitoring <- http, resp; adapters see ports; app sees all.
+# resp, worker; io <- access <- server, monitoring <- http, resp; adapters and archive see ports; app sees all.
 add_subdirectory(core)
 add_subdirectory(collections)
 add_subdirectory(algorithms)
@@ -7,6 +7,7 @@ add_subdirectory(async)
 add_subdirectory(io)
 add_subdirectory(ports)
 add_subdirectory(adapters)
+add_subdirectory(archive)
 add_subdirectory(service)
 add_subdirectory(worker)
 add_subdirectory(access)

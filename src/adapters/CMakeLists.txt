@@ -1,3 +1,4 @@
+add_subdirectory(bucket)
 add_subdirectory(common)
 add_subdirectory(memory)
 add_subdirectory(rocksdb)

@@ -20,6 +20,8 @@ PACKAGES = (
     "cpp-expected",
     "fmt",
     "jemalloc",
+    "libcurl",
+    "zstd",
     "openssl",
     "prometheus-cpp",
     "tomlplusplus",

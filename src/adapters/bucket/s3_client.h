@@ -1,0 +1,50 @@
+// Signed requests to one bucket of S3, with libcurl. It follows no redirect and uses no proxy, so it contacts only the
+// endpoint that it was given.
+//
+// Thread rule: any thread, several at once. Each call has a connection of its own, which later calls use again.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "adapters/bucket/s3_options.h"
+#include "core/mutex.h"
+
+namespace armazem {
+
+class S3Client {
+ public:
+  struct Request {
+    const char* method;
+    std::string target;  // It follows the bucket's URL. libcurl 7.88 needs its query sorted and encoded.
+    std::string header = {};
+    std::string_view body = {};
+  };
+  struct Answer {
+    long status = 0;
+    std::string body;
+  };
+
+  // `options` must outlive it.
+  explicit S3Client(const S3Options& options);
+
+  // It fails only if there is no whole answer.
+  [[nodiscard]] Result<Answer> call(const Request& request);
+  void cancel() noexcept { is_cancelled_ = true; }
+
+ private:
+  using Connection = std::unique_ptr<void, void (*)(void*)>;
+  [[nodiscard]] Connection take_connection();
+  [[nodiscard]] Result<Answer> call_once(void* connection, const Request& request);
+
+  const S3Options& options_;
+  std::atomic<bool> is_cancelled_{false};
+  std::atomic<bool> has_succeeded_{false};
+  Mutex mutex_;
+  std::vector<Connection> idle_ GUARDED_BY(mutex_);
+};
+
+}  // namespace armazem

@@ -1,0 +1,138 @@
+#include "adapters/bucket/s3_options.h"
+
+#include <algorithm>
+#include <cctype>
+#include <map>
+#include <utility>
+
+#include "core/text.h"
+#include "io/saved_text.h"
+
+namespace armazem {
+namespace {
+
+using NamedTexts = std::map<std::string, std::string>;
+
+constexpr std::size_t credentials_bytes_max = std::size_t{64} << 10;
+
+tl::unexpected<Error> bad_s3_setting(const std::string& why) { return fail(ErrorCode::invalid_argument, why); }
+
+bool is_word(std::string_view text, std::string_view signs) {
+  const auto is_allowed = [signs](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 || signs.find(c) != signs.npos;
+  };
+  return !text.empty() && std::ranges::all_of(text, is_allowed);
+}
+
+std::pair<std::string_view, std::string_view> cut_at(std::string_view text, char separator) {
+  const std::size_t at = text.find(separator);
+  return {text.substr(0, at), at == text.npos ? "" : text.substr(at + 1)};
+}
+
+Result<NamedTexts> parse_s3_query(std::string_view query) {
+  NamedTexts given{{"endpoint", ""}, {"region", ""}, {"ca", ""}, {"exclusive", ""}};
+  if (query.empty()) return given;
+  for (const std::string_view part : split(query, '&')) {
+    const auto [name, value] = cut_at(part, '=');
+    const auto known = given.find(std::string(name));
+    if (known == given.end() || !known->second.empty()) {
+      return bad_s3_setting("the URL may have the parameters endpoint, region, ca and exclusive, each once");
+    }
+    known->second = percent_decode(value).value_or("");
+    if (known->second.empty()) return bad_s3_setting("the parameter " + known->first + " needs a value");
+  }
+  return given;
+}
+
+Result<std::string> bucket_url(const std::string& bucket, std::string endpoint, const std::string& region) {
+  if (endpoint.empty()) {
+    endpoint = "s3." + region + ".amazonaws.com";
+    // Amazon's certificate does not cover a name with dots.
+    if (bucket.find('.') == bucket.npos) return "https://" + bucket + "." + endpoint;
+  }
+  if (!endpoint.starts_with("http://") && !endpoint.starts_with("https://")) endpoint.insert(0, "https://");
+  if (endpoint.ends_with('/')) endpoint.pop_back();
+  if (!is_word(std::string_view(endpoint).substr(endpoint.find("//") + 2), "-_.:[]")) {
+    return bad_s3_setting("the endpoint must look like https://host:port, without a login or a path");
+  }
+  return endpoint + "/" + bucket;
+}
+
+std::string first_given(std::initializer_list<std::string> texts) {
+  const auto* found = std::ranges::find_if(texts, [](const std::string& text) { return !text.empty(); });
+  return found == texts.end() ? "" : *found;
+}
+
+// The names are in lower case.
+NamedTexts parse_credentials(std::string_view text) {
+  NamedTexts values;
+  bool counts = true;
+  for (std::string_view line : split(text, '\n')) {
+    line = io::without_blanks(line);
+    if (line.starts_with('[')) counts = line == "[default]";
+    if (constexpr std::string_view shell = "export "; line.starts_with(shell)) line.remove_prefix(shell.size());
+    auto [name, value] = cut_at(line, '=');
+    value = io::without_blanks(value);
+    const bool is_quoted = value.size() >= 2 && value.front() == value.back() && value.find_first_of("\"'") == 0;
+    if (counts)
+      values[io::lower_case(io::without_blanks(name))] = is_quoted ? value.substr(1, value.size() - 2) : value;
+  }
+  return values;
+}
+
+}  // namespace
+
+Result<S3Options> parse_s3_url(std::string_view url, const Variables& variables) {
+  auto [path, query] = cut_at(url.substr(url.find("//") + 2), '?');
+  if (path.ends_with('/')) path.remove_suffix(1);
+  // Versions of libcurl sign other characters in different ways.
+  for (const std::string_view part : split(path, '/')) {
+    if (is_word(part, "-_.") && part != "." && part != "..") continue;
+    return bad_s3_setting(
+        "write s3://BUCKET/PREFIX with letters, digits, '-', '_' and '.'. Give a host as ?endpoint=https://HOST, and "
+        "credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+  }
+  Result<NamedTexts> parsed = parse_s3_query(query);
+  if (!parsed) return fail(std::move(parsed.error()));
+  NamedTexts& given = *parsed;
+  const auto [bucket, prefix] = cut_at(path, '/');
+
+  S3Options options;
+  if (!prefix.empty()) options.prefix = std::string(prefix) + "/";
+  options.region =
+      first_given({given["region"], variables("AWS_REGION"), variables("AWS_DEFAULT_REGION"), "us-east-1"});
+  if (!is_word(options.region, "-_")) return bad_s3_setting("the region must look like eu-west-1");
+  options.ca_file = given["ca"];
+  options.is_exclusive = given["exclusive"].empty() || given["exclusive"] == "yes";
+  if (!options.is_exclusive && given["exclusive"] != "no") return bad_s3_setting("exclusive must be yes or no");
+  const std::string endpoint =
+      first_given({given["endpoint"], variables("AWS_ENDPOINT_URL_S3"), variables("AWS_ENDPOINT_URL")});
+  Result<std::string> base = bucket_url(std::string(bucket), endpoint, options.region);
+  if (!base) return fail(std::move(base.error()));
+  options.bucket_url = std::move(*base);
+  return options;
+}
+
+Result<void> read_s3_credentials(const std::string& file, const Variables& variables, S3Options& into) {
+  const Result<std::string> text = file.empty() ? std::string() : io::read_plain_text(file, credentials_bytes_max);
+  // The message leaves out the name, in case the credentials themselves were given.
+  if (!text) return bad_s3_setting("the file of --archive-credentials does not exist, or this user cannot read it");
+  NamedTexts saved = parse_credentials(*text);
+  const auto value_of = [&](const char* name) {
+    return file.empty() ? std::string(io::without_blanks(variables(name))) : saved[io::lower_case(name)];
+  };
+  into.key_id = value_of("AWS_ACCESS_KEY_ID");
+  into.secret = value_of("AWS_SECRET_ACCESS_KEY");
+  into.session_token = value_of("AWS_SESSION_TOKEN");
+  if (into.key_id.empty() || into.secret.empty()) {
+    return bad_s3_setting(std::string("set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in ") +
+                          (file.empty() ? "the environment, or in " : "") + "the file of --archive-credentials");
+  }
+  const auto is_control = [](unsigned char c) { return std::iscntrl(c) != 0; };
+  if (std::ranges::any_of(into.key_id + into.secret + into.session_token, is_control)) {
+    return bad_s3_setting("the credentials have a line break or another control character inside");
+  }
+  return {};
+}
+
+}  // namespace armazem

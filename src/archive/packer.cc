@@ -1,0 +1,137 @@
+#include "archive/packer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/text.h"
+#include "io/log.h"
+
+namespace armazem::archive {
+namespace {
+
+constexpr std::chrono::seconds slice_retry_pause{10};
+constexpr std::chrono::seconds behind_on_full_disk_max{3};
+
+}  // namespace
+
+std::uint64_t Packer::age_ms() const noexcept {
+  return first_age_ms_ + static_cast<std::uint64_t>((time_.now() - begun_at_) / std::chrono::milliseconds(1));
+}
+
+Result<void> Packer::begin(std::uint64_t random) {
+  ObjectHead newest = outbox_.state().newest;
+  if (newest.number == 0) {
+    newest.chain = newest.writer = random;
+    newest.record_format = source_.format();
+    return outbox_.add(seal(successor_of(newest, time_.wall_ms(), 0), ""));
+  }
+  const auto now = source_.read({});
+  if (!now) return fail(now.error());
+  if (*now && (*now)->position >= newest.position) return {};
+  // New writes would get the positions of those that were archived.
+  const Result<Next> marked = mark_gap("the data directory has lost writes");
+  return marked ? Result<void>() : fail(marked.error());
+}
+
+Result<Packer::Next> Packer::step() {
+  const Outbox::State state = outbox_.state();
+  const bool has_room = source_.has_room(options_.room_bytes_min);
+  if (state.newest.needs(state.lost))
+    return mark_gap("object " + object_name(state.lost) + " is gone from the archive");
+  if (!has_room && state.waiting() > busy_from && state.waiting_bytes() > options_.change_bytes_max) {
+    if (Result<void> shed = outbox_.shed(); !shed) return fail(std::move(shed.error()));
+    return mark_gap("the data disk is nearly full, so unsent changes were dropped");
+  }
+  if (!has_room && behind_since_ && time_.now() > *behind_since_ + behind_on_full_disk_max) {
+    return mark_gap("the data disk is nearly full, and archiving is slower than the writes");
+  }
+
+  const bool is_slice_due = wants_pass(state.newest) && time_.now() >= slices_from_;
+  if (is_slice_due && !has_room) {
+    pass_trouble_ = Error{ErrorCode::storage_full, "the data disk has no room for making a full copy"};
+  } else if (is_slice_due && state.waiting() < busy_from) {
+    Result<Next> next = pack(state, true);
+    pass_trouble_ = next ? std::nullopt : std::optional(next.error());
+    if (next) return next;
+    slices_from_ = time_.now() + slice_retry_pause;  // A damaged table must not keep the changes from the archive.
+  }
+
+  if (state.newest.follows_changes()) {
+    Result<Next> next = pack(state, false);
+    if (!next && !has_room) return mark_gap(next.error().message);  // The unread logs would fill the disk.
+    if (!next || *next == Next::at_once) return next;
+  } else {
+    source_.release(std::nullopt);
+  }
+  return is_slice_due && !pass_trouble_ ? Next::when_not_busy : Next::after_interval;
+}
+
+bool Packer::wants_pass(const ObjectHead& newest) const noexcept {
+  return newest.restore_from == 0 || newest.pass_from != 0 ||
+         newest.change_bytes > std::max(newest.pass_bytes, options_.pass_after_bytes_min) ||
+         std::chrono::milliseconds(age_ms() - newest.pass_age_ms) > options_.keep;
+}
+
+Result<Packer::Next> Packer::pack(const Outbox::State& state, bool with_slice) {
+  const ObjectHead& newest = state.newest;
+  ArchiveSource::Request request{std::nullopt, std::nullopt, options_.change_bytes_max, options_.slice_bytes_max};
+  if (newest.follows_changes()) request.after = newest.position;
+  if (with_slice) request.slice_from = newest.pass_from != 0 ? newest.next_slice : "";
+  const std::uint64_t age = age_ms();
+  auto read = source_.read(request);
+  if (!read) return fail(std::move(read.error()));
+  if (!*read) return mark_gap("the store's log lacks some changes");
+  ArchiveSource::Portion& portion = **read;
+  behind_since_ = portion.is_current ? std::nullopt : std::optional(behind_since_.value_or(time_.now()));
+  const bool has_slice = with_slice && portion.is_current;
+  if (!has_slice && portion.position == newest.position) {
+    outbox_.note_unchanged(age);
+    source_.release(portion.position);
+    return Next::after_interval;
+  }
+  if (portion.entries.size() > entry_bytes_max) return mark_gap("one transaction is too large for an object");
+
+  const SealedObject object = seal(head_for(portion, newest, has_slice, age), portion.entries, !has_slice);
+  free_buffer(portion.entries);
+  const std::uint64_t waiting_bytes = object.head.queued_bytes - state.sent.queued_bytes;
+  if (waiting_bytes > options_.outbox_bytes_max) return mark_gap("too many changes wait for the archive");
+  if (waiting_bytes > options_.change_bytes_max && !source_.has_room(object.bytes.size())) {
+    return mark_gap("the data disk has no room for the changes that wait for the archive");
+  }
+  if (Result<void> added = outbox_.add(object); !added) return fail(std::move(added.error()));
+  source_.release(portion.position);
+  if (!portion.is_current) return Next::at_once;
+  return object.head.pass_from != 0 ? Next::when_not_busy : Next::after_interval;
+}
+
+ObjectHead Packer::head_for(const ArchiveSource::Portion& portion, const ObjectHead& newest, bool has_slice,
+                            std::uint64_t age) const {
+  ObjectHead head = successor_of(newest, portion.time_ms, age);
+  head.record_format = source_.format();
+  head.position = portion.position;
+  if (has_slice && head.pass_from == 0) {
+    head.pass_from = head.number;
+    head.pass_age_ms = age;
+    head.pass_bytes = head.change_bytes = 0;
+  }
+  head.change_bytes += std::max<std::uint64_t>(portion.change_bytes, options_.object_bytes_min);
+  if (has_slice) {
+    head.pass_bytes += portion.entries.size() - portion.change_bytes;
+    head.next_slice = portion.next_slice.value_or("");
+    if (!portion.next_slice) head.restore_from = std::exchange(head.pass_from, 0);
+  }
+  if (head.restore_from != 0 && portion.is_current) head.covered_age_ms = age;
+  return head;
+}
+
+Result<Packer::Next> Packer::mark_gap(std::string_view reason) {
+  behind_since_.reset();
+  source_.release(std::nullopt);
+  if (!outbox_.state().newest.follows_changes()) return Next::when_not_busy;
+  if (Result<void> added = outbox_.add_gap(time_.wall_ms(), age_ms()); !added) return fail(std::move(added.error()));
+  gaps_.add();
+  log::warn("the archive has a gap: new writes can be restored only after a new full copy", {{"reason", reason}});
+  return Next::when_not_busy;
+}
+
+}  // namespace armazem::archive
