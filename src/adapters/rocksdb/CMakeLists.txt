@@ -7,6 +7,7 @@ armazem_layer(rocksdb
     damaged_files.cc
     data_directory.cc
     database.cc
+    database_source.cc
     disk_space.cc
     engine.cc
     entry_index.cc
@@ -16,6 +17,8 @@ armazem_layer(rocksdb
     hot_records.cc
     log_checker.cc
     log_files.cc
+    log_reader.cc
+    new_directory.cc
     noted_time.cc
     reclaimer.cc
     record_codec.cc
@@ -24,6 +27,7 @@ armazem_layer(rocksdb
     record_writer.cc
     reserve_rules.cc
     reserve_writes.cc
+    restore.cc
     rocksdb_store.cc
     stored_keys.cc
     synced_mark.cc

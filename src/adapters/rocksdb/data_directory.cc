@@ -20,13 +20,6 @@ namespace fs = std::filesystem;
 
 constexpr const char* format_key = "format";
 constexpr const char* backup_mark_key = "unfinished_backup";
-// Raised with every change that older programs could not read; see record_codec.h and change_log.cc.
-//   1   records, purge index
-//   2   the change log; a database of format 1 gets one when it is opened
-//   3   expiries in the change log, lanes in the purge index, internal keys; what format 2 has is read as it is
-//   4   records whose entry in the purge index lies before their expiry; a history may have a fifth effect
-//   5   the family `tombstones`, and heads with sizes; tombstones in `records` stay there until their purge
-constexpr std::uint64_t database_format = 5;
 
 tl::unexpected<Error> unfit(const fs::path& path, const std::string& why) {
   return fail(ErrorCode::precondition, "data directory '" + path.string() + "' " + why);

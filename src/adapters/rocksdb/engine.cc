@@ -78,6 +78,11 @@ class TableFiles final : public rocksdb::FileSystemWrapper {
   }
 };
 
+std::shared_ptr<rocksdb::FileSystem> file_system_for(const RocksdbOptions& options) {
+  const auto files = options.test_file_system ? options.test_file_system : std::make_shared<TableFiles>();
+  return options.keeps_logs ? with_kept_logs(files) : files;
+}
+
 // ---- settings: the one place with tuning in it
 
 rocksdb::ColumnFamilyOptions family_options(const RocksdbOptions& options,
@@ -216,9 +221,7 @@ ErrorCode code_of(const rocksdb::Status& status) noexcept {
 
 Engine::Engine(const RocksdbOptions& options, const std::shared_ptr<rocksdb::FileSystem>& files)
     : has_table_files(!files && !options.test_file_system),
-      env(rocksdb::NewCompositeEnv(has_table_files ? std::make_shared<TableFiles>()
-                                   : files         ? files
-                                                   : options.test_file_system)),
+      env(rocksdb::NewCompositeEnv(files ? files : file_system_for(options))),
       hot(std::make_unique<HotRecords>(hot_bytes(options))) {
   const auto cache = block_cache(options.block_cache_bytes - hot->bytes_max());
   wanted = all_families(options, cache, tombstone_filter);
@@ -262,6 +265,7 @@ Result<std::unique_ptr<Engine>> Engine::open(const RocksdbOptions& options, Open
   settings.create_missing_column_families = true;  // an older format has fewer
   if (listener) settings.listeners.push_back(std::move(listener));
   const bool read_only = mode == OpenMode::read_only;
+  engine->is_read_only = read_only;
   auto status =
       read_only ? rocksdb::DB::OpenForReadOnly(settings, options.path, engine->wanted, &engine->families,
                                                OpenedInto(engine->db))

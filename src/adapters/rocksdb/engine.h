@@ -31,6 +31,14 @@ namespace armazem::rocks {
 // that has it was created by us.
 enum FamilyIndex : std::size_t { default_at, records_at, purge_at, changes_at, tombstones_at, meta_at };
 
+// Raised with every change that older programs could not read; see record_codec.h and change_log.cc.
+//   1   records, purge index
+//   2   the change log; a database of format 1 gets one when it is opened
+//   3   expiries in the change log, lanes in the purge index, internal keys; what format 2 has is read as it is
+//   4   records whose entry in the purge index lies before their expiry; a history may have a fifth effect
+//   5   the family `tombstones`, and heads with sizes; tombstones in `records` stay there until their purge
+inline constexpr std::uint64_t database_format = 5;
+
 // The key in `meta` of the trusted time that was noted last (core/clock_guard.h).
 inline constexpr const char* clock_key = "clock";
 
@@ -84,6 +92,7 @@ struct Engine {
   rocksdb::DBOptions settings;
   std::vector<rocksdb::ColumnFamilyDescriptor> wanted;  // to be opened
   rocksdb::DB* db = nullptr;
+  bool is_read_only = false;  // It was opened with OpenMode::read_only.
   std::vector<rocksdb::ColumnFamilyHandle*> families;  // of `wanted`
 };
 

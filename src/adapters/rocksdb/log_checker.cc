@@ -3,51 +3,16 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <bit>
 #include <cerrno>
 #include <cstring>
 #include <optional>
 
-#include "adapters/common/message_codec.h"
+#include "adapters/rocksdb/log_format.h"
 
 namespace armazem::rocks {
 namespace {
 
-constexpr std::size_t log_block_bytes = 32'768;
 constexpr std::size_t sector_bytes = 512;  // a disk writes this much whole or not at all
-
-// A fragment: checksum (4 bytes), length of the data (2), type (1), data. Numbers are little-endian.
-constexpr std::size_t fragment_length_at = 4;
-constexpr std::size_t fragment_type_at = 6;
-constexpr std::size_t fragment_head_bytes = 7;
-constexpr char type_whole_write = 1;
-constexpr char type_first_of_write = 2;
-constexpr char type_middle_of_write = 3;
-constexpr std::uint32_t checksum_mask = 0xa282'ead8;
-constexpr int checksum_rotation = 15;
-
-std::uint32_t little_endian(std::string_view bytes) noexcept {
-  std::uint32_t number = 0;
-  for (std::size_t i = bytes.size(); i > 0; --i) number = number << 8 | static_cast<unsigned char>(bytes[i - 1]);
-  return number;
-}
-
-// With the head. `bytes` has at least that.
-std::size_t claimed_size(std::string_view bytes) noexcept {
-  return fragment_head_bytes + little_endian(bytes.substr(fragment_length_at, 2));
-}
-
-// Of the fragment with which `bytes` begins; 0: there is none.
-std::size_t fragment_size(std::string_view bytes) noexcept {
-  if (bytes.size() < fragment_head_bytes || bytes[fragment_type_at] == 0) return 0;
-  const std::size_t size = claimed_size(bytes);
-  if (size > bytes.size()) return 0;
-  const std::uint32_t checksum = crc32c({bytes.substr(fragment_type_at, size - fragment_type_at)});
-  const std::uint32_t stored = std::rotr(checksum, checksum_rotation) + checksum_mask;
-  return stored == little_endian(bytes.substr(0, fragment_length_at)) ? size : 0;
-}
-
-std::size_t left_in_block(std::uint64_t offset) noexcept { return log_block_bytes - offset % log_block_bytes; }
 
 bool is_zeros(std::string_view bytes) noexcept {
   return !bytes.empty() && bytes.find_first_not_of('\0') == std::string_view::npos;

@@ -154,7 +154,27 @@ class PaddedLogs final : public rocksdb::FileSystemWrapper {
   }
 };
 
+class KeptLogs final : public rocksdb::FileSystemWrapper {
+ public:
+  explicit KeptLogs(const std::shared_ptr<rocksdb::FileSystem>& base) : FileSystemWrapper(base) {}
+  [[nodiscard]] const char* Name() const override { return "KeptLogs"; }
+
+  // If the move fails, the reader notices that batches are missing.
+  rocksdb::IOStatus DeleteFile(const std::string& name, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* debug) override {
+    const std::filesystem::path log(name);
+    const std::filesystem::path folder = log.parent_path() / unread_folder;
+    const bool is_moved = log_number(name) != 0 && target()->CreateDirIfMissing(folder, options, debug).ok() &&
+                          target()->RenameFile(name, folder / log.filename(), options, debug).ok();
+    return is_moved ? rocksdb::IOStatus::OK() : target()->DeleteFile(name, options, debug);
+  }
+};
+
 }  // namespace
+
+std::shared_ptr<rocksdb::FileSystem> with_kept_logs(const std::shared_ptr<rocksdb::FileSystem>& base) {
+  return std::make_shared<KeptLogs>(base);
+}
 
 std::shared_ptr<rocksdb::FileSystem> with_padded_logs(const std::shared_ptr<rocksdb::FileSystem>& base) {
   return std::make_shared<PaddedLogs>(base);

@@ -20,6 +20,10 @@ namespace armazem::rocks {
 // `base` must keep its files on the real disk, under their names.
 [[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_padded_logs(const std::shared_ptr<rocksdb::FileSystem>& base);
 
+// Moves each log that RocksDB deletes into this folder of the data directory, where log_reader.h removes it.
+inline constexpr const char* unread_folder = "unread";
+[[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_kept_logs(const std::shared_ptr<rocksdb::FileSystem>& base);
+
 // Reads the open log `path` up to the end of its content, and fails at damage. `files` tells whether a later log has
 // been begun, and must outlive the result.
 [[nodiscard]] std::unique_ptr<rocksdb::FSSequentialFile> log_content(rocksdb::FileSystem& files, io::FileDescriptor log,

@@ -10,6 +10,7 @@
 #include "adapters/common/store_rules.h"
 #include "adapters/rocksdb/batch_clock.h"
 #include "adapters/rocksdb/database.h"
+#include "adapters/rocksdb/database_source.h"
 #include "adapters/rocksdb/record_codec.h"
 #include "adapters/rocksdb/record_reads.h"
 #include "adapters/rocksdb/record_writer.h"
@@ -114,6 +115,7 @@ class EmbeddedStore final : public RocksdbStore {
   [[nodiscard]] Result<void> open() { return database_.open(); }
   [[nodiscard]] Executor& write_executor() noexcept override { return strand_; }
   [[nodiscard]] Feed& feed() noexcept override { return writer_.feed(); }
+  [[nodiscard]] ArchiveSource& archive_source() noexcept override { return archive_source_; }
 
   Task<Found> get(const Key& key, Deadline deadline) override {
     if (deadline.expired(time_.now())) return Task<Found>(too_late("the read"));
@@ -332,6 +334,7 @@ class EmbeddedStore final : public RocksdbStore {
   Database database_{options_, time_};
   BatchClock batch_clock_{time_};
   RecordWriter writer_{database_, batch_clock_, time_, options_};
+  DatabaseSource archive_source_{database_, options_, time_};
 
   using Property = rocksdb::DB::Properties;
   Counter gets_{"armazem_store_gets_total", "Reads by key."};

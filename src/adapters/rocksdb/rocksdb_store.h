@@ -24,6 +24,8 @@ class FileSystem;
 
 namespace armazem {
 
+class ArchiveSource;
+
 struct RocksdbOptions {
   std::string path;
   // Bounds what the database holds in memory: blocks, indexes, filters and write buffers together.
@@ -40,6 +42,7 @@ struct RocksdbOptions {
   std::size_t readers_waiting_max = 1024;
   // For tests only: replaces the file system, to cut the power or to fail a sync.
   std::shared_ptr<rocksdb::FileSystem> test_file_system = nullptr;
+  bool keeps_logs = false;  // Write-ahead logs stay until `archive_source` has released them.
 
   // The writer keeps this much of the pages of large collections, besides `block_cache_bytes`.
   [[nodiscard]] std::size_t writer_page_bytes() const noexcept { return block_cache_bytes / 16; }
@@ -58,6 +61,7 @@ class RocksdbStore : public Store, public ChangeLog {
   [[nodiscard]] virtual Executor& write_executor() noexcept = 0;
   // Its listeners are called on that executor, after the sync. Messages are never stored.
   [[nodiscard]] virtual Feed& feed() noexcept = 0;
+  [[nodiscard]] virtual ArchiveSource& archive_source() noexcept = 0;
 };
 
 struct BackupReport {

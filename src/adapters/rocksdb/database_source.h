@@ -1,0 +1,39 @@
+// The open database as the source of an archive. It needs RocksdbOptions::keeps_logs.
+//
+// A position is RocksDB's sequence number. The entries are what a backup copies, so the change log is left out.
+#pragma once
+
+#include <array>
+
+#include "adapters/rocksdb/database.h"
+#include "adapters/rocksdb/log_reader.h"
+#include "ports/archive_source.h"
+
+namespace armazem::rocks {
+
+// An entry's family is an index into this, so the order is part of the archive's format.
+inline constexpr std::array archived_families{records_at, purge_at, tombstones_at, meta_at};
+
+[[nodiscard]] inline bool is_archived(const ArchiveEntry& entry) noexcept {
+  return entry.family < archived_families.size() &&
+         (archived_families[entry.family] != meta_at || entry.key == clock_key);
+}
+
+class DatabaseSource final : public ArchiveSource {
+ public:
+  // `database` and `time` must outlive it.
+  DatabaseSource(Database& database, const RocksdbOptions& options, const TimeSource& time)
+      : database_(database), time_(time), logs_(options.path) {}
+
+  Result<std::optional<Portion>> read(const Request& request) override;
+  void release(std::optional<std::uint64_t> position) override;
+  [[nodiscard]] bool has_room(std::uint64_t bytes) const override { return database_.disk().has_spare(bytes); }
+  [[nodiscard]] std::uint64_t format() const noexcept override { return database_format; }
+
+ private:
+  Database& database_;
+  const TimeSource& time_;
+  LogReader logs_;
+};
+
+}  // namespace armazem::rocks

@@ -1,0 +1,31 @@
+armazem_test(archive_store_test
+  LABEL crash
+  SOURCES bucket_contract_test.cc store_faults_test.cc ../support/unreliable_file_system.cc
+  USES armazem_archive armazem_bucket armazem_rocksdb armazem_rocksdb_driver)
+
+# The simulation gets one copy of these sources, with three bugs that planted.h switches on.
+set(code "#include \"archive/planted.h\"\n")
+foreach(name chain_reader object outbox packer pruner restore search sender)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${CMAKE_SOURCE_DIR}/src/archive/${name}.cc")
+  file(READ "${CMAKE_SOURCE_DIR}/src/archive/${name}.cc" source)
+  string(APPEND code "${source}")
+endforeach()
+
+# plant(BUG RIGHT WRONG) replaces the expression RIGHT.
+function(plant bug right wrong)
+  string(FIND "${code}" "${right}" at)
+  if(at EQUAL -1)
+    message(FATAL_ERROR "src/archive has no '${right}' any more. Plant the bug ${bug} in another place")
+  endif()
+  string(REPLACE "${right}" "(test::planted_bug == test::Bug::${bug} ? ${wrong} : ${right})" code "${code}")
+  set(code "${code}" PARENT_SCOPE)
+endfunction()
+plant(prunes_a_needed_object "(*oldest_state)->restore_from" "(*oldest_state)->restore_from + 1")
+plant(overlooks_a_gap "source_.read(request)" "source_.read(source_.read(request).value() ? request : ArchiveSource::Request())")
+plant(old_server_goes_on "lost != 0 || !knows_end_" "!knows_end_")
+file(CONFIGURE OUTPUT planted_archive.cc CONTENT "@code@" @ONLY)
+
+armazem_test(archive_simulation_test
+  LABEL property
+  SOURCES simulation_test.cc "${CMAKE_CURRENT_BINARY_DIR}/planted_archive.cc"
+  USES armazem_ports armazem_io OpenSSL::Crypto PkgConfig::ARMAZEM_ZSTD)
