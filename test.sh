@@ -32,6 +32,7 @@ Single stages:
   compatibility data of released versions opens whole, and none of their flags, routes and names is missing
   crash         kill -9 and power loss
 
+  archive       the second copy of one server, in a directory and on MinIO: lost disks, outages, kills and restores
   asan          unit tests and parts of http, built by Clang with AddressSanitizer and UndefinedBehaviorSanitizer
   tsan          the same with ThreadSanitizer
   simulation    our code with simulated servers, time and crashes, and planted bugs that it must find.
@@ -160,6 +161,8 @@ released_data() {
 stage_compatibility() { build_release; released_data; }
 stage_released() { build_release; wait_for_cluster; pytests "tests of earlier releases" release tests/released; }
 stage_crash() { build_release; ctests release -L crash; pytests "kill -9" release tests/crash; }
+archive_tests() { build_release; pytests "$1" release tests/archive -n 4 "${@:2}"; }  # archive_tests NAME PYTEST_OPTION…
+stage_archive() { archive_tests "the archive"; }
 
 lint() { packages lint; run "$1" step /usr/bin/python3 -B tests/hygiene/lint.py ${fail_fast:+--fail-fast} "${@:2}"; }  # lint NAME OPTION…
 own_rules() {
@@ -198,6 +201,7 @@ after_quick() {
   ARMAZEM_CRASH_ROUNDS=5 pytests "cases that wait or repeat" release "${quick_folders[@]}" "${side_by_side[@]}" \
     -m "slow and not installs"
   pytests "web pages and client libraries" release tests/{web,clients} "${side_by_side[@]}" -m "not installs"
+  archive_tests "the archive, in short" -m "not slow"
   stage_scripts
   contract_tests
   pytests "the cluster loses Redis" release "tests/e2e/test_tiers_away.py::test_one_tier_away[redis-stopped]"

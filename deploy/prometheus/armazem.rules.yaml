@@ -229,6 +229,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk left"
           runbook_url: docs/reference/operations.md#armazemdiskfull
+      - alert: ArmazemArchiveBehind
+        expr: armazem_archive_lag_seconds > 60
+        labels: {severity: critical}
+        annotations:
+          summary: The archive of {{ $labels.instance }} lacks recent writes
+          runbook_url: docs/reference/operations.md#armazemarchivebehind
       - alert: ArmazemDiskFilling
         expr: predict_linear(armazem_store_free_bytes[6h], 86400) < 1073741824
         for: 1h

@@ -1,5 +1,5 @@
 armazem_layer(access
-  SOURCES access.cc addresses.cc key_ring.cc password.cc request_id.cc
+  SOURCES access.cc addresses.cc key_ring.cc password.cc request_id.cc restore_hint.cc
   USES armazem_io
   PRIVATE_USES armazem_saved_text Boost::json OpenSSL::Crypto)
 

@@ -3,7 +3,9 @@ armazem_layer(app
           environment.cc housekeeping.cc node.cc program.cc settings.cc clock_check.cc ticker.cc tiers.cc worker_node.cc
           allocator.cc
           failover_checks.cc length_metrics.cc machine_sizes.cc redis_habits.cc redundancy.cc redundancy_watch.cc
-  USES armazem_http armazem_resp armazem_worker armazem_cli armazem_rocksdb armazem_memory armazem_io
+          archive_checks.cc archiving.cc restore_point.cc
+  USES armazem_http armazem_resp armazem_worker armazem_cli armazem_rocksdb armazem_memory armazem_archive
+       armazem_bucket armazem_io
   PRIVATE_USES Boost::json)
 target_compile_definitions(armazem_app PRIVATE ARMAZEM_CLUSTER_DRIVERS=$<BOOL:${ARMAZEM_CLUSTER_DRIVERS}>)
 
@@ -25,5 +27,5 @@ endif()
 
 armazem_test(app_test
   LABEL unit
-  SOURCES ../cli/server_commands_test.cc settings_test.cc
+  SOURCES ../cli/server_commands_test.cc restore_point_test.cc settings_test.cc
   USES armazem_app armazem_test_doubles)

@@ -18,8 +18,14 @@ ConnectionBudget connection_budget(const Settings& settings, Clients& clients) {
 std::string memory_as_text(const Settings& settings) {
   constexpr std::size_t program_bytes = std::size_t{64} << 20;
   const std::size_t page = limits::scan_bytes_max + settings.value_bytes_max;
+  // One object is being sent, while the next is held twice as it is compressed.
+  const std::size_t object =
+      settings.archive.change_bytes_max + settings.archive.slice_bytes_max + settings.value_bytes_max;
+  const std::size_t archive_bytes = settings.archive_url.empty() ? 0 : 3 * object;
   const std::pair<std::size_t, std::string_view> parts[] = {
-      {program_bytes, "the program, its threads and pages"},
+      {program_bytes + archive_bytes, archive_bytes > 0
+                                          ? "the program, and the objects of --archive (grows with --value-max)"
+                                          : "the program, its threads and pages"},
       {settings.store == StoreKind::rocksdb ? settings.rocksdb.block_cache_bytes : 0,
        "blocks and write buffers of the store (--block-cache)"},
       {settings.store == StoreKind::rocksdb ? settings.rocksdb.writer_page_bytes() : 0,

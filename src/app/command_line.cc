@@ -13,6 +13,7 @@
 #include "app/drivers.h"
 #include "app/environment.h"
 #include "app/redis_habits.h"
+#include "app/restore_point.h"
 #include "cli/command.h"
 #include "cli/config_file.h"
 #include "cli/help_pages.h"
@@ -75,6 +76,15 @@ Examples:
   armazem doctor --config worker.toml --worker --json
 )";
 
+constexpr std::string_view restore_examples = R"(
+A server on the result needs a new, empty archive. To continue the old one, use 'serve --restore-if-empty'.
+
+Examples:
+  armazem doctor --archive s3://bucket/shop      lists the times that can be restored
+  armazem restore --archive s3://bucket/shop --to /srv/restored
+  armazem restore --archive /mnt/backup/shop --to /srv/restored --at '10 minutes ago'
+)";
+
 constexpr std::string_view worker_port = "8100";  // so that one machine may run server and worker with their defaults
 
 std::vector<FlagSpec> setting_flags(Command command, Texts& given) {
@@ -120,6 +130,17 @@ std::vector<FlagSpec> doctor_flags(DoctorRequest& request) {
           {"--redundancy", "", "Only check whether store and queue survive the loss of one more node.",
            into(request.redundancy)},
           {"--json", "", "One JSON object a line.", into(request.json)}};
+}
+
+std::vector<FlagSpec> restore_flags(Invocation& invocation) {
+  FlagSpec to{"--to", "directory", "Directory for the data. It must be new or empty.", into(invocation.restore_to)};
+  to.required = true;
+  const auto parse_point = [](std::string_view text) { return parse_restore_point(text, SystemTime().wall_ms()); };
+  return {
+      to,
+      {"--at", "time",
+       "The moment: 2026-12-29T14:03:00Z, a local time like 14:03, '10 minutes ago', or an object's number [the newest].",
+       into(invocation.restore_at, parse_point)}};
 }
 
 // Parsing stores the command line in the arguments. `script`: of `armazem completion`; `manual`: `armazem man`.
@@ -190,6 +211,9 @@ CommandSpec describe_program(Invocation& invocation, Texts& given, std::string& 
                                "Check the settings of 'serve' and each tier, and say what to do. Changes no data.",
                                doctor_flags(invocation.doctor));
   doctor.footer = doctor_examples;
+  CommandSpec restore = command(Command::restore, "restore", "Make a data directory of a past state of --archive.",
+                                restore_flags(invocation));
+  restore.footer = restore_examples;
 
   FlagSpec backup_to{"--to", "directory", "Directory for the backup. It must be new or empty.",
                      into(invocation.backup_to)};
@@ -213,7 +237,7 @@ CommandSpec describe_program(Invocation& invocation, Texts& given, std::string& 
                "Ask the server or worker at --listen and --port if it is ready; exit code 0 or 1."),
        command(Command::backup, "backup", "Copy the data directory of the embedded store. The server may be running.",
                {backup_to}),
-       dead_letters, keys,
+       restore, dead_letters, keys,
        command(
            Command::print_settings, "settings",
            "List all settings with default and meaning. With --config: check the file, and show the values in force.",
@@ -308,6 +332,10 @@ Result<void> read_settings(Invocation& invocation, Texts texts, char** environme
   if (command == Command::serve || command == Command::worker || command == Command::health ||
       command == Command::doctor) {
     if (auto done = check_server_settings(settings); !done) return done;
+  }
+  if (command == Command::restore && settings.archive_url.empty()) {
+    return fail(ErrorCode::invalid_argument,
+                "'restore' needs --archive. A backup needs no restore: it is a data directory");
   }
   return command == Command::serve ? check_access_settings(settings) : Result<void>();
 }

@@ -7,6 +7,7 @@
 
 #include "app/doctor.h"
 #include "app/settings.h"
+#include "archive/restore.h"
 #include "cli/client.h"
 #include "cli/server_commands.h"
 
@@ -27,6 +28,8 @@ struct Invocation {
   KeysRequest keys;
   cli::ClientOptions client;
   std::string backup_to;
+  std::string restore_to;
+  archive::RestorePoint restore_at;
 };
 
 [[nodiscard]] std::variant<Invocation, ExitRequest> parse_command_line(int argc, char** argv, char** environment);

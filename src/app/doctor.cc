@@ -10,6 +10,7 @@
 #include "adapters/rabbitmq/examination.h"
 #include "adapters/redis/examination.h"
 #include "adapters/rocksdb/examination.h"
+#include "app/archive_checks.h"
 #include "app/credentials.h"
 #include "app/doctor_report.h"
 #include "app/redundancy.h"
@@ -135,6 +136,9 @@ int run_doctor(const Settings& settings, const DoctorRequest& request, std::ostr
     begin("store", settings.postgres.url, [&] { return examine_store(settings, time, timeout); });
     if (!cache.empty()) begin("cache", cache, [&] { return examine_redis(cache, timeout); });
     if (settings.has_queue()) begin("queue", queue.url, [&] { return examine_rabbitmq(queue, timeout); });
+    if (!settings.archive_url.empty()) {
+      begin("archive", "", [&]() -> Result<Findings> { return examine_archive_place(settings); });
+    }
   }
 
   const std::chrono::milliseconds time_max = timeouts_per_tier * timeout;
@@ -151,6 +155,9 @@ int run_doctor(const Settings& settings, const DoctorRequest& request, std::ostr
                        "Look for a disk, a file or a name server that hangs, or raise --timeout");
     }
     report.print(examination.tier, findings);
+    if (examination.tier == "archive" && has_connected(findings)) {
+      report.print("archive", examine_archive(settings, time, time_max));
+    }
   }
   report.print_summary();
   if (hangs) std::_Exit(exit_failure);  // its thread cannot be joined

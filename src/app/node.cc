@@ -185,7 +185,13 @@ struct ServerNode {
 
   OverviewOptions overview_options() {
     OverviewOptions options = settings.overview;
-    options.risks = [this] { return redundancy.risks(); };
+    options.risks = [this] {
+      std::vector<Risk> risks = redundancy.risks();
+      if (auto trouble = tiers.archiver ? tiers.archiver->trouble() : std::nullopt) {
+        risks.push_back({"store", "archive", true, std::move(*trouble), "'armazem doctor' shows what can be restored"});
+      }
+      return risks;
+    };
     return options;
   }
 

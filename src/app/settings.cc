@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "access/addresses.h"
+#include "adapters/bucket/s3_options.h"
 #include "app/machine_sizes.h"
 #include "core/text.h"
 #include "core/units.h"
@@ -103,6 +104,23 @@ Result<void> put_store(Settings& settings, std::string_view value) {
 Result<void> put_data(std::string& to, std::string_view value) {
   if (value.find("://") == value.npos || !io::may_hold_password(value)) return put_text(to, value);
   return fail(ErrorCode::invalid_argument, "must be a directory; give the URL of a database with --store");
+}
+
+Result<void> put_archive(Settings& settings, std::string_view value) {
+  if (value.starts_with("file:///")) value.remove_prefix(std::string_view("file://").size());
+  settings.archive_url = value;
+  settings.rocksdb.keeps_logs = true;
+  if (value.find("://") == value.npos) return {};
+  if (!value.starts_with("s3://")) return fail(ErrorCode::invalid_argument, "must be s3://BUCKET/PREFIX or a directory");
+  const Result<S3Options> parsed = parse_s3_url(value, [](const char*) { return std::string(); });
+  return parsed ? Result<void>() : fail(parsed.error());
+}
+
+// The lag of a healthy archive must stay below the minute at which it is reported.
+Result<void> put_archive_every(Settings& settings, std::string_view value) {
+  Result<void> done = put_timeout(settings.archive.every, value);
+  if (!done || settings.archive.every <= std::chrono::seconds(30)) return done;
+  return wrong(value, "is too long; at most 30s");
 }
 
 // With TLS, the scheme has one more letter: an s.
@@ -360,6 +378,18 @@ constexpr Setting table[] = {
     {"data", "./data", "directory", commands(Command::serve, Command::backup),
      PUT { return put_data(s.rocksdb.path, v); },
      "Data directory of RocksDB. `serve` creates it if it does not exist. Only one server can use it."},
+    {"archive", "none", "URL or directory", commands(Command::serve, Command::restore), put_archive,
+     "A second copy of the embedded store, about a second behind: an existing directory, or "
+     "`s3://bucket/prefix?endpoint=https://host&region=name`."},
+    {"archive-credentials", "none", "file", commands(Command::serve, Command::restore),
+     PUT { return put_text(s.archive_credentials, v); },
+     "File with the lines `AWS_ACCESS_KEY_ID=…` and `AWS_SECRET_ACCESS_KEY=…`. Without it, they come from the environment."},
+    {"archive-every", "1s", "duration", for_serve, put_archive_every,
+     "How often changes are sent to the archive; at most 30s. A lost disk costs about this much of the writes."},
+    {"archive-keep", "7d", "duration", for_serve, PUT { return put_duration(s.archive.keep, v, Milliseconds(1000)); },
+     "How far back the archive can be restored. Only the time in which a server runs counts."},
+    {"restore-if-empty", "false", "flag", for_serve, PUT { return put_flag(s.restores_if_empty, v); },
+     "If the data directory is empty and the archive is not, restore its newest state and continue it."},
     {"threads", "0", "number", for_both, PUT { return put_number(s.server.threads, v, 0, 256); },
      "I/O threads; 0: one per available core. With 0 and the embedded store, Redis clients on the same machine use all "
      "but one of them."},
@@ -529,6 +559,12 @@ Result<void> check_server_settings(const Settings& settings) {
     return fail(ErrorCode::invalid_argument, settings.tls_key.empty()
                                                  ? "--tls-certificate also needs its key: --tls-key FILE"
                                                  : "--tls-key also needs its certificate: --tls-certificate FILE");
+  }
+  if (!settings.archive_url.empty() && settings.store != StoreKind::rocksdb) {
+    return fail(ErrorCode::invalid_argument, "--archive copies only the embedded store; use the tools of your database");
+  }
+  if (settings.restores_if_empty && settings.archive_url.empty()) {
+    return fail(ErrorCode::invalid_argument, "--restore-if-empty needs --archive");
   }
   if (settings.memory.answer_bytes.value_or(TiB) < settings.value_bytes_max) {
     return fail(ErrorCode::invalid_argument,

@@ -18,6 +18,7 @@
 #include "adapters/rabbitmq/rabbitmq_queue.h"
 #include "adapters/rocksdb/rocksdb_store.h"
 #include "app/length_metrics.h"
+#include "archive/options.h"
 #include "core/result.h"
 #include "http/server/server.h"
 #include "io/log.h"
@@ -67,6 +68,10 @@ struct Settings {
   ChangeHubOptions changes;
   WorkerOptions worker;
   RocksdbOptions rocksdb;
+  archive::Options archive;
+  std::string archive_url;  // It is s3://… or a directory. If it is empty, there is no archive.
+  std::string archive_credentials;
+  bool restores_if_empty = false;
   PostgresOptions postgres;
   RabbitmqOptions rabbitmq;  // without a URL: no queue
 
@@ -109,6 +114,7 @@ enum class Command {
   doctor,
   health,
   backup,
+  restore,
   dead_letters,
   keys,
   bench,

@@ -2,15 +2,20 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
+#include <filesystem>
 #include <thread>
 #include <utility>
 
+#include "adapters/bucket/directory_bucket.h"
+#include "adapters/bucket/s3_bucket.h"
 #include "adapters/memory/memory_store.h"
 #include "adapters/postgres/postgres_store.h"
 #include "adapters/postgres/upgrade.h"
 #include "adapters/rabbitmq/rabbitmq_queue.h"
 #include "adapters/redis/redis_cache.h"
 #include "adapters/rocksdb/rocksdb_store.h"
+#include "app/archiving.h"
 #include "app/drivers.h"
 #include "io/log.h"
 
@@ -39,10 +44,17 @@ Result<Tiers> open_sql(const Settings&, io::LoopGroup&) { return without_drivers
 #endif
 
 Result<Tiers> open_rocksdb(const Settings& settings, const TimeSource& time) {
+  if (auto prepared = prepare_for_archive(settings, time); !prepared) {
+    return fail(std::move(prepared.error()).with_context("--archive"));
+  }
   Result<std::unique_ptr<RocksdbStore>> store = RocksdbStore::open(settings.rocksdb, time);
   if (!store) return fail(std::move(store.error()));
+  auto archiver = start_archiver(settings, (*store)->archive_source(), time);
+  if (!archiver) return fail(std::move(archiver.error()).with_context("--archive"));
   Executor& writes = (*store)->write_executor();
-  return tiers_of(std::move(*store), writes);
+  Tiers tiers = tiers_of(std::move(*store), writes);
+  tiers.archiver = std::move(*archiver);
+  return tiers;
 }
 
 Result<Tiers> open_store(const Settings& settings, Runtime& runtime) {
@@ -164,6 +176,29 @@ Result<Tiers> open_for_worker(const Settings& settings, Runtime& runtime) {
   if (!consumer) return fail(std::move(consumer.error()).with_context("--queue"));
   tiers->consumer = std::move(*consumer);
   return tiers;
+}
+
+Result<std::unique_ptr<Bucket>> open_archive(const Settings& settings, bool retries) {
+  if (!settings.archive_url.starts_with("s3://")) return make_directory_bucket(settings.archive_url);
+  const Variables variables = [](const char* name) -> std::string {
+    const char* const value = std::getenv(name);
+    return value == nullptr ? "" : value;
+  };
+  Result<S3Options> options = parse_s3_url(settings.archive_url, variables);
+  if (!options) return fail(std::move(options.error()));
+  if (auto read = read_s3_credentials(settings.archive_credentials, variables, *options); !read)
+    return fail(read.error());
+  if (retries) options->retry_time = std::chrono::minutes(1);
+  return make_s3_bucket(std::move(*options));
+}
+
+Result<std::unique_ptr<Bucket>> open_outbox(const std::string& data) {
+  return create_directory_bucket(data + "/outbox");
+}
+
+bool has_outbox(const std::string& data) {
+  std::error_code unknown;
+  return std::filesystem::is_directory(data + "/outbox", unknown);
 }
 
 Result<void> back_up_data(const Settings& settings, const std::string& to) {

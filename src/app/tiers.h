@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "app/settings.h"
+#include "archive/archiver.h"
 #include "core/agreed_time.h"
 #include "core/hybrid_clock.h"
 #include "core/mutex.h"
@@ -67,6 +68,7 @@ struct Tiers {
   ChangeLog* changes = nullptr;  // of the store
   Feed* feed = nullptr;  // It belongs to the store, too.
   Executor* write_executor = nullptr;  // where group commit runs best
+  std::unique_ptr<archive::Archiver> archiver;  // It is null without --archive.
   std::unique_ptr<Cache> cache;  // may be null
   std::unique_ptr<QueuePublisher> publisher;  // may be null
   std::unique_ptr<QueueConsumer> consumer;  // only of a worker
@@ -78,6 +80,12 @@ struct Tiers {
 [[nodiscard]] Result<Tiers> open_for_worker(const Settings& settings, Runtime& runtime);
 // The checks behind /health/ready.
 [[nodiscard]] std::vector<HealthCheck> health_checks(const Tiers& tiers);
+
+// Opens --archive. With `retries`, its calls wait through a short outage, so that a long restore survives one.
+[[nodiscard]] Result<std::unique_ptr<Bucket>> open_archive(const Settings& settings, bool retries);
+// Opens the outbox of a data directory, and creates it if necessary.
+[[nodiscard]] Result<std::unique_ptr<Bucket>> open_outbox(const std::string& data);
+[[nodiscard]] bool has_outbox(const std::string& data);
 
 // For `armazem migrate` and `armazem backup`. Both print their results.
 [[nodiscard]] Result<void> migrate(const Settings& settings, bool finish);

@@ -65,8 +65,12 @@ void append_problems(std::string& out, const ServiceState& state) {
     all.append("}");
   }
   for (const Risk& risk : state.risks) {
-    add(risk.is_known ? "degraded" : "redundancy-unknown", risk.tier,
-        risk.is_known ? "armazemdegraded" : "armazemredundancyunknown");
+    if (risk.check == "archive") {
+      add("archive-behind", risk.tier, "armazemarchivebehind");
+    } else {
+      add(risk.is_known ? "degraded" : "redundancy-unknown", risk.tier,
+          risk.is_known ? "armazemdegraded" : "armazemredundancyunknown");
+    }
     append_json_member(all, "check", risk.check);
     append_json_member(all, "detail", risk.cause);
     append_json_member(all, "remedy", risk.remedy);
@@ -166,6 +170,7 @@ void append_tier(std::string& out, const ServiceState& state, std::string_view t
     const auto tables = state.largest("armazem_store_live_data_bytes");
     if (tables) append_figure(out, "used_bytes", *tables + state.largest("armazem_store_memtable_bytes").value_or(0));
     append_figure(out, "free_bytes", state.largest("armazem_store_free_bytes"));
+    append_figure(out, "archive_lag_seconds", state.largest("armazem_archive_lag_seconds"));
   }
   append_list(out, "processes", members);
   out.append("}");

@@ -118,7 +118,9 @@ def server_metrics():
         keys = Path(scratch) / "keys"
         create(keys, "--allow", "read")
         certificate = Certificate(Path(scratch)).make()
-        with running("--keys", keys, "--admin-listen", "127.0.0.1:0", *certificate.options) as server:
+        with running(
+            "--archive", scratch, "--keys", keys, "--admin-listen", "127.0.0.1:0", *certificate.options
+        ) as server:
             address = SecureAddress(server.admin_address)
             address.context = certificate.context()
             yield from metrics_at(address, "a server")

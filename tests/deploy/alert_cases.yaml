@@ -111,6 +111,10 @@ ArmazemDiskFull:
   at: 5m
   fires: {'armazem_store_free_bytes{instance="a"}': 900000000x10}
   quiet: {'armazem_store_free_bytes{instance="a"}': 9000000000x10}
+ArmazemArchiveBehind:
+  at: 5m
+  fires: {'armazem_archive_lag_seconds{instance="a"}': 1+60x10}
+  quiet: {'armazem_archive_lag_seconds{instance="a"}': 31x10}
 ArmazemDiskFilling:
   at: 8h
   fires: {'armazem_store_free_bytes{instance="a"}': 60000000000-60000000x600}

@@ -40,8 +40,8 @@ def worker_metrics(worker_address):
 
 
 @pytest.fixture(scope="session")
-def rocksdb_metrics():
-    server = Server("--redis-port", "0", "--length-metrics", "jobs")
+def rocksdb_metrics(tmp_path_factory):
+    server = Server("--redis-port", "0", "--length-metrics", "jobs", "--archive", tmp_path_factory.mktemp("archive"))
     try:
         with RespConnection(server.start().redis_address) as redis:
             redis("PING")

@@ -1,5 +1,6 @@
 """A reader follows "Replace Redis" with Compose. Only the names of the images and a published port are the test's."""
 
+import json
 import os
 import re
 import secrets
@@ -14,6 +15,7 @@ from applications.endpoint import Endpoint
 from applications.three_queues import ThreeQueues
 from docker_engine import docker
 from docker_stack import SCRIPT_SECONDS, free_ports
+from support import minio
 from support.replace_page import PASSWORD, block, span
 from support.resp import RespConnection
 from support.server import ROOT
@@ -117,6 +119,28 @@ def test_no_password(project: Project) -> None:
     project.until_healthy(span("docker compose up"))
     with RespConnection(("127.0.0.1", project.ports["redis"])) as redis:
         assert redis("SET", "a", "b") == "OK"
+
+
+@pytest.mark.skipif(bool(minio.MISSING), reason=str(minio.MISSING))
+def test_a_new_volume_continues_from_the_archive(project: Project, image: str, tmp_path: Path) -> None:
+    storage = {
+        "image": image,
+        "entrypoint": ["sh", "-c", "mkdir -p /tmp/data/bucket && HOME=/tmp exec /minio server /tmp/data"],
+        "environment": minio.SETTINGS,
+        "volumes": [f"{minio.program()}:/minio:ro"],
+        "mem_limit": "2g",
+    }
+    [lines] = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/operate/archive.md").read_text("utf-8"), re.DOTALL)
+    ours = project.ours.replace("environment:\n", f"environment:\n{lines}")
+    project.write(ours.replace("services:\n", f"services:\n  storage: {json.dumps(storage)}\n"))
+    values = {**minio.CREDENTIALS, "ARCHIVE_URL": "s3://bucket/shop?endpoint=http://storage:9000"}
+    with (tmp_path / ".env").open("a") as file:
+        file.writelines(f"{name}={value}\n" for name, value in values.items())
+    project.until_healthy(span("docker compose up"))
+    project.type("docker compose exec redis armazem put a kept; docker compose rm --stop --force redis")
+    project.type("docker volume rm ${COMPOSE_PROJECT_NAME}_armazem-data")
+    project.until_healthy(span("docker compose up"))
+    assert project.type("docker compose exec redis armazem get a") == "kept"
 
 
 def test_mistakes_are_named(image: str) -> None:

@@ -3,7 +3,7 @@
 add_library(armazem_fuzzing STATIC lua_harness.cc)
 target_include_directories(armazem_fuzzing PUBLIC "${CMAKE_SOURCE_DIR}/tests")
 target_link_libraries(armazem_fuzzing
-  PUBLIC armazem_app armazem_hiredis armazem_rabbitmq_driver Boost::json armazem_lua
+  PUBLIC armazem_app armazem_hiredis armazem_rabbitmq_driver Boost::json armazem_lua OpenSSL::Crypto
   PRIVATE armazem_flags)
 armazem_precompiled(armazem_fuzzing)
 

@@ -172,6 +172,18 @@ def test_under_systemd(system, package, newer_package):
     system.run("apt-get", "purge", "-y", "armazem")
 
 
+def test_the_service_continues_from_its_archive(system, package):
+    install(system, package, "systemd")
+    system.run("install", "-d", "-o", "armazem", "/var/backups/armazem/shop")
+    settings = re.sub(r"(?m)^#(archive|restore)", r"\1", (system.root / SETTINGS).read_text())
+    (system.root / SETTINGS).write_text(re.sub(r's3://[^"]+', "/var/backups/armazem/shop", settings))
+    with system.booted():
+        system.run("armazem", "put", "greeting", "Olá")
+        system.run("sh", "-c", f"systemctl stop armazem && rm -r /{DATA} && systemctl start armazem")
+        assert system.run("armazem", "get", "greeting") == "Olá"
+    system.run("apt-get", "purge", "-y", "armazem")
+
+
 def test_replace_redis_and_go_back(system, package, tmp_path):
     """The commands are those of the manual. The system has its own network, so the usual ports are free."""
     install(system, package, "systemd", "sudo", "redis-server")

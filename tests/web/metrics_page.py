@@ -26,6 +26,7 @@ SUBJECTS = {
     "Memory and limits": ("armazem_memory_", "armazem_limit_"),
     "API keys and TLS": ("armazem_access_", "armazem_keys", "armazem_tls_"),
     "Store": ("armazem_store_", "armazem_batcher_", "armazem_purged_", "armazem_expired_", "armazem_sweep_"),
+    "Archive": ("armazem_archive_",),
     "Watches": ("armazem_watch",),
     "Feed and leases": ("armazem_feed_", "armazem_lease_"),
     "SQL store": ("armazem_sql_",),
@@ -101,7 +102,8 @@ def of_all_processes():
         at = f"user:password@127.0.0.1:{refusing.getsockname()[1]}"
         tiers = ("--store", f"postgres://{at}/none", "--cache", f"redis://{at}", "--queue", f"amqp://{at}/none")
         folder = Path(scratch)
-        return {"server": of_server(folder), "API": of_server(folder, *tiers), "worker": of_worker(folder, *tiers)}
+        server = of_server(folder, "--archive", folder)
+        return {"server": server, "API": of_server(folder, *tiers), "worker": of_worker(folder, *tiers)}
 
 
 def labels(name, scrapes):

@@ -121,7 +121,9 @@ const drawRow = (states, name, right = '') =>
     states.map((state) => mark(state === 'healthy' ? 'good' : 'lost')),
     el('span.name', { title: name }, name), el('span.figure', right));
 
-const factsOf = ({ connections, memory_bytes, hit_ratio, messages, records, used_bytes, free_bytes }) => [
+const factsOf = ({
+  connections, memory_bytes, hit_ratio, messages, records, used_bytes, free_bytes, archive_lag_seconds: lag,
+}) => [
   connections != null && [number(connections), t('connections')],
   memory_bytes != null && [flat(sizeOf(memory_bytes)), t('memory')],
   hit_ratio != null && [flat(percent(hit_ratio)), t('hits')],
@@ -129,6 +131,7 @@ const factsOf = ({ connections, memory_bytes, hit_ratio, messages, records, used
   records != null && [`≈\u00a0${number(records)}`, t('records, deleted ones included')],
   used_bytes != null && [flat(sizeOf(used_bytes)), t('used')],
   free_bytes != null && [flat(sizeOf(free_bytes)), t('free')],
+  lag != null && [flat(tookOf(lag)), t('lag of the archive')],
 ].filter(Boolean);
 
 /** How much flows from one tier to the next, and how long it takes on average. Amber: longer than usual. */

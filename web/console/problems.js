@@ -44,6 +44,8 @@ function sentences({ problem, tier, process, since, messages, free_bytes, errors
       return sentence(t(DEGRADED[tier]), t('The loss of one more node would stop writes or lose data.'));
     case 'redundancy-unknown':
       return sentence(t(UNCHECKED[tier]), t('A check has had no answer for 30 seconds.'));
+    case 'archive-behind':
+      return sentence(t('The archive needs attention'), t('If the disk is lost, recent writes may be lost with it.'));
     case 'store-full':
       return sentence(t('The disk is full'), t('Writes are refused; reads work.'), free());
     case 'store-unhealthy':

@@ -5,6 +5,7 @@
 #include <random>
 #include <utility>
 
+#include "access/restore_hint.h"
 #include "algorithms/pattern.h"
 #include "async/turns.h"
 #include "core/byte_codec.h"
@@ -260,7 +261,6 @@ Task<Result<void>> empty_database(Session& session, int database) {
   co_return Result<void>();
 }
 
-// Logs the operation if it may begin.
 // Django's cache.clear() is a FLUSHDB.
 bool may_flush_database_0(const Services& services, const ApiKey* api_key) noexcept {
   return services.may_flush_database_0 || missing_right(api_key, needs::removal, "");
@@ -270,6 +270,7 @@ constexpr std::string_view database_0_is_shared =
     "ERR database 0 is also the store of HTTP. Use another database or an API key with a prefix, or start the "
     "server with --redis-allow-flush";
 
+// Logs the operation if it may begin.
 template <bool all>
 std::optional<std::string> admit_flush(Session& session, Arguments arguments) {
   if (!has_only_flush_mode(arguments, 1)) return std::string(syntax_error);
@@ -279,6 +280,7 @@ std::optional<std::string> admit_flush(Session& session, Arguments arguments) {
     return std::string(database_0_is_shared);
   }
   session.identity.log_operation(name);
+  log_restore_hint(name);
   return std::nullopt;
 }
 
@@ -294,6 +296,7 @@ void flush_in_script(Call& call) {
     return call.reply.error(database_0_is_shared);
   }
   script.audited_command = all ? "flushall" : "flushdb";
+  log_restore_hint(script.audited_command);
   all ? flushall_in_transaction(call) : flushdb_in_transaction(call);
 }
 

@@ -1,0 +1,118 @@
+"""What only S3 has: certificates, credentials, and storage that does not keep to the protocol."""
+
+import re
+import signal
+import subprocess
+from pathlib import Path
+from urllib.parse import parse_qs, urlsplit
+
+import pytest
+
+from support.archives import Archive, ask, until_archived
+from support.minio import CREDENTIALS, KEY_ID, SECRET
+from support.server import binary, child_environment
+
+
+def test_the_contract_of_buckets(s3):
+    command = [Path(binary()).with_name("archive_store_test"), "--gtest_filter=*BucketContract*"]
+    environment = child_environment({**CREDENTIALS, "ARMAZEM_TEST_S3": s3.url})
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False, timeout=300)
+    assert done.returncode == 0 and s3.names(), done.stdout
+
+
+def test_the_certificate_is_verified(s3):
+    for url in (s3.url.partition("&ca=")[0], s3.url.replace("127.0.0.1", "localhost")):
+        s3.url = url
+        assert "certificate" in s3.refusal(s3.new_path())
+
+
+def test_credentials(s3, start_server, fake_server, tmp_path):
+    assert "set AWS_ACCESS_KEY_ID" in s3.refusal(s3.new_path(), env=dict.fromkeys(CREDENTIALS, ""))
+    wrong = CREDENTIALS | {"AWS_SECRET_ACCESS_KEY": SECRET + "x"}
+    assert "403 SignatureDoesNotMatch. Check the credentials" in s3.refusal(s3.new_path(), env=wrong)
+    (file := tmp_path / "credentials").write_text("".join(f"{name}={value}\n" for name, value in CREDENTIALS.items()))
+    proxy = fake_server(None)
+    variables = {**wrong, "https_proxy": f"http://127.0.0.1:{proxy.port}", "no_proxy": "", "NO_PROXY": ""}
+    server = start_server("--archive", s3.url, "--archive-credentials", file, "--log-level", "trace", env=variables)
+    until_archived(server)
+    assert KEY_ID not in server.log() and SECRET not in server.log() and not proxy.connections
+
+
+def test_storage_that_hangs_stops_neither_writes_nor_a_restart(s3):
+    server = s3.serve()
+    s3.minio.process.send_signal(signal.SIGSTOP)
+    try:
+        ask(server, "INCR", "count")
+        server.stop()
+        assert ask(server.restart(), "INCR", "count") == 2
+    finally:
+        s3.minio.process.send_signal(signal.SIGCONT)
+    s3.assert_equals(server)
+
+
+def answer(status, body=b"", header=""):
+    return f"HTTP/1.1 {status} X\r\nContent-Length: {len(body)}\r\n{header}\r\n".encode() + body
+
+
+class CarelessStorage:
+    def __init__(self, ignored):
+        self.ignored, self.objects = ignored, {}
+
+    def __call__(self, request):
+        head, _, body = request.partition(b"\r\n\r\n")
+        method, target, _ = head.decode().split(" ", 2)
+        name = target.removeprefix("/bucket/")
+        if query := parse_qs(urlsplit(target).query):
+            after = "" if self.ignored == "start-after" else query["start-after"][0]
+            keys = "".join(f"<Key>{key}</Key>" for key in sorted(self.objects) if key > after)
+            return answer(200, f"<ListBucketResult><IsTruncated>false</IsTruncated>{keys}</ListBucketResult>".encode())
+        if method == "GET":
+            return answer(200, self.objects[name]) if name in self.objects else answer(404, b"<Code>NoSuchKey</Code>")
+        if name in self.objects and self.ignored != "If-None-Match":
+            return answer(412)
+        self.objects[name] = body
+        return answer(200)
+
+
+@pytest.fixture
+def archive_at(fake_server, start_server, tmp_path):
+    def make(answers):
+        return Archive(f"s3://bucket/x?endpoint=http://127.0.0.1:{fake_server(answers).port}", start_server, tmp_path)
+
+    return make
+
+
+@pytest.mark.parametrize("ignored", ["If-None-Match", "start-after"])
+def test_careless_storage_is_refused_at_every_start(archive_at, ignored):
+    archive = archive_at(CarelessStorage(ignored))
+    data = archive.new_path()
+    for _ in range(2):
+        assert f"ignores {ignored}" in archive.refusal(data)
+    if ignored == "If-None-Match":
+        archive.url += "&exclusive=no"
+        ask(server := archive.serve(data=data), "SET", "key", "value")
+        archive.assert_equals(server)
+
+
+def test_a_restore_waits_through_a_passing_error(archive_at):
+    storage, failures = CarelessStorage(None), []
+    archive = archive_at(lambda call: failures.pop() if failures and re.match(rb"GET \S+/x/", call) else storage(call))
+    ask(server := archive.serve(), "SET", "key", "value")
+    server.stop()
+    failures += [answer(503), None, answer(500)]
+    assert archive.content() == {(0, b"key"): (b"value", False)} and not failures
+
+
+def test_no_strange_answer_is_followed_repeated_or_taken_for_an_empty_archive(archive_at, fake_server):
+    elsewhere = fake_server(None)
+    for strange in (
+        answer(200, b"<html>Welcome</html>"),
+        answer(404),
+        answer(307, header=f"Location: http://127.0.0.1:{elsewhere.port}/\r\n"),
+        answer(
+            403, f"<Error><Code>InvalidAccessKeyId</Code><AWSAccessKeyId>{KEY_ID}</AWSAccessKeyId></Error>".encode()
+        ),
+    ):
+        archive = archive_at(strange)
+        assert "cannot list" in archive.refusal(archive.new_path(), "--restore-if-empty")
+    assert not elsewhere.connections
