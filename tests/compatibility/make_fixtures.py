@@ -69,9 +69,9 @@ def archive_of(directory):
     """Without LOG, which is RocksDB's diary and names paths."""
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as archive:
-        for path in sorted(directory.iterdir()):
-            if not path.name.startswith("LOG"):
-                member = tarfile.TarInfo(path.name)
+        for path in sorted(directory.rglob("*")):
+            if path.is_file() and not path.name.startswith("LOG"):
+                member = tarfile.TarInfo(str(path.relative_to(directory)))
                 member.size, member.mtime, member.mode = path.stat().st_size, WRITTEN_AT, 0o600
                 archive.addfile(member, io.BytesIO(path.read_bytes()))
     return packed.getvalue()
@@ -200,6 +200,20 @@ class Maker:
             assert "part_base64" in lines and "value_base64" in lines
             self._save("collections/export.ndjson.gz", lines.encode(), expected)
 
+    def archive(self) -> None:
+        """It has a full copy of some collections, and the rest as changes. The data directory continues it."""
+        (self.folder / "archive").mkdir()
+        (objects := self.scratch / "objects").mkdir()
+        with self._server("--redis-port", "0", *collection_sample.SMALL_PAGES) as server:
+            collection_sample.write_deep(server)
+            server.stop()
+            server.args = ["--redis-port", "0", "--archive", str(objects)]
+            collection_sample.write(server.restart())
+            expected = collection_sample.observe(server)
+            server.stop()
+            self._save("archive/objects.tar.gz", archive_of(objects), expected)
+            self._save("archive/data.tar.gz", archive_of(server.data))
+
     def collections_sql_dump(self) -> None:
         with Schema() as schema:
             with self._sql_store(schema) as store, self._server_with_collections(*store) as (server, expected):
@@ -294,6 +308,7 @@ KINDS = {
         Maker.collections,
         Maker.collections_sql_dump,
     ],  # Version 0.3.0 has data directory 4, SQL schema 3, paged collections, streams and blocking pops.
+    "41e7196": [Maker.archive],  # It has archive 1 and data directory 5.
 }
 
 

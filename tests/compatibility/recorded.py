@@ -39,6 +39,7 @@ def unpack(name, directory):
     directory.mkdir(mode=0o700)
     with tarfile.open(FIXTURES / name) as archive:
         for member in archive:
+            (directory / member.name).parent.mkdir(parents=True, exist_ok=True)
             (directory / member.name).write_bytes(archive.extractfile(member).read())
     return directory
 

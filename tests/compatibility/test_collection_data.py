@@ -49,6 +49,20 @@ def test_collections_expire_when_it_was_promised(name: str, start_server: Start,
     assert run(server, OTHER_DATABASE, [["KEYS", "*"]]) == [[]]
 
 
+@pytest.mark.parametrize("has_disk", [False, True])
+@pytest.mark.parametrize("name", fixtures("archive/objects.tar.gz"))
+def test_an_archive_is_restored_and_continued(name: str, has_disk: bool, start_server: Start, tmp_path: Path) -> None:
+    options = [*REDIS_PORT, *clock(), "--archive", unpack(name, tmp_path / "objects"), "--restore-if-empty"]
+    data = unpack(name.replace("objects", "data"), tmp_path / "data") if has_disk else None
+    server = start_server(*options, data=data)
+    assert_whole(server, name)
+    assert_usable(server)
+    before = observe(server)
+    server.stop()
+    assert "has a gap" not in server.log()
+    assert observe(start_server(*options)) == before
+
+
 @pytest.mark.parametrize("name", fixtures("collections/dump.sql.gz"))
 def test_sql_tables(name: str, schema: Schema, start_server: Start) -> None:
     schema.load(gzip.decompress((FIXTURES / name).read_bytes()).decode())
