@@ -2,12 +2,14 @@
 
 import contextlib
 import subprocess
+import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from support.client import Client
+from support.metrics import fetch_metrics
 from support.own_servers import Database, await_health, pgbouncer
 from support.resp import RespConnection
 from support.server import Server, run_to_exit
@@ -93,6 +95,24 @@ def test_a_large_write_passes_statement_by_statement(database: Database, start_s
         with RespConnection(server.redis_address) as redis:
             redis.socket.settimeout(60 * SCALE)
             assert [redis("EVAL", script, 0) for _ in range(2)] == [1000, 2000]
+        server.stop()
+
+
+def test_an_idle_subscriber_costs_few_reads(database: Database, start_server: Start) -> None:
+    with pgbouncer(database, "transaction", 3) as url:
+        server = start_server("--store", url, "--redis-port", 0)
+        await_health(server, "store", "ok")
+
+        def reads() -> float:
+            return float(fetch_metrics(server.address).value("armazem_feed_reads_total"))
+
+        with RespConnection(server.redis_address) as subscriber, RespConnection(server.redis_address) as publisher:
+            subscriber("SUBSCRIBE", "news")
+            begun, before = time.monotonic(), reads()
+            until(lambda: reads() >= before + 60, 30, "reads of the change log", every=0.1)
+            assert 60 / (time.monotonic() - begun) < 30
+            publisher("PUBLISH", "news", "late")
+            assert subscriber.read() == [b"message", b"news", b"late"]
         server.stop()
 
 

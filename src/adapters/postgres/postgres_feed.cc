@@ -7,7 +7,9 @@ namespace armazem {
 namespace {
 
 constexpr std::chrono::milliseconds feed_tick{50};
-constexpr std::chrono::milliseconds poll_without_listen{5};
+// Without LISTEN, the poll is this fast until the log has been quiet for `fast_poll_lasts`.
+constexpr std::chrono::milliseconds fast_poll{5};
+constexpr std::chrono::milliseconds fast_poll_lasts{250};
 constexpr std::chrono::milliseconds feed_wait_min{1};
 constexpr std::chrono::milliseconds notification_interval_min{1};
 constexpr std::chrono::seconds notification_timeout{1};
@@ -160,7 +162,10 @@ Task<Result<void>> PostgresFeed::read_and_wait(FeedCursor& cursor) {
   if (was_empty) {
     if (Result<void> checked = co_await check_primary(); !checked) co_return checked;
   }
-  MonotonicClock::duration span = connection_.can_listen() ? poll_interval_ : poll_without_listen;
+  const MonotonicTime now = MonotonicClock::now();
+  if (!was_empty) last_event_at_ = now;
+  const bool polls_fast = !connection_.can_listen() && now - last_event_at_ < fast_poll_lasts;
+  MonotonicClock::duration span = polls_fast ? fast_poll : poll_interval_;
   // The transaction that fills a gap may send no NOTIFY.
   if (*progress == FeedCursor::Progress::at_gap) {
     span = std::clamp<MonotonicClock::duration>(cursor.time_at_gap() / 2, feed_wait_min, feed_tick);

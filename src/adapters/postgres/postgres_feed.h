@@ -2,7 +2,7 @@
 //
 // While there is demand, one connection of its own reads the change log. The log alone is reliable: NOTIFY has no
 // payload and only says "read now", and a poll covers what is not notified. CockroachDB and poolers have no LISTEN, so
-// the poll is faster there.
+// the poll is faster there while changes arrive.
 //
 // NOTIFY follows a commit in a transaction of its own. Inside the write it would hold a lock of the whole server while
 // the commit waits for a standby. It is sent only for messages and for the shapes that clients can wait for, and at most
@@ -72,6 +72,7 @@ class PostgresFeed final : public FeedWithListeners {
   FeedGap next_gap_ = FeedGap::start;
   bool is_following_ = false;
   MonotonicTime wanted_at_;
+  MonotonicTime last_event_at_;
   MonotonicTime primary_checked_at_;
   TaskScope timers_{pool_.loop};
 
