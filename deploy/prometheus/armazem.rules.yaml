@@ -214,6 +214,13 @@ groups:
         annotations:
           summary: Too many calls wait for a connection to the SQL store, so new ones are refused
           runbook_url: docs/reference/operations.md#armazemsqlsaturated
+      - alert: ArmazemOldSnapshot
+        expr: max(armazem_sql_snapshot_age_transactions) > 10000
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: An old snapshot in PostgreSQL slows job queues and other busy keys
+          runbook_url: docs/reference/operations.md#armazemoldsnapshot
       # The next three are for APIs with their own RocksDB.
       - alert: ArmazemStoreUnhealthy
         expr: armazem_store_healthy == 0

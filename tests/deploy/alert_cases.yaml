@@ -103,6 +103,10 @@ ArmazemSqlSaturated:
   at: 10m
   fires: {'armazem_sql_refused_total{instance="a"}': 0+2x20}
   quiet: {'armazem_sql_refused_total{instance="a"}': 12x20}
+ArmazemOldSnapshot:
+  at: 5m
+  fires: {'armazem_sql_snapshot_age_transactions{instance="a"}': 0+6000x10}
+  quiet: {'armazem_sql_snapshot_age_transactions{instance="a"}': 3 3 3 3 20000 20000 3}
 ArmazemStoreUnhealthy:
   at: 5m
   fires: {'armazem_store_healthy{instance="a"}': 1 0x10}

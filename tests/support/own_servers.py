@@ -18,6 +18,9 @@ from support.scratch import scratch_directory
 from support.server import Server
 from support.wait import until
 
+# After these, an earlier snapshot counts as old.
+MANY_TRANSACTIONS = "DO $$ BEGIN FOR i IN 1..11000 LOOP PERFORM pg_current_xact_id(); COMMIT; END LOOP; END $$"
+
 
 class Database:
     """One PostgreSQL. The user of `url` owns the database and has no other rights."""

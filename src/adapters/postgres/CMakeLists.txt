@@ -6,6 +6,7 @@ armazem_layer(postgres
     examination.cc
     feed_cursor.cc
     fetched_rows.cc
+    old_snapshots.cc
     pool.cc
     postgres_feed.cc
     postgres_store.cc

@@ -6,6 +6,7 @@
 
 #include "adapters/postgres/collections_check.h"
 #include "adapters/postgres/connection.h"
+#include "adapters/postgres/old_snapshots.h"
 #include "adapters/postgres/probe.h"
 #include "adapters/postgres/replication_check.h"
 #include "adapters/postgres/schema.h"
@@ -222,6 +223,7 @@ class PgExamination {
     attempt("clock", check_clock(probe));
     if (primary.cockroach()) return;
     attempt("replication", check_replication(probe, findings_));
+    attempt("snapshots", check_old_snapshots(probe, findings_));
     attempt("schema", check_tables(probe));
     attempt("pooler", check_pooler(primary));  // late, because a pooler may hang up
     if (is_ok("schema") && is_ok("pooler"))

@@ -285,6 +285,20 @@ SQL(find_write_obstacle,
     "WHEN current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') <> 'local' "
     "AND NOT EXISTS (SELECT FROM pg_stat_replication) THEN 'commits wait for a standby, and none is connected' END");
 
+// It returns the age of the oldest snapshot in transactions, and its holder. Other users' times are hidden, but these
+// ages are not. An open write in any database ages all snapshots, so it wins a tie. A vacuum holds nothing back.
+// The statement's own snapshot ensures a row. It is not for CockroachDB.
+SQL(find_oldest_snapshot,
+    "SELECT age(x)::bigint, holder FROM ("
+    "SELECT h.x, h.tie, CASE WHEN datid IS NULL THEN format('hot_standby_feedback of %s', application_name) "
+    "ELSE format('process %s (user %s, program %L)', pid, usename, application_name) END AS holder "
+    "FROM pg_stat_activity, LATERAL (VALUES (backend_xid, 0), "
+    "(CASE WHEN datid IS NULL OR datname = current_database() THEN backend_xmin END, 2)) AS h (x, tie) "
+    "WHERE usesysid IS NOT NULL AND pid NOT IN (SELECT pid FROM pg_stat_progress_vacuum) "
+    "UNION ALL SELECT xmin, 1, format('hot_standby_feedback of the slot %s', slot_name) FROM pg_replication_slots "
+    "UNION ALL SELECT transaction, 0, format('the prepared transaction %L', gid) FROM pg_prepared_xacts"
+    ") AS held WHERE x IS NOT NULL ORDER BY 1 DESC, tie LIMIT 1");
+
 // --- Whether the server is still the primary (primary_check.h); not on CockroachDB ---
 
 // Only if it is true, `ask_standing` follows.
@@ -409,8 +423,8 @@ SQL(move_change_log_begin,
 #undef SQL
 
 // Prepared by every connection, once the tables exist; besides these, `log_changes`, `find_change_writers`,
-// `describe_replication`, `find_write_obstacle`, `listen`, `notify` and those of primary_check.h, or for CockroachDB
-// `log_counted_changes`.
+// `describe_replication`, `find_write_obstacle`, `find_oldest_snapshot`, `listen`, `notify` and those of
+// primary_check.h, or for CockroachDB `log_counted_changes`.
 inline constexpr PgStatement prepared[] = {begin_read_committed,
                                            begin_serializable,
                                            begin_repeatable_read,
