@@ -16,6 +16,12 @@ from cluster.waiting import until
 
 NODES = 3
 DATABASE = "armazem"
+CONDITIONS = """
+  The store is CockroachDB (docs/cluster/cockroachdb.md):
+    Untested     Armazém's tests do not run on it. The tested store is --store patroni, in a new --data.
+    Licence      Without a key, it allows only five open transactions after seven days. Start with COCKROACH_LICENSE set.
+    Backups      --backup does not work. Use its BACKUP statement: docs/cluster/cluster-operations.md#cockroachdb
+"""
 
 
 def binary():
@@ -37,6 +43,7 @@ def roles(settings):
     """SQL that creates database and user. The environment may have a licence key for the cluster."""
     key = os.environ.get("COCKROACH_LICENSE", "").replace("'", "''")
     return templates.text("cockroach/roles.sql.in", PASSWORD=settings.secret("cockroach-armazem"),
+                          OPERATOR_PASSWORD=settings.secret("cockroach-operator"),
                           LICENSE=f"SET CLUSTER SETTING enterprise.license = '{key}';" if key else "-- none given")
 
 

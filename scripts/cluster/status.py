@@ -1,7 +1,7 @@
 """The table of `./start.sh --cluster --status`, and the text after a start."""
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import processes, redundancy, redundancy_checks
+from cluster import cockroach, processes, redundancy, redundancy_checks
 from cluster.armazem import binary
 
 
@@ -33,12 +33,18 @@ def print_redundancy(cluster, store_url, health):
     return redundancy.report(lambda: redundancy_checks.ask_doctor(binary, cluster.settings, store_url), health)
 
 
+def print_conditions(store: str) -> None:
+    if store == "cockroach":
+        print(cockroach.CONDITIONS)
+
+
 def print_status(cluster, names):
     """Returns the exit code. With names, it says nothing about the cluster as a whole."""
     rows = table_of(cluster.select(names))
     healthy = print_table(rows)
     if names:
         return 0 if healthy else 1
+    print_conditions(cluster.settings.choices.sql)
     return print_redundancy(cluster, cluster.tiers["sql"].url(), health_in(rows))
 
 
@@ -76,6 +82,7 @@ def print_welcome(cluster):
     if cluster.is_running("haproxy"):
         print(f"    HAProxy      http://127.0.0.1:{ports.of('haproxy-stats')}")
     print(f"    Data, logs   {settings.data}   (passwords: {secrets})")
+    print_conditions(settings.choices.sql)
     option = "" if settings.is_default() else f" --data {settings.data}"
     print(f"""
   Status:        ./start.sh --cluster --status{option}

@@ -16,6 +16,7 @@ from arguments import Parser, add_spelling, host_names, one_server_as, or_none, 
 from cluster import dumps, operator_settings, upgrade
 from cluster.progress import Progress
 from cluster.settings import ROOT, write_private
+from cluster.status import print_conditions
 from containers import backup, compose, diagnosis, needs, render, status, tools
 from containers.layout import ETCD, ONE_SHOTS, RABBITMQ, REDIS, STORES, Deployment, default_data, free_net
 from first_start import report
@@ -326,12 +327,13 @@ def welcome(deployment):
     lines = [("API", f"{base}/store", ""), ("Swagger UI", f"{base}/swagger-ui/index.html", ""), ("Console", f"{base}/", ""),
              ("RabbitMQ", f"http://127.0.0.1:{choices.rabbitmq_console}", f"user operator, password: cat {secrets}/rabbitmq-operator")]
     if choices.store == "cockroach":
-        lines.append(("CockroachDB", f"https://127.0.0.1:{choices.cockroach_console}", f"user armazem, password: cat {secrets}/cockroach-armazem"))
+        lines.append(("CockroachDB", f"https://127.0.0.1:{choices.cockroach_console}", f"user operator, password: cat {secrets}/cockroach-operator"))
     if choices.redis_port:
         lines.append(("Redis port", front.url(choices.redis_port, "redis"), f"try: {front.redis_example(choices.redis_port)}"))
     print(f"\n  Armazém in containers, {choices.apis} APIs and {choices.workers} workers")
     for name, url, note in lines:
         print(f"    {name:<12} {url}" + (f"\n{'':<17}{note}" if note else ""))
+    print_conditions(choices.store)
     option = "" if deployment.data == default_data() else f" --data {deployment.data}"
     print(f"\n  Try it:\n    {curl} -X PUT {base}/store -H 'Content-Type: application/json' -d '{{\"key\":\"hello\",\"value\":\"world\"}}'\n"
           f"    {curl} {base}/store/hello\n\n  ./stop.sh --docker{option} ends it; the data stays in {deployment.data}.")

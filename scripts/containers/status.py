@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 
 from cluster import redundancy, redundancy_checks
+from cluster.status import print_conditions
 from containers import tools
 from containers.compose import Compose
 from containers.diagnosis import Container
@@ -64,5 +65,6 @@ def print_status(deployment: Deployment) -> int:
     unwell = [name for name, problem in problems.items() if problem]
     names = f"; not: {', '.join(unwell)}" * bool(unwell)
     print(f"{len(problems) - len(unwell)} of {len(problems)} are healthy{names}", flush=True)
+    print_conditions(deployment.choices.store)
     health = {name: not problem for name, problem in problems.items()}
     return redundancy.report(lambda: ask_doctor(deployment), health)

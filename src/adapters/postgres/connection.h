@@ -61,8 +61,8 @@ class PgConnection {
   void send(const PgStatement& statement, std::initializer_list<std::string_view> parameters = {}) {
     send(statement, std::span(parameters.begin(), parameters.size()));
   }
-  // Gathers a BEGIN: SERIALIZABLE on CockroachDB, READ COMMITTED on PostgreSQL, where row locks do the rest.
-  void begin() { send(cockroach() ? sql::begin_serializable : sql::begin_read_committed); }
+  // Gathers a BEGIN for READ COMMITTED. Row locks do the rest.
+  void begin() { send(sql::begin_read_committed); }
   // Within a transaction, gives the next round trip the time for so much data. Returns whether it has gathered a
   // statement for that. Each later statement is then sent when the one before it is answered. The server reads nothing
   // while it works, and TCP's user timeout, here or at a proxy, also ends a connection whose window stays full.

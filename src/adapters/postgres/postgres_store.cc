@@ -157,6 +157,16 @@ bool send_drop_changes(PgConnection& connection, const PgResult& log, std::size_
   return up_to < wanted;
 }
 
+// It reads rows that every batch of transactions changes, which can roll it back on CockroachDB. So it has its own
+// transaction, and after a failure the next purge does the work.
+Task<void> forget_writers(PgPool& pool, PgConnection& connection, Deadline deadline) {
+  connection.begin();
+  connection.send(sql::forget_writers);
+  connection.send(sql::commit);
+  const PgReply reply = co_await connection.finish(deadline);
+  if (reply.failure) (void)pool.note_failure(connection, *reply.failure);
+}
+
 }  // namespace
 
 // ---- the store
@@ -349,15 +359,13 @@ Task<Result<PurgeReport>> PostgresStore::purge_step(PgPool& pool, PurgeRequest r
   const bool more_changes = send_drop_changes(connection, *log, options_.changes_kept);
   PurgeReport report;
   report.more = more_changes || (old.rows() > 0 && static_cast<std::size_t>(old.rows()) == request.limit);
-  if (!report.more) {
-    connection.send(sql::forget_writers);
-    connection.send(sql::free_purge_lease, {purger_name_});
-  }
+  if (!report.more) connection.send(sql::free_purge_lease, {purger_name_});
   connection.send(sql::commit);
   const PgReply done = co_await connection.finish(deadline);
   if (done.failure) co_return failed(*done.failure);
   if (old.rows() > 0) report.removed = done.results.front().changed();
   rows_[RowChange::purged].add(report.removed);
+  if (!report.more) co_await forget_writers(pool, connection, deadline);
   co_return report;
 }
 

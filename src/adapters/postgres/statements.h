@@ -137,13 +137,12 @@ SQL(number_new_schema,
 
 // --- Transactions ---
 
-// For PostgreSQL. After waiting for a row lock, FOR UPDATE reads the row again. SERIALIZABLE would lock pages there,
-// and abort transactions that share no row.
+// After waiting for a row lock, FOR UPDATE reads the row again. Under SERIALIZABLE, PostgreSQL would abort transactions
+// that share no row. CockroachDB would take no shared locks, and its plain reads would wait for exclusive ones.
+// A CockroachDB that has this level turned off uses SERIALIZABLE, and the store repeats what it aborts.
 SQL(begin_read_committed, "BEGIN ISOLATION LEVEL READ COMMITTED");
-// For CockroachDB, where READ COMMITTED may be disabled. In a conflict, the store repeats the whole transaction. The
-// server does so itself only while it has sent less than 512 KiB (16 KiB before 24.2).
+// These are for a read in several statements, on CockroachDB and on PostgreSQL.
 SQL(begin_serializable, "BEGIN ISOLATION LEVEL SERIALIZABLE");
-// For a read in several statements. CockroachDB uses `begin_serializable`.
 SQL(begin_repeatable_read, "BEGIN ISOLATION LEVEL REPEATABLE READ");
 // With synchronous replication, it waits until the standby has this commit and all earlier ones. So a batch that
 // repeats an outcome ends with it, too: the wait of the first attempt may have been interrupted. `lock_rows` has
@@ -162,8 +161,7 @@ SQL(claim_batch,
     "WHERE armazem_meta.number < excluded.number");
 
 // Without the value, which `apply` does not need to decide. But a head (form 3) names the pages that go with it.
-// Sorted, so that two batches cannot deadlock. Missing rows are not locked. On CockroachDB, the locks only replace most
-// conflicts by waiting, and may be lost when a range moves; correctness comes from SERIALIZABLE.
+// Sorted, so that two batches cannot deadlock. Missing rows are not locked.
 SQL(lock_rows,
     "SELECT key, version, tombstone, form, content_type, CASE WHEN form = 3 THEN value END, expires_at_ms, history "
     "FROM armazem_records WHERE key = ANY ($1::bytea[]) ORDER BY key FOR UPDATE");

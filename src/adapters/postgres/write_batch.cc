@@ -93,6 +93,10 @@ std::vector<Slot*> slots_with_values(const WriteStep& step) {
   return wanted;
 }
 
+// CockroachDB keeps ten minutes of a row's versions in one range, which refuses writes near 1 GiB. A flat collection of
+// 16 KiB reaches that at 110 commits a second. With these pages it has at most 4 KiB, which allows about 400.
+constexpr std::size_t cockroach_page_bytes = limits::page_bytes_default / 4;
+
 void gather_page(const PageSlot& page, std::uint64_t now_ms, RowWrites& writes) {
   if (!page.changed && page.fate == PageSlot::Fate::stays) return;
   const Key key = page.name.key();
@@ -217,6 +221,9 @@ class PostgresStore::BatchWriter {
   }
 
   Task<NextStep> transact(PgConnection& connection, BatchPart part) {
+    if (connection.cockroach() && batch_.page_bytes == limits::page_bytes_default) {
+      batch_.page_bytes = cockroach_page_bytes;
+    }
     if (in_doubt_) {
       const std::optional<NextStep> next = co_await find_out(connection, part);
       if (next) co_return *next;
@@ -527,7 +534,7 @@ class PostgresStore::BatchWriter {
 
   PostgresStore& store_;
   PgPool& pool_;
-  const Batch batch_;
+  Batch batch_;
   const ApplyGuard guard_;
   Deadline deadline_;
   const MonotonicTime begun_ = MonotonicClock::now();

@@ -1,0 +1,35 @@
+"""The start and the status of the containers say what CockroachDB needs. Docker is a stand-in."""
+
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from containers import render, status
+from containers.__main__ import welcome
+from containers.layout import Choices, Deployment
+
+
+@pytest.mark.parametrize("store", ["cockroach", "patroni"])
+def test_the_conditions(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, store: str
+) -> None:
+    deployment = Deployment(tmp_path, Choices(net="10.0.0", store=store))
+    render.render(deployment)
+    nginx = {"service": "nginx", "name": "nginx", "state": "running", "health": None, "started": "now"}
+    monkeypatch.setattr(status, "Compose", lambda _: SimpleNamespace(containers=lambda: [nginx]))
+    monkeypatch.setattr(status, "has_checks", lambda _: False)
+    for command in welcome, status.print_status:
+        command(deployment)
+        said = capsys.readouterr().out
+        assert {word in said for word in ("Untested", "COCKROACH_LICENSE", "BACKUP")} == {store == "cockroach"}
+
+
+def test_the_console_has_an_operator(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    deployment = Deployment(tmp_path, Choices(net="10.0.0"))
+    render.render(deployment)
+    welcome(deployment)
+    password = tmp_path / "secrets/cockroach-operator"
+    assert f"user operator, password: cat {password}" in capsys.readouterr().out
+    roles = (tmp_path / "config/cockroach/roles.sql").read_text()
+    assert f"""USER "operator" WITH PASSWORD '{password.read_text()}'""" in roles
