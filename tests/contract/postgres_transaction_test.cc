@@ -150,6 +150,26 @@ TEST_F(PostgresRaceTest, ALargeWriteDoesNotWaitForLargeReads) {
   written.count_down();
 }
 
+TEST_F(PostgresRaceTest, ALargeReadWaitsForItsTurnOnlyUntilItsDeadline) {
+  const auto read = [&](const Script& large, Deadline deadline) {
+    large->is_large = true;
+    return run_task(second_->read(*large, limits::transaction_bytes_max, deadline));
+  };
+  std::atomic<bool> is_reading = false;
+  std::atomic<bool> has_given_up = false;
+  const Script slow = script({"a"}, [&](TransactionView&) {
+    is_reading = true;
+    EXPECT_TRUE(eventually([&] { return has_given_up.load(); }));
+    return "read";
+  });
+  const std::jthread reader([&] { EXPECT_TRUE(read(slow, soon()).has_value()); });
+  ASSERT_TRUE(eventually([&] { return is_reading.load(); }));
+  const Result<Ending> late = read(total_of({"a"}), in_ms(100));
+  has_given_up = true;
+  ASSERT_FALSE(late.has_value());
+  EXPECT_EQ(late.error().code, ErrorCode::deadline_exceeded);
+}
+
 // The reader takes its snapshot and waits for the row "a". Then it gets the new "a", but not the new row "b".
 TEST_F(PostgresRaceTest, ATransactionThatWaitedForARowSeesNoHalfOfAnother) {
   value_of(apply(*first_, {put("a", "10", 1)}));
