@@ -10,11 +10,11 @@ import contextlib
 import http.client
 import subprocess
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
 
-from cluster import dumps
+from cluster import dumps, spare_standby
 from cluster.armazem import MIGRATE_SECONDS, binary
 from cluster.cluster import Cluster
 from cluster.component import base_environment
@@ -27,6 +27,8 @@ Say = Callable[[str], None]
 Queued = Callable[[], "dict[str, int] | None"]
 # Command and environment of `armazem migrate` on the staging database.
 Migration = tuple[list[str], dict[str, str]]
+# It waits for the primary.
+FindPrimary = Callable[[], dumps.Server]
 STAGING = f"{DATABASE}_restoring"
 DEAD_LETTERS = "store-events.dead"
 DRAIN_SECONDS = 300
@@ -50,12 +52,12 @@ def any_server(cluster: Cluster) -> Postgres:
 
 
 def primary(cluster: Cluster) -> Postgres:
-    if not any(isinstance(part, Postgres) and part.running() for part in cluster.tiers["sql"].components):
+    if not any(part.running() for part in store_of(cluster).servers):
         raise RuntimeError("PostgreSQL is not running; start the cluster first.")
     try:
         return until(store_of(cluster).primary, PRIMARY_SECONDS, "a primary of PostgreSQL")
     except TimedOut as late:
-        raise RuntimeError(f"{late}; see ./start.sh --cluster --status.") from None
+        raise RuntimeError(f"{late}; see the cluster's status.") from None
 
 
 def queued(cluster: Cluster) -> dict[str, int] | None:
@@ -89,16 +91,38 @@ def wait_for_empty_queue(count_messages: Queued, say: Say, status_command: str) 
 def back_up(cluster: Cluster, file: Path, say: Say) -> None:
     store_of(cluster)
     dumps.require_new(file)
-    server = primary(cluster)
+    primary(cluster)
     if not any(part.running() for part in cluster.tiers["api"].components):
         if not any(part.running() for part in cluster.tiers["worker"].components):
             raise RuntimeError(f"{NO_WORKER}; start the workers with --only worker.")
         wait_for_empty_queue(partial(queued, cluster), say, "./start.sh --cluster --status")
-    write_backup(partial(queued, cluster), server, file, say)
+    write_backup(partial(queued, cluster), partial(primary, cluster), nodes_of(cluster), file, say)
 
 
-def write_backup(count_messages: Queued, server: dumps.Server, file: Path, say: Say) -> None:
-    dumps.write(server, file)
+def nodes_of(cluster: Cluster) -> dict[str, dumps.Server]:
+    return {node.name: node for node in store_of(cluster).servers}
+
+
+def dump_standby(server: dumps.Server, nodes: Mapping[str, dumps.Server], file: Path, say: Say) -> str | None:
+    """`server` is the primary. It returns None after a dump, and otherwise why no standby could give one."""
+    name = next((name for name in spare_standby.names(server) if name in nodes), None)
+    if name is None:
+        return "No standby is spare"
+    acknowledged = server.sql("SELECT pg_current_wal_flush_lsn()").strip()
+    say(f"Dumping the standby {name}. Its replay waits, so a failover takes longer meanwhile …")
+    try:
+        dumps.write(nodes[name], file, spare_standby.reserved(nodes[name], acknowledged))
+    except spare_standby.Unavailable as reason:
+        return f"{name} cannot be dumped: {reason}"
+    return None
+
+
+def write_backup(
+    count_messages: Queued, find_primary: FindPrimary, nodes: Mapping[str, dumps.Server], file: Path, say: Say
+) -> None:
+    if obstacle := dump_standby(find_primary(), nodes, file, say):
+        say(f"{obstacle}. Dumping the primary, which slows busy queues meanwhile …")
+        dumps.write(find_primary(), file)
     say(f"Wrote and checked {file} ({file.stat().st_size:,} bytes).")
     counts = count_messages() or {}
     if dead := counts.pop(DEAD_LETTERS, 0):

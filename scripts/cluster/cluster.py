@@ -80,6 +80,11 @@ class Cluster:
                                f"{', '.join(dict.fromkeys([*self.tiers, *self.components]))}")
         return chosen
 
+    def replicated_nodes(self):
+        """Returns the nodes of Patroni to which the operator can log in from here."""
+        sql = self.tiers["sql"]
+        return sql.servers if isinstance(sql, PatroniTier) and sql.components else []
+
     def start(self, *names, notify=lambda name, state, detail="": None):
         """Starts the named components or tiers that are not running (without names, all), and waits until each is
         healthy."""

@@ -6,6 +6,7 @@ import os
 import re
 import subprocess
 import tempfile
+from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import Protocol
 
@@ -28,6 +29,9 @@ class Server(Protocol):
 
     def sql(self, text: str, database: str = "postgres") -> str:
         """Runs a script as the operator and returns its unaligned output. Raises RuntimeError."""
+
+    def psql(self, database: str = "postgres") -> tuple[list[str], dict[str, str]]:
+        """Returns the command and the environment with which `sql` runs its script."""
 
     def client(self, name: str, logs_in: bool) -> tuple[list[str], dict[str, str]]:
         """Command and environment of a program. It logs in as the owner of the database, so that a dump can do no more
@@ -93,13 +97,16 @@ def require_new(file: Path) -> None:
         raise FileNotFoundError(f"the folder {file.parent} does not exist; create it, or choose another one.")
 
 
-def write(server: Server, file: Path) -> None:
+def write(server: Server, file: Path, during_dump: AbstractContextManager[None] | None = None) -> None:
     """The file gets its name when it is complete, checked and synced. Only its owner can read it."""
     descriptor, name = tempfile.mkstemp(dir=file.parent, prefix=f"{file.name}.", suffix=".partial")
     partial = Path(name)
     try:
-        done = run(server, "pg_dump", "--format=custom", f"--dbname={DATABASE}", target=descriptor)
-        if fault := complaint_of(done) if done.returncode else fault_of(server, partial):
+        with during_dump or nullcontext():
+            done = run(server, "pg_dump", "--format=custom", f"--dbname={DATABASE}", target=descriptor)
+            if done.returncode:
+                raise RuntimeError(f"no backup was written to {file}: {complaint_of(done)}")
+        if fault := fault_of(server, partial):
             raise RuntimeError(f"no backup was written to {file}: {fault}")
         try:
             os.fsync(descriptor)

@@ -233,7 +233,7 @@ class PatroniNode(Postgres):
 class PatroniTier(PostgresTier):
     def __init__(self, settings):
         self.etcd = [Etcd(settings, number) for number in range(1, NODES + 1)]
-        self.servers = [PatroniNode(settings, number, self) for number in range(1, NODES + 1)]
+        self.servers: list = [PatroniNode(settings, number, self) for number in range(1, NODES + 1)]
         Tier.__init__(self, settings, [*self.etcd, *self.servers])
 
     def batches(self, stopped):

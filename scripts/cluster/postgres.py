@@ -117,16 +117,18 @@ class Postgres(Component):
     def sql(self, text, database="postgres", user="operator", secret="postgres-operator"):
         """Runs a script with psql and returns its unaligned output. Uses a pipe, because the script may contain
         passwords."""
-        done = subprocess.run(
-            [program(*server_path.candidates("psql"), "psql", package="postgresql-client"),
-             "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1",
-             "-h", LOOPBACK, "-p", str(self.port), "-U", user, "-d", database],
-            input=text, text=True, capture_output=True, timeout=60,
-            env={**os.environ, "PGPASSWORD": self.settings.secret(secret), "PGCONNECT_TIMEOUT": "10"},
-        )
+        command, environment = self.psql(database, user, secret)
+        done = subprocess.run(command, input=text, text=True, capture_output=True, timeout=60, env=environment)
         if done.returncode:
             raise RuntimeError(f"psql: {done.stderr.strip()}")
         return done.stdout
+
+    def psql(self, database="postgres", user="operator", secret="postgres-operator"):
+        """See dumps.Server."""
+        command = [program(*server_path.candidates("psql"), "psql", package="postgresql-client"),
+                   "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1",
+                   "-h", LOOPBACK, "-p", str(self.port), "-U", user, "-d", database]
+        return command, {**os.environ, "PGPASSWORD": self.settings.secret(secret), "PGCONNECT_TIMEOUT": "10"}
 
     def client(self, name, logs_in):
         """See dumps.Server."""
@@ -148,7 +150,8 @@ class PostgresTier(Tier):
         return [f"  server postgres {LOOPBACK}:{self.components[0].port} check"]
 
     def __init__(self, settings):
-        super().__init__(settings, [Postgres(settings)])
+        self.servers = [Postgres(settings)]
+        super().__init__(settings, self.servers)
 
     def check(self, stopped):
         for part in stopped:

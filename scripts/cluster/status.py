@@ -1,7 +1,7 @@
 """The table of `./start.sh --cluster --status`, and the text after a start."""
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import cockroach, processes, redundancy, redundancy_checks
+from cluster import cockroach, processes, redundancy, redundancy_checks, spare_standby
 from cluster.armazem import binary
 
 
@@ -30,7 +30,10 @@ def health_in(rows):
 
 def print_redundancy(cluster, store_url, health):
     """Returns the exit code of the status."""
-    return redundancy.report(lambda: redundancy_checks.ask_doctor(binary, cluster.settings, store_url), health)
+    def ask():
+        return redundancy_checks.ask_doctor(binary, cluster.settings, store_url) + spare_standby.risks(nodes)
+    nodes = {node.name: node for node in cluster.replicated_nodes() if health.get(node.name)}
+    return redundancy.report(ask, health)
 
 
 def print_conditions(store: str) -> None:

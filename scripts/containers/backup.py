@@ -28,16 +28,16 @@ say = partial(print, flush=True)
 
 
 class Store:
-    """A dumps.Server. It reaches the primary through HAProxy, with the client programs of the store's image."""
+    """A dumps.Server. It reaches `host`, or the primary through HAProxy, with the programs of the store's image."""
 
-    def __init__(self, deployment: Deployment) -> None:
+    def __init__(self, deployment: Deployment, host: str = "") -> None:
         self.deployment = deployment
+        self.host = host or render.balancer(deployment)
         self.image = f"{deployment.choices.store.upper()}_IMAGE"
 
     def logged_in(self, user: str) -> list[str]:
         """The password comes from a file, so that Docker does not show it."""
-        host = render.balancer(self.deployment)
-        login = f"export PGHOST={host} PGUSER={user} PGCONNECT_TIMEOUT=10 PGPASSWORD=$(cat /run/password); "
+        login = f"export PGHOST={self.host} PGUSER={user} PGCONNECT_TIMEOUT=10 PGPASSWORD=$(cat /run/password); "
         mounts = {self.deployment.data / "secrets" / f"postgres-{user}": "/run/password"}
         return tools.command(self.deployment, self.image, mounts=mounts, prelude=login)
 
@@ -45,14 +45,17 @@ class Store:
         command = self.logged_in("armazem") if logs_in else tools.command(self.deployment, self.image, connects=False)
         return [*command, name], dict(os.environ)
 
+    def psql(self, database: str = "postgres") -> tuple[list[str], dict[str, str]]:
+        return [*self.logged_in("operator"), "psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "-d", database], dict(os.environ)
+
     def sql(self, text: str, database: str = "postgres") -> str:
-        command = [*self.logged_in("operator"), "psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "-d", database]
+        command, _ = self.psql(database)
         done = subprocess.run(command, input=text, text=True, capture_output=True, timeout=SQL_SECONDS, check=False)
         if done.returncode:
             raise RuntimeError(f"psql: {done.stderr.strip()}")
         return done.stdout
 
-    def wait_for_primary(self) -> None:
+    def wait_for_primary(self) -> Store:
         def problem() -> str | None:
             try:
                 self.sql("SELECT 1")
@@ -64,6 +67,11 @@ class Store:
             until_well(problem, backup.PRIMARY_SECONDS, every=1)
         except TimedOut as late:
             raise RuntimeError(f"no primary of PostgreSQL answers: {late}; see {STATUS_COMMAND}.") from None
+        return self
+
+
+def nodes_of(deployment: Deployment) -> dict[str, Store]:
+    return {name: Store(deployment, deployment.address(161 + at)) for at, name in enumerate(PATRONI)}
 
 
 def require_postgres(deployment: Deployment) -> None:
@@ -96,7 +104,7 @@ def back_up(deployment: Deployment, file: Path) -> None:
         if "worker" not in running:
             raise RuntimeError(f"{backup.NO_WORKER}; start the system first.")
         backup.wait_for_empty_queue(partial(queued, deployment), say, STATUS_COMMAND)
-    backup.write_backup(partial(queued, deployment), store, file, say)
+    backup.write_backup(partial(queued, deployment), store.wait_for_primary, nodes_of(deployment), file, say)
 
 
 def migration_of(deployment: Deployment) -> backup.Migration:

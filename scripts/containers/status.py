@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import os
 
-from cluster import redundancy, redundancy_checks
+from cluster import redundancy, redundancy_checks, spare_standby
 from cluster.status import print_conditions
-from containers import tools
+from containers import backup, tools
 from containers.compose import Compose
 from containers.diagnosis import Container
 from containers.layout import ONE_SHOTS, Deployment
@@ -67,4 +67,5 @@ def print_status(deployment: Deployment) -> int:
     print(f"{len(problems) - len(unwell)} of {len(problems)} are healthy{names}", flush=True)
     print_conditions(deployment.choices.store)
     health = {name: not problem for name, problem in problems.items()}
-    return redundancy.report(lambda: ask_doctor(deployment), health)
+    nodes = {name: node for name, node in backup.nodes_of(deployment).items() if health.get(name)}
+    return redundancy.report(lambda: ask_doctor(deployment) + spare_standby.risks(nodes), health)

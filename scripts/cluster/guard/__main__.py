@@ -14,12 +14,13 @@ from .ended_container import EndedContainer
 from .etcd_leader import EtcdLeader
 from .etcd_upkeep import EtcdUpkeep
 from .full_disk import FullDisk
+from .held_replay import HeldReplay
 from .node import Node
 from .read_lease import ReadLease
 from .rebuild import Rebuild
 from .settings import NewSettings
 
-DUTIES: list[type[Duty]] = [FullDisk, ReadLease, Rebuild, NewSettings, EtcdUpkeep]
+DUTIES: list[type[Duty]] = [FullDisk, HeldReplay, ReadLease, Rebuild, NewSettings, EtcdUpkeep]
 
 
 def arguments() -> argparse.Namespace:

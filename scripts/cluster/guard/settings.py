@@ -12,7 +12,7 @@ from .duty import Duty, say
 
 # patroni.yml.in has the same values, and the reasons.
 OF_PATRONI = {"primary_start_timeout": 0, "maximum_lag_on_failover": 1 << 62}
-OF_POSTGRES = {"wal_keep_size": "512MB", "max_slot_wal_keep_size": "2GB"}
+OF_POSTGRES = {"wal_keep_size": "512MB", "max_slot_wal_keep_size": "2GB", "max_standby_streaming_delay": -1}
 
 
 def add_missing(patroni: Patroni) -> dict[str, Any]:

@@ -82,7 +82,8 @@ def back_up(machine: Machine, file: Path) -> None:
         raise RuntimeError(f"{backup.NO_WORKER}; start this machine, and stop only its API.")
     if "api" not in running:
         backup.wait_for_empty_queue(partial(backup.queued, machine), print, "armazem-cluster status")
-    backup.write_backup(partial(backup.queued, machine), machine.store.require_primary(), file, print)
+    queued, primary = partial(backup.queued, machine), partial(backup.primary, machine)
+    backup.write_backup(queued, primary, backup.nodes_of(machine), file, partial(print, flush=True))
 
 
 def require_no_processes(machine: Machine) -> None:

@@ -9,12 +9,10 @@ import subprocess
 from collections.abc import Iterator
 
 from cluster import templates
-from cluster.component import base_environment
 from cluster.machines.peers import Peers, placed
 from cluster.machines.reloading import POLL_SECONDS
 from cluster.machines.settings import MachineSettings
 from cluster.patroni import NODES, Etcd, PatroniNode, PatroniTier
-from cluster.ports import LOOPBACK
 from cluster.waiting import until_well
 
 SETUP_SECONDS = 300
@@ -91,11 +89,10 @@ class Store(PatroniTier):
     @contextlib.contextmanager
     def turn(self) -> Iterator[None]:
         """No other machine is in this block at the same time."""
-        login = {"PGHOST": LOOPBACK, "PGPORT": str(self.require_primary().port), "PGCONNECT_TIMEOUT": "10"}
-        login |= {"PGUSER": "operator", "PGPASSWORD": self.settings.secret("postgres-operator")}
+        command, environment = self.require_primary().psql()
         with subprocess.Popen(
-            [self.own.program("psql"), "-XqAt", "-v", "ON_ERROR_STOP=1", "postgres"],
-            env=base_environment() | login,
+            command,
+            env=environment,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
