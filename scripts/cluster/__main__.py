@@ -11,7 +11,7 @@ from cluster.cluster import SQL_STORES, Cluster, StartFailed, require_ports
 from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low
 from cluster.progress import Progress
 from cluster.settings import default_data
-from cluster.status import print_redis_port, print_status, print_welcome
+from cluster.status import outdated, print_redis_port, print_status, print_welcome
 from first_start import report
 from first_start.check import CheckFailed
 from first_start.state import FirstStart
@@ -81,7 +81,7 @@ def parse(arguments):
                        help="check this backup, replace the data with it, and start the cluster. The earlier data is kept")
     other.add_argument("--rolling-restart", action="store_true",
                        help="restart the workers and API processes of a running cluster one by one, with the new program\n"
-                            "and without a failed request")
+                            "and without a failed request. Then restart the servers whose configuration has changed")
     other.add_argument("--status", action="store_true",
                        help="show the state and start nothing; exit code 1 if a component is not healthy, 3 if all are\n"
                             "but the loss of one more node may stop writes or lose data")
@@ -171,11 +171,13 @@ def start(options):
     if whole:
         finish_upgrade(cluster, options)
     print_welcome(cluster)
+    for risk in outdated(cluster):
+        print(risk)
     return 0
 
 
 def finish_upgrade(cluster: Cluster, options: argparse.Namespace) -> None:
-    upgrade.finish_store(cluster.tiers["sql"].url(), upgrade.postponed_by(options))
+    upgrade.finish_store(cluster.store_url(), upgrade.postponed_by(options))
 
 
 def tell(text):
@@ -215,7 +217,7 @@ def restart(options):
     cluster = Cluster.load(options.data)
     if cluster is None:
         return fail(f"no cluster was ever started in {options.data}")
-    if options.only or len(cluster.tiers["api"].components) < 2 or len(cluster.tiers["worker"].components) < 2:
+    if options.only or not cluster.can_restart_rolling():
         return fail("--rolling-restart needs a whole cluster with at least two API processes and two workers")
     choices = cluster.settings.choices
     if operator_settings.chosen(choices.config, choices.options) != choices.values:
@@ -223,11 +225,14 @@ def restart(options):
     if options.check_options:
         return 0
     rows = {"migrate": ["migrate"], **{tier: [part.name for part in cluster.tiers[tier].components] for tier in ("worker", "api")}}
+    rows |= progress_rows(cluster, {part.name for part in cluster.outdated_servers()})
     try:
         with Progress(rows) as progress:
             cluster.restart_rolling(notify=progress)
     except StartFailed as failed:
         return explain(failed, options.data)
+    if left := outdated(cluster):
+        return fail(left[0])
     finish_upgrade(cluster, options)
     return 0
 

@@ -20,10 +20,13 @@ def binary():
     return str(path)
 
 
+def config_text(**settings):
+    return "".join(f'{name.replace("_", "-")} = {json.dumps(str(value), ensure_ascii=False)}\n' for name, value in settings.items())
+
+
 def write_config(path, **settings):
     """A configuration file for `armazem --config`. Mode 0600, because it contains passwords."""
-    write_private(path, "".join(f'{name.replace("_", "-")} = {json.dumps(str(value), ensure_ascii=False)}\n'
-                                for name, value in settings.items()))
+    write_private(path, config_text(**settings))
 
 
 def socket_of(settings, port):
@@ -48,7 +51,7 @@ class Process(Component):
     def listens(self):
         return {self.port: self.name} | ({self.redis_port: f"{self.name} (Redis protocol)"} if self.redis_port else {})
 
-    def prepare(self):
+    def files(self):
         ports = self.settings.ports
         of_api = {}
         if self.verb == "serve":
@@ -69,7 +72,7 @@ class Process(Component):
             queue=rabbitmq.url(self.settings, through=ports.of("haproxy-amqp")),
             listen=LOOPBACK, port=self.port, threads=self.threads(), trusted_proxies=LOOPBACK,
         )
-        write_config(self.home / "armazem.toml", **(own | self.chosen()))
+        return {self.home / "armazem.toml": config_text(**(own | self.chosen()))}
 
     def socket(self):
         return socket_of(self.settings, self.port)

@@ -6,8 +6,8 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import log_rotation
-from cluster.armazem import ArmazemTier, Migrate
+from cluster import log_rotation, redundancy_checks, spare_standby
+from cluster.armazem import ArmazemTier, Migrate, binary
 from cluster.cockroach import CockroachTier
 from cluster.component import ComponentFailed, base_environment
 from cluster.daemon import Daemon
@@ -19,12 +19,15 @@ from cluster.postgres import PostgresTier
 from cluster.rabbitmq import RabbitMQTier
 from cluster.redis import RedisTier
 from cluster.settings import Settings
+from cluster.waiting import TimedOut, until_well
 
 SQL_STORES = {"patroni": PatroniTier, "cockroach": CockroachTier, "single": PostgresTier}
 
 # Tiers on one line start in parallel, after the line above is ready. `armazem migrate` runs before the processes.
 SERVERS = [["rabbitmq", "redis", "sql"], ["haproxy"]]
 PROCESSES = [["api", "worker"], ["nginx"]]
+# A restarted server has this long to become a spare one again.
+REDUNDANCY_SECONDS = 120
 
 
 class StartFailed(Exception):
@@ -80,10 +83,23 @@ class Cluster:
                                f"{', '.join(dict.fromkeys([*self.tiers, *self.components]))}")
         return chosen
 
-    def replicated_nodes(self):
-        """Returns the nodes of Patroni to which the operator can log in from here."""
+    def store_url(self):
+        return self.tiers["sql"].url()
+
+    def risks(self, is_healthy=lambda name: True):
+        """Returns why the loss of one more node may not be survived."""
         sql = self.tiers["sql"]
-        return sql.servers if isinstance(sql, PatroniTier) and sql.components else []
+        # A machine without servers does not have the operator's password.
+        nodes = sql.servers if isinstance(sql, PatroniTier) and sql.components else []
+        backups = spare_standby.risks({node.name: node for node in nodes if is_healthy(node.name)})
+        return redundancy_checks.ask_doctor(binary, self.settings, self.store_url()) + backups
+
+    def differences(self):
+        """Returns {name: what differs from the configuration of this release} for the running components."""
+        return {name: what for tier in self.tiers.values() for name, what in tier.differences().items()}
+
+    def can_restart_rolling(self):
+        return min(self.settings.choices.apis, self.settings.choices.workers) >= 2
 
     def start(self, *names, notify=lambda name, state, detail="": None):
         """Starts the named components or tiers that are not running (without names, all), and waits until each is
@@ -195,23 +211,56 @@ class Cluster:
         """Restarts the workers, then the API processes, one at a time, with the new program and without a failed
         request. An API gets no requests from before its stop until it is ready again. If one does not become ready,
         the restart stops there: that API gets no requests until `start` has repaired it, and the others keep the old
-        program."""
+        program. The proxies and the servers get the configuration of this release."""
         with self.locked():
             unwell = [f"{name}: {part.health()[1]}" for name, part in self.components.items() if part.health()[1]]
             if unwell:
                 raise RuntimeError(f"all components must be healthy before a rolling restart; {'; '.join(unwell)}")
             self._run_migrate(notify)
-            for part in self.tiers["worker"].components:
-                self._restart(part, notify, say)
-            nginx = self.components["nginx"]
-            for part in self.tiers["api"].components:
-                try:
-                    nginx.send_nothing_to(part.port)
-                except ComponentFailed as error:
-                    raise StartFailed([error]) from error
-                self._restart(part, notify, say)
-                nginx.send_nothing_to()
-                self._await_redis_port([part])
+            haproxy = self.components["haproxy"]
+            try:
+                for tier in self.tiers.values():
+                    tier.update()
+                if haproxy.differences():
+                    haproxy.reload()
+                self._restart_processes(notify, say)
+                haproxy.end_predecessors()
+            except ComponentFailed as error:
+                raise StartFailed([error]) from error
+            # They come last, because the new APIs may cope better with a failover.
+            self.restart_outdated_servers(notify, say)
+
+    def _restart_processes(self, notify, say):
+        for part in self.tiers["worker"].components:
+            self._restart(part, notify, say)
+        nginx = self.components["nginx"]
+        for part in self.tiers["api"].components:
+            nginx.send_nothing_to(part.port)
+            self._restart(part, notify, say)
+            nginx.send_nothing_to()
+            self._await_redis_port([part])
+
+    def outdated_servers(self):
+        return [part for name in SERVERS[0] for part in self.tiers[name].restart_order() if part.differences()]
+
+    def restart_outdated_servers(self, notify, say=print):
+        """Restarts one at a time, and only while the cluster can spare a node."""
+        outdated = self.outdated_servers()
+        for part in outdated:
+            self._await_redundancy(f"{part.name} keeps its old configuration, because no node is spare")
+            notify(part.name, "stopping")
+            part.stop(say)
+            self.start(part.name, notify=notify)
+        if outdated:
+            self._await_redundancy(f"no node is spare after the restart of {outdated[-1].name}")
+
+    def _await_redundancy(self, otherwise):
+        def problem():
+            return " ".join(str(risk) for risk in self.risks() if not risk.is_by_design) or None
+        try:
+            until_well(problem, REDUNDANCY_SECONDS, every=1)
+        except TimedOut as late:
+            raise RuntimeError(f"{otherwise}: {late}. Then repeat the command.") from None
 
     @staticmethod
     def _restart(part, notify, say):

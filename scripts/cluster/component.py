@@ -1,12 +1,14 @@
 """The common part of all components: one daemon, one directory, one health check."""
+import contextlib
 import os
 import pwd
+import re
 import shutil
 import signal
 
-from cluster import ports
+from cluster import configuration, ports, processes
 from cluster.daemon import Daemon
-from cluster.settings import SYSTEM_DATA
+from cluster.settings import SYSTEM_DATA, write_private
 from cluster.waiting import TimedOut, until_well
 
 
@@ -29,6 +31,10 @@ class Component:
     # How often it is started again if it ends while a start waits for it.
     relaunches = 0
     poll_seconds = 0.1
+    # This regular expression matches the parts of its files and arguments that depend on the moment of its start.
+    incidental = ""
+    # Some servers replace their command line, which then cannot be compared.
+    keeps_arguments = True
 
     def __init__(self, settings, name):
         self.settings = settings
@@ -36,6 +42,8 @@ class Component:
         self.number = int(name.rpartition("-")[2]) if "-" in name and name[-1].isdigit() else 0
         self.home = settings.data / name
         self.daemon = Daemon(name, settings.data / "pids" / f"{name}.pid", settings.data / "logs" / f"{name}.log")
+        # It exists while the process may not have read the files that are on disk.
+        self.unloaded = self.daemon.pid_file.with_suffix(".unloaded")
 
     # Each kind of component defines these.
 
@@ -46,8 +54,14 @@ class Component:
     def require_ports(self):
         ports.require_free(self.listens())
 
+    def files(self):
+        """Returns {path: text} of its configuration, and writes nothing."""
+        return {}
+
     def prepare(self):
         """Writes the configuration before each start. Must keep the data."""
+        for path, text in self.files().items():
+            write_private(path, text)
 
     def command(self):
         raise NotImplementedError
@@ -84,6 +98,29 @@ class Component:
         self.prepare()
         self.give(self.home)
         self.daemon.start(self.as_user(self.command()), {**base_environment(), **self.environment()}, self.home)
+        self.unloaded.unlink(missing_ok=True)
+
+    @contextlib.contextmanager
+    def reloading(self):
+        """Writes the configuration of a running process. The block must make the process read it."""
+        self.unloaded.touch()
+        self.prepare()
+        yield
+        self.unloaded.unlink(missing_ok=True)
+
+    def differences(self):
+        """Names what a start would give the process, and the running one does not have."""
+        def arguments(command):
+            return [re.sub(self.incidental, "", word) for word in command[1:]]
+        pid = self.daemon.running()
+        if not pid:
+            return []
+        found = configuration.differing(self.files(), self.incidental)
+        if self.keeps_arguments and arguments(processes.command_of(pid)) != arguments(self.command()):
+            found.append("command line")
+        if present := processes.environment_of(pid):
+            found += [name for name, value in self.environment().items() if name != "PATH" and present.get(name) != value]
+        return found + ["unfinished reload"] * self.unloaded.exists()
 
     def clear(self):
         """Stops remains of a crash: workers whose master is gone, which still hold its port."""
@@ -164,6 +201,16 @@ class Tier:
 
     def form(self):
         """Sets up the cluster, users and databases, which need the running processes. Must be idempotent."""
+
+    def differences(self):
+        """Returns {name: what is outdated}."""
+        return {part.name: what for part in self.components if (what := part.differences())}
+
+    def update(self):
+        """Brings up to date what needs no restart of a component."""
+
+    def restart_order(self):
+        return self.components
 
     def start(self, wanted, notify=lambda name, state, detail="": None):
         """Starts the wanted components of the tier that are not running, and waits until all wanted ones are

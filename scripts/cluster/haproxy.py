@@ -2,12 +2,12 @@
 import csv
 import http.client
 import os
+import signal
 
-from cluster import rabbitmq, templates
-from cluster.component import Component, Tier, program
+from cluster import processes, rabbitmq, templates
+from cluster.component import Component, ComponentFailed, Tier, base_environment, program
 from cluster.front import bracketed
 from cluster.ports import LOOPBACK, require_free
-from cluster.settings import write_private
 
 # Sections of the configuration that list servers.
 BACKENDS = ("rabbitmq", "sql")
@@ -19,6 +19,8 @@ def privileges():
 
 
 class HAProxy(Component):
+    keeps_arguments = False
+
     def __init__(self, settings, sql):
         super().__init__(settings, "haproxy")
         self.sql = sql
@@ -36,24 +38,22 @@ class HAProxy(Component):
         if self.redis_port:
             require_free({self.redis_port: "--redis-port"}, self.settings.front.listen)
 
-    def prepare(self):
+    def files(self):
         base = templates.text(
             "haproxy/haproxy.cfg.in", LISTEN=LOOPBACK, PRIVILEGES=privileges(),
             AMQP_PORT=self.amqp_port, SQL_PORT=self.sql_port, STATS_PORT=self.stats_port,
             AMQP_SERVERS="\n".join(self.broker_server(number) for number in range(1, rabbitmq.NODES + 1)),
             SQL_CHECK=self.sql.haproxy_check(), SQL_SERVERS="\n".join(self.sql.haproxy_servers()),
         )
-        write_private(self.home / "haproxy.cfg", base + (self._redis_protocol() if self.redis_port else ""))
+        if not self.redis_port:
+            return {self.home / "haproxy.cfg": base}
+        front, pem = self.settings.front, self.home / "front.pem"
+        more = templates.text("haproxy/redis-protocol.cfg.in", LISTEN=bracketed(front.listen), PORT=self.redis_port,
+                              **front.haproxy_values(pem), SERVERS="\n".join(self.api_servers()))
+        return {self.home / "haproxy.cfg": base + more} | ({pem: front.pem()} if front.tls else {})
 
     def broker_server(self, number):
         return f"  server rabbitmq-{number} {LOOPBACK}:{self.settings.ports.of('rabbitmq', number)} check"
-
-    def _redis_protocol(self):
-        front, pem = self.settings.front, self.home / "front.pem"
-        if front.tls:
-            write_private(pem, front.pem())
-        return templates.text("haproxy/redis-protocol.cfg.in", LISTEN=bracketed(front.listen), PORT=self.redis_port,
-                              **front.haproxy_values(pem), SERVERS="\n".join(self.api_servers()))
 
     def api_servers(self):
         return [self.api_server(number) for number in range(1, self.settings.choices.apis + 1)]
@@ -65,16 +65,19 @@ class HAProxy(Component):
     def command(self):
         return [program("haproxy", package="haproxy"), "-db", "-f", str(self.home / "haproxy.cfg")]
 
-    def servers(self, backends=BACKENDS):
-        """{'rabbitmq-1': 'UP', …} as HAProxy sees them."""
+    def statistics(self, path):
         connection = http.client.HTTPConnection(LOOPBACK, self.stats_port, timeout=3)
         try:
-            connection.request("GET", "/;csv")
-            rows = csv.DictReader(connection.getresponse().read().decode().removeprefix("# ").splitlines())
-            return {row["svname"]: row["status"] for row in rows
-                    if row["pxname"] in backends and row["svname"] not in ("FRONTEND", "BACKEND")}
+            connection.request("GET", path)
+            return connection.getresponse().read().decode()
         finally:
             connection.close()
+
+    def servers(self, backends=BACKENDS):
+        """{'rabbitmq-1': 'UP', …} as HAProxy sees them."""
+        rows = csv.DictReader(self.statistics("/;csv").removeprefix("# ").splitlines())
+        return {row["svname"]: row["status"] for row in rows
+                if row["pxname"] in backends and row["svname"] not in ("FRONTEND", "BACKEND")}
 
     def problem(self):
         """Healthy if each service has a server. A node that is down is reported by the node itself."""
@@ -95,8 +98,51 @@ class HAProxy(Component):
         return f"port {self.redis_port} does not lead to {', '.join(missing)}" if missing else None
 
 
+class ReplaceableHAProxy(HAProxy):
+    """It has no master process. For a new configuration, a second process takes over the ports."""
+
+    def __init__(self, settings, sql):
+        super().__init__(settings, sql)
+        self.daemon.strays = self.predecessors
+
+    def predecessors(self):
+        """Returns the pids of replaced processes that still have connections."""
+        own, arguments = self.daemon.running(), ["-db", "-f", str(self.home / "haproxy.cfg")]
+        return [stat.pid for stat in processes.all_stats() if stat.pid != own and processes.command_of(stat.pid)[1:4] == arguments]
+
+    def differences(self):
+        return super().differences() + ["earlier process"] * bool(self.running() and self.predecessors())
+
+    def reload(self):
+        """If the new process fails, the old one continues."""
+        old = self.daemon.identity()
+        with self.reloading():
+            self.daemon.start([*self.command(), "-sf", str(old.pid)], base_environment(), self.home)
+            try:
+                self.wait(self._not_in_charge)
+            except ComponentFailed:
+                if not self.running():
+                    old.write(self.daemon.pid_file)
+                raise
+
+    def _not_in_charge(self):
+        """A new process takes every server for healthy until its first check."""
+        try:
+            if f"<b>pid = </b> {self.daemon.running()} " not in self.statistics("/"):
+                return "the old process still answers"
+            return "it has not checked all servers" if "INI," in self.statistics("/;csv") else self.problem()
+        except (OSError, http.client.HTTPException) as error:
+            return f"port {self.stats_port}: {error}"
+
+    def end_predecessors(self):
+        """They check no servers, so their connections would not follow a failover."""
+        for pid in self.predecessors():
+            processes.send(pid, signal.SIGKILL)
+        self.wait(lambda: "an earlier process does not end" if self.predecessors() else None)
+
+
 class HAProxyTier(Tier):
     name = "haproxy"
 
     def __init__(self, settings, sql):
-        super().__init__(settings, [HAProxy(settings, sql)])
+        super().__init__(settings, [ReplaceableHAProxy(settings, sql)])

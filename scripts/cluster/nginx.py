@@ -10,7 +10,6 @@ from cluster import armazem, processes, templates
 from cluster.component import Component, ComponentFailed, Tier, program
 from cluster.front import bracketed
 from cluster.ports import LOOPBACK, require_free
-from cluster.settings import write_private
 from cluster.waiting import TimedOut, until
 
 # Shorter than the API's --idle-timeout (75 s): a connection must not be closed under a write that has just been sent.
@@ -39,6 +38,8 @@ class Nginx(Component):
     # SIGQUIT lets running requests finish. Endless streams are closed after the deadline.
     stop_signal = signal.SIGQUIT
     stop_seconds = 10
+    incidental = r"\S+(?= max_fails=)"  # See _address.
+    keeps_arguments = False
 
     def __init__(self, settings, upstreams=None):
         super().__init__(settings, "nginx")
@@ -60,23 +61,28 @@ class Nginx(Component):
         # If root starts NGINX, its workers run as another user, who needs access to the temporary files.
         if os.geteuid() == 0:
             self.home.chmod(0o711)
+        super().prepare()
+
+    def files(self):
         # NGINX only checks an API by a request, so each check of a dead API costs a write its answer (502). A longer
         # time would leave a restarted API idle.
         servers = [f"    server {self._address(port)} max_fails=1 fail_timeout=20s"
                    f"{' backup' * (port in self.backups)}{' down' * (port in self.down)};" for port in self.upstreams]
         front, pem = self.settings.front, self.home / "front.pem"
-        if front.tls:
-            write_private(pem, front.pem())
-        templates.render(
-            "nginx/nginx.conf.in", self.home / "nginx.conf", LISTEN=bracketed(front.listen), PORT=self.port, DIRECTORY=self.home,
+        # A running NGINX has the limit of the shell that started it.
+        pid = self.daemon.running()
+        _, files_max = resource.prlimit(pid, resource.RLIMIT_NOFILE) if pid else resource.getrlimit(resource.RLIMIT_NOFILE)
+        main = templates.text(
+            "nginx/nginx.conf.in", LISTEN=bracketed(front.listen), PORT=self.port, DIRECTORY=self.home,
             HOSTS=self.settings.choices.hosts.replace(",", " "), WORKERS="auto", ALSO_IPV4=" ipv6only=off" * (front.listen == "::"),
             PRIVILEGES="user www-data www-data;" if os.geteuid() == 0 else "",
-            SHUTDOWN_SECONDS=self.shutdown_seconds, **front.nginx_values(pem, min(65536, resource.getrlimit(resource.RLIMIT_NOFILE)[1])),
+            SHUTDOWN_SECONDS=self.shutdown_seconds, **front.nginx_values(pem, min(65536, files_max)),
             ACCESS_LOG=self.settings.data / "logs" / "nginx-access.log", API_SERVERS="\n".join(servers), API_KEEPALIVE=API_KEEPALIVE,
             # With keys, the API asks for the permission.
             METRICS_ALLOWED="      allow all;" if front.has_keys else "      allow 127.0.0.1;\n      allow ::1;",
         )
-        templates.render("nginx/problems.conf.in", self.home / "problems.conf")
+        files = {self.home / "nginx.conf": main, self.home / "problems.conf": templates.text("nginx/problems.conf.in")}
+        return files | ({pem: front.pem()} if front.tls else {})
 
     def _address(self, port):
         """The API's Unix socket, which needs less CPU time, if the API has one."""
@@ -113,13 +119,13 @@ class Nginx(Component):
     def _reload(self, down):
         """Returns the old workers once new ones exist."""
         self.down = set(down)
-        self.prepare()
-        before = self.workers()
-        self.daemon.identity().signal(signal.SIGHUP)
-        try:
-            until(lambda: self.workers() - before, RELOAD_SECONDS, "workers with the new configuration")
-        except TimedOut as late:
-            raise ComponentFailed(self, f"reload: {late}") from None
+        with self.reloading():
+            before = self.workers()
+            self.daemon.identity().signal(signal.SIGHUP)
+            try:
+                until(lambda: self.workers() - before, RELOAD_SECONDS, "workers with the new configuration")
+            except TimedOut as late:
+                raise ComponentFailed(self, f"reload: {late}") from None
         return before
 
     def leaves_some_out(self):

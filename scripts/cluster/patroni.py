@@ -3,6 +3,7 @@
 A commit is acknowledged when two nodes have it. Only a node that has all acknowledged commits can become the primary.
 """
 import base64
+import hashlib
 import http.client
 import json
 import os
@@ -13,7 +14,7 @@ from cluster import etcd_members, processes, templates
 from cluster.component import Component, ComponentFailed, Tier, base_environment, program
 from cluster.daemon import Daemon
 from cluster.guard import calls, etcd_upkeep
-from cluster.guard.settings import add_missing
+from cluster.guard import settings as shared_settings
 from cluster.ports import LOOPBACK
 from cluster.postgres import Postgres, PostgresTier
 from cluster.waiting import TimedOut
@@ -54,6 +55,7 @@ class Etcd(Component):
     stop_signal = signal.SIGKILL
     # The nodes share a machine that may be busy. With the default of 1 s, they would often elect a leader.
     election_milliseconds = 2500
+    incidental = "--initial-cluster-state=.*"
 
     def __init__(self, settings, number):
         super().__init__(settings, f"etcd-{number}")
@@ -127,6 +129,8 @@ class PatroniNode(Postgres):
     stop_signal = signal.SIGTERM
     start_seconds = 120
     stop_seconds = 60
+    # Only a new cluster reads this section. The tier compares it with Patroni's shared settings.
+    incidental = r"(?m)^bootstrap:\n(?:(?: .*)?\n)*"
 
     def __init__(self, settings, number, tier):
         super().__init__(settings, f"postgres-{number}")
@@ -138,15 +142,20 @@ class PatroniNode(Postgres):
     def listens(self):
         return {self.port: self.name, self.patroni_port: f"{self.name} (Patroni)"}
 
-    def prepare(self):
-        templates.render("postgres/postgresql.conf.in", self.home / "postgresql.conf", LISTEN=LOOPBACK, PORT=self.port)
-        templates.render(
-            "postgres/patroni.yml.in", self.home / "patroni.yml", NAME=self.name, LISTEN=LOOPBACK, PORT=self.port,
+    def files(self):
+        return {self.home / "postgresql.conf": templates.text("postgres/postgresql.conf.in", LISTEN=LOOPBACK, PORT=self.port),
+                self.home / "patroni.yml": self.patroni_yml()}
+
+    def patroni_yml(self):
+        return templates.text(
+            "postgres/patroni.yml.in", NAME=self.name, LISTEN=LOOPBACK, PORT=self.port,
             PATRONI_PORT=self.patroni_port, DIRECTORY=self.home, PROGRAMS=Path(self.program("postgres")).parent,
             ETCD=",".join(f"{LOOPBACK}:{node.port}" for node in self.tier.etcd), NETWORK=f"{LOOPBACK}/32",
             ADDRESS=LOOPBACK, **passwords(self.settings),
         )
-        self.unlock()
+
+    def _initialise(self):
+        """Patroni creates or copies the database."""
 
     def command(self):
         program("patroni", package="patroni")  # it must be there
@@ -158,21 +167,31 @@ class PatroniNode(Postgres):
         super().launch()
         self.launch_guard()
 
+    def differences(self):
+        """Some of Patroni's shared settings take effect only with a restart."""
+        found = super().differences()
+        if self.running() and not self.daemon.paused() and call(self.patroni_port, "GET", "/patroni")[1].get("pending_restart"):
+            found.append("settings that wait for a restart")
+        return found
+
     def guard_options(self):
         return [f"--own-etcd={LOOPBACK}:{self.tier.etcd[self.number - 1].port}", *([f"--user={self.user}"] * self.drops_root())]
 
+    def guard_command(self):
+        code = hashlib.sha256(b"".join(file.read_bytes() for file in sorted(NODE_PROGRAM.with_name("guard").glob("*.py"))))
+        return [PYTHON, "-m", "cluster.guard", str(self.home / "patroni.yml"), f"--patroni-pid={self.daemon.identity().pid}",
+                f"--code={code.hexdigest()[:16]}", *self.guard_options()]
+
+    def needs_new_guard(self):
+        return self.running() and processes.command_of(self.guard.running()) != self.guard_command()
+
     def launch_guard(self):
         """See guard/__init__.py. Also replaces the guard of an earlier version."""
-        patroni = self.daemon.running()
-        if not patroni:
-            return
-        command = [PYTHON, "-m", "cluster.guard", str(self.home / "patroni.yml"), f"--patroni-pid={patroni}", *self.guard_options()]
-        guard = self.guard.running()
-        if guard and processes.command_of(guard) == command:
+        if not self.needs_new_guard():
             return
         self.guard.stop(signal.SIGKILL)
         environment = {**base_environment(), "PYTHONPATH": str(Path(__file__).parents[1]), "PYTHONDONTWRITEBYTECODE": "1"}
-        self.guard.start(command, environment, "/")
+        self.guard.start(self.guard_command(), environment, "/")
 
     def clear(self):
         if not self.running():
@@ -261,22 +280,39 @@ class PatroniTier(PostgresTier):
     def form(self):
         """Also updates a cluster that an earlier version has created or started."""
         super().form()
-        for node in self.servers:
-            node.launch_guard()
-        self.add_new_settings()
+        self.update()
 
-    def add_new_settings(self):
-        """The guards do this, too, but a start must not end before it is done."""
+    def own_servers(self):
+        return [node for node in self.servers if node in self.components]
+
+    def update(self):
+        for node in self.own_servers():
+            node.launch_guard()
         if primary := self.primary():
             patroni = calls.Patroni(f"{LOOPBACK}:{primary.patroni_port}", self.settings.secret("patroni"))
 
             def problem():
                 try:
-                    add_missing(patroni)
-                except OSError as error:  # also if a guard changes them at the same moment
+                    changed = shared_settings.update(patroni, shared_settings.defaults_in(primary.patroni_yml()))
+                except OSError as error:  # Another machine may change them at the same moment.
                     return str(error)
-                return None
+                return f"Patroni has not taken the settings {changed}" if changed else None
             primary.wait(problem)
+
+    def differences(self):
+        found = super().differences()
+        found |= {node.guard.name: ["program" if node.guard.running() else "not running"]
+                  for node in self.own_servers() if node.needs_new_guard()}
+        if primary := self.own_servers() and self.primary():
+            config = call(primary.patroni_port, "GET", "/config")[1]
+            if patch := shared_settings.outdated(config, shared_settings.defaults_in(primary.patroni_yml())):
+                found["Patroni's shared settings"] = list(patch)
+        return found
+
+    def restart_order(self):
+        """The primary comes last, so that it changes only once."""
+        primary = self.primary()
+        return sorted(self.components, key=lambda part: part is primary)
 
     def primary(self):
         return next((node for node in self.servers if node.is_primary()), None)

@@ -56,12 +56,14 @@ class Postgres(Component):
                 return str(data_versions.postgres_folder(list(dict.fromkeys(filter(None, found))), major, database) / name)
         return server_program(name)
 
+    def files(self):
+        return {self.database / "postgresql.conf": templates.text("postgres/postgresql.conf.in", LISTEN=LOOPBACK, PORT=self.port),
+                self.database / "pg_hba.conf": templates.text("postgres/pg_hba.conf.in", NETWORK=f"{LOOPBACK}/32")}
+
     def prepare(self):
         if not (self.database / "PG_VERSION").exists():
             self._initialise()
-        templates.render("postgres/postgresql.conf.in", self.database / "postgresql.conf",
-                         LISTEN=LOOPBACK, PORT=self.port)
-        templates.render("postgres/pg_hba.conf.in", self.database / "pg_hba.conf", NETWORK=f"{LOOPBACK}/32")
+        super().prepare()
         self.unlock()
 
     def unlock(self):

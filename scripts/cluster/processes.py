@@ -124,3 +124,12 @@ def memory_of(pids):
 def is_paused(identity):
     stat = stat_of(identity.pid)
     return identity.runs() and stat is not None and stat.state == "T"
+
+
+def environment_of(pid):
+    """Returns None if the process has ended, or if this user may not see its environment."""
+    try:
+        entries = os.fsdecode((PROC / str(pid) / "environ").read_bytes()).split("\0")
+    except OSError:
+        return None
+    return dict(entry.partition("=")[::2] for entry in entries)

@@ -117,6 +117,8 @@ class RabbitMQ(Component):
     # If all nodes are killed and started together, a node may give up on its peers' tables before they are ready (seen
     # once in 30 starts).
     relaunches = 2
+    incidental = r"cluster_formation\.classic_config\.nodes.*"
+    keeps_arguments = False
 
     def __init__(self, settings, number, tier):
         super().__init__(settings, f"rabbitmq-{number}")
@@ -137,18 +139,18 @@ class RabbitMQ(Component):
         for name in ("db", "log", "generated"):
             (self.home / name).mkdir(mode=0o700, exist_ok=True)
         self.tier.disks.write_start_script(self.disk, self.home)
-        templates.render(
-            "rabbitmq/rabbitmq.conf.in", self.home / "rabbitmq.conf", LISTEN=LOOPBACK, PORT=self.port,
-            MANAGEMENT_PORT=self.management, DEFINITIONS=self.home / "definitions.json", MEMORY_LIMIT="1GB",
-            PEERS=self.tier.disks.peer_settings(self.disk),
-        )
-        templates.render("rabbitmq/advanced.config.in", self.home / "advanced.config")
-        templates.render("rabbitmq/enabled_plugins.in", self.home / "enabled_plugins")
-        templates.render(
-            "rabbitmq/definitions.json.in", self.home / "definitions.json",
-            **{f"{user}_HASH": password_hash(self.settings.secret(f"rabbitmq-{user.lower()}"))
-               for user in ("OPERATOR", "ADMIN", "ARMAZEM")},
-        )
+        super().prepare()
+
+    def files(self):
+        values = {
+            "rabbitmq.conf": dict(LISTEN=LOOPBACK, PORT=self.port, MANAGEMENT_PORT=self.management, MEMORY_LIMIT="1GB",
+                                  DEFINITIONS=self.home / "definitions.json", PEERS=self.tier.disks.peer_settings(self.disk)),
+            "advanced.config": {},
+            "enabled_plugins": {},
+            "definitions.json": {f"{user}_HASH": password_hash(self.settings.secret(f"rabbitmq-{user.lower()}"))
+                                 for user in ("OPERATOR", "ADMIN", "ARMAZEM")},
+        }
+        return {self.home / name: templates.text(f"rabbitmq/{name}.in", **each) for name, each in values.items()}
 
     def command(self):
         if self.disk in self.tier.disks.lost() or self.disk.is_returning():

@@ -21,6 +21,7 @@ def sha256(text):
 
 class Redis(Component):
     user = "redis"
+    keeps_arguments = False
 
     def __init__(self, settings, number):
         super().__init__(settings, f"redis-{number}")
@@ -30,14 +31,14 @@ class Redis(Component):
     def listens(self):
         return {self.port: self.name, self.bus_port: f"{self.name} (cluster bus)"}
 
-    def prepare(self):
+    def files(self):
         secret = self.settings.secret
-        templates.render(
-            "redis/redis.conf.in", self.home / "redis.conf", LISTEN=LOOPBACK, ANNOUNCE=LOOPBACK,
+        return {self.home / "redis.conf": templates.text(
+            "redis/redis.conf.in", LISTEN=LOOPBACK, ANNOUNCE=LOOPBACK,
             PORT=self.port, BUS_PORT=self.bus_port, DIRECTORY=self.home, MAXMEMORY="256mb",
             APP_SHA256=sha256(secret("redis-armazem")), OPERATOR_SHA256=sha256(secret("redis-operator")),
             REPLICATION_SHA256=sha256(secret("redis-replication")), REPLICATION_PASSWORD=secret("redis-replication"),
-        )
+        )}
 
     def command(self):
         others = server_path.candidates("valkey-server", "redis-server")

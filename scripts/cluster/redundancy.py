@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
+from cluster import configuration
 from cluster.component import base_environment
 from cluster.waiting import SCALE
 
@@ -33,6 +34,9 @@ class Risk:
     remedy: str
     # It follows from how the cluster was set up, as with a single PostgreSQL. It is shown, but is no failure.
     is_by_design: bool = False
+
+    def __str__(self) -> str:
+        return f"{self.state}: {self.subject}: {self.cause}." + f" {self.remedy}." * bool(self.remedy)
 
 
 def unanswered(reason: str) -> Risk:
@@ -103,11 +107,22 @@ def of_components(health: Mapping[str, bool]) -> list[Risk]:
     return risks
 
 
+def of_configuration(
+    compare: Callable[[], configuration.Differences], remedy: str, subject: str = "configuration"
+) -> list[Risk]:
+    try:
+        differences = compare()
+    except (OSError, RuntimeError, ValueError, subprocess.TimeoutExpired) as error:
+        return [Risk("unknown", subject, f"it cannot be compared: {error}", "Remove this cause, and ask again")]
+    cause = f"this release would write another for {configuration.describe(differences)}"
+    return [Risk("degraded", subject, cause, remedy)] if differences else []
+
+
 def is_failure(risks: Sequence[Risk]) -> bool:
     return not all(risk.is_by_design for risk in risks)
 
 
-def report(ask: Callable[[], list[Risk]], health: Mapping[str, bool]) -> int:
+def report(ask: Callable[[], list[Risk]], health: Mapping[str, bool], outdated: Sequence[Risk] = ()) -> int:
     """Prints the verdict, and returns the exit code of the whole status. `ask` calls `ask_doctor`."""
     all_healthy = all(health.values())
     end = time.monotonic() + SETTLE_SECONDS
@@ -115,9 +130,9 @@ def report(ask: Callable[[], list[Risk]], health: Mapping[str, bool]) -> int:
     while all_healthy and is_failure(risks) and time.monotonic() < end:
         time.sleep(1)
         risks = ask()
-    risks = sorted([*risks, *of_components(health)], key=lambda risk: risk.state)
+    risks = sorted([*risks, *outdated, *of_components(health)], key=lambda risk: risk.state)
     for risk in risks:
-        print(f"{risk.state}: {risk.subject}: {risk.cause}." + f" {risk.remedy}." * bool(risk.remedy))
+        print(risk)
     if not risks:
         print("ok: store and queue survive the loss of one more node")
     if not all_healthy:

@@ -1,8 +1,7 @@
 """The table of `./start.sh --cluster --status`, and the text after a start."""
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import cockroach, processes, redundancy, redundancy_checks, spare_standby
-from cluster.armazem import binary
+from cluster import cockroach, processes, redundancy
 
 
 def rows_of(parts):
@@ -28,12 +27,11 @@ def health_in(rows):
     return {row[0]: not row[4] for row in rows}
 
 
-def print_redundancy(cluster, store_url, health):
-    """Returns the exit code of the status."""
-    def ask():
-        return redundancy_checks.ask_doctor(binary, cluster.settings, store_url) + spare_standby.risks(nodes)
-    nodes = {node.name: node for node in cluster.replicated_nodes() if health.get(node.name)}
-    return redundancy.report(ask, health)
+def outdated(cluster):
+    stop = cluster.settings.stop_command()
+    start = stop.replace("./stop.sh", "./start.sh --cluster", 1)
+    remedy = f"Run {start} --rolling-restart" if cluster.can_restart_rolling() else f"Run {stop} and {start}"
+    return redundancy.of_configuration(cluster.differences, remedy)
 
 
 def print_conditions(store: str) -> None:
@@ -48,7 +46,8 @@ def print_status(cluster, names):
     if names:
         return 0 if healthy else 1
     print_conditions(cluster.settings.choices.sql)
-    return print_redundancy(cluster, cluster.tiers["sql"].url(), health_in(rows))
+    health = health_in(rows)
+    return redundancy.report(lambda: cluster.risks(health.get), health, outdated(cluster))
 
 
 def print_table(rows):

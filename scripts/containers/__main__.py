@@ -17,7 +17,7 @@ from cluster import dumps, operator_settings, upgrade
 from cluster.progress import Progress
 from cluster.settings import ROOT, write_private
 from cluster.status import print_conditions
-from containers import backup, compose, diagnosis, needs, render, status, tools
+from containers import backup, compose, diagnosis, needs, outdated, render, status, tools
 from containers.layout import ETCD, ONE_SHOTS, RABBITMQ, REDIS, STORES, Deployment, default_data, free_net
 from first_start import report
 from first_start.check import CheckFailed
@@ -403,7 +403,9 @@ def start(options):
         if options.restore:
             dumps.check(backup.Store(deployment), options.restore.absolute())
         build_server_image(deployment, options.image)
-        render.render(deployment, status.has_checks(deployment))
+        has_checks = status.has_checks(deployment)
+        outdated.note(deployment, composer.containers(), has_checks)
+        render.render(deployment, has_checks)
         write_private(deployment.data / "compose.env", "".join(f"{name}={value}\n" for name, value in sorted(deployment.variables().items())))
         if options.restore:
             restore(deployment, composer, options.restore.absolute())
@@ -415,6 +417,8 @@ def start(options):
         return explain(failed, deployment, options)
     finish_upgrade(deployment, options)
     welcome(deployment)
+    for risk in outdated.risks(deployment, composer.containers(), has_checks):
+        print(risk)
     return 0
 
 

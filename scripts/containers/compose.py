@@ -54,7 +54,7 @@ class Compose:
         return done
 
     def containers(self):
-        """[{'service', 'name', 'id', 'state', 'health', 'exit', 'restarts', 'ports'}, …], including ended containers."""
+        """[{'service', 'name', 'id', 'state', 'health', 'exit', 'restarts', 'started', 'ports'}, …], including ended containers."""
         mine = f"label=com.docker.compose.project={self.variables['COMPOSE_PROJECT_NAME']}"
         identifiers = subprocess.run(["docker", "ps", "-aq", "--filter", mine], capture_output=True, text=True, timeout=60, check=True).stdout.split()
         if not identifiers:
@@ -62,7 +62,7 @@ class Compose:
         shown = subprocess.run(["docker", "inspect", *identifiers], capture_output=True, text=True, timeout=60)
         return [{"service": one["Config"]["Labels"]["com.docker.compose.service"], "name": one["Name"].lstrip("/"), "id": one["Id"],
                  "state": one["State"]["Status"], "health": one["State"].get("Health", {}).get("Status"),
-                 "exit": one["State"]["ExitCode"], "restarts": one["RestartCount"],
+                 "exit": one["State"]["ExitCode"], "restarts": one["RestartCount"], "started": one["State"]["StartedAt"],
                  "ports": [int(binding["HostPort"]) for bindings in (one["HostConfig"]["PortBindings"] or {}).values() for binding in bindings]}
                 for one in json.loads(shown.stdout or "[]")]
 

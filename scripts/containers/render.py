@@ -54,6 +54,8 @@ def render(deployment, has_checks=True):
     {"postgres": _postgres, "patroni": _patroni, "cockroach": _cockroach}[deployment.choices.store](deployment)
     for name in "postgres-operator", "etcd":
         deployment.secret(name)  # Compose requires the files of all secrets
+    # With this copy, the status can tell that the containers were made from another file.
+    write_private(_config(deployment, "compose") / "compose.yaml", (ROOT / "deploy/compose.yaml").read_bytes())
     _own(deployment)
 
 

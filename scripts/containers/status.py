@@ -6,7 +6,7 @@ import os
 
 from cluster import redundancy, redundancy_checks, spare_standby
 from cluster.status import print_conditions
-from containers import backup, tools
+from containers import backup, outdated, tools
 from containers.compose import Compose
 from containers.diagnosis import Container
 from containers.layout import ONE_SHOTS, Deployment
@@ -68,4 +68,5 @@ def print_status(deployment: Deployment) -> int:
     print_conditions(deployment.choices.store)
     health = {name: not problem for name, problem in problems.items()}
     nodes = {name: node for name, node in backup.nodes_of(deployment).items() if health.get(name)}
-    return redundancy.report(lambda: ask_doctor(deployment) + spare_standby.risks(nodes), health)
+    of_configuration = outdated.risks(deployment, containers, has_checks(deployment))
+    return redundancy.report(lambda: ask_doctor(deployment) + spare_standby.risks(nodes), health, of_configuration)

@@ -173,7 +173,7 @@ def test_a_cluster_of_an_earlier_version_gets_the_new_settings(cluster, sql):
     cluster.start("sql")
     template = (ROOT / "deploy/postgres/patroni.yml.in").read_text().replace("@", "")
     of_a_new_cluster = yaml.safe_load(template)["bootstrap"]["dcs"]
-    until(lambda: settings_of(sql) == of_a_new_cluster, 30, "the settings of a new cluster")
+    until(lambda: settings_of(sql).items() >= of_a_new_cluster.items(), 30, "the settings of a new cluster")
 
 
 def ask_etcd(node, path, body):

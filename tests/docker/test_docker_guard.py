@@ -5,7 +5,6 @@ import json
 
 import pytest
 
-from cluster.guard.settings import OF_PATRONI, OF_POSTGRES
 from containers.layout import PATRONI
 from docker_engine import docker
 from docker_stack import HEAL_SECONDS, run_script
@@ -115,6 +114,11 @@ def test_a_standby_whose_log_is_gone_rebuilds_itself_and_the_next_failure_is_sur
     finally:
         stack.bring_back(victim)
     converged(load, stack.front(), CONVERGED_SECONDS)
+
+
+# Version 0.2.0 had none of these.
+OF_PATRONI = {"maximum_lag_on_failover": 1 << 62}
+OF_POSTGRES = {"wal_keep_size": "512MB", "max_slot_wal_keep_size": "2GB"}
 
 
 def test_a_start_adds_new_settings_and_clears_a_full_etcd(stack):

@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from machines.network import Host, Network
+from released.history import extract
 from support.scratch import scratch_directory
 from support.server import ROOT, binary, child_environment
 from support.wait import SCALE, until
@@ -51,12 +52,15 @@ class Operator:
         self.file.write_text(block("toml", "[machines]"))
         self.hosts: list[Host] = []
 
-    def make_package(self, program: Path) -> Path:
-        """Today's files, with this program."""
-        tree = self.network.folder / "package"
+    def make_package(self, program: Path, scripts_of: str | None = None) -> Path:
+        """Today's files, with this program, and with the scripts and templates of a commit."""
+        tree = self.network.folder / (scripts_of or "package")
         if not tree.exists():
             install = ["cmake", "--install", Path(binary()).parents[1], "--prefix", tree]
             subprocess.run(install, env=child_environment(), stdout=subprocess.DEVNULL, check=True, timeout=300 * SCALE)
+        if scripts_of:
+            shutil.rmtree(tree / "share/armazem/scripts")
+            extract(scripts_of, tree / "share/armazem", "scripts", "deploy")
         shutil.copy2(program, tree / "bin/armazem")
         archive = self.network.folder / f"package-{len(list(self.network.folder.glob('package-*')))}.tar"
         subprocess.run(["tar", "-cf", archive, "-C", tree, "."], check=True, timeout=300 * SCALE)
@@ -73,10 +77,13 @@ class Operator:
     def download(self, host: Host, package: Path | None = None) -> None:
         shutil.copy(package or self.package, host.home / "armazem_0.4.0_amd64.deb")
 
-    def new_machine(self, name: str, address: str, package: Path | None = None) -> Host:
-        host = self.network.add(name, address)
+    def install(self, host: Host, package: Path | None = None) -> None:
         self.download(host, package)
         self.type_in(host, "systemctl disable")
+
+    def new_machine(self, name: str, address: str, package: Path | None = None) -> Host:
+        host = self.network.add(name, address)
+        self.install(host, package)
         return host
 
     def add_to_file(self, text: str) -> None:

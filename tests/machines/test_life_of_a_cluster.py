@@ -87,6 +87,7 @@ def test_a_rolling_upgrade_from_the_release(operator, tmp_path):
             assert ("The upgrade is finished" in said) == (host == operator.hosts[-1]), said
             load.wait_until_served(load.numbers)
         print(f"upgrade: longest pauses {rounded(load.pauses(load.numbers, begun))}")
+    operator.install(operator.desk)
     assert versions() == [operator.desk.succeeds("armazem --version") * 2] * 3
     assert load.clients.refused == []
 
@@ -122,6 +123,18 @@ def test_an_interrupted_start_still_revokes_a_key_and_an_older_bundle_is_refused
     until(lambda: operator.desk.succeeds(ask) == "401", 120, "the revocation", every=1)
     assert "could bring revoked keys back" in alfa.fails("armazem-cluster start older.bundle")
     assert len(set(re.findall(r"bundle of (.*)", operator.wait_until_healthy()))) == 2
+
+
+def test_every_machine_shows_an_outdated_server_until_its_restart(operator):
+    alfa, bravo, _ = operator.hosts
+    bravo.succeeds("echo slowlog-max-len 7 >> /usr/local/share/armazem/deploy/redis/redis.conf.in")
+    said = alfa.fails(block("sh", "status"))
+    assert re.search(r"degraded: configuration of bravo: .*redis.conf.*Run on bravo: armazem-cluster restart", said), (
+        said
+    )
+    bravo.succeeds("sudo armazem-cluster restart")
+    assert_copies_are_apart(operator)
+    assert "\nok: " in operator.type_in(alfa, "status")
 
 
 def test_the_service_starts_what_has_ended(operator):
@@ -233,7 +246,7 @@ def test_a_machine_is_stopped_for_maintenance(operator):
 
 def test_backup_and_restore(operator):
     alfa, bravo, *_ = operator.hosts
-    operator.type_in(bravo, "backup")
+    assert "Dumping the primary" not in operator.type_in(bravo, "backup")
     client(operator, alfa, "armazem put hello later; armazem put only-later 1")
     assert "alfa still runs api-1" in bravo.fails(block("sh", "restore"))
     bravo.succeeds("head -c $(($(stat -c %s monday.dump) / 2)) monday.dump > cut.dump")

@@ -20,7 +20,7 @@ from .read_lease import ReadLease
 from .rebuild import Rebuild
 from .settings import NewSettings
 
-DUTIES: list[type[Duty]] = [FullDisk, HeldReplay, ReadLease, Rebuild, NewSettings, EtcdUpkeep]
+DUTIES: list[type[Duty]] = [FullDisk, HeldReplay, ReadLease, Rebuild, EtcdUpkeep]
 
 
 def arguments() -> argparse.Namespace:
@@ -31,6 +31,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--move-etcd-leader", action="store_true", help="only that node of etcd is on this machine")
     parser.add_argument("--locks", type=Path, metavar="DIR", help="the containers of all nodes hold their locks there")
     parser.add_argument("--user", help="run as this user, who need not be able to read the guard's code")
+    parser.add_argument("--code", metavar="DIGEST", help="shows a later start which version of the guard runs")
     return parser.parse_args()
 
 
@@ -51,7 +52,7 @@ def main() -> None:
     if given.move_etcd_leader:
         duties.append(EtcdLeader(node))
     if given.locks:
-        duties.append(EndedContainer(node, given.locks))
+        duties += [EndedContainer(node, given.locks), NewSettings(node)]
     for duty in duties:
         # The process does not wait for them at its end: a call under way must not delay a restart of the node.
         threading.Thread(target=duty.repeat, args=(ended,), daemon=True).start()

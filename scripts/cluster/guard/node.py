@@ -16,8 +16,9 @@ LEADER_KEY = "/service/armazem/leader"
 
 class Node:
     def __init__(self, config_file: Path, own_etcd: str) -> None:
+        self.config_text = config_file.read_text("utf-8")
         # This loader keeps all values as text. A hexadecimal password may look like a number.
-        config = yaml.load(config_file.read_text("utf-8"), yaml.BaseLoader)
+        config = yaml.load(self.config_text, yaml.BaseLoader)
         rest, etcd, postgres = config["restapi"], config["etcd3"], config["postgresql"]
         self.name: str = config["name"]
         self.patroni = Patroni(rest["connect_address"], rest["authentication"]["password"])

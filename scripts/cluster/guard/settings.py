@@ -1,35 +1,57 @@
-"""Gives a cluster of an earlier version the settings that patroni.yml.in has gained since.
+"""Brings Patroni's shared settings to those of patroni.yml, which Patroni reads only when it founds a cluster.
 
-Patroni copies that file's settings to etcd only when it founds a cluster. A value that the operator has set stays.
+The settings also record the defaults that were last given. A value that differs from that record is the operator's,
+and stays.
 """
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
 from .calls import Patroni
 from .duty import Duty, say
 
-# patroni.yml.in has the same values, and the reasons.
-OF_PATRONI = {"primary_start_timeout": 0, "maximum_lag_on_failover": 1 << 62}
-OF_POSTGRES = {"wal_keep_size": "512MB", "max_slot_wal_keep_size": "2GB", "max_standby_streaming_delay": -1}
+Values = dict[str, Any]
+# Patroni keeps a setting that it does not know.
+RECORD = "armazem_defaults"
 
 
-def add_missing(patroni: Patroni) -> dict[str, Any]:
-    """Returns what it has added."""
-    config = patroni.get("/config")
-    names = {name.replace("master_", "primary_") for name in config}  # Patroni accepts both.
-    missing: dict[str, Any] = {name: value for name, value in OF_PATRONI.items() if name not in names}
-    parameters = config.get("postgresql", {}).get("parameters", {})
-    if of_postgres := {name: value for name, value in OF_POSTGRES.items() if name not in parameters}:
-        missing["postgresql"] = {"parameters": of_postgres}
-    if missing:
-        patroni.change("PATCH", "/config", missing)
-    return missing
+def defaults_in(patroni_yml: str) -> Values:
+    import yaml  # noqa: PLC0415 (It comes with Patroni, which the host of containers does not have.)
+
+    return dict(yaml.safe_load(patroni_yml)["bootstrap"]["dcs"])
+
+
+def changes(present: Values, earlier: Values, wanted: Values) -> Values:
+    """Returns a patch for Patroni, in which None removes a setting."""
+    present = {name.replace("master_", "primary_"): value for name, value in present.items()}  # Patroni accepts both.
+    patch: Values = {}
+    for name in wanted | earlier:
+        has, had, wants = present.get(name), earlier.get(name), wanted.get(name)
+        if isinstance(has, dict):
+            if inner := changes(has, had or {}, wants or {}):
+                patch[name] = inner
+        elif has != wants and has in (None, had):
+            patch[name] = wants
+    return patch
+
+
+def outdated(config: Values, defaults: Values) -> Values:
+    return changes(config, json.loads(config.get(RECORD, "{}")), defaults)
+
+
+def update(patroni: Patroni, defaults: Values) -> Values:
+    """Returns what it has changed."""
+    config, record = patroni.get("/config"), json.dumps(defaults, sort_keys=True)
+    patch = outdated(config, defaults)
+    if patch or config.get(RECORD) != record:
+        patroni.change("PATCH", "/config", patch | {RECORD: record})
+    return patch
 
 
 class NewSettings(Duty):
-    """Acts once after each start of the node."""
+    """It acts once after each start of a container. Elsewhere, the start scripts can reach Patroni themselves."""
 
     every_seconds = 2
     is_done = False
@@ -37,6 +59,6 @@ class NewSettings(Duty):
     def look(self) -> None:
         if self.is_done or not self.node.member("leader"):
             return
-        if added := add_missing(self.node.patroni):
-            say(f"added to Patroni's settings: {added}")
+        if changed := update(self.node.patroni, defaults_in(self.node.config_text)):
+            say(f"changed Patroni's settings: {changed}")
         self.is_done = True

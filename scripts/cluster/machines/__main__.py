@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import argparse
+import json
 import os
 import pwd
 import signal
 import subprocess
 import sys
+from dataclasses import asdict
 from pathlib import Path
 
 from arguments import Parser, path
@@ -50,7 +52,9 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     bundle.add_argument("--out", type=path, metavar="FOLDER", help="default: 'bundles' beside the file")
     start = action("start", "start this machine's part, or give it a new bundle, and wait until it is healthy")
     start.add_argument("bundle", type=path, nargs="?", help="default: the last one")
-    restart = action("restart", "restart this machine's API and worker with the installed program")
+    restart = action(
+        "restart", "restart this machine's API and worker with the installed program, and outdated servers"
+    )
     restart.set_defaults(bundle=None)
     upgrade.add_option(start)
     upgrade.add_option(restart)
@@ -62,9 +66,11 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     action("backup", "write the data to a new file, and check it").add_argument("file", type=path)
     action("restore", "replace the data with a backup; the earlier data is kept").add_argument("file", type=path)
     actions.add_parser("service")
+    actions.add_parser("compare")
     job = actions.add_parser("job")
     job.add_argument("names", nargs="*")
     job.add_argument("--for-operator", action="store_true")
+    job.add_argument("--restart-servers", action="store_true")
     for waits in start, restart, job:
         text = "how long to wait for the other machines (default %(default)s)"
         waits.add_argument("--wait", type=int, default=WAIT_SECONDS, metavar="SECONDS", help=text)
@@ -108,7 +114,9 @@ def start(options: argparse.Namespace) -> int:
         settings.ask_for_renewal("program" if options.action == "restart" else "settings")
         settings.hold(set())
         service.ensure_running()
-        code = service.request("--wait", str(options.wait), "--for-operator")
+        # The service never restarts servers on its own, because two machines could then do so at the same time.
+        also = ["--restart-servers"] * (options.action == "restart")
+        code = service.request("--wait", str(options.wait), "--for-operator", *also)
     if code == 0:
         day_two.finish_upgrade(machine, upgrade.postponed_by(options))
     return code
@@ -123,6 +131,8 @@ def run_job(options: argparse.Namespace) -> int:
             machine.connect(options.wait, tell)
             with Progress(progress_rows(machine, wanted - {"link"})) as progress:
                 machine.bring_up(wanted, progress)
+                if options.restart_servers:
+                    machine.restart_outdated_servers(progress)
         if not settings.held():
             key = settings.secret(bundles.OWN_KEY)
             report.check_once(FirstStart(DATA), choices.port, choices.redis_port, settings.front, key)
@@ -135,6 +145,8 @@ def run_job(options: argparse.Namespace) -> int:
         if choices.redis_port:
             print(f"    Redis port   {settings.front.url(choices.redis_port, 'redis')}")
         print(f"    Data, logs   {DATA}")
+        for risk in machine.outdated():
+            print(risk)
     return 0
 
 
@@ -179,6 +191,8 @@ def on_this_machine(options: argparse.Namespace) -> int:
         return day_two.print_status(machine)
     if options.action == "service":
         service.run()
+    elif options.action == "compare":
+        print(json.dumps({"risks": [asdict(risk) for risk in machine.outdated()]}))
     elif options.action == "backup":
         day_two.back_up(machine, Path(options.file).absolute())
     else:

@@ -6,17 +6,31 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from cluster import backup, dumps, status, upgrade
+from cluster import backup, dumps, redundancy, status, upgrade
 from cluster.machines.hosts import Host
 from cluster.machines.link import why_not
 from cluster.machines.machine import Machine
 from cluster.machines.peers import FACTS_SECONDS, Facts, ask
+from cluster.redundancy import Risk
 
 STATUS_SECONDS = 60
 
 
 def facts_of(machine: Machine, host: Host) -> Facts | None:
     return machine.facts() if host == machine.settings.host else ask(host, "/facts", FACTS_SECONDS)
+
+
+def outdated_on(machine: Machine, host: Host) -> list[Risk]:
+    if host == machine.settings.host:
+        return machine.outdated()
+    answer, subject = ask(host, "/configuration", STATUS_SECONDS), f"configuration of {host.name}"
+    if isinstance(answer, dict):
+        return [Risk(**risk) for risk in answer["risks"]]
+    if answer is None:
+        return [Risk("unknown", subject, "its service gives no answer", "Run the status there")]
+    # The service of a release before 0.4.0 answers every question with its table.
+    cause = "an earlier release has started its service, which cannot tell"
+    return [Risk("unknown", subject, cause, "Run the status there, or stop and start that machine", is_by_design=True)]
 
 
 def print_status(machine: Machine) -> int:
@@ -45,10 +59,12 @@ def print_status(machine: Machine) -> int:
             if isinstance(table, str) or not status.print_table(table):
                 unwell.append(host.name)
             print()
+        well = [host for host in hosts if host.name not in unwell]
+        outdated = [risk for risks in pool.map(partial(outdated_on, machine), well) for risk in risks]
     names = f"; not: {', '.join(unwell)}" * bool(unwell)
     print(f"{len(hosts) - len(unwell)} of {len(hosts)} machines are healthy{names}")
     health["machines"] = not unwell  # Each machine has its own "haproxy", "nginx" and "link".
-    return int(status.print_redundancy(machine, machine.store.url(settings.ports.of("haproxy-sql")), health))
+    return redundancy.report(lambda: machine.risks(health.get), health, outdated)
 
 
 def why_not_all_run(machine: Machine) -> str | None:
@@ -64,8 +80,7 @@ def why_not_all_run(machine: Machine) -> str | None:
 
 
 def finish_upgrade(machine: Machine, postponed_because: str | None) -> None:
-    url = machine.store.url(machine.settings.ports.of("haproxy-sql"))
-    upgrade.finish_store(url, postponed_because or why_not_all_run(machine))
+    upgrade.finish_store(machine.store_url(), postponed_because or why_not_all_run(machine))
 
 
 def require_servers(machine: Machine) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import socket
 import ssl
+from pathlib import Path
 
 from cluster import templates
 from cluster.component import program
@@ -14,7 +15,6 @@ from cluster.machines.hosts import Host
 from cluster.machines.reloading import ReloadedHAProxy
 from cluster.machines.settings import MachineSettings
 from cluster.ports import LOOPBACK, require_free
-from cluster.settings import write_private
 
 THREADS_MAX = 4
 CONNECT_SECONDS = 3
@@ -33,13 +33,10 @@ class Link(ReloadedHAProxy):
         require_free(self.listens(), self.settings.host.address)
         require_free({port: f"the link to {host.name}" for host in self.settings.others for port in host.ports()})
 
-    def prepare(self) -> None:
+    def files(self) -> dict[Path, str]:
         settings, own = self.settings, self.settings.host.ports()
-        for name in AUTHORITY, LINK:
-            write_private(self.home / name, settings.bundle.files[name])
-        templates.render(
+        config = templates.text(
             "haproxy/link.cfg.in",
-            self.home / "link.cfg",
             THREADS=min(THREADS_MAX, max(1, len(os.sched_getaffinity(0)) // 4)),
             PRIVILEGES=privileges(),
             ENDPOINT=settings.host.endpoint(settings.link_port),
@@ -50,6 +47,8 @@ class Link(ReloadedHAProxy):
             OWN_PORTS="\n".join(f"backend own-{port}\n  server here {LOOPBACK}:{port}" for port in own),
             OTHER_PORTS="\n".join(self._way_to(host, port) for host in settings.others for port in host.ports()),
         )
+        certificates = {self.home / name: settings.bundle.files[name] for name in (AUTHORITY, LINK)}
+        return certificates | {self.home / "link.cfg": config}
 
     def _route_to(self, port: int) -> str:
         route = f"  use_backend own-{port} if {{ ssl_fc_sni -m beg {port}. }}"

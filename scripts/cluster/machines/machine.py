@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor, wait
 from functools import partial
 from pathlib import Path
 
+from cluster import redundancy
 from cluster.armazem import Process
 from cluster.cluster import Cluster, StartFailed
 from cluster.component import ComponentFailed
@@ -64,9 +65,17 @@ class Machine(Cluster):
     def installed(cls, data: Path) -> Machine:
         return cls(MachineSettings.installed(data))
 
+    def store_url(self) -> str:
+        return self.store.url(self.settings.ports.of("haproxy-sql"))
+
+    def outdated(self) -> list[redundancy.Risk]:
+        name = self.settings.host.name
+        remedy = f"Run on {name}: armazem-cluster restart"
+        return redundancy.of_configuration(self.differences, remedy, f"configuration of {name}")
+
     def connect(self, seconds: float, say: Callable[[str], None]) -> None:
         """Starts the link, and learns from the others whether this machine founds, joins or returns."""
-        if self.link.is_outdated():
+        if self.link.differences():
             self.link.reload()
         self.tiers["link"].start([self.link])
         self.peers.require(seconds, say)
@@ -118,18 +127,20 @@ class Machine(Cluster):
 
     def renew(self, notify: Notify, new_program: bool) -> None:
         """Gives running components the settings of a new bundle, and the installed program."""
+        if self.api.running():
+            self.api.write_keys()
         try:
             # An old worker of HAProxy checks no servers, so its connections must end.
-            if reconnect := self.balancer.is_outdated():
+            if reconnect := self.balancer.differences():
                 self.balancer.reload()
-            outdated = [part for part in (self.worker, self.api) if part.is_outdated() or reconnect or new_program]
+            outdated = [part for part in (self.worker, self.api) if part.differences() or reconnect or new_program]
             if new_program:
                 self.migrate.done.unlink(missing_ok=True)
             if restarted := [part for part in outdated if part.running()]:
                 self._run_migrate(notify)
             if self.worker in restarted:
                 self._restart(self.worker, notify, print)
-            if self.entrance.is_outdated():
+            if self.entrance.differences():
                 self.entrance.reload()
             if self.api in restarted:
                 self._restart_api(notify)

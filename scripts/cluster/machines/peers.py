@@ -1,4 +1,4 @@
-"""What this machine knows of the others. Each machine's service answers two questions: /facts and /status."""
+"""What this machine knows of the others. Each machine's service answers /facts, /status and /configuration."""
 
 from __future__ import annotations
 

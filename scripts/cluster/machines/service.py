@@ -40,6 +40,7 @@ THOROUGH_LOOK_SECONDS = 15
 AFTER_A_JOB_SECONDS = 3
 TURN_SECONDS = 1200  # longer than the waits of one job
 STOP_SECONDS = 300
+COMPARE_SECONDS = 60
 # A job restarts some components itself, which takes less time than this.
 LOOKS_UNTIL_ENDED = 5
 
@@ -121,7 +122,11 @@ class Reports(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self) -> None:
         machine = Machine.installed(DATA)
-        report = machine.facts() if self.path == "/facts" else status.table_of(machine.select([]))
+        if self.path == "/configuration":
+            # Only a new process has the code of the installed package.
+            report = json.loads(subprocess.check_output([*COMMAND, "compare"], timeout=COMPARE_SECONDS))
+        else:
+            report = machine.facts() if self.path == "/facts" else status.table_of(machine.select([]))
         with contextlib.suppress(OSError):
             self.send_response(200)
             self.end_headers()

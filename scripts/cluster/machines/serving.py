@@ -15,11 +15,12 @@ from pathlib import Path
 
 from cluster.armazem import Migrate, Process, binary
 from cluster.component import Component, Tier
+from cluster.front import bracketed
 from cluster.haproxy import HAProxy
 from cluster.machines.brokers import Brokers
 from cluster.machines.bundles import KEYS, PASSWORD
 from cluster.machines.certificates import openssl
-from cluster.machines.reloading import POLL_SECONDS, Configured, ReloadedHAProxy
+from cluster.machines.reloading import POLL_SECONDS, ReloadedHAProxy
 from cluster.machines.settings import MachineSettings
 from cluster.machines.store import SETUP_SECONDS, Store
 from cluster.nginx import Nginx
@@ -41,9 +42,10 @@ def stand_ins(settings: MachineSettings) -> list[int]:
     return [host.number for host in settings.others if host.has_servers]
 
 
-class OwnProcess(Configured, Process):
+class OwnProcess(Process):
     user = USER  # type: ignore[assignment]
     start_seconds = 120
+    poll_seconds = POLL_SECONDS
 
     def socket(self) -> None:
         """Its user may not write to NGINX's folder."""
@@ -64,10 +66,18 @@ class OwnProcess(Configured, Process):
     def chosen(self) -> dict[str, str]:
         return super().chosen() | {setting: str(self.home / name) for setting, name in self.credentials().items()}
 
-    def prepare(self) -> None:
-        for name in self.credentials().values():
+    def files(self) -> dict[Path, str]:
+        read_once = [name for name in self.credentials().values() if name != KEYS]
+        return super().files() | {self.home / name: self.settings.bundle.files[name] for name in read_once}
+
+    def write_keys(self) -> None:
+        """A running API loads them at once."""
+        if KEYS in self.credentials().values():
             owner = pwd.getpwnam(USER)
-            write_private(self.home / name, self.settings.bundle.files[name], (owner.pw_uid, owner.pw_gid))
+            write_private(self.home / KEYS, self.settings.bundle.files[KEYS], (owner.pw_uid, owner.pw_gid))
+
+    def prepare(self) -> None:
+        self.write_keys()
         super().prepare()
 
     def note(self) -> str:
@@ -77,21 +87,20 @@ class OwnProcess(Configured, Process):
         return "ok"
 
 
-class Entrance(Configured, Nginx):
+class Entrance(Nginx):
+    poll_seconds = POLL_SECONDS
+    incidental = ""
+
     def __init__(self, settings: MachineSettings) -> None:
         others = [settings.ports.of("api", number) for number in stand_ins(settings)]
         super().__init__(settings, [settings.ports.of("api", settings.host.number), *others])
         self.backups = set(others)
         self.uses_sockets = False
 
-    def fingerprint(self) -> str:
-        return f"{self.settings.front.listen} {super().fingerprint()}"
-
     def reload(self) -> None:
         """A running NGINX cannot change between one address and all."""
-        if self.loaded.exists() and self.loaded.read_text().startswith(f"{self.settings.front.listen} "):
+        if f"listen {bracketed(self.settings.front.listen)}:" in (self.home / "nginx.conf").read_text():
             self.send_nothing_to()
-            self.remember()
         else:
             self.stop()
             self.launch()

@@ -80,8 +80,7 @@ class Store(PatroniTier):
         raise RuntimeError("no node of PostgreSQL is the primary; see armazem-cluster status.")
 
     def form(self) -> None:
-        self.own.launch_guard()
-        self.add_new_settings()
+        self.update()
         if not self.settings.is_complete():
             roles = templates.text("postgres/roles.sql.in", PASSWORD=self.settings.secret("postgres-armazem"))
             self.require_primary().sql(TURN + roles)

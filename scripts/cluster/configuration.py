@@ -1,0 +1,40 @@
+"""Compares the configuration that servers run with the one that this release would give them (docs/adr/0044)."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from pathlib import Path
+
+# It has the names of what differs, for each component that is outdated.
+Differences = dict[str, list[str]]
+# In these files, a line that begins with # or % is a comment.
+WITH_COMMENTS = (".cfg", ".conf", ".config", ".sh", ".yaml", ".yml")
+
+
+def essence(file: Path, text: str, incidental: str) -> list[str]:
+    lines = re.sub(incidental, "", text).splitlines()
+    if file.suffix not in WITH_COMMENTS:
+        return lines
+    return [line for line in lines if line.strip() and not line.lstrip().startswith(("#", "%"))]
+
+
+def differing(wanted: Mapping[Path, str], incidental: str = "") -> list[str]:
+    """Returns the names of the files that are missing or say something else. The regular expression `incidental`
+    matches text that depends on the moment of a start."""
+
+    def differs(file: Path, text: str) -> bool:
+        try:
+            present = file.read_text("utf-8", "surrogateescape")
+        except FileNotFoundError:
+            return True
+        return essence(file, present, incidental) != essence(file, text, incidental)
+
+    return [file.name for file, text in wanted.items() if differs(file, text)]
+
+
+def describe(differences: Differences) -> str:
+    groups: dict[str, list[str]] = {}
+    for name, what in differences.items():
+        groups.setdefault(", ".join(what), []).append(name)
+    return "; ".join(f"{', '.join(names)} ({what})" for what, names in groups.items())
