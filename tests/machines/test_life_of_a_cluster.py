@@ -1,5 +1,6 @@
 """The life of one cluster, by the commands of docs/cluster/machines.md. Each test continues the one before."""
 
+import csv
 import mmap
 import re
 import subprocess
@@ -7,6 +8,7 @@ import time
 
 import pytest
 
+from cluster.machines.hosts import PORTS
 from machines.operator_at_work import block, blocks
 from machines.traffic import VALUE, traffic
 from support.wait import until
@@ -29,6 +31,13 @@ def parts_by_machine(status):
     }
 
 
+def borrowed_brokers(host):
+    rows = csv.DictReader(
+        host.succeeds(f"curl -sSf -m 60 'http://127.0.0.1:{PORTS.of('haproxy-stats')}/;csv'").splitlines()
+    )
+    return [row["svname"] for row in rows if "rabbitmq-" in row["svname"] and row["bck"] == "1" and row["scur"] != "0"]
+
+
 def assert_copies_are_apart(operator):
     def one_primary_each():
         found = parts_by_machine(operator.wait_until_healthy())
@@ -43,6 +52,7 @@ def assert_copies_are_apart(operator):
         [replica] = host.data.glob("redis-[456]")
         followed = host.succeeds(f"{login} -p 2610{replica.name[-1]} role").split()[2]
         assert followed in {"26101", "26102", "26103"} - {f"2610{number}"}
+        until(lambda host=host: not borrowed_brokers(host), 30, f"{host.name} to use only its own broker", every=1)
     until(lambda: {len(queue.get("online", [])) for queue in operator.queues().values()} == {3}, 60, "three members", 2)
 
 

@@ -117,9 +117,11 @@ class Balancer(ReloadedHAProxy, HAProxy):
         return [*super().command(), "-W"]
 
     def broker_server(self, number: int) -> str:
-        """A connection to the machine's own broker survives the loss of another machine."""
+        """A connection to the machine's own broker survives the loss of another machine. A new one cannot publish
+        until the brokers have given that machine up, after 10 s. So the clients return as soon as their broker does."""
         host = self.settings.host
-        return f"{super().broker_server(number)}{' backup' * (host.has_servers and number != host.number)}"
+        role = " on-marked-up shutdown-backup-sessions" if number == host.number else " backup"
+        return f"{super().broker_server(number)}{role * host.has_servers}"
 
     def api_servers(self) -> list[str]:
         others = [f"{self.api_server(number)} backup inter 3s downinter 3s" for number in stand_ins(self.settings)]
