@@ -6,6 +6,7 @@ import json
 import os
 import socket
 import subprocess
+import time
 from pathlib import Path
 
 from cluster import data_versions, server_path, templates
@@ -19,6 +20,8 @@ NODES = 3
 VHOST = "armazem"
 # Longer than nodes need to find each other after a start or a short pause (measured: 6 s).
 HEAL_SECONDS = 20
+# A boot can hang for ever in Erlang's global:sync. RabbitMQ 3.10 notices that, but Erlang 25 only logs its remedy.
+HUNG_BOOT = "handle_info({nodeup,"
 
 
 def schedulers():
@@ -179,6 +182,21 @@ class RabbitMQ(Component):
             "ERL_CRASH_DUMP": str(self.home / "erl_crash.dump"),
             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": erlang_arguments(programs),
         }
+
+    def wait(self, question, seconds=None):
+        """It ends a boot that hangs, so that the node is launched again."""
+        def problem():
+            complaint = question()
+            if complaint and self.boot_hangs():
+                self.daemon.kill()
+            return complaint
+        super().wait(problem, seconds)
+
+    def boot_hangs(self):
+        if HUNG_BOOT not in "".join(self.daemon.log_tail(3)):
+            return False
+        launched, logged = (file.stat().st_mtime for file in (self.daemon.pid_file, self.daemon.log))
+        return launched < logged < time.time() - HEAL_SECONDS and self.answers() is not None
 
     def control(self, *words):
         """Runs rabbitmqctl for this node and returns its output."""
