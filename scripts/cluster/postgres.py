@@ -56,12 +56,14 @@ class Postgres(Component):
                 return str(data_versions.postgres_folder(list(dict.fromkeys(filter(None, found))), major, database) / name)
         return server_program(name)
 
+    def files(self):
+        return {self.database / "postgresql.conf": templates.text("postgres/postgresql.conf.in", LISTEN=LOOPBACK, PORT=self.port),
+                self.database / "pg_hba.conf": templates.text("postgres/pg_hba.conf.in", NETWORK=f"{LOOPBACK}/32")}
+
     def prepare(self):
         if not (self.database / "PG_VERSION").exists():
             self._initialise()
-        templates.render("postgres/postgresql.conf.in", self.database / "postgresql.conf",
-                         LISTEN=LOOPBACK, PORT=self.port)
-        templates.render("postgres/pg_hba.conf.in", self.database / "pg_hba.conf", NETWORK=f"{LOOPBACK}/32")
+        super().prepare()
         self.unlock()
 
     def unlock(self):
@@ -117,16 +119,18 @@ class Postgres(Component):
     def sql(self, text, database="postgres", user="operator", secret="postgres-operator"):
         """Runs a script with psql and returns its unaligned output. Uses a pipe, because the script may contain
         passwords."""
-        done = subprocess.run(
-            [program(*server_path.candidates("psql"), "psql", package="postgresql-client"),
-             "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1",
-             "-h", LOOPBACK, "-p", str(self.port), "-U", user, "-d", database],
-            input=text, text=True, capture_output=True, timeout=60,
-            env={**os.environ, "PGPASSWORD": self.settings.secret(secret), "PGCONNECT_TIMEOUT": "10"},
-        )
+        command, environment = self.psql(database, user, secret)
+        done = subprocess.run(command, input=text, text=True, capture_output=True, timeout=60, env=environment)
         if done.returncode:
             raise RuntimeError(f"psql: {done.stderr.strip()}")
         return done.stdout
+
+    def psql(self, database="postgres", user="operator", secret="postgres-operator"):
+        """See dumps.Server."""
+        command = [program(*server_path.candidates("psql"), "psql", package="postgresql-client"),
+                   "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1",
+                   "-h", LOOPBACK, "-p", str(self.port), "-U", user, "-d", database]
+        return command, {**os.environ, "PGPASSWORD": self.settings.secret(secret), "PGCONNECT_TIMEOUT": "10"}
 
     def client(self, name, logs_in):
         """See dumps.Server."""
@@ -148,7 +152,8 @@ class PostgresTier(Tier):
         return [f"  server postgres {LOOPBACK}:{self.components[0].port} check"]
 
     def __init__(self, settings):
-        super().__init__(settings, [Postgres(settings)])
+        self.servers = [Postgres(settings)]
+        super().__init__(settings, self.servers)
 
     def check(self, stopped):
         for part in stopped:

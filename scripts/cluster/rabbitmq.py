@@ -6,6 +6,7 @@ import json
 import os
 import socket
 import subprocess
+import time
 from pathlib import Path
 
 from cluster import data_versions, server_path, templates
@@ -19,6 +20,8 @@ NODES = 3
 VHOST = "armazem"
 # Longer than nodes need to find each other after a start or a short pause (measured: 6 s).
 HEAL_SECONDS = 20
+# A boot can hang for ever in Erlang's global:sync. RabbitMQ 3.10 notices that, but Erlang 25 only logs its remedy.
+HUNG_BOOT = "handle_info({nodeup,"
 
 
 def schedulers():
@@ -117,6 +120,8 @@ class RabbitMQ(Component):
     # If all nodes are killed and started together, a node may give up on its peers' tables before they are ready (seen
     # once in 30 starts).
     relaunches = 2
+    incidental = r"cluster_formation\.classic_config\.nodes.*"
+    keeps_arguments = False
 
     def __init__(self, settings, number, tier):
         super().__init__(settings, f"rabbitmq-{number}")
@@ -137,18 +142,18 @@ class RabbitMQ(Component):
         for name in ("db", "log", "generated"):
             (self.home / name).mkdir(mode=0o700, exist_ok=True)
         self.tier.disks.write_start_script(self.disk, self.home)
-        templates.render(
-            "rabbitmq/rabbitmq.conf.in", self.home / "rabbitmq.conf", LISTEN=LOOPBACK, PORT=self.port,
-            MANAGEMENT_PORT=self.management, DEFINITIONS=self.home / "definitions.json", MEMORY_LIMIT="1GB",
-            PEERS=self.tier.disks.peer_settings(self.disk),
-        )
-        templates.render("rabbitmq/advanced.config.in", self.home / "advanced.config")
-        templates.render("rabbitmq/enabled_plugins.in", self.home / "enabled_plugins")
-        templates.render(
-            "rabbitmq/definitions.json.in", self.home / "definitions.json",
-            **{f"{user}_HASH": password_hash(self.settings.secret(f"rabbitmq-{user.lower()}"))
-               for user in ("OPERATOR", "ADMIN", "ARMAZEM")},
-        )
+        super().prepare()
+
+    def files(self):
+        values = {
+            "rabbitmq.conf": dict(LISTEN=LOOPBACK, PORT=self.port, MANAGEMENT_PORT=self.management, MEMORY_LIMIT="1GB",
+                                  DEFINITIONS=self.home / "definitions.json", PEERS=self.tier.disks.peer_settings(self.disk)),
+            "advanced.config": {},
+            "enabled_plugins": {},
+            "definitions.json": {f"{user}_HASH": password_hash(self.settings.secret(f"rabbitmq-{user.lower()}"))
+                                 for user in ("OPERATOR", "ADMIN", "ARMAZEM")},
+        }
+        return {self.home / name: templates.text(f"rabbitmq/{name}.in", **each) for name, each in values.items()}
 
     def command(self):
         if self.disk in self.tier.disks.lost() or self.disk.is_returning():
@@ -177,6 +182,21 @@ class RabbitMQ(Component):
             "ERL_CRASH_DUMP": str(self.home / "erl_crash.dump"),
             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": erlang_arguments(programs),
         }
+
+    def wait(self, question, seconds=None):
+        """It ends a boot that hangs, so that the node is launched again."""
+        def problem():
+            complaint = question()
+            if complaint and self.boot_hangs():
+                self.daemon.kill()
+            return complaint
+        super().wait(problem, seconds)
+
+    def boot_hangs(self):
+        if HUNG_BOOT not in "".join(self.daemon.log_tail(3)):
+            return False
+        launched, logged = (file.stat().st_mtime for file in (self.daemon.pid_file, self.daemon.log))
+        return launched < logged < time.time() - HEAL_SECONDS and self.answers() is not None
 
     def control(self, *words):
         """Runs rabbitmqctl for this node and returns its output."""

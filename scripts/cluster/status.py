@@ -1,8 +1,7 @@
 """The table of `./start.sh --cluster --status`, and the text after a start."""
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import processes, redundancy, redundancy_checks
-from cluster.armazem import binary
+from cluster import cockroach, processes, redundancy
 
 
 def rows_of(parts):
@@ -28,9 +27,16 @@ def health_in(rows):
     return {row[0]: not row[4] for row in rows}
 
 
-def print_redundancy(cluster, store_url, health):
-    """Returns the exit code of the status."""
-    return redundancy.report(lambda: redundancy_checks.ask_doctor(binary, cluster.settings, store_url), health)
+def outdated(cluster):
+    stop = cluster.settings.stop_command()
+    start = stop.replace("./stop.sh", "./start.sh --cluster", 1)
+    remedy = f"Run {start} --rolling-restart" if cluster.can_restart_rolling() else f"Run {stop} and {start}"
+    return redundancy.of_configuration(cluster.differences, remedy)
+
+
+def print_conditions(store: str) -> None:
+    if store == "cockroach":
+        print(cockroach.CONDITIONS)
 
 
 def print_status(cluster, names):
@@ -39,7 +45,9 @@ def print_status(cluster, names):
     healthy = print_table(rows)
     if names:
         return 0 if healthy else 1
-    return print_redundancy(cluster, cluster.tiers["sql"].url(), health_in(rows))
+    print_conditions(cluster.settings.choices.sql)
+    health = health_in(rows)
+    return redundancy.report(lambda: cluster.risks(health.get), health, outdated(cluster))
 
 
 def print_table(rows):
@@ -76,6 +84,7 @@ def print_welcome(cluster):
     if cluster.is_running("haproxy"):
         print(f"    HAProxy      http://127.0.0.1:{ports.of('haproxy-stats')}")
     print(f"    Data, logs   {settings.data}   (passwords: {secrets})")
+    print_conditions(settings.choices.sql)
     option = "" if settings.is_default() else f" --data {settings.data}"
     print(f"""
   Status:        ./start.sh --cluster --status{option}

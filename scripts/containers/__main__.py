@@ -16,7 +16,8 @@ from arguments import Parser, add_spelling, host_names, one_server_as, or_none, 
 from cluster import dumps, operator_settings, upgrade
 from cluster.progress import Progress
 from cluster.settings import ROOT, write_private
-from containers import backup, compose, diagnosis, needs, render, status, tools
+from cluster.status import print_conditions
+from containers import backup, compose, diagnosis, needs, outdated, render, status, tools
 from containers.layout import ETCD, ONE_SHOTS, RABBITMQ, REDIS, STORES, Deployment, default_data, free_net
 from first_start import report
 from first_start.check import CheckFailed
@@ -326,12 +327,13 @@ def welcome(deployment):
     lines = [("API", f"{base}/store", ""), ("Swagger UI", f"{base}/swagger-ui/index.html", ""), ("Console", f"{base}/", ""),
              ("RabbitMQ", f"http://127.0.0.1:{choices.rabbitmq_console}", f"user operator, password: cat {secrets}/rabbitmq-operator")]
     if choices.store == "cockroach":
-        lines.append(("CockroachDB", f"https://127.0.0.1:{choices.cockroach_console}", f"user armazem, password: cat {secrets}/cockroach-armazem"))
+        lines.append(("CockroachDB", f"https://127.0.0.1:{choices.cockroach_console}", f"user operator, password: cat {secrets}/cockroach-operator"))
     if choices.redis_port:
         lines.append(("Redis port", front.url(choices.redis_port, "redis"), f"try: {front.redis_example(choices.redis_port)}"))
     print(f"\n  Armazém in containers, {choices.apis} APIs and {choices.workers} workers")
     for name, url, note in lines:
         print(f"    {name:<12} {url}" + (f"\n{'':<17}{note}" if note else ""))
+    print_conditions(choices.store)
     option = "" if deployment.data == default_data() else f" --data {deployment.data}"
     print(f"\n  Try it:\n    {curl} -X PUT {base}/store -H 'Content-Type: application/json' -d '{{\"key\":\"hello\",\"value\":\"world\"}}'\n"
           f"    {curl} {base}/store/hello\n\n  ./stop.sh --docker{option} ends it; the data stays in {deployment.data}.")
@@ -401,7 +403,9 @@ def start(options):
         if options.restore:
             dumps.check(backup.Store(deployment), options.restore.absolute())
         build_server_image(deployment, options.image)
-        render.render(deployment, status.has_checks(deployment))
+        has_checks = status.has_checks(deployment)
+        outdated.note(deployment, composer.containers(), has_checks)
+        render.render(deployment, has_checks)
         write_private(deployment.data / "compose.env", "".join(f"{name}={value}\n" for name, value in sorted(deployment.variables().items())))
         if options.restore:
             restore(deployment, composer, options.restore.absolute())
@@ -413,6 +417,8 @@ def start(options):
         return explain(failed, deployment, options)
     finish_upgrade(deployment, options)
     welcome(deployment)
+    for risk in outdated.risks(deployment, composer.containers(), has_checks):
+        print(risk)
     return 0
 
 

@@ -1,5 +1,6 @@
 """The life of one cluster, by the commands of docs/cluster/machines.md. Each test continues the one before."""
 
+import csv
 import mmap
 import re
 import subprocess
@@ -7,6 +8,7 @@ import time
 
 import pytest
 
+from cluster.machines.hosts import PORTS
 from machines.operator_at_work import block, blocks
 from machines.traffic import VALUE, traffic
 from support.wait import until
@@ -29,6 +31,13 @@ def parts_by_machine(status):
     }
 
 
+def borrowed_brokers(host):
+    rows = csv.DictReader(
+        host.succeeds(f"curl -sSf -m 60 'http://127.0.0.1:{PORTS.of('haproxy-stats')}/;csv'").splitlines()
+    )
+    return [row["svname"] for row in rows if "rabbitmq-" in row["svname"] and row["bck"] == "1" and row["scur"] != "0"]
+
+
 def assert_copies_are_apart(operator):
     def one_primary_each():
         found = parts_by_machine(operator.wait_until_healthy())
@@ -43,6 +52,7 @@ def assert_copies_are_apart(operator):
         [replica] = host.data.glob("redis-[456]")
         followed = host.succeeds(f"{login} -p 2610{replica.name[-1]} role").split()[2]
         assert followed in {"26101", "26102", "26103"} - {f"2610{number}"}
+        until(lambda host=host: not borrowed_brokers(host), 30, f"{host.name} to use only its own broker", every=1)
     until(lambda: {len(queue.get("online", [])) for queue in operator.queues().values()} == {3}, 60, "three members", 2)
 
 
@@ -87,6 +97,7 @@ def test_a_rolling_upgrade_from_the_release(operator, tmp_path):
             assert ("The upgrade is finished" in said) == (host == operator.hosts[-1]), said
             load.wait_until_served(load.numbers)
         print(f"upgrade: longest pauses {rounded(load.pauses(load.numbers, begun))}")
+    operator.install(operator.desk)
     assert versions() == [operator.desk.succeeds("armazem --version") * 2] * 3
     assert load.clients.refused == []
 
@@ -122,6 +133,18 @@ def test_an_interrupted_start_still_revokes_a_key_and_an_older_bundle_is_refused
     until(lambda: operator.desk.succeeds(ask) == "401", 120, "the revocation", every=1)
     assert "could bring revoked keys back" in alfa.fails("armazem-cluster start older.bundle")
     assert len(set(re.findall(r"bundle of (.*)", operator.wait_until_healthy()))) == 2
+
+
+def test_every_machine_shows_an_outdated_server_until_its_restart(operator):
+    alfa, bravo, _ = operator.hosts
+    bravo.succeeds("echo slowlog-max-len 7 >> /usr/local/share/armazem/deploy/redis/redis.conf.in")
+    said = alfa.fails(block("sh", "status"))
+    assert re.search(r"degraded: configuration of bravo: .*redis.conf.*Run on bravo: armazem-cluster restart", said), (
+        said
+    )
+    bravo.succeeds("sudo armazem-cluster restart")
+    assert_copies_are_apart(operator)
+    assert "\nok: " in operator.type_in(alfa, "status")
 
 
 def test_the_service_starts_what_has_ended(operator):
@@ -233,7 +256,7 @@ def test_a_machine_is_stopped_for_maintenance(operator):
 
 def test_backup_and_restore(operator):
     alfa, bravo, *_ = operator.hosts
-    operator.type_in(bravo, "backup")
+    assert "Dumping the primary" not in operator.type_in(bravo, "backup")
     client(operator, alfa, "armazem put hello later; armazem put only-later 1")
     assert "alfa still runs api-1" in bravo.fails(block("sh", "restore"))
     bravo.succeeds("head -c $(($(stat -c %s monday.dump) / 2)) monday.dump > cut.dump")

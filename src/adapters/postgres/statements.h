@@ -137,13 +137,12 @@ SQL(number_new_schema,
 
 // --- Transactions ---
 
-// For PostgreSQL. After waiting for a row lock, FOR UPDATE reads the row again. SERIALIZABLE would lock pages there,
-// and abort transactions that share no row.
+// After waiting for a row lock, FOR UPDATE reads the row again. Under SERIALIZABLE, PostgreSQL would abort transactions
+// that share no row. CockroachDB would take no shared locks, and its plain reads would wait for exclusive ones.
+// A CockroachDB that has this level turned off uses SERIALIZABLE, and the store repeats what it aborts.
 SQL(begin_read_committed, "BEGIN ISOLATION LEVEL READ COMMITTED");
-// For CockroachDB, where READ COMMITTED may be disabled. In a conflict, the store repeats the whole transaction. The
-// server does so itself only while it has sent less than 512 KiB (16 KiB before 24.2).
+// These are for a read in several statements, on CockroachDB and on PostgreSQL.
 SQL(begin_serializable, "BEGIN ISOLATION LEVEL SERIALIZABLE");
-// For a read in several statements. CockroachDB uses `begin_serializable`.
 SQL(begin_repeatable_read, "BEGIN ISOLATION LEVEL REPEATABLE READ");
 // With synchronous replication, it waits until the standby has this commit and all earlier ones. So a batch that
 // repeats an outcome ends with it, too: the wait of the first attempt may have been interrupted. `lock_rows` has
@@ -162,8 +161,7 @@ SQL(claim_batch,
     "WHERE armazem_meta.number < excluded.number");
 
 // Without the value, which `apply` does not need to decide. But a head (form 3) names the pages that go with it.
-// Sorted, so that two batches cannot deadlock. Missing rows are not locked. On CockroachDB, the locks only replace most
-// conflicts by waiting, and may be lost when a range moves; correctness comes from SERIALIZABLE.
+// Sorted, so that two batches cannot deadlock. Missing rows are not locked.
 SQL(lock_rows,
     "SELECT key, version, tombstone, form, content_type, CASE WHEN form = 3 THEN value END, expires_at_ms, history "
     "FROM armazem_records WHERE key = ANY ($1::bytea[]) ORDER BY key FOR UPDATE");
@@ -284,6 +282,20 @@ SQL(find_write_obstacle,
     "OR NOT has_table_privilege('armazem_meta', 'UPDATE') THEN 'the user may not write to the tables' "
     "WHEN current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') <> 'local' "
     "AND NOT EXISTS (SELECT FROM pg_stat_replication) THEN 'commits wait for a standby, and none is connected' END");
+
+// It returns the age of the oldest snapshot in transactions, and its holder. Other users' times are hidden, but these
+// ages are not. An open write in any database ages all snapshots, so it wins a tie. A vacuum holds nothing back.
+// The statement's own snapshot ensures a row. It is not for CockroachDB.
+SQL(find_oldest_snapshot,
+    "SELECT age(x)::bigint, holder FROM ("
+    "SELECT h.x, h.tie, CASE WHEN datid IS NULL THEN format('hot_standby_feedback of %s', application_name) "
+    "ELSE format('process %s (user %s, program %L)', pid, usename, application_name) END AS holder "
+    "FROM pg_stat_activity, LATERAL (VALUES (backend_xid, 0), "
+    "(CASE WHEN datid IS NULL OR datname = current_database() THEN backend_xmin END, 2)) AS h (x, tie) "
+    "WHERE usesysid IS NOT NULL AND pid NOT IN (SELECT pid FROM pg_stat_progress_vacuum) "
+    "UNION ALL SELECT xmin, 1, format('hot_standby_feedback of the slot %s', slot_name) FROM pg_replication_slots "
+    "UNION ALL SELECT transaction, 0, format('the prepared transaction %L', gid) FROM pg_prepared_xacts"
+    ") AS held WHERE x IS NOT NULL ORDER BY 1 DESC, tie LIMIT 1");
 
 // --- Whether the server is still the primary (primary_check.h); not on CockroachDB ---
 
@@ -409,8 +421,8 @@ SQL(move_change_log_begin,
 #undef SQL
 
 // Prepared by every connection, once the tables exist; besides these, `log_changes`, `find_change_writers`,
-// `describe_replication`, `find_write_obstacle`, `listen`, `notify` and those of primary_check.h, or for CockroachDB
-// `log_counted_changes`.
+// `describe_replication`, `find_write_obstacle`, `find_oldest_snapshot`, `listen`, `notify` and those of
+// primary_check.h, or for CockroachDB `log_counted_changes`.
 inline constexpr PgStatement prepared[] = {begin_read_committed,
                                            begin_serializable,
                                            begin_repeatable_read,
