@@ -5,7 +5,7 @@ import signal
 import sys
 
 from arguments import Parser, add_spelling, host_names, not_empty, one_server_as, or_none, path
-from cluster import backup, cockroach, dumps, operator_settings, upgrade
+from cluster import backup, cockroach, dumps, operator_settings, server_path, upgrade
 from cluster.armazem import binary
 from cluster.cluster import SQL_STORES, Cluster, StartFailed, require_ports
 from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low
@@ -110,6 +110,8 @@ def start(options):
         return fail(f"--{next(iter(given))} would have no effect here; stop the cluster, and start it with this option.")
     if not (options.status or options.backup):
         operator_settings.refuse_variables("use an option of ./start.sh --cluster, or its --config FILE")
+    if options.status or options.rolling_restart:
+        server_path.recall(options.data)
     if options.status:
         cluster = Cluster.load(options.data)
         if cluster is None:
@@ -169,6 +171,7 @@ def start(options):
         explain_check(failed, cluster)
         return offer_patroni(cluster)
     if whole:
+        cluster.components["haproxy"].end_predecessors()  # A rolling restart that failed has left them.
         finish_upgrade(cluster, options)
     print_welcome(cluster)
     for risk in outdated(cluster):
@@ -231,9 +234,12 @@ def restart(options):
             cluster.restart_rolling(notify=progress)
     except StartFailed as failed:
         return explain(failed, options.data)
-    if left := outdated(cluster):
+    left = outdated(cluster)
+    if left and cluster.differences():
         return fail(left[0])
     finish_upgrade(cluster, options)
+    for risk in left:
+        print(risk)
     return 0
 
 

@@ -6,7 +6,7 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import log_rotation, redundancy_checks, spare_standby
+from cluster import log_rotation, redundancy_checks, server_path, spare_standby
 from cluster.armazem import ArmazemTier, Migrate, binary
 from cluster.cockroach import CockroachTier
 from cluster.component import ComponentFailed, base_environment
@@ -115,6 +115,8 @@ class Cluster:
                     tier.check(of_tier)
             self._require_ports(stopped)
             self.settings.save()
+            if set(stopped) & set(self.tiers["sql"].components):
+                server_path.remember(self.settings.data)
             for wave in SERVERS:
                 self._start_wave(wave, wanted, notify)
             if any(part.name.startswith(("api-", "worker-")) and not part.running() for part in wanted):
@@ -248,6 +250,7 @@ class Cluster:
         outdated = self.outdated_servers()
         for part in outdated:
             self._await_redundancy(f"{part.name} keeps its old configuration, because no node is spare")
+            next(tier for tier in self.tiers.values() if part in tier.components).check([part])
             notify(part.name, "stopping")
             part.stop(say)
             self.start(part.name, notify=notify)
@@ -256,7 +259,7 @@ class Cluster:
 
     def _await_redundancy(self, otherwise):
         def problem():
-            return " ".join(str(risk) for risk in self.risks() if not risk.is_by_design) or None
+            return " ".join(str(risk) for risk in self.risks() if not risk.is_by_design or risk.cause == spare_standby.BUSY) or None
         try:
             until_well(problem, REDUNDANCY_SECONDS, every=1)
         except TimedOut as late:

@@ -110,16 +110,18 @@ class Component:
 
     def differences(self):
         """Names what a start would give the process, and the running one does not have."""
-        def arguments(command):
-            return [re.sub(self.incidental, "", word) for word in command[1:]]
+        def essence(*words):
+            return [configuration.with_real_paths(re.sub(self.incidental, "", word)) for word in words]
         pid = self.daemon.running()
         if not pid:
             return []
-        found = configuration.differing(self.files(), self.incidental)
-        if self.keeps_arguments and arguments(processes.command_of(pid)) != arguments(self.command()):
-            found.append("command line")
-        if present := processes.environment_of(pid):
-            found += [name for name, value in self.environment().items() if name != "PATH" and present.get(name) != value]
+        with configuration.cores_of(pid):
+            found = configuration.differing(self.files(), self.incidental)
+            if self.keeps_arguments and essence(*processes.command_of(pid)[1:]) != essence(*self.command()[1:]):
+                found.append("command line")
+            if present := processes.environment_of(pid):
+                found += [name for name, value in self.environment().items()
+                          if name != "PATH" and essence(present.get(name, "")) != essence(value)]
         return found + ["unfinished reload"] * self.unloaded.exists()
 
     def clear(self):
@@ -203,8 +205,12 @@ class Tier:
         """Sets up the cluster, users and databases, which need the running processes. Must be idempotent."""
 
     def differences(self):
-        """Returns {name: what is outdated}."""
+        """Returns {name: what is outdated} of all that a rolling restart renews."""
         return {part.name: what for part in self.components if (what := part.differences())}
+
+    def left_to_operator(self):
+        """Returns a Risk for what is outdated, and needs another remedy."""
+        return []
 
     def update(self):
         """Brings up to date what needs no restart of a component."""

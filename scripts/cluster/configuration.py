@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
+import os
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 # It has the names of what differs, for each component that is outdated.
@@ -12,8 +14,29 @@ Differences = dict[str, list[str]]
 WITH_COMMENTS = (".cfg", ".conf", ".config", ".sh", ".yaml", ".yml")
 
 
+def with_real_paths(text: str) -> str:
+    """The caller may have reached the data directory through a link, or with "..". Paths of URLs stay as they are."""
+
+    def real(path: re.Match[str]) -> str:
+        return os.path.realpath(path[0]) if os.path.isdir(path[1]) else path[0]
+
+    return re.sub(r"""(/[^\s"',;:/]+)/[^\s"',;:]+""", real, text)
+
+
+@contextlib.contextmanager
+def cores_of(pid: int) -> Iterator[None]:
+    """Numbers of threads follow the cores that a start may use. In the block, this thread has those of a process."""
+    own = os.sched_getaffinity(0)
+    with contextlib.suppress(OSError):
+        os.sched_setaffinity(0, os.sched_getaffinity(pid))
+    try:
+        yield
+    finally:
+        os.sched_setaffinity(0, own)
+
+
 def essence(file: Path, text: str, incidental: str) -> list[str]:
-    lines = re.sub(incidental, "", text).splitlines()
+    lines = with_real_paths(re.sub(incidental, "", text)).splitlines()
     if file.suffix not in WITH_COMMENTS:
         return lines
     return [line for line in lines if line.strip() and not line.lstrip().startswith(("#", "%"))]

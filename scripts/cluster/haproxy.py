@@ -107,8 +107,10 @@ class ReplaceableHAProxy(HAProxy):
 
     def predecessors(self):
         """Returns the pids of replaced processes that still have connections."""
-        own, arguments = self.daemon.running(), ["-db", "-f", str(self.home / "haproxy.cfg")]
-        return [stat.pid for stat in processes.all_stats() if stat.pid != own and processes.command_of(stat.pid)[1:4] == arguments]
+        def is_ours(words):
+            return len(words) > 3 and words[1:3] == ["-db", "-f"] and os.path.realpath(words[3]) == file
+        own, file = self.daemon.running(), os.path.realpath(self.home / "haproxy.cfg")
+        return [stat.pid for stat in processes.all_stats() if stat.pid != own and is_ours(processes.command_of(stat.pid))]
 
     def differences(self):
         return super().differences() + ["earlier process"] * bool(self.running() and self.predecessors())

@@ -17,6 +17,7 @@ from cluster.guard import calls, etcd_upkeep
 from cluster.guard import settings as shared_settings
 from cluster.ports import LOOPBACK
 from cluster.postgres import Postgres, PostgresTier
+from cluster.redundancy import Risk
 from cluster.waiting import TimedOut
 
 NODES = 3
@@ -167,19 +168,16 @@ class PatroniNode(Postgres):
         super().launch()
         self.launch_guard()
 
-    def differences(self):
+    def awaits_restart(self):
         """Some of Patroni's shared settings take effect only with a restart."""
-        found = super().differences()
-        if self.running() and not self.daemon.paused() and call(self.patroni_port, "GET", "/patroni")[1].get("pending_restart"):
-            found.append("settings that wait for a restart")
-        return found
+        return self.running() and not self.daemon.paused() and call(self.patroni_port, "GET", "/patroni")[1].get("pending_restart")
 
     def guard_options(self):
         return [f"--own-etcd={LOOPBACK}:{self.tier.etcd[self.number - 1].port}", *([f"--user={self.user}"] * self.drops_root())]
 
     def guard_command(self):
         code = hashlib.sha256(b"".join(file.read_bytes() for file in sorted(NODE_PROGRAM.with_name("guard").glob("*.py"))))
-        return [PYTHON, "-m", "cluster.guard", str(self.home / "patroni.yml"), f"--patroni-pid={self.daemon.identity().pid}",
+        return [PYTHON, "-m", "cluster.guard", str(self.home.resolve() / "patroni.yml"), f"--patroni-pid={self.daemon.identity().pid}",
                 f"--code={code.hexdigest()[:16]}", *self.guard_options()]
 
     def needs_new_guard(self):
@@ -300,7 +298,7 @@ class PatroniTier(PostgresTier):
             primary.wait(problem)
 
     def differences(self):
-        found = super().differences()
+        found = Tier.differences(self)
         found |= {node.guard.name: ["program" if node.guard.running() else "not running"]
                   for node in self.own_servers() if node.needs_new_guard()}
         if primary := self.own_servers() and self.primary():
@@ -308,6 +306,12 @@ class PatroniTier(PostgresTier):
             if patch := shared_settings.outdated(config, shared_settings.defaults_in(primary.patroni_yml())):
                 found["Patroni's shared settings"] = list(patch)
         return found
+
+    def left_to_operator(self):
+        """A lower max_connections needs a restart of the primary in its role, so a failover would never apply it."""
+        return [Risk("degraded", f"configuration of {node.name}", "some of Patroni's settings wait for a restart",
+                     f"Run patronictl -c {node.home / 'patroni.yml'} restart --pending armazem")
+                for node in self.own_servers() if node.awaits_restart()]
 
     def restart_order(self):
         """The primary comes last, so that it changes only once."""

@@ -7,7 +7,7 @@ import struct
 import subprocess
 from pathlib import Path
 
-from cluster import data_versions, server_path, templates
+from cluster import data_versions, redundancy, server_path, templates
 from cluster.component import Component, ComponentFailed, Tier, base_environment, program
 from cluster.ports import LOOPBACK
 from cluster.settings import write_private
@@ -169,6 +169,16 @@ class PostgresTier(Tier):
         ports = [through] if through else [part.port for part in self.components if isinstance(part, Postgres)]
         hosts = ",".join(f"{LOOPBACK}:{port}" for port in ports)
         return f"postgres://armazem:{self.settings.secret('postgres-armazem')}@{hosts}/{DATABASE}"
+
+    def differences(self):
+        return {}
+
+    def restart_order(self):
+        """A single server is never spare."""
+        return []
+
+    def left_to_operator(self):
+        return redundancy.of_configuration(super().differences, "Stop the cluster, and start it", "configuration of the store")
 
     def form(self):
         """Creates missing roles and the missing database, also after an interrupted start."""

@@ -114,7 +114,7 @@ def of_configuration(
         differences = compare()
     except (OSError, RuntimeError, ValueError, subprocess.TimeoutExpired) as error:
         return [Risk("unknown", subject, f"it cannot be compared: {error}", "Remove this cause, and ask again")]
-    cause = f"this release would write another for {configuration.describe(differences)}"
+    cause = f"it is outdated in {configuration.describe(differences)}"
     return [Risk("degraded", subject, cause, remedy)] if differences else []
 
 

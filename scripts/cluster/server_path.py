@@ -7,13 +7,16 @@ unless they are its settings.
 
 from __future__ import annotations
 
+import contextlib
 import os
 import shutil
 from pathlib import Path
 
 from cluster.component import base_environment
+from cluster.settings import write_private
 
 VARIABLE = "CLUSTER_SERVER_PATH"
+RECORD = "server-path"
 
 
 def closed_folder(path: Path) -> Path | None:
@@ -47,3 +50,13 @@ def candidates(*names: str) -> list[str]:
 def search_path() -> str:
     """PATH for servers that start further programs, as RabbitMQ starts Erlang."""
     return os.pathsep.join([*folders(), base_environment()["PATH"]])
+
+
+def remember(data: Path) -> None:
+    write_private(data / RECORD, os.pathsep.join(folders()))
+
+
+def recall(data: Path) -> None:
+    """The status and a rolling restart must mean the programs of the start, also where the variable is not set."""
+    with contextlib.suppress(FileNotFoundError):
+        os.environ.setdefault(VARIABLE, (data / RECORD).read_text())

@@ -3,6 +3,7 @@
 Everything of a cluster lies under one directory:
     cluster.json        ports and sizes, chosen at the first start
     unchecked           exists until the check of the first start has passed
+    server-path         CLUSTER_SERVER_PATH of the last start
     secrets/NAME        one password a file, random, mode 0600
     pids/NAME.pid       pid and start time of what runs
     logs/NAME.log       what the program says; NAME.log.1 has the part before

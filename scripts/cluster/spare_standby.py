@@ -18,6 +18,7 @@ from cluster.waiting import TimedOut, until
 WAIT_SECONDS = 60
 SPARE = """SELECT application_name FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = 'async'
            AND EXISTS (SELECT FROM pg_stat_replication WHERE sync_state = 'sync')"""
+BUSY = "its replay waits for a backup, so a failover takes longer"
 FAILURES = (RuntimeError, subprocess.TimeoutExpired, TimedOut)
 
 
@@ -44,8 +45,7 @@ def risks(nodes: Mapping[str, Server]) -> list[Risk]:
     for name, node in nodes.items():
         with contextlib.suppress(*FAILURES):
             if holds(node, has_session(BACKUP)):
-                cause = "its replay waits for a backup, so a failover takes longer"
-                found.append(Risk("degraded", name, cause, "This ends with the backup", is_by_design=True))
+                found.append(Risk("degraded", name, BUSY, "This ends with the backup", is_by_design=True))
     return found
 
 
@@ -91,7 +91,7 @@ def reserved(standby: Server, position: str) -> Iterator[None]:
         prepare(standby, position)
         yield
     except BaseException as error:
-        if not session.end() and isinstance(error, RuntimeError):
+        if (not session.end() or "conflict with recovery" in str(error)) and isinstance(error, RuntimeError):
             raise Unavailable("it has ended the dump, and its log says why") from None
         raise
     session.end()

@@ -31,7 +31,7 @@ def outdated(cluster):
     stop = cluster.settings.stop_command()
     start = stop.replace("./stop.sh", "./start.sh --cluster", 1)
     remedy = f"Run {start} --rolling-restart" if cluster.can_restart_rolling() else f"Run {stop} and {start}"
-    return redundancy.of_configuration(cluster.differences, remedy)
+    return redundancy.of_configuration(cluster.differences, remedy) + cluster.tiers["sql"].left_to_operator()
 
 
 def print_conditions(store: str) -> None:

@@ -54,8 +54,9 @@ def render(deployment, has_checks=True):
     {"postgres": _postgres, "patroni": _patroni, "cockroach": _cockroach}[deployment.choices.store](deployment)
     for name in "postgres-operator", "etcd":
         deployment.secret(name)  # Compose requires the files of all secrets
-    # With this copy, the status can tell that the containers were made from another file.
-    write_private(_config(deployment, "compose") / "compose.yaml", (ROOT / "deploy/compose.yaml").read_bytes())
+    # With these copies, the status can tell that the containers were made from other files.
+    for name in "compose.yaml", "compose.redis-port.yaml":
+        write_private(_config(deployment, "compose") / name, (ROOT / "deploy" / name).read_bytes())
     _own(deployment)
 
 

@@ -102,7 +102,7 @@ def test_a_full_primary_is_replaced(sql):
 
 def test_a_cluster_of_an_earlier_version_gets_the_setting_for_it(cluster, sql):
     for before, after in (30, 30), (None, 0):
-        change_settings(sql, primary_start_timeout=before)
+        change_settings(sql, armazem_defaults=None, primary_start_timeout=before)
 
         def seen():
             return call(sql.primary().patroni_port, "GET", "/config")[1].get("primary_start_timeout")

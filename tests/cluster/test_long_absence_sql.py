@@ -168,7 +168,9 @@ def test_the_standby_takes_over_although_much_of_the_log_was_not_sent(cluster, s
 
 
 def test_a_cluster_of_an_earlier_version_gets_the_new_settings(cluster, sql):
-    change_settings(sql, maximum_lag_on_failover=None, postgresql={"parameters": dict.fromkeys(SHORT_LOG)})
+    change_settings(
+        sql, armazem_defaults=None, maximum_lag_on_failover=None, postgresql={"parameters": dict.fromkeys(SHORT_LOG)}
+    )
     until(lambda: "maximum_lag_on_failover" not in settings_of(sql), 30, "Patroni to know the change")
     cluster.start("sql")
     template = (ROOT / "deploy/postgres/patroni.yml.in").read_text().replace("@", "")

@@ -94,6 +94,8 @@ def test_the_configuration_becomes_that_of_a_new_cluster(cluster: Cluster, tmp_p
     converged(load, view.front())
     assert "\nok: " in shell.succeeds(STATUS)
     assert [part.daemon.running() for part in cluster.select(["redis"])] == caches
+    (link := tmp_path / "link").symlink_to(cluster.settings.data)
+    assert Cluster.load(link).differences() == {}
 
     upgraded = configuration_of(cluster)
     cluster.stop()

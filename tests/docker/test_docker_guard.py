@@ -122,7 +122,9 @@ OF_POSTGRES = {"wal_keep_size": "512MB", "max_slot_wal_keep_size": "2GB"}
 
 
 def test_a_start_adds_new_settings_and_clears_a_full_etcd(stack):
-    configure(stack, **dict.fromkeys(OF_PATRONI), postgresql={"parameters": dict.fromkeys(OF_POSTGRES)})
+    configure(
+        stack, armazem_defaults=None, **dict.fromkeys(OF_PATRONI), postgresql={"parameters": dict.fromkeys(OF_POSTGRES)}
+    )
     member = ask(stack, "node.own_etcd.ask('maintenance/status', {})")["header"]["member_id"]
     for name in PATRONI:  # First, because their guards would clear the alarm.
         docker("kill", stack.running(name)[0]["id"])

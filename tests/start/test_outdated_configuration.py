@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import Cluster, templates
+from cluster import Cluster, status, templates
 from cluster.component import ComponentFailed
 from cluster.guard.settings import RECORD
 from cluster.guard.settings import outdated as outdated_settings
@@ -47,7 +47,7 @@ def test_servers_restart_only_while_one_is_spare(
     cluster.start("redis")
     nodes = cluster.select(["redis"])
     append(deploy / "redis/redis.conf.in", "# A comment changes nothing.")
-    assert cluster.differences() == {}
+    assert cluster.differences() == Cluster.load(cluster.settings.data / "../data").differences() == {}
     append(deploy / "redis/redis.conf.in", "slowlog-max-len 7")
     assert cluster.differences() == {node.name: ["redis.conf"] for node in nodes}
 
@@ -60,6 +60,14 @@ def test_servers_restart_only_while_one_is_spare(
     cluster.restart_outdated_servers(print)
     assert cluster.differences() == {}
     assert {node.call("CONFIG", "GET", "slowlog-max-len")[1] for node in nodes} == {"7"}
+
+
+def test_a_single_store_is_left_to_the_operator(cluster: Cluster, deploy: Path) -> None:
+    cluster.start("sql")
+    assert status.outdated(cluster) == []
+    append(deploy / "postgres/postgresql.conf.in", "work_mem = 7MB")
+    assert cluster.outdated_servers() == []
+    assert [risk.remedy for risk in status.outdated(cluster)] == ["Stop the cluster, and start it"]
 
 
 def test_a_proxy_that_refuses_its_configuration_runs_on_and_stays_outdated(cluster: Cluster, deploy: Path) -> None:
@@ -81,6 +89,7 @@ def test_patronis_defaults_follow_the_release_and_the_operators_values_stay() ->
     patch = outdated_settings(present | {RECORD: json.dumps(earlier)}, wanted)
     assert patch == {"loop_wait": 3, "dropped": None, "postgresql": {"a": 2, "c": 2}}
     assert outdated_settings(present, wanted) == {"postgresql": {"c": 2}}
+    assert outdated_settings({RECORD: json.dumps({"removed": True})}, {"removed": True}) == {}
 
 
 @pytest.mark.parametrize("store", sorted(STORES))
@@ -102,9 +111,9 @@ def test_a_container_is_outdated_until_it_has_started_again(tmp_path: Path, depl
     assert verdict() == ""
     append(deploy / "haproxy/haproxy.cfg.in", "  timeout http-keep-alive 7s")
     append(deploy / "compose.yaml", "x-new: 1")
-    assert "for compose (compose.yaml); haproxy (haproxy.cfg). Run ./stop.sh --docker" in verdict()
+    assert "in compose (compose.yaml); haproxy (haproxy.cfg). Run ./stop.sh --docker" in verdict()
     for _ in range(2):
         start()
-        assert "degraded: configuration: this release would write another for haproxy (haproxy.cfg)." in verdict()
+        assert "degraded: configuration: it is outdated in haproxy (haproxy.cfg)." in verdict()
     containers["haproxy"]["started"] = "Tuesday"
     assert verdict() == ""

@@ -1,7 +1,7 @@
 """Brings Patroni's shared settings to those of patroni.yml, which Patroni reads only when it founds a cluster.
 
 The settings also record the defaults that were last given. A value that differs from that record is the operator's,
-and stays.
+and stays. So does the absence of one.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ def changes(present: Values, earlier: Values, wanted: Values) -> Values:
         if isinstance(has, dict):
             if inner := changes(has, had or {}, wants or {}):
                 patch[name] = inner
-        elif has != wants and has in (None, had):
+        elif has != wants and has == had:
             patch[name] = wants
     return patch
 

@@ -29,7 +29,7 @@ def outdated_on(machine: Machine, host: Host) -> list[Risk]:
     if answer is None:
         return [Risk("unknown", subject, "its service gives no answer", "Run the status there")]
     # The service of a release before 0.4.0 answers every question with its table.
-    cause = "an earlier release has started its service, which cannot tell"
+    cause = "its service is from an earlier release, and cannot compare it"
     return [Risk("unknown", subject, cause, "Run the status there, or stop and start that machine", is_by_design=True)]
 
 

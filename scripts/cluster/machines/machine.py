@@ -71,7 +71,8 @@ class Machine(Cluster):
     def outdated(self) -> list[redundancy.Risk]:
         name = self.settings.host.name
         remedy = f"Run on {name}: armazem-cluster restart"
-        return redundancy.of_configuration(self.differences, remedy, f"configuration of {name}")
+        risks = redundancy.of_configuration(self.differences, remedy, f"configuration of {name}")
+        return risks + self.store.left_to_operator()
 
     def connect(self, seconds: float, say: Callable[[str], None]) -> None:
         """Starts the link, and learns from the others whether this machine founds, joins or returns."""
