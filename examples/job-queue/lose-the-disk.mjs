@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { Redis } from "ioredis";
+import { Queue } from "bullmq";
 import {
   acknowledged, awaitReceipts, customers, data, folder, killServer, orders, receipts, sent, startServer,
 } from "./shop.mjs";
@@ -13,19 +13,20 @@ const flags = ["--archive", archive, "--restore-if-empty"];
 mkdirSync(archive);
 startServer(...flags);
 
-// These marks show up to which moment the new server has the writes.
-const redis = new Redis(Number(process.env.REDIS_PORT), "127.0.0.1").on("error", () => {});
+// The progress of this job shows up to which moment the new server has the writes.
+const clock = new Queue("clock", receipts.opts).on("error", () => {});
+const mark = await clock.add("mark", {}, { jobId: "mark" });
 let isHalfDone = false;
 void awaitReceipts(orders / 2).then(() => (isHalfDone = true));
 const begunAt = Date.now();
-while (!isHalfDone) await Promise.all([redis.set("time", Date.now()), pause(10)]);
+while (!isHalfDone) await Promise.all([mark.updateProgress(Date.now()), pause(10)]);
 
 const lostAt = Date.now();
 await killServer();
 rmSync(data, { recursive: true });
 console.log(`the disk is lost after ${acknowledged.size} orders and ${sent.size} receipts`);
 startServer(...flags);
-const restoredAt = Number((await redis.get("time")) ?? begunAt);
+const restoredAt = Number((await clock.getJob("mark"))?.progress || begunAt);
 const forgotten = [...acknowledged.values()].filter((time) => restoredAt < time && time <= lostAt).length;
 console.log(`the new server lacks the last ${((lostAt - restoredAt) / 1000).toFixed(1)} s, with ${forgotten} orders`);
 
