@@ -28,7 +28,7 @@ HEALTHY_MIN = {"api": 2, "worker": 2, "cockroach": 3}
 
 @dataclass(frozen=True)
 class Risk:
-    state: str  # "degraded" or "unknown"
+    state: str  # It is "degraded", "unknown", or "note" if the loss is still survived.
     subject: str
     cause: str
     remedy: str
@@ -133,7 +133,7 @@ def report(ask: Callable[[], list[Risk]], health: Mapping[str, bool], outdated: 
     risks = sorted([*risks, *outdated, *of_components(health)], key=lambda risk: risk.state)
     for risk in risks:
         print(risk)
-    if not risks:
+    if all(risk.state == "note" for risk in risks):
         print("ok: store and queue survive the loss of one more node")
     if not all_healthy:
         return 1

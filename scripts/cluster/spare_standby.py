@@ -45,7 +45,7 @@ def risks(nodes: Mapping[str, Server]) -> list[Risk]:
     for name, node in nodes.items():
         with contextlib.suppress(*FAILURES):
             if holds(node, has_session(BACKUP)):
-                found.append(Risk("degraded", name, BUSY, "This ends with the backup", is_by_design=True))
+                found.append(Risk("note", name, BUSY, "This ends with the backup", is_by_design=True))
     return found
 
 

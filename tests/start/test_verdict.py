@@ -62,3 +62,9 @@ def test_a_single_store_is_degraded_by_choice(capsys: Capture) -> None:
 def test_the_last_api_is_no_spare(capsys: Capture) -> None:
     assert report(says("ok", 0), HEALTHY | {"api-2": False}) == 1
     assert capsys.readouterr().out == "degraded: api: 1 of 2 are healthy, so none is spare. Start api-2.\n"
+
+
+def test_a_note_leaves_the_verdict_ok(capsys: Capture) -> None:
+    note = redundancy.Risk("note", "postgres-2", "a backup runs", "", is_by_design=True)
+    assert redundancy.report(lambda: [note], HEALTHY) == 0
+    assert capsys.readouterr().out.startswith("note: postgres-2: a backup runs.\nok: ")

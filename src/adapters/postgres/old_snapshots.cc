@@ -10,7 +10,7 @@
 namespace armazem {
 namespace {
 
-// A busy queue commits so often within a minute or two. The alert ArmazemOldSnapshot has the same limit.
+// A busy queue makes this many commits in a minute or two. The alert ArmazemOldSnapshot has the same limit.
 constexpr std::uint64_t snapshot_age_transactions_max = 10'000;
 
 }  // namespace
