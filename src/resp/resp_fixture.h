@@ -120,6 +120,14 @@ class RespTest : public testing::Test {
   RespTest() {
     services_.broker = &broker_;
     services_.introspection = &introspection_;
+    take_turns_in(own_turns_);
+  }
+
+  // Turns belong to one thread. A test that runs its sessions on the loop passes the loop's turns.
+  void take_turns_in(Turns& turns) {
+    Turn& turn = client_.session.shares.turn();  // All sessions are one client, so they share it.
+    std::destroy_at(&turn);
+    std::construct_at(&turn, turns);
   }
 
   SystemTime time_;
@@ -136,6 +144,7 @@ class RespTest : public testing::Test {
   Introspection introspection_{loops_, lister_, time_, metrics_, {}};
   ScriptStore scripts_{transactor_};
   Access access_{nullptr, {}, time_};
+  Turns own_turns_;  // These are for the test's thread. Nothing runs their lines.
   Clients clients_{loops_};
   MemoryBudget budget_{{.bytes = budget_bytes}};  // Nothing waits for it.
   Services services_{transactor_, memory_.feed(),        lister_,      scripts_, access_, clients_, budget_,

@@ -51,6 +51,7 @@ class BrokerTest : public RespTest {
  protected:
   BrokerTest() {
     services_.broker = &scripted_broker_;
+    take_turns_in(loops_[0].turns());
     client_.session.outlet = &outlet_;
     on_loop([this] {
       const std::string_view name = "news";
