@@ -75,7 +75,7 @@ Task<void> GroupCommit::run() {
   std::chrono::nanoseconds work_time = options_.work_time_min;
   while (true) {
     const bool closing = closing_;  // asked first: nothing is submitted after it was set
-    const MonotonicTime now = time_.now();
+    MonotonicTime now = time_.now();
     const bool has_writes = writes.take(options_.batch_mutations_max, options_.batch_bytes_max, now, work_time);
     const bool has_transactions =
         transactions.take(options_.batch_mutations_max, options_.batch_bytes_max, now, work_time);
@@ -84,6 +84,7 @@ Task<void> GroupCommit::run() {
       co_await work_.wait();
       continue;
     }
+    now = time_.now();  // If this thread has stalled, its calls are newer than the first reading.
     batches_.add();
     mutations_.add(writes.items.size());
     const bool is_large = std::ranges::any_of(transactions.items, &Transaction::is_large) ||

@@ -82,6 +82,30 @@ TEST_F(BatcherTest, EveryWaiterGetsItsOwnOutcome) {
   EXPECT_EQ(writes_->wait(6).value(), applied(Effect::deleted, version(7, 7)));
 }
 
+// Its first reading is an hour old, as it is for a thread that stalls just after it.
+class StalledTime final : public TimeSource {
+ public:
+  [[nodiscard]] std::uint64_t wall_ms() const noexcept override { return 0; }
+  [[nodiscard]] MonotonicTime now() const noexcept override {
+    return was_read_.exchange(true) ? MonotonicClock::now() : MonotonicClock::now() - hour;
+  }
+
+ private:
+  mutable std::atomic<bool> was_read_{false};
+};
+
+TEST_F(BatcherTest, AStallBeforeAWriteArrivedDoesNotUseUpItsTime) {
+  const StalledTime stalled;
+  {
+    const Pause together(batch_thread_);
+    batcher_.emplace(applier_, batch_thread_, stalled, GroupCommitOptions());
+    writes_.emplace(*batcher_, executor_);
+    writes_->submit(put("k", "v", 1));
+  }
+  EXPECT_TRUE(writes_->wait(0).has_value());
+  batcher_->close();
+}
+
 // Another server must not take a lock early because its own clock is ahead.
 TEST_F(BatcherTest, TheClockOfTheStoreDecidesWhatHasExpired) {
   TestTime fast;
