@@ -37,6 +37,7 @@ OF_APIS = (
     *"inflight-bytes answer-bytes watch-heartbeat connections-per-address store-confirm-reads page-size".split(),
     "redis-pop-at-most-once",
     "redis-outage-as-restart",
+    "redis-proxy-hand-over",
     "length-metrics",
     PASSWORD_FILE,
 )
@@ -58,7 +59,13 @@ WITHOUT_EFFECT = {
 }
 KNOWN = {*ACCEPTED, *OWN_OPTIONS, *WITHOUT_EFFECT}
 FILES = ("keys", PASSWORD_FILE, "tls-certificate", "tls-key")
-FLAGS = ("without-keys", "redis-allow-flush", "redis-pop-at-most-once", "redis-outage-as-restart")
+FLAGS = (
+    "without-keys",
+    "redis-allow-flush",
+    "redis-pop-at-most-once",
+    "redis-outage-as-restart",
+    "redis-proxy-hand-over",
+)
 OPTIONS = ("listen", "keys", PASSWORD_FILE, "without-keys", "tls-certificate", "tls-key", "value-max")
 
 UNITS = {"": 1, "b": 1, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "kb": 10**3, "mb": 10**6, "gb": 10**9}

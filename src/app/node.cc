@@ -221,10 +221,15 @@ struct ServerNode {
 
   resp::ServerOptions redis_options() {
     const http::ServerOptions& same = settings.server;
-    return {certificate,          settings.slow_log.count() > 0 ? &slow_requests : nullptr,
-            same.trusted_proxies, same.header_timeout,
-            same.body_timeout,    same.idle_timeout,
-            same.write_timeout,   connections.places.client_max()};
+    return {certificate,
+            settings.slow_log.count() > 0 ? &slow_requests : nullptr,
+            same.trusted_proxies,
+            same.header_timeout,
+            same.body_timeout,
+            same.idle_timeout,
+            same.write_timeout,
+            connections.places.client_max(),
+            settings.redis_proxy_hand_over};
   }
 
   Result<void> listen_for_redis() {

@@ -60,6 +60,7 @@ struct Settings {
   bool redis_allow_flush = false;
   bool redis_pop_at_most_once = false;
   bool redis_outage_as_restart = false;
+  bool redis_proxy_hand_over = false;
   resp::TimeLimits script_time;
   MemoryOptions memory;
   std::vector<MeasuredKey> length_metrics;

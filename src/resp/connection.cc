@@ -426,8 +426,12 @@ std::uint64_t Connection::sent_position() const noexcept {
   return position_before_queue(socket_.descriptor(), SIOCOUTQNSD, out_.written());
 }
 
+bool Connection::proxy_reports_failures() const noexcept {
+  return options_.proxies_report_failures && proxy_line_.was_taken();
+}
+
 std::chrono::seconds Connection::delivery_grace() const noexcept {
-  return proxy_line_.was_taken() ? proxy_failure_max : hand_over_grace;
+  return proxy_reports_failures() ? proxy_failure_max : hand_over_grace;
 }
 
 // The system may have taken the whole answer, so the timeout of the output is not enough. After the grace, only answers
@@ -448,7 +452,7 @@ Task<void> Connection::end_deliveries() {
   const bool is_reset = was_reset_ || has_unread_reset(descriptor);
   const bool reset_acknowledges = is_reset && !is_retransmitting(descriptor);
   const bool proxy_has_failed =
-      is_reset && proxy_line_.was_taken() && deliveries_.has_any_since(MonotonicClock::now() - proxy_failure_min);
+      is_reset && proxy_reports_failures() && deliveries_.has_any_since(MonotonicClock::now() - proxy_failure_min);
   if (!proxy_has_failed) deliveries_.presume(reset_acknowledges ? sent_position() : arrived_position());
   if (deliveries_.empty()) co_return;
   deliveries_.give_back_all();

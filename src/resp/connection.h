@@ -71,6 +71,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   [[nodiscard]] std::uint64_t arrived_position() const noexcept;
   // The same for the bytes that have left this system.
   [[nodiscard]] std::uint64_t sent_position() const noexcept;
+  [[nodiscard]] bool proxy_reports_failures() const noexcept;
   [[nodiscard]] std::chrono::seconds delivery_grace() const noexcept;
   [[nodiscard]] bool is_delivery_overdue(MonotonicTime now) const noexcept;
   Task<void> end_deliveries();

@@ -160,37 +160,17 @@ def test_connections_are_spread_and_new_ones_avoid_a_dead_api(started: Started, 
         started.view.heal()
 
 
-def test_the_jobs_of_workers_that_vanish_return_and_no_others(started: Started, key: str) -> None:
-    jobs = [b"job %d" % number for number in range(10)]
-    with started.balanced() as redis, contextlib.ExitStack() as stack:
-        assert redis("RPUSH", key, "done", "done", "done") == 3
-        with started.balanced() as closing, started.balanced() as jedis:
-            busy = stack.enter_context(started.balanced())
-            assert [worker("BRPOP", key, 0)[1] for worker in (closing, jedis, busy)] == [b"done"] * 3
-            reset_at_close(jedis.socket)
-        workers = [stack.enter_context(started.balanced()) for _ in jobs]
-        for worker in workers:
-            worker.send(encode("BRPOP", key, 0))
-        until(lambda: sum(waiting_clients(started.view.api(number)) for number in (1, 2)) == 10, 20, "ten waiters")
-        for worker in workers:
-            drop_all_packets(worker.socket)
-        redis("RPUSH", key, *jobs)
-        until(lambda: redis("LLEN", key) == 0, 20, "the pops")
-        until(lambda: redis("LLEN", key) > 0, 60, "the first job to return")
-        busy.close()
-        assert sorted(redis("BRPOP", key, 10)[1] for _ in jobs) == jobs
-        assert redis("BRPOP", key, 2) == NULL_ARRAY
-
-
 def test_a_client_may_pause_within_an_answer(started: Started, key: str) -> None:
+    """The answer is more than the client's buffer takes, and fits into the buffers on its way."""
     value = os.urandom(1 << 20)
     with started.balanced() as redis:
         assert redis("SET", key, value) == "OK"
-        redis.send(encode("GET", key) * 8)
+        redis.send(encode("GET", key))
         end_of_connection = select.poll()
         end_of_connection.register(redis.socket, select.POLLRDHUP)
-        assert end_of_connection.poll(20_000) == []
-        assert [redis.read() == value for _ in range(8)] == [True] * 8
+        assert end_of_connection.poll(40_000) == []
+        assert redis.read() == value
+        assert redis("PING") == "PONG"
 
 
 def test_without_the_store_commands_wait_and_connections_stay(started: Started, key: str) -> None:
@@ -234,3 +214,35 @@ def test_the_port_is_turned_off_and_on_and_the_data_stays(started: Started, key:
     assert code == 0, text
     with started.balanced() as redis:
         assert redis("GET", key) == b"kept"
+
+
+@pytest.fixture
+def with_hand_over(started: Started, module_scratch: Path) -> None:
+    config = module_scratch / "cluster.toml"
+    config.write_text("redis-proxy-hand-over = true\n")
+    started.cluster.stop()
+    code, text = start(started.cluster.settings.data, "--config", config)
+    assert code == 0, text
+
+
+@pytest.mark.usefixtures("with_hand_over")
+def test_the_jobs_of_workers_that_vanish_return_and_no_others(started: Started, key: str) -> None:
+    jobs = [b"job %d" % number for number in range(10)]
+    with started.balanced() as redis, contextlib.ExitStack() as stack:
+        assert redis("RPUSH", key, "done", "done", "done") == 3
+        with started.balanced() as closing, started.balanced() as jedis:
+            busy = stack.enter_context(started.balanced())
+            assert [worker("BRPOP", key, 0)[1] for worker in (closing, jedis, busy)] == [b"done"] * 3
+            reset_at_close(jedis.socket)
+        workers = [stack.enter_context(started.balanced()) for _ in jobs]
+        for worker in workers:
+            worker.send(encode("BRPOP", key, 0))
+        until(lambda: sum(waiting_clients(started.view.api(number)) for number in (1, 2)) == 10, 20, "ten waiters")
+        for worker in workers:
+            drop_all_packets(worker.socket)
+        redis("RPUSH", key, *jobs)
+        until(lambda: redis("LLEN", key) == 0, 20, "the pops")
+        until(lambda: redis("LLEN", key) > 0, 60, "the first job to return")
+        busy.close()
+        assert sorted(redis("BRPOP", key, 10)[1] for _ in jobs) == jobs
+        assert redis("BRPOP", key, 2) == NULL_ARRAY

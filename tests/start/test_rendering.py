@@ -46,7 +46,7 @@ def test_compose_and_haproxy_agree_on_the_redis_port(tmp_path):
         compose = string.Template(file.read().replace(":-127.0.0.1}", "}")).substitute(variables)
     [inside] = re.findall(r'"127.0.0.1:7000:(\d+)"', compose)
     [of_apis] = re.findall(r'--redis-port, "(\d+)"', compose)
-    assert f"bind 0.0.0.0:{inside} tcp-ut 30s\n" in config.read_text()
+    assert f"bind 0.0.0.0:{inside}\n" in config.read_text()
     assert f" api:{of_apis} check port 8000 " in config.read_text()
     subprocess.run([program("haproxy", package="haproxy"), "-c", "-f", config], check=True, timeout=60)
 
