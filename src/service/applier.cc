@@ -1,5 +1,6 @@
 #include "service/applier.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace armazem {
@@ -18,13 +19,15 @@ Record record_of(const Mutation& mutation, Version version) {
 
 // The new cache entries: for each mutation that is now the record's state, that state. If a newer write overtook it,
 // that write updates the cache. If it had been applied earlier (a redelivery: perhaps its worker died before it
-// updated the cache), the record may have another stamp than this copy, so it only removes older entries.
-std::vector<CacheWrite> cache_writes(std::vector<CacheWrite> states, const std::vector<Outcome>& outcomes) {
+// updated the cache), and the record has another stamp than this copy, it only removes older entries. So does a
+// restore, whose client has chosen the version and can give it any value.
+std::vector<CacheWrite> cache_writes(std::vector<CacheWrite> states, const std::vector<Outcome>& outcomes,
+                                     bool has_restores) {
   std::size_t kept = 0;
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     const Outcome& outcome = outcomes[i];
     if (outcome.verdict != Verdict::applied) continue;
-    if (outcome.replayed) {
+    if (outcome.replayed && (has_restores || states[i].record.version != outcome.current)) {
       states[i].mode = CacheWrite::Mode::remove_older;
       states[i].record.version = outcome.current;
     } else if (outcome.version != outcome.current) {
@@ -53,10 +56,11 @@ Task<Result<BatchResult>> Applier::write_and_cache(Batch batch, ApplyGuard guard
   for (const Mutation& mutation : batch.mutations) {
     states.push_back({mutation.key, record_of(mutation, mutation.version), CacheWrite::Mode::put, since});
   }
+  const bool has_restores = std::ranges::any_of(batch.mutations, &Mutation::restores);
   batch.returns_records = true;
   Result<BatchResult> result = co_await store_.write(std::move(batch), guard, deadline);
   if (!result) co_return result;
-  std::vector<CacheWrite> writes = cache_writes(std::move(states), result->outcomes);
+  std::vector<CacheWrite> writes = cache_writes(std::move(states), result->outcomes, has_restores);
   for (auto& [key, record] : result->changed) {
     writes.push_back({std::move(key), std::move(record), CacheWrite::Mode::put, since});
   }

@@ -117,6 +117,23 @@ TEST_F(ApplierTest, AReplayLeavesWhatIsAsNewAsTheRecord) {
   EXPECT_EQ(cached("k")->value.bytes, "v");
 }
 
+// A failover has lost the answer to the commit. APIs that have not found the new primary yet depend on the cache.
+TEST_F(ApplierTest, AReplayOfTheRecordItselfKeepsItsKeyInTheCache) {
+  given({put("k", "new", 9)});
+  given_cached(put("k", "old", 1));
+  ASSERT_TRUE(apply({put("k", "new", 9)}).value()[0].replayed);
+  ASSERT_TRUE(cached("k").has_value());
+  EXPECT_EQ(cached("k")->value.bytes, "new");
+}
+
+TEST_F(ApplierTest, AReplayedRestoreDoesNotPutItsValue) {
+  given({put("k", "stored", 9)});
+  Mutation restore = put("k", "from an edited export", 9);
+  restore.restores = true;
+  ASSERT_TRUE(apply({restore}).value()[0].replayed);
+  EXPECT_FALSE(cached("k").has_value());
+}
+
 // The record stands under a later stamp of the same operation than the copy that comes now.
 TEST_F(ApplierTest, AReplayOfAnEarlierStampDoesNotPutItsOwnVersion) {
   given({put("k", "v", 9, 77)});
