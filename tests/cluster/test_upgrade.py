@@ -77,7 +77,7 @@ def test_the_configuration_becomes_that_of_a_new_cluster(cluster: Cluster, tmp_p
     shell, view = Shell(tmp_path, cluster.settings), ClusterView(cluster)
     make_own_settings(cluster)
     code, said = shell.run(STATUS)
-    assert code == 3 and re.search(r"\ndegraded: configuration: .*haproxy.cfg.*--rolling-restart", said), said
+    assert code == 3 and re.search(r"\ndegraded: configuration: .*the guard of.*--rolling-restart", said), said
     assert "\nok: " not in said
     assert "as before an upgrade. Dumping the primary" in shell.succeeds(guide("./start.sh --cluster --backup monday"))
     caches = [part.daemon.running() for part in cluster.select(["redis"])]
