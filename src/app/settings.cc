@@ -281,7 +281,7 @@ constexpr Setting table[] = {
      "never delivers one twice."},
     {"redis-proxy-hand-over", "false", "flag", for_serve, PUT { return put_flag(s.redis_proxy_hand_over, v); },
      "Return the element of a blocking pop that a trusted proxy cannot pass on. The cluster's HAProxy then ends every "
-     "connection whose client has taken no data for 30s. Your own needs 'tcp-ut 30s'."},
+     "connection whose client does not accept an answer for 30s. Your own needs 'tcp-ut 30s'."},
     {"redis-outage-as-restart", "false", "flag", for_serve, PUT { return put_flag(s.redis_outage_as_restart, v); },
      "When the store stays down beyond --store-timeout, act like a Redis that restarts: answer LOADING instead of "
      "TRYAGAIN, and close the connection if an outcome is unknown. Celery's workers then outlive an outage of any length."},
