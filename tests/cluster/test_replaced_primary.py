@@ -116,7 +116,7 @@ def test_a_primary_that_was_frozen_and_replaced_gives_no_old_data(cluster, sql, 
         until(has_reconnected, 60, "the API to reach the old primary again")
         for _ in range(3):
             assert statuses_of_reads(cut_off, key) == [503] * 4
-        assert client.request("GET", "/health/ready").status == 503
+        assert make_client(cut_off).request("GET", "/health/ready").status == 503
     finally:
         for pid in frozen_guard:
             processes.send(pid, signal.SIGCONT)
