@@ -16,6 +16,7 @@ import pytest
 import toolchains
 from endpoint import Endpoint
 from killing import kill_and_restart
+from support.resp import RespConnection
 from support.wait import until
 
 JOBS = int(os.environ.get("ARMAZEM_JOBS", "1200"))
@@ -128,6 +129,20 @@ def test_kill_9_of_a_server_without_a_disk_loses_jobs(start_server, tmp_path):
         application.order(range(5000, 5100))
         until(lambda: 5099 in application.done.counts(), SILENCE_SECONDS, "the last job is done")
         assert min(application.missing()) < 5000
+
+
+def test_celery_through_the_loss_of_some_connections(start_server, tmp_path, capsys):
+    """Behind a proxy, the death of one API breaks only the connections that it had."""
+    server = start_server("--redis-port", "0")
+
+    def cut(kind: str) -> None:
+        with RespConnection(server.redis_address) as redis:
+            assert isinstance(redis("CLIENT", "KILL", "TYPE", kind), int)
+
+    with contextlib.ExitStack() as stack:
+        application = Application("celery", Endpoint(*server.redis_address), tmp_path, stack)
+        work_through(application, [lambda: cut("pubsub"), lambda: cut("normal")])
+        assert_all_are_done(application, "broken subscriptions, then other connections", capsys)
 
 
 @pytest.mark.parametrize("library", LIBRARIES)

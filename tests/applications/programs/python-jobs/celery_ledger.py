@@ -13,7 +13,8 @@ app = Celery(broker=URL)
 app.conf.update(
     task_default_queue=NAME,
     task_acks_late=True,
-    # With `retry_on_timeout`, a worker hangs when the subscription for remote control breaks. So it does on Valkey.
+    # With `retry_on_timeout`, a worker hangs when a subscription breaks, also on Redis. It subscribes for remote
+    # control and for gossip.
     worker_enable_remote_control=False,
     broker_transport_options={
         "retry_on_timeout": True,  # It also repeats a command whose connection breaks.
@@ -48,7 +49,7 @@ def add(number):
 
 if __name__ == "__main__":
     if sys.argv[1] == "work":
-        app.worker_main(["worker", "--pool=solo"])
+        app.worker_main(["worker", "--pool=solo", "--without-gossip"])
     else:
         for line in sys.stdin:
             add(int(line))
