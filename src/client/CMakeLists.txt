@@ -2,3 +2,8 @@
 armazem_layer(client
   SOURCES http_client.cc
   USES armazem_http_protocol armazem_server)
+
+armazem_test(client_test
+  LABEL unit
+  SOURCES http_client_test.cc
+  USES armazem_client)

@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <cstring>
 #include <limits>
+#include <system_error>
 #include <utility>
 
 #include "async/scope.h"
@@ -278,26 +279,27 @@ Error HttpClient::lost(int error) {
 }
 
 Result<void> run_with_server(Endpoint& endpoint, const TimeSource& time, const ServerWork& work) {
-  io::LoopGroup loops("client", 1);
+  Result<std::vector<io::SocketAddress>> addresses = io::resolve_blocking(endpoint.name);
+  if (!addresses) return fail(std::move(addresses.error()));
+  endpoint.addresses = std::move(*addresses);
+  std::optional<io::LoopGroup> loops;
+  try {
+    loops.emplace("client", 1);
+  } catch (const std::system_error& shortage) {
+    return fail(ErrorCode::unavailable, shortage.what());
+  }
+  io::IoLoop& loop = (*loops)[0];
   Result<void> done;
   // NOLINTNEXTLINE(cppcoreguidelines-avoid-capturing-lambda-coroutines): it outlives its run
   const auto run = [&]() -> Task<void> {
-    io::Resolver resolver;
-    auto addresses = co_await resolver.resolve(endpoint.name);
-    if (!addresses) {
-      done = fail(std::move(addresses.error()));
-      co_return;
-    }
-    endpoint.addresses = std::move(*addresses);
-    co_await resume_on(loops[0]);
     Sweeper sweeper(time);
-    TaskScope sweeping(loops[0]);
+    TaskScope sweeping(loop);
     sweeping.spawn(sweeper.run());
-    done = co_await work(loops[0], sweeper);
+    done = co_await work(loop, sweeper);
     sweeper.finish();
     co_await sweeping.join();
   };
-  io::run_to_end(loops[0], run());
+  io::run_to_end(loop, run());
   return done;
 }
 

@@ -4,6 +4,8 @@
 #include <sys/eventfd.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <system_error>
 #include <utility>
 
 #include "async/scope.h"
@@ -17,10 +19,11 @@ thread_local IoLoop* loop_of_this_thread = nullptr;
 }  // namespace
 
 IoLoop::IoLoop() : epoll_(::epoll_create1(EPOLL_CLOEXEC)), wake_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-  ARMAZEM_ASSERT(epoll_.is_open() && wake_.is_open());
   epoll_event event{};
   event.events = EPOLLIN | EPOLLET;  // data.ptr stays null: the mark of a wake-up
-  ARMAZEM_ASSERT(::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, wake_.get(), &event) == 0);
+  if (!epoll_.is_open() || !wake_.is_open() || ::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, wake_.get(), &event) != 0) {
+    throw std::system_error(errno, std::generic_category(), "cannot make an event loop");
+  }
 }
 
 void IoLoop::run() {

@@ -110,7 +110,8 @@ class IoLoop final : public Executor {
 // Thread rule: constructed and destroyed on one thread that is none of the loops; the rest from any thread.
 class LoopGroup {
  public:
-  // Threads are named NAME-0, NAME-1, … (15 bytes at most).
+  // Threads are named NAME-0, NAME-1, … (15 bytes at most). Throws std::system_error if the system gives no descriptor
+  // or no thread. That ends a start, but a running server must catch it.
   LoopGroup(const std::string& name, std::size_t count);
   // Everything that runs on the loops must have ended, or must end without help from outside.
   ~LoopGroup();
