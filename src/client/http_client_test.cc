@@ -16,6 +16,9 @@ Result<void> run_nothing_with(Endpoint& endpoint) {
 
 // A server makes this call for its checks of redundancy, and must outlive the shortage.
 TEST(RunWithServer, FailsWhileTheProcessHasNoFreeDescriptor) {
+#ifdef __SANITIZE_ADDRESS__
+  GTEST_SKIP() << "the sanitizer needs free descriptors for its own checks";
+#endif
   Endpoint endpoint = endpoint_of("127.0.0.1", "").value();
   ASSERT_TRUE(run_nothing_with(endpoint).has_value());
 
