@@ -214,7 +214,8 @@ sanitized_http=(tests/http/test_{smuggling,chunked,bad_bodies,connection,slow_cl
 export TSAN_OPTIONS="halt_on_error=1 suppressions=$PWD/tests/tsan.supp" ASAN_OPTIONS="detect_leaks=1" UBSAN_OPTIONS="print_stacktrace=1"
 sanitized() {  # sanitized PRESET CTEST_OPTION…
   packages build test sanitizers; build "$1"
-  ARMAZEM_SLOW=1 ARMAZEM_PROPERTY_SEQUENCES=2000 ctests "$@"  # a history takes 50 times as long here
+  # A history or a simulated month takes 50 times as long here.
+  ARMAZEM_SLOW=1 ARMAZEM_PROPERTY_SEQUENCES=2000 ARMAZEM_ARCHIVE_SEEDS=1 ctests "$@"
   ARMAZEM_SLOW=1 pytests "HTTP contract ($1)" "$1" "${sanitized_http[@]}" "${side_by_side[@]}"
 }
 sanitized_units() { packages sanitizers; configure asan; compile asan unit_tests fuzz_targets; ctests asan -L 'unit|corpus'; }
