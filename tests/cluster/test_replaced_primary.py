@@ -67,8 +67,10 @@ def test_reads_go_on_without_standbys_unless_each_must_be_confirmed(cluster, sql
     leased, confirming = api_of(primary), api_of(primary, "--store-confirm-reads")
     assert statuses_of_reads(confirming, "warm") == [200, 200, 412, 200]
     stop_standbys(cluster, sql)
-    assert statuses_of_reads(confirming, "warm") == [503] * 4
+    # A condition needs a write connection. It gets none once a commit hangs, as the APIs' housekeeping will.
     assert statuses_of_reads(leased, "warm") == [200, 200, 412, 200]
+    assert statuses_of_reads(confirming, "warm") == [503] * 4
+    assert make_client(leased).get("warm").status == 200
 
     primary.guard.kill()
     client = make_client(leased)
