@@ -20,6 +20,7 @@ class Stat:
     session: int
     started: int
     cpu_ticks: int  # including those of children that have ended
+    threads: int = 1
 
 
 def stat_of(pid):
@@ -30,7 +31,8 @@ def stat_of(pid):
         return None
     # The command name (field 2) may hold blanks and parentheses: the fields begin behind the last one.
     fields = text[text.rindex(")") + 2:].split()
-    return Stat(int(pid), fields[0], int(fields[1]), int(fields[3]), int(fields[19]), sum(map(int, fields[11:15])))
+    cpu_ticks = sum(map(int, fields[11:15]))
+    return Stat(int(pid), fields[0], int(fields[1]), int(fields[3]), int(fields[19]), cpu_ticks, int(fields[17]))
 
 
 def command_of(pid):
@@ -47,8 +49,9 @@ def all_stats():
 
 
 def is_dead(stat):
-    """A zombie has already ended; only its parent has not reaped it."""
-    return stat is None or stat.state in "ZX"
+    """A zombie has already ended; only its parent has not reaped it. But the state is that of the main thread, and the
+    process keeps its ports until its other threads have ended, too."""
+    return stat is None or (stat.state in "ZX" and stat.threads <= 1)
 
 
 def family_of(identity):
