@@ -131,7 +131,7 @@ def test_a_script_can_copy_the_largest_value(redis: RespConnection, key: str) ->
 
 
 def test_over_a_limit_the_whole_transaction_is_dropped(redis: RespConnection, key: str) -> None:
-    answers = redis.pipeline([("MULTI",), ("SET", key, "1"), ("EVAL", "return ('x'):rep(2^30)", 0), ("EXEC",)])
+    answers = redis.pipeline([("MULTI",), ("SET", key, "1"), ("EVAL", "while true do end", 0), ("EXEC",)])
     assert_error(answers[-1], "EXECABORT", "the script exceeded its limit")
     assert redis("GET", key) == NULL
 
