@@ -14,9 +14,9 @@ CHOICES = [("SELECT", 3), ("CLIENT", "SETNAME", "chosen"), ("CLIENT", "SETINFO",
 
 
 def test_a_discarded_exec_leaves_the_connection_as_it_was(redis: RespConnection, key: str) -> None:
-    too_large = ("EVAL", "return ('x'):rep(2^30)", 0)
+    endless = ("EVAL", "while true do end", 0)
     before = client_info(redis)
-    *_, discarded, written = redis.pipeline([("MULTI",), *CHOICES, too_large, ("EXEC",), ("SET", key, "1")])
+    *_, discarded, written = redis.pipeline([("MULTI",), *CHOICES, endless, ("EXEC",), ("SET", key, "1")])
     assert_error(discarded, "EXECABORT")
     assert (written, client_info(redis)) == ("OK", before)
     assert redis.pipeline([("SELECT", 0), ("GET", key)]) == ["OK", b"1"]

@@ -63,7 +63,7 @@ def test_a_flushdb_that_does_not_run_deletes_nothing(empty: RespConnection) -> N
     empty.pipeline([("MULTI",), ("FLUSHDB",), ("DISCARD",), ("WATCH", "a"), ("SET", "a", 1)])
     assert transaction(empty, ("FLUSHDB",)) == NULL_ARRAY
     assert_error(transaction(empty, ("FLUSHDB", "now"))[0], "ERR syntax error")
-    assert_error(transaction(empty, ("FLUSHDB",), ("EVAL", "return ('x'):rep(2^30)", 0)), "EXECABORT")
+    assert_error(transaction(empty, ("FLUSHDB",), ("EVAL", "while true do end", 0)), "EXECABORT")
     assert empty("DBSIZE") == 1
 
 
