@@ -405,11 +405,6 @@ OF_F91DFDF = [
         cases=["math.max", "math.min", "string.char", "string.format", "bit.bor"],
     ),
     LeftOut(
-        "resp/test_script_limits.py::test_over_a_limit_the_whole_transaction_is_dropped",
-        Reason.LIFTED_LIMIT,
-        "the refusal of a string of 1 GiB, which the memory budget may allow",
-    ),
-    LeftOut(
         "resp/test_script_limits.py::test_the_error_names_the_other_limits",
         Reason.LIFTED_LIMIT,
         "128 MiB for a script, and 4 MiB for a string",

@@ -37,6 +37,7 @@ WITH_SMALL_LIMITS = [
     "resp/test_pubsub.py::test_a_large_message_arrives_whole",
     "resp/test_script_errors.py::test_a_command_that_exceeds_a_limit",
     "resp/test_script_limits.py::test_a_value_that_ends_a_script_drops_its_writes",
+    "resp/test_script_limits.py::test_over_a_limit_the_whole_transaction_is_dropped",
     "resp/test_stream_commands.py::test_entries_and_names_have_limits",
     "resp/test_stream_commands.py::test_only_a_consumer_with_very_many_pending_entries_needs_a_permission_to_be_deleted",
 ]
