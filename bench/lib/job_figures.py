@@ -4,6 +4,7 @@ import itertools
 import os
 import time
 from collections.abc import Callable
+from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -173,12 +174,19 @@ def messages(setup: Setup) -> str:
 
 def cluster(setup: Setup) -> str:
     jobs = setup.cluster_jobs
-    with own_postgres(setup.processes) as url:
-        apis, rows = [setup.armazem("--store", url) for _ in range(2)], []
+    with ExitStack() as databases:
+
+        def two_apis(program: Path) -> list[RedisServer]:
+            url = databases.enter_context(own_postgres(setup.processes))
+            return [replace(setup, program=program).armazem("--store", url) for _ in range(2)]
+
+        apis, rows = two_apis(setup.program), []
+        columns = {"one API process": apis[:1], "two API processes": apis}
+        columns |= {f"two of {one.parent.name}": two_apis(one) for one in setup.before}
         for library, (verb, participle) in itertools.product(("BullMQ", "asynq"), VERBS.items()):
             entrants = [
-                job_libraries.contestant(setup.processes, f"{count} API", apis[:count], library, verb, jobs)
-                for count in (1, 2)
+                job_libraries.contestant(setup.processes, name, servers, library, verb, jobs)
+                for name, servers in columns.items()
             ]
             results = rounds.run(entrants, setup.rounds).values()
             rows.append([f"{library}, jobs {participle}", *(f"{one['per_second']['median']:,.0f}" for one in results)])
@@ -188,7 +196,7 @@ def cluster(setup: Setup) -> str:
         [
             f"{jobs:,} jobs of 200 bytes in one queue. Each API process has one client, with 50 jobs at once. "
             f"PostgreSQL has no standby. Medians of {setup.rounds} rounds.",
-            markdown(["per second", "one API process", "two API processes"], rows),
+            markdown(["per second", *columns], rows),
             markdown(
                 ["from RPUSH to the answer of a waiting BLPOP", "median", "p99"],
                 [[f"at {name} API process", *milliseconds(one)] for name, one in waits.items()],
