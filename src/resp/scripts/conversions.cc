@@ -14,6 +14,8 @@ namespace {
 constexpr int answer_depth_max = 64;
 constexpr int answer_part_slots = 4;
 constexpr std::size_t value_work = 64;
+// A command that does much work looks at the time itself.
+constexpr std::size_t command_steps = StepMeter::steps_between_looks / 16;
 
 void push_answer_part(lua_State* lua, std::string_view& rest);
 
@@ -151,7 +153,7 @@ void reply_with_value(lua_State* lua, Call& call, int depth) {
 }  // namespace
 
 void push_answer(lua_State* lua, std::string_view& rest) {
-  look_at_limits(lua);  // To Lua, the command was one instruction.
+  StepMeter(lua).count(command_steps);  // To Lua, the command was one instruction.
   push_answer_part(lua, rest);
 }
 

@@ -131,8 +131,9 @@ void run_command(lua_State* lua, Reply& reply) {
     } else if (type != LUA_TSTRING) {
       return reply.error("ERR Lua redis lib command arguments must be strings or integers");
     }
-    texts.push_back(lua_text(lua, i));
-    bytes += texts.back().size();
+    const std::string_view text = lua_text(lua, i);
+    texts.emplace_back(text.data(), text.size());  // A copy of the view would stall the processor.
+    bytes += text.size();
   }
   if (texts.empty()) return reply.error("ERR Please specify at least one argument for this redis lib call");
   // One string can be thousands of arguments, and a command may copy them all before it looks at a limit.
