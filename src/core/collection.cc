@@ -25,7 +25,7 @@ char* write_text(char* out, std::string_view text) noexcept {
   std::size_t size = text.size();
   for (; size >= 0x80; size >>= 7U) *out++ = static_cast<char>(size | 0x80U);
   *out++ = static_cast<char>(size);
-  return std::ranges::copy(text, out).out;
+  return out + text.copy(out, text.size());
 }
 
 }  // namespace
@@ -75,7 +75,7 @@ Value encode_collection(std::span<const CollectionMember> members, Shape shape) 
   for (const CollectionMember& member : members) {
     out = write_text(out, member.name);
     if (has_values(shape)) out = write_text(out, member.value);
-    if (shape == Shape::sorted_set) out = std::ranges::copy(member.value, out).out;
+    if (shape == Shape::sorted_set) out += member.value.copy(out, member.value.size());
   }
   value.bytes.resize(static_cast<std::size_t>(out - value.bytes.data()));
   return value;

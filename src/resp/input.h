@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstring>
 #include <span>
 #include <string>
 #include <string_view>
@@ -40,7 +41,7 @@ class Input {
       unread().copy(other.data(), capacity);
       data_.swap(other);
     } else if (begin_ > 0) {
-      std::ranges::copy(unread(), data_.begin());
+      std::memmove(data_.data(), data_.data() + begin_, end_ - begin_);
     }
     end_ -= begin_;
     begin_ = 0;

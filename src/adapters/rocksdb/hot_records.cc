@@ -117,11 +117,11 @@ void HotRecords::Ring::put(std::string_view key, std::uint32_t tag, std::optiona
     remember(place);
     entry = entry_at(place);
     head = {static_cast<std::uint16_t>(key.size()), 0, static_cast<std::uint16_t>(room)};
-    std::ranges::copy(key, entry + sizeof head);
+    key.copy(entry + sizeof head, key.size());
   }
   head.stored_size = static_cast<std::uint16_t>(stored->size());
   std::memcpy(entry, &head, sizeof head);
-  std::ranges::copy(*stored, entry + sizeof head + key.size());
+  stored->copy(entry + sizeof head + key.size(), stored->size());
 }
 
 void HotRecords::Ring::prefetch_bucket(std::uint32_t tag) const noexcept {

@@ -116,7 +116,7 @@ void Request::assign(Arguments arguments) {
   char* next = bytes_.get();
   for (const std::string_view argument : arguments) {
     arguments_.emplace_back(next, argument.size());
-    next = std::ranges::copy(argument, next).out;
+    next += argument.copy(next, argument.size());
   }
 }
 
