@@ -57,5 +57,21 @@ TEST_F(RocksdbTombstones, AnIdleStoreRemovesOnlyThoseBeforeTheHorizon) {
   EXPECT_EQ(bytes(*store_, "written again"), "v");
 }
 
+// Each flush of a draining queue is mostly deletes, and spans the whole backlog.
+TEST_F(RocksdbTombstones, ATableOfDeletedRecordsStartsNoCompactionButOneOfTheIndexDoes) {
+  store_.reset();
+  const auto engine = rocks::Engine::open(options_, rocks::OpenMode::again, nullptr).value();
+  const auto starts_compaction = [&](rocks::FamilyIndex family) {
+    rocksdb::ColumnFamilyHandle* const handle = engine->families[family];
+    rocksdb::WriteBatch batch;
+    for (int job = 0; job < 2'000; ++job) batch.Delete(handle, "job:" + std::to_string(job));
+    EXPECT_TRUE(engine->db->SetOptions(handle, {{"disable_auto_compactions", "true"}}).ok());
+    EXPECT_TRUE(engine->write(batch).ok() && engine->db->Flush({}, handle).ok());
+    return engine->property(family, rocksdb::DB::Properties::kCompactionPending) != 0;
+  };
+  EXPECT_FALSE(starts_compaction(rocks::records_at));
+  EXPECT_TRUE(starts_compaction(rocks::purge_at));
+}
+
 }  // namespace
 }  // namespace armazem::test

@@ -143,16 +143,16 @@ std::vector<rocksdb::ColumnFamilyDescriptor> all_families(const RocksdbOptions& 
   table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
   table.format_version = 5;
   const rocksdb::ColumnFamilyOptions plain = family_options(options, table);
-  // A table of which much is deleted is compacted at once. Otherwise every purge would step over what earlier ones
-  // removed, and purged records would stay on the disk for a long time.
+  rocksdb::ColumnFamilyOptions records = plain;
+  records.memtable_factory = hash_memtables();
+  // A table of which much is deleted is compacted at once, or every purge would step over what earlier ones removed.
+  // Records are left to the reclaimer: each flush of a draining queue would be pushed through all levels.
   constexpr std::size_t window = 1024;
   constexpr std::size_t deletions_in_window = 512;
-  rocksdb::ColumnFamilyOptions purge = plain;
+  rocksdb::ColumnFamilyOptions purge = records;
   purge.table_properties_collector_factories.push_back(
       rocksdb::NewCompactOnDeletionCollectorFactory(window, deletions_in_window));
-  purge.memtable_factory = hash_memtables();
-  const rocksdb::ColumnFamilyOptions records = purge;
-  rocksdb::ColumnFamilyOptions tombstones = records;
+  rocksdb::ColumnFamilyOptions tombstones = purge;
   tombstones.compaction_filter = &filter;
   return {{rocksdb::kDefaultColumnFamilyName, plain},   {"records", records},       {"purge", purge},
           {"changes", changes_options(options, table)}, {"tombstones", tombstones}, {"meta", plain}};
