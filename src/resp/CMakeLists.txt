@@ -30,6 +30,7 @@ armazem_layer(resp
     commands/subcommands.cc
     commands/subsequences.cc
     connection.cc
+    connection_deliveries.cc
     execution/blocking_runner.cc
     execution/cost_meter.cc
     execution/planner.cc

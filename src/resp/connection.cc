@@ -1,10 +1,8 @@
 #include "resp/connection.h"
 
-#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -42,7 +40,6 @@ constexpr std::chrono::seconds client_timeout_min{1};  // This is the default of
 constexpr std::chrono::milliseconds half_close_delay_max{50};
 constexpr std::chrono::seconds half_closed_wait_max{10};
 constexpr std::chrono::seconds idle_before_shrinking{1};
-constexpr std::chrono::milliseconds acknowledgement_poll{10};
 
 // Idle connections stay open, so the system must find those whose client is gone. The probes also keep a NAT from
 // forgetting a worker that waits; some do that after four minutes.
@@ -52,31 +49,6 @@ void tune_socket(int descriptor) noexcept {
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   ::setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, &idle_seconds, sizeof idle_seconds);
-}
-
-bool has_unread_reset(int descriptor) noexcept {
-  int error = 0;
-  socklen_t size = sizeof error;
-  return ::getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &error, &size) == 0 && error == ECONNRESET;
-}
-
-bool is_retransmitting(int descriptor) noexcept {
-  tcp_info info{};
-  socklen_t size = sizeof info;
-  return ::getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 || info.tcpi_retransmits > 0;
-}
-
-// `queue` is the ioctl that counts the bytes to leave out. With TLS it counts more than they were before encryption.
-std::uint64_t position_before_queue(int descriptor, unsigned long queue, std::uint64_t written) noexcept {
-  int queued = 0;
-  if (::ioctl(descriptor, queue, &queued) != 0) return 0;  // NOLINT(cppcoreguidelines-pro-type-vararg)
-  return written - std::min(written, static_cast<std::uint64_t>(queued));
-}
-
-// The system then drops what it has not delivered yet.
-void reset_at_close(int descriptor) noexcept {
-  const ::linger none{.l_onoff = 1, .l_linger = 0};
-  ::setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &none, sizeof none);
 }
 
 bool may_wait(const Run& run) noexcept {
@@ -416,48 +388,6 @@ void Connection::end_after_answers() {
 void Connection::on_drained() {
   if (reading_ || blocking_runner_.is_asleep()) session_.shares.hold_unsent(0);
   if (reading_ && ending_) socket_.cancel();
-}
-
-std::uint64_t Connection::arrived_position() const noexcept {
-  return position_before_queue(socket_.descriptor(), SIOCOUTQ, out_.written());
-}
-
-std::uint64_t Connection::sent_position() const noexcept {
-  return position_before_queue(socket_.descriptor(), SIOCOUTQNSD, out_.written());
-}
-
-bool Connection::proxy_reports_failures() const noexcept {
-  return options_.proxies_report_failures && proxy_line_.was_taken();
-}
-
-std::chrono::seconds Connection::delivery_grace() const noexcept {
-  return proxy_reports_failures() ? proxy_failure_max : hand_over_grace;
-}
-
-// The system may have taken the whole answer, so the timeout of the output is not enough. After the grace, only answers
-// that have not arrived are open.
-bool Connection::is_delivery_overdue(MonotonicTime now) const noexcept {
-  const MonotonicTime since = now - std::max<std::chrono::milliseconds>(options_.write_timeout, delivery_grace());
-  return session_.activity.last_input <= since && deliveries_.has_any_since(since);
-}
-
-// Jedis ends every connection with a reset, which can come before the delayed acknowledgement. So after a reset, all
-// that was sent counts as arrived, unless the acknowledgement was already overdue.
-Task<void> Connection::end_deliveries() {
-  const MonotonicTime end = MonotonicClock::now() + linger_timeout;
-  while (!lost_ && !socket_.hung_up() && arrived_position() < out_.written() && MonotonicClock::now() < end) {
-    co_await sleep_until(MonotonicClock::now() + acknowledgement_poll);
-  }
-  const int descriptor = socket_.descriptor();
-  const bool is_reset = was_reset_ || has_unread_reset(descriptor);
-  const bool reset_acknowledges = is_reset && !is_retransmitting(descriptor);
-  const bool proxy_has_failed =
-      is_reset && proxy_reports_failures() && deliveries_.has_any_since(MonotonicClock::now() - proxy_failure_min);
-  if (!proxy_has_failed) deliveries_.presume(reset_acknowledges ? sent_position() : arrived_position());
-  if (deliveries_.empty()) co_return;
-  deliveries_.give_back_all();
-  reset_at_close(descriptor);
-  lost_ = true;
 }
 
 // Lets the client read the last answer: closing at once while it still sends would reset the connection and drop it.
