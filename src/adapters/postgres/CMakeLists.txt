@@ -6,6 +6,7 @@ armazem_layer(postgres
     examination.cc
     feed_cursor.cc
     fetched_rows.cc
+    locked_keys.cc
     old_snapshots.cc
     pool.cc
     postgres_feed.cc
@@ -18,6 +19,7 @@ armazem_layer(postgres
     row_hints.cc
     row_writes.cc
     scan_rows.cc
+    slot_rows.cc
     snapshots.cc
     standby_names.cc
     sweep_step.cc

@@ -28,6 +28,7 @@
 #include <vector>
 
 #include "adapters/common/store_rules.h"
+#include "adapters/postgres/locked_keys.h"
 #include "adapters/postgres/row_hints.h"
 #include "async/semaphore.h"
 #include "core/mutex.h"
@@ -74,19 +75,6 @@ struct PgTarget {
 
 class PgPool;
 class PostgresFeed;
-
-// Keys that were found locked a moment ago. The next batches need not wait for them again.
-class LockedKeys {
- public:
-  void note(const Key& key, bool locked);
-  // Moves the items with these keys to the front of `order`, and returns how many there are.
-  std::size_t bring_forward(std::vector<std::uint32_t>& order, const Batch& batch);
-
- private:
-  std::atomic<bool> any_{false};  // so that a batch hardly ever takes the mutex
-  Mutex mutex_;
-  std::map<std::string, MonotonicTime> until_ GUARDED_BY(mutex_);
-};
 
 class PostgresStore final : public Store, public ChangeLog {
  public:

@@ -23,6 +23,7 @@
 #include "adapters/postgres/pool.h"
 #include "adapters/postgres/postgres_feed.h"
 #include "adapters/postgres/row_writes.h"
+#include "adapters/postgres/slot_rows.h"
 
 namespace armazem {
 namespace {
@@ -32,8 +33,6 @@ constexpr int write_attempts_max = 100;
 constexpr std::chrono::milliseconds retry_pause_min{1};
 constexpr std::chrono::milliseconds retry_pause_max{200};
 constexpr std::chrono::seconds unhealthy_after_disk_full{5};
-constexpr std::chrono::seconds locked_for{5};  // after which a batch waits for the lock again
-constexpr std::size_t locked_keys_max = 10'000;
 // After this many passes, the transactions from the first miss on wait for the next batch, unless that is the first one.
 constexpr int shared_passes_max = 8;
 // The first one may go on for this long. A large one gets two thirds of the batch's time.
@@ -53,97 +52,9 @@ std::vector<std::uint32_t> order_of(const Batch& batch) {
   return order;
 }
 
-// `rows` as sql::lock_rows returns them. `keys` are those that exist, if locked rows were skipped.
-Result<void> load_rows(std::span<Slot> slots, const PgResult& rows, const PgResult* keys) {
-  int row = 0;
-  int key_row = 0;
-  for (Slot& slot : slots) {
-    const bool exists = row < rows.rows() && rows.bytes(row, RecordColumn::key) == slot.key->text();
-    const bool found = keys != nullptr && key_row < keys->rows() && keys->bytes(key_row, 0) == slot.key->text();
-    if (found) ++key_row;
-    slot.is_stored = exists || found;
-    slot.state = found && !exists ? Slot::State::locked : Slot::State::loaded;
-    if (!exists) continue;
-    Result<Record> stored = decode_record(rows, row++);
-    if (stored) slot.record = std::move(*stored);
-    else slot.state = Slot::State::damaged;
-  }
-  // Rows come in the order of the keys, so each was met; otherwise the server does not sort bytewise.
-  if (row != rows.rows()) return fail(ErrorCode::internal, "the database's rows do not match the keys asked for");
-  return {};
-}
-
-// `rows` as sql::get_rows_within returns them for `wanted`. A row that was not there to be locked does not count.
-void load_values(std::span<Slot* const> wanted, const PgResult& rows) {
-  for (int row = 0; row < rows.rows(); ++row) {
-    const std::uint64_t number = rows.integer(row, RecordColumn::others);
-    if (number == 0 || number > wanted.size() || rows.is_null(row, RecordColumn::value)) continue;
-    Slot& slot = *wanted[number - 1];
-    if (!slot.record) continue;
-    slot.record->value.bytes = rows.bytes(row, RecordColumn::value);
-    slot.has_value = true;
-  }
-}
-
-std::vector<Slot*> slots_with_values(const WriteStep& step) {
-  std::vector<Slot*> wanted;
-  for (const auto& [slot, with_value] : step.loads()) {
-    if (with_value) wanted.push_back(slot);
-  }
-  return wanted;
-}
-
 // CockroachDB keeps ten minutes of a row's versions in one range, which refuses writes near 1 GiB. A flat collection of
 // 16 KiB reaches that at 110 commits a second. With these pages it has at most 4 KiB, which allows about 400.
 constexpr std::size_t cockroach_page_bytes = limits::page_bytes_default / 4;
-
-void gather_page(const PageSlot& page, std::uint64_t now_ms, RowWrites& writes) {
-  if (!page.changed && page.fate == PageSlot::Fate::stays) return;
-  const Key key = page.name.key();
-  const auto place = page.fate == PageSlot::Fate::dropped ? std::optional(place_of_dropped_page(now_ms)) : std::nullopt;
-  if (page.fate == PageSlot::Fate::removed) {
-    if (!page.is_new) writes.remove(key.text());
-  } else if (page.is_new) {
-    writes.insert(key.text(), record_of_page(page, now_ms), page.bytes, place);
-  } else if (page.changed) {
-    writes.update(key.text(), record_of_page(page, now_ms), page.bytes, place);
-  } else {
-    writes.move(key.text(), place);
-  }
-}
-
-void gather_rows(WriteStep& step, std::uint64_t now_ms, RowWrites& writes) {
-  std::vector<const Slot*> slots;
-  step.workspace().for_each_slot([&slots](const Slot& slot) { slots.push_back(&slot); });
-  if (step.workspace().has_opened_keys()) {
-    std::ranges::sort(slots, [](const Slot* a, const Slot* b) { return *a->key < *b->key; });
-  }
-  for (const Slot* const slot : slots) {
-    const std::string& key = slot->key->text();
-    if (slot->changed && slot->is_stored) {
-      writes.update(key, *slot->record, slot->bytes(), place_of(key, *slot->record));
-    } else if (slot->changed) {
-      writes.insert(key, *slot->record, slot->bytes(), place_of(key, *slot->record));
-    } else if (!slot->is_stored && slot->state == Slot::State::loaded && slot->of_transaction && step.spans_keys()) {
-      writes.hold_absent(key);
-    }
-  }
-  step.workspace().for_each_page([&](const PageSlot& page) { gather_page(page, now_ms, writes); });
-}
-
-// The answers of a batch's first round trip. They point into its reply.
-struct DeclaredRows {
-  const PgResult* rows = nullptr;
-  const PgResult* all_keys = nullptr;  // It is only asked for if locked rows are skipped.
-  const PgResult* values = nullptr;
-  std::uint64_t now_ms = 0;
-
-  [[nodiscard]] Result<void> load_into(WriteStep& step) const {
-    Result<void> loaded = load_rows(step.slots(), *rows, all_keys);
-    if (loaded && values != nullptr) load_values(slots_with_values(step), *values);
-    return loaded;
-  }
-};
 
 }  // namespace
 
@@ -552,32 +463,6 @@ class PostgresStore::BatchWriter {
   bool some_committed_ = false;  // a part of the batch is durable
   Error error_;  // of the last attempt
 };
-
-void LockedKeys::note(const Key& key, bool locked) {
-  const MutexLock lock(mutex_);
-  if (until_.size() == locked_keys_max) until_.clear();
-  if (locked) {
-    until_.insert_or_assign(key.text(), MonotonicClock::now() + locked_for);
-  } else {
-    until_.erase(key.text());
-  }
-  any_ = !until_.empty();
-}
-
-std::size_t LockedKeys::bring_forward(std::vector<std::uint32_t>& order, const Batch& batch) {
-  if (!any_) return 0;
-  const MutexLock lock(mutex_);
-  std::erase_if(until_, [now = MonotonicClock::now()](const auto& entry) { return entry.second <= now; });
-  const auto is_noted = [this](const Key& key) {
-    mutex_.assert_held();
-    return until_.contains(key.text());
-  };
-  const auto is_locked = [&](std::uint32_t item) {
-    if (item < batch.mutations.size()) return is_noted(batch.mutations[item].key);
-    return std::ranges::any_of(batch.transactions[item - batch.mutations.size()]->keys, is_noted, &DeclaredKey::key);
-  };
-  return order.size() - std::ranges::stable_partition(order, is_locked).size();
-}
 
 Task<Result<BatchResult>> PostgresStore::write_batch(PgPool& pool, Batch batch, ApplyGuard guard, Deadline deadline) {
   if (auto checked = check_batch(batch.mutations); !checked) co_return fail(std::move(checked.error()));
