@@ -236,22 +236,6 @@ Result<void> put_store_timeout(Settings& settings, std::string_view value) {
   return done;
 }
 
-// A pool that has its own setting must not grow for a size of values that nobody has asked for.
-std::size_t default_value_max(const Settings& settings) {
-  if (settings.postgres.url.starts_with("cockroachdb://")) return limits::value_bytes_default;
-  const MemoryOptions& memory = settings.memory;
-  const std::size_t pool = std::min(memory.inflight_bytes.value_or(TiB), memory.answer_bytes.value_or(TiB));
-  return automatic_value_max(std::min(memory.bytes, pool));
-}
-
-void complete_memory(Settings& settings) {
-  MemoryOptions& memory = settings.memory;
-  if (memory.bytes == 0) memory.bytes = automatic_memory_budget();
-  if (settings.value_bytes_max == 0) settings.value_bytes_max = default_value_max(settings);
-  memory.request_bytes_min = 2 * settings.value_bytes_max;  // Imports and exports have it in base64.
-  memory.wait_max = settings.store_timeout + settings.group_commit.large_extra_time;
-}
-
 // By default, a list of keys does not read 64 MiB of each long queue.
 Result<void> put_value_max(Settings& settings, std::string_view value) {
   Result<void> done = put_size(settings.value_bytes_max, value, 1, limits::value_bytes_max);
@@ -490,90 +474,6 @@ std::string environment_name(std::string_view setting) {
   std::string name = "ARMAZEM_";
   for (const char c : setting) name.push_back(c == '-' ? '_' : static_cast<char>(c >= 'a' && c <= 'z' ? c - 32 : c));
   return name;
-}
-
-bool is_beyond_loopback(std::string_view address) noexcept { return !address.starts_with("127.") && address != "::1"; }
-
-Result<void> check_access_settings(const Settings& settings) {
-  if (!settings.keys_file.empty() && settings.without_keys) {
-    return fail(ErrorCode::invalid_argument, "--keys and --without-keys contradict each other");
-  }
-  if (settings.has_password() && settings.without_keys) {
-    return fail(ErrorCode::invalid_argument, "a password and --without-keys contradict each other");
-  }
-  const std::vector<std::string>& origins = settings.server.cors_origins;
-  if (!settings.authenticates() && !origins.empty() && origins.front() == "*") {
-    return fail(ErrorCode::invalid_argument,
-                "with --cors-origins *, every web site could use its visitors' browsers to read and change all data; "
-                "name the origins, or use --keys");
-  }
-  if (settings.authenticates() || settings.without_keys) return {};
-  for (const auto& [flag, address] :
-       {std::pair("--listen ", settings.server.address), std::pair("--admin-listen ", settings.admin_address)}) {
-    if (address.empty() || !is_beyond_loopback(address)) continue;
-    return fail(ErrorCode::invalid_argument,
-                flag + address +
-                    " is open to other machines, but there are no API keys. Create some with 'armazem keys create' "
-                    "and give --keys FILE, give --redis-password-file FILE, or use --without-keys behind a proxy that "
-                    "authenticates");
-  }
-  return {};
-}
-
-void complete_settings(Settings& settings) {
-  if (settings.server.threads == 0) {
-    settings.server.threads = usable_cores();
-    settings.leaves_core_to_local_clients = settings.store == StoreKind::rocksdb;
-  }
-  if (settings.rocksdb.write_buffer_bytes == 0) {
-    settings.rocksdb.write_buffer_bytes = automatic_write_buffer(settings.rocksdb.block_cache_bytes);
-  }
-  settings.writer.store_timeout = settings.store_timeout;
-  settings.group_commit.store_timeout = settings.store_timeout;
-  settings.worker.store_timeout = settings.store_timeout;
-  settings.postgres.settle_time = settings.redis_store_timeout;
-  settings.reader.retention = settings.purger.retention;
-  settings.operations.retention = settings.purger.retention;
-  settings.worker.retention = settings.purger.retention;
-  GroupCommitOptions& commit = settings.group_commit;
-  // Scripts count processor time. On a busy machine they take longer, and on SQL they run several times.
-  commit.large_extra_time = 3 * settings.script_time.total;
-  complete_memory(settings);
-  commit.pending_bytes_max = TiB;  // The memory budget has counted them.
-  commit.transaction_bytes_max = std::max(commit.transaction_bytes_max, 2 * settings.value_bytes_max);
-  if (settings.store == StoreKind::rocksdb) settings.expirer.step_max = 64 * settings.expirer.step;
-  // Other servers of a SQL store may have a queue.
-  settings.expirer.has_queue = settings.store == StoreKind::sql;
-  settings.worker.retention_margin =
-      std::min<Milliseconds>(settings.worker.retention_margin, settings.worker.retention / 10);
-  if (settings.store == StoreKind::sql) {
-    settings.changes.poll_interval = Milliseconds(50);  // each poll is a query
-    // If the answer to a COMMIT is lost, the history must still have every write of the batch.
-    commit.batch_mutations_max = limits::history_entries_max;
-  }
-  if (!settings.has_queue()) return;
-  settings.reader.writes_may_be_pending = true;
-  settings.operations.pending_max = settings.operations.retention;
-  settings.enqueuer.replies_awaited = Milliseconds(100);
-}
-
-Result<void> check_server_settings(const Settings& settings) {
-  if (settings.tls_certificate.empty() != settings.tls_key.empty()) {
-    return fail(ErrorCode::invalid_argument, settings.tls_key.empty()
-                                                 ? "--tls-certificate also needs its key: --tls-key FILE"
-                                                 : "--tls-key also needs its certificate: --tls-certificate FILE");
-  }
-  if (!settings.archive_url.empty() && settings.store != StoreKind::rocksdb) {
-    return fail(ErrorCode::invalid_argument, "--archive copies only the embedded store; use the tools of your database");
-  }
-  if (settings.restores_if_empty && settings.archive_url.empty()) {
-    return fail(ErrorCode::invalid_argument, "--restore-if-empty needs --archive");
-  }
-  if (settings.memory.answer_bytes.value_or(TiB) < settings.value_bytes_max) {
-    return fail(ErrorCode::invalid_argument,
-                "--answer-bytes is less than --value-max, so the largest values could not be read");
-  }
-  return {};
 }
 
 Result<void> apply_setting(const Setting& setting, std::string_view value, Settings& settings) {
