@@ -80,9 +80,12 @@ std::optional<MonotonicTime> HybridClock::wait_to_answer(Tick tick) const noexce
 
 bool HybridClock::orders_writes() const noexcept { return shared_ == nullptr || !shared_->is_disputed(); }
 
+std::chrono::milliseconds HybridClock::lead_of(Tick tick) const noexcept {
+  return std::chrono::milliseconds(static_cast<std::int64_t>(tick.ms()) - static_cast<std::int64_t>(present().ms()));
+}
+
 std::int64_t HybridClock::lead_ms() const noexcept {
-  const auto last = static_cast<std::int64_t>(Tick(last_.load(std::memory_order_relaxed)).ms());
-  return std::max<std::int64_t>(0, last - static_cast<std::int64_t>(present().ms()));
+  return std::max<std::int64_t>(0, lead_of(Tick(last_.load(std::memory_order_relaxed))).count());
 }
 
 }  // namespace armazem

@@ -48,6 +48,9 @@ class HybridClock {
   // Until the stamps of every server are above it.
   [[nodiscard]] std::optional<MonotonicTime> wait_to_answer(Tick tick) const noexcept;
 
+  // Returns how far the tick lies in the future. It is negative for one in the past.
+  [[nodiscard]] std::chrono::milliseconds lead_of(Tick tick) const noexcept;
+
   // False while this server and the store disagree on the time. Only the store can order a write then.
   [[nodiscard]] bool orders_writes() const noexcept;
 

@@ -235,11 +235,13 @@ Deadline Writer::direct_deadline(const WriteRequest& request) const {
 }
 
 // If the version is far ahead of the clock, writes of this key go directly for a while, so that they do not lose a
-// round trip, too.
+// round trip, too. They fail while the store is away, so this ends when the clock has passed the version.
 void Writer::observe(const Key& key, const Version& current) {
   if (clock_.observe(current)) return;
   const std::uint64_t hash = key_hash(key.text());
-  ahead_[hash % ahead_.size()].store(ahead_entry(hash, time_.now() + options_.ahead_for), std::memory_order_relaxed);
+  const auto passed_after = clock_.lead_of(current.tick()) + std::chrono::seconds(1);  // An entry has whole seconds.
+  const MonotonicTime until = time_.now() + std::min(passed_after, options_.ahead_for);
+  ahead_[hash % ahead_.size()].store(ahead_entry(hash, until), std::memory_order_relaxed);
 }
 
 bool Writer::is_ahead(const Key& key) const {

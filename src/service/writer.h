@@ -71,7 +71,7 @@ struct WriteResult {
 struct WriterOptions {
   std::chrono::milliseconds queue_wait{5'000};  // for the decision, before a write is answered as accepted
   std::chrono::milliseconds store_timeout{10'000};  // of the direct path
-  std::chrono::milliseconds ahead_for{60'000};  // how long a key that was far ahead goes directly
+  std::chrono::milliseconds ahead_for{60'000};  // A key that was far ahead goes directly for at most this long.
   bool queue_when_slow = false;  // skip the queue while the store is fast
   std::chrono::milliseconds store_slow_after{500};
   std::chrono::milliseconds store_tried_every{1'000};  // while it is slow: by one write

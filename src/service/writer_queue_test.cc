@@ -279,6 +279,19 @@ TEST_F(WriterQueueTest, AKeyThatIsFarAheadGoesDirectlyForAWhile) {
   apply(delivery());
 }
 
+// After a small step of the store's clock, a failover must not refuse the writes of busy keys for a whole minute.
+TEST_F(WriterQueueTest, AKeyIsQueuedAgainWhenTheClockHasPassedItsVersion) {
+  time_.set_wall_ms(epoch_ms);
+  given({put("k", "before the clock stepped back", 900)});
+  write(put_request("k", "mine"));
+  EXPECT_EQ(apply(delivery()).verdict, Verdict::superseded);
+  pass(300);
+  EXPECT_FALSE(write(put_request("k", "directly")).waits());
+  pass(1'700);
+  ASSERT_TRUE(write(put_request("k", "by the queue")).waits());
+  EXPECT_EQ(apply(delivery()).verdict, Verdict::applied);
+}
+
 TEST_F(WriterQueueTest, AKeyThatIsFarAheadIsQueuedWithItsNewVersionWhenTheStoreIsAway) {
   given({put("k", "from a fast clock", 5'000'000)});
   const Write& write = this->write(put_request("k", "mine"));
