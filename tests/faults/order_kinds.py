@@ -18,8 +18,12 @@ TOKEN_SECONDS = 8
 FROZEN_BROKER_SECONDS = 10
 
 
-@kind("frozen machine: the primary with its guard, etcd, a broker, an API and a worker", quick=False, early=True,
-      queue_away_seconds=FROZEN_BROKER_SECONDS)
+@kind(
+    "frozen machine: the primary with its guard, etcd, a broker, an API and a worker",
+    quick=False,
+    early=True,
+    queue_away_seconds=FROZEN_BROKER_SECONDS,
+)
 def frozen(campaign, random):
     cluster = campaign.cluster
     primary = cluster.tiers["sql"].primary()
