@@ -1,4 +1,7 @@
-"""Workers of five libraries live through each kind of failover, with only the address set and without restarts."""
+"""Workers of five libraries live through each kind of failover, with only the address set and without restarts.
+
+The manual names the one exception: RQ exits if its connection breaks during a command, as it does on Redis.
+"""
 
 import contextlib
 import itertools
@@ -38,7 +41,10 @@ class Worker:
         self._done, self._log = folder / library, folder / f"{library}.log"
         self._done.touch()
         self._added: list[int] = []
-        variables = {**endpoint.environment, "DONE_FILE": str(self._done), "JOB_SECONDS": str(JOB_SECONDS)}
+        self._start()
+
+    def _start(self) -> None:
+        variables = {**self._endpoint.environment, "DONE_FILE": str(self._done), "JOB_SECONDS": str(JOB_SECONDS)}
         with self._log.open("w") as log:
             command = [*self._program, "work"]
             self._process = subprocess.Popen(command, env=variables, stdout=log, stderr=log, start_new_session=True)
@@ -47,6 +53,13 @@ class Worker:
         with contextlib.suppress(ProcessLookupError):
             os.killpg(self._process.pid, signal.SIGKILL)
         self._process.wait()
+
+    def restart_if_rq_was_cut_off(self) -> None:
+        last_words = self._log.read_text().partition("found an unhandled exception, quitting")[2]
+        if self.library == "rq" and "redis.exceptions.ConnectionError" in last_words:
+            print("RQ has exited, because an API was killed during one of its commands")
+            self.close()
+            self._start()
 
     def add(self, count: int) -> int:
         """Returns the job that is added last."""
@@ -118,6 +131,9 @@ def test_through(cluster: ClusterView, endpoint: Endpoint, workers: list[Worker]
             assert all(worker.undone() for worker in workers)
         FAULTS[fault](cluster)
         assert endpoint.run("redis-cli", "-p", str(endpoint.port), "SET", "up", "1") == "OK\n"
+        if fault == "killed-api":
+            for worker in workers:
+                worker.restart_if_rq_was_cut_off()
         list(pool.map(Worker.do_new_job, workers))
 
     def nothing_is_missing() -> bool:
