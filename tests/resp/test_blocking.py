@@ -163,7 +163,14 @@ def test_a_move_that_fails_passes_its_wake_up_on(wait: Wait, writer: RespConnect
     assert last.read() == [f"{key}-next".encode(), b"job"]
 
 
-def test_an_entry_wakes_one_consumer_of_each_group(own: Server, wait: Wait, writer: RespConnection, key: str) -> None:
+def test_an_entry_wakes_one_consumer_of_each_group(start_server: Start, connect_redis: Connect, key: str) -> None:
+    """It counts transactions. The module's server also makes some for the hand-over of earlier tests."""
+    own = start_server(*REDIS_PORT, "--threads", "1")
+    writer = connect_redis(own)
+
+    def wait(*command: object) -> RespConnection:
+        return begin_wait(own.address, connect_redis(own), *command)
+
     def read_of(group: str, consumer: object) -> tuple[object, ...]:
         return "XREADGROUP", "GROUP", group, consumer, "COUNT", 1, "BLOCK", 0, "STREAMS", key, ">"
 
