@@ -235,7 +235,7 @@ Deadline Writer::direct_deadline(const WriteRequest& request) const {
 }
 
 // If the version is far ahead of the clock, writes of this key go directly for a while, so that they do not lose a
-// round trip, too. They fail while the store is away, so this ends when the clock has passed the version.
+// round trip, too. Direct writes fail if the store is down, so the key returns to the queue once the version is past.
 void Writer::observe(const Key& key, const Version& current) {
   if (clock_.observe(current)) return;
   const std::uint64_t hash = key_hash(key.text());
