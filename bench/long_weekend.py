@@ -25,7 +25,14 @@ from lib.say import say
 from lib.weekend_report import Pair, Run
 
 ROOT = Path(__file__).resolve().parents[1]
-LIBRARIES = ("sidekiq", "bullmq", "bull4", "celery", "rq", "laravel")
+LIBRARIES = {
+    "sidekiq": "Sidekiq",
+    "bullmq": "BullMQ",
+    "bull4": "Bull",
+    "celery": "Celery",
+    "rq": "RQ",
+    "laravel": "Laravel",
+}
 RUN_SECONDS_MAX = 4 * 3600
 VALKEY_BYTES_MAX = 12 << 30
 WHOLE = "the whole program"
@@ -92,6 +99,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--program", type=Path, default=ROOT / "build/release/bin/armazem")
     parser.add_argument("--only", nargs="+", choices=LIBRARIES, default=LIBRARIES)
     parser.add_argument("--jobs", type=int, default=1_000_000, help="each library also runs with a tenth of them")
+    parser.add_argument("--document", action="store_true", help="write a section of bench/RESULTS.md for each library")
     options = parser.parse_args()
     if options.jobs <= 0 or options.jobs % 1000:
         parser.error("--jobs must be a positive multiple of 1000")
@@ -102,11 +110,17 @@ def parse_options() -> argparse.Namespace:
 
 def main() -> int:
     options = parse_options()
-    print(f"Measured on {page.hardware()}. Two figures in a cell are Armazém / Valkey.", flush=True)
     failed = missed = False
     for library in options.only:
         small, large = (measure_pair(options.program, library, jobs) for jobs in (options.jobs // 10, options.jobs))
-        print(f"\n### {library}, {options.jobs:,} jobs\n\n{weekend_report.table(small, large)}\n", flush=True)
+        text = page.section(
+            f"The long weekend of {LIBRARIES[library]}",
+            f"bench/long_weekend.py --only {library} --jobs {options.jobs} --document",
+            f"One run. Two figures in a cell are Armazém / Valkey.\n\n{weekend_report.table(small, large)}",
+        )
+        print(text, flush=True)
+        if options.document:
+            page.write(text)
         for target in weekend_report.missed_targets(small, large):
             missed = True
             print(f"MISSED: {target}", flush=True)

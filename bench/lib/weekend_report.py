@@ -76,8 +76,7 @@ def row(small: Pair, large: Pair, call: str) -> list[str]:
 def table(small: Pair, large: Pair) -> str:
     rows = [row(small, large, call) for call in large.valkey | large.armazem]
     lines = [list(COLUMNS), ["---"] * len(COLUMNS), *rows]
-    widths = [max(map(len, column)) for column in zip(*lines, strict=True)]
-    return "\n".join(f"| {' | '.join(map(str.ljust, line, widths))} |" for line in lines)
+    return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
 
 def missed_targets(small: Pair, large: Pair) -> list[str]:
