@@ -1,8 +1,8 @@
 armazem_layer(message_codec
-  SOURCES message_codec.cc
+  SOURCES crc32c.cc message_codec.cc
   USES armazem_core)
 
 armazem_test(message_codec_test
   LABEL unit
-  SOURCES message_codec_test.cc
+  SOURCES crc32c_test.cc message_codec_test.cc
   USES armazem_message_codec)

@@ -1,7 +1,6 @@
 #include "adapters/common/message_codec.h"
 
 #include <algorithm>
-#include <array>
 
 #include "core/byte_codec.h"
 #include "core/assert.h"
@@ -25,20 +24,6 @@ constexpr std::uint8_t reply_flags_used = 0x1F;
 tl::unexpected<Error> damaged(std::string_view what) {
   return fail(ErrorCode::data_damaged, "queued message: " + std::string(what));
 }
-
-// crc_tables[k][b]: what byte b does to the remainder when k more bytes follow it.
-constexpr auto crc_tables = [] {
-  constexpr std::uint32_t polynomial = 0x82F6'3B78;  // reflected
-  std::array<std::array<std::uint32_t, 256>, 8> tables{};
-  for (std::uint32_t b = 0; b < 256; ++b) {
-    std::uint32_t remainder = b;
-    for (auto& table : tables) {
-      for (int bit = 0; bit < 8; ++bit) remainder = (remainder >> 1) ^ ((remainder & 1) != 0 ? polynomial : 0);
-      table[b] = remainder;
-    }
-  }
-  return tables;
-}();
 
 std::uint32_t checksum_of(std::string_view body) noexcept {
   return crc32c({body.substr(0, checksum_at), body.substr(head_size)});
@@ -150,21 +135,6 @@ Result<std::vector<Item>> decode_items(std::string_view body, char kind, std::si
 }
 
 }  // namespace
-
-std::uint32_t crc32c(std::initializer_list<std::string_view> parts) noexcept {
-  const auto& t = crc_tables;
-  std::uint32_t crc = 0xFFFF'FFFF;
-  for (std::string_view text : parts) {
-    const auto byte = [&text](std::size_t i) -> std::uint32_t { return static_cast<unsigned char>(text[i]); };
-    for (; text.size() >= 8; text.remove_prefix(8)) {
-      crc ^= byte(0) | byte(1) << 8 | byte(2) << 16 | byte(3) << 24;
-      crc = t[7][crc & 0xFF] ^ t[6][(crc >> 8) & 0xFF] ^ t[5][(crc >> 16) & 0xFF] ^ t[4][crc >> 24] ^ t[3][byte(4)] ^
-            t[2][byte(5)] ^ t[1][byte(6)] ^ t[0][byte(7)];
-    }
-    for (std::size_t i = 0; i < text.size(); ++i) crc = (crc >> 8) ^ t[0][(crc ^ byte(i)) & 0xFF];
-  }
-  return ~crc;
-}
 
 std::string encode_message(std::span<const Mutation> mutations) {
   ARMAZEM_ASSERT(!mutations.empty() && mutations.size() <= limits::message_mutations_max);

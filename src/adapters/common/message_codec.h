@@ -7,12 +7,12 @@
 #pragma once
 
 #include <cstdint>
-#include <initializer_list>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "adapters/common/crc32c.h"
 #include "core/apply.h"
 #include "core/limits.h"
 #include "core/mutation.h"
@@ -23,9 +23,6 @@ namespace armazem {
 // Replies of one call to one address; what is above goes into another message. About 400 KiB.
 inline constexpr std::size_t replies_max = 8'192;
 static_assert(replies_max >= limits::batch_mutations_max);
-
-// CRC-32C (Castagnoli; RFC 3720, appendix B.4) of the parts as if they were one text. About 1.5 GB/s on any processor.
-[[nodiscard]] std::uint32_t crc32c(std::initializer_list<std::string_view> parts) noexcept;
 
 // Asserts 1 to message_mutations_max mutations, without conditions or `may_restamp`, with real versions.
 [[nodiscard]] std::string encode_message(std::span<const Mutation> mutations);

@@ -45,14 +45,6 @@ std::string sealed(std::string body) {
   return body;
 }
 
-TEST(Crc32c, TheCheckValueOfTheStandard) {
-  EXPECT_EQ(crc32c({"123456789"}), 0xE3069283U);
-  EXPECT_EQ(crc32c({"12", "", "3456789"}), 0xE3069283U);
-  EXPECT_EQ(crc32c({}), 0U);
-  EXPECT_EQ(crc32c({std::string(32, '\0')}), 0x8A9136AAU);  // RFC 3720, B.4
-  EXPECT_EQ(crc32c({std::string(32, '\xFF')}), 0x62A8AB43U);
-}
-
 TEST(MessageCodec, RoundTripOfMutations) {
   const std::vector<Mutation> all = samples();
   for (std::size_t count = 1; count <= all.size(); ++count) {

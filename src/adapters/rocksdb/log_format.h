@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "adapters/common/message_codec.h"
+#include "adapters/common/crc32c.h"
 
 namespace armazem::rocks {
 
