@@ -88,6 +88,11 @@ std::size_t TransactionView::open_plain(std::string_view key) {
 }
 
 void TransactionView::close_opened() {
+  for (Slot* const slot : opened_) {
+    if (const Staged* const staged = staged_of(*slot); staged != nullptr && staged->removes) {
+      workspace_.release_deleted(*slot);
+    }
+  }
   opened_.clear();
   workspace_.release_absent_keys();
 }

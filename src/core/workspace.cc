@@ -5,6 +5,7 @@
 
 #include "core/limits.h"
 #include "core/page.h"
+#include "core/text.h"
 
 namespace armazem {
 namespace {
@@ -33,6 +34,7 @@ void Workspace::begin_transaction(std::size_t bytes_max, MemoryMeter* meter) noe
   meter_ = meter;
   loaded_bytes_ = peeked_bytes_ = written_bytes_ = kept_written_bytes_ = record_bytes_ = repeated_misses_ = work = 0;
   added_.clear();
+  large_pages_.clear();
 }
 
 void Workspace::count_records(std::size_t bytes, std::size_t records) noexcept {
@@ -129,6 +131,7 @@ void Workspace::fetch(PageSlot& page) {
   if (page.misses == 0) {
     source_.load_page(page);
     count_loaded(page_slot_bytes + page.bytes.size());
+    if (page.bytes.size() > limits::page_bytes_max) large_pages_.push_back(page.name);
   }
   if (page.state == Slot::State::not_loaded) count_miss(page.misses++ == 0);
 }
@@ -171,6 +174,35 @@ void Workspace::release_absent_keys() {
     released_.push_back(one);
   }
   added_.clear();
+}
+
+void Workspace::release_deleted(Slot& slot) {
+  if (!releases() || slot.index < declared_.size() || slot.changed || !slot.record) return;
+  Value& value = slot.record->value;
+  if (value.form != ValueForm::paged) {
+    release_bytes(value.bytes);
+    slot.has_value = false;
+  } else if (const std::optional<Head> head = Head::decode(value.bytes)) {
+    release_large_leaves(head->id);
+  }
+}
+
+// A script reads a job just before it deletes it, so only the last pages are looked at.
+void Workspace::release_large_leaves(const CollectionId& deleted) {
+  for (; !large_pages_.empty() && large_pages_.back().collection == deleted; large_pages_.pop_back()) {
+    PageSlot& page = slot_of(large_pages_.back());
+    if (page.changed || !page.is_checked || !PageView(page.bytes).is_leaf()) continue;
+    release_bytes(page.bytes);
+    page.state = Slot::State::not_loaded;
+    page.is_checked = false;
+    // The store must learn how much the removal frees, and only the sweep can tell it now.
+    if (page.fate == PageSlot::Fate::removed) page.fate = PageSlot::Fate::dropped;
+  }
+}
+
+void Workspace::release_bytes(std::string& bytes) noexcept {
+  loaded_bytes_ -= std::min(loaded_bytes_, bytes.size());
+  free_buffer(bytes);
 }
 
 void Workspace::release(const PageSlot& page) {

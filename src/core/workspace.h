@@ -68,6 +68,9 @@ class Workspace {
   // Frees the keys that were added since the last call, if they do not exist and were not written. Removing a job
   // opens five such keys.
   void release_absent_keys();
+  // Frees the stored value of an opened key whose removal is staged, so a script can delete more than the memory holds.
+  // Nothing may point into the value. If the removal is undone, the key's next use loads it again.
+  void release_deleted(Slot& slot);
   // Frees an unchanged page, into which nothing may point.
   void release(const PageSlot& page);
 
@@ -146,6 +149,8 @@ class Workspace {
   void fetch(PageSlot& page);
   void save(PageSlot& page, bool is_edited);
   [[nodiscard]] bool releases() const noexcept;
+  void release_large_leaves(const CollectionId& deleted);
+  void release_bytes(std::string& bytes) noexcept;
   void meter_memory() noexcept;
   void count_loaded(std::size_t bytes) noexcept;
   void count_miss(bool is_new) noexcept;
@@ -159,6 +164,7 @@ class Workspace {
   std::vector<Opened*> added_;  // These are the candidates of `release_absent_keys`.
   std::vector<Opened*> released_;  // They are used again.
   std::unordered_map<PageName, PageSlot, PageName::Hash> pages_;
+  std::vector<PageName> large_pages_;  // These are the candidates of `release_deleted`, in the order of loading.
 
   std::vector<Saved> journal_;
   std::string saved_bytes_;

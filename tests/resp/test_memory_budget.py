@@ -137,3 +137,25 @@ def test_a_search_needs_no_memory_for_what_it_has_passed(start_server: Start, co
     redis("EVAL", absent, 0)
     assert redis("MGET", *(f"k{i}" for i in range(0, 100_000, 100))) == [b"2"] * 1_000
     assert redis("DBSIZE") == 1_001
+
+
+# BullMQ removes a job like this. The end may undo it all, or read a job again.
+REMOVE_JOBS = """
+for id = 1, ARGV[1] do
+  redis.call('hmget', 'job:' .. id, 'parent', 'parentKey', 'deid')
+  redis.call('del', 'job:' .. id, 'job:' .. id .. ':logs')
+end
+if ARGV[2] == 'fail' then string.rep('x', 2^30) end
+return redis.call('hset', 'job:' .. ARGV[1], 'new', 1) + redis.call('exists', 'job:' .. ARGV[1] - 1)"""
+
+
+@pytest.mark.parametrize("job_bytes", [12_000, 100_000], ids=["one-record", "pages"])
+def test_a_script_needs_no_memory_for_what_it_has_deleted(start_server: Start, connect_redis: Connect, job_bytes):
+    redis, data, jobs = connect_redis(start_server(*SMALL_BUDGET)), os.urandom(job_bytes), 100_000_000 // job_bytes
+    for first in range(1, jobs + 1, 20):
+        redis.pipeline([("HSET", f"job:{id}", "data", data) for id in range(first, min(first + 20, jobs + 1))])
+    failed, kept = redis.pipeline([("EVAL", REMOVE_JOBS, 0, jobs, "fail"), ("HGET", f"job:{jobs}", "data")])
+    assert_error(failed, "ERR", "it needs at least 10")
+    assert kept == data
+    assert redis("EVAL", REMOVE_JOBS, 0, jobs) == 1
+    assert (redis("DBSIZE"), redis("HGETALL", f"job:{jobs}")) == (1, [b"new", b"1"])
