@@ -2,6 +2,7 @@ armazem_layer(rocksdb
   SOURCES
     backup.cc
     batch_clock.cc
+    block_cache.cc
     change_log.cc
     collections_check.cc
     damaged_files.cc
@@ -39,6 +40,11 @@ armazem_test(reserve_rules_test
   LABEL unit
   SOURCES reserve_rules_test.cc
   USES armazem_rocksdb)
+
+armazem_test(block_cache_test
+  LABEL unit
+  SOURCES block_cache_test.cc
+  USES armazem_rocksdb armazem_rocksdb_driver)
 
 armazem_test(hash_memtable_test
   LABEL unit

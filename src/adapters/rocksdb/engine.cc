@@ -1,7 +1,6 @@
 #include "adapters/rocksdb/engine.h"
 
 #include <fcntl.h>
-#include <rocksdb/cache.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
@@ -11,7 +10,6 @@
 #include <sys/uio.h>
 
 #include <algorithm>
-#include <bit>
 #include <cerrno>
 #include <cstring>
 
@@ -28,6 +26,7 @@ namespace {
 
 using rocksdb::IOStatus;
 
+// It ignores RocksDB's hint that reads are random. Workers read a backlog in order, and the kernel then reads ahead.
 class TableFile final : public rocksdb::FSRandomAccessFile {
  public:
   TableFile(io::FileDescriptor file, std::string name) : file_(std::move(file)), name_(std::move(name)) {}
@@ -52,9 +51,6 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
                     rocksdb::IODebugContext*) override {
     ::readahead(file_.get(), static_cast<off_t>(offset), size);
     return IOStatus::OK();
-  }
-  void Hint(AccessPattern pattern) override {
-    ::posix_fadvise(file_.get(), 0, 0, pattern == kRandom ? POSIX_FADV_RANDOM : POSIX_FADV_NORMAL);
   }
 
  private:
@@ -158,15 +154,6 @@ std::vector<rocksdb::ColumnFamilyDescriptor> all_families(const RocksdbOptions& 
           {"changes", changes_options(options, table)}, {"tombstones", tombstones}, {"meta", plain}};
 }
 
-// Half of each shard is for indexes and filters, which data blocks cannot push out. Those of one table have up to 2 MiB.
-// In RocksDB's default shards, which may have 512 KiB, they would push each other out and be read again and again.
-std::shared_ptr<rocksdb::Cache> block_cache(std::size_t bytes) {
-  constexpr std::size_t shard_bytes_min = std::size_t{16} << 20;
-  constexpr std::size_t shards_max = 64;
-  const std::size_t shards = std::bit_floor(std::clamp<std::size_t>(bytes / shard_bytes_min, 1, shards_max));
-  return rocksdb::NewLRUCache(bytes, std::countr_zero(shards));
-}
-
 // A quarter of the cache that the write buffers leave.
 std::size_t hot_bytes(const RocksdbOptions& options) noexcept {
   return (options.block_cache_bytes - std::min(options.block_cache_bytes, options.write_buffer_bytes)) / 4;
@@ -222,8 +209,9 @@ ErrorCode code_of(const rocksdb::Status& status) noexcept {
 Engine::Engine(const RocksdbOptions& options, const std::shared_ptr<rocksdb::FileSystem>& files)
     : has_table_files(!files && !options.test_file_system),
       env(rocksdb::NewCompositeEnv(files ? files : file_system_for(options))),
-      hot(std::make_unique<HotRecords>(hot_bytes(options))) {
-  const auto cache = block_cache(options.block_cache_bytes - hot->bytes_max());
+      hot(std::make_unique<HotRecords>(hot_bytes(options))),
+      blocks(std::make_shared<BlockCache>(options.block_cache_bytes - hot->bytes_max())) {
+  const std::shared_ptr<rocksdb::Cache>& cache = blocks->cache();
   wanted = all_families(options, cache, tombstone_filter);
   settings.env = env.get();
   // Write buffers are charged to the cache, so the cache's size bounds both.
@@ -263,6 +251,7 @@ Result<std::unique_ptr<Engine>> Engine::open(const RocksdbOptions& options, Open
     settings.create_if_missing = *create;
   }
   settings.create_missing_column_families = true;  // an older format has fewer
+  settings.listeners.push_back(engine->blocks);
   if (listener) settings.listeners.push_back(std::move(listener));
   const bool read_only = mode == OpenMode::read_only;
   engine->is_read_only = read_only;
@@ -284,6 +273,7 @@ Result<std::unique_ptr<Engine>> Engine::open(const RocksdbOptions& options, Open
     if (status.ok()) status = engine->db->Flush(rocksdb::FlushOptions(), engine->meta());
   }
   if (!status.ok()) return fail(open_error(options.path, status));
+  engine->blocks->add_earlier_tables(*engine->db);
   return engine;
 }
 
@@ -314,6 +304,7 @@ void Engine::flush() const {
 rocksdb::Status Engine::write(rocksdb::WriteBatch& batch) const {
   rocksdb::WriteOptions options;
   options.sync = true;  // always: see log_files.h
+  blocks->expect_batch(batch.GetDataSize());
   const WrittenRecords records(*this, batch);
   for (const std::string_view key : records.keys) hot->begin_write(key);
   rocksdb::Status status = db->Write(options, &batch);

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "adapters/rocksdb/block_cache.h"
 #include "adapters/rocksdb/held_snapshots.h"
 #include "adapters/rocksdb/hot_records.h"
 #include "adapters/rocksdb/rocksdb_store.h"
@@ -87,6 +88,7 @@ struct Engine {
   const bool has_table_files;  // its reads obey `no_waiting`; false with a file system that was replaced
   const std::unique_ptr<rocksdb::Env> env;
   const std::unique_ptr<HotRecords> hot;
+  const std::shared_ptr<BlockCache> blocks;
   mutable TombstoneFilter tombstone_filter;
   mutable HeldSnapshots snapshots;
   rocksdb::DBOptions settings;

@@ -322,12 +322,6 @@ class EmbeddedStore final : public RocksdbStore {
       return access && database_.engine() != nullptr ? static_cast<double>(ask(*database_.engine())) : 0;
     };
   }
-  using OfHotRecords = std::size_t (HotRecords::*)() const;
-  std::function<double()> property(const std::string& name, OfHotRecords plus = nullptr) {
-    return of_engine([name, plus](const Engine& engine) {
-      return engine.property(records_at, name) + (plus != nullptr ? (*engine.hot.*plus)() : 0);
-    });
-  }
 
   const TimeSource& time_;
   const RocksdbOptions options_;
@@ -342,13 +336,13 @@ class EmbeddedStore final : public RocksdbStore {
   Counter reads_handed_over_{"armazem_store_reads_handed_over_total", "Reads that had to go to a reader thread."};
   Counter reads_refused_{"armazem_store_reads_refused_total", "Reads refused because too many were waiting."};
   Reading cache_bytes_{"armazem_store_block_cache_bytes", "Memory used by the block cache, write buffers included.",
-                       property(Property::kBlockCacheUsage, &HotRecords::bytes)};
+                       of_engine([](const Engine& engine) { return engine.blocks->cache()->GetUsage() + engine.hot->bytes(); })};
   Reading cache_bytes_max_{"armazem_store_block_cache_max_bytes", "Upper bound of the block cache.",
-                           property(Property::kBlockCacheCapacity, &HotRecords::bytes_max)};
+                           [this] { return static_cast<double>(options_.block_cache_bytes); }};
   Reading memtable_bytes_{"armazem_store_memtable_bytes", "Memory used by write buffers.",
                           of_engine(&Engine::memtable_bytes)};
   Reading data_bytes_{"armazem_store_live_data_bytes", "Estimated size of the data on disk.",
-                      property(Property::kEstimateLiveDataSize)};
+                      of_engine([](const Engine& engine) { return engine.property(records_at, Property::kEstimateLiveDataSize); })};
   Reading keys_{"armazem_store_keys", "Estimated number of records, tombstones included.",
                 of_engine([](const Engine& engine) {
                   return engine.property(records_at, Property::kEstimateNumKeys) +

@@ -1,0 +1,52 @@
+// RocksDB's block cache, with a capacity that follows the live tables.
+//
+// RocksDB keeps the blocks of a deleted table until others push them out. A queue rewrites its tables all the time, so a
+// cache of fixed size would fill with blocks that nobody can read again, and keep them when the queue is empty.
+//
+// Thread rule: any thread.
+#pragma once
+
+#include <rocksdb/cache.h>
+#include <rocksdb/db.h>
+#include <rocksdb/listener.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <unordered_map>
+
+#include "core/mutex.h"
+
+namespace armazem::rocks {
+
+class BlockCache final : public rocksdb::EventListener {
+ public:
+  // It may always have this much, which includes the usual write buffers.
+  static constexpr std::size_t capacity_min = std::size_t{512} << 20;
+
+  explicit BlockCache(std::size_t bytes_max);
+
+  [[nodiscard]] const std::shared_ptr<rocksdb::Cache>& cache() const noexcept { return cache_; }
+
+  // Call it when the database has been opened.
+  void add_earlier_tables(rocksdb::DB& database);
+  // Write buffers are charged to the cache. This keeps a huge batch from pushing all blocks out, until the tables change.
+  void expect_batch(std::size_t bytes);
+
+  void OnTableFileCreated(const rocksdb::TableFileCreationInfo& table) override;
+  void OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& table) override;
+
+ private:
+  void add_table(const std::string& family, const std::string& path, std::uint64_t cached_bytes) REQUIRES(mutex_);
+  void resize(std::uint64_t more = 0) REQUIRES(mutex_);
+
+  const std::size_t bytes_max_;
+  const std::shared_ptr<rocksdb::Cache> cache_;
+  Mutex mutex_;
+  // For each file name, it has what the whole table would take in the cache.
+  std::unordered_map<std::string, std::uint64_t> tables_ GUARDED_BY(mutex_);
+  std::uint64_t table_bytes_ GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace armazem::rocks
