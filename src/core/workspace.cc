@@ -24,7 +24,9 @@ constexpr std::size_t unreleased_bytes_max = std::size_t{1} << 20;
 bool lacks_record_or_value(const Slot& slot) noexcept {
   if (slot.changed) return false;
   if (slot.state != Slot::State::loaded) return slot.state == Slot::State::not_loaded;
-  return slot.unread_up_to || (slot.record && !slot.record->tombstone && !slot.has_value);
+  if (slot.unread_up_to) return true;
+  // A write can be staged without the stored value only if it replaces that.
+  return slot.record && !slot.record->tombstone && !slot.has_value && slot.staged == 0;
 }
 
 }  // namespace
@@ -195,7 +197,7 @@ void Workspace::release_large_leaves(const CollectionId& deleted) {
     release_bytes(page.bytes);
     page.state = Slot::State::not_loaded;
     page.is_checked = false;
-    // The store must learn how much the removal frees, and only the sweep can tell it now.
+    // The store must learn how much the removal frees. The sweep reads the page, and so counts it.
     if (page.fate == PageSlot::Fate::removed) page.fate = PageSlot::Fate::dropped;
   }
 }

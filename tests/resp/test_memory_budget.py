@@ -139,21 +139,35 @@ def test_a_search_needs_no_memory_for_what_it_has_passed(start_server: Start, co
     assert redis("DBSIZE") == 1_001
 
 
-# BullMQ removes a job like this. The end may undo it all, or read a job again.
+# BullMQ removes jobs like this. With 'fail', all is undone, and with 'reset', each job is made anew.
 REMOVE_JOBS = """
 for id = 1, ARGV[1] do
   redis.call('hmget', 'job:' .. id, 'parent', 'parentKey', 'deid')
   redis.call('del', 'job:' .. id, 'job:' .. id .. ':logs')
+  if ARGV[2] == 'reset' then redis.call('hset', 'job:' .. id, 'data', id) end
 end
 if ARGV[2] == 'fail' then string.rep('x', 2^30) end
 return redis.call('hset', 'job:' .. ARGV[1], 'new', 1) + redis.call('exists', 'job:' .. ARGV[1] - 1)"""
 
 
-@pytest.mark.parametrize("job_bytes", [12_000, 100_000], ids=["one-record", "pages"])
-def test_a_script_needs_no_memory_for_what_it_has_deleted(start_server: Start, connect_redis: Connect, job_bytes):
-    redis, data, jobs = connect_redis(start_server(*SMALL_BUDGET)), os.urandom(job_bytes), 100_000_000 // job_bytes
+def add_100_mb_of_jobs(redis: RespConnection, data: bytes) -> int:
+    jobs = 100_000_000 // len(data)
     for first in range(1, jobs + 1, 20):
         redis.pipeline([("HSET", f"job:{id}", "data", data) for id in range(first, min(first + 20, jobs + 1))])
+    return jobs
+
+
+def test_a_deleted_value_is_not_loaded_when_its_key_is_used_again(start_server: Start, connect_redis: Connect) -> None:
+    redis = connect_redis(start_server(*SMALL_BUDGET))
+    jobs = add_100_mb_of_jobs(redis, os.urandom(12_000))
+    assert redis("EVAL", REMOVE_JOBS, 0, jobs, "reset") == 2
+    assert (redis("DBSIZE"), redis("HGETALL", "job:7")) == (jobs, [b"data", b"7"])
+
+
+@pytest.mark.parametrize("job_bytes", [12_000, 100_000], ids=["one-record", "pages"])
+def test_a_script_needs_no_memory_for_what_it_has_deleted(start_server: Start, connect_redis: Connect, job_bytes):
+    redis, data = connect_redis(start_server(*SMALL_BUDGET)), os.urandom(job_bytes)
+    jobs = add_100_mb_of_jobs(redis, data)
     failed, kept = redis.pipeline([("EVAL", REMOVE_JOBS, 0, jobs, "fail"), ("HGET", f"job:{jobs}", "data")])
     assert_error(failed, "ERR", "it needs at least 10")
     assert kept == data

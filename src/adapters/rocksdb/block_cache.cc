@@ -10,13 +10,13 @@ namespace {
 
 // The size of an earlier table's content is in its file, and reading all of them would delay the start.
 constexpr std::uint64_t assumed_compression = 32;
-constexpr std::size_t huge_batch_bytes = BlockCache::capacity_min / 8;
+constexpr std::size_t huge_batch_bytes = BlockCache::spare_bytes / 8;
 
 // Half of each shard is for indexes and filters, which data blocks cannot push out. Those of one table have up to 2 MiB.
 // In RocksDB's default shards, which may have 512 KiB, they would push each other out and be read again and again.
 std::shared_ptr<rocksdb::Cache> sharded_cache(std::size_t bytes) {
   constexpr std::size_t shard_bytes_min = std::size_t{16} << 20;
-  constexpr std::size_t shards_max = 64;
+  constexpr std::size_t shards_max = BlockCache::spare_bytes / shard_bytes_min;
   const std::size_t shards = std::bit_floor(std::clamp<std::size_t>(bytes / shard_bytes_min, 1, shards_max));
   return rocksdb::NewLRUCache(bytes, std::countr_zero(shards));
 }
@@ -25,7 +25,8 @@ std::string table_name(const std::string& path) { return std::filesystem::path(p
 
 }  // namespace
 
-BlockCache::BlockCache(std::size_t bytes_max) : bytes_max_(bytes_max), cache_(sharded_cache(bytes_max)) {}
+BlockCache::BlockCache(std::size_t bytes_max, std::size_t write_buffer_bytes)
+    : bytes_max_(bytes_max), write_buffer_bytes_(write_buffer_bytes), cache_(sharded_cache(bytes_max)) {}
 
 void BlockCache::add_earlier_tables(rocksdb::DB& database) {
   std::vector<rocksdb::LiveFileMetaData> tables;
@@ -59,14 +60,14 @@ void BlockCache::OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& table)
   resize();
 }
 
-// The change log is read near its end, for which `capacity_min` is enough.
+// The change log is read near its end, for which `spare_bytes` is enough.
 void BlockCache::add_table(const std::string& family, const std::string& path, std::uint64_t cached_bytes) {
   if (family == "changes") return;
   if (tables_.emplace(table_name(path), cached_bytes).second) table_bytes_ += cached_bytes;
 }
 
 void BlockCache::resize(std::uint64_t more) {
-  cache_->SetCapacity(std::min<std::uint64_t>(bytes_max_, capacity_min + table_bytes_ + more));
+  cache_->SetCapacity(std::min<std::uint64_t>(bytes_max_, spare_bytes + write_buffer_bytes_ + table_bytes_ + more));
 }
 
 }  // namespace armazem::rocks

@@ -22,10 +22,10 @@ namespace armazem::rocks {
 
 class BlockCache final : public rocksdb::EventListener {
  public:
-  // It may always have this much, which includes the usual write buffers.
-  static constexpr std::size_t capacity_min = std::size_t{512} << 20;
+  // Within its bound, it has this much besides the write buffers and the live tables.
+  static constexpr std::size_t spare_bytes = std::size_t{512} << 20;
 
-  explicit BlockCache(std::size_t bytes_max);
+  BlockCache(std::size_t bytes_max, std::size_t write_buffer_bytes);
 
   [[nodiscard]] const std::shared_ptr<rocksdb::Cache>& cache() const noexcept { return cache_; }
 
@@ -42,6 +42,7 @@ class BlockCache final : public rocksdb::EventListener {
   void resize(std::uint64_t more = 0) REQUIRES(mutex_);
 
   const std::size_t bytes_max_;
+  const std::size_t write_buffer_bytes_;
   const std::shared_ptr<rocksdb::Cache> cache_;
   Mutex mutex_;
   // For each file name, it has what the whole table would take in the cache.

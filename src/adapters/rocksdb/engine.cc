@@ -210,7 +210,7 @@ Engine::Engine(const RocksdbOptions& options, const std::shared_ptr<rocksdb::Fil
     : has_table_files(!files && !options.test_file_system),
       env(rocksdb::NewCompositeEnv(files ? files : file_system_for(options))),
       hot(std::make_unique<HotRecords>(hot_bytes(options))),
-      blocks(std::make_shared<BlockCache>(options.block_cache_bytes - hot->bytes_max())) {
+      blocks(std::make_shared<BlockCache>(options.block_cache_bytes - hot->bytes_max(), options.write_buffer_bytes)) {
   const std::shared_ptr<rocksdb::Cache>& cache = blocks->cache();
   wanted = all_families(options, cache, tombstone_filter);
   settings.env = env.get();

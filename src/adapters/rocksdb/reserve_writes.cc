@@ -87,6 +87,7 @@ Footprint RecordWriter::footprint_of(Workspace& workspace) {
     if (!Key::is_internal(key)) footprint.add_key(before.outline, after);
   });
   workspace.for_each_page([&](const PageSlot& page) {
+    if (page.fate == PageSlot::Fate::dropped) return;  // The sweep counts it.
     const bool stays = page.fate == PageSlot::Fate::stays;
     if (page.changed || !stays) footprint.add_bytes(page_bytes_before_[page.name], stays ? page.bytes.size() : 0);
   });
