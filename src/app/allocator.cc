@@ -13,4 +13,9 @@ void release_unused_memory() noexcept {
   if (mallctl != nullptr) mallctl(decay_of_all_arenas, nullptr, nullptr, nullptr, 0);
 }
 
+void release_all_free_memory() noexcept {
+  constexpr const char* purge_of_all_arenas = "arena.4096.purge";
+  if (mallctl != nullptr) mallctl(purge_of_all_arenas, nullptr, nullptr, nullptr, 0);
+}
+
 }  // namespace armazem

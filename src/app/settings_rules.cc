@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "app/allocator.h"
 #include "app/machine_sizes.h"
 #include "app/settings.h"
 
@@ -27,6 +28,7 @@ void complete_memory(Settings& settings) {
   if (settings.value_bytes_max == 0) settings.value_bytes_max = default_value_max(settings);
   memory.request_bytes_min = 2 * settings.value_bytes_max;  // Imports and exports have it in base64.
   memory.wait_max = settings.store_timeout + settings.group_commit.large_extra_time;
+  memory.release_freed_memory = release_all_free_memory;
 }
 
 }  // namespace

@@ -25,7 +25,8 @@ MemoryBudget::MemoryBudget(const MemoryOptions& options)
       request_pool_(own_pool(options.inflight_bytes, options.request_bytes_min)),
       answer_pool_(own_pool(options.answer_bytes, options.request_bytes_min)),
       reserve_bytes_(std::max(options.bytes / 2, 4 * options.request_bytes_min)),
-      wait_max_(options.wait_max) {
+      wait_max_(options.wait_max),
+      release_freed_memory_(options.release_freed_memory) {
   publish_refusal_counters();
 }
 
@@ -57,8 +58,11 @@ bool MemoryShare::grow_to(std::size_t bytes) noexcept {
 // A large amount prefers the reserve, which leaves the pool to the client's other connections.
 bool MemoryShare::claim(std::size_t bytes) noexcept {
   if (bytes <= held_) return true;
-  if (bytes > pool_.client_max() && take_reserve(bytes)) return true;
-  return grow_to(bytes) || take_reserve(bytes);
+  const std::size_t before = held_;
+  const bool has_room = (bytes > pool_.client_max() && take_reserve(bytes)) || grow_to(bytes) || take_reserve(bytes);
+  const std::size_t step = std::max<std::size_t>(budget_.reserve_bytes_ / 4, 1);
+  if (held_ >= step && held_ / step > before / step) budget_.release_freed_memory_();
+  return has_room;
 }
 
 bool MemoryShare::take_reserve(std::size_t bytes) noexcept {

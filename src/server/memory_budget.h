@@ -30,6 +30,8 @@ struct MemoryOptions {
   // With these, requests or answers have a pool of their own. It has no reserve, and nothing waits for it.
   std::optional<std::size_t> inflight_bytes = {};
   std::optional<std::size_t> answer_bytes = {};
+  // It is called whenever a share grows by a quarter of the reserve, because the allocator keeps freed memory for a while.
+  void (*release_freed_memory)() noexcept = []() noexcept {};
 };
 
 class MemoryBudget {
@@ -52,6 +54,7 @@ class MemoryBudget {
   const std::unique_ptr<Budget> answer_pool_;
   const std::size_t reserve_bytes_;
   const std::chrono::milliseconds wait_max_;
+  void (*const release_freed_memory_)() noexcept;
   std::array<std::atomic<std::size_t>, 3> used_{};
   std::atomic<std::size_t> waiting_{0};
 

@@ -32,6 +32,19 @@ class MemoryBudgetTest : public testing::Test {
   test::TestExecutor executor_;
 };
 
+TEST(MemoryBudget, ReleasesFreedMemoryAsALargeShareGrows) {
+  static int releases = 0;
+  releases = 0;
+  MemoryBudget budget({.bytes = 800, .release_freed_memory = []() noexcept { ++releases; }});
+  MemoryShare share(budget, MemoryUse::commands, &budget);
+  EXPECT_TRUE(share.claim(99));
+  EXPECT_EQ(releases, 0);
+  EXPECT_TRUE(share.claim(100) && share.claim(199));
+  EXPECT_EQ(releases, 1);
+  EXPECT_TRUE(share.claim(500));
+  EXPECT_EQ(releases, 2);
+}
+
 TEST_F(MemoryBudgetTest, OneConnectionCanHaveThreeQuartersAndOthersKeepTheirParts) {
   MemoryShare& large = new_connection();
   EXPECT_TRUE(large.claim(600));
