@@ -64,6 +64,17 @@ def test_with_1_gib_what_cannot_fit_is_refused(small_machine: Server, connect_re
     until(lambda: log_lines(small_machine, limit="memory-budget"), 10, "the line of the log")
 
 
+@pytest.mark.slow
+def test_with_1_gib_many_large_transactions_finish_at_once(small_machine: Server, connect_redis: Connect) -> None:
+    """Together they fill the budget, but each is too small to make the allocator release its free memory."""
+
+    def write(redis: RespConnection) -> object:
+        return redis.pipeline([("MULTI",), *[("SET", "mib", VALUE)] * 30, ("EXEC",)])[-1]
+
+    with ThreadPoolExecutor(12) as pool:
+        assert list(pool.map(write, [connect_redis(small_machine) for _ in range(12)])) == [["OK"] * 30] * 12
+
+
 def test_with_1_gib_values_have_16_mib(small_machine: Server, connect_redis: Connect) -> None:
     redis, value = connect_redis(small_machine), os.urandom(16 * MiB)
     assert redis("EVAL", "return redis.call('rpush', 'large', ARGV[1])", 0, value) == 1
