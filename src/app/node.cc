@@ -229,7 +229,9 @@ struct ServerNode {
             same.idle_timeout,
             same.write_timeout,
             connections.places.client_max(),
-            settings.redis_proxy_hand_over};
+            settings.redis_proxy_hand_over,
+            same.body_step_bytes,
+            same.write_step_bytes};
   }
 
   Result<void> listen_for_redis() {

@@ -236,6 +236,16 @@ Result<void> put_store_timeout(Settings& settings, std::string_view value) {
   return done;
 }
 
+Result<void> put_body_timeout(Settings& settings, std::string_view value) {
+  settings.server.body_step_bytes = Pace::no_step;
+  return put_timeout(settings.server.body_timeout, value);
+}
+
+Result<void> put_send_timeout(Settings& settings, std::string_view value) {
+  settings.server.write_step_bytes = Pace::no_step;
+  return put_timeout(settings.server.write_timeout, value);
+}
+
 // By default, a list of keys does not read 64 MiB of each long queue.
 Result<void> put_value_max(Settings& settings, std::string_view value) {
   Result<void> done = put_size(settings.value_bytes_max, value, 1, limits::value_bytes_max);
@@ -421,12 +431,12 @@ constexpr Setting table[] = {
      "among clients like `--inflight-bytes`."},
     {"header-timeout", "10s", "duration", for_serve, PUT { return put_timeout(s.server.header_timeout, v); },
      "Time for the headers of a request from its first byte, and for a TLS handshake. After that the client gets 408."},
-    {"body-timeout", "30s", "duration", for_serve, PUT { return put_timeout(s.server.body_timeout, v); },
-     "Time for a whole request body. After that the client gets 408."},
+    {"body-timeout", "auto", "duration", for_serve, put_body_timeout,
+     "Time for a whole request body. After that the client gets 408. auto: 30s, and again after each MiB."},
     {"idle-timeout", "75s", "duration", for_serve, PUT { return put_timeout(s.server.idle_timeout, v); },
      "How long a connection may stay open without a request."},
-    {"send-timeout", "30s", "duration", for_serve, PUT { return put_timeout(s.server.write_timeout, v); },
-     "How long a client may take to receive an answer."},
+    {"send-timeout", "auto", "duration", for_serve, put_send_timeout,
+     "How long a client may take to receive an answer. auto: 30s, and again after each MiB."},
     {"watch-heartbeat", "15s", "duration", for_serve, PUT { return put_timeout(s.changes.heartbeat, v); },
      "How often a watch gets a comment when nothing changes. Choose it shorter than the idle timeout of proxies."},
     {"store-timeout", "auto", "duration", for_both, put_store_timeout,

@@ -363,6 +363,7 @@ bool Connection::goes_on_after(const io::IoResult& received) {
   if (received.bytes > 0 && !deliveries_.empty()) deliveries_.confirm(arrived_position());
   session_.activity.last_input = on_.coarse_now;
   out_.restart_timeout();
+  if (request_pace_.advances_by(received.bytes) && !session_.shares.delays_others()) read_due_ = MonotonicTime::max();
   // A client that has only closed its sending side still gets its answers.
   return received.error == 0;
 }
@@ -374,9 +375,11 @@ std::size_t Connection::send_pushed() {
   return out_.unsent();
 }
 
-void Connection::count_output() noexcept {
-  metrics_.output_bytes.add(out_.written() - counted_output_bytes_);
-  counted_output_bytes_ = out_.written();
+std::uint64_t Connection::count_output() noexcept {
+  const std::uint64_t bytes = out_.written() - counted_output_bytes_;
+  metrics_.output_bytes.add(bytes);
+  counted_output_bytes_ += bytes;
+  return bytes;
 }
 
 // A client that does not read its answers is a reason for CLIENT KILL, so it gets no time for them.
@@ -427,7 +430,10 @@ void Connection::drop_stale_commands(MonotonicTime now) noexcept {
 }
 
 void Connection::sweep(MonotonicTime now) {
-  count_output();
+  if (answer_pace_.advances_by(count_output()) && !session_.shares.delays_others()) {
+    out_.restart_timeout();
+    last_answer_step_ = now;
+  }
   if (hoards_memory(now)) return abort();
   if (socket_.hung_up()) drop_stale_commands(now);
   else last_seen_open_ = now;

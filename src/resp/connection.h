@@ -78,7 +78,8 @@ class Connection final : public ClientConnection, private Output::Owner, private
   Task<void> linger();
   void drop_stale_commands(MonotonicTime now) noexcept;
   [[nodiscard]] bool hoards_memory(MonotonicTime now) noexcept;
-  void count_output() noexcept;
+  // Returns how many bytes were sent since the last call.
+  std::uint64_t count_output() noexcept;
 
   void on_write_error() override { ending_ = lost_ = true; }
   void on_drained() override;
@@ -124,6 +125,9 @@ class Connection final : public ClientConnection, private Output::Owner, private
   std::uint64_t counted_output_bytes_ = 0;
   MonotonicTime last_unawaited_ = on_.coarse_now;  // Nobody waited for its memory then.
   MonotonicTime read_due_ = MonotonicTime::max();
+  Pace request_pace_{options_.request_step_bytes};
+  Pace answer_pace_{options_.write_step_bytes};
+  MonotonicTime last_answer_step_;
 };
 
 }  // namespace armazem::resp

@@ -64,7 +64,7 @@ std::chrono::seconds Connection::delivery_grace() const noexcept {
 // that have not arrived are open.
 bool Connection::is_delivery_overdue(MonotonicTime now) const noexcept {
   const MonotonicTime since = now - std::max<std::chrono::milliseconds>(options_.write_timeout, delivery_grace());
-  return session_.activity.last_input <= since && deliveries_.has_any_since(since);
+  return std::max(session_.activity.last_input, last_answer_step_) <= since && deliveries_.has_any_since(since);
 }
 
 // Jedis ends every connection with a reset, which can come before the delayed acknowledgement. So after a reset, all

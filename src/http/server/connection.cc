@@ -335,6 +335,9 @@ Task<std::size_t> Connection::receive(std::span<char> to) {
     co_return 0;
   }
   times_.body_came = MonotonicClock::now();
+  if (body_pace_.advances_by(received.bytes) && !context_.memory.is_awaited(this)) {
+    enter(Phase::body, context_.options.body_timeout);
+  }
   read_in_a_row_bytes_ += received.bytes;
   if (read_in_a_row_bytes_ >= body_turn_bytes) {
     read_in_a_row_bytes_ = 0;
@@ -400,9 +403,7 @@ Task<void> Connection::send_stream() {
   const bool chunked = !request_.head.http_1_0;
   std::string piece;
   for (bool more = true; more && !lost_;) {
-    enter(Phase::writing, context_.options.write_timeout);
-    io::WriteAll write(socket_, out_, piece);
-    end_write(co_await write);
+    co_await write_in_steps(piece);
     if (lost_) break;
     enter(Phase::handling);
     free_buffer(piece);
@@ -514,9 +515,20 @@ Task<void> Connection::send(std::string_view large_content) {
     turn_->spend(spent + std::chrono::nanoseconds(large_content.size() / 4));
     waited_ = true;
   }
+  return write_in_steps(large_content);
+}
+
+Task<void> Connection::write_in_steps(std::string_view content) {
   enter(Phase::writing, context_.options.write_timeout);
-  io::WriteAll write(socket_, out_, large_content);
-  end_write(co_await write);
+  do {
+    const std::string_view step = content.substr(0, context_.options.write_step_bytes);
+    content.remove_prefix(step.size());
+    io::WriteAll write(socket_, out_, step);
+    end_write(co_await write);
+    if (content.empty()) break;
+    lost_ = lost_ || timed_out_;  // The sweep may have found no write to cancel.
+    if (!context_.memory.is_awaited(this)) enter(Phase::writing, context_.options.write_timeout);
+  } while (!lost_);
 }
 
 void Connection::end_write(const io::IoResult& result) {

@@ -76,6 +76,8 @@ class Connection final : public ClientConnection {
   [[nodiscard]] bool sends_content() const noexcept;
   // Sends what is in `out_`, then this.
   Task<void> send(std::string_view large_content = {});
+  // The same, without a charge to the client's turn.
+  Task<void> write_in_steps(std::string_view content);
   void end_write(const io::IoResult& result);
   // Sends the content of `response_.stream` in chunks.
   Task<void> send_stream();
@@ -100,6 +102,7 @@ class Connection final : public ClientConnection {
   MemoryShare body_share_;
   MemoryShare answer_share_;
   HeadScan scan_;
+  Pace body_pace_{context_.options.body_step_bytes};
   std::size_t read_in_a_row_bytes_ = 0;  // of bodies
   std::size_t used_ = 0;  // bytes at the front of `in_` that belong to this request
   std::optional<std::string> after_chunks_;  // what was read after a chunked body: the next requests

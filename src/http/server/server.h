@@ -15,6 +15,7 @@
 #include "monitoring/slow_requests.h"
 #include "server/listener.h"
 #include "server/memory_budget.h"
+#include "server/pace.h"
 
 namespace armazem::io {
 class ServerCertificate;
@@ -35,9 +36,12 @@ struct ServerOptions : ListenerOptions {
   std::vector<std::string> cors_origins;  // of web pages whose scripts may use this server; "*": all
   // From a request's first byte to the end of its headers; for a TLS handshake, too.
   std::chrono::milliseconds header_timeout{10'000};
-  std::chrono::milliseconds body_timeout{30'000};  // for the whole body
+  std::chrono::milliseconds body_timeout{30'000};
   std::chrono::milliseconds idle_timeout{75'000};  // between requests
   std::chrono::milliseconds write_timeout{30'000};  // for a client that does not read its answer
+  // After this many bytes, the timeout of a body or an answer begins again, unless others wait for its memory.
+  std::size_t body_step_bytes = Pace::default_step;
+  std::size_t write_step_bytes = Pace::default_step;
 };
 
 class Server final : public Protocol {

@@ -1,0 +1,65 @@
+"""A large request or answer may take long while it advances. Ruby needs over 30 s to parse a million jobs."""
+
+import socket
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from support.resp import encode
+from support.resp_checks import REDIS_PORT, MiB
+
+VALUE = b"v" * 48 * MiB
+PIECE = 64 * 1024
+PUT = b"PUT /store/put HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n" % len(VALUE)
+GET = b"GET /store/large?raw HTTP/1.1\r\nHost: localhost\r\n\r\n"
+
+
+def offsets_within(size: int, seconds: float) -> Iterator[int]:
+    begun = time.monotonic()
+    for offset in range(0, size, PIECE):
+        time.sleep(max(0, begun + seconds * offset / size - time.monotonic()))
+        yield offset
+
+
+def uploads(address: tuple[str, int], request: bytes, seconds: float) -> bool:
+    with socket.create_connection(address, 60) as link:
+        try:
+            for offset in offsets_within(len(request), seconds):
+                link.sendall(request[offset : offset + PIECE])
+            return link.recv(100).startswith((b"+OK", b"HTTP/1.1 201"))
+        except ConnectionError:
+            return False
+
+
+def downloads(address: tuple[str, int], request: bytes, seconds: float) -> bool:
+    with socket.create_connection(address, 60) as link, link.makefile("rb") as answer:
+        link.sendall(request)
+        try:
+            return sum(len(answer.read(PIECE)) for _ in offsets_within(len(VALUE), seconds)) == len(VALUE)
+        except ConnectionError:
+            return False
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("flags", "seconds", "finish"),
+    [((), 42, True), (("--body-timeout", "1s", "--send-timeout", "1s"), 10, False)],
+    ids=["by-default-each-mib-has-its-time", "a-flag-limits-the-whole"],
+)
+def test_slow_transfers(start_server, connect_redis, flags, seconds, finish):
+    server = start_server(*REDIS_PORT, "--value-max", "64MiB", *flags)
+    redis = connect_redis(server)
+    assert (redis("SET", "large", VALUE), redis("RPUSH", "jobs", VALUE)) == ("OK", 1)
+    transfers = {
+        "SET": (uploads, server.redis_address, encode("SET", "set", VALUE)),
+        "GET": (downloads, server.redis_address, encode("GET", "large")),
+        "BRPOP": (downloads, server.redis_address, encode("BRPOP", "jobs", 0)),
+        "HTTP PUT": (uploads, server.address, PUT + VALUE),
+        "HTTP GET": (downloads, server.address, GET),
+    }
+    with ThreadPoolExecutor(len(transfers)) as pool:
+        running = {name: pool.submit(*transfer, seconds) for name, transfer in transfers.items()}
+    assert {name: done.result() for name, done in running.items()} == dict.fromkeys(transfers, finish)
+    assert redis("LLEN", "jobs") == (0 if finish else 1)
