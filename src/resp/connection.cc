@@ -363,7 +363,9 @@ bool Connection::goes_on_after(const io::IoResult& received) {
   if (received.bytes > 0 && !deliveries_.empty()) deliveries_.confirm(arrived_position());
   session_.activity.last_input = on_.coarse_now;
   out_.restart_timeout();
-  if (request_pace_.advances_by(received.bytes) && !session_.shares.delays_others()) read_due_ = MonotonicTime::max();
+  if (request_pace_.advances_by(received.bytes) && !session_.services.memory.is_short(on_.coarse_now)) {
+    read_due_ = MonotonicTime::max();
+  }
   // A client that has only closed its sending side still gets its answers.
   return received.error == 0;
 }
@@ -375,11 +377,18 @@ std::size_t Connection::send_pushed() {
   return out_.unsent();
 }
 
-std::uint64_t Connection::count_output() noexcept {
-  const std::uint64_t bytes = out_.written() - counted_output_bytes_;
-  metrics_.output_bytes.add(bytes);
-  counted_output_bytes_ += bytes;
-  return bytes;
+void Connection::count_output() noexcept {
+  metrics_.output_bytes.add(out_.written() - counted_output_bytes_);
+  counted_output_bytes_ = out_.written();
+}
+
+// It counts what has arrived, because the system can still hold several MiB of a job when the last write has ended.
+void Connection::note_answer_progress(MonotonicTime now) noexcept {
+  if (!out_.is_waiting() && deliveries_.empty()) return;
+  const std::uint64_t before = std::exchange(paced_position_, std::max(paced_position_, arrived_position()));
+  if (!answer_pace_.advances_by(paced_position_ - before) || session_.services.memory.is_short(now)) return;
+  out_.restart_timeout();
+  last_answer_step_ = now;
 }
 
 // A client that does not read its answers is a reason for CLIENT KILL, so it gets no time for them.
@@ -430,10 +439,8 @@ void Connection::drop_stale_commands(MonotonicTime now) noexcept {
 }
 
 void Connection::sweep(MonotonicTime now) {
-  if (answer_pace_.advances_by(count_output()) && !session_.shares.delays_others()) {
-    out_.restart_timeout();
-    last_answer_step_ = now;
-  }
+  count_output();
+  note_answer_progress(now);
   if (hoards_memory(now)) return abort();
   if (socket_.hung_up()) drop_stale_commands(now);
   else last_seen_open_ = now;

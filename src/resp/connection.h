@@ -78,8 +78,8 @@ class Connection final : public ClientConnection, private Output::Owner, private
   Task<void> linger();
   void drop_stale_commands(MonotonicTime now) noexcept;
   [[nodiscard]] bool hoards_memory(MonotonicTime now) noexcept;
-  // Returns how many bytes were sent since the last call.
-  std::uint64_t count_output() noexcept;
+  void count_output() noexcept;
+  void note_answer_progress(MonotonicTime now) noexcept;
 
   void on_write_error() override { ending_ = lost_ = true; }
   void on_drained() override;
@@ -127,6 +127,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   MonotonicTime read_due_ = MonotonicTime::max();
   Pace request_pace_{options_.request_step_bytes};
   Pace answer_pace_{options_.write_step_bytes};
+  std::uint64_t paced_position_ = 0;  // `answer_pace_` has counted the output up to here.
   MonotonicTime last_answer_step_;
 };
 

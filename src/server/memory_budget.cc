@@ -12,6 +12,8 @@ namespace {
 // Requests seldom wait. So they poll, which costs those that release memory nothing.
 constexpr std::chrono::milliseconds memory_poll_min{1};
 constexpr std::chrono::milliseconds memory_poll_max{16};
+// A refused client tries again within this time.
+constexpr std::chrono::seconds shortage_remembered{5};
 
 std::unique_ptr<Budget> own_pool(std::optional<std::size_t> bytes, std::size_t request_bytes_min) {
   // NOLINTNEXTLINE(modernize-make-unique): A budget cannot be moved.
@@ -50,7 +52,10 @@ bool MemoryShare::grow_to(std::size_t bytes) noexcept {
   if (bytes <= held_) return true;
   refused_bytes_ = bytes;
   limit_of_one_ = max();
-  if (!of_pool_.grow_to(bytes - of_reserve_)) return false;
+  if (!of_pool_.grow_to(bytes - of_reserve_)) {
+    budget_.short_until_ = MonotonicClock::now() + shortage_remembered;
+    return false;
+  }
   count(bytes);
   return true;
 }

@@ -44,6 +44,8 @@ class MemoryBudget {
   [[nodiscard]] std::chrono::milliseconds wait_max() const noexcept { return wait_max_; }
   // Returns whether this connection has the reserve while others wait.
   [[nodiscard]] bool is_awaited(const void* connection) const noexcept { return holder_ == connection && waiting_ > 0; }
+  // Returns whether any share has lacked memory in the last few seconds. Slow transfers then get no further time.
+  [[nodiscard]] bool is_short(MonotonicTime now) const noexcept { return now < short_until_.load(); }
 
  private:
   friend class MemoryShare;
@@ -57,6 +59,7 @@ class MemoryBudget {
   void (*const release_freed_memory_)() noexcept;
   std::array<std::atomic<std::size_t>, 3> used_{};
   std::atomic<std::size_t> waiting_{0};
+  std::atomic<MonotonicTime> short_until_{MonotonicTime::min()};
 
   Mutex mutex_;
   std::atomic<const void*> holder_{nullptr};  // It changes under the mutex.

@@ -45,6 +45,17 @@ TEST(MemoryBudget, ReleasesFreedMemoryAsALargeShareGrows) {
   EXPECT_EQ(releases, 2);
 }
 
+TEST(MemoryBudget, IsShortForAWhileAfterAShareFoundNoRoom) {
+  MemoryBudget budget({.bytes = 800});
+  MemoryShare share(budget, MemoryUse::answers, &budget);
+  EXPECT_TRUE(share.claim(500));
+  EXPECT_FALSE(budget.is_short(MonotonicClock::now()));
+  const MonotonicTime before = MonotonicClock::now();
+  EXPECT_FALSE(share.claim(800));
+  EXPECT_TRUE(budget.is_short(before));
+  EXPECT_FALSE(budget.is_short(MonotonicClock::now() + std::chrono::minutes(1)));
+}
+
 TEST_F(MemoryBudgetTest, OneConnectionCanHaveThreeQuartersAndOthersKeepTheirParts) {
   MemoryShare& large = new_connection();
   EXPECT_TRUE(large.claim(600));

@@ -8,11 +8,13 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support.resp import encode
-from support.resp_checks import REDIS_PORT, MiB
+from support.resp_checks import REDIS_PORT, MiB, held_bytes
+from support.wait import until
 
 VALUE = b"v" * 48 * MiB
 PIECE = 64 * 1024
 PUT = b"PUT /store/put HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n" % len(VALUE)
+CHUNKED = b"PUT /store/chunked HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n"
 GET = b"GET /store/large?raw HTTP/1.1\r\nHost: localhost\r\n\r\n"
 
 
@@ -28,7 +30,7 @@ def uploads(address: tuple[str, int], request: bytes, seconds: float) -> bool:
         try:
             for offset in offsets_within(len(request), seconds):
                 link.sendall(request[offset : offset + PIECE])
-            return link.recv(100).startswith((b"+OK", b"HTTP/1.1 201"))
+            return link.recv(100).startswith((b"+OK", b"HTTP/1.1 20"))
         except ConnectionError:
             return False
 
@@ -57,9 +59,27 @@ def test_slow_transfers(start_server, connect_redis, flags, seconds, finish):
         "GET": (downloads, server.redis_address, encode("GET", "large")),
         "BRPOP": (downloads, server.redis_address, encode("BRPOP", "jobs", 0)),
         "HTTP PUT": (uploads, server.address, PUT + VALUE),
+        "in chunks": (uploads, server.address, CHUNKED + b"100000\r\n%s\r\n" % VALUE[:MiB] * 20 + b"0\r\n\r\n"),
         "HTTP GET": (downloads, server.address, GET),
     }
     with ThreadPoolExecutor(len(transfers)) as pool:
         running = {name: pool.submit(*transfer, seconds) for name, transfer in transfers.items()}
+        padding = (b"0" * 8_000 + b"1\r\nv\r\n") * 1_000
+        assert not uploads(server.address, CHUNKED + padding + b"0\r\n\r\n", seconds), "framing earns no time"
     assert {name: done.result() for name, done in running.items()} == dict.fromkeys(transfers, finish)
     assert redis("LLEN", "jobs") == (0 if finish else 1)
+
+
+@pytest.mark.slow
+def test_slow_readers_get_no_further_time_while_others_are_refused(start_server, connect_redis, make_client):
+    server = start_server(*REDIS_PORT, "--value-max", "48MiB", "--answer-bytes", "96MiB")
+    assert connect_redis(server)("SET", "large", VALUE) == "OK"
+    other = make_client(server)
+    with ThreadPoolExecutor(4) as pool:
+        readers = []
+        while other.request("GET", "/store/large?raw").status == 200:
+            until(lambda: held_bytes(server.address, "held_answer") < (len(readers) + 1) * len(VALUE), 30, "its end")
+            readers.append(pool.submit(downloads, server.address, GET, 50))
+            until(lambda: held_bytes(server.address, "held_answer") >= len(readers) * len(VALUE), 30, "a reader")
+        until(lambda: other.request("GET", "/store/large?raw").status == 200, 120, "room", every=1)
+    assert not readers[0].result()

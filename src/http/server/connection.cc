@@ -288,6 +288,7 @@ Task<std::optional<Problem>> Connection::read_sized_body() {
     const std::size_t received = co_await receive(to);
     if (received == 0) co_return timed_out("the request's body");
     got += received;
+    if (dropped.empty()) note_body_progress(received);
   }
   body_read_ = true;
   co_return problem;
@@ -299,7 +300,9 @@ Task<std::optional<Problem>> Connection::read_chunked_body() {
   std::string raw(in_.unread().substr(used_));
   used_ = in_.unread().size();
   while (true) {
+    const std::size_t decoded = request_.body.size();
     ChunkedBody::Progress progress = chunks.feed(raw, request_.body);
+    if (request_.body.size() > decoded) note_body_progress(request_.body.size() - decoded);
     raw.erase(0, progress.used);
     if (progress.problem || progress.over_read_limit) {
       keep_alive_ = false;  // where the next request begins is unknown
@@ -327,6 +330,12 @@ Task<std::optional<Problem>> Connection::read_chunked_body() {
   co_return std::nullopt;
 }
 
+void Connection::note_body_progress(std::size_t bytes) {
+  if (body_pace_.advances_by(bytes) && !context_.memory.is_short(on_.coarse_now)) {
+    enter(Phase::body, context_.options.body_timeout);
+  }
+}
+
 Task<std::size_t> Connection::receive(std::span<char> to) {
   io::ReadSome read(socket_, to);
   const io::IoResult received = co_await read;
@@ -335,9 +344,6 @@ Task<std::size_t> Connection::receive(std::span<char> to) {
     co_return 0;
   }
   times_.body_came = MonotonicClock::now();
-  if (body_pace_.advances_by(received.bytes) && !context_.memory.is_awaited(this)) {
-    enter(Phase::body, context_.options.body_timeout);
-  }
   read_in_a_row_bytes_ += received.bytes;
   if (read_in_a_row_bytes_ >= body_turn_bytes) {
     read_in_a_row_bytes_ = 0;
@@ -527,7 +533,7 @@ Task<void> Connection::write_in_steps(std::string_view content) {
     end_write(co_await write);
     if (content.empty()) break;
     lost_ = lost_ || timed_out_;  // The sweep may have found no write to cancel.
-    if (!context_.memory.is_awaited(this)) enter(Phase::writing, context_.options.write_timeout);
+    if (!context_.memory.is_short(on_.coarse_now)) enter(Phase::writing, context_.options.write_timeout);
   } while (!lost_);
 }
 

@@ -61,6 +61,8 @@ class Connection final : public ClientConnection {
   Task<bool> wait_for_body_memory(std::size_t size);
   [[nodiscard]] Problem refuse(Rejection reason);
   Task<std::optional<Problem>> read_chunked_body();
+  // Only bytes that are kept count. Neither the framing of chunks nor a refused body earns time.
+  void note_body_progress(std::size_t bytes);
   // Reads a part of a body, then lets other clients go first when much was read in a row. 0: too late, or `lost_`.
   Task<std::size_t> receive(std::span<char> to);
 

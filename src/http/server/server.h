@@ -39,7 +39,7 @@ struct ServerOptions : ListenerOptions {
   std::chrono::milliseconds body_timeout{30'000};
   std::chrono::milliseconds idle_timeout{75'000};  // between requests
   std::chrono::milliseconds write_timeout{30'000};  // for a client that does not read its answer
-  // After this many bytes, the timeout of a body or an answer begins again, unless others wait for its memory.
+  // After this many bytes, the timeout of a body or an answer begins again, unless memory is short.
   std::size_t body_step_bytes = Pace::default_step;
   std::size_t write_step_bytes = Pace::default_step;
 };
