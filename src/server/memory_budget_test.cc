@@ -45,15 +45,13 @@ TEST(MemoryBudget, ReleasesFreedMemoryAsALargeShareGrows) {
   EXPECT_EQ(releases, 2);
 }
 
-TEST(MemoryBudget, IsShortForAWhileAfterAShareFoundNoRoom) {
-  MemoryBudget budget({.bytes = 800});
-  MemoryShare share(budget, MemoryUse::answers, &budget);
-  EXPECT_TRUE(share.claim(500));
-  EXPECT_FALSE(budget.is_short(MonotonicClock::now()));
+TEST_F(MemoryBudgetTest, IsShortForAWhileAfterAShareFoundNoRoom) {
+  EXPECT_TRUE(new_connection().claim(600));
+  EXPECT_FALSE(budget_.is_short(MonotonicClock::now()));
   const MonotonicTime before = MonotonicClock::now();
-  EXPECT_FALSE(share.claim(800));
-  EXPECT_TRUE(budget.is_short(before));
-  EXPECT_FALSE(budget.is_short(MonotonicClock::now() + std::chrono::minutes(1)));
+  EXPECT_FALSE(new_connection().claim(300));
+  EXPECT_TRUE(budget_.is_short(before));
+  EXPECT_FALSE(budget_.is_short(MonotonicClock::now() + std::chrono::minutes(1)));
 }
 
 TEST_F(MemoryBudgetTest, OneConnectionCanHaveThreeQuartersAndOthersKeepTheirParts) {
