@@ -47,7 +47,7 @@ def downloads(address: tuple[str, int], request: bytes, seconds: float) -> bool:
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("flags", "seconds", "finish"),
-    [((), 42, True), (("--body-timeout", "1s", "--send-timeout", "1s"), 10, False)],
+    [((), 42, True), (("--body-timeout", "6s", "--send-timeout", "6s"), 16, False)],
     ids=["by-default-each-mib-has-its-time", "a-flag-limits-the-whole"],
 )
 def test_slow_transfers(start_server, connect_redis, flags, seconds, finish):
