@@ -35,6 +35,7 @@ from support.resp import RespConnection  # noqa: E402
 JOBS = 10_000
 SETS = 100_000
 LOST_DISKS = 10
+RESTORES = 3
 SECONDS_MAX = 1800
 Rows = dict[str, str]
 
@@ -140,13 +141,16 @@ class Bench:
         sent_bytes(archived)
         cpu.settle(archived.groups + plain.groups, SECONDS_MAX)
         rows = {f"added peak memory while {keys} are written": added_memory()}
-        restore = self.seconds_of("restore", "--archive", self.minio.url("large"))
-        backup = self.seconds_of("backup", "--data", self.processes.scratch / "large")
+        restores, ratios = [], []
+        for _ in range(RESTORES):
+            restores.append(self.seconds_of("restore", "--archive", self.minio.url("large")))
+            ratios.append(restores[-1] / self.seconds_of("backup", "--data", self.processes.scratch / "large"))
         self.minio.close()
         for server in pair:
             self.sets(16, self.options.keys // 10, server)
         rows["the same after further writes, while the bucket is down"] = added_memory()
-        rows[f"restore of {keys}, relative to their backup (one pair)"] = f"{restore / backup:.2f} ({restore:.0f} s)"
+        rows[f"seconds for a restore of {keys}, in {RESTORES} tries"] = with_range(rounds.spread(restores))
+        rows["the same relative to their backup"] = with_range(rounds.spread(ratios))
         return rows
 
 
@@ -168,7 +172,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--program", type=Path, default=ROOT / "build/release/bin/armazem")
     parser.add_argument("--only", nargs="+", choices=PARTS, default=list(PARTS))
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, default=15, help="one round varies by more than the archive costs")
     parser.add_argument("--keys", type=int, default=10_000_000)
     parser.add_argument("--document", action="store_true", help="write the section of bench/RESULTS.md")
     options = parser.parse_args()
