@@ -145,7 +145,7 @@ def start_servers(processes: Processes, options: argparse.Namespace) -> list[Red
     servers = [ours, *(PEERS[name](processes, processes.scratch / name) for name in options.peers)]
     if options.before:
         before = redis_servers.start_armazem(processes, options.before, processes.scratch / "before", *settings)
-        servers.append(replace(before, name="the other build"))
+        servers.append(replace(before, name=options.before.resolve().parent.name))
     return servers
 
 
@@ -161,7 +161,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--program", type=Path, default=ROOT / "build/release/bin/armazem")
     parser.add_argument("--only", nargs="+", choices=LOADS, default=list(LOADS))
     parser.add_argument("--peers", nargs="*", choices=PEERS, default=list(PEERS))
-    parser.add_argument("--before", type=Path, metavar="PROGRAM", help="another build of Armazém, as a peer")
+    parser.add_argument("--before", type=Path, metavar="PROGRAM", help="another build, named by its folder")
     subject = parser.add_mutually_exclusive_group()
     subject.add_argument("--memory", type=int, metavar="KEYS")
     subject.add_argument("--costs", action="store_true")
