@@ -292,7 +292,7 @@ def main():
         return found if found and found.is_running("nginx") else parser.error(f"no cluster is running in {data}")
     others = [running(options.against)] if options.against else []
     if not others and not (BIN / "armazem_queue_bench").exists():
-        parser.error("the benchmarks are not built. Run: cmake --preset release -DARMAZEM_BENCH=ON && cmake --build --preset release")
+        parser.error("the benchmarks are not built. Run: cmake --preset release && cmake --build --preset release")
     own = None
     if options.data:
         cluster = running(options.data)

@@ -22,7 +22,7 @@ case $url in
   *) usage >&2; exit 2 ;;
 esac
 
-[ -f build/release/build.ninja ] || cmake --preset release >/dev/null || exit
+cmake --preset release >/dev/null || exit
 cmake --build --preset release --target armazem postgres_contract_test postgres_changes_test postgres_feed_test >&2 || exit
 
 output=$(mktemp)
