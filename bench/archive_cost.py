@@ -51,6 +51,14 @@ def sent_bytes(server: Armazem) -> float:
     return server.metric("armazem_archive_sent_bytes_total")
 
 
+def archive_seconds(server: Armazem) -> float:
+    """Returns the CPU time of the archive's threads, when they have sent all writes."""
+    sent_bytes(server)
+    threads = Path(f"/proc/{server.process.pid}/task").iterdir()
+    own = [thread for thread in threads if (thread / "comm").read_text().startswith("archive-")]
+    return sum(int((thread / "schedstat").read_text().split()[0]) for thread in own) / 1e9
+
+
 def with_range(ratios: dict[str, float]) -> str:
     return "{median:.2f} ({min:.2f} to {max:.2f})".format(**ratios)
 
@@ -83,8 +91,11 @@ class Bench:
                 rounds.Contestant(key, f"{label}, {key}", one.groups, partial(load, one))
                 for key, one in servers.items()
             ]
+            before = archive_seconds(servers["with"])
             ratios = rounds.ratio(rounds.run(pair, self.options.rounds), "with", "without")
+            each = (archive_seconds(servers["with"]) - before) / sum(sample["requests"] for sample in pair[0].samples)
             rows[f"{label}: rate relative to no archive"] = with_range(ratios)
+            rows[f"{label}: CPU time of the archive's threads for each"] = f"{each * 1e6:.1f} µs"
         return rows
 
     def sizes(self) -> Rows:
