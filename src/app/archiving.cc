@@ -126,14 +126,16 @@ Result<void> prepare_for_archive(const Settings& settings, const TimeSource& tim
 Result<std::unique_ptr<archive::Archiver>> start_archiver(const Settings& settings, ArchiveSource& source,
                                                           const TimeSource& time) {
   const std::string& path = settings.rocksdb.path;
-  if (settings.archive_url.empty() && !has_outbox(path)) return nullptr;
+  if (settings.archive_url.empty()) {
+    source.release(std::nullopt);  // An earlier run with an archive may have kept logs.
+    if (!has_outbox(path)) return nullptr;
+  }
   auto files = open_outbox(path);
   if (!files) return fail(std::move(files.error()));
   auto outbox = std::make_unique<archive::Outbox>(**files);
   Result<void> opened = outbox->open();
   if (settings.archive_url.empty()) {
     log::warn("this data directory has an archive, but --archive is not given, so new writes have no second copy");
-    source.release(std::nullopt);
     // If this fails, the missing logs show the gap.
     if (opened) opened = outbox->add_gap(time.wall_ms(), outbox->state().newest.age_ms);
     return nullptr;
