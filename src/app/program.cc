@@ -80,7 +80,8 @@ void notify_service_manager(std::string_view state) {
 void prepare(const Settings& settings) {
   ::umask(077);  // so that other users of the machine cannot read values
   std::signal(SIGPIPE, SIG_IGN);
-  log::setup(settings.log_level, settings.log_format);
+  const log::Format fitting = ::isatty(STDERR_FILENO) == 1 ? log::Format::text : log::Format::json;
+  log::setup(settings.log_level, settings.log_format.value_or(fitting));
   io::raise_open_files_limit();
 }
 

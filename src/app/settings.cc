@@ -467,8 +467,7 @@ constexpr Setting table[] = {
     {"log-format", "auto", "choice", for_tiers,
      PUT {
        using enum log::Format;
-       return put_choice(s.log_format, v,
-                         {{"auto", ::isatty(STDERR_FILENO) == 1 ? text : json}, {"text", text}, {"json", json}});
+       return put_choice(s.log_format, v, {{"auto", std::nullopt}, {"text", text}, {"json", json}});
      },
      "`text`, `json`, or `auto`: text on a terminal, else JSON."},
     {"test-clock-offset", "0ms", "duration", for_both, PUT { return put_offset(s.test_clock_offset, v); },

@@ -96,7 +96,7 @@ struct Settings {
   std::chrono::milliseconds drain{0};
   std::chrono::milliseconds grace{0};
   log::Level log_level = log::Level::info;
-  log::Format log_format = log::Format::text;
+  std::optional<log::Format> log_format;  // It is nullopt for auto.
   std::chrono::milliseconds test_clock_offset{0};
 
   [[nodiscard]] bool has_queue() const noexcept { return !rabbitmq.url.empty(); }
