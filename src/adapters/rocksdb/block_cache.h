@@ -10,6 +10,11 @@
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 
+// From RocksDB 8 on, cache.h only declares the class.
+#if __has_include(<rocksdb/advanced_cache.h>)
+#include <rocksdb/advanced_cache.h>
+#endif
+
 #include <cstddef>
 #include <cstdint>
 #include <memory>
