@@ -36,7 +36,12 @@ build() {
   need_packages build
   build_program build/release
   touch "$binary"
-  ln -sfn "$binary" armazem
+}
+
+# The manual calls ./armazem. The program may also be fresh because ./test.sh has built it.
+need_program() {
+  if [ -n "$rebuild" ] || ! is_fresh; then build; fi
+  [ ! -w . ] || [ armazem -ef "$binary" ] || ln -sfn "$binary" armazem
 }
 
 # scripts/cluster does the work; this only installs and builds what it needs.
@@ -61,7 +66,7 @@ start_cluster() {
     cluster_program --check-options "${arguments[@]}" || exit
     need_packages cluster
     # Redis, RabbitMQ and the other tiers need no program of ours.
-    case ",${only:-api}" in *,api*|*,worker*) if [ -n "$rebuild" ] || ! is_fresh; then build; fi ;; esac
+    case ",${only:-api}" in *,api*|*,worker*) need_program ;; esac
   fi
   cluster_program "${arguments[@]}"
   exit
@@ -131,7 +136,7 @@ redis_port=${redis_port:-$(setting_in "$config" redis-port none)}
 require_port "$listen" "$port" --port
 [ "$redis_port" = none ] || require_port "$listen" "$redis_port" --redis-port
 
-if [ -n "$rebuild" ] || ! is_fresh; then build; fi
+need_program
 
 case $listen in
   0.0.0.0) host=127.0.0.1 ;;
