@@ -227,7 +227,8 @@ def test_the_archive_needs_neither_packages_nor_root(made, release, target):
         except NotHere as why:
             pytest.skip(f"not run: {why}")
         shutil.copy(next(made.glob("*-linux-*.tar.gz")), bare.root / "tmp/archive.tar.gz")
-        nobody = "setpriv", "--reuid", "nobody", "--regid", "nogroup", "--clear-groups"
+        # A change of the user would clear the signal that ends the server if this test fails.
+        nobody = "setpriv", "--pdeathsig", "keep", "--reuid", "nobody", "--regid", "nogroup", "--clear-groups"
         bare.run(*nobody, "sh", "-ec", "cd /tmp; tar xf archive.tar.gz; mv armazem-* 'any folder'")
         assert list((bare.root / "tmp/any folder/licences").glob("librocksdb*"))
         program, log = (*nobody, "/tmp/any folder/bin/armazem"), bare.root / "server.log"
