@@ -6,8 +6,9 @@
 
 #include <ctime>
 
-// Free memory returns within two seconds. Its addresses do, too, because they would count against `ulimit -d`.
-extern "C" const char* const malloc_conf = "dirty_decay_ms:2000,retain:false";
+// Free memory returns within two seconds. Its addresses stay mapped: with a hole for each freed block, a large cache
+// would reach the kernel's limit of mappings.
+extern "C" const char* const malloc_conf = "dirty_decay_ms:2000";
 
 namespace {
 

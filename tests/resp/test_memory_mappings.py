@@ -1,0 +1,34 @@
+"""The kernel allows a process 65,530 mappings, and one that needs more aborts."""
+
+import os
+import random
+from pathlib import Path
+
+import pytest
+
+from support.resp_checks import REDIS_PORT, Connect, Start
+
+pytestmark = pytest.mark.slow
+
+SMALL = [f"small:{number}" for number in range(15_000)]
+LARGE = [f"large:{number}" for number in range(40)]
+
+
+def test_evicted_blocks_leave_no_holes(start_server: Start, connect_redis: Connect, seeded: random.Random) -> None:
+    """The small values fill the cache. The large ones then evict a random half of them."""
+    server = start_server(*REDIS_PORT, "--block-cache", "64MiB", "--write-buffer", "1MiB")
+    redis = connect_redis(server)
+
+    def read(names: list[str]) -> None:
+        for first in range(0, len(names), 100):
+            assert all(redis.pipeline([("STRLEN", name) for name in names[first : first + 100]]))
+
+    def mappings() -> int:
+        return Path(f"/proc/{server.pid}/maps").read_text().count("\n")
+
+    for names, size in (SMALL, 3_800), (LARGE, 1_000_000):
+        assert set(redis.pipeline([("SET", name, os.urandom(size)) for name in names])) == {"OK"}
+    before = mappings()
+    for names in SMALL, seeded.sample(SMALL, len(SMALL) // 2), LARGE:
+        read(names)
+    assert mappings() - before < 200
