@@ -244,14 +244,16 @@ std::vector<DeclaredKey> take_doomed_keys(std::span<KeyPages::Found>& found) {
   return doomed;
 }
 
-Task<Result<void>> empty_database(Session& session, int database) {
+// Once a flush `has_begun` to delete, it goes on without its client, which would otherwise find most keys left.
+Task<Result<void>> empty_database(Session& session, int database, bool& has_begun) {
   for (KeyPages pages(session, database, needs::removal, ""); !pages.ended();) {
     auto found = co_await pages.next("*");
     if (!found) co_return fail(std::move(found.error()));
     for (std::span<KeyPages::Found> rest = *found; !rest.empty();) {
       std::vector<DeclaredKey> doomed = take_doomed_keys(rest);
       co_await session.shares.pay_for(doomed.size());
-      if (session.has_given_up) co_return fail(ErrorCode::unavailable, "the client has closed");
+      if (session.has_given_up && !has_begun) co_return fail(ErrorCode::unavailable, "the client has closed");
+      has_begun = true;
       const Result<void> deleted = co_await call_store(session, [&](Deadline until) {
         return delete_keys(session.services.transactor, doomed, tag_of(session.shares.client().get()), until);
       });
@@ -304,8 +306,9 @@ Task<void> flush_databases(Session& session, Arguments arguments, Reply& reply, 
   const auto error = all ? admit_flush<true>(session, arguments) : admit_flush<false>(session, arguments);
   if (error) co_return reply.error(*error);
   const int first = all ? 0 : session.database;
+  bool has_begun = false;
   for (int database = first; database < (all ? redis_databases : first + 1); ++database) {
-    const Result<void> emptied = co_await empty_database(session, database);
+    const Result<void> emptied = co_await empty_database(session, database, has_begun);
     session.services.introspection->census.note_flush(database);
     if (!emptied) co_return reply.error("ERR some keys may be left; send it again: " + emptied.error().message);
   }
