@@ -25,12 +25,16 @@ constexpr std::size_t copy_bytes_max = 16 * 1024;
 constexpr std::chrono::microseconds waiting_request_cost{10};
 constexpr std::size_t linger_bytes_max = 1 << 20;
 constexpr std::chrono::milliseconds linger_timeout{1'000};
-// A refused body up to this size is read and dropped, so that the connection stays usable.
-constexpr std::uint64_t skip_bytes_max = std::uint64_t{16} << 20;
 constexpr std::size_t body_read_bytes = 16 * 1024;
 constexpr std::size_t body_first_bytes = 64 * 1024;  // then twice what has come
 // Of a client that sends as fast as it is read; then others go first.
 constexpr std::size_t body_turn_bytes = 256 * 1024;
+
+// A refused body up to this size is read and dropped. The connection stays usable, and a client that sends its whole
+// body before it reads gets the reason instead of a broken pipe.
+std::size_t skip_bytes_max(const LoopContext& context) noexcept {
+  return std::max(std::size_t{16} << 20, 2 * context.api.router.value_bytes_max);
+}
 
 // As a slow request. A watch lasts as long as its client likes. And a client that was not let in, or has no API key
 // where others need one, must not choose what others read.
@@ -132,7 +136,7 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
     const bool skips_body = problem && !body_read_ && request_.head.has_body();
     // A client that waits for a 100 may never send the body.
     const bool comes_late = request_.head.header(Header::expect).has_value();
-    if (skips_body && (comes_late || request_.head.content_length > skip_bytes_max)) keep_alive_ = false;
+    if (skips_body && (comes_late || request_.head.content_length > skip_bytes_max(context_))) keep_alive_ = false;
     if (!problem) {
       Task<std::optional<Problem>> handled = context_.api.handle(request_, response_);
       if (handled.ready()) {
@@ -159,7 +163,7 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
     }
     if (skips_body && keep_alive_ && !lost_) {  // the next request comes after it
       request_.drop_body = true;
-      request_.body_bytes_max = skip_bytes_max;
+      request_.body_bytes_max = skip_bytes_max(context_);
       problem = co_await read_body();
       if (problem) keep_alive_ = false;
     }
@@ -272,7 +276,7 @@ Task<std::optional<Problem>> Connection::read_sized_body() {
       problem = refuse(Rejection::body_bytes);
       free_buffer(request_.body);
       body_share_.release();
-      keep_alive_ = keep_alive_ && size - got <= skip_bytes_max;
+      keep_alive_ = keep_alive_ && size - got <= skip_bytes_max(context_);
       if (!keep_alive_) break;
       dropped.resize(body_read_bytes);
       continue;
@@ -296,7 +300,7 @@ Task<std::optional<Problem>> Connection::read_sized_body() {
 
 Task<std::optional<Problem>> Connection::read_chunked_body() {
   ChunkedBody chunks(request_.drop_body ? 0 : request_.body_bytes_max,
-                     std::max<std::size_t>(request_.body_bytes_max, skip_bytes_max));
+                     std::max(request_.body_bytes_max, skip_bytes_max(context_)));
   std::string raw(in_.unread().substr(used_));
   used_ = in_.unread().size();
   while (true) {
