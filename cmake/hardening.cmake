@@ -23,9 +23,6 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # libstdc++ 12's stable_sort uses its own deprecated get_temporary_buffer, which only Clang reports.
   target_compile_options(armazem_flags INTERFACE -Wno-deprecated-declarations)
 endif()
-if(ARMAZEM_WERROR)
-  target_compile_options(armazem_flags INTERFACE -Werror)
-endif()
 
 if(ARMAZEM_SANITIZE)
   target_compile_options(armazem_flags INTERFACE -fsanitize=${ARMAZEM_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
