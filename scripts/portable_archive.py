@@ -14,7 +14,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from sbom import ROOT, output, package_of
+from sbom import ROOT, compiled_in, output, package_of
 
 
 def add_program(program: Path, tree: Path) -> None:
@@ -58,8 +58,7 @@ def main(version: str, folder: str, *paths: str) -> None:
             (tree / part).mkdir(parents=True)
         for program in programs:
             add_program(program, tree)
-        compiled_in = {"libcli11-dev", "libexpected-dev"}
-        add_licences(add_libraries(programs, tree) | compiled_in, programs[0].parent.parent, tree)
+        add_licences(add_libraries(programs, tree) | compiled_in(), programs[0].parent.parent, tree)
         for_everybody = ["--owner=0", "--group=0", "--mode=go=rX"]
         subprocess.run(["tar", *for_everybody, "-czf", Path(folder, f"{name}.tar.gz"), "-C", scratch, name], check=True)
 

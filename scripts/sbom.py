@@ -3,7 +3,8 @@
 
 Usage: scripts/sbom.py VERSION PROGRAM… >armazem.cdx.json
 
-The libraries and their versions come from ldd and dpkg; Swagger UI, which the program contains, from web/package.json.
+The libraries and their versions come from ldd, dpkg and the list below; Swagger UI, which the program contains, from
+web/package.json.
 """
 import json
 import re
@@ -12,6 +13,9 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
+# A file of each library that is linked statically or has only headers. ldd does not show these.
+COMPILED_IN = ("/usr/include/lua5.1/lua.h", "/usr/include/boost/version.hpp", "/usr/include/CLI/CLI.hpp",
+               "/usr/include/tl/expected.hpp")
 
 
 def output(*command):
@@ -33,6 +37,10 @@ def package_of(names):
     sys.exit(f"sbom.py: {names[0]} belongs to no package")
 
 
+def compiled_in():
+    return {package_of([file]) for file in COMPILED_IN}
+
+
 def component(package, release):
     name, version, architecture, source = output(
         "dpkg-query", "-W", "-f", "${Package}\n${Version}\n${Architecture}\n${source:Package}", package).split("\n")
@@ -47,6 +55,7 @@ def main():
     version, *programs = sys.argv[1:]
     release = re.search(r'VERSION_ID="?([\d.]+)', Path("/etc/os-release").read_text())[1]
     packages = {package_of(names) for program in programs for names in libraries(program)}
+    packages |= compiled_in()
     components = [component(package, release) for package in sorted(packages)]
     for name, pinned in json.loads((ROOT / "web/package.json").read_text())["dependencies"].items():
         purl = f"pkg:npm/{name}@{pinned}"
