@@ -301,7 +301,6 @@ OF_A593AB0_AND_F91DFDF = [
     ),
 ]
 
-DIFFERENTIAL_CASES = [f"{size}-pages-RESP{protocol}" for size in ("normal", "tiny") for protocol in (2, 3)]
 OF_F91DFDF = [
     LeftOut(
         "resp/test_api_keys.py::test_the_tables_of_this_file_have_every_command",
@@ -309,27 +308,10 @@ OF_F91DFDF = [
         "that no command was added",
     ),
     LeftOut(
-        "resp/test_differential.py::test_random_commands",
-        Reason.LIFTED_LIMIT,
-        "the refusal of database 16",
-        cases=[f"{case}-{kind}" for case in DIFFERENTIAL_CASES for kind in ("RandomCommands", "LargeCollections")],
-    ),
-    LeftOut(
-        "resp/test_differential.py::test_what_aborts_a_watch",
-        Reason.LIFTED_LIMIT,
-        "the refusal of database 16",
-        cases=DIFFERENTIAL_CASES,
-    ),
-    LeftOut(
-        "resp/test_pubsub_differential.py::test_random_commands_have_the_events_of_redis",
-        Reason.LIFTED_LIMIT,
-        "the refusal of database 16",
-    ),
-    LeftOut(
         "resp/test_differential_streams.py::test_random_commands",
         Reason.LIFTED_LIMIT,
         "the refusal of `XREAD … +`",
-        cases=DIFFERENTIAL_CASES,
+        cases=[f"{size}-pages-RESP{protocol}" for size in ("normal", "tiny") for protocol in (2, 3)],
     ),
     LeftOut(
         "cli/test_import_redis.py::test_what_cannot_be_copied_is_named_and_counted",

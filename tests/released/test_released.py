@@ -56,6 +56,8 @@ TIMED = {
 }
 # The timed tests of 0.2.0 get its limit for scripts. With today's, endless scripts would take minutes.
 TIMED_SETTINGS = {"a593ab0": ["ARMAZEM_SCRIPT_TIME=10ms"]}
+# The generator of 0.3.0 draws the first number that is not a database. That was 16, and is 256 now.
+REPLACED = {"f91dfdf": [("tests/support/random_commands.py", '"16", "-1"', '"256", "-1"')]}
 
 
 def make_tree(release: str, folder: Path) -> None:
@@ -67,6 +69,9 @@ def make_tree(release: str, folder: Path) -> None:
     shutil.rmtree(folder / TYPESCRIPT_TESTS)
     extract(release, folder, *OF_THE_RELEASE)
     shutil.copy(Path(__file__).with_name("selection.py"), folder)
+    for name, old, new in REPLACED.get(release, []):
+        before, after = (folder / name).read_text("utf-8").split(old)
+        (folder / name).write_text(before + new + after, "utf-8")
     # The release's README installs the package by its file name, which contains the version.
     package = folder / "clients/typescript/package.json"
     package.write_text(json.dumps(json.loads(package.read_bytes()) | {"version": VERSIONS[release]}))
