@@ -309,6 +309,18 @@ KINDS = {
         Maker.collections_sql_dump,
     ],  # Version 0.3.0 has data directory 4, SQL schema 3, paged collections, streams and blocking pops.
     "41e7196": [Maker.archive],  # It has archive 1 and data directory 5.
+    "0028973": [
+        Maker.data_directories,
+        Maker.backup,
+        Maker.sql_dump,
+        Maker.export,
+        Maker.configuration,
+        Maker.redis_data,
+        Maker.redis_sql_dump,
+        Maker.collections,
+        Maker.collections_sql_dump,
+        Maker.archive,
+    ],  # Version 0.4.0 releases data directory 5 and archive 1.
 }
 
 
