@@ -18,7 +18,7 @@ def test_today_has_all_that_is_recorded(name):
 
 
 def test_every_list_is_checked():
-    assert {file.stem for file in LISTS.iterdir() if recorded(file)} == set(PARTS)
+    assert {file.stem for file in LISTS.glob("*.txt") if recorded(file)} == set(PARTS)
 
 
 def test_recording_does_not_excuse_a_removal(tmp_path):
