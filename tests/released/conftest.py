@@ -7,6 +7,17 @@ import pytest
 from compatibility.conftest import schema, virtual_host  # noqa: F401 (fixtures)
 from released.history import program_of
 
+MARKERS = (
+    "last_suites: the HTTP, Redis, command-line and library tests of the last release, which need no old program",
+    "repeated: tests of a release that a later release has, too",
+    "older_program: needs the program of a release before the last, whose first build takes minutes",
+)
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    for marker in MARKERS:
+        config.addinivalue_line("markers", marker)
+
 
 @pytest.fixture(scope="session")
 def released_program():
@@ -21,3 +32,8 @@ def program_0_2_0() -> Path:
 @pytest.fixture(scope="session")
 def program_0_3_0() -> Path:
     return program_of("f91dfdf", "ARMAZEM_RELEASED_0_3_0_BIN")
+
+
+@pytest.fixture(scope="session")
+def program_0_4_0() -> Path:
+    return program_of("0028973", "ARMAZEM_RELEASED_0_4_0_BIN")

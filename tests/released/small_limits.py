@@ -1,5 +1,7 @@
 """These tests of the releases exceed a default limit that is larger now. They run with it as a setting."""
 
+# The tests of later releases give their servers such settings themselves.
+WITH_FIXED_LIMITS = ["8fe25fe", "a593ab0", "f91dfdf"]
 SMALL_SETTINGS = ["ARMAZEM_VALUE_MAX=1MiB", "ARMAZEM_MEMORY_BUDGET=512MiB"]
 WITH_SMALL_LIMITS = [
     "cli/test_import_formats.py::test_a_dry_run_finds_what_the_import_refuses",

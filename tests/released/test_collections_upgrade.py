@@ -15,6 +15,8 @@ from support.resp_checks import REDIS_PORT, assert_error
 from support.server import Server, run_to_exit
 from support.wait import until
 
+pytestmark = pytest.mark.older_program
+
 Start = Callable[..., Server]
 FIELDS = {b"f%d" % number: b"%d" % number for number in range(40_000)}
 MEMBERS = {b"m%d" % number for number in range(20_000)}

@@ -1,6 +1,4 @@
-"""The real 0.3.0 and today's program serve the same collections and job queues from one PostgreSQL."""
-
-from pathlib import Path
+"""A real release and today's program serve the same collections and job queues from one PostgreSQL."""
 
 import pytest
 
@@ -14,11 +12,22 @@ from support.server import Server
 from support.wait import until
 
 
+@pytest.fixture(
+    params=[
+        pytest.param("program_0_3_0", id="f91dfdf", marks=pytest.mark.older_program),
+        pytest.param("program_0_4_0", id="0028973"),
+    ]
+)
+def older(request: pytest.FixtureRequest) -> list[str]:
+    """A prefix that runs the release instead of the program that follows."""
+    return instead(request.getfixturevalue(request.param))
+
+
 @pytest.fixture(params=["the release writes", "today's program writes"])
-def servers(request: pytest.FixtureRequest, schema: Schema, program_0_3_0: Path, start_server: Start) -> list[Server]:
+def servers(request: pytest.FixtureRequest, schema: Schema, older: list[str], start_server: Start) -> list[Server]:
     """Returns the writer and the reader. The release has created the tables, and the upgrade is not finished."""
     both = []
-    for prefix in instead(program_0_3_0), []:
+    for prefix in older, []:
         armazem("migrate", "--store", schema.url, prefix=prefix)
         both.append(start_server("--store", schema.url, *REDIS_PORT, prefix=prefix))
         await_health(both[-1], "store", "ok")

@@ -4,29 +4,37 @@ They come from the git history, and stand for programs that users wrote for that
 promise: repair the program. left_out.py has the exceptions.
 """
 
+import functools
 import json
 import os
 import shlex
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterable
+from collections.abc import Callable, Collection, Iterable
 from pathlib import Path
 
 import pytest
 
 from released.history import extract
 from released.left_out import LEFT_OUT
-from released.small_limits import SMALL_SETTINGS, WITH_SMALL_LIMITS
+from released.repetition import comparable_tests
+from released.small_limits import SMALL_SETTINGS, WITH_FIXED_LIMITS, WITH_SMALL_LIMITS
 from support.server import ROOT, binary
 from support.wait import SCALE
 
-VERSIONS = {"8fe25fe": "0.2.0", "a593ab0": "0.2.0", "f91dfdf": "0.3.0"}
+Repeated = Callable[[str, str], set[str]]
+
+# The oldest release comes first.
 SUITES = {
     "8fe25fe": ["http", "cli", "clients"],
     "a593ab0": ["http", "cli", "resp", "clients"],
     "f91dfdf": ["http", "cli", "resp", "clients"],
+    "0028973": ["http", "cli", "resp", "clients"],
 }
+LAST = list(SUITES)[-1]
+# The README of these releases installs the TypeScript package by its file name, which contains the version.
+PACKAGE_VERSIONS = {"8fe25fe": "0.2.0", "a593ab0": "0.2.0", "f91dfdf": "0.3.0"}
 # The other files of tests/clients test code generators and HTTP clients of third parties.
 LIBRARY_TESTS = ["test_python_*.py", "test_typescript_*.py", "test_recipes.py"]
 TYPESCRIPT_TESTS = "clients/typescript/test"
@@ -34,6 +42,7 @@ TYPESCRIPT_TESTS = "clients/typescript/test"
 # are added to the release's, because today's start.sh reads one of them.
 OF_THE_RELEASE = ["tests", TYPESCRIPT_TESTS, "test.sh", "README.md", "README.pt.md", "clients/*/README.md", "docs"]
 OF_TODAY = ["start.sh", "stop.sh", "scripts", "clients", "deploy", "docs", "src", "web"]
+OF_TODAY += ["LICENSE", "package.json", ".gitignore"]  # The client libraries are packed with these.
 
 # These depend on the machine's speed. They run one at a time after the others, with the release's longer timeouts.
 TIMED = {
@@ -72,9 +81,9 @@ def make_tree(release: str, folder: Path) -> None:
     for name, old, new in REPLACED.get(release, []):
         before, after = (folder / name).read_text("utf-8").split(old)
         (folder / name).write_text(before + new + after, "utf-8")
-    # The release's README installs the package by its file name, which contains the version.
-    package = folder / "clients/typescript/package.json"
-    package.write_text(json.dumps(json.loads(package.read_bytes()) | {"version": VERSIONS[release]}))
+    if version := PACKAGE_VERSIONS.get(release):
+        package = folder / "clients/typescript/package.json"
+        package.write_text(json.dumps(json.loads(package.read_bytes()) | {"version": version}))
 
 
 @pytest.fixture
@@ -118,27 +127,69 @@ def without(names: Iterable[str]) -> list[str]:
     return [f"--without={name}" for name in names]
 
 
+def only(names: Collection[str]) -> list[str]:
+    assert names, "without a name, all tests would run"
+    return [f"--only={name}" for name in names]
+
+
 def report(capsys: pytest.CaptureFixture[str], title: str, lines: list[str], notes: Iterable[str] = ()) -> None:
     with capsys.disabled():
         print(f"\n{title}: {lines[-1]}", *(line for line in lines if line.startswith("SKIPPED")), *notes, sep="\n  ")
 
 
-@pytest.mark.parametrize("release", SUITES)
-def test_every_exception_is_a_test_of_the_release(release: str, tree: Path) -> None:
-    files = {f"tests/{name.partition('::')[0]}" for name in [*left_out(release), *TIMED[release]]}
-    cases = set(run_pytest(tree, "--collect-only", *files))
-    assert set(left_out(release)) - cases == set(), "name a test without parameters, or single cases"
-    assert set(TIMED[release]) - cases - {case.partition("[")[0] for case in cases} == set()
+def marked(release: str, *more: str) -> object:
+    return pytest.param(release, *more, marks=[pytest.mark.last_suites] if release == LAST else [])
 
 
-@pytest.mark.parametrize(("release", "suite"), [(release, suite) for release in SUITES for suite in SUITES[release]])
-def test_the_tests_of_the_release_pass(
-    release: str, suite: str, tree: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def suites_of(releases: Iterable[str]) -> list[object]:
+    return [marked(release, suite) for release in releases for suite in SUITES[release]]
+
+
+@pytest.fixture(scope="module")
+def repeated(tmp_path_factory: pytest.TempPathFactory) -> Repeated:
+    """Its result names the tests of a release's suite that a later release runs with the same code and all cases."""
+
+    @functools.cache
+    def folder_of(release: str) -> Path:
+        folder = tmp_path_factory.mktemp("compared")
+        extract(release, folder, "tests")
+        return folder / "tests"
+
+    @functools.cache
+    def tests_of(release: str, suite: str) -> set[tuple[str, frozenset[str]]]:
+        return comparable_tests(folder_of(release), suite)
+
+    def find(release: str, suite: str) -> set[str]:
+        found: set[str] = set()
+        for later in list(SUITES)[list(SUITES).index(release) + 1 :]:
+            same = {name for name, _ in tests_of(release, suite) & tests_of(later, suite)}
+            found |= same - {entry.test for entry in LEFT_OUT[later]}
+        return found
+
+    return find
+
+
+def run_suite(release: str, suite: str, tree: Path, selection: list[str]) -> list[str]:
     folder = tree / "tests" / suite
     paths = sorted(file for name in LIBRARY_TESTS for file in folder.glob(name)) if suite == "clients" else [folder]
-    others = without([*left_out(release), *TIMED[release], *WITH_SMALL_LIMITS])
-    lines = run_pytest(tree, *paths, "-n", "6", "--dist", "loadfile", *others)
+    others = [*left_out(release), *TIMED.get(release, []), *(WITH_SMALL_LIMITS if release in WITH_FIXED_LIMITS else [])]
+    return run_pytest(tree, *paths, "-n", "6", "--dist", "loadfile", *without(others), *selection)
+
+
+@pytest.mark.parametrize("release", [marked(release) for release in SUITES if LEFT_OUT[release] or release in TIMED])
+def test_every_exception_is_a_test_of_the_release(release: str, tree: Path) -> None:
+    timed = TIMED.get(release, [])
+    files = {f"tests/{name.partition('::')[0]}" for name in [*left_out(release), *timed]}
+    cases = set(run_pytest(tree, "--collect-only", *files))
+    assert set(left_out(release)) - cases == set(), "name a test without parameters, or single cases"
+    assert set(timed) - cases - {case.partition("[")[0] for case in cases} == set()
+
+
+@pytest.mark.parametrize(("release", "suite"), suites_of(SUITES))
+def test_the_tests_of_the_release_pass(
+    release: str, suite: str, tree: Path, repeated: Repeated, capsys: pytest.CaptureFixture[str]
+) -> None:
+    lines = run_suite(release, suite, tree, without(repeated(release, suite)))
     notes = (
         f"left out ({entry.reason.value}): {name} demands {entry.demands}"
         for entry in LEFT_OUT[release]
@@ -148,18 +199,30 @@ def test_the_tests_of_the_release_pass(
     report(capsys, f"tests/{suite} of {release}", lines, notes)
 
 
-@pytest.mark.parametrize("release", SUITES)
-def test_the_limits_of_the_release_hold_as_settings(
-    release: str, tree: Path, capsys: pytest.CaptureFixture[str]
+@pytest.mark.repeated
+@pytest.mark.parametrize(("release", "suite"), suites_of(list(SUITES)[:-1]))
+def test_the_tests_that_later_releases_repeat_pass(
+    release: str, suite: str, tree: Path, repeated: Repeated, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    folders = [f"tests/{suite}" for suite in SUITES[release]]
-    known = {case.partition("[")[0] for case in run_pytest(tree, "--collect-only", *folders)}
-    tests = [f"tests/{name}" for name in WITH_SMALL_LIMITS if name in known]
-    lines = run_pytest(tree, *tests, *without(left_out(release)), ARMAZEM_BIN=program_with(SMALL_SETTINGS, tree))
-    report(capsys, f"tests of the limits of {release}", lines)
+    """Here they have the harness of their own release, and its settings for the shared servers."""
+    lines = run_suite(release, suite, tree, only(repeated(release, suite)))
+    report(capsys, f"repeated tests/{suite} of {release}", lines)
 
 
-@pytest.mark.parametrize("release", TIMED)
+@pytest.mark.parametrize("part", ["own", pytest.param("repeated", marks=pytest.mark.repeated)])
+@pytest.mark.parametrize("release", WITH_FIXED_LIMITS)
+def test_the_limits_of_the_release_hold_as_settings(
+    release: str, part: str, tree: Path, repeated: Repeated, capsys: pytest.CaptureFixture[str]
+) -> None:
+    common = {name for suite in SUITES[release] for name in repeated(release, suite)}
+    tests = [name for name in WITH_SMALL_LIMITS if (name in common) == (part == "repeated")]
+    files = {file for name in tests if (file := tree / "tests" / name.partition("::")[0]).exists()}
+    program = program_with(SMALL_SETTINGS, tree)
+    lines = run_pytest(tree, *sorted(files), *only(tests), *without(left_out(release)), ARMAZEM_BIN=program)
+    report(capsys, f"{part} tests of the limits of {release}", lines)
+
+
+@pytest.mark.parametrize("release", [marked(release) for release in TIMED])
 def test_the_timed_tests_of_the_release_pass(release: str, tree: Path, capsys: pytest.CaptureFixture[str]) -> None:
     tests = [f"tests/{name}" for name in TIMED[release]]
     program = program_with(TIMED_SETTINGS.get(release, []), tree)

@@ -18,7 +18,13 @@ from support.watching import EventStream
 LATER = {"Prefer": "respond-async"}
 
 
-@pytest.fixture(params=["released_program", "program_0_3_0"], ids=["8fe25fe", "f91dfdf"])
+@pytest.fixture(
+    params=[
+        pytest.param("released_program", id="8fe25fe", marks=pytest.mark.older_program),
+        pytest.param("program_0_3_0", id="f91dfdf", marks=pytest.mark.older_program),
+        pytest.param("program_0_4_0", id="0028973"),
+    ]
+)
 def mixed(request, schema, virtual_host, start_server, make_client):
     """A server of each program, and no worker. The release has created tables and queues."""
     older = instead(request.getfixturevalue(request.param))
