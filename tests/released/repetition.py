@@ -89,7 +89,9 @@ def _code(tests: Path, file: Path, test: ast.stmt) -> frozenset[str] | None:
         path, statement = waiting.pop()
         if _mentions(statement) & WAYS_TO_FILES:
             return None
-        used = {each for name in _mentions(statement) if name.isidentifier() for each in _definitions(tests, path, name)}
+        used = {
+            each for name in _mentions(statement) if name.isidentifier() for each in _definitions(tests, path, name)
+        }
         waiting += used - seen
         seen |= used
     return frozenset(_text(statement) for _, statement in seen)

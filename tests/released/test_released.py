@@ -209,17 +209,14 @@ def test_the_tests_that_later_releases_repeat_pass(
     report(capsys, f"repeated tests/{suite} of {release}", lines)
 
 
-@pytest.mark.parametrize("part", ["own", pytest.param("repeated", marks=pytest.mark.repeated)])
 @pytest.mark.parametrize("release", WITH_FIXED_LIMITS)
 def test_the_limits_of_the_release_hold_as_settings(
-    release: str, part: str, tree: Path, repeated: Repeated, capsys: pytest.CaptureFixture[str]
+    release: str, tree: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    common = {name for suite in SUITES[release] for name in repeated(release, suite)}
-    tests = [name for name in WITH_SMALL_LIMITS if (name in common) == (part == "repeated")]
-    files = {file for name in tests if (file := tree / "tests" / name.partition("::")[0]).exists()}
-    program = program_with(SMALL_SETTINGS, tree)
-    lines = run_pytest(tree, *sorted(files), *only(tests), *without(left_out(release)), ARMAZEM_BIN=program)
-    report(capsys, f"{part} tests of the limits of {release}", lines)
+    files = {file for name in WITH_SMALL_LIMITS if (file := tree / "tests" / name.partition("::")[0]).exists()}
+    selection = [*only(WITH_SMALL_LIMITS), *without(left_out(release))]
+    lines = run_pytest(tree, *sorted(files), *selection, ARMAZEM_BIN=program_with(SMALL_SETTINGS, tree))
+    report(capsys, f"tests of the limits of {release}", lines)
 
 
 @pytest.mark.parametrize("release", [marked(release) for release in TIMED])
