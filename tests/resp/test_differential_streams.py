@@ -15,10 +15,11 @@ from support.own_servers import own_database
 from support.pubsub import MARK, messages_until_mark, subscribed
 from support.random_stream_commands import KEYS, NAMES_OF_7_2, Command, StreamCommands, without_clocks
 from support.real_redis import RealRedis, real_redis
-from support.redis_differences import in_order
+from support.redis_differences import KEEP_THE_IDLE_TIME, in_order
 from support.resp import Error, RespConnection, Typed
 from support.resp_checks import PAGE_SIZES, REDIS_PORT, Connect
 from support.server import Server
+from support.wait import until
 
 COMMANDS = int(os.environ.get("ARMAZEM_DIFFERENTIAL_COMMANDS", "4000"))
 COMMANDS_OF_A_ROUND = 300
@@ -180,6 +181,34 @@ def test_the_ends_of_ids(twin: StreamTwin, key: str) -> None:
 def test_mistakes_in_subcommands(twin: StreamTwin, command: str) -> None:
     twin.compare(command.split())
     twin.compare(command.split(), in_script=True)
+
+
+@pytest.mark.slow
+def test_a_consumer_that_finds_nothing_is_seen(ours: Server, peer: RealRedis, connect_redis: Connect, key: str) -> None:
+    """The random comparison ignores clocks. Here each command has a consumer of its name."""
+    if peer.version < (7, 2):
+        pytest.skip("before Redis 7.2, only a read or claim that finds something resets the idle time")
+    rests = {
+        "xreadgroup": ["group", "g", "xreadgroup", "streams", key, ">"],
+        "xclaim": [key, "g", "xclaim", "0", "1"],
+        "xautoclaim": [key, "g", "xautoclaim", "0", "0"],
+    }
+
+    def seen_times(redis: RespConnection) -> dict[str, int]:
+        *_, (group,) = redis("xinfo", "stream", key, "full")
+        return {consumer[1].decode(): consumer[consumer.index(b"seen-time") + 1] for consumer in group[-1]}
+
+    def seen_again(redis: RespConnection) -> set[str]:
+        assert redis("xgroup", "create", key, "g", 0, "mkstream") == "OK"
+        assert [redis("xgroup", "createconsumer", key, "g", name) for name in rests] == [1, 1, 1]
+        before = seen_times(redis)
+        until(lambda: time.time() * 1000 > max(before.values()) + 1100, 10, "the consumers are idle for a second")
+        answers = redis.pipeline([[name, *rest] for name, rest in rests.items()])
+        assert not any(isinstance(answer, Error) for answer in answers), answers
+        return {name for name, seen in seen_times(redis).items() if seen > before[name]}
+
+    assert seen_again(connect_redis(peer)) == set(rests)
+    assert seen_again(connect_redis(ours)) == set(rests) - KEEP_THE_IDLE_TIME
 
 
 def test_keyspace_events(ours: Server, peer: RealRedis, connect_redis: Connect, key: str) -> None:

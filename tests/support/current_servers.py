@@ -6,7 +6,6 @@ Prints `export CLUSTER_SERVER_PATH=…` (see scripts/cluster/server_path.py). Ex
 available on this machine, and 1 that the installation failed. Both print the reason on standard error.
 """
 
-import fcntl
 import os
 import platform
 import shlex
@@ -15,16 +14,16 @@ import subprocess
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts"))
+sys.path[:0] = [str(Path(__file__).resolve().parents[1]), str(Path(__file__).resolve().parents[2] / "scripts")]
 
 from cluster import server_path
+from support import conda_forge
 
 # Within each of these series, releases only fix bugs.
 VERSIONS = {"rabbitmq-server": "4.2", "valkey-server": "9.1", "postgresql": "18"}
 # RabbitMQ's programs in bin/ are wrappers that change the working directory, so its own folder comes first.
 PROGRAM_FOLDERS = ("lib/rabbitmq/sbin", "bin")
 SYSTEM_CACHE = Path("/var/cache")
-INSTALL_SECONDS_MAX = 1200
 SKIP = 77  # as in Automake
 
 
@@ -46,22 +45,6 @@ def why_unavailable() -> str | None:
     return None
 
 
-def install(folder: Path) -> None:
-    """Does nothing if an earlier installation was completed."""
-    complete = folder / ".complete"
-    folder.parent.mkdir(parents=True, exist_ok=True)
-    with open(folder.parent / "lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # Checkouts share the cache.
-        if complete.exists():
-            return
-        shutil.rmtree(folder, ignore_errors=True)
-        command = ["micromamba", "create", "--yes", "--quiet", "--prefix", str(folder)]
-        command += ["--override-channels", "--channel", "conda-forge"]
-        command += [f"{name}={version}" for name, version in VERSIONS.items()]
-        subprocess.run(command, check=True, stdin=subprocess.DEVNULL, stdout=sys.stderr, timeout=INSTALL_SECONDS_MAX)
-        complete.touch()
-
-
 def main() -> int:
     if reason := why_unavailable():
         print(reason, file=sys.stderr)
@@ -69,7 +52,7 @@ def main() -> int:
     os.umask(0o022)  # The servers' users must be able to read the programs.
     folder = environment_folder()
     try:
-        install(folder)
+        conda_forge.install(folder, *(f"{name}={version}" for name, version in VERSIONS.items()))
     except (OSError, subprocess.SubprocessError) as failure:
         print(f"The current servers could not be installed: {failure}", file=sys.stderr)
         return 1

@@ -1,6 +1,5 @@
 """A real MinIO on loopback, with TLS. It comes from PATH, or else from conda-forge, and never calls its makers."""
 
-import fcntl
 import hashlib
 import os
 import shutil
@@ -8,10 +7,12 @@ import socket
 import subprocess
 from pathlib import Path
 
+from support import conda_forge
 from support.cache import CACHE
 from support.certificate import Certificate
 from support.wait import until
 
+VERSION = "2025.01.20"
 KEY_ID, SECRET = "id-of-the-tests", "secret/of+the=tests"
 CREDENTIALS = {"AWS_ACCESS_KEY_ID": KEY_ID, "AWS_SECRET_ACCESS_KEY": SECRET}
 MISSING = None if shutil.which("minio") or shutil.which("micromamba") else "neither minio nor micromamba is installed"
@@ -29,13 +30,8 @@ SETTINGS = {
 def program() -> str:
     if found := shutil.which("minio"):
         return found
-    folder = CACHE / "minio"
-    CACHE.mkdir(parents=True, exist_ok=True)
-    with open(CACHE / "minio.lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (folder / "bin/minio").exists():
-            command = ["micromamba", "create", "--yes", "--quiet", "--prefix", str(folder), "--override-channels"]
-            subprocess.run([*command, "--channel", "conda-forge", "minio-server=2025.01.20"], check=True, timeout=1200)
+    folder = CACHE / f"minio-{VERSION}"
+    conda_forge.install(folder, f"minio-server={VERSION}")
     return str(folder / "bin/minio")
 
 

@@ -1,4 +1,7 @@
-"""A real Redis on loopback, to compare answers with. ARMAZEM_REDIS_PEER names another program, such as Valkey's."""
+"""A real Redis on loopback, to compare answers with.
+
+ARMAZEM_REDIS_PEER names another program, such as Valkey's, or a version of Redis from conda-forge, such as 7.2.
+"""
 
 import contextlib
 import os
@@ -10,6 +13,8 @@ from dataclasses import dataclass
 
 import pytest
 
+from support import conda_forge
+from support.cache import CACHE
 from support.resp import RespConnection
 from support.wait import until
 
@@ -25,11 +30,20 @@ def unused_port():
         return probe.getsockname()[1]
 
 
+def peer_program():
+    peer = os.environ.get("ARMAZEM_REDIS_PEER", "redis-server")
+    if not re.fullmatch(r"\d+(\.\d+)+", peer):
+        return shutil.which(peer) or pytest.skip(f"{peer} is not installed")
+    if not shutil.which("micromamba"):
+        pytest.skip(f"micromamba is not installed; it gets Redis {peer} from conda-forge")
+    folder = CACHE / f"redis-{peer}"
+    conda_forge.install(folder, f"redis-server={peer}")
+    return str(folder / "bin/redis-server")
+
+
 @contextlib.contextmanager
 def real_redis(folder):
-    program = shutil.which(os.environ.get("ARMAZEM_REDIS_PEER", "redis-server"))
-    if program is None:
-        pytest.skip("redis-server is not installed, or ARMAZEM_REDIS_PEER names no program")
+    program = peer_program()
     address = ("127.0.0.1", unused_port())
     log = folder / "redis.log"
     options = ["--bind", address[0], "--port", str(address[1]), "--save", "", "--maxmemory", "64mb"]

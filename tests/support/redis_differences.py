@@ -1,4 +1,4 @@
-"""When two answers to a Redis command count as the same, and the list of the differences that are intended."""
+"""When two answers to a Redis command count as the same, and the lists of the known differences."""
 
 import itertools
 import re
@@ -223,6 +223,10 @@ INTENDED = [
         changes_data=True,
     ),
 ]
+
+# These are defects: we announce Redis 7.2, and differ from it here. An entry that no longer applies fails its test.
+# If one of these commands finds nothing, Redis resets the idle time of the consumer, and we do not.
+KEEP_THE_IDLE_TIME = {"xreadgroup", "xclaim", "xautoclaim"}
 
 # Where the other server is not Redis 7.2.
 OF_OTHER_VERSIONS = [
