@@ -7,10 +7,11 @@ import uuid
 
 import pytest
 
+from support.checks import value_max_of
 from support.client import Client
 from support.fake_upstream import FakeUpstream
 from support.http_raw import RawConnection
-from support.server import SMALL_LIMITS, External, Server
+from support.server import External, Server
 
 URL = os.environ.get("ARMAZEM_URL")
 VIA_PROXY = bool(URL) and os.environ.get("ARMAZEM_URL_VIA_PROXY") == "1"
@@ -21,6 +22,8 @@ LONG_FILES = {"test_console.py", "test_console_cluster.py", "test_browser.py", "
               "test_import_formats.py", "test_large_collections.py", "test_lock.py", "test_import_redis.py", "test_differential.py",
               "test_differential_streams.py", "test_hand_over.py", "test_rights.py", "test_tls.py"}
 NEEDS_PROCESS = "ARMAZEM_URL is set: this test must own the server process"
+NOT_VIA_PROXY = {"edge": "a proxy's parser would answer, not the server's",
+                 "refused_upload": "NGINX counts an API as dead if it closes during a large body, and other tests would get 502"}
 
 
 def pytest_report_header():
@@ -30,10 +33,10 @@ def pytest_report_header():
 def pytest_collection_modifyitems(items):
     items.sort(key=lambda item: item.path.name not in LONG_FILES)
     if VIA_PROXY:
-        skip = pytest.mark.skip(reason="ARMAZEM_URL_VIA_PROXY=1: a proxy's parser would answer, not the server's")
         for item in items:
-            if item.get_closest_marker("edge"):
-                item.add_marker(skip)
+            for mark, reason in NOT_VIA_PROXY.items():
+                if item.get_closest_marker(mark):
+                    item.add_marker(pytest.mark.skip(reason=f"ARMAZEM_URL_VIA_PROXY=1: {reason}"))
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -50,15 +53,29 @@ def pytest_runtest_makereport(item):
 
 @pytest.fixture(scope="module")
 def server():
-    """Shared by the tests of a module, so each must use keys of its own."""
+    """It has the default settings. The tests of a module share it, so each must use keys of its own."""
     if URL:
         yield External(URL)
         return
-    running = Server(*SMALL_LIMITS)
+    running = Server()
     try:
         yield running.start()
     finally:
         running.close()
+
+
+@pytest.fixture(scope="module")
+def value_max(server):
+    return value_max_of(server)
+
+
+@pytest.fixture(scope="module")
+def small_server():
+    """Its values have at most 1 MiB. It is for the tests of this limit that would take too long with the default."""
+    if URL:
+        pytest.skip("ARMAZEM_URL is set: this test needs a server with --value-max 1MiB")
+    with contextlib.closing(Server("--value-max", "1MiB")) as running:
+        yield running.start()
 
 
 @pytest.fixture(scope="module")
@@ -126,6 +143,11 @@ def make_client():
 @pytest.fixture
 def client(server, make_client):
     return make_client(server)
+
+
+@pytest.fixture
+def small_client(small_server, make_client):
+    return make_client(small_server)
 
 
 @pytest.fixture

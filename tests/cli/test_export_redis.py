@@ -41,7 +41,7 @@ class Move:
 @pytest.fixture
 def move(start_server, tmp_path: Path) -> Iterator[Move]:
     with contextlib.ExitStack() as stack:
-        yield Move(start_server("--redis-port", "0", "--value-max", "1MiB"), tmp_path, stack)
+        yield Move(start_server("--redis-port", "0"), tmp_path, stack)
 
 
 @pytest.mark.parametrize("count", [6, 12_000], ids=["flat", "in parts"])

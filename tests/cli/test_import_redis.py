@@ -40,8 +40,8 @@ def start_redis(stack, tmp_path):
 
 
 @pytest.fixture
-def target(start_server):
-    return start_server("--redis-port", "0", "--value-max", "1MiB")
+def target(start_server, request):
+    return start_server("--redis-port", "0", *getattr(request, "param", ()))
 
 
 @pytest.fixture
@@ -119,6 +119,7 @@ def test_expiry_times_are_kept(start_redis, copy, ours):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("dry_run", [False, True])
+@pytest.mark.parametrize("target", [("--value-max", VALUE_MAX)], ids=["1MiB"], indirect=True)
 def test_what_cannot_be_copied_is_named_and_counted(start_redis, copy, ours, dry_run):
     redis, theirs = start_redis("--databases", 300)
     fill(theirs, ("SET", "fits", b"v" * VALUE_MAX), ("SET", "string", b"v" * (VALUE_MAX + 1)))

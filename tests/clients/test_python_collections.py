@@ -136,11 +136,18 @@ def test_wrong_members_are_refused(store: Store, key: str, wrong: object) -> Non
 
 
 @pytest.mark.parametrize("kind", TYPES)
+def test_a_collection_above_the_limit_is_refused(
+    small_server: Server, small_client: Client, key: str, kind: str
+) -> None:
+    upload(small_client, key, kind, sample(kind, 2100, padding=500))
+    with Store(url_of(small_server), timeout=30 * SCALE) as store, pytest.raises(Refused, match="2100 members"):
+        store.get(key)
+
+
+@pytest.mark.parametrize("kind", TYPES)
 def test_members_of_a_large_collection(store: Store, server: Server, client: Client, key: str, kind: str) -> None:
     stored = sample(kind, 2100, padding=500)
     store.touch(key, None, if_version=upload(client, key, kind, stored))
-    with pytest.raises(Refused, match="2100 members"):
-        store.get(key)
     assert next(store.items(key))[1].value is None
 
     def text(one: Any) -> Any:

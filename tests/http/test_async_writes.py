@@ -167,14 +167,14 @@ class TestRefused:
                              plain_client.delete(key, {**ASYNC, **condition})):
                 assert_problem(response, 400, "respond-async-conditional")
 
-    def test_refusals_are_immediate_all_the_same(self, server, plain_client, key):
+    def test_refusals_are_immediate_all_the_same(self, server, plain_client, key, value_max):
         """A 202 is a promise, so nothing that is refused by its form may get one."""
         with nothing_stored(server, key):
             assert_problem(plain_client.put(key, b"x", {**ASYNC, "Armazem-TTL": "0"}), 400, "ttl-invalid")
             assert_problem(plain_client.put_json_text(b"{", ASYNC), 400, "json-invalid")
             assert_problem(plain_client.put_json("", "x", ASYNC), 400, "key-invalid")
             assert_problem(plain_client.put_json(key, "x", {**ASYNC, "Content-Type": "text/html"}), 415, "unsupported-media-type")
-            assert_problem(plain_client.put(key, b"x" * (1024 * 1024 + 1), ASYNC), 413, "value-too-large")
+            assert_problem(plain_client.put_json_text(b'{"key":"%b","value":"%b"}' % (key.encode(), b"x" * (value_max + 1)), ASYNC), 413, "value-too-large")
 
 
 class TestWait:

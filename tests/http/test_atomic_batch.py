@@ -126,10 +126,10 @@ def test_a_watch_gets_one_event_for_each_changed_key(server, client, key):
     assert [(event["key"], event["value"]) for event in events] == [(key + "/a", 2), (key + "/b", 7)]
 
 
-def test_limits_of_values(client, key):
+def test_limits_of_values(small_client, key):
     large = [f"{key}/{number}" for number in range(17)]
     for name in large:
-        assert client.put(name, b"x" * MIB).status == 201
+        assert small_client.put(name, b"x" * MIB).status == 201
     too_much = [
         ("reads", [*map(get, large)]),
         ("reads", [put(key, 1), *map(get, large)]),
@@ -137,11 +137,17 @@ def test_limits_of_values(client, key):
         ("writes", [*map(touch, large[:16]), put(key, 1)]),
     ]
     for what, operations in too_much:
-        problem = assert_problem(atomically(client, *operations), 413, "batch-too-large")
+        problem = assert_problem(atomically(small_client, *operations), 413, "batch-too-large")
         assert what in problem["detail"] and problem["limit"] == 16 * MIB
-    assert client.get(key).status == 404
-    assert [result["size"] for result in results_of(atomically(client, *map(get, large[:3])))] == [MIB] * 3
-    assert results_of(atomically(client, *map(delete, large)))[0]["status"] == 204
+    assert small_client.get(key).status == 404
+    assert [result["size"] for result in results_of(atomically(small_client, *map(get, large[:3])))] == [MIB] * 3
+    assert results_of(atomically(small_client, *map(delete, large)))[0]["status"] == 204
+
+
+def test_it_may_read_twice_the_limit_of_values(client, key, value_max):
+    assert client.put(key, b"x" * MIB).status == 201
+    problem = assert_problem(atomically(client, *[get(key)] * (2 * value_max // MIB + 1)), 413, "batch-too-large")
+    assert "reads" in problem["detail"] and problem["limit"] == 2 * value_max
 
 
 def test_limit_of_operations(client, key):

@@ -8,7 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support import counting
-from support.checks import assert_problem, assert_version, nothing_stored, version_ahead, version_of
+from support.checks import assert_problem, assert_version, nothing_stored, send_refused, version_ahead, version_of
+from support.http_raw import request_bytes
 from support.wait import until
 from support.watching import EventStream
 
@@ -137,7 +138,7 @@ def test_too_many_operations(server, client, key):
     assert problem["limit"] == 1000
 
 
-def test_a_malformed_operation_is_named_and_nothing_is_done(server, client, key):
+def test_a_malformed_operation_is_named_and_nothing_is_done(server, client, key, value_max):
     with nothing_stored(server, key):
         problem = assert_problem(send(client, [put(key, 1), {"op": "get", "key": ""}]), 400, "key-invalid")
         assert problem["field"] == "operations[1].key" and problem["detail"].startswith("operations[1]: ")
@@ -145,7 +146,7 @@ def test_a_malformed_operation_is_named_and_nothing_is_done(server, client, key)
         assert_problem(send(client, [put(key, 1), put(key, 1, ttl=0)]), 400, "ttl-invalid")
         assert_problem(send(client, [put(key, 1), put(key, 1, if_match="x")]), 400, "etag-invalid")
         assert_problem(send(client, [put(key, 1), restore(key, "x")]), 400, "version-invalid")
-        assert_problem(send(client, [put(key, 1), put(key, "x" * (2**20 + 1))]), 413, "value-too-large")
+        assert_problem(send(client, [put(key, 1), put(key, "x" * (value_max + 1))]), 413, "value-too-large")
 
 
 @pytest.mark.parametrize("body", [b"", b"x", b"[]", b"{}", b'{"operations":1}', b'{"operations":[1]}', b'{"operations":[]'])
@@ -237,7 +238,7 @@ class TestRestore:
 
 
 @pytest.mark.slow
-def test_a_value_of_the_largest_size(client, key):
+def test_many_reads_of_a_large_value(client, key):
     large = "x" * 2**20
     assert statuses(batch(client, put(key, large))) == [201]
     results = batch(client, *({"op": "get", "key": key} for _ in range(64)))
@@ -245,10 +246,16 @@ def test_a_value_of_the_largest_size(client, key):
     assert slug(results[-1]) == "batch-too-large", "an answer has an end"
 
 
-def test_a_body_over_the_limit(server, client, key):
-    with nothing_stored(server, key):
-        response = send(client, [put(key, "x" * 1_000_000) for _ in range(9)])
+def test_a_body_over_the_limit(small_server, small_client, key):
+    with nothing_stored(small_server, key):
+        response = send(small_client, [put(key, "x" * 1_000_000) for _ in range(9)])
         assert assert_problem(response, 413, "value-too-large")["limit"] == 8 * 2**20
+
+
+@pytest.mark.edge
+def test_a_body_may_have_twice_the_limit_of_values(server, value_max):
+    head = request_bytes("POST", "/batch", {**JSON, "Content-Length": str(2 * value_max + 1)})
+    assert send_refused(server, head, 413, "value-too-large")["limit"] == 2 * value_max
 
 
 def test_a_put_that_has_expired_replaces_nothing(client, key):

@@ -8,7 +8,7 @@ from support.keys import path_of
 pytestmark = pytest.mark.edge
 
 PIECE = b"4000\r\n" + b"x" * 0x4000 + b"\r\n"
-ENDLESS_PIECES = 64 * 1024 * 1024 // 0x4000
+ENDLESS_PIECES = 256 * 1024 * 1024 // 0x4000  # The server reads and drops up to twice the limit of values.
 
 
 def chunked(key, body, headers=()):
@@ -126,7 +126,7 @@ def test_bad_bodies(server, key, body):
         send_refused(server, chunked(key, body), 400, "request-invalid", closes=True)
 
 
-@pytest.mark.parametrize("size", [b"8000000", b"fffffff", b"7fffffffffffffff", b"ffffffffffffffff"])
+@pytest.mark.parametrize("size", [b"9000000", b"fffffff", b"7fffffffffffffff", b"ffffffffffffffff"])
 def test_enormous_chunk(server, key, size):
     """Refused at the latest when the limit is passed, however large the chunk says it is."""
     with nothing_stored(server, key), RawConnection(server.address) as connection:
@@ -137,17 +137,17 @@ def test_enormous_chunk(server, key, size):
 
 
 def feed_until_answered(connection, piece):
-    sending = True
     for _ in range(ENDLESS_PIECES):
-        sending = sending and not connection.readable(0) and connection.send(piece)
+        if connection.readable(0) or not connection.send(piece):
+            break
     return connection.read()
 
 
-def test_too_large_in_small_chunks(server, key):
+def test_too_large_in_small_chunks(server, key, value_max):
     with nothing_stored(server, key), RawConnection(server.address) as connection:
-        connection.send(chunked(key, PIECE * 65 + b"0\r\n\r\n"))
+        connection.send(chunked(key, PIECE * (value_max // 0x4000 + 1) + b"0\r\n\r\n"))
         problem = assert_problem(connection.read(), 413, "value-too-large")
-        assert problem["limit"] == 1024 * 1024
+        assert problem["limit"] == value_max
 
 
 def test_endless_body_is_refused(server, key):

@@ -9,10 +9,11 @@ from typing import Any
 
 import pytest
 
-from support.checks import assert_problem
+from support.checks import assert_problem, value_max_of
 from support.client import Client
 from support.http_raw import Response
-from support.server import SMALL_LIMITS, External, Server
+from support.resp_checks import TINY_PAGES
+from support.server import External, Server
 from support.uploads import TYPES, as_json, content_type, flat, pages, put_part, sample, upload
 from support.watching import EventStream
 
@@ -21,14 +22,27 @@ LINES = {"Accept": "application/x-ndjson"}
 every_type = pytest.mark.parametrize("kind", TYPES)
 
 
-@pytest.fixture(scope="module", params=["1900", "64"])
-def server(request: pytest.FixtureRequest) -> Iterator[Server | External]:
+@pytest.fixture(scope="module", params=[(), TINY_PAGES], ids=["normal-pages", "tiny-pages"])
+def page_size(request: pytest.FixtureRequest) -> Any:
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def server(page_size: tuple[str, ...]) -> Iterator[Server | External]:
     if url := os.environ.get("ARMAZEM_URL"):
-        if request.param == "64":
+        if page_size:
             pytest.skip("ARMAZEM_URL is set: the size of pages is that server's")
         yield External(url)
         return
-    with contextlib.closing(Server("--page-size", request.param, *SMALL_LIMITS)) as own:
+    with contextlib.closing(Server(*page_size)) as own:
+        yield own.start()
+
+
+@pytest.fixture(scope="module")
+def small_server(page_size: tuple[str, ...]) -> Iterator[Server]:
+    if os.environ.get("ARMAZEM_URL"):
+        pytest.skip("ARMAZEM_URL is set: this test needs a server with --value-max 1MiB")
+    with contextlib.closing(Server("--value-max", "1MiB", *page_size)) as own:
         yield own.start()
 
 
@@ -38,6 +52,7 @@ def paged_size(kind: str, members: list[Any]) -> int:
 
 
 def above_the_limit(kind: str) -> list[Any]:
+    """Above 1 MiB. That is the limit of `small_server`, and by default that of a collection in a list of keys."""
     return sample(kind, 1100, padding=1000)
 
 
@@ -87,9 +102,7 @@ def test_every_read_level_assembles(client: Client, plain_client: Client, key: s
         assert (answer.body, answer.header("Armazem-Source")) == (flat("set", sample("set", 200)), "store")
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("members", [sample("list", 200), above_the_limit("list")], ids=["fits", "too large"])
-def test_conditions_and_writes(client: Client, key: str, members: list[bytes]) -> None:
+def check_conditions_and_writes(client: Client, key: str, members: list[bytes]) -> None:
     tag = f'"{upload(client, key, "list", members)}"'
     for query in ("", "?members_after="):
         assert client.get(key, {"If-None-Match": tag}, query).status == 304
@@ -110,21 +123,43 @@ def test_conditions_and_writes(client: Client, key: str, members: list[bytes]) -
 
 
 @pytest.mark.slow
+def test_conditions_and_writes(client: Client, key: str) -> None:
+    check_conditions_and_writes(client, key, sample("list", 200))
+
+
+@pytest.mark.slow
+def test_conditions_and_writes_above_the_limit(small_client: Client, key: str) -> None:
+    check_conditions_and_writes(small_client, key, above_the_limit("list"))
+
+
+@pytest.mark.slow
+def test_a_collection_above_the_default_limit_is_read_in_pages(server: Server, client: Client, key: str) -> None:
+    limit = value_max_of(server)
+    members = sample("list", limit // MiB, padding=MiB)
+    upload(client, key, "list", members)
+    for answer in (client.get(key), client.get_raw(key), batch(client, {"op": "get", "key": key}, atomic=True)):
+        problem = assert_problem(answer, 409, "collection-too-large")
+        assert (problem["count"], problem["limit"]) == (len(members), limit)
+    assert client.get(key, query="?members_after=&limit=1").json()["members"] == as_json("list", members[:1])
+    assert client.delete(key).status == 204
+
+
+@pytest.mark.slow
 @every_type
-def test_the_limit_is_exact(client: Client, key: str, kind: str) -> None:
+def test_the_limit_is_exact(small_client: Client, key: str, kind: str) -> None:
     def with_padding(padding: int) -> list[Any]:
         name = b"~" * padding
         return [*sample(kind, 1000, 1000), {"hash": (name, b""), "zset": (name, 1e9)}.get(kind, name)]
 
     fitting = 20_000 + MiB - len(flat(kind, with_padding(20_000)))
-    upload(client, key, kind, with_padding(fitting))
-    assert len(client.get_raw(key).body) == MiB
-    version = upload(client, key, kind, with_padding(fitting + 1))
-    for answer in (client.get(key), client.get_raw(key)):
+    upload(small_client, key, kind, with_padding(fitting))
+    assert len(small_client.get_raw(key).body) == MiB
+    version = upload(small_client, key, kind, with_padding(fitting + 1))
+    for answer in (small_client.get(key), small_client.get_raw(key)):
         assert_problem(answer, 409, "collection-too-large")
         assert (answer.json()["count"], answer.json()["limit"], answer.header("ETag")) == (1001, MiB, f'"{version}"')
         assert "?members_after=" in answer.json()["detail"]
-    assert client.head(key).status == 409
+    assert small_client.head(key).status == 409
 
 
 @every_type
@@ -201,16 +236,16 @@ def test_a_receipt_has_the_flat_form(client: Client, key: str) -> None:
 
 
 @pytest.mark.slow
-def test_batches_refuse_what_is_too_large(client: Client, key: str) -> None:
-    upload(client, key, "set", above_the_limit("set"))
+def test_batches_refuse_what_is_too_large(small_client: Client, key: str) -> None:
+    upload(small_client, key, "set", above_the_limit("set"))
     operations = {"op": "add", "key": f"{key}-counter"}, {"op": "get", "key": key}
     for tried in (operations, operations[1:]):
-        refused = batch(client, *tried, atomic=True)
+        refused = batch(small_client, *tried, atomic=True)
         assert_problem(refused, 409, "collection-too-large")
         assert (refused.json()["field"], refused.json()["count"]) == (f"operations[{len(tried) - 1}]", 1100)
-    added, read = batch(client, *operations).json()["results"]
+    added, read = batch(small_client, *operations).json()["results"]
     assert (added["value"], read["status"], read["problem"]["count"]) == (1, 409, 1100)
-    many = batch(client, *[operations[1]] * 40).json()["results"]
+    many = batch(small_client, *[operations[1]] * 40).json()["results"]
     assert many[-1]["problem"]["type"].endswith("batch-too-large"), "the work of a batch has no limit"
 
 

@@ -14,7 +14,7 @@ from support import api_keys
 from support.checks import assert_problem
 from support.client import Client
 from support.resp import RespConnection
-from support.resp_checks import REDIS_PORT, MiB, Start, held_bytes
+from support.resp_checks import REDIS_PORT, TINY_PAGES, MiB, Start, held_bytes
 from support.uploads import TYPES, as_json, content_type, flat, pages, put_part, sample, upload
 from support.wait import until
 
@@ -53,13 +53,13 @@ def test_what_was_read_can_be_written_back(client: Client, key: str, kind: str) 
         assert (copy.body, copy.header("Content-Type")) == (stored, entry["content_type"]), number
 
 
-def test_json_that_is_longer_than_the_limit_of_values(client: Client, key: str) -> None:
+def test_json_that_is_longer_than_the_limit_of_values(small_client: Client, key: str) -> None:
     members = [b"\x01" * 900 + b"%d" % number for number in range(500)]
     body = json.dumps({"key": key, "type": "list", "value": as_json("list", members)}).encode()
-    assert len(body) > 2 * MiB and client.put_json_text(body).status == 201
-    assert client.get_raw(key).body == flat("list", members)
+    assert len(body) > 2 * MiB and small_client.put_json_text(body).status == 201
+    assert small_client.get_raw(key).body == flat("list", members)
     body = json.dumps({"key": key, "type": "list", "value": ["x" * 1000] * 1100}).encode()
-    assert_problem(client.put_json_text(body), 413, "value-too-large")
+    assert_problem(small_client.put_json_text(body), 413, "value-too-large")
 
 
 @pytest.mark.parametrize(
@@ -160,10 +160,15 @@ def test_wrong_uploads(client: Client, key: str) -> None:
     last = "upload=a&part=0&last"
     for members in ([], [b"b", b"a"]):
         assert_problem(put_part(client, key, "set", members, last), 400, "body-invalid")
-    assert_problem(put_part(client, key, "list", [b"x" * (MiB + 1)], last), 413, "value-too-large")
     assert_problem(client.request("PUT", f"/store/{key}?{last}", body=b"\x01a"), 415, "unsupported-media-type")
     assert client.get(key).status == 404
-    assert put_part(client, key, "hash", [(b"n" * MiB, b"v" * MiB)], last).status == 201
+
+
+def test_the_limit_of_values_holds_for_each_member(small_client: Client, key: str) -> None:
+    last = "upload=a&part=0&last"
+    assert_problem(put_part(small_client, key, "list", [b"x" * (MiB + 1)], last), 413, "value-too-large")
+    assert small_client.get(key).status == 404
+    assert put_part(small_client, key, "hash", [(b"n" * MiB, b"v" * MiB)], last).status == 201
 
 
 @pytest.mark.slow
@@ -188,18 +193,18 @@ def test_a_part_is_not_held_as_decoded_members(start_server: Start, make_client:
 
 
 @pytest.mark.slow
-def test_steps_shrink_among_large_members_and_may_be_repeated(client: Client, key: str) -> None:
+def test_steps_shrink_among_large_members_and_may_be_repeated(small_client: Client, key: str) -> None:
     """The first attempt stops at its condition, in the middle of the second attempt's last step."""
     small = sample("hash", 260)
     for number, (name, _) in enumerate(small[:40]):
-        assert put_part(client, key, "hash", [(name, b"x" * MiB)], f"upload=a&part={number}").status == 204
+        assert put_part(small_client, key, "hash", [(name, b"x" * MiB)], f"upload=a&part={number}").status == 204
     last = "upload=a&part=40&last"
-    assert_problem(put_part(client, key, "hash", small, last, If_Match="*"), 412, "precondition-failed")
+    assert_problem(put_part(small_client, key, "hash", small, last, If_Match="*"), 412, "precondition-failed")
     # Its progress is beyond these 251 members only if the steps were shorter than usual.
-    assert_problem(put_part(client, key, "hash", small[:251], last), 409, "upload-broken")
+    assert_problem(put_part(small_client, key, "hash", small[:251], last), 409, "upload-broken")
     for _ in range(2):
-        assert put_part(client, key, "hash", small, last).status == 201
-    assert client.get_raw(key).body == flat("hash", small)
+        assert put_part(small_client, key, "hash", small, last).status == 201
+    assert small_client.get_raw(key).body == flat("hash", small)
 
 
 @pytest.mark.slow
@@ -251,9 +256,9 @@ def test_parts_of_several_snapshots_within_a_small_budget(start_server: Start, m
     until(lambda: held_bytes(server.address, "held_answer") == 0, 20, "the budget is given back")
 
 
-@pytest.mark.parametrize("page_size", ["1900", "64"])
-def test_both_protocols_have_the_same_collections(start_server: Start, make_client: Any, page_size: str) -> None:
-    server = start_server(*REDIS_PORT, "--page-size", page_size)
+@pytest.mark.parametrize("page_size", [(), TINY_PAGES], ids=["normal-pages", "tiny-pages"])
+def test_both_protocols_have_the_same_collections(start_server: Start, make_client: Any, page_size: Any) -> None:
+    server = start_server(*REDIS_PORT, *page_size)
     client = make_client(server)
     fields = sample("hash", 200)
     with RespConnection(server.redis_address) as redis:

@@ -1,13 +1,14 @@
 """Sizes: value, header block, request target. Each refusal names its limit; the connection does as promised."""
+import contextlib
+import http.client
 import json
 
 import pytest
 
 from support.checks import assert_problem, assert_usable, nothing_stored, send_refused
-from support.http_raw import RawConnection, request_bytes
+from support.http_raw import TIMEOUT_SECONDS, RawConnection, request_bytes
 from support.keys import path_of
 
-VALUE_MAX = 1024 * 1024
 TARGET_MAX = 8192
 HEAD_MAX = 32 * 1024
 FIELDS_MAX = 100
@@ -15,31 +16,51 @@ SMALL_MAX = 4096  # for the server that is started with --value-max
 
 
 def json_body(key, size):
-    return json.dumps({"key": key, "value": "x" * size}).encode()
+    return b'{"key":"%b","value":"%b"}' % (key.encode(), b"x" * size)
+
+
+@pytest.mark.slow
+def test_value_of_exactly_the_limit(client, key, value_max):
+    data = bytes(range(256)) * (value_max // 256)
+    assert client.put(key, data).status == 201
+    assert [client.get_raw(key).body == data] == [True]  # pytest would take minutes to show a difference.
+    assert client.put_json_text(json_body(key, value_max)).status == 200
+    assert [client.get(key).json() == {"value": "x" * value_max}] == [True]
+    assert client.delete(key).status == 204
 
 
 @pytest.mark.parametrize("over", [1, 1000])
-@pytest.mark.parametrize("form", ["raw", "json"])
-def test_value_over_the_limit(server, client, key, over, form):
-    size = VALUE_MAX + over
+@pytest.mark.parametrize("form", [pytest.param("raw", marks=pytest.mark.refused_upload), "json"])
+def test_value_over_the_limit(server, client, key, value_max, over, form):
+    size = value_max + over
     with nothing_stored(server, key):
         if form == "raw":
             response = client.put(key, b"x" * size)
         else:
             response = client.put_json_text(json_body(key, size))
         problem = assert_problem(response, 413, "value-too-large")
-        assert problem["limit"] == VALUE_MAX
+        assert problem["limit"] == value_max
         if form == "raw":
             assert problem["size"] == size
 
 
+@pytest.mark.refused_upload
+def test_a_client_that_sends_all_before_it_reads_gets_the_reason(server, key, value_max):
+    """Unlike our raw client, http.client gives up at a broken pipe."""
+    connection = http.client.HTTPConnection(*server.address, timeout=TIMEOUT_SECONDS)
+    with nothing_stored(server, key), contextlib.closing(connection):
+        connection.request("PUT", path_of(key), bytes(value_max + 1))
+        response = connection.getresponse()
+        assert (response.status, json.load(response)["limit"]) == (413, value_max)
+
+
 @pytest.mark.edge
-@pytest.mark.parametrize("size", [20 * 1024 * 1024, 2**31, 2**32 + 5, 2**40])
-def test_announced_size_is_refused_before_the_body(server, key, size):
+@pytest.mark.parametrize("size", [80 * 1024 * 1024, 2**31, 2**32 + 5, 2**40])
+def test_announced_size_is_refused_before_the_body(server, key, value_max, size):
     """Only the head is sent: a server that waits for the body, or reserves it, fails here."""
     with nothing_stored(server, key):
         problem = send_refused(server, request_bytes("PUT", path_of(key), {"Content-Length": str(size)}), 413, "value-too-large")
-        assert problem["limit"] == VALUE_MAX and problem["size"] == size
+        assert problem["limit"] == value_max and problem["size"] == size
 
 
 @pytest.mark.parametrize("size", [2**62, 2**63 - 1, 2**63, 2**64 - 1, 2**64, 2**64 + 1, 10**30])
@@ -52,17 +73,17 @@ def test_absurd_announced_size(server, key, size):
 
 
 @pytest.mark.edge
-def test_twenty_mebibytes_are_answered_not_reset(server, key):
+def test_twenty_mebibytes_are_answered_not_reset(small_server, key):
     """The client is still sending when it is refused, and must get to read why."""
-    with nothing_stored(server, key), RawConnection(server.address) as connection:
+    with nothing_stored(small_server, key), RawConnection(small_server.address) as connection:
         connection.send(request_bytes("PUT", path_of(key), (), b"x" * (20 * 1024 * 1024)))
         problem = assert_problem(connection.read(), 413, "value-too-large")
-        assert problem["limit"] == VALUE_MAX
+        assert problem["limit"] == 1024 * 1024
 
 
-def test_old_value_survives_a_refused_one(client, key):
+def test_old_value_survives_a_refused_one(client, key, value_max):
     client.put(key, b"old")
-    assert client.put(key, b"x" * (VALUE_MAX + 1)).status == 413
+    assert client.put_json_text(json_body(key, value_max + 1)).status == 413
     assert client.get_raw(key).body == b"old"
 
 

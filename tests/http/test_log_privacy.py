@@ -3,12 +3,13 @@ import base64
 import json
 import uuid
 
+from support.checks import value_max_of
 from support.http_raw import RawConnection, request_bytes
 from support.keys import path_of
 
 
 def test_no_value_in_the_log(start_server, make_client, key):
-    server = start_server("--log-level", "trace", "--value-max", "1MiB")
+    server = start_server("--log-level", "trace")
     client = make_client(server)
     marker = f"secret{uuid.uuid4().hex}"
     secret = marker.encode()
@@ -30,7 +31,7 @@ def test_no_value_in_the_log(start_server, make_client, key):
     assert client.put_json_text(b'{"key":"k","value":"' + secret).status == 400
     assert client.put_json_text(b'{"key":"k","val":"' + secret + b'"}').status == 400
     assert client.put_json_text(secret).status == 400
-    assert client.put(key, secret * 50_000).status == 413
+    assert client.put(key, secret * (value_max_of(server) // len(secret) + 1)).status == 413
     assert client.request("POST", path_of(key), body=secret).status == 405
     assert client.delete(key, body=secret).status == 204
     with RawConnection(server.address) as connection:  # a body that breaks off, and one that breaks the framing

@@ -146,7 +146,7 @@ def test_deep_json_of_a_raw_put_does_not_break_reading(client, key, text):
     assert raw(client, key) == ("application/json", text)
 
 
-def test_a_value_of_exactly_the_limit(client, key):
+def test_the_largest_value_that_fits_into_the_queue(client, key):
     data = bytes(range(256)) * 4096
     assert client.put(key, data).status == 201
     assert raw(client, key) == ("application/octet-stream", data)

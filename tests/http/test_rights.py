@@ -28,7 +28,7 @@ def ring(tmp_path_factory):
     file = tmp_path_factory.mktemp("keys") / "keys.jsonl"
     keys = {right: create(file, "--allow", right, *(() if right in OF_THE_SERVER else ("--prefix", "team/"))) for right in RIGHTS}
     keys["everything"] = create(file, "--allow", "read,write,delete,metrics,admin")
-    server = Server("--keys", file, "--bad-keys-per-minute", "0", "--value-max", "1MiB")
+    server = Server("--keys", file, "--bad-keys-per-minute", "0")
     try:
         yield server.start(), keys, file
     finally:
@@ -412,13 +412,13 @@ def test_a_listener_for_administration(start_server, make_client, tmp_path):
     assert (there["serves"], there["other_port"], there["keys_required"]) == (["metrics"], server.address[1], False)
 
 
-def test_access_says_what_a_key_allows(ring, make_client):
+def test_access_says_what_a_key_allows(ring, make_client, value_max):
     server, keys, _ = ring
     client = make_client(server)
     body = client.request("GET", "/access", bearer(keys["write"])).json()
     assert body["keys_required"] and body["key"]["id"] == keys["write"].split(".")[0]
     assert body["scopes"] == [{"prefix": "team/", "permissions": ["write"]}]
-    assert (body["serves"], body["value_max_bytes"]) == (["store", "metrics"], 1 << 20)
+    assert (body["serves"], body["value_max_bytes"]) == (["store", "metrics"], value_max)
     answer = client.request("GET", "/access")
     assert answer.header("Cache-Control") == "no-store" and answer.json()["scopes"] == [] and "key" not in answer.json()
     assert_problem(client.request("GET", "/access", bearer(wrong_secret(keys["write"]))), 401, "unauthenticated")

@@ -7,12 +7,12 @@ from urllib.parse import urlsplit
 import pytest
 
 from support.resp import RespConnection
-from support.server import SMALL_LIMITS, External, Server
+from support.server import External, Server
 
 
 @pytest.fixture(scope="module")
 def server():
-    """Shared by the tests of a module, so each must use keys of its own."""
+    """It has the default settings. The tests of a module share it, so each must use keys of its own."""
     if url := os.environ.get("ARMAZEM_URL"):
         if not os.environ.get("ARMAZEM_REDIS_URL"):
             pytest.skip("ARMAZEM_URL is set without ARMAZEM_REDIS_URL")
@@ -21,14 +21,14 @@ def server():
         external.redis_address = (redis_url.hostname, redis_url.port)
         yield external
         return
-    with contextlib.closing(Server("--redis-port", "0", *SMALL_LIMITS)) as own:
+    with contextlib.closing(Server("--redis-port", "0")) as own:
         yield own.start()
 
 
 @pytest.fixture(scope="module")
 def brief_server():
     """It stops scripts early, so that tests of endless ones are quick."""
-    with contextlib.closing(Server("--redis-port", "0", "--script-time", "20ms", *SMALL_LIMITS)) as own:
+    with contextlib.closing(Server("--redis-port", "0", "--script-time", "20ms")) as own:
         yield own.start()
 
 

@@ -26,15 +26,16 @@ DAMAGED = {
 }
 
 
-def test_a_bitmap_ends_at_the_limit_of_values(redis: RespConnection, key: str) -> None:
-    last = 8 * MiB - 1
+def test_a_bitmap_ends_at_the_limit_of_values(redis: RespConnection, key: str, value_max: int) -> None:
+    last = 8 * value_max - 1
     for words in (("SETBIT", key, last + 1, 1), ("BITFIELD", key, "SET", "u8", 0, 1, "SET", "u2", last, 1)):
-        assert_error(redis(*words), f"ERR the value would have {MiB + 1} bytes", "--value-max")
+        assert_error(redis(*words), f"ERR the value would have {value_max + 1} bytes", "--value-max")
     assert_error(redis("SETBIT", key, 2**32 - 1, 1), f"ERR the value would have {512 * MiB} bytes")
     assert redis.pipeline([("GETBIT", key, 2**32 - 1), ("BITFIELD", key, "GET", "i64", 2**32 - 1)]) == [0, [0]]
     assert redis("EXISTS", key) == 0
     assert redis.pipeline([("SETBIT", key, last, 1), ("BITPOS", key, 1), ("BITCOUNT", key)]) == [0, last, 1]
-    assert redis.pipeline([("BITOP", "NOT", key, key), ("BITPOS", key, 0), ("BITCOUNT", key)]) == [MiB, last, last]
+    inverted = redis.pipeline([("BITOP", "NOT", key, key), ("BITPOS", key, 0), ("BITCOUNT", key)])
+    assert inverted == [value_max, last, last]
     assert redis("DEL", key) == 1
 
 

@@ -72,16 +72,18 @@ def test_a_command_that_is_cut_off_has_no_effect(server: Server, connect_redis: 
         assert connect_redis(server)("GET", key) == NULL
 
 
-def test_a_value_over_the_limit_changes_nothing(redis: RespConnection, key: str) -> None:
-    assert redis("SET", key, b"x" * MiB) == "OK"
+def test_a_value_over_the_limit_changes_nothing(redis: RespConnection, key: str, value_max: int) -> None:
+    largest, too_large = b"x" * value_max, b"y" * (value_max + 1)
+    assert redis("SET", key, largest) == "OK"
     for command in (
-        ("SET", key, b"y" * (MiB + 1)),
+        ("SET", key, too_large),
         ("APPEND", key, "y"),
         ("SETRANGE", key, 2**62, "y"),
-        ("MSET", key, "y", f"{key}-2", b"y" * (MiB + 1)),
+        ("MSET", key, "y", f"{key}-2", too_large),
     ):
         assert_error(redis(*command), "ERR the value would have", "--value-max")
-    assert redis("MGET", key, f"{key}-2") == [b"x" * MiB, NULL]
+    assert [redis("MGET", key, f"{key}-2") == [largest, NULL]] == [True]
+    assert redis("DEL", key) == 1
 
 
 def test_a_command_on_the_wrong_type_changes_nothing(redis: RespConnection, key: str) -> None:
@@ -124,7 +126,8 @@ def test_matching_has_a_limit(start_server: Start, connect_redis: Connect, tmp_p
 
 
 @pytest.mark.slow
-def test_an_answer_has_a_limit(redis: RespConnection, key: str) -> None:
+def test_an_answer_has_a_limit(start_server: Start, connect_redis: Connect, key: str) -> None:
+    redis = connect_redis(start_server(*REDIS_PORT, "--memory-budget", "64MiB"))
     assert redis("SADD", key, b"m" * 500_000) == 1
     assert_error(redis("SRANDMEMBER", key, -100_000), "ERR", "--memory-budget")
     assert redis("SCARD", key) == 1

@@ -6,24 +6,25 @@ import signal
 
 import pytest
 
+from support.hostile_scripts import REFUSED_AT_ONCE
 from support.introspection import client_info
 from support.resp import NULL, RespConnection, encode
-from support.resp_checks import REDIS_PORT, Connect, Start, assert_error
+from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error
 
 CHOICES = [("SELECT", 3), ("CLIENT", "SETNAME", "chosen"), ("CLIENT", "SETINFO", "LIB-NAME", "library")]
 
 
 def test_a_discarded_exec_leaves_the_connection_as_it_was(redis: RespConnection, key: str) -> None:
-    endless = ("EVAL", "while true do end", 0)
+    refused = ("EVAL", REFUSED_AT_ONCE, 0)
     before = client_info(redis)
-    *_, discarded, written = redis.pipeline([("MULTI",), *CHOICES, endless, ("EXEC",), ("SET", key, "1")])
+    *_, discarded, written = redis.pipeline([("MULTI",), *CHOICES, refused, ("EXEC",), ("SET", key, "1")])
     assert_error(discarded, "EXECABORT")
     assert (written, client_info(redis)) == ("OK", before)
     assert redis.pipeline([("SELECT", 0), ("GET", key)]) == ["OK", b"1"]
 
 
 BEYOND_OUR_LIMITS = {
-    "--value-max": lambda key: ("HSET", key, "data", b"x" * (2**20 + 1)),
+    "--value-max": lambda key: ("HSET", key, "data", b"x" * (64 * MiB + 1)),  # No server allows more than 64 MiB.
     "a channel may have": lambda key: ("PUBLISH", key * 5000, "added"),
     "the name of a group": lambda key: ("XGROUP", "CREATE", key, "g" * 5000, "$", "MKSTREAM"),
 }

@@ -9,6 +9,7 @@ import pytest
 
 from support.api_keys import create
 from support.pubsub import own_sides
+from support.hostile_scripts import REFUSED_AT_ONCE
 from support.resp import NULL, NULL_ARRAY, RespConnection
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, fill, signed_in
 from support.server import Server
@@ -63,7 +64,7 @@ def test_a_flushdb_that_does_not_run_deletes_nothing(empty: RespConnection) -> N
     empty.pipeline([("MULTI",), ("FLUSHDB",), ("DISCARD",), ("WATCH", "a"), ("SET", "a", 1)])
     assert transaction(empty, ("FLUSHDB",)) == NULL_ARRAY
     assert_error(transaction(empty, ("FLUSHDB", "now"))[0], "ERR syntax error")
-    assert_error(transaction(empty, ("FLUSHDB",), ("EVAL", "while true do end", 0)), "EXECABORT")
+    assert_error(transaction(empty, ("FLUSHDB",), ("EVAL", REFUSED_AT_ONCE, 0)), "EXECABORT")
     assert empty("DBSIZE") == 1
 
 

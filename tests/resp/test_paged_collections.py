@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from support.hostile_scripts import REFUSED_AT_ONCE
 from support.resp import RespConnection
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, walk
 
@@ -60,12 +61,13 @@ def test_a_script_sets_2000_fields(redis: RespConnection, key: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", ADDING)
-def test_the_value_limit_holds_for_an_element(redis: RespConnection, key: str, kind: str) -> None:
-    members = names(3, b"x" * (MiB - 100))
+def test_the_value_limit_holds_for_an_element(redis: RespConnection, key: str, kind: str, value_max: int) -> None:
+    members = [b"x" * (value_max - 100), b"y" * 1000]
     for member in members:
         redis(*adding(kind, key, [member]))
-    assert_error(redis(*adding(kind, key, [b"small", b"y" * (MiB + 1)])), "ERR", "--value-max", str(MiB))
-    assert members_of(redis, kind, key) == members
+    assert_error(redis(*adding(kind, key, [b"small", b"z" * (value_max + 1)])), "ERR", "--value-max", str(value_max))
+    assert [members_of(redis, kind, key) == members] == [True]
+    assert redis("DEL", key) == 1
 
 
 @pytest.mark.parametrize("kind", SCANNING)
@@ -123,7 +125,7 @@ def test_a_dropped_transaction_leaves_the_pages_as_they_were(redis: RespConnecti
     members = names(1000)
     assert redis(*adding(kind, key, members)) == 1000
     changes = [adding(kind, key, names(1000, b"new")), ("DEL", key), adding(kind, key, names(500, b"newer"))]
-    *_, dropped = redis.pipeline([("MULTI",), *changes, ("EVAL", "return ('x'):rep(1e9)", 0), ("EXEC",)])
+    *_, dropped = redis.pipeline([("MULTI",), *changes, ("EVAL", REFUSED_AT_ONCE, 0), ("EXEC",)])
     assert_error(dropped, "EXECABORT")
     assert members_of(redis, kind, key) == members
 

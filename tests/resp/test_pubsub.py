@@ -6,6 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from support.checks import value_max_of
+from support.hostile_scripts import REFUSED_AT_ONCE
 from support.metrics import fetch_metrics
 from support.pubsub import MARK, Sides, items, messages_until_mark, own_sides, read_to_the_end, subscribed
 from support.resp import RespConnection, Typed, encode
@@ -17,7 +19,7 @@ Listen = Callable[..., RespConnection]
 
 @pytest.fixture(scope="module")
 def sides() -> Iterator[Sides]:
-    with own_sides("--threads", "2", "--script-time", "200ms", "--value-max", "1MiB") as made:
+    with own_sides("--threads", "2") as made:
         yield made
 
 
@@ -80,7 +82,7 @@ def test_only_what_is_committed_is_delivered(listen: Listen, publisher: RespConn
     publish = "redis.call('publish', ARGV[1], ARGV[2])"
     publisher.pipeline([("MULTI",), ("PUBLISH", key, "discarded"), ("DISCARD",)])
     publisher.pipeline([("WATCH", key), ("SET", key, 1), ("MULTI",), ("PUBLISH", key, "watched"), ("EXEC",)])
-    assert is_error(publisher("EVAL", f"{publish} while true do end", 0, key, "too long"))
+    assert is_error(publisher("EVAL", f"{publish} {REFUSED_AT_ONCE}", 0, key, "too long"))
     assert_error(publisher("EVAL_RO", publish, 0, key, "read-only"), "ERR Write commands are not allowed")
     publisher.pipeline([("MULTI",), ("PUBLISH", key, "exec"), ("EVAL", publish, 0, key, "script"), ("EXEC",)])
     # On SQL, this script runs again after it has found its key.
@@ -116,11 +118,11 @@ def test_all_subscribers_get_all_messages_in_one_order(
         assert [int(number) for sender, number in seen[0] if sender == who] == list(range(count))
 
 
-def test_a_large_message_arrives_whole(listen: Listen, publisher: RespConnection, key: str) -> None:
-    subscriber, payload = listen(key), bytes(range(256)) * (MiB // 256)
+def test_a_large_message_arrives_whole(sides: Sides, listen: Listen, publisher: RespConnection, key: str) -> None:
+    subscriber, payload = listen(key), bytes(range(256)) * (value_max_of(sides.sending) // 256)
     assert_error(publisher("PUBLISH", key, payload + b"x"), "ERR", "--value-max")
     publisher("PUBLISH", key, payload)
-    assert subscriber.read()[2] == payload
+    assert [subscriber.read()[2] == payload] == [True]
 
 
 def test_pubsub_counts_all_processes(

@@ -13,14 +13,14 @@ from support.api_keys import bearer, create
 from support.metrics import fetch_metrics
 from support.pubsub import Sides, own_sides
 from support.resp import RespConnection
-from support.resp_checks import Start
+from support.resp_checks import PAGE_SIZES, Start
 from support.wait import until
 from support.waiting import begin_wait
 
 
-@pytest.fixture(params=["1900", pytest.param("64", marks=pytest.mark.slow)])
+@pytest.fixture(params=PAGE_SIZES.values(), ids=PAGE_SIZES)
 def sides(request: pytest.FixtureRequest) -> Iterator[Sides]:
-    with own_sides("--page-size", request.param, "--length-metrics", 'long,db2=a"b,absent,text') as made:
+    with own_sides(*request.param, "--length-metrics", 'long,db2=a"b,absent,text') as made:
         yield made
 
 

@@ -50,6 +50,6 @@ def test_a_key_or_a_write_that_is_not_permitted(start_server: Start, connect_red
 
 def test_a_command_that_exceeds_a_limit(redis: RespConnection, key: str) -> None:
     """SORT counts the work for its patterns in advance, so the refusal comes at once."""
-    assert redis("RPUSH", key, *range(30_000)) == 30_000
+    assert redis("RPUSH", key, *range(40_000)) == 40_000
     answer = redis("EVAL", CALL, 0, "sort_ro", key, *["get", "#"] * 3500)
     assert_error(answer, "ERR the script exceeded its limit", f"Command 'sort_ro', key '{key}'.")

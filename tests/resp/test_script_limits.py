@@ -4,7 +4,7 @@ import pytest
 
 from support.hostile_scripts import ENDLESS, FEW_INSTRUCTIONS, HUNGRY
 from support.resp import NULL, RespConnection
-from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error
+from support.resp_checks import REDIS_PORT, Connect, Start, assert_error
 from support.server import Server, run_to_exit
 from support.wait import SCALE
 
@@ -36,11 +36,13 @@ def test_over_a_limit_its_writes_are_dropped(brief_redis: RespConnection, key: s
 
 
 @pytest.mark.parametrize("command", ["'set', KEYS[2]", "'hset', KEYS[2], 'result'", "'rpush', KEYS[2]"])
-def test_a_value_that_ends_a_script_drops_its_writes(redis: RespConnection, key: str, command: str) -> None:
+def test_a_value_that_ends_a_script_drops_its_writes(
+    redis: RespConnection, key: str, command: str, value_max: int
+) -> None:
     """Scripts for Redis do not expect this error. BullMQ's would mark a job as completed, and lose its result."""
-    arguments = f"({command}, ('x'):rep({MiB + 1}))"
+    arguments = f"({command}, ('x'):rep({value_max + 1}))"
     refused = redis("EVAL", f"{WRITE} redis.call{arguments}", 2, key, f"{key}:large")
-    assert_error(refused, f"ERR the value would have {MiB + 1} bytes", "--value-max", "writes were dropped")
+    assert_error(refused, f"ERR the value would have {value_max + 1} bytes", "--value-max", "writes were dropped")
     assert redis("EXISTS", key) == 0
     assert redis("EVAL", f"{WRITE} redis.pcall{arguments} return 1", 2, key, f"{key}:large") == 1
     assert redis("EXISTS", key) == 1
@@ -124,10 +126,11 @@ def test_the_time_of_scripts_has_a_range(value: str, error: str) -> None:
     assert error in printed
 
 
-def test_a_script_can_copy_the_largest_value(redis: RespConnection, key: str) -> None:
-    assert redis("SET", key, b"x" * MiB) == "OK"
+def test_a_script_can_copy_the_largest_value(redis: RespConnection, key: str, value_max: int) -> None:
+    assert redis("SETRANGE", key, value_max - 1, "x") == value_max
     assert redis("EVAL", "return redis.call('set', KEYS[2], redis.call('get', KEYS[1]))", 2, key, f"{key}-2") == "OK"
-    assert redis("STRLEN", f"{key}-2") == MiB
+    assert redis("STRLEN", f"{key}-2") == value_max
+    assert redis("DEL", key, f"{key}-2") == 2
 
 
 def test_over_a_limit_the_whole_transaction_is_dropped(redis: RespConnection, key: str) -> None:

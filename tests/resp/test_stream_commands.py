@@ -11,7 +11,7 @@ import pytest
 from support.api_keys import create
 from support.client import Client
 from support.resp import NULL, NULL_ARRAY, RespConnection, encode
-from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, held_bytes, signed_in
+from support.resp_checks import REDIS_PORT, Connect, Start, assert_error, held_bytes, signed_in
 from support.server import Server
 from support.streams import fill_stream, stream_content
 from support.wait import until
@@ -59,8 +59,9 @@ def test_commands_on_keys_know_streams(redis: RespConnection, key: str, count: i
     assert redis("XADD", copy, "0-1", "f", "v") == b"0-1"
 
 
-def test_entries_and_names_have_limits(redis: RespConnection, key: str) -> None:
-    assert_error(redis("XADD", key, "*", "a", "v" * (MiB // 2), "b", "v" * (MiB // 2)), "ERR", "--value-max")
+def test_entries_and_names_have_limits(redis: RespConnection, key: str, value_max: int) -> None:
+    half = b"v" * (value_max // 2)
+    assert_error(redis("XADD", key, "*", "a", half, "b", half), "ERR", "--value-max")
     assert_error(redis("XGROUP", "CREATE", key, "g" * 1025, 0, "MKSTREAM"), "ERR", "1024 bytes")
     assert redis("EXISTS", key) == 0
     group, long = "g" * 1024, "c" * 1025

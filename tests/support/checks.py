@@ -74,6 +74,12 @@ def assert_alive(address):
         client.close()
 
 
+def value_max_of(server):
+    """The server's limit of values. Its default follows the memory of the machine."""
+    with contextlib.closing(Client(server.address)) as client:
+        return client.request("GET", "/access").json()["value_max_bytes"]
+
+
 def _mutations(server):
     """How many mutations the store has seen, or None for a server that others use too."""
     if not server.owned:

@@ -1,5 +1,7 @@
 """Lua scripts that would hold up all writes if nothing stopped them: (source, arguments)."""
 
+# A string of 10 GB exceeds the default limits at once, on any machine.
+REFUSED_AT_ONCE = "return ('x'):rep(1e5):rep(1e5)"
 LONG_TABLE = "local t = {} for i = 1, 2^17 do t[i] = 0.1 end "
 FEW_INSTRUCTIONS = {
     "sort-of-long-strings": ("local t = {} for i = 1, 9999 do t[i] = ARGV[1] end table.sort(t)", [b"\0" * 100_000]),

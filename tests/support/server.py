@@ -1,6 +1,7 @@
 """Starts, stops, kills and restarts the server under test; knows how to fail with its log in hand."""
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -19,14 +20,13 @@ START_SECONDS = 60 * SCALE
 STOP_SECONDS = 60 * SCALE
 # The HTTP tests over TLS: every server speaks it, and so does whoever connects to its address.
 TLS = os.environ.get("ARMAZEM_TEST_TLS") == "1"
+TEXT_LOG_LINE = re.compile(r"\d\d:\d\d:\d\d\.\d+ ")
 SANITIZER_MARKS = (
     "ERROR: AddressSanitizer",
     "runtime error:",
     "WARNING: ThreadSanitizer",
     "LeakSanitizer",
 )
-# The defaults follow the machine, and are too large to test each way of exceeding them.
-SMALL_LIMITS = ("--value-max", "1MiB", "--memory-budget", "512MiB")
 
 
 class StartFailed(AssertionError):
@@ -104,8 +104,8 @@ class Server:
 
     def start(self, port=0):
         """On a free port unless one is named. Returns after the `listening` line; the time that took is in .start_seconds."""
-        command = [*self.prefix, binary(), "serve", "--port", str(port), "--log-format", "json",
-                   "--data", str(self.data), *(self.certificate.options if self.certificate else ()), *self.args]
+        command = [*self.prefix, binary(), "serve", "--port", str(port), "--data", str(self.data),
+                   *(self.certificate.options if self.certificate else ()), *self.args]
         begun = time.monotonic()
         self.address = None
         self.listening = threading.Event()
@@ -118,7 +118,7 @@ class Server:
         if not self.listening.wait(START_SECONDS) or self.address is None:
             code = self.process.poll()
             self._end_process()
-            raise StartFailed(f"no `listening` line (exit code {code}): {command}\n{self.log()}")
+            raise StartFailed(f"no `listening` line in JSON (exit code {code}): {command}\n{self.log()}")
         self.start_seconds = time.monotonic() - begun
         return self
 
@@ -128,6 +128,8 @@ class Server:
             self.lines.append(text)
             if self.address is None and '"listening"' in text:
                 self._notice_listening(text)
+            elif self.address is None and TEXT_LOG_LINE.match(text):
+                self.listening.set()  # The default for a pipe is JSON, so the start has failed.
         self.listening.set()  # the end of the log: the process is gone, nobody need wait longer
 
     def _notice_listening(self, text):

@@ -16,16 +16,12 @@ sys.path[:0] = [str(Path(__file__).resolve().parents[1]), str(Path(__file__).res
 
 from cluster import Cluster, StartFailed, ports, server_path  # noqa: E402 (the path comes first)
 from support import tiers  # noqa: E402
-from support.server import SMALL_LIMITS  # noqa: E402
 
 
 def start(directory):
     directory.mkdir(parents=True, exist_ok=True)
     directory.chmod(0o711)  # PostgreSQL's user passes through
-    limits = {flag.removeprefix("--"): size for flag, size in zip(SMALL_LIMITS[::2], SMALL_LIMITS[1::2], strict=True)}
-    (directory / "limits.toml").write_text("".join(f'{name} = "{size}"\n' for name, size in limits.items()))
-    cluster = Cluster.make(directory / "data", free_ports=True, apis=3, workers=3, sql="single", redis_port=ports.FROM_BASE,
-                           options={"config": str(directory / "limits.toml")})
+    cluster = Cluster.make(directory / "data", free_ports=True, apis=3, workers=3, sql="single", redis_port=ports.FROM_BASE)
     cluster.start()
     variables = {"ARMAZEM_CLUSTER": str(directory / "data"),
                  "ARMAZEM_CLUSTER_URL": f"http://127.0.0.1:{cluster.settings.ports.of('nginx')}",

@@ -84,7 +84,7 @@ def of_server(folder, *options):
 
 def of_worker(folder, *options):
     log = folder / "worker.log"
-    command = [binary(), "worker", "--port", "0", "--log-format", "json", *options]
+    command = [binary(), "worker", "--port", "0", *options]
     with log.open("w") as output, subprocess.Popen(command, stderr=output, env=child_environment()) as worker:
         try:
             listening = until(

@@ -5,15 +5,15 @@ from typing import Any
 
 import pytest
 
-from support.resp_checks import Start
+from support.resp_checks import TINY_PAGES, Start
 from support.uploads import as_json, sample, upload
 
 
-@pytest.mark.parametrize("page_size", ["1900", "64"])
+@pytest.mark.parametrize("page_size", [(), TINY_PAGES], ids=["normal-pages", "tiny-pages"])
 def test_in_the_browser(
-    start_server: Start, make_client: Any, run_node: Any, screenshots: Path, page_size: str
+    start_server: Start, make_client: Any, run_node: Any, screenshots: Path, page_size: tuple[str, ...]
 ) -> None:
-    server = start_server("--page-size", page_size)
+    server = start_server(*page_size)
     client = make_client(server)
     client.put_json("small-list", ["<b>b</b>", {"base64": "/w=="}], type="list")
     client.put_json("small-zset", {"middle": 1.5, "low": "-inf"}, type="zset")

@@ -26,6 +26,9 @@ ANSWERED_BY_PROXIES = {"percent-encoding-invalid", "uri-too-long", "headers-too-
                        "host-not-allowed"}
 # Of the bounds that hold for any request, one operation shows each.
 SHOWN_ONCE = {"uri-too-long", "headers-too-large", "transfer-encoding-unsupported", "expectation-failed", "host-not-allowed"}
+# These examples are written for a server with --value-max 1MiB.
+WITH_SMALL_VALUES = {"PUT /store: value-too-large", "PUT /store/{key}: value-too-large", "POST /batch: value-too-large",
+                     "GET /store/{key}: collection-too-large", "POST /batch: collection-too-large"}
 Answer = namedtuple("Answer", "operation name response")
 
 
@@ -52,14 +55,15 @@ def served_file(served, tmp_path):
 
 
 @pytest.fixture(scope="module")
-def answer_to(server):
+def answer_to(server, request):
     """Runs an example, once however many tests ask for its answer."""
     answers = {}
 
     def run(pair):
         operation, example = pair
         if name_of(pair) not in answers:
-            answers[name_of(pair)] = Answer(operation, example["name"], examples.run(example, server.address))
+            asked = request.getfixturevalue("small_server") if name_of(pair) in WITH_SMALL_VALUES else server
+            answers[name_of(pair)] = Answer(operation, example["name"], examples.run(example, asked.address))
         return answers[name_of(pair)]
     return run
 
@@ -97,10 +101,12 @@ def test_example(answer_to, queue, pair):
     assert answer_to(pair).response.status == pair[1]["response"]["status"]
 
 
-def test_answers_fit_their_schemas(answer_to, queue, served, run_node):
+def test_answers_fit_their_schemas(server, answer_to, queue, served, run_node):
     """The answers to the examples: status, media type and body are as documented, known headers have known forms."""
     not_ours = ANSWERED_BY_PROXIES if os.environ.get("ARMAZEM_URL_VIA_PROXY") == "1" else set()
-    checks = [check for pair in EXAMPLES if can_happen(pair[1], queue) and pair[1]["name"] not in not_ours
+    left_out = set() if server.owned else WITH_SMALL_VALUES
+    checks = [check for pair in EXAMPLES
+              if can_happen(pair[1], queue) and pair[1]["name"] not in not_ours and name_of(pair) not in left_out
               for check in schema_checks(served, answer_to(pair))]
     assert checks, "no answer has a body to check"
     code, printed = run_node("validate_answers.mjs", stdin=json.dumps({"document": served.document, "answers": checks}))
