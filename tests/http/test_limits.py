@@ -29,7 +29,7 @@ def test_value_of_exactly_the_limit(client, key, value_max):
     assert client.delete(key).status == 204
 
 
-@pytest.mark.parametrize("over", [1, 1000])
+@pytest.mark.parametrize("over", [1, pytest.param(1000, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("form", [pytest.param("raw", marks=pytest.mark.refused_upload), "json"])
 def test_value_over_the_limit(server, client, key, value_max, over, form):
     size = value_max + over

@@ -26,6 +26,7 @@ DAMAGED = {
 }
 
 
+@pytest.mark.slow
 def test_a_bitmap_ends_at_the_limit_of_values(redis: RespConnection, key: str, value_max: int) -> None:
     last = 8 * value_max - 1
     for words in (("SETBIT", key, last + 1, 1), ("BITFIELD", key, "SET", "u8", 0, 1, "SET", "u2", last, 1)):

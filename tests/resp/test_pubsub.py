@@ -118,6 +118,7 @@ def test_all_subscribers_get_all_messages_in_one_order(
         assert [int(number) for sender, number in seen[0] if sender == who] == list(range(count))
 
 
+@pytest.mark.slow
 def test_a_large_message_arrives_whole(sides: Sides, listen: Listen, publisher: RespConnection, key: str) -> None:
     subscriber, payload = listen(key), bytes(range(256)) * (value_max_of(sides.sending) // 256)
     assert_error(publisher("PUBLISH", key, payload + b"x"), "ERR", "--value-max")

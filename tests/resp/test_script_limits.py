@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.hostile_scripts import ENDLESS, FEW_INSTRUCTIONS, HUNGRY
+from support.hostile_scripts import ENDLESS, FEW_INSTRUCTIONS, HUNGRY, REFUSED_AT_ONCE
 from support.resp import NULL, RespConnection
 from support.resp_checks import REDIS_PORT, Connect, Start, assert_error
 from support.server import Server, run_to_exit
@@ -126,6 +126,7 @@ def test_the_time_of_scripts_has_a_range(value: str, error: str) -> None:
     assert error in printed
 
 
+@pytest.mark.slow
 def test_a_script_can_copy_the_largest_value(redis: RespConnection, key: str, value_max: int) -> None:
     assert redis("SETRANGE", key, value_max - 1, "x") == value_max
     assert redis("EVAL", "return redis.call('set', KEYS[2], redis.call('get', KEYS[1]))", 2, key, f"{key}-2") == "OK"
@@ -134,7 +135,7 @@ def test_a_script_can_copy_the_largest_value(redis: RespConnection, key: str, va
 
 
 def test_over_a_limit_the_whole_transaction_is_dropped(redis: RespConnection, key: str) -> None:
-    answers = redis.pipeline([("MULTI",), ("SET", key, "1"), ("EVAL", "while true do end", 0), ("EXEC",)])
+    answers = redis.pipeline([("MULTI",), ("SET", key, "1"), ("EVAL", REFUSED_AT_ONCE, 0), ("EXEC",)])
     assert_error(answers[-1], "EXECABORT", "the script exceeded its limit")
     assert redis("GET", key) == NULL
 
