@@ -282,7 +282,7 @@ def wrong_lines(printed: str) -> list[int]:
             [1, 3, 4, 5],
         ),
         (
-            f'key,value,ttl,content_type\ngood,"x\n"\n,x\n{"k" * 1025},x\nbig,TOO_LARGE\na,x,soon\n'
+            f'key,value,ttl,content_type\ngood,"x\n"\n,x\n{"k" * 1025},x\nbig,{"x" * 1_100_000}\na,x,soon\n'
             'b,x,1.000\nc,x,,text\nd,x,,,more\nTotal\ne,"x"y\n',
             list(range(4, 13)),
         ),
@@ -295,8 +295,10 @@ def wrong_lines(printed: str) -> list[int]:
     ],
     ids=["armazem", "csv", "wrangler", "jsonl", "env"],
 )
-def test_a_dry_run_finds_what_the_import_refuses(folder: Folder, text: str, lines: list[int], value_max: int) -> None:
-    text = text.replace("TOO_LARGE", "x" * (value_max + 1))
+def test_a_dry_run_finds_what_the_import_refuses(
+    small_server: Any, key: str, tmp_path: Path, text: str, lines: list[int]
+) -> None:
+    folder = Folder(small_server, f"{key}/", tmp_path)
     dry = folder.take(text, "--dry-run", "--json")
     assert dry.code == 3 and wrong_lines(dry.err) == lines and folder.values() == {}, dry
     done = folder.take(text, "--json")

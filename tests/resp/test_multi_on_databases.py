@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from support.api_keys import create
-from support.pubsub import own_sides
 from support.hostile_scripts import REFUSED_AT_ONCE
+from support.pubsub import own_sides
 from support.resp import NULL, NULL_ARRAY, RespConnection
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, fill, signed_in
 from support.server import Server

@@ -8,7 +8,7 @@ import pytest
 
 from support.hostile_scripts import REFUSED_AT_ONCE
 from support.resp import RespConnection
-from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, walk
+from support.resp_checks import REDIS_PORT, Connect, Start, assert_error, walk
 
 ADDING = {"hash": "HSET", "set": "SADD", "list": "RPUSH", "zset": "ZADD"}
 COUNTING = {"hash": "HLEN", "set": "SCARD", "list": "LLEN", "zset": "ZCARD"}

@@ -28,7 +28,7 @@ ANSWERED_BY_PROXIES = {"percent-encoding-invalid", "uri-too-long", "headers-too-
 SHOWN_ONCE = {"uri-too-long", "headers-too-large", "transfer-encoding-unsupported", "expectation-failed", "host-not-allowed"}
 # These examples are written for a server with --value-max 1MiB.
 WITH_SMALL_VALUES = {"PUT /store: value-too-large", "PUT /store/{key}: value-too-large", "POST /batch: value-too-large",
-                     "GET /store/{key}: collection-too-large", "POST /batch: collection-too-large"}
+                     "GET /store/{key}: collection-too-large", "POST /batch: collection-too-large", "GET /access: access"}
 Answer = namedtuple("Answer", "operation name response")
 
 
