@@ -295,7 +295,10 @@ def wrong_lines(printed: str) -> list[int]:
     ],
     ids=["armazem", "csv", "wrangler", "jsonl", "env"],
 )
-def test_a_dry_run_finds_what_the_import_refuses(folder: Folder, text: str, lines: list[int]) -> None:
+def test_a_dry_run_finds_what_the_import_refuses(
+    small_server: Any, key: str, tmp_path: Path, text: str, lines: list[int]
+) -> None:
+    folder = Folder(small_server, f"{key}/", tmp_path)
     dry = folder.take(text, "--dry-run", "--json")
     assert dry.code == 3 and wrong_lines(dry.err) == lines and folder.values() == {}, dry
     done = folder.take(text, "--json")
