@@ -111,10 +111,21 @@ test('members() pages through a large list from both ends', async () => {
   const headers = { 'Content-Type': 'application/vnd.armazem.list' };
   const uploaded = await fetch(`${url}/store/${key}?upload=a&part=0&last`, { method: 'PUT', headers, body });
   await store.touch(key, null, { ifVersion: (await uploaded.json()).version });
-  await assert.rejects(store.get(key), { type: 'urn:armazem:problem:collection-too-large' });
   assert.deepEqual((await all(store.entries(key))).map(([name, entry]) => [name, entry.value]), [[key, undefined]]);
   assert.deepEqual(await all(store.members(key)), elements);
   assert.deepEqual(await all(store.members(key, { reverse: true })), elements.reverse());
+});
+
+test('get() refuses a list above the limit of values', async () => {
+  const key = newKey();
+  const limit = (await (await fetch(`${url}/access`)).json()).value_max_bytes;
+  const element = Buffer.concat([Uint8Array.of(0x80, 0x80, 0x40), Buffer.alloc(1 << 20)]);  // The length is 1 MiB.
+  const body = Buffer.concat(Array(limit >> 20).fill(element));
+  const headers = { 'Content-Type': 'application/vnd.armazem.list' };
+  const uploaded = await fetch(`${url}/store/${key}?upload=a&part=0&last`, { method: 'PUT', headers, body });
+  await store.touch(key, null, { ifVersion: (await uploaded.json()).version });
+  await assert.rejects(store.get(key), { type: 'urn:armazem:problem:collection-too-large' });
+  await store.delete(key);
 });
 
 test('members() notices a change between two pages', async () => {
