@@ -1,6 +1,8 @@
 # The image of Armazém, for all its commands: docker build -f deploy/Dockerfile -t armazem . (./start.sh --docker does
 # this.) The classic builder works, too. The stage 'runtime' has everything except the program.
 ARG BASE=debian:bookworm-slim
+# The program is compiled in this stage or image. One that adds a filled ccache to the stage 'tools' saves most of the time.
+ARG TOOLS=tools
 FROM ${BASE} AS runtime
 SHELL ["/bin/bash", "-o", "pipefail", "-c"]
 COPY scripts/packages.sh /tmp/packages.sh
@@ -18,19 +20,26 @@ EXPOSE 6379 8000
 HEALTHCHECK --interval=10s --timeout=20s --start-period=30s CMD ["armazem", "health"]
 ENTRYPOINT ["armazem-entry"]
 
-FROM ${BASE} AS build
+FROM ${BASE} AS tools
 SHELL ["/bin/bash", "-o", "pipefail", "-c"]
 COPY scripts/packages.sh /source/scripts/packages.sh
 RUN . /source/scripts/packages.sh && need_packages build
-COPY . /source
+
+FROM ${TOOLS} AS build
 WORKDIR /source
-# The libraries come before the commit is known, so that the same sources under another commit are only linked again.
+COPY CMakeLists.txt CMakePresets.json ./
+COPY cmake cmake
+COPY bench/load bench/load
+COPY web web
+COPY src src
+# The manual and the commit come afterwards, so that a change of these only links the program again.
 # One compiler for each 1.5 GB of memory: Docker Desktop often has many cores and little memory.
 RUN jobs=$(awk '/^MemTotal/ { print int($2 / 1500000) }' /proc/meminfo) \
  && export CMAKE_BUILD_PARALLEL_LEVEL=$((jobs < 1 ? 1 : jobs < $(nproc) ? jobs : $(nproc))) \
- && cmake --preset package && cmake --build build/package --target armazem_app armazem_load
+ && cmake --preset package -DARMAZEM_SWAGGER_UI=OFF && cmake --build build/package --target armazem
+COPY docs docs
 ARG COMMIT=unknown
-RUN cmake --preset package -DARMAZEM_COMMIT=$COMMIT \
+RUN cmake --preset package -DARMAZEM_SWAGGER_UI=ON -DARMAZEM_COMMIT=$COMMIT \
  && cmake --build build/package --target armazem && strip build/package/bin/armazem build/package/bin/armazem-bench
 
 FROM runtime
