@@ -10,7 +10,7 @@ Usage: scripts/release.sh [--dry-run]
 
 Builds the release that CMakeLists.txt names, in build/release/VERSION: the Debian package for this system, an archive
 for other Linux systems, the container image if Docker is running, a list of libraries (SBOM), release notes from
-CHANGELOG.md, and checksums. Then it creates the tag vVERSION. Nothing is published.
+CHANGELOG.md, and checksums. Then it creates the tag vVERSION, unless this commit has it. Nothing is published.
 
   --dry-run  also work with uncommitted changes or without a date in CHANGELOG.md, and create no tag
 EOT
@@ -34,7 +34,8 @@ tag=v$version
 [ -z "$(git status --porcelain)" ] || problem "There are uncommitted changes."
 grep -qE "^## \[$version\] - [0-9]{4}-[0-9]{2}-[0-9]{2}$" CHANGELOG.md ||
   problem "CHANGELOG.md needs the date of this release: ## [$version] - $(date +%F)"
-! git rev-parse -q --verify "refs/tags/$tag" >/dev/null || problem "The tag $tag exists."
+tagged=$(git rev-parse -q --verify "refs/tags/$tag^{commit}" || true)
+[ -z "$tagged" ] || [ "$tagged" = "$(git rev-parse HEAD)" ] || problem "The tag $tag exists, and names another commit."
 
 cmake --preset package >/dev/null
 cmake --build --preset package
@@ -58,4 +59,5 @@ fi
 ls -l "$into"
 
 if [ -n "$dry_run" ]; then echo "Dry run: no tag."
+elif [ -n "$tagged" ]; then echo "This commit has the tag $tag already."
 else git tag -a "$tag" -F "$into/notes.md" --cleanup=verbatim && echo "Created the tag $tag. To publish it: git push origin $tag"; fi
