@@ -5,8 +5,10 @@ import secrets
 
 import pytest
 
-from docker_engine import NotHere, engine, ensure_images
+from compiler_cache import docker_with_compiler_cache
+from docker_engine import NotHere, docker, engine, ensure_images
 from docker_stack import Stack
+from readme_container import Reader
 from support.scratch import scratch_directory
 
 
@@ -35,9 +37,22 @@ def docker_engine():
 def images(docker_engine, say):
     """{variable: image}: the public images, or their stand-ins."""
     try:
-        return ensure_images(say)
+        found = ensure_images(say)
     except NotHere as why:
         pytest.skip(f"not run: {why}")
+    with docker_with_compiler_cache(found["BASE_IMAGE"]) as folder, pytest.MonkeyPatch.context() as patch:
+        patch.setenv("PATH", str(folder), prepend=os.pathsep)
+        yield found
+
+
+@pytest.fixture
+def reader(images):
+    made = Reader()
+    made.type(made.build)
+    yield made
+    docker("rm", "-f", made.name, check=False)
+    docker("volume", "rm", f"{made.name}-data", check=False)
+    docker("image", "rm", "--no-prune", made.name)
 
 
 @pytest.fixture(scope="session")
@@ -46,8 +61,7 @@ def running_stack(images, say):
     with scratch_directory() as path:
         stack = Stack(path / f"test-{secrets.token_hex(3)}", images, os.environ.get("ARMAZEM_TEST_DOCKER_STORE", "patroni"))
         try:
-            # The suites of both protocols, which run against this stack, expect this limit.
-            stack.first_words = stack.start("--value-max", "1MiB")
+            stack.first_words = stack.start()
             say(stack.first_words)
             yield stack
         finally:

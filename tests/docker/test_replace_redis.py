@@ -25,7 +25,7 @@ from support.wait import until
 @pytest.fixture(scope="module")
 def image(images: dict[str, str]) -> Iterator[str]:
     name = f"armazem-test-{secrets.token_hex(3)}"
-    line = block("docker build").replace("-t armazem", f"-t {name} --build-arg BASE={images['BASE_IMAGE']}")
+    line = block("docker build").replace("-t armazem", f"-t {name}")
     subprocess.run(line, shell=True, cwd=ROOT, check=True, timeout=SCRIPT_SECONDS)
     yield name
     docker("image", "rm", "--no-prune", name)

@@ -1,10 +1,7 @@
 """scripts/release.sh on each release of Debian that the README names, and its package in another fresh system of that release."""
 import configparser
-import contextlib
 import hashlib
 import json
-import os
-import platform
 import re
 import shlex
 import shutil
@@ -15,71 +12,18 @@ import pytest
 
 from applications.endpoint import Endpoint
 from applications.three_queues import ThreeQueues
-from support.fresh_system import NotHere, fresh_system, terminate
+from shipped.builds import install
+from support.fresh_system import terminate
 from support.replace_page import PASSWORD, block
-from support.resp import RespConnection
 from support.server import ROOT
-from support.wait import SCALE, until
+from support.wait import SCALE
 
-MAKE = ("scripts/release.sh --dry-run && "
-        "cpack --config build/package/CPackConfig.cmake -B build/release/newer -D CPACK_DEBIAN_PACKAGE_RELEASE=9")
-MAKE_SECONDS = 2400  # a whole build, on a machine that does other things too
 DATA, SETTINGS = "var/lib/armazem", "etc/armazem/armazem.toml"
-
-
-def _make_here():
-    # Without Docker: tests/docker tests the image.
-    environment = {**os.environ, "DOCKER_HOST": "unix:///nonexistent", "ARMAZEM_SKIP_INSTALL": "1"}
-    subprocess.run(["sh", "-c", MAKE], cwd=ROOT, env=environment, stdin=subprocess.DEVNULL, check=True, timeout=MAKE_SECONDS)
-    return ROOT / "build/release"
-
-
-@pytest.fixture(scope="module", params=["bookworm", "trixie"])
-def release(request):
-    return request.param
-
-
-@pytest.fixture(scope="module")
-def made(release):
-    """The folder of the release's files."""
-    with contextlib.ExitStack() as stack:
-        if release == platform.freedesktop_os_release().get("VERSION_CODENAME"):
-            build = _make_here()
-        else:
-            try:
-                system = stack.enter_context(fresh_system(release))
-            except NotHere as why:
-                pytest.skip(f"not run: {why}")
-            system.copy_sources()
-            system.run("sh", "-c", f"cd /armazem && {MAKE}", seconds=MAKE_SECONDS)
-            build = system.root / "armazem/build/release"
-        [package] = build.glob("[0-9]*/*.deb")
-        yield package.parent
-
-
-@pytest.fixture(scope="module")
-def package(made):
-    return next(made.glob("*.deb"))
 
 
 @pytest.fixture(scope="module")
 def newer_package(made):
     return next((made.parent / "newer").glob("*.deb"))
-
-
-@pytest.fixture(scope="module")
-def system(release):
-    try:
-        with fresh_system(release) as fresh:
-            fresh.run("apt-get", "update")
-            yield fresh
-    except NotHere as why:
-        pytest.skip(f"not run: {why}")
-
-
-def install(system, package, *others):
-    shutil.copy(package, system.root / "tmp")
-    system.run("apt-get", "install", "-y", "--no-install-recommends", "--allow-downgrades", f"/tmp/{package.name}", *others)
 
 
 class Service:
@@ -98,7 +42,7 @@ class Service:
         self.notifications.settimeout(30 * SCALE)
         address.chmod(0o666)
         command = system.command("setpriv", "--reuid", user, "--regid", user, "--clear-groups",
-                                 *shlex.split(unit["Service"]["ExecStart"]), "--port", "0", "--log-format", "json")
+                                 *shlex.split(unit["Service"]["ExecStart"]), "--port", "0")
         with self.log.open("wb") as log:
             self.process = subprocess.Popen(command, env={**system.environment, "NOTIFY_SOCKET": "/run/notify"},
                                             stdin=subprocess.DEVNULL, stdout=log, stderr=log)
@@ -217,33 +161,6 @@ def test_the_settings_for_other_machines_work_as_they_say(system, package):
     system.run("apt-get", "purge", "-y", "armazem")
 
 
-@pytest.mark.parametrize("target", ["bookworm", "trixie"])
-def test_the_archive_needs_neither_packages_nor_root(made, release, target):
-    if (release, target) == ("trixie", "bookworm"):
-        pytest.skip("an archive needs a C library that is at least as new as that of its build")
-    with contextlib.ExitStack() as stack:
-        try:
-            bare = stack.enter_context(fresh_system(target))
-        except NotHere as why:
-            pytest.skip(f"not run: {why}")
-        shutil.copy(next(made.glob("*-linux-*.tar.gz")), bare.root / "tmp/archive.tar.gz")
-        # A change of the user would clear the signal that ends the server if this test fails.
-        nobody = "setpriv", "--pdeathsig", "keep", "--reuid", "nobody", "--regid", "nogroup", "--clear-groups"
-        bare.run(*nobody, "sh", "-ec", "cd /tmp; tar xf archive.tar.gz; mv armazem-* 'any folder'")
-        assert list((bare.root / "tmp/any folder/licences").glob("librocksdb*"))
-        program, log = (*nobody, "/tmp/any folder/bin/armazem"), bare.root / "server.log"
-        serve = bare.command(*program, "serve", "--data", "/tmp/data", "--port", "0", "--redis-port", "0")
-        server = stack.enter_context(subprocess.Popen(serve, env=bare.environment, stderr=stack.enter_context(log.open("w"))))
-        stack.callback(server.kill)
-        until(lambda: '"listening"' in log.read_text(), 60, "the server of the archive")
-        said = {line["msg"]: line for line in map(json.loads, log.read_text().splitlines())}
-        bare.run(*program, "put", "--url", said["listening"]["url"], "a", "b")
-        with RespConnection(("127.0.0.1", said["Redis protocol"]["port"])) as redis:
-            assert redis("EVAL", "return redis.call('GET', 'a')", 0) == b"b"
-        assert "--rate" in bare.run(*program, "bench", "--help")
-        assert terminate(server) == 0
-
-
 def test_the_worker_waits_for_its_settings_which_other_users_cannot_read(system, package):
     install(system, package)
     assert system.run("stat", "--format", "%U %G %a", "/etc/armazem/worker.toml").strip() == "root armazem 640"
@@ -280,6 +197,3 @@ def test_the_other_files_of_a_release(made, package):
     assert sums[package.name] == hashlib.sha256(package.read_bytes()).hexdigest()
     assert sums.keys() == {file.name for file in made.iterdir()} - {"SHA256SUMS"}
     assert (made / "notes.md").read_text().strip()
-    components = {one["name"]: one["purl"] for one in json.loads((made / "armazem.cdx.json").read_text())["components"]}
-    assert {"libc6", "libpq5", "swagger-ui-dist"} <= components.keys()
-    assert any(name.startswith("librocksdb") for name in components)

@@ -14,7 +14,7 @@ from support.wait import until
 
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "armazem/distributions"
 CACHE_SECONDS = 7 * 24 * 3600
-COMPILED = "var/cache/ccache"  # in the system; kept from one run to the next, as everything in CACHE
+COMPILED = "var/cache/ccache"  # This machine's ccache is mounted there, so the same Debian compiles nothing twice.
 # Processes get their own view of mounts and processes. Both end with them, so nothing stays mounted or running, even if
 # the tests are killed. debootstrap mounts /proc, too.
 APART = ["setpriv", "--pdeathsig", "KILL", "unshare", "--mount-proc", "--pid", "--fork", "--kill-child"]
@@ -75,15 +75,14 @@ def _installed(release, mirror):
 
 
 class FreshSystem:
-    def __init__(self, root, release):
+    def __init__(self, root):
         self.root = root
-        self.compiled = CACHE / f"{release}.ccache"
+        self.compiled = Path(subprocess.check_output(["ccache", "--get-config", "cache_dir"], text=True, timeout=60).strip())
         for directory in (self.compiled, self.root / COMPILED):
-            directory.mkdir(exist_ok=True)
+            directory.mkdir(parents=True, exist_ok=True)
         self.environment = {name: value for name, value in os.environ.items() if name.lower().endswith("_proxy")}
         self.environment |= {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8",
-                             "CCACHE_DIR": f"/{COMPILED}", "CCACHE_MAXSIZE": "500M",
-                             "NODE_EXTRA_CA_CERTS": "/etc/ssl/certs/ca-certificates.crt"}
+                             "CCACHE_DIR": f"/{COMPILED}", "NODE_EXTRA_CA_CERTS": "/etc/ssl/certs/ca-certificates.crt"}
 
     def configure(self, release, mirror):
         """Lets the system reach the network as this machine does."""
@@ -146,9 +145,9 @@ def _children(process):
     return Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
 
 
-def terminate(process):
-    """Sends SIGTERM to what a FreshSystem.command runs, and returns its exit code."""
-    os.kill(int(_children(process)[0]), signal.SIGTERM)
+def terminate(process, how=signal.SIGTERM):
+    """Sends a signal to what a FreshSystem.command runs, and returns its exit code."""
+    os.kill(int(_children(process)[0]), how)
     return process.wait(timeout=60)
 
 
@@ -162,6 +161,6 @@ def fresh_system(release):
         root = directory / "root"
         root.mkdir()
         subprocess.run(["tar", "-C", root, "--numeric-owner", "-xpf", archive], check=True, timeout=600)
-        system = FreshSystem(root, release)
+        system = FreshSystem(root)
         system.configure(release, mirror)
         yield system
