@@ -12,11 +12,11 @@ Usage: ./test.sh [STAGE] [OPTIONS]
                 versions, and a short run of a real cluster
   check         linters and type checkers on what has changed since the last commit that passed them. It builds
                 nothing, so run it after each commit. --since COMMIT, --fix
-  ci            what CI runs, until the first failure: the linters, the run without STAGE, the rest of the stages from
-                unit to crash, a short simulation, the unit tests under AddressSanitizer, three job queues through
-                kill -9, and large calls of job libraries. Other stages take turns until ARMAZEM_CI_MINUTES (default 50)
-                have passed
-  all           every stage except fuzz, ageing and soak. Run it before a release or after a large change
+  ci            what CI runs, until the first failure: check, the run without STAGE, everything that we ship, the rest
+                of the stages from unit to crash, and short runs of others. After ARMAZEM_CI_MINUTES (default 75), the
+                remaining steps give way, and the last lines name them
+  all           every stage except fuzz, ageing and soak, without the cases that only repeat others. Run it before a
+                release or after a large change. --continue leaves out the steps that have passed on the same sources
 
 Single stages:
 
@@ -24,7 +24,7 @@ Single stages:
   hygiene       another name for linters
   unit          unit, property and contract tests; the contract tests also use real servers
   http          the HTTP contract against a single server
-  resp          the Redis protocol against a single server, and beside a real Redis
+  resp          the Redis protocol against a single server, and beside Debian's Redis and Redis 7.2
   web           OpenAPI document and web pages, in a headless browser
   cli           client commands
   clients       client libraries
@@ -50,8 +50,8 @@ Single stages:
   released      the HTTP, Redis, CLI and library tests of earlier releases against today's program
   deploy        Kubernetes manifests, alert rules and dashboards
   docker        the system in containers
-  distributions ./start.sh in a newly installed Debian 12 and 13, and a build with current libraries; not part of ci
-  packages      the Debian package in a newly installed Debian 12 and 13; not part of ci
+  distributions ./start.sh in a newly installed Debian 12 and 13, and a build with current libraries
+  packages      the Debian package and the tarball in a newly installed Debian 12 and 13
   faults        one random fault after another on a whole cluster; armazem-check judges what clients saw.
                 --minutes N (default 3), --seed S, --report FILE, --only WORD…, --once, --list
   extras        http over TLS, the examples, the JMeter plan, tests that install packages, and the benchmarks compile
@@ -65,25 +65,26 @@ ARMAZEM_SKIP_INSTALL=1 installs no packages.
 EOT
 }
 
-. tests/ci/rotation.sh
-deep=("${rotation[@]%:*}")
-
 stage=${1:-quick}
 [ $# -eq 0 ] || shift
 [ "${1:-}" != --help ] || [ "$stage" = faults ] || { usage; exit 0; }
-stages=(check all ci linters hygiene unit http resp web cli clients scripts compatibility crash "${deep[@]}" distributions packages fuzz ageing soak)
+stages=(check all ci linters hygiene unit http resp web cli clients scripts compatibility crash archive asan tsan simulation
+  cluster applications backlogs weekend weekend_1gib failover workers machines current released deploy docker
+  distributions packages faults extras fuzz ageing soak)
 case $stage in
   -h|--help) usage; exit 0 ;;
   quick) ;;
   *) [[ " ${stages[*]} " == *" $stage "* ]] || unknown_option ./test.sh "$stage" "${stages[@]}" ;;
 esac
 case $stage in
-  check|simulation|fuzz|faults|ageing) ;;
+  all|check|simulation|fuzz|faults|ageing) ;;
   *) [ $# -eq 0 ] || unknown_option "./test.sh $stage" "$1" ;;
 esac
 trap 'exit 130' INT  # otherwise Ctrl-C would end one stage and start the next
 
 . tests/support/stages.sh
+. tests/ci/steps.sh
+. tests/ci/plans.sh
 . scripts/packages.sh
 
 # whole_number OPTION VALUE
@@ -102,10 +103,10 @@ wait_for_cluster() {
   [ -n "$cluster_starter" ] || return 0
   local since=$SECONDS
   say "a cluster for the tests"
-  wait "$cluster_starter" || { failed=$((failed + 1)); failures+=("starting a cluster"); finish; }
+  wait "$cluster_starter" || has_given_way || { failed=$((failed + 1)); failures+=("starting a cluster"); finish; }
   cluster_starter=""
   . "$cluster_directory/variables"
-  echo "$ARMAZEM_CLUSTER_URL"
+  echo "${ARMAZEM_CLUSTER_URL:-}"
   took "$since" "waiting for a cluster"
 }
 stop_cluster() {
@@ -135,11 +136,12 @@ ctests() {
 }
 pytests() {  # pytests NAME PRESET PATH…
   run "$1" pytest env ARMAZEM_BIN="$PWD/build/$2/bin/armazem" PYTHONDONTWRITEBYTECODE=1 \
-    /usr/bin/python3 -m pytest -q -c tests/pytest.ini "${@:3}"
+    /usr/bin/python3 -m pytest -q -c tests/pytest.ini ${without_repeats:+-m "not repeats"} "${@:3}"
 }
 # For files whose tests start their own servers: they wait more than they compute.
 side_by_side=(-n 6 --dist loadfile)
 through_nginx() {  # through_nginx NAME PATH…
+  ! has_given_way || return 1
   ARMAZEM_URL="$ARMAZEM_CLUSTER_URL" ARMAZEM_REDIS_URL="$ARMAZEM_CLUSTER_REDIS_URL" ARMAZEM_URL_VIA_PROXY=1 \
     pytests "$1" release "${@:2}" "${side_by_side[@]}"
 }
@@ -149,14 +151,18 @@ tests_without_servers() { ARMAZEM_PROPERTY_SEQUENCES=20000 ARMAZEM_SEEDS=30 ctes
 contract_tests() { wait_for_cluster; ctests release -L 'contract|cluster'; }
 stage_unit() { build_release; start_cluster; tests_without_servers; contract_tests; }
 stage_http() { build_release; pytests "HTTP contract" release tests/http "${side_by_side[@]}"; }
-stage_resp() { build_release; pytests "Redis protocol" release tests/resp "${side_by_side[@]}"; }
+beside_redis_7_2() {
+  ARMAZEM_REDIS_PEER=7.2 pytests "beside Redis 7.2" release \
+    tests/resp/test_{differential*,pubsub_differential,rare_commands,script_codecs}.py "${side_by_side[@]}"
+}
+stage_resp() { build_release; pytests "Redis protocol" release tests/resp "${side_by_side[@]}"; beside_redis_7_2; }
 stage_web() { build_release; pytests "documents and pages" release tests/web "${side_by_side[@]}"; }
 stage_cli() { build_release; pytests "client commands" release tests/cli "${side_by_side[@]}"; }
 stage_clients() { build_release; pytests "client libraries" release tests/clients "${side_by_side[@]}"; }
 stage_scripts() { packages lint; build_release; pytests "scripts" release tests/{build,start,ci,hygiene} "${side_by_side[@]}"; }
-released_data() {
+released_data() {  # released_data PYTEST_OPTION…
   wait_for_cluster
-  pytests "data and names of released versions" release tests/compatibility "${side_by_side[@]}"
+  pytests "data and names of released versions" release tests/compatibility "${side_by_side[@]}" "$@"
 }
 stage_compatibility() { build_release; released_data; }
 stage_released() { build_release; wait_for_cluster; pytests "tests of earlier releases" release tests/released; }
@@ -189,24 +195,9 @@ EOT
   ctests release -L unit
   ARMAZEM_CRASH_ROUNDS=5 pytests "both protocols, the command line, kill -9" release "${quick_folders[@]}" \
     "${side_by_side[@]}" -m "not slow and not installs"
-  released_data
+  released_data -m "not slow"
   through_nginx "the cluster in short: both protocols" \
     tests/http/test_{store_basics,conditional_writes,read_levels,async_writes}.py tests/resp/test_{both_protocols,exec}.py
-}
-
-# This is what stage_quick leaves out of the stages from unit to crash, and more of the cluster.
-after_quick() {
-  build_release
-  tests_without_servers unit
-  ARMAZEM_CRASH_ROUNDS=5 pytests "cases that wait or repeat" release "${quick_folders[@]}" "${side_by_side[@]}" \
-    -m "slow and not installs"
-  pytests "web pages and client libraries" release tests/{web,clients} "${side_by_side[@]}" -m "not installs"
-  archive_tests "the archive, in short" -m "not slow"
-  stage_scripts
-  contract_tests
-  pytests "the cluster loses Redis" release "tests/e2e/test_tiers_away.py::test_one_tier_away[redis-stopped]"
-  through_nginx "large collections on the cluster" tests/resp/test_differential.py -k "normal and LargeCollections"
-  through_nginx "client libraries on the cluster" tests/clients -m "not installs"
 }
 
 # The code that parses or shares memory between threads. The rest of tests/http gains nothing from a sanitizer.
@@ -218,7 +209,6 @@ sanitized() {  # sanitized PRESET CTEST_OPTION…
   ARMAZEM_SLOW=1 ARMAZEM_PROPERTY_SEQUENCES=2000 ARMAZEM_ARCHIVE_SEEDS=1 ctests "$@"
   ARMAZEM_SLOW=1 pytests "HTTP contract ($1)" "$1" "${sanitized_http[@]}" "${side_by_side[@]}"
 }
-sanitized_units() { packages sanitizers; configure asan; compile asan unit_tests fuzz_targets; ctests asan -L 'unit|corpus'; }
 stage_asan() {
   build_release; wait_for_cluster
   # The excluded test only counts what 20,000 random histories contain, which is the same in every build.
@@ -229,12 +219,6 @@ stage_asan() {
 # The distribution's RocksDB is not instrumented, and property tests have one thread.
 stage_tsan() { sanitized tsan -L unit; }
 
-# This is the part of 'simulation' that needs no second build. Other commits get other seeds.
-short_simulation() {
-  local first=$((1 + ${ARMAZEM_TEST_SEED:-0}))
-  build_release
-  run "simulation of 10000 seeds" step build/release/bin/simulation --first "$first" --seeds 10000 --jobs 2 --no-progress
-}
 stage_simulation() {
   local seeds=100000
   case ${1:-} in
@@ -255,17 +239,11 @@ stage_cluster() {
   through_nginx "HTTP contract through NGINX" tests/http
   through_nginx "Redis protocol through HAProxy" tests/resp
 }
-job_queues_through_a_kill() {
-  packages ruby-sidekiq
-  ARMAZEM_CRASH_ROUNDS=1 pytests "Sidekiq, BullMQ and Celery through kill -9" release \
-    tests/applications/test_no_job_is_lost.py::test_through_kill_9 -n 3
-}
 backlog_tests() {  # backlog_tests NAME PYTEST_OPTION…
   packages php-cli php-redis php-laravel-framework ruby-sidekiq
   build_release
   pytests "$1" release tests/applications/backlogs -n 2 "${@:2}"
 }
-quick_large_calls() { backlog_tests "large calls of job libraries, in short" -k armazem -m "not slow"; }
 stage_backlogs() {
   backlog_tests "large calls of job libraries" -k "large_calls and (armazem or 1gib or postgres and not slow)"
 }
@@ -312,17 +290,23 @@ stage_current() {
   stop_cluster
 }
 stage_deploy() { need_packages deploy; build_release; wait_for_cluster; pytests "deployment" release tests/deploy "${side_by_side[@]}"; }
-stage_docker() {
+docker_tests() {  # docker_tests NAME PATH…
   # Without Docker the tests are skipped, with the reason.
   need_packages docker || true
-  build_release; stop_cluster; pytests "the system in containers" release tests/docker
+  pytests "$1" release "${@:2}"
 }
-stage_distributions() { build_release; stop_cluster; pytests "fresh systems" release tests/distributions; }
-stage_packages() {
+stage_docker() { build_release; stop_cluster; docker_tests "the system in containers" tests/docker; }
+fresh_system_tests() {  # fresh_system_tests NAME PYTEST_ARGUMENT…
   # Without debootstrap or lintian their tests are skipped, with the reason.
   need_packages package-test || true
-  build_release; stop_cluster; pytests "Debian packages" release tests/packages
+  pytests "$1" release "${@:2}"
 }
+stage_distributions() {
+  build_release; stop_cluster
+  fresh_system_tests "fresh systems" tests/shipped/test_artifacts.py::test_{start_installs_builds_and_serves,the_runtime_packages_are_enough} \
+    tests/distributions
+}
+stage_packages() { build_release; stop_cluster; fresh_system_tests "Debian packages" tests/shipped -k "not test_start"; }
 stage_faults() {
   [ -x /usr/bin/python3 ] || need_packages python3
   case " $* " in *" --list "*|*" --help "*|*" -h "*) /usr/bin/python3 tests/faults/campaign.py "$@"; exit ;; esac
@@ -367,29 +351,20 @@ stage_ageing() {
 stage_soak() { build_release; run "kill -9, 200 rounds" step /usr/bin/python3 tests/crash/test_kill9.py --rounds 200 --writers 32; }
 
 stage_all() {
-  stage_linters
-  stage_quick -DARMAZEM_WERROR=ON
-  after_quick
-  for stage in "${deep[@]}" distributions packages; do "stage_$stage"; done
+  case "$*" in
+    ""|--continue) plan_of_all "$*" ;;
+    *) unknown_option "./test.sh all" "${2:-$1}" --continue ;;
+  esac
 }
 
-# The commit decides the seeds, and whose turn it is.
+# The commit decides the seeds.
 stage_ci() {
-  local minutes=${ARMAZEM_CI_MINUTES:-50} commit
+  local minutes=${ARMAZEM_CI_MINUTES:-75} commit
   whole_number ARMAZEM_CI_MINUTES "$minutes"
   commit=$(git rev-parse HEAD) || exit 1
   export ARMAZEM_TEST_SEED=${ARMAZEM_TEST_SEED:-$((16#${commit:0:7}))}
-  limit=$((87 * 60)) fail_fast=1 summary="seed: ARMAZEM_TEST_SEED=$ARMAZEM_TEST_SEED"
-  stage_check
-  lint_all
-  stage_quick -DARMAZEM_WERROR=ON
-  after_quick
-  stop_cluster
-  short_simulation
-  sanitized_units
-  job_queues_through_a_kill
-  quick_large_calls
-  rotate "$ARMAZEM_TEST_SEED" $((10#$minutes))
+  summary="seed: ARMAZEM_TEST_SEED=$ARMAZEM_TEST_SEED"
+  plan_of_ci $((10#$minutes))
 }
 
 "stage_$stage" "$@"

@@ -1,13 +1,7 @@
 """tests/support/stages.sh with the real test runners: what fails once fails the run."""
 
-import os
-import subprocess
-import sys
-from pathlib import Path
-
 import pytest
 
-STAGES = Path(__file__).resolve().parents[1] / "support/stages.sh"
 FAILS_ONCE = """
 import pathlib
 
@@ -16,25 +10,6 @@ def test_race():
     pathlib.Path("ran").touch()
     assert not first
 """
-
-
-@pytest.fixture
-def run_stages(tmp_path):
-    """Runs lines of shell as test.sh runs a stage: (exit code, the lines that it printed)."""
-
-    def run(lines):
-        done = subprocess.run(
-            ["bash", "-c", f'set -uo pipefail; . "$0"; {lines}; finish', STAGES],
-            cwd=tmp_path,
-            env={"PATH": os.environ["PATH"], "PYTHON": sys.executable},
-            stdout=subprocess.PIPE,
-            text=True,
-            timeout=300,
-            check=False,
-        )
-        return done.returncode, done.stdout.splitlines()
-
-    return run
 
 
 def test_a_python_test_that_fails_once(run_stages, tmp_path):
@@ -67,3 +42,9 @@ def test_a_stage_whose_tests_all_skip_is_named(run_stages, tmp_path):
 def test_ci_ends_at_the_first_failure(run_stages, failure):
     code, printed = run_stages(f"fail_fast=1; run before step true; run bad {failure}; run after step true")
     assert (code, printed[-2:]) == (1, ["failed in: bad", "1 passed, 1 failed, 0 skipped"])
+
+
+def test_in_ci_a_stage_whose_tests_all_skip_fails(run_stages, tmp_path):
+    (tmp_path / "test_absent.py").write_text("import pytest\ndef test_absent(): pytest.skip('not here')\n")
+    code, printed = run_stages('fail_fast=1; run absent pytest "$PYTHON" -m pytest -q; run after step true')
+    assert (code, printed[-2:]) == (1, ["failed in: absent", "0 passed, 1 failed, 1 skipped"])

@@ -6,7 +6,9 @@ untested=()        # commands whose tests all skipped
 times=()           # seconds and name of each command
 reports=$(mktemp)  # the output of failed tests, shown again at the end, where readers of a long log look first
 limit=             # seconds after which nothing may run any more; empty: no limit
-fail_fast=         # not empty: the first failure ends the run
+gives_way=         # not empty: reaching `limit` is no failure
+fail_fast=         # not empty: the first failure ends the run, and a command whose tests all skip is one
+summary=           # lines for the end
 
 say() { printf '\n== %s\n' "$*"; }
 took() { times+=("$(printf '%5d s  %s' $((SECONDS - $1)) "$2")"); }  # took SINCE NAME
@@ -17,6 +19,8 @@ bounded() {
   local left=$((limit - SECONDS))
   timeout --signal=INT --kill-after=60 $((left > 1 ? left : 1)) "$@"
 }
+
+has_given_way() { [ -n "$gives_way" ] && [ "$SECONDS" -ge "$limit" ]; }
 
 # shown KIND: what the screen shows of a test runner's output. CTest prints two lines per test, most of them about success.
 shown() {
@@ -41,11 +45,15 @@ count() {
     step) [ "$status" -eq 0 ] && p=1 || f=1 ;;
   esac
   p=${p:-0} f=${f:-0} s=${s:-0}
-  [ "$status" -ne 0 ] && [ "$f" -eq 0 ] && f=1
-  [ "$kind" != step ] && [ $((p + f + s)) -eq 0 ] && f=1
+  if [ "$status" -ne 0 ] && has_given_way; then
+    [ "$kind" != step ] || f=0
+  else
+    [ "$status" -ne 0 ] && [ "$f" -eq 0 ] && f=1
+    [ "$kind" != step ] && [ $((p + f + s)) -eq 0 ] && f=1
+    [ $((p + f)) -eq 0 ] && untested+=("$name") && [ -n "$fail_fast" ] && f=1
+  fi
   passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
   [ "$f" -gt 0 ] && failures+=("$name")
-  [ $((p + f)) -eq 0 ] && untested+=("$name")
   return 0
 }
 
@@ -63,13 +71,14 @@ report() {
 
 # run NAME KIND COMMAND…: once. A test that fails only sometimes may have found a race, so it gets no second attempt.
 run() {
-  local name=$1 kind=$2 since=$SECONDS log status; shift 2
+  local name=$1 kind=$2 since=$SECONDS failed_before=$failed log status; shift 2
+  ! has_given_way || return 1
   log=$(mktemp)
   say "$name"
   bounded "$@" 2>&1 | tee "$log" | shown "$kind"
   status=${PIPESTATUS[0]}
-  [ "$status" -eq 0 ] || report "$name" "$log" "$kind" >>"$reports"
   count "$name" "$log" "$kind" "$status"
+  [ "$failed" -eq "$failed_before" ] || report "$name" "$log" "$kind" >>"$reports"
   took "$since" "$name"
   rm -f "$log"
   [ -z "$fail_fast" ] || [ "$failed" -eq 0 ] || finish
@@ -88,9 +97,10 @@ build() { configure "$@"; compile "$1"; }  # build PRESET [CMAKE OPTION…]
 
 quietly() {  # quietly NAME COMMAND…: shows the output only if the command fails, which ends the run
   local name=$1 since=$SECONDS log; shift
+  ! has_given_way || return 1
   log=$(mktemp)
   say "$name"
-  if bounded "$@" >"$log" 2>&1; then
+  if bounded "$@" >"$log" 2>&1 || has_given_way; then
     tail -n 1 "$log"; rm -f "$log"; took "$since" "$name"
   else
     grep -v '^\[[0-9]*/[0-9]*\]' "$log" | tail -n 60; rm -f "$log"; failed=$((failed + 1)); failures+=("$name"); finish
@@ -101,7 +111,7 @@ finish() {
   cat "$reports"; rm -f "$reports"
   echo
   [ ${#times[@]} -gt 1 ] && printf '%s\n' "${times[@]}" "$(printf '%5d s  total' $SECONDS)" ""
-  [ -n "${summary:-}" ] && printf '%s\n' "$summary" ""
+  [ -n "$summary" ] && printf '%s\n' "$summary" ""
   [ ${#untested[@]} -gt 0 ] && printf 'not tested, because all tests skipped: %s\n' "${untested[@]}"
   [ ${#failures[@]} -gt 0 ] && printf 'failed in: %s\n' "${failures[@]}"
   echo "$passed passed, $failed failed, $skipped skipped"

@@ -1,0 +1,85 @@
+# shellcheck shell=bash disable=SC2034,SC2154
+# What 'ci' and 'all' run, and in which order. Sourced by test.sh, which has the stages and the variables used here.
+
+artifacts=tests/shipped/test_artifacts.py
+
+image_and_compose() {
+  stop_cluster; docker_tests "the image, and the cluster of Compose" tests/docker/test_shipped_containers.py
+}
+package_and_tarball() {
+  fresh_system_tests "the package under systemd, the tarball and the SBOM" "$artifacts::test_the_package_under_systemd[bookworm]" \
+    "$artifacts::test_the_tarball_needs_neither_packages_nor_root[bookworm-on-trixie]" \
+    "$artifacts::test_the_sbom_names_what_is_linked_and_what_is_inside[bookworm]"
+}
+debian_13() {
+  fresh_system_tests "Debian 13: ./start.sh and the package" "$artifacts::test_start_installs_builds_and_serves[trixie]" \
+    "$artifacts::test_the_package_under_systemd[trixie]"
+}
+killed_primary() {
+  packages ruby-sidekiq
+  pytests "a killed primary, under HTTP clients and under real workers" release -n 2 \
+    "tests/e2e/test_sql_failover.py::test_writes_and_reads_go_on[kill_primary-always]" \
+    "tests/applications/test_workers_live.py::test_through[killed-primary]"
+}
+last_release() { pytests "the tests of the last release" release tests/released -m last_suites; }
+job_queues_through_a_kill() {
+  packages ruby-sidekiq
+  ARMAZEM_CRASH_ROUNDS=1 pytests "Sidekiq, BullMQ and Celery through kill -9" release \
+    tests/applications/test_no_job_is_lost.py::test_through_kill_9 -n 3
+}
+large_calls() { backlog_tests "large calls of job libraries, in short" -k armazem -m "not slow"; }
+
+# This is the part of 'simulation' that needs no second build. Other commits get other seeds.
+short_simulation() {
+  run "simulation of 10000 seeds" step build/release/bin/simulation --first $((1 + ARMAZEM_TEST_SEED)) --seeds 10000 \
+    --jobs 2 --no-progress
+}
+sanitized_units() { packages sanitizers; configure asan; compile asan unit_tests fuzz_targets; ctests asan -L 'unit|corpus'; }
+
+quick() { stage_quick -DARMAZEM_WERROR=ON; }
+
+# These are what `quick` leaves out of the stages from unit to crash.
+rest_of_one_server() {
+  build_release
+  tests_without_servers unit
+  ARMAZEM_CRASH_ROUNDS=5 pytests "cases that wait or repeat" release "${quick_folders[@]}" tests/compatibility \
+    "${side_by_side[@]}" -m "slow and not installs"
+  beside_redis_7_2
+  pytests "web pages and client libraries" release tests/{web,clients} "${side_by_side[@]}" -m "not installs"
+  archive_tests "the archive, in short" -m "not slow"
+  stage_scripts
+}
+rest_of_the_cluster() {
+  build_release
+  contract_tests
+  pytests "the cluster loses Redis" release "tests/e2e/test_tiers_away.py::test_one_tier_away[redis-stopped]"
+  through_nginx "large collections on the cluster" tests/resp/test_differential.py -k "normal and LargeCollections"
+  through_nginx "client libraries on the cluster" tests/clients -m "not installs"
+  stop_cluster
+}
+
+# The first two steps must finish. The others give way on a slow machine, the last one first.
+plan_of_ci() {
+  local minutes=$1
+  limit=$((87 * 60)) fail_fast=1
+  stage_check
+  quick
+  packages test
+  until_minute "$minutes" image_and_compose package_and_tarball debian_13 killed_primary last_release \
+    rest_of_one_server rest_of_the_cluster job_queues_through_a_kill large_calls short_simulation sanitized_units lint_all
+}
+
+fresh_systems() { build_release; stop_cluster; fresh_system_tests "fresh systems" tests/shipped tests/distributions; }
+earlier_releases() {
+  build_release; wait_for_cluster
+  pytests "tests of earlier releases" release tests/released -m "not repeated and not older_program and not slow"
+}
+rest_of_the_archive() { archive_tests "the rest of the archive" -m slow; }
+
+# Each step has its own needs met, so that a run can continue with any of them.
+plan_of_all() {
+  without_repeats=1
+  resumable build/passed-steps "$1" stage_linters quick rest_of_one_server rest_of_the_cluster earlier_releases \
+    stage_docker fresh_systems rest_of_the_archive stage_simulation stage_asan stage_tsan stage_extras stage_deploy \
+    stage_applications stage_failover stage_cluster stage_current stage_workers stage_machines stage_faults backlogs_once
+}
