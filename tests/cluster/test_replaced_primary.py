@@ -11,6 +11,8 @@ from support.resp import Error, RespConnection
 from support.wait import until
 
 WRITE_CONNECTIONS = 2
+# A Redis command waits for this timeout before it is refused, and the default is a minute.
+REFUSES_SOON = ("--store-timeout", "4s")
 WAITING = "SELECT count(*) FROM pg_stat_activity WHERE usename = 'armazem' AND wait_event = 'SyncRep'"
 LEASES = "SELECT count(*) FROM pg_stat_activity WHERE application_name LIKE 'armazem lease held %'"
 
@@ -64,7 +66,7 @@ def stop_standbys(cluster, sql):
 
 def test_reads_go_on_without_standbys_unless_each_must_be_confirmed(cluster, sql, api_of, make_client):
     primary = sql.primary()
-    leased, confirming = api_of(primary), api_of(primary, "--store-confirm-reads")
+    leased, confirming = api_of(primary), api_of(primary, "--store-confirm-reads", *REFUSES_SOON)
     assert statuses_of_reads(confirming, "warm") == [200, 200, 412, 200]
     stop_standbys(cluster, sql)
     # A condition needs a write connection. It gets none once a commit hangs, as the APIs' housekeeping will.
@@ -95,7 +97,7 @@ def test_sessions_do_not_pile_up_without_standbys(cluster, sql, api_of, make_cli
 def test_a_primary_that_was_frozen_and_replaced_gives_no_old_data(cluster, sql, api_of, make_client, guard):
     old, new = sql.primary(), sql.synchronous_standby()
     key = f"guard-{guard}"
-    cut_off = api_of(old)
+    cut_off = api_of(old, *REFUSES_SOON)
     assert make_client(cut_off).put(key, b"old").status == 201
     until(lambda: old.sql(LEASES).strip() == "1", 30, "the guard's lease")
     assert statuses_of_reads(cut_off, key) == [200, 200, 412, 200]
