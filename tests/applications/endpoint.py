@@ -17,6 +17,7 @@ class Endpoint:
     password: str | None = None
     prefix: str = field(default_factory=lambda: f"t-{uuid.uuid4().hex}:")  # of this test's keys
     worker_port: int | None = None  # of another API process, for workers and subscribers
+    database: int = 0  # Only the URLs name it.
 
     @property
     def url(self) -> str:
@@ -24,7 +25,7 @@ class Endpoint:
 
     def _url_of(self, port: int) -> str:
         credentials = f":{quote(self.password, safe='')}@" if self.password else ""
-        return f"redis://{credentials}{self.host}:{port}"
+        return f"redis://{credentials}{self.host}:{port}" + (f"/{self.database}" if self.database else "")
 
     @property
     def environment(self) -> dict[str, str]:

@@ -1,5 +1,6 @@
 """Workers of five libraries live through each kind of failover, with only the address set and without restarts.
 
+Each library has a busy worker and an idle one, in different databases.
 The manual names the one exception: RQ exits if its connection breaks during a command, as it does on Redis.
 """
 
@@ -11,6 +12,7 @@ import signal
 import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -30,15 +32,16 @@ LIBRARIES = {
 }
 JOB_SECONDS = 0.2
 BACKLOG = 100
+DATABASES = {"busy": 0, "idle": 2}  # Celery takes the next one.
 SECONDS = 180
 NUMBERS = itertools.count(777_000_000)  # They can be told from all other text in the store.
 
 
 class Worker:
-    def __init__(self, library: str, endpoint: Endpoint, folder: Path) -> None:
-        self.library = library
-        self._endpoint, self._program = endpoint, LIBRARIES[library]()
-        self._done, self._log = folder / library, folder / f"{library}.log"
+    def __init__(self, library: str, state: str, endpoint: Endpoint, folder: Path) -> None:
+        self.library, self.state, self.name = library, state, f"{state}-{library}"
+        self._endpoint, self._program = replace(endpoint, database=DATABASES[state]), LIBRARIES[library]()
+        self._done, self._log = folder / self.name, folder / f"{self.name}.log"
         self._done.touch()
         self._added: list[int] = []
         self._start()
@@ -69,19 +72,30 @@ class Worker:
         return numbers[0]
 
     def undone(self) -> set[int]:
-        assert self._process.poll() is None, f"{self.library} has ended:\n{self._log.read_text()[-3000:]}"
+        assert self._process.poll() is None, f"{self.name} has ended:\n{self._log.read_text()[-3000:]}"
         return set(self._added) - set(map(int, self._done.read_text().split()))
 
     def do_new_job(self) -> None:
         number = self.add(1)
-        until(lambda: number not in self.undone(), SECONDS, f"a new job of {self.library}; see {self._log}", every=0.2)
+        until(lambda: number not in self.undone(), SECONDS, f"a new job of {self.name}; see {self._log}", every=0.2)
+
+
+def keep_busy(workers: list[Worker], pool: ThreadPoolExecutor) -> None:
+    """One library's worker can finish its backlog before the producer of another has added its own."""
+
+    def had_enough() -> bool:
+        short = [worker for worker in workers if len(worker.undone()) < BACKLOG // 4]
+        list(pool.map(lambda worker: worker.add(BACKLOG), short))
+        return not short
+
+    until(had_enough, SECONDS, "a backlog for each busy worker at the same time")
 
 
 def stored_jobs(endpoint: Endpoint) -> set[int]:
     """A job whose delivery has failed stays in a hash until its library repeats it, which takes Celery an hour."""
     values = []
     with RespConnection((endpoint.host, endpoint.port)) as redis:
-        for database in 0, 1:
+        for database in range(max(DATABASES.values()) + 2):
             redis("SELECT", database)
             values += redis.pipeline([("HVALS", key) for key in redis("KEYS", "*")])
     return set(map(int, re.findall(r"\b777\d{6}\b", repr(values))))
@@ -118,17 +132,17 @@ def endpoint(cluster: ClusterView) -> Endpoint:
 @pytest.fixture
 def workers(endpoint: Endpoint, tmp_path: Path) -> Iterator[list[Worker]]:
     with contextlib.ExitStack() as stack:
-        yield [stack.enter_context(contextlib.closing(Worker(name, endpoint, tmp_path))) for name in LIBRARIES]
+        yield [
+            stack.enter_context(contextlib.closing(Worker(library, state, endpoint, tmp_path)))
+            for library, state in itertools.product(LIBRARIES, DATABASES)
+        ]
 
 
 @pytest.mark.parametrize("fault", FAULTS)
-@pytest.mark.parametrize("state", ["idle", "busy"])
-def test_through(cluster: ClusterView, endpoint: Endpoint, workers: list[Worker], state: str, fault: str) -> None:
+def test_through(cluster: ClusterView, endpoint: Endpoint, workers: list[Worker], fault: str) -> None:
     with ThreadPoolExecutor(len(workers)) as pool:
         list(pool.map(Worker.do_new_job, workers))
-        if state == "busy":
-            list(pool.map(lambda worker: worker.add(BACKLOG), workers))
-            assert all(worker.undone() for worker in workers)
+        keep_busy([worker for worker in workers if worker.state == "busy"], pool)
         FAULTS[fault](cluster)
         assert endpoint.run("redis-cli", "-p", str(endpoint.port), "SET", "up", "1") == "OK\n"
         if fault == "killed-api":
@@ -137,7 +151,7 @@ def test_through(cluster: ClusterView, endpoint: Endpoint, workers: list[Worker]
         list(pool.map(Worker.do_new_job, workers))
 
     def nothing_is_missing() -> bool:
-        undone = {worker.library: worker.undone() for worker in workers}
+        undone = {worker.name: worker.undone() for worker in workers}
         stored = stored_jobs(endpoint)
         print(undone)
         return all(len(jobs) < BACKLOG // 10 and jobs <= stored for jobs in undone.values())

@@ -4,7 +4,9 @@ import { setTimeout as pause } from "node:timers/promises";
 
 import { Queue, Worker } from "bullmq";
 
-import { producerAddress as connection } from "./connect.mjs";
+import { producerAddress } from "./connect.mjs";
+
+const connection = { ...producerAddress, db: Number(new URL(process.env.REDIS_URL).pathname.slice(1)) };
 
 async function work(job) {
   appendFileSync(process.env.DONE_FILE, `${job.data.number}\n`);

@@ -1,11 +1,14 @@
-"""The application of three_queues.py, with Celery's default settings, in database 1."""
+"""The application of three_queues.py, with Celery's default settings, in the database after that of the URL."""
 
 import sys
+from urllib.parse import urlsplit
 
 from celery import Celery
 from common import URL, note_number
 
-app = Celery(broker=f"{URL}/1", backend=f"{URL}/1")
+given = urlsplit(URL)
+url = given._replace(path=f"/{int(given.path[1:] or 0) + 1}").geturl()
+app = Celery(broker=url, backend=url)
 note = app.task(name="note")(note_number)
 
 if __name__ == "__main__":
