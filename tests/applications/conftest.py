@@ -5,6 +5,7 @@ import contextlib
 import pytest
 
 from cluster import Cluster, ports
+from e2e.own_ports import own_ports  # noqa: F401 (a fixture)
 from endpoint import Endpoint
 from resp.conftest import server  # noqa: F401 (with ARMAZEM_URL and ARMAZEM_REDIS_URL it is that cluster)
 from support import api_keys
@@ -39,7 +40,7 @@ def cluster(request):
             made.stop(say=lambda text: None)
 
 
-@pytest.fixture(params=["without-key", "with-key"])
+@pytest.fixture(params=[pytest.param("without-key", marks=pytest.mark.repeats), "with-key"])
 def endpoint(request):
     if request.param == "without-key":
         return Endpoint(*request.getfixturevalue("server").redis_address)

@@ -17,7 +17,10 @@ from support.own_servers import own_database
 from support.real_redis import real_redis
 from support.server import Server
 
-PLACES = ["without-key", "with-key", "two-apis", *(["peer"] if "ARMAZEM_REDIS_PEER" in os.environ else [])]
+KEYLESS_PLACES = [
+    pytest.param(place, marks=pytest.mark.repeats)
+    for place in ("without-key", "two-apis", *(["peer"] if "ARMAZEM_REDIS_PEER" in os.environ else []))
+]
 BULLMQ = ["delays", "priorities", "retries", "flows", "events", "repeats", "stalled", "clean", "drain"]
 
 
@@ -36,7 +39,7 @@ def peer(tmp_path_factory):
         yield running
 
 
-@pytest.fixture(params=PLACES)
+@pytest.fixture(params=["with-key", *KEYLESS_PLACES])
 def endpoint(request) -> Endpoint:
     if request.param == "with-key":
         guarded, password = request.getfixturevalue("guarded_server")
@@ -87,7 +90,7 @@ def test_redisson(endpoint):
     endpoint.assert_passes(toolchains.java(), "redisson")
 
 
-@pytest.mark.parametrize("endpoint", [place for place in PLACES if place != "with-key"], indirect=True)
+@pytest.mark.parametrize("endpoint", KEYLESS_PLACES, indirect=True)
 def test_indexed_sessions_of_spring(endpoint):
     endpoint.assert_passes(toolchains.java(), "spring-indexed-session")
 

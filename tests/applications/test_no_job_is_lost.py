@@ -145,7 +145,9 @@ def test_celery_through_the_loss_of_some_connections(start_server, tmp_path, cap
         assert_all_are_done(application, "broken subscriptions, then other connections", capsys)
 
 
-@pytest.mark.parametrize("library", LIBRARIES)
+@pytest.mark.parametrize(
+    "library", [pytest.param(name, marks=[] if name == "sidekiq" else pytest.mark.repeats) for name in LIBRARIES]
+)
 def test_through_kill_9_of_each_api_and_of_the_primary(cluster, tmp_path, capsys, library):
     sql = cluster.cluster.tiers["sql"]
 

@@ -32,7 +32,7 @@ class Store:
         return signed_in(connection, self.endpoint.password) if self.endpoint.password else connection
 
 
-@pytest.fixture(scope="module", params=["without-key", "with-key"])
+@pytest.fixture(scope="module", params=[pytest.param("without-key", marks=pytest.mark.repeats), "with-key"])
 def store(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Store]:
     keys = tmp_path_factory.mktemp("keys") / "keys.jsonl"
     password = api_keys.create(keys, "--allow", "read,write,delete,script") if request.param == "with-key" else None

@@ -28,7 +28,8 @@ OF_POSTGRES = """SELECT name, setting FROM pg_settings WHERE source IN ('configu
                  AND name !~ '^(primary_|recovery_|synchronous_standby)'"""
 
 
-@pytest.fixture(params=RELEASES)
+# tests/machines also upgrades the servers of 0.2.0.
+@pytest.fixture(params=[pytest.param("0_2_0", marks=pytest.mark.repeats), "0_3_0"])
 def cluster(request: pytest.FixtureRequest, scratch: Path) -> Iterator[Cluster]:
     program, base, data = request.getfixturevalue(f"program_{request.param}"), pick_base(), scratch / "data"
     extract(RELEASES[request.param], scratch, "scripts", "deploy")

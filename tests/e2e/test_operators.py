@@ -14,7 +14,7 @@ from support.wait import until
 from support.workload import ACKNOWLEDGED, Workload
 
 
-@pytest.mark.parametrize("name", ["worker-1", "worker-2", "worker-3"])
+@pytest.mark.parametrize("name", ["worker-1", *(pytest.param(f"worker-{number}", marks=pytest.mark.repeats) for number in (2, 3))])
 def test_a_worker_stops_gracefully_without_a_failed_request(cluster, name):
     with Workload(cluster.front(), prefix=f"stop-{name}-{time.time_ns()}") as load:
         until(lambda: load.count("PUT", ACKNOWLEDGED) >= 200, 30, "the clients to be at work")

@@ -37,7 +37,9 @@ def valkey(tmp_path, monkeypatch):
         yield running
 
 
-@pytest.fixture(params=["valkey", "armazem", "1gib", "postgres"])
+@pytest.fixture(
+    params=["1gib", *(pytest.param(kind, marks=pytest.mark.repeats) for kind in ("valkey", "armazem", "postgres"))]
+)
 def new_server(request, owns_process):
     if request.param == "valkey":
         yield request.getfixturevalue("valkey")

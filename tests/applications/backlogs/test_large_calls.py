@@ -8,11 +8,15 @@ import toolchains
 from support.resp import RespConnection
 
 # These cases go beyond 100,000 small jobs, so a server with 1 GiB may refuse them.
-needs_memory = pytest.mark.parametrize("new_server", ["valkey", "armazem", "postgres"], indirect=True)
+needs_memory = pytest.mark.parametrize(
+    "new_server",
+    ["armazem", *(pytest.param(kind, marks=pytest.mark.repeats) for kind in ("valkey", "postgres"))],
+    indirect=True,
+)
 
 
-def slow(*values):
-    return pytest.param(*values, marks=pytest.mark.slow)
+def other_size(*values):
+    return pytest.param(*values, marks=[pytest.mark.slow, pytest.mark.repeats])
 
 
 def node():
@@ -29,7 +33,7 @@ def python():
 
 class TestScripts:
     @needs_memory
-    @pytest.mark.parametrize(("jobs", "size"), [(100_000, 1200), slow(1500, 100_000)])
+    @pytest.mark.parametrize(("jobs", "size"), [(100_000, 1200), other_size(1500, 100_000)])
     def test_laravel_pops_the_first_due_job(self, assert_passes, jobs, size):
         assert_passes(php(), "due", jobs, size)
 
@@ -37,12 +41,13 @@ class TestScripts:
     def test_bullmq_removes_completed_jobs(self, assert_passes):
         assert_passes(node(), "removeOnComplete", 100_000)
 
-    @pytest.mark.parametrize("jobs", [slow(50_000), 100_000])
+    @pytest.mark.parametrize("jobs", [other_size(50_000), 100_000])
     def test_bullmq_drains(self, assert_passes, jobs):
         assert_passes(node(), "drain", jobs)
 
     @needs_memory
     @pytest.mark.slow
+    @pytest.mark.repeats
     @pytest.mark.parametrize(("check", "jobs"), [("removeOnComplete", 270_000), ("drain", 300_000)])
     def test_bullmq_cleans_a_very_long_queue(self, assert_passes, check, jobs):
         assert_passes(node(), check, jobs)
