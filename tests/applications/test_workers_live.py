@@ -43,6 +43,7 @@ class Worker:
         self._endpoint, self._program = replace(endpoint, database=DATABASES[state]), LIBRARIES[library]()
         self._done, self._log = folder / self.name, folder / f"{self.name}.log"
         self._done.touch()
+        self.hold = self._done.with_suffix(".hold")  # No job ends while this file exists.
         self._added: list[int] = []
         self._start()
 
@@ -80,15 +81,14 @@ class Worker:
         until(lambda: number not in self.undone(), SECONDS, f"a new job of {self.name}; see {self._log}", every=0.2)
 
 
-def keep_busy(workers: list[Worker], pool: ThreadPoolExecutor) -> None:
-    """One library's worker can finish its backlog before the producer of another has added its own."""
-
-    def had_enough() -> bool:
-        short = [worker for worker in workers if len(worker.undone()) < BACKLOG // 4]
-        list(pool.map(lambda worker: worker.add(BACKLOG), short))
-        return not short
-
-    until(had_enough, SECONDS, "a backlog for each busy worker at the same time")
+def make_busy(workers: list[Worker], pool: ThreadPoolExecutor) -> None:
+    """The jobs are held meanwhile. Otherwise one library could finish its backlog before another has got its own."""
+    for worker in workers:
+        worker.hold.touch()
+    list(pool.map(lambda worker: worker.add(BACKLOG), workers))
+    assert all(len(worker.undone()) >= BACKLOG - 1 for worker in workers)
+    for worker in workers:
+        worker.hold.unlink()
 
 
 def stored_jobs(endpoint: Endpoint) -> set[int]:
@@ -142,7 +142,7 @@ def workers(endpoint: Endpoint, tmp_path: Path) -> Iterator[list[Worker]]:
 def test_through(cluster: ClusterView, endpoint: Endpoint, workers: list[Worker], fault: str) -> None:
     with ThreadPoolExecutor(len(workers)) as pool:
         list(pool.map(Worker.do_new_job, workers))
-        keep_busy([worker for worker in workers if worker.state == "busy"], pool)
+        make_busy([worker for worker in workers if worker.state == "busy"], pool)
         FAULTS[fault](cluster)
         assert endpoint.run("redis-cli", "-p", str(endpoint.port), "SET", "up", "1") == "OK\n"
         if fault == "killed-api":

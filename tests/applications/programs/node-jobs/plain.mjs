@@ -1,5 +1,5 @@
 // The application of three_queues.py, with BullMQ's default settings.
-import { appendFileSync } from "node:fs";
+import { appendFileSync, existsSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 
 import { Queue, Worker } from "bullmq";
@@ -11,6 +11,7 @@ const connection = { ...producerAddress, db: Number(new URL(process.env.REDIS_UR
 async function work(job) {
   appendFileSync(process.env.DONE_FILE, `${job.data.number}\n`);
   await pause(1000 * Number(process.env.JOB_SECONDS));
+  while (existsSync(`${process.env.DONE_FILE}.hold`)) await pause(50);
 }
 
 if (process.argv[2] === "work") {

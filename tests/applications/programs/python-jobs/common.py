@@ -36,6 +36,8 @@ def note_number(number):
     with open(os.environ["DONE_FILE"], "a") as file:
         file.write(f"{number}\n")
     time.sleep(float(os.environ["JOB_SECONDS"]))
+    while os.path.exists(os.environ["DONE_FILE"] + ".hold"):
+        time.sleep(0.05)
 
 
 def assert_stops_cleanly(process):

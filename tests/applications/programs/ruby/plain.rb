@@ -7,6 +7,7 @@ class Plain
   def perform(number)
     File.write(ENV.fetch("DONE_FILE"), "#{number}\n", mode: "a")
     sleep Float(ENV.fetch("JOB_SECONDS"))
+    sleep 0.05 while File.exist?("#{ENV.fetch("DONE_FILE")}.hold")
   end
 end
 
