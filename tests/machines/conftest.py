@@ -1,13 +1,20 @@
 """One cluster of three machines for all tests that need one, because a start takes a minute."""
 
 import shutil
+from pathlib import Path
 
 import pytest
 
 from machines.network import capture, why_not_here
 from machines.operator_at_work import operator_at_work
 from machines.traffic import CACHE_TTL_SECONDS
-from released.conftest import program_0_2_0, released_program  # noqa: F401 (fixtures)
+from released.conftest import program_0_2_0  # noqa: F401 (a fixture)
+from released.history import program_of
+
+
+@pytest.fixture(scope="session")
+def last_release() -> Path:
+    return program_of("0028973", "ARMAZEM_RELEASED_0_4_0_BIN")
 
 
 @pytest.fixture(scope="session")
@@ -17,16 +24,14 @@ def namespaces():
 
 
 @pytest.fixture(scope="module")
-def operator(namespaces, released_program, program_0_2_0, tmp_path_factory):  # noqa: F811
-    """The machines have the released program, and have been started together."""
+def operator(namespaces, last_release, tmp_path_factory):
+    """The machines have today's scripts with the program of the last release, and have been started together."""
     if not shutil.which("tcpdump"):
         pytest.skip("not run: tcpdump is not installed")
     with operator_at_work() as working, capture(working.network, working.network.folder / "between.pcap"):
         try:
             working.add_to_file(f'[settings]\ncache-ttl = "{CACHE_TTL_SECONDS}s"\n')
-            # Today's bundles have an API key with a right that released programs refuse.
-            working.install(working.desk, working.make_package(program_0_2_0, scripts_of="a593ab0"))
-            working.prepare(working.make_package(released_program))
+            working.prepare(working.make_package(last_release))
             working.first_words = working.start_together()
             yield working
         finally:

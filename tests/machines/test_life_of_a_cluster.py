@@ -1,5 +1,6 @@
 """The life of one cluster, by the commands of docs/cluster/machines.md. Each test continues the one before."""
 
+import collections
 import csv
 import mmap
 import re
@@ -83,21 +84,19 @@ def test_only_two_ports_are_open_and_the_link_wants_a_certificate_of_a_machine(o
     assert alfa.succeeds("ps -o user= -C armazem").split() == ["armazem"] * 2
 
 
-def test_a_rolling_upgrade_from_the_release(operator, tmp_path):
+def test_a_rolling_upgrade_from_the_release(operator, last_release, tmp_path):
     def versions():
         programs = "$(pgrep -x armazem | sed 's|.*|/proc/&/exe|')"
         return [host.succeeds(f"for one in {programs}; do $one --version; done") for host in operator.hosts]
 
-    assert [said.count("8fe25fe") for said in versions()] == [2, 2, 2]
+    assert versions() == [subprocess.check_output([last_release, "--version"], env={}, text=True, timeout=60) * 2] * 3
     with traffic(operator, tmp_path, redis=False) as load:
         begun = time.monotonic()
         for host in operator.hosts:
             operator.download(host)
-            said = operator.type_in(host, "armazem-cluster restart")
-            assert ("The upgrade is finished" in said) == (host == operator.hosts[-1]), said
+            operator.type_in(host, "armazem-cluster restart")
             load.wait_until_served(load.numbers)
         print(f"upgrade: longest pauses {rounded(load.pauses(load.numbers, begun))}")
-    operator.install(operator.desk)
     assert versions() == [operator.desk.succeeds("armazem --version") * 2] * 3
     assert load.clients.refused == []
 
@@ -194,16 +193,27 @@ def replace(operator, load, number, wait):
         load.point_at_the_machines()
 
 
+@pytest.fixture(scope="module")
+def spared():
+    """For each fault, the numbers of the machines that have not had it yet."""
+    return collections.defaultdict(lambda: [0, 1, 2])
+
+
+@pytest.mark.parametrize("count", [pytest.param(1, id="first"), pytest.param(2, id="rest", marks=pytest.mark.repeats)])
 @pytest.mark.parametrize("fault", [kill, cut_off, replace])
-def test_each_machine_in_turn(operator, tmp_path, fault):
-    """The machine of PostgreSQL's primary comes first."""
+def test_each_machine_in_turn(operator, spared, tmp_path, fault, count):
+    """The machine of PostgreSQL's primary comes first. charlie is replaced first, because its address changes."""
 
     def role_of(number):
         health = parts_by_machine(operator.wait_until_healthy())[operator.hosts[number].name][f"postgres-{number + 1}"]
         return health.split(", ")[1]
 
+    def comes_first(number):
+        return operator.hosts[number].name == "charlie" if fault is replace else role_of(number) == "primary"
+
     with traffic(operator, tmp_path) as load:
-        for number in sorted(load.numbers, key=lambda number: role_of(number) != "primary"):
+        for number in sorted(spared[fault], key=comes_first, reverse=True)[:count]:
+            spared[fault].remove(number)
             others = [other for other in load.numbers if other != number]
             role, begun = role_of(number), time.monotonic()
             fault(operator, load, number, lambda others=others: load.wait_until_served(others, AWAY_SECONDS))

@@ -30,7 +30,8 @@ def test_from_0_2_0(program_0_2_0: Path, tmp_path: Path) -> None:
                 begun = time.monotonic()
                 for host in operator.hosts:
                     operator.download(host)
-                    operator.type_in(host, "armazem-cluster restart")
+                    said = operator.type_in(host, "armazem-cluster restart")
+                    assert ("The upgrade is finished" in said) == (host == operator.hosts[-1]), said
                 print(f"upgrade of the servers: longest pauses {rounded(load.pauses(load.numbers, begun))}")
             for host in operator.hosts:
                 said = operator.type_in(host, "status")
