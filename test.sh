@@ -134,6 +134,7 @@ ctests() {
     "build/$1/Testing/Temporary/LastTest.log"
   return "$status"
 }
+without_repeats=  # not empty: the stages leave out the cases that only repeat others
 pytests() {  # pytests NAME PRESET PATH…
   run "$1" pytest env ARMAZEM_BIN="$PWD/build/$2/bin/armazem" PYTHONDONTWRITEBYTECODE=1 \
     /usr/bin/python3 -m pytest -q -c tests/pytest.ini ${without_repeats:+-m "not repeats"} "${@:3}"
@@ -180,6 +181,9 @@ lint_all() { lint "linters and type checkers on all files"; }
 stage_linters() { lint_all; own_rules; }
 stage_hygiene() { stage_linters; }
 
+both_protocols_in_short() {
+  through_nginx "$1" tests/http/test_{store_basics,conditional_writes,read_levels,async_writes}.py tests/resp/test_{both_protocols,exec}.py
+}
 quick_folders=(tests/{cli,http,resp,crash})
 # stage_quick [CMAKE OPTION…]: it leaves ARMAZEM_WERROR as it is, so the program that ./start.sh built is not built again.
 stage_quick() {
@@ -196,8 +200,7 @@ EOT
   ARMAZEM_CRASH_ROUNDS=5 pytests "both protocols, the command line, kill -9" release "${quick_folders[@]}" \
     "${side_by_side[@]}" -m "not slow and not installs"
   released_data -m "not slow"
-  through_nginx "the cluster in short: both protocols" \
-    tests/http/test_{store_basics,conditional_writes,read_levels,async_writes}.py tests/resp/test_{both_protocols,exec}.py
+  both_protocols_in_short "the cluster in short: both protocols"
 }
 
 # The code that parses or shares memory between threads. The rest of tests/http gains nothing from a sanitizer.
@@ -235,7 +238,7 @@ stage_simulation() {
 
 stage_cluster() {
   build_release; wait_for_cluster
-  pytests "the cluster's servers" release tests/cluster
+  pytests "the cluster's servers" release tests/cluster -n 3 --dist loadfile
   through_nginx "HTTP contract through NGINX" tests/http
   through_nginx "Redis protocol through HAProxy" tests/resp
 }
@@ -247,14 +250,15 @@ backlog_tests() {  # backlog_tests NAME PYTEST_OPTION…
 stage_backlogs() {
   backlog_tests "large calls of job libraries" -k "large_calls and (armazem or 1gib or postgres and not slow)"
 }
-stage_weekend() { backlog_tests "the long weekend" -k "long_weekend and armazem"; }
-stage_weekend_1gib() { backlog_tests "the long weekend with 1 GiB" -k "long_weekend and 1gib"; }
+stage_weekend() { backlog_tests "the long weekend" -k "long_weekend and armazem and not tenth"; }
+stage_weekend_1gib() { backlog_tests "the long weekend with 1 GiB" -k "long_weekend and 1gib and not tenth"; }
 stage_applications() {
   local software=(tests/applications --ignore=tests/applications/{backlogs,test_workers_live.py})
   # Without Java, Maven, PHP, Ruby or Go their tests are skipped, with the reason.
   need_packages load php-cli php-redis php-symfony-cache php-laravel-framework ruby-sidekiq ruby-webrick prometheus-redis-exporter || true
   build_release
-  pytests "software for Redis" release "${software[@]}"
+  pytests "software for Redis" release "${software[@]}" -n 2 --dist loadfile
+  [ -z "$without_repeats" ] || return 0
   wait_for_cluster
   ARMAZEM_URL="$ARMAZEM_CLUSTER_URL" ARMAZEM_REDIS_URL="$ARMAZEM_CLUSTER_REDIS_URL" \
     pytests "software for Redis on a cluster" release "${software[@]}" -k "not with-key and not two-apis and not kill_9"
@@ -280,12 +284,17 @@ stage_current() {
   wait_for_cluster
   if pytests "versions of the current servers" release tests/current; then
     contract_tests
-    through_nginx "HTTP contract on the current servers" tests/http
-    through_nginx "Redis protocol on the current servers" tests/resp
-    pytests "the current servers lose each tier" release tests/e2e/test_tiers_away.py
+    if [ -n "$without_repeats" ]; then
+      both_protocols_in_short "both protocols on the current servers, in short"
+      pytests "the current servers lose RabbitMQ" release "tests/e2e/test_tiers_away.py::test_one_tier_away[rabbitmq-stopped]"
+    else
+      through_nginx "HTTP contract on the current servers" tests/http
+      through_nginx "Redis protocol on the current servers" tests/resp
+      pytests "the current servers lose each tier" release tests/e2e/test_tiers_away.py
+    fi
     stop_cluster
-    pytests "the current brokers lose their disks" release tests/cluster/test_lost_broker_disk.py
-    pytests "doctor on the current servers" release tests/cluster/test_doctor_*.py
+    pytests "lost disks of the current brokers, and doctor" release tests/cluster/test_{lost_broker_disk,doctor_*}.py \
+      -n 3 --dist loadfile
   fi
   stop_cluster
 }

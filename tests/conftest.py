@@ -20,7 +20,8 @@ os.environ["ARMAZEM_TEST_SEED"] = str(SEED)  # the same for all processes of a r
 # They begin first, so that none is left alone at the end when files run side by side.
 LONG_FILES = {"test_console.py", "test_console_cluster.py", "test_browser.py", "test_fairness.py", "test_transfer.py", "test_watch.py",
               "test_import_formats.py", "test_large_collections.py", "test_lock.py", "test_import_redis.py", "test_differential.py",
-              "test_differential_streams.py", "test_hand_over.py", "test_rights.py", "test_tls.py"}
+              "test_differential_streams.py", "test_hand_over.py", "test_rights.py", "test_tls.py", "test_upgrade.py",
+              "test_standby_backup.py", "test_long_absence_sql.py", "test_life_of_a_cluster.py"}
 NEEDS_PROCESS = "ARMAZEM_URL is set: this test must own the server process"
 NOT_VIA_PROXY = {"edge": "a proxy's parser would answer, not the server's",
                  "refused_upload": "NGINX counts an API as dead if it closes during a large body, and other tests would get 502"}

@@ -17,9 +17,7 @@ debian_13() {
 }
 killed_primary() {
   packages ruby-sidekiq
-  pytests "a killed primary, under HTTP clients and under real workers" release -n 2 \
-    "tests/e2e/test_sql_failover.py::test_writes_and_reads_go_on[kill_primary-always]" \
-    "tests/applications/test_workers_live.py::test_through[killed-primary]"
+  pytests "a killed primary under real workers" release "tests/applications/test_workers_live.py::test_through[killed-primary]"
 }
 last_release() { pytests "the tests of the last release" release tests/released -m last_suites; }
 job_queues_through_a_kill() {
@@ -75,11 +73,18 @@ earlier_releases() {
   pytests "tests of earlier releases" release tests/released -m "not repeated and not older_program and not slow"
 }
 rest_of_the_archive() { archive_tests "the rest of the archive" -m slow; }
+machines_and_workers() {
+  packages machines ruby-sidekiq; build_release; stop_cluster
+  pytests "several machines, and workers through failovers" release tests/machines tests/applications/test_workers_live.py \
+    -n 2 --dist loadfile
+}
+backlogs_and_weekends() { stop_cluster; backlog_tests "large calls and the long weekend"; }
 
 # Each step has its own needs met, so that a run can continue with any of them.
 plan_of_all() {
   without_repeats=1
   resumable build/passed-steps "$1" stage_linters quick rest_of_one_server rest_of_the_cluster earlier_releases \
     stage_docker fresh_systems rest_of_the_archive stage_simulation stage_asan stage_tsan stage_extras stage_deploy \
-    stage_applications stage_failover stage_cluster stage_current stage_workers stage_machines stage_faults backlogs_once
+    stage_applications stage_failover stage_cluster stage_current machines_and_workers stage_faults \
+    backlogs_and_weekends
 }

@@ -6,6 +6,8 @@ import re
 import subprocess
 import sys
 
+import pytest
+
 from cluster.settings import ROOT
 from docker_stack import Stack, run_script
 from support.client import Client
@@ -36,6 +38,7 @@ def test_the_first_start_checks_the_port_and_prints_a_line_that_works(stack: Sta
         assert client.get("hello", {"Cache-Control": "no-cache"}, "?raw").body == b"world"
 
 
+@pytest.mark.repeats
 def test_the_redis_protocol_through_the_published_port(stack: Stack) -> None:
     connect(stack).close()
     variables = {

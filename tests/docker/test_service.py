@@ -48,6 +48,7 @@ def judge(stack, load, what, since, until_then):
     converged(load, stack.front(), CONVERGED_SECONDS)
 
 
+@pytest.mark.repeats
 def test_http_conformance_through_the_published_port(stack):
     environment = {**os.environ, "ARMAZEM_URL": f"http://127.0.0.1:{stack.port}", "ARMAZEM_URL_VIA_PROXY": "1"}
     done = subprocess.run([sys.executable, "-m", "pytest", "-q", "-rfE", "-p", "no:cacheprovider", "-c", ROOT / "tests/pytest.ini", ROOT / "tests/http"],
@@ -78,7 +79,7 @@ def primaries(stack):
     return {line[1].split(":")[0] for line in lines if len(line) > 8 and "master" in line[2] and "fail" not in line[2]}
 
 
-@pytest.mark.parametrize("service", ["api", "worker", "redis-1", "rabbitmq-1"])
+@pytest.mark.parametrize("service", ["api", *(pytest.param(one, marks=pytest.mark.repeats) for one in ("worker", "redis-1", "rabbitmq-1"))])
 def test_others_serve_while_one_is_away(stack, service):
     with clients(stack, f"away-{service}") as load:
         wait_for_writes(load, 100)
