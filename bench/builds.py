@@ -1,7 +1,7 @@
 """Compares the GET and PUT rates of several builds of one server, and GET with NGINX's `return 200`, in turns.
 
-    cmake --preset package && cmake --build --preset package
-    python3 bench/builds.py release=build/release/bin/armazem package=build/package/bin/armazem --document
+    cmake --preset package -B build/o2 -DARMAZEM_QUICK_BUILD=OFF && cmake --build build/o2 --target armazem
+    python3 bench/builds.py release=build/release/bin/armazem o2=build/o2/bin/armazem
 
 It needs wrk and NGINX: `bench/run.sh --install-only`. Every server has one thread, so that wrk has a core for itself.
 """
@@ -103,8 +103,7 @@ def main() -> None:
     except (Failed, OSError) as failure:
         sys.exit(f"bench: {failure}")
     method = (
-        "`./start.sh` builds the preset `release`, which compiles faster. The Debian package and the image have the\n"
-        "preset `package`. NGINX answers with `return 200` and the same body. One thread per server, wrk with\n"
+        "NGINX answers with `return 200` and the same body. One thread per server, wrk with\n"
         f"{CONNECTIONS} connections, values of 100 bytes; medians of {options.rounds} rounds of {options.seconds} s."
     )
     text = page.section(

@@ -8,11 +8,6 @@ if(ARMAZEM_QUICK_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # The parts of -O2 that make this program faster. The others take a fifth of a build.
   set(CMAKE_CXX_FLAGS_RELEASE "-O1 -finline-small-functions -fipa-sra -foptimize-sibling-calls -DNDEBUG")
 endif()
-if(CMAKE_INTERPROCEDURAL_OPTIMIZATION AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # GCC numbers the fields of a coroutine's frame anew in each file, and then reports the different names. After
-  # inlining across files, it also takes npos for the size of a string.
-  add_link_options(-Wno-odr -Wno-stringop-overread)
-endif()
 # Most of the time goes into headers, which the files of a batch share. Names at namespace scope must be unique in a folder.
 set(CMAKE_UNITY_BUILD ${ARMAZEM_UNITY})
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
