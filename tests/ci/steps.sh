@@ -1,12 +1,11 @@
-# shellcheck shell=bash
-# Runs the steps of 'ci' and 'all', which are functions. Sourced by test.sh, after tests/support/stages.sh.
+# shellcheck shell=bash disable=SC2034,SC2154
+# Runs the steps of 'ci' and 'all', which are functions. Sourced by test.sh, after tests/support/stages.sh,
+# whose variables it uses.
 
 # until_minute MINUTE STEP…: the step that runs at this minute is interrupted, and the later ones do not begin. That is
 # no failure, but the summary names them. A test that has failed by then still fails the run.
 until_minute() {
-  local limit=$(($1 * 60)) step
-  # shellcheck disable=SC2034 # stages.sh reads it.
-  local gives_way=1
+  local limit=$(($1 * 60)) gives_way=1 step
   shift
   for step; do
     [ "$SECONDS" -ge "$limit" ] || "$step"

@@ -30,7 +30,10 @@ def _export_objects(into: Path) -> None:
     variables = os.environ | {"CCACHE_REMOTE_STORAGE": f"file:{into}", "CCACHE_RESHARE": "1"}
     into.mkdir()
     try:
-        for step in ["--preset", "package", "-B", build, "-DARMAZEM_SWAGGER_UI=OFF"], ["--build", build, "-t", "armazem"]:
+        for step in (
+            ["--preset", "package", "-B", build, "-DARMAZEM_SWAGGER_UI=OFF"],
+            ["--build", build, "-t", "armazem"],
+        ):
             subprocess.run(["cmake", *step], cwd=ROOT, env=variables, check=True, timeout=BUILD_SECONDS)
     finally:
         shutil.rmtree(build, ignore_errors=True)

@@ -22,7 +22,9 @@ def test_a_client_that_times_out_leaves_no_keys(
     server = start_server(*REDIS_PORT, "--redis-allow-flush")
     redis = connect_redis(server)
     for database in databases:
-        assert redis.pipeline([("SELECT", database), ("MSET", *(part for key in KEYS for part in (key, 1)))]) == ["OK"] * 2
+        assert (
+            redis.pipeline([("SELECT", database), ("MSET", *(part for key in KEYS for part in (key, 1)))]) == ["OK"] * 2
+        )
 
     with slow_syncs(server, 400):
         with socket.create_connection(server.redis_address, CLIENT_TIMEOUT_SECONDS) as impatient:

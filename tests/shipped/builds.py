@@ -30,7 +30,9 @@ def new_system(stack: contextlib.ExitStack, release: str) -> FreshSystem:
 
 def install(system: FreshSystem, package: Path, *others: str) -> None:
     shutil.copy(package, system.root / "tmp")
-    system.run("apt-get", "install", "-y", "--no-install-recommends", "--allow-downgrades", f"/tmp/{package.name}", *others)
+    system.run(
+        "apt-get", "install", "-y", "--no-install-recommends", "--allow-downgrades", f"/tmp/{package.name}", *others
+    )
 
 
 class Builds:
