@@ -1,6 +1,6 @@
-"""Lets the real Dockerfile use what this machine has compiled already, whichever command builds it.
+"""Lets the real Dockerfile use what this machine or an earlier image has compiled, whichever command builds it.
 
-ccache compares compiler, options and sources, so a build that differs from this machine's is compiled anew.
+ccache compares compiler, options, sources and headers, so whatever differs in the container is compiled anew.
 """
 
 import contextlib
@@ -12,52 +12,66 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from docker_engine import ROOT, docker
+from support.cache import CACHE
 from support.scratch import scratch_directory
 
 BUILD_SECONDS = 3600
+OBJECTS = CACHE / "image-objects"
 LABEL = "armazem-test=compiler-cache"
 LOCALE = ("LANG", "LC_ALL", "LC_CTYPE", "LC_MESSAGES")  # ccache compares these, too.
-WITH_CACHE = f"""FROM armazem-test/tools
+WITH_OBJECTS = f"""FROM armazem-test/tools
 LABEL {LABEL}
-COPY compiled /compiled
-ENV CCACHE_REMOTE_STORAGE=file:/compiled|read-only
+COPY . /objects
+ENV CCACHE_REMOTE_STORAGE=file:/objects|update-mtime
 """
 
 
-def _export_objects(into: Path) -> None:
+def _add_objects_of_this_machine() -> None:
     """The folder of the build is as deep in the sources as that of the image, so both have the same relative paths."""
     build = ROOT / f"build/for-the-image-{os.getpid()}"
-    variables = os.environ | {"CCACHE_REMOTE_STORAGE": f"file:{into}", "CCACHE_RESHARE": "1"}
-    into.mkdir()
+    variables = os.environ | {"CCACHE_REMOTE_STORAGE": f"file:{OBJECTS}", "CCACHE_RESHARE": "1"}
+    configure = ["--preset", "package", "-B", str(build), "-DARMAZEM_SWAGGER_UI=OFF"]
     try:
-        for step in (
-            ["--preset", "package", "-B", build, "-DARMAZEM_SWAGGER_UI=OFF"],
-            ["--build", build, "-t", "armazem"],
-        ):
+        for step in configure, ["--build", str(build), "--target", "armazem"]:
             subprocess.run(["cmake", *step], cwd=ROOT, env=variables, check=True, timeout=BUILD_SECONDS)
     finally:
         shutil.rmtree(build, ignore_errors=True)
 
 
+def _keep_objects_of(image: str) -> None:
+    container = docker("create", image, "true").stdout.strip()
+    try:
+        docker("cp", f"{container}:/objects/.", OBJECTS)
+    finally:
+        docker("rm", container)
+    subprocess.run(["ccache", "--trim-dir", OBJECTS, "--trim-max-size", "150M"], check=True, timeout=300)
+
+
+def _build_stage(stage: str, name: str, *options: str) -> None:
+    dockerfile = ROOT / "deploy/Dockerfile"
+    docker("build", "-q", "--target", stage, "-t", name, *options, "-f", dockerfile, ROOT, seconds=BUILD_SECONDS)
+
+
 @contextlib.contextmanager
 def docker_with_compiler_cache(base: str) -> Iterator[Path]:
     """Yields a folder for PATH. Its `docker` adds the base image and the cache to each build of the Dockerfile."""
-    name = f"armazem-test/tools:cached-{os.getpid()}"
+    tools, built = (f"armazem-test/{name}:{os.getpid()}" for name in ("tools", "build"))
+    options = ["--build-arg", f"BASE={base}", "--build-arg", f"TOOLS={tools}"]
+    _build_stage("tools", "armazem-test/tools", *options[:2])
+    _add_objects_of_this_machine()
     with scratch_directory() as folder:
-        tools = ("--target", "tools", "-t", "armazem-test/tools", "--build-arg", f"BASE={base}")
-        docker("build", "-q", *tools, "-f", ROOT / "deploy/Dockerfile", ROOT, seconds=BUILD_SECONDS)
-        _export_objects(folder / "compiled")
         locale = [f"ENV {name}={os.environ[name]}\n" for name in LOCALE if name in os.environ]
-        (folder / "Dockerfile").write_text("".join([WITH_CACHE, *locale]))
-        docker("build", "-q", "-t", name, folder, seconds=BUILD_SECONDS)
-        added = shlex.join(["--build-arg", f"BASE={base}", "--build-arg", f"TOOLS={name}"])
+        (folder / "Dockerfile").write_text("".join([WITH_OBJECTS, *locale]))
         (folder / "docker").write_text(
-            f'#!/bin/sh\ncase "$*" in build*deploy/Dockerfile*) set -- "$@" {added} ;; esac\n'
+            f'#!/bin/sh\ncase "$*" in build*deploy/Dockerfile*) set -- "$@" {shlex.join(options)} ;; esac\n'
             f'exec {shutil.which("docker")} "$@"\n'
         )
         (folder / "docker").chmod(0o755)
         try:
+            docker("build", "-q", "-t", tools, "-f", folder / "Dockerfile", OBJECTS, seconds=BUILD_SECONDS)
+            _build_stage("build", built, *options)
+            _keep_objects_of(built)
             yield folder
         finally:
-            docker("image", "rm", "--no-prune", name)
+            docker("image", "rm", "--no-prune", tools, built, check=False)
             docker("image", "prune", "--force", "--filter", f"label={LABEL}")
