@@ -1,6 +1,7 @@
 // What jemalloc needs from the program, before `main` begins.
 #include <dlfcn.h>
 #include <pthread.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -8,9 +9,24 @@
 
 // Free memory returns within two seconds. Its addresses stay mapped: with a hole for each freed block, a large cache
 // would reach the kernel's limit of mappings.
-extern "C" const char* const malloc_conf = "dirty_decay_ms:2000";
+extern "C" {
+const char* malloc_conf = "dirty_decay_ms:2000";  // NOLINT(cppcoreguidelines-avoid-non-const-global-variables)
+}
 
 namespace {
+
+bool is_limited(int resource) noexcept {
+  rlimit limit{};
+  return ::getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
+}
+
+// `ulimit -d` and `ulimit -v` count addresses, and those that stay mapped soon exceed the memory in use many times.
+void return_addresses_under_ulimit() noexcept {
+  if (is_limited(RLIMIT_DATA) || is_limited(RLIMIT_AS)) malloc_conf = "dirty_decay_ms:2000,retain:false";
+}
+
+// This runs before any library is initialised, and so before jemalloc reads its options.
+[[gnu::section(".preinit_array"), gnu::used]] void (*const choose_options)() = return_addresses_under_ulimit;
 
 // It is null until all libraries are initialised.
 const auto next_clock_gettime = reinterpret_cast<int (*)(clockid_t, timespec*)>(::dlsym(RTLD_NEXT, "clock_gettime"));

@@ -1,12 +1,13 @@
-"""The kernel allows a process 65,530 mappings, and one that needs more aborts."""
+"""Freed memory uses up neither the 65,530 mappings that the kernel allows, nor the addresses of a ulimit."""
 
 import os
 import random
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
-from support.resp_checks import REDIS_PORT, Connect, Start
+from support.resp_checks import REDIS_PORT, Connect, MiB, Start
 
 pytestmark = pytest.mark.slow
 
@@ -32,3 +33,16 @@ def test_evicted_blocks_leave_no_holes(start_server: Start, connect_redis: Conne
     for names in SMALL, seeded.sample(SMALL, len(SMALL) // 2), LARGE:
         read(names)
     assert mappings() - before < 200
+
+
+@pytest.mark.parametrize("limit", ["--data", "--as"])
+def test_under_a_ulimit_the_addresses_return(start_server: Start, connect_redis: Connect, limit: str) -> None:
+    server = start_server(*REDIS_PORT, "--threads", "2", prefix=["prlimit", f"{limit}={1024 * MiB}"])
+    clients = [connect_redis(server) for _ in range(12)]
+
+    def write_and_read(number: int, value: bytes) -> bool:
+        return bool(clients[number]("SET", number, value) == "OK" and clients[number]("GET", number) == value)
+
+    with ThreadPoolExecutor(len(clients)) as pool:
+        for size in 2, 5, 9, 12, 15:
+            assert all(pool.map(write_and_read, range(len(clients)), [os.urandom(size * MiB)] * len(clients)))
