@@ -14,7 +14,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ github.event_name == 'schedule' && 300 || 100 }}
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@v4
         with:
@@ -26,15 +26,15 @@ jobs:
           path: ~/.cache/armazem-in-debian
           key: debian-12-${{ github.sha }}-${{ github.event_name }}
           restore-keys: debian-12-
-      - if: github.event_name == 'push'
+      - if: github.event_name == 'push' && github.ref_type == 'branch'
         run: .ci/in-debian .ci/run
-      - if: github.event_name == 'schedule'
+      - if: github.event_name == 'schedule' || github.ref_type == 'tag'
         run: .ci/in-debian ./test.sh all
       - name: Let the runner save the cache
         run: sudo chown -R "$USER" ~/.cache/armazem-in-debian
 
   release:
-    if: startsWith(github.ref, 'refs/tags/')
+    if: github.ref_type == 'tag'
     needs: test
     runs-on: ubuntu-24.04
     timeout-minutes: 60

@@ -7,9 +7,8 @@ image_and_compose() {
   stop_cluster; docker_tests "the image, and the cluster of Compose" tests/docker/test_shipped_containers.py
 }
 package_and_tarball() {
-  fresh_system_tests "the package under systemd, the tarball and the SBOM" "$artifacts::test_the_package_under_systemd[bookworm]" \
-    "$artifacts::test_the_tarball_needs_neither_packages_nor_root[bookworm-on-trixie]" \
-    "$artifacts::test_the_sbom_names_what_is_linked_and_what_is_inside[bookworm]"
+  fresh_system_tests "the package under systemd, and the tarball" "$artifacts::test_the_package_under_systemd[bookworm]" \
+    "$artifacts::test_the_tarball_needs_neither_packages_nor_root[bookworm-on-trixie]"
 }
 debian_13() {
   fresh_system_tests "Debian 13: ./start.sh and the package" "$artifacts::test_start_installs_builds_and_serves[trixie]" \
@@ -42,7 +41,7 @@ rest_of_one_server() {
   tests_without_servers unit
   ARMAZEM_CRASH_ROUNDS=5 pytests "cases that wait or repeat" release "${quick_folders[@]}" tests/compatibility \
     "${side_by_side[@]}" -m "slow and not installs"
-  beside_redis_7_2
+  run "micromamba, which installs Redis 7.2" step micromamba --version && beside_redis_7_2
   pytests "web pages and client libraries" release tests/{web,clients} "${side_by_side[@]}" -m "not installs"
   archive_tests "the archive, in short" -m "not slow"
   stage_scripts
@@ -58,11 +57,11 @@ rest_of_the_cluster() {
 
 # The first two steps must finish. The others give way on a slow machine, the last one first.
 plan_of_ci() {
-  local minutes=$1
+  local minutes=$(($1 < 85 ? $1 : 85))
   limit=$((87 * 60)) fail_fast=1
   stage_check
   quick
-  packages test
+  packages test cluster
   until_minute "$minutes" image_and_compose package_and_tarball debian_13 killed_primary last_release \
     rest_of_one_server rest_of_the_cluster job_queues_through_a_kill large_calls short_simulation sanitized_units lint_all
 }

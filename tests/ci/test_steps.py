@@ -32,10 +32,11 @@ def test_steps_that_do_not_fit_are_named_and_fail_nothing(run_stages: Run, tmp_p
     assert [line for line in printed if "gave way" in line] == [f"{GAVE_WAY}slow", f"{GAVE_WAY}late"]
 
 
-def test_a_failure_before_the_interruption_counts(run_stages: Run) -> None:
-    runner = "echo 1 failed, 2 passed in 1.0s; exec tail -f /dev/null"
+@pytest.mark.parametrize("said", ["1 failed in 1.0s", "..F.s"])
+def test_a_failure_before_the_interruption_counts(run_stages: Run, said: str) -> None:
+    runner = f"echo {said}; exec tail -f /dev/null"
     code, printed = run_stages(with_seconds_left(4, f"run slow pytest sh -c '{runner}'"))
-    assert (code, printed[-2:]) == (1, ["failed in: slow", "3 passed, 1 failed, 0 skipped"])
+    assert (code, printed[-2:]) == (1, ["failed in: slow", "1 passed, 1 failed, 0 skipped"])
 
 
 def test_other_steps_fail_at_the_limit(run_stages: Run) -> None:

@@ -22,7 +22,8 @@ FREE_PORTS = ("--port", "0", "--redis-port", "0")
 class Foreground:
     """A command that becomes the server."""
 
-    def __init__(self, system: FreshSystem, *command: str) -> None:
+    def __init__(self, system: FreshSystem, *command: str, start_seconds: int = 60) -> None:
+        self._start_seconds = start_seconds
         self._system, self._command = system, system.command(*command, *FREE_PORTS)
         self._log = system.root / "server.log"
         self._log.write_text("")
@@ -41,7 +42,7 @@ class Foreground:
             assert self._process.poll() is None, f"it has ended:\n{self.log()[-5000:]}"
             return bool(re.search(r"listening.*port.*\n", self.log()[earlier:]))
 
-        until(has_started, BUILD_SECONDS, "the server to listen", every=0.2)
+        until(has_started, self._start_seconds, "the server to listen", every=0.2)
         said = {line["msg"]: line for line in map(json.loads, re.findall(r"(?m)^(\{.*)\n", self.log()))}
         assert "listening" in said, f"the log is not JSON:\n{self.log()[-3000:]}"
         return Running(said["listening"]["port"], said["Redis protocol"]["port"])
@@ -60,7 +61,7 @@ class Foreground:
 
 
 def test_start_installs_builds_and_serves(builds: Builds, release: str) -> None:
-    Foreground(builds.system_with_sources(release), "/armazem/start.sh").prove()
+    Foreground(builds.system_with_sources(release), "/armazem/start.sh", start_seconds=BUILD_SECONDS).prove()
 
 
 def test_the_package_under_systemd(system: FreshSystem, package: Path) -> None:
