@@ -3,6 +3,8 @@
 #include <memory>
 #include <utility>
 
+#include "service/deletion.h"
+
 namespace armazem::resp {
 namespace {
 
@@ -27,19 +29,6 @@ struct RecordWrite final : Transaction {
   void run(TransactionView& view) override {
     view.put(0, {bytes, "application/octet-stream", ValueForm::bytes}, view.now_ms() + life_ms,
              TransactionView::Write::replacement);
-    view.commit();
-  }
-};
-
-struct KeyDeletion final : Transaction {
-  std::optional<Tick> spares_after;
-
-  void run(TransactionView& view) override {
-    for (std::size_t i = 0; i < keys.size(); ++i) {
-      const Record* const record = view.record(i);
-      const bool is_spared = spares_after && record != nullptr && record->version.tick() > *spares_after;
-      if (!is_spared) view.remove_if_stored(i);
-    }
     view.commit();
   }
 };
@@ -73,15 +62,12 @@ Task<Result<void>> keep_record(Transactor& transactor, Key key, std::string byte
   return write_transaction(transactor, std::move(write), deadline);
 }
 
-Task<Result<Tick>> delete_keys(Transactor& transactor, std::vector<DeclaredKey> keys, std::optional<Tick> spares_after,
-                               ClientTag client, Deadline deadline) {
-  const auto deletion = std::make_shared<KeyDeletion>();
+Task<Result<void>> delete_keys(Transactor& transactor, std::vector<DeclaredKey> keys, ClientTag client,
+                               Deadline deadline) {
+  auto deletion = std::make_shared<Deletion>();
   deletion->keys = std::move(keys);
-  deletion->spares_after = spares_after;
   deletion->client = client;
-  const Result<void> done = co_await write_transaction(transactor, deletion, deadline);
-  if (!done) co_return fail(done.error());
-  co_return deletion->not_before;
+  return write_transaction(transactor, std::move(deletion), deadline);
 }
 
 }  // namespace armazem::resp

@@ -23,8 +23,7 @@ Task<Result<std::vector<Observation>>> observe(Transactor& transactor, std::vect
 // Stores one of the server's own records.
 Task<Result<void>> keep_record(Transactor& transactor, Key key, std::string bytes, std::chrono::milliseconds life,
                                Deadline deadline);
-// Deletes the keys, except those that were written after `spares_after`. Returns the moment at which it was submitted.
-Task<Result<Tick>> delete_keys(Transactor& transactor, std::vector<DeclaredKey> keys, std::optional<Tick> spares_after,
-                               ClientTag client, Deadline deadline);
+Task<Result<void>> delete_keys(Transactor& transactor, std::vector<DeclaredKey> keys, ClientTag client,
+                               Deadline deadline);
 
 }  // namespace armazem::resp

@@ -244,22 +244,18 @@ std::vector<DeclaredKey> take_doomed_keys(std::span<KeyPages::Found>& found) {
   return doomed;
 }
 
-// `began` is the moment of the flush's first deletion. From then on it does not end with its client, which would find
-// most keys left. But a client that has given up writes again, so the flush then spares what is newer than itself.
-Task<Result<void>> empty_database(Session& session, int database, std::optional<Tick>& began) {
+Task<Result<void>> empty_database(Session& session, int database) {
   for (KeyPages pages(session, database, needs::removal, ""); !pages.ended();) {
     auto found = co_await pages.next("*");
     if (!found) co_return fail(std::move(found.error()));
     for (std::span<KeyPages::Found> rest = *found; !rest.empty();) {
       std::vector<DeclaredKey> doomed = take_doomed_keys(rest);
       co_await session.shares.pay_for(doomed.size());
-      if (session.has_given_up && !began) co_return fail(ErrorCode::unavailable, "the client has closed");
-      const Result<Tick> deleted = co_await call_store(session, [&](Deadline until) {
-        return delete_keys(session.services.transactor, doomed, session.has_given_up ? began : std::nullopt,
-                           tag_of(session.shares.client().get()), until);
+      if (session.has_given_up) co_return fail(ErrorCode::unavailable, "the client has closed");
+      const Result<void> deleted = co_await call_store(session, [&](Deadline until) {
+        return delete_keys(session.services.transactor, doomed, tag_of(session.shares.client().get()), until);
       });
-      if (!deleted) co_return fail(deleted.error());
-      if (!began) began = *deleted;
+      if (!deleted) co_return deleted;
     }
   }
   co_return Result<void>();
@@ -308,9 +304,8 @@ Task<void> flush_databases(Session& session, Arguments arguments, Reply& reply, 
   const auto error = all ? admit_flush<true>(session, arguments) : admit_flush<false>(session, arguments);
   if (error) co_return reply.error(*error);
   const int first = all ? 0 : session.database;
-  std::optional<Tick> began;
   for (int database = first; database < (all ? redis_databases : first + 1); ++database) {
-    const Result<void> emptied = co_await empty_database(session, database, began);
+    const Result<void> emptied = co_await empty_database(session, database);
     session.services.introspection->census.note_flush(database);
     if (!emptied) co_return reply.error("ERR some keys may be left; send it again: " + emptied.error().message);
   }
