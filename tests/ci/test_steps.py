@@ -32,7 +32,7 @@ def test_steps_that_do_not_fit_are_named_and_fail_nothing(run_stages: Run, tmp_p
     assert [line for line in printed if "gave way" in line] == [f"{GAVE_WAY}slow", f"{GAVE_WAY}late"]
 
 
-@pytest.mark.parametrize("said", ["1 failed in 1.0s", "..F.s"])
+@pytest.mark.parametrize("said", ["1 failed in 1.0s", "..F.s", "F/stages.sh: Killed", ".ETraceback"])
 def test_a_failure_before_the_interruption_counts(run_stages: Run, said: str) -> None:
     runner = f"echo {said}; exec tail -f /dev/null"
     code, printed = run_stages(with_seconds_left(4, f"run slow pytest sh -c '{runner}'"))

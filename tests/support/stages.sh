@@ -48,7 +48,7 @@ count() {
   if [ "$status" -ne 0 ] && has_given_way; then
     [ "$kind" != step ] || f=0
     # An interrupted pytest may never print its counts, but its lines of progress show a failure.
-    [ "$kind" = pytest ] && [ "$f" -eq 0 ] && grep -qE '^[.sxX]*[FE][.sxXFE]*( +\[ *[0-9]+%\])?$' "$log" && f=1
+    [ "$kind" = pytest ] && [ "$f" -eq 0 ] && grep -qE '^[.sxX]*[FE][.sxXFE]*($|[^a-zA-Z]|Traceback)' "$log" && f=1
   else
     [ "$status" -ne 0 ] && [ "$f" -eq 0 ] && f=1
     [ "$kind" != step ] && [ $((p + f + s)) -eq 0 ] && f=1
