@@ -58,7 +58,8 @@ rest_of_the_cluster() {
 # The first two steps must finish. The others give way on a slow machine, the last one first.
 plan_of_ci() {
   local minutes=$(($1 < 85 ? $1 : 85))
-  limit=$((87 * 60)) fail_fast=1
+  limit=$((87 * 60)) fail_fast=1 times_file=${XDG_CACHE_HOME:-$HOME/.cache}/armazem/times-of-ci.txt
+  mkdir -p "${times_file%/*}"
   stage_check
   quick
   packages test cluster

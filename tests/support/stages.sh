@@ -9,6 +9,7 @@ limit=             # seconds after which nothing may run any more; empty: no lim
 gives_way=         # not empty: reaching `limit` is no failure
 fail_fast=         # not empty: the first failure ends the run, and a command whose tests all skip is one
 summary=           # lines for the end
+times_file=        # not empty: this file keeps the times and those lines
 
 say() { printf '\n== %s\n' "$*"; }
 took() { times+=("$(printf '%5d s  %s' $((SECONDS - $1)) "$2")"); }  # took SINCE NAME
@@ -112,8 +113,10 @@ quietly() {  # quietly NAME COMMAND…: shows the output only if the command fai
 finish() {
   cat "$reports"; rm -f "$reports"
   echo
-  [ ${#times[@]} -gt 1 ] && printf '%s\n' "${times[@]}" "$(printf '%5d s  total' $SECONDS)" ""
-  [ -n "$summary" ] && printf '%s\n' "$summary" ""
+  {
+    [ ${#times[@]} -gt 1 ] && printf '%s\n' "${times[@]}" "$(printf '%5d s  total' $SECONDS)" ""
+    [ -n "$summary" ] && printf '%s\n' "$summary" ""
+  } | tee ${times_file:+"$times_file"}
   [ ${#untested[@]} -gt 0 ] && printf 'not tested, because all tests skipped: %s\n' "${untested[@]}"
   [ ${#failures[@]} -gt 0 ] && printf 'failed in: %s\n' "${failures[@]}"
   echo "$passed passed, $failed failed, $skipped skipped"
