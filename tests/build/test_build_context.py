@@ -82,7 +82,7 @@ def needed(checkout, context):
         lines = run(["ninja", "-t", "inputs", *targets], build).splitlines()
         inputs |= {os.path.relpath(build / shlex.split(line)[0], context) for line in lines}
     copied = [rest.split()[:-1] for keyword, rest in DOCKERFILE if keyword == "COPY" and "--from" not in rest]
-    return with_includes(inputs, context, checkout) | {file for files in copied for file in files if file != "."}
+    return with_includes(inputs, context, checkout) | ({file for files in copied for file in files} & checkout)
 
 
 def test_cmake_accepts_the_context(context):
