@@ -54,6 +54,12 @@ def test_scores_have_the_digits_of_redis_7_2(redis, key):
         assert redis.pipeline([["ZADD", key, text, "a"], ["ZSCORE", key, "a"]])[1] == text.encode()
 
 
+def test_scores_keep_the_notation_of_earlier_releases(redis, key):
+    """Redis 7.2 writes the first as 1.7000000001234567e+9, which JavaScript's parseInt reads as 1."""
+    for text in ["1700000000.1234567", "0.0001234", "4611686018427387904", "9.223372036854776e+18", "1e+23"]:
+        assert redis.pipeline([["ZADD", key, text, "a"], ["ZSCORE", key, "a"]])[1] == text.encode()
+
+
 def test_scan_gives_each_key_once_also_through_another_connection(server, connect_redis, key):
     names = sorted(f"{key}:{number}".encode() for number in range(2500))
     assert connect_redis(server)("MSET", *(word for name in names for word in (name, 1))) == "OK"

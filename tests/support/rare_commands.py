@@ -40,6 +40,11 @@ CASES = [
     zscore z x | zincrby z 1e308 a | zincrby z -inf a | zadd z incr -inf p | zscore z a | zincrby new nan a | exists new
     zadd zero -0 b 0 a 0 c | zrange zero 0 -1 | zcount zero -0 0 | zcount zero (-0 1 | zadd zero ch 0 b
     """,
+    # Scores for which Redis 7.2 chooses another notation or further digits, and the whole ones next to them.
+    f"""
+    zadd z {LARGEST} a 1e23 b 1.23456789012e19 c 0.0001234 d 1700000000.1234567 e {2**62} f -{2**62} g {2**53} h
+    zscore z a | zscore z b | zscore z c | zscore z d | zscore z e | zmscore z f g h | zmpop 1 z max count 8
+    """,
     # The options of ZADD.
     """
     zadd z xx 1 a | exists z | zadd z xx incr 1 a | zadd z nx xx 1 a | zadd z gt lt 1 a | zadd z nx gt 1 a

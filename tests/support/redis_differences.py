@@ -137,8 +137,12 @@ def has_same_scores(exchange, change):
     return exchange.name.startswith(("z", "bz")) and ours == theirs
 
 
-def without_exponent_if_huge(score):
-    return float(score) if abs(float(score)) >= 2**62 else score
+def as_number_unless_whole(score):
+    """Programs read whole scores as integers, so up to 2**62 their text must be the same, but for -0."""
+    number = float(score)
+    if number.is_integer() and abs(number) <= 2**62:
+        return b"0" if score == b"-0" else score
+    return number
 
 
 def finds_the_empty_name(exchange):
@@ -189,7 +193,7 @@ INTENDED = [
     Difference("a range in a pattern orders bytes from 0 to 255", has_range_beyond_ascii),
     Difference("the SCAN commands have their own pages", has_other_pages),
     Difference("a walk gives no member twice", repeats_members),
-    Difference("the score -0 is 0", lambda it: has_same_scores(it, lambda text: b"0" if text == b"-0" else text)),
+    Difference("the same score can have another text", lambda it: has_same_scores(it, as_number_unless_whole)),
     Difference(
         "a cursor is a number that the server gave",
         lambda it: it.we_say("^ERR invalid cursor") and it.words[1 if it.name == "scan" else 2] != "0",
@@ -237,10 +241,6 @@ OF_OTHER_VERSIONS = [
     Difference(
         "earlier versions write scores with 17 digits",
         lambda it: it.version < (7, 2) and has_same_scores(it, lambda text: float(text) + 0.0),
-    ),
-    Difference(
-        "later versions write a score near 2**63 without an exponent",
-        lambda it: it.version > (7, 2) and has_same_scores(it, without_exponent_if_huge),
     ),
     Difference(
         "earlier versions have no WITHSCORE, and refuse it before EXEC",
