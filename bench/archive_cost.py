@@ -31,6 +31,7 @@ from lib.redis_loads import SET_VARIED, Load, Sample  # noqa: E402
 from lib.redis_servers import port_of  # noqa: E402
 from support.minio import CREDENTIALS, Minio  # noqa: E402
 from support.resp import RespConnection  # noqa: E402
+from support.thread_times import busy_seconds  # noqa: E402
 
 JOBS = 10_000
 SETS = 100_000
@@ -54,9 +55,7 @@ def sent_bytes(server: Armazem) -> float:
 def archive_seconds(server: Armazem) -> float:
     """Returns the CPU time of the archive's threads, when they have sent all writes."""
     sent_bytes(server)
-    threads = Path(f"/proc/{server.process.pid}/task").iterdir()
-    own = [thread for thread in threads if (thread / "comm").read_text().startswith("archive-")]
-    return sum(int((thread / "schedstat").read_text().split()[0]) for thread in own) / 1e9
+    return busy_seconds(server.process.pid, "archive-")
 
 
 def with_range(ratios: dict[str, float]) -> str:

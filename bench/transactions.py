@@ -35,6 +35,7 @@ from lib.say import say  # noqa: E402
 from lib.wrk import Wrk  # noqa: E402
 from support import transactions  # noqa: E402
 from support.client import Client  # noqa: E402
+from support.thread_times import busy_seconds  # noqa: E402
 
 CLIENTS, CROWD, ACCOUNTS, PUT_KEYS = 50, 1000, 100, 100_000
 Load = Callable[[], float]  # runs once, and returns its figure
@@ -121,14 +122,9 @@ class Speed:
 
     def microseconds(self, server: Armazem, script: str, *arguments: object) -> float:
         """Of the server's CPU, for one request."""
-
-        def spent() -> int:
-            threads = Path(f"/proc/{server.process.pid}/task").glob("*/schedstat")
-            return sum(int(thread.read_text().split()[0]) for thread in threads)
-
-        before = spent()
+        before = busy_seconds(server.process.pid)
         requests = valid(self.run(script, server.url, *arguments))["requests"]
-        return (spent() - before) / 1000 / requests
+        return (busy_seconds(server.process.pid) - before) * 1e6 / requests
 
     def plain_requests(self) -> list[Row]:
         servers = {

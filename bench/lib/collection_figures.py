@@ -1,5 +1,6 @@
 """The measurements of lists, sorted sets and large hashes on one server. Each returns its part of the page."""
 
+import ctypes
 import itertools
 import random
 import socket
@@ -8,7 +9,6 @@ import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from pathlib import Path
 
 from lib import rounds
 from lib.processes import Failed
@@ -72,8 +72,10 @@ def random_score(key: str, count: int) -> Step:
 
 def processor_seconds(server: RedisServer) -> float:
     """This counts nanoseconds, whereas lib/cpu.py counts ticks, which are longer than a burst."""
-    threads = Path(f"/proc/{server.groups[0]}/task").glob("*/schedstat")
-    return sum(int(thread.read_text().split()[0]) for thread in threads) / 1e9
+    clock = ctypes.c_int()
+    if ctypes.CDLL(None).clock_getcpuclockid(server.groups[0], ctypes.byref(clock)) != 0:
+        raise Failed("the server has ended")
+    return time.clock_gettime(clock.value)
 
 
 def microseconds_of_each(server: RedisServer, steps: Sequence[Step], seconds: float) -> list[float]:

@@ -67,6 +67,11 @@ TIMED = {
 TIMED_SETTINGS = {"a593ab0": ["ARMAZEM_SCRIPT_TIME=10ms"]}
 # The generator of 0.3.0 draws the first number that is not a database. That was 16, and is 256 now.
 REPLACED = {"f91dfdf": [("tests/support/random_commands.py", '"16", "-1"', '"256", "-1"')]}
+# The harness of the releases fails if a thread of the server ends while it reads the threads' times.
+WITH_TODAYS_THREAD_TIMES = """
+from support import thread_times
+Server.busy_seconds = lambda server, name: thread_times.busy_seconds(server.pid, name)
+"""
 
 
 def make_tree(release: str, folder: Path) -> None:
@@ -78,6 +83,9 @@ def make_tree(release: str, folder: Path) -> None:
     shutil.rmtree(folder / TYPESCRIPT_TESTS)
     extract(release, folder, *OF_THE_RELEASE)
     shutil.copy(Path(__file__).with_name("selection.py"), folder)
+    shutil.copy(ROOT / "tests/support/thread_times.py", folder / "tests/support")
+    with (folder / "tests/support/server.py").open("a") as harness:
+        harness.write(WITH_TODAYS_THREAD_TIMES)
     for name, old, new in REPLACED.get(release, []):
         before, after = (folder / name).read_text("utf-8").split(old)
         (folder / name).write_text(before + new + after, "utf-8")

@@ -13,6 +13,7 @@ from urllib.parse import urlsplit
 
 from support.certificate import Certificate
 from support.http_raw import SecureAddress
+from support.thread_times import busy_seconds
 from support.wait import SCALE
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -172,11 +173,7 @@ class Server:
 
     def busy_seconds(self, name):
         """Processor time of the threads whose name begins so."""
-        nanoseconds = 0
-        for task in Path(f"/proc/{self.pid}/task").iterdir():
-            if (task / "comm").read_text().startswith(name):
-                nanoseconds += int((task / "schedstat").read_text().split()[0])
-        return nanoseconds / 1e9
+        return busy_seconds(self.pid, name)
 
     def running(self):
         return self.process is not None and self.process.poll() is None
