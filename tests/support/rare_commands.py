@@ -16,6 +16,7 @@ CASES = [
     lmove l l left right | lmove l l right right | rpoplpush l l | lrange l 0 -1 | lmove l l up left
     lmpop 0 l left | lmpop 2 l left | lmpop {LARGEST} l left | lmpop 1 l left count 0 | lmpop 2 absent l right count 2
     lrem l -{LARGEST} a | ltrim l -{LARGEST} {LARGEST} | lrange l 0 -1 | rpop l {LARGEST} | exists l
+    lrem l -{LARGEST + 1} a | lpos l a rank -{LARGEST + 1}
     """,
     # A list keeps its expiry, even if its only element moves within it. A move to another type changes nothing.
     """
@@ -32,6 +33,8 @@ CASES = [
     bzpopmin z -1 | bzpopmin a z 0 | bzpopmax absent z 0 | bzmpop x 1 z middle | bzmpop x 1 z min
     bzmpop 0 2 absent z min count 5 | bzmpop .001 1 z max | multi | blpop l 0 | brpoplpush l l 0 | bzpopmin z 0 | exec
     """,
+    # A transaction with a value that neither server can hold.
+    f"multi | rpush l a | setrange a {LARGEST} 0 | exec",
     # What is a score, and how it is written.
     """
     zadd z 1e308 a 1e-308 b 123456789012345678 c 0.30000000000000004 d 1e15 e 1e17 f 1e21 g .5 h 5. i +3 j 1E2 k

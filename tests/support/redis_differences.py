@@ -168,6 +168,10 @@ def is_huge(exchange):
     return abs(int(exchange.words[2])) >= 2**31
 
 
+def discards_for_a_huge_value(exchange):
+    return exchange.we_say("^EXECABORT .*--value-max") and "exceeds maximum allowed size" in str(exchange.theirs)
+
+
 def lacks_withscore(exchange):
     return exchange.version < (7, 2) and exchange.name in ("zrank", "zrevrank") and len(exchange.words) > 3
 
@@ -217,8 +221,14 @@ INTENDED = [
         lambda it: it.name == "lset" and it.we_say("^ERR index out of range") and it.theirs == "OK" and is_huge(it),
         changes_data=True,
     ),
+    Difference(
+        "LREM refuses the least integer, as Valkey does",
+        lambda it: it.name == "lrem" and it.we_say("^ERR value is out of range") and int(it.words[2]) == -(2**63),
+        changes_data=True,
+    ),
     Difference("ZINCRBY takes no word for an option of ZADD", lambda it: it.name == "zincrby" and is_no_score(it)),
     Difference("values have a limit of their own", lambda it: it.both_refuse() and it.we_say("--value-max")),
+    Difference("a value above the limit discards its whole transaction", discards_for_a_huge_value, changes_data=True),
     Difference("the name of a client has a limit", lambda it: it.we_say("^ERR Client names .* 256"), changes_data=True),
     Difference("repetitions have a limit", lambda it: it.both_refuse() and it.we_say("a count with repetitions")),
     Difference(
@@ -254,9 +264,8 @@ OF_OTHER_VERSIONS = [
     ),
     Difference("earlier versions refuse a blocking command in a script", lacks_blocking_in_scripts, changes_data=True),
     Difference(
-        "earlier versions take the least integer in LREM and LPOS",
-        lambda it: it.version < (7, 2) and it.name in ("lrem", "lpos") and "-9223372036854775808" in it.words,
-        changes_data=True,
+        "earlier versions take the least integer in LPOS",
+        lambda it: it.version < (7, 2) and it.name == "lpos" and str(-(2**63)) in it.words,
     ),
     Difference(
         "later versions word errors differently, also for pcall",
