@@ -5,6 +5,7 @@ services:
     image: armazem
     environment:
       ARMAZEM_REDIS_PASSWORD: ${REDIS_PASSWORD:?set it to the password of your Redis}
+      ARMAZEM_REDIS_ALLOW_FLUSH: "true"
     volumes:
       - armazem-data:/var/lib/armazem
     healthcheck:

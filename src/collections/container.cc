@@ -190,7 +190,7 @@ Collection Container::all_names() {
 MemberPage Container::scan_names(std::uint64_t cursor, std::size_t count) {
   if (!head_) return {flat_};
   MemberPage page;
-  if (cursor >= name_hash_end) return page;
+  if (cursor >= name_hash_end) cursor = 0;  // Another server has given it.
   std::uint64_t last_hash = cursor;
   names().walk_from(key_of_name_hash(cursor), Extent::may_stop_early, [&](PageEntry entry) {
     const std::uint64_t hash = get_u64(entry.key.substr(0, name_hash_bytes));

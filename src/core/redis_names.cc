@@ -105,4 +105,9 @@ std::string key_prefix_of_redis_names(int database, std::string_view beginning) 
   return prefix;
 }
 
+KeyRange range_of_redis_keys(std::string prefix) {
+  std::string end = prefix.empty() ? std::string(database_mark) : prefix + '\xFF';
+  return {std::move(prefix), std::move(end)};
+}
+
 }  // namespace armazem

@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "core/key.h"
+#include "core/key_range.h"
 
 namespace armazem {
 
@@ -34,5 +35,7 @@ using NameDigest = std::array<char, 32> (*)(std::string_view name);
 [[nodiscard]] std::string redis_databases_prefix();
 // What the keys of all names with this beginning begin with.
 [[nodiscard]] std::string key_prefix_of_redis_names(int database, std::string_view beginning);
+// Returns the keys of the database that begin with such a prefix.
+[[nodiscard]] KeyRange range_of_redis_keys(std::string prefix);
 
 }  // namespace armazem

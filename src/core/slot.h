@@ -116,6 +116,8 @@ class RecordSource {
   [[nodiscard]] virtual bool takes_new_forms() const noexcept { return true; }
   // Returns false if programs may use the store that know no heads with sizes.
   [[nodiscard]] virtual bool takes_sized_heads() const noexcept { return true; }
+  // Returns true if the store deletes the keys of Workspace::removed_ranges, atomically with its batch.
+  [[nodiscard]] virtual bool removes_ranges() const noexcept { return false; }
 };
 
 }  // namespace armazem

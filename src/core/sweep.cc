@@ -44,6 +44,8 @@ Swept sweep_page(const PageName& name, const Value& value) {
   return swept;
 }
 
+}  // namespace
+
 std::vector<Key> root_pages_of(const Value& value) {
   std::vector<Key> roots;
   const std::optional<Head> head = value.form == ValueForm::paged ? Head::decode(value.bytes) : std::nullopt;
@@ -53,8 +55,6 @@ std::vector<Key> root_pages_of(const Value& value) {
   }
   return roots;
 }
-
-}  // namespace
 
 std::optional<std::uint64_t> place_of(std::string_view key, const Record& record) noexcept {
   if (record.expires_at_ms)

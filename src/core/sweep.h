@@ -45,6 +45,9 @@ inline constexpr std::uint64_t lane_time_max = (std::uint64_t{1} << lane_shift) 
   return place_in(Lane::release, now_ms);
 }
 
+// Returns the pages that are dropped with this value.
+[[nodiscard]] std::vector<Key> root_pages_of(const Value& value);
+
 // The wall-clock millisecond from which retention counts: the delete of a tombstone, the expiry of a record that has
 // one; nullopt for records that stay. Never before the record's own version: purge must not remove a record whose
 // newest version lies at or above the purge horizon, or a redelivery of it would find nothing and be applied twice.

@@ -17,6 +17,8 @@
 namespace armazem {
 namespace {
 
+constexpr std::size_t written_slot_work = 32;  // See Workspace::work.
+
 // A queue is changed many times in one batch, and watches need only its last state.
 bool is_logged_once(const Value& value) noexcept {
   return value.form == ValueForm::paged || value.content_type == list_content_type ||
@@ -104,26 +106,36 @@ TransactionView::Entry TransactionView::entry_of(const Slot& slot) const noexcep
     const std::string_view bytes = staged->value ? std::string_view(value.bytes) : slot.bytes();
     return {true, bytes, value.content_type, value.form, staged->expires_at_ms, {}};
   }
-  if (!slot.record || !slot.record->live_at(now_ms_) || (slot.was_missed && !slot.changed)) return {};
+  if (!slot.record || !slot.record->live_at(now_ms_)) return {};
+  if (!slot.changed && (slot.was_missed || workspace_.is_hidden(slot.key->text()))) return {};
   const Record& found = *slot.record;
   return {true, slot.bytes(), found.value.content_type, found.value.form, found.expires_at_ms, found.version};
+}
+
+const TransactionView::SlotsByKey& TransactionView::written_slots() {
+  if (written_) return *written_;
+  SlotsByKey& written = written_.emplace();
+  workspace_.for_each_slot([&written](Slot& slot) {
+    if (slot.changed || slot.staged != 0) written.emplace(slot.key->text(), &slot);
+  });
+  workspace_.work += written.size() * written_slot_work;
+  return written;
 }
 
 KeyListing TransactionView::list_keys(std::string prefix, std::string after) {
   const KeyQuery query{std::move(prefix), std::move(after), now_ms_};
   KeyListing listing = workspace_.list_stored_keys(query).value_or(KeyListing());
+  const KeyRange page{std::max(query.prefix, query.after + '\0'),
+                      listing.next_after ? *listing.next_after + '\0' : query.prefix + '\xFF'};
   std::vector<std::string_view> written;
   std::vector<KeyListing::Entry> live;
-  workspace_.for_each_slot([&](const Slot& slot) {
-    workspace_.work += sizeof(Slot*);
-    if (!slot.changed && slot.staged == 0) return;
-    const std::string& key = slot.key->text();
-    const bool is_on_page = key > query.after && (!listing.next_after || key <= *listing.next_after);
-    if (!is_on_page || !key.starts_with(query.prefix) || Key::is_internal(key)) return;
-    written.emplace_back(key);
-    if (const Entry entry = entry_of(slot); entry.live) live.push_back({key, shape_of(entry.content_type)});
-  });
-  std::ranges::sort(written);
+  const SlotsByKey& slots = written_slots();
+  for (auto at = slots.lower_bound(page.first); at != slots.end() && page.contains(at->first); ++at) {
+    workspace_.work += written_slot_work;
+    written.push_back(at->first);
+    const Entry entry = entry_of(*at->second);
+    if (entry.live) live.push_back({std::string(at->first), shape_of(entry.content_type)});
+  }
   std::erase_if(listing.entries, [&](const KeyListing::Entry& stored) {
     return std::ranges::binary_search(written, std::string_view(stored.key));
   });
@@ -183,6 +195,19 @@ void TransactionView::remove_if_stored(std::size_t key) {
   if (staged != nullptr ? !staged->removes : slot.record && !slot.record->tombstone) remove(key);
 }
 
+// The range hides only stored records, so what this batch has written is removed key by key.
+void TransactionView::remove_range(const KeyRange& range) {
+  ARMAZEM_ASSERT(workspace_.removes_ranges() && range.end <= "\xFF");
+  const SlotsByKey& slots = written_slots();
+  for (auto at = slots.lower_bound(range.first); at != slots.end() && range.contains(at->first); ++at) {
+    workspace_.work += written_slot_work;
+    opened_.push_back(at->second);
+    remove_if_stored(slots_.size() + opened_.size() - 1);
+    opened_.pop_back();
+  }
+  workspace_.remove_range({range, transaction_->not_before});
+}
+
 void TransactionView::move(std::size_t from, std::size_t to) {
   const Entry source = get(from);
   ARMAZEM_ASSERT(source.live && !is_same_key(from, to));
@@ -221,6 +246,7 @@ TransactionView::Staged& TransactionView::stage(std::size_t key, Write write, st
     if (staged_count_ == staged_.size()) staged_.push_back(std::make_unique<Staged>());
     staged_[staged_count_]->slot = &slot;
     slot.staged = static_cast<std::uint32_t>(++staged_count_);
+    if (written_) written_->emplace(slot.key->text(), &slot);
     ++written_records_;
     written_key_bytes_ += slot.key->text().size();
   }
@@ -251,6 +277,9 @@ void TransactionView::commit() {
   if (workspace_.obstacle() != Obstacle::none) return;
   for (std::size_t i = 0; i < staged_count_; ++i) commit(*staged_[i]);
   if (!staged_messages_.empty()) commit_messages();
+  if (!workspace_.removed_ranges().empty()) {
+    transaction_->newest = std::max(transaction_->newest, transaction_->not_before);
+  }
   committed_bytes_ += staged_bytes_;
   workspace_.keep();
   clear_staged();
@@ -308,6 +337,7 @@ void TransactionView::commit_messages() {
 }
 
 void TransactionView::roll_back() {
+  if (staged_count_ > 0) written_.reset();
   workspace_.undo();
   clear_staged();
 }

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -16,6 +17,7 @@
 
 #include "core/client_tag.h"
 #include "core/key.h"
+#include "core/key_range.h"
 #include "core/memory_meter.h"
 #include "core/message.h"
 #include "core/record.h"
@@ -151,6 +153,8 @@ class TransactionView {
   void remove(std::size_t key, Write write = Write::replacement);
   // An absent key gets no tombstone. An expired value does: a clock that is ahead may only hide it for a while.
   void remove_if_stored(std::size_t key);
+  // Removes all keys of the range without reading them. It needs Workspace::removes_ranges.
+  void remove_range(const KeyRange& range);
   // Replaces `to` by the value and the expiry of another key, which is live, and removes that. Pages stay as they are.
   void move(std::size_t from, std::size_t to);
   // Gives the uncommitted value of a key this expiry and an old version, which `apply` must have accepted as a restore.
@@ -184,6 +188,8 @@ class TransactionView {
     return slot.staged != 0 ? staged_[slot.staged - 1].get() : nullptr;
   }
   [[nodiscard]] Entry entry_of(const Slot& slot) const noexcept;
+  using SlotsByKey = std::map<std::string_view, Slot*>;
+  [[nodiscard]] const SlotsByKey& written_slots();
   void drop_replaced_pages(const Slot& slot, const Value& next);
   Staged& stage(std::size_t key, Write write, std::size_t bytes);
   void load_declared();
@@ -203,6 +209,7 @@ class TransactionView {
   std::span<Slot* const> slots_;
   std::vector<Slot*> opened_;
   std::vector<Slot*> awaiting_log_;
+  std::optional<SlotsByKey> written_;  // It has the changed and the staged slots, once somebody has needed their order.
   std::uint64_t draws_ = 0;
   // An Entry points into these, also into a short string, so they never move. The first `staged_count_` are in use.
   std::vector<std::unique_ptr<Staged>> staged_;

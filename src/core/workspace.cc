@@ -144,6 +144,7 @@ std::optional<KeyListing> Workspace::list_stored_keys(const KeyQuery& query) {
   std::size_t bytes = limits::declared_key_bytes;
   if (listing) {
     if (listing->is_damaged) note(Obstacle::damaged);
+    std::erase_if(listing->entries, [this](const KeyListing::Entry& entry) { return is_hidden(entry.key); });
     for (const KeyListing::Entry& entry : listing->entries) bytes += sizeof entry + entry.key.size();
   } else {
     count_miss(false);
@@ -211,6 +212,14 @@ void Workspace::release(const PageSlot& page) {
   if (page.changed || !page.is_usable() || !releases()) return;
   loaded_bytes_ -= std::min(loaded_bytes_, page_slot_bytes + page.bytes.size());
   pages_.erase(PageName(page.name));
+}
+
+// ---- removing ranges
+
+void Workspace::remove_range(RemovedRange range) {
+  work += removed_ranges_.size() * sizeof(RemovedRange);
+  if (std::ranges::count(removed_ranges_, range.keys, &RemovedRange::keys) > 0) return;
+  removed_ranges_.push_back(std::move(range));
 }
 
 // ---- changing pages
@@ -285,6 +294,7 @@ void Workspace::keep() noexcept {
   without_head_.clear();
   ++journal_number_;
   kept_written_bytes_ = written_bytes_;
+  kept_ranges_ = removed_ranges_.size();
 }
 
 void Workspace::undo() {
@@ -294,6 +304,7 @@ void Workspace::undo() {
     saved.page->fate = saved.fate;
   }
   written_bytes_ = kept_written_bytes_;
+  removed_ranges_.resize(kept_ranges_);
   obstacle_ = Obstacle::none;
   keep();
 }

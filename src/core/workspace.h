@@ -12,6 +12,7 @@
 #include <boost/container/deque.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -21,6 +22,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "core/key_range.h"
 #include "core/memory_meter.h"
 #include "core/seeded_hash.h"
 #include "core/slot.h"
@@ -74,6 +76,14 @@ class Workspace {
   // Frees an unchanged page, into which nothing may point.
   void release(const PageSlot& page);
 
+  // ---- removing ranges. A removed range hides the records that were stored before this batch.
+
+  void remove_range(RemovedRange range);
+  [[nodiscard]] bool is_hidden(std::string_view key) const noexcept {
+    return std::ranges::any_of(removed_ranges_, [key](const RemovedRange& one) { return one.keys.contains(key); });
+  }
+  [[nodiscard]] std::span<const RemovedRange> removed_ranges() const noexcept { return removed_ranges_; }
+
   // ---- changing pages
 
   PageSlot& add_page(const PageName& name, std::string bytes);
@@ -106,6 +116,7 @@ class Workspace {
   [[nodiscard]] bool is_stuck() const noexcept { return repeated_misses_ > repeated_misses_max; }
   [[nodiscard]] bool takes_new_forms() const noexcept { return source_.takes_new_forms(); }
   [[nodiscard]] bool takes_sized_heads() const noexcept { return source_.takes_sized_heads(); }
+  [[nodiscard]] bool removes_ranges() const noexcept { return source_.removes_ranges(); }
 
   // These count for the running transaction.
   [[nodiscard]] std::size_t loaded_bytes() const noexcept { return loaded_bytes_; }
@@ -170,6 +181,8 @@ class Workspace {
   std::string saved_bytes_;
   std::uint64_t journal_number_ = 1;
   std::vector<CollectionId> without_head_;
+  std::vector<RemovedRange> removed_ranges_;
+  std::size_t kept_ranges_ = 0;
 
   Obstacle obstacle_ = Obstacle::none;
   bool is_void_ = false;

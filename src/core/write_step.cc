@@ -178,8 +178,9 @@ void WriteStep::decide_transactions(ApplyGuard guard, ChangeSink& changes, Batch
     const std::span<Slot* const> own = uses.first(transaction.keys.size());
     uses = uses.subspan(own.size());
     if (!workspace().is_void()) transactions_before_miss_ = count;
-    const bool is_full =
-        count++ >= transactions_max_ || used_bytes >= batch_.bytes_max || now - begun > batch_.time_max;
+    // The keys of a removed range get their tombstones from the store, so others must not see them before that.
+    const bool is_full = count++ >= transactions_max_ || used_bytes >= batch_.bytes_max ||
+                         now - begun > batch_.time_max || !workspace().removed_ranges().empty();
     Ending ending = is_full ? Ending::postponed : obstacle_of(transaction, own);
     if (ending == Ending::postponed && item == first) ending = Ending::reads_too_much;
     result.endings[item - batch_.mutations.size()] = ending;

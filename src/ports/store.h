@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <span>
@@ -36,6 +37,7 @@ struct ScanRequest {
   std::size_t bytes_max = limits::scan_bytes_max;  // the page ends after the entry that reaches it
   bool keys_only = false;  // values come back empty, except the heads of collections
   std::uint64_t now_ms = 0;  // records that are deleted or expired at this time are left out
+  std::size_t read_bytes_max = std::numeric_limits<std::size_t>::max();  // The page ends when `read_bytes` reaches it.
 };
 
 struct ScanEntry {
@@ -49,6 +51,7 @@ struct ScanPage {
   // Where to continue: pass it as `after`. Set whenever more may follow, also on an empty page, because a page ends
   // after a bounded number of scanned records, tombstones included.
   std::optional<std::string> next_after;
+  std::size_t read_bytes = 0;  // A store that has to read the values that it leaves out counts all that it has read.
 };
 
 struct PurgeRequest {

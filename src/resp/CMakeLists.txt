@@ -80,7 +80,9 @@ armazem_layer(resp
     session_commands/clients.cc
     session_commands/connection.cc
     session_commands/diagnostics.cc
+    session_commands/flush.cc
     session_commands/info.cc
+    session_commands/key_pages.cc
     session_commands/keyspace.cc
     session_commands/pubsub.cc
     session_commands/scripts.cc

@@ -1,5 +1,8 @@
 // The cursors of SCAN. A cursor is a number, so it cannot hold a key. The store keeps that key for a while, because the
 // next page may be asked of another process. Each API key has its own.
+//
+// A scan with an unknown cursor begins again, which only repeats keys. Applications store cursors, and so bring old ones
+// and those of Redis.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +20,8 @@ namespace armazem::resp {
 }
 
 [[nodiscard]] inline std::uint64_t cursor_at(std::string_view position) {
-  constexpr std::uint64_t first = std::uint64_t{1} << 52;  // JavaScript's numbers are exact below 2^53.
+  constexpr std::uint64_t first = std::uint64_t{1} << 45;
+  static_assert(2 * first < 100'000'000'000'000, "Lua and PHP print only 14 digits of a number");
   std::uint64_t bits = 0;
   std::memcpy(&bits, name_digest(position).data(), sizeof bits);
   return first | (bits & (first - 1));

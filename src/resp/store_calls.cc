@@ -3,8 +3,6 @@
 #include <memory>
 #include <utility>
 
-#include "service/deletion.h"
-
 namespace armazem::resp {
 namespace {
 
@@ -33,13 +31,6 @@ struct RecordWrite final : Transaction {
   }
 };
 
-Task<Result<void>> write_transaction(Transactor& transactor, std::shared_ptr<Transaction> transaction,
-                                     Deadline deadline) {
-  const Result<Transactor::Done> done = co_await transactor.write(std::move(transaction), deadline);
-  if (!done) co_return fail(done.error());
-  co_return Result<void>();
-}
-
 }  // namespace
 
 Task<Result<std::vector<Observation>>> observe(Transactor& transactor, std::vector<DeclaredKey> keys,
@@ -62,12 +53,12 @@ Task<Result<void>> keep_record(Transactor& transactor, Key key, std::string byte
   return write_transaction(transactor, std::move(write), deadline);
 }
 
-Task<Result<void>> delete_keys(Transactor& transactor, std::vector<DeclaredKey> keys, ClientTag client,
-                               Deadline deadline) {
-  auto deletion = std::make_shared<Deletion>();
-  deletion->keys = std::move(keys);
-  deletion->client = client;
-  return write_transaction(transactor, std::move(deletion), deadline);
+Task<Result<void>> write_transaction(Transactor& transactor, std::shared_ptr<Transaction> transaction,
+                                     Deadline deadline) {
+  const Result<Transactor::Done> done = co_await transactor.write(std::move(transaction), deadline);
+  if (!done) co_return fail(done.error());
+  if (*done != Transactor::Done::yes) co_return fail(ErrorCode::internal, "the write would read too much");
+  co_return Result<void>();
 }
 
 }  // namespace armazem::resp

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -23,7 +24,8 @@ Task<Result<std::vector<Observation>>> observe(Transactor& transactor, std::vect
 // Stores one of the server's own records.
 Task<Result<void>> keep_record(Transactor& transactor, Key key, std::string bytes, std::chrono::milliseconds life,
                                Deadline deadline);
-Task<Result<void>> delete_keys(Transactor& transactor, std::vector<DeclaredKey> keys, ClientTag client,
-                               Deadline deadline);
+// Runs a transaction that reads too little to meet a limit.
+Task<Result<void>> write_transaction(Transactor& transactor, std::shared_ptr<Transaction> transaction,
+                                     Deadline deadline);
 
 }  // namespace armazem::resp

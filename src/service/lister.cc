@@ -9,6 +9,7 @@ namespace {
 
 void append(ScanPage& page, ScanPage more) {
   page.next_after = std::move(more.next_after);
+  page.read_bytes += more.read_bytes;
   if (page.entries.empty()) {
     page.entries = std::move(more.entries);
   } else {
@@ -55,13 +56,14 @@ Task<Result<ListPage>> Lister::page(ListRequest request, Deadline deadline) {
   ListPage page;
   // A store looks at a bounded number of records at a time, dead ones included; so its pages may be short.
   while (true) {
+    scan.read_bytes_max = request.read_bytes_max - page.read_bytes;
     auto scanning = request.moment != nullptr ? request.moment->scan(scan, deadline) : store_.scan(scan, deadline);
     Result<ScanPage> found = co_await std::move(scanning);
     if (!found) co_return fail(std::move(found.error()));
     const std::size_t bytes = bytes_of(*found);
     const std::size_t entries = found->entries.size();
     append(page, std::move(*found));
-    const bool full = entries == scan.limit || bytes >= scan.bytes_max;
+    const bool full = entries == scan.limit || bytes >= scan.bytes_max || page.read_bytes >= request.read_bytes_max;
     if (full || !page.next_after || time_.now() >= stop) co_return page;
     scan.limit -= entries;
     scan.bytes_max -= bytes;
@@ -87,8 +89,10 @@ Task<Result<ListPage>> Lister::grouped_page(ListRequest request, Deadline deadli
     } else if (scan.after && scan.after->ends_with('\0')) {
       scan.after->pop_back();
     }
+    scan.read_bytes_max = request.read_bytes_max - page.read_bytes;
     Result<ScanPage> found = co_await store_.scan(scan, deadline);
     if (!found) co_return fail(std::move(found.error()));
+    page.read_bytes += found->read_bytes;
     std::string group;
     for (ScanEntry& entry : found->entries) {
       group = group_of(entry.key.text(), request);
@@ -105,7 +109,8 @@ Task<Result<ListPage>> Lister::grouped_page(ListRequest request, Deadline deadli
       if (names_group(page.next_after, request)) page.next_after->push_back('\0');
     }
     const std::size_t bytes = bytes_of(page);
-    if (!page.next_after || bytes >= request.bytes_max || time_.now() >= stop) co_return page;
+    const bool full = bytes >= request.bytes_max || page.read_bytes >= request.read_bytes_max;
+    if (full || !page.next_after || time_.now() >= stop) co_return page;
     scan.bytes_max = request.bytes_max - bytes;
     // After a group there is probably another one.
     scan.limit = group.empty() ? std::min(2 * scan.limit, limits::scan_entries_max) : 1;

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <chrono>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
@@ -32,6 +33,7 @@ struct ListRequest {
   std::chrono::milliseconds time_max = std::chrono::milliseconds::max();  // if less than ListerOptions::page_time
   bool with_expired = false;  // For deletes, without a delimiter: a clock that is ahead may only hide these values.
   StoreMoment* moment = nullptr;  // With it, and without a delimiter, the page shows that moment.
+  std::size_t read_bytes_max = std::numeric_limits<std::size_t>::max();  // See ScanRequest.
 };
 
 struct ListPage : ScanPage {

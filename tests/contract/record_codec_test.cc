@@ -81,6 +81,15 @@ TEST(RecordCodec, TheFormIsFixed) {
   EXPECT_EQ(encode(record), expected);
 }
 
+TEST(RecordCodec, TheNumberOfARemovalFollowsTheLead) {
+  const Record record = record_after({expiring(put("k", "hi", 1), 2)});
+  EXPECT_EQ(encode_head(record, 0, 7).substr(0, 10), "\x03\x16\x82\xD0\x95\xFF\xBC\x31\x07\x02");
+  const std::string both = encode_head(record, 5, 7);
+  EXPECT_EQ(both.substr(0, 10), "\x04\x16\x82\xD0\x95\xFF\xBC\x31\x05\x07");
+  EXPECT_EQ(decode_head(both).value().lead_ms, 5U);
+  EXPECT_EQ(decode_head(both).value().removal, 7U);
+}
+
 std::string head_start(const Record& record) { return encode_head(record).substr(0, 5); }
 
 TEST(RecordCodec, TheFormOfHistoriesIsFixed) {
@@ -144,7 +153,7 @@ TEST(RecordCodec, FormsThatWeNeverWriteAreRefused) {
     return bytes;
   };
   EXPECT_FALSE(decode(with_byte(stored, 0, 2)).has_value()) << "a lead without an expiry";
-  EXPECT_FALSE(decode(with_byte(stored, 0, 3)).has_value()) << "format 3";
+  EXPECT_FALSE(decode(with_byte(stored, 0, 5)).has_value()) << "format 5";
   EXPECT_FALSE(decode(with_byte(stored, 1, 0x04)).has_value()) << "no history";
   EXPECT_FALSE(decode(with_byte(stored, 1, 0x94)).has_value()) << "a length that is not there";
   EXPECT_FALSE(decode(with_byte(stored, 1, 0xB4)).has_value()) << "no such length";

@@ -220,8 +220,8 @@ TEST_F(RocksdbOpen, FinishesACreationThatWasCutShort) {
 
 TEST_F(RocksdbOpen, RefusesANewerFormat) {
   make_database();
-  set_format("6");
-  expect_refused(ErrorCode::precondition, "has format 6");
+  set_format("7");
+  expect_refused(ErrorCode::precondition, "has format 7");
 }
 
 TEST_F(RocksdbOpen, ADatabaseOfFormat1GetsAChangeLog) {

@@ -365,11 +365,6 @@ OF_F91DFDF = [
         "resp/test_manual.py::test_the_list_of_commands_is_current", Reason.LIFTED_LIMIT, "that no command was added"
     ),
     LeftOut(
-        "resp/test_multi_on_databases.py::test_a_database_may_be_too_large_for_it",
-        Reason.LIFTED_LIMIT,
-        "the refusal of 24 MiB in one flush",
-    ),
-    LeftOut(
         "resp/test_pubsub.py::test_bad_subscriptions_change_nothing",
         Reason.LIFTED_LIMIT,
         "the refusal of 20,001 channels",
@@ -442,9 +437,40 @@ OF_F91DFDF = [
     ),
 ]
 
+FROM_A593AB0_TO_0028973 = [
+    LeftOut(
+        "resp/test_api_keys.py::test_scan_tells_nothing_of_the_keys_of_others",
+        Reason.LIFTED_LIMIT,
+        "the refusal of a cursor that the server did not give",
+    ),
+    LeftOut(
+        "resp/test_both_protocols.py::test_a_cursor_outlives_its_process",
+        Reason.LIFTED_LIMIT,
+        "the refusal of a cursor that the server did not give",
+    ),
+]
+
+FROM_F91DFDF_TO_0028973 = [
+    LeftOut(
+        "resp/test_both_protocols.py::test_scan_goes_on_while_the_disk_is_full",
+        Reason.LIFTED_LIMIT,
+        "the refusal of a cursor that the server did not give",
+    ),
+    LeftOut(
+        "resp/test_large_values.py::test_flushdb_lets_others_write_between_its_steps",
+        Reason.WRONG_RESULT,
+        "a flush that is not atomic",
+    ),
+    LeftOut(
+        "resp/test_multi_on_databases.py::test_a_database_may_be_too_large_for_it",
+        Reason.LIFTED_LIMIT,
+        "the refusal of a large flush in MULTI",
+    ),
+]
+
 LEFT_OUT = {
     "8fe25fe": OF_8FE25FE,
-    "a593ab0": OF_A593AB0 + OF_A593AB0_AND_F91DFDF,
-    "f91dfdf": OF_F91DFDF + OF_A593AB0_AND_F91DFDF,
-    "0028973": [],
+    "a593ab0": OF_A593AB0 + OF_A593AB0_AND_F91DFDF + FROM_A593AB0_TO_0028973,
+    "f91dfdf": OF_F91DFDF + OF_A593AB0_AND_F91DFDF + FROM_A593AB0_TO_0028973 + FROM_F91DFDF_TO_0028973,
+    "0028973": FROM_A593AB0_TO_0028973 + FROM_F91DFDF_TO_0028973,
 }

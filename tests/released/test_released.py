@@ -72,6 +72,10 @@ WITH_TODAYS_THREAD_TIMES = """
 from support import thread_times
 Server.busy_seconds = lambda server, name: thread_times.busy_seconds(server.pid, name)
 """
+# Their comparison with Redis allows only the refusal of a cursor that the server did not give. SCAN answers it now.
+WITH_ANY_CURSOR = """
+INTENDED.append(Difference("any cursor", lambda it: it.name == "scan" and it.words[1:2] not in ([], ["0"])))
+"""
 
 
 def make_tree(release: str, folder: Path) -> None:
@@ -86,6 +90,8 @@ def make_tree(release: str, folder: Path) -> None:
     shutil.copy(ROOT / "tests/support/thread_times.py", folder / "tests/support")
     with (folder / "tests/support/server.py").open("a") as harness:
         harness.write(WITH_TODAYS_THREAD_TIMES)
+    if (differences := folder / "tests/support/redis_differences.py").exists():
+        differences.write_text(differences.read_text("utf-8") + WITH_ANY_CURSOR, "utf-8")
     for name, old, new in REPLACED.get(release, []):
         before, after = (folder / name).read_text("utf-8").split(old)
         (folder / name).write_text(before + new + after, "utf-8")

@@ -252,7 +252,7 @@ def test_scan_tells_nothing_of_the_keys_of_others(sign_in: SignIn) -> None:
     assert several("SCAN", 0, "MATCH", "tenants/a/*") == [b"0", []]
     # A cursor is a digest of a key's name.
     cursor, _ = everything("SCAN", 0, "MATCH", "tenants/a/*")
-    assert_error(several("SCAN", cursor), "ERR invalid cursor")
+    assert several("SCAN", cursor) == several("SCAN", 0)
 
 
 def test_scripts_need_their_permission(sign_in: SignIn) -> None:

@@ -151,7 +151,6 @@ def test_scan_goes_on_while_the_disk_is_full(start_server: Start, connect_redis:
     assert_error(redis("SET", "a", "1"), "TRYAGAIN", "no room")
     for _ in range(2):
         assert scan_pages(redis) == [names[:1000], names[1000:2000], names[2000:]]
-    assert_error(redis("SCAN", 1), "ERR invalid cursor")
 
 
 def test_a_cursor_outlives_its_process(start_server: Start, connect_redis: Connect) -> None:
@@ -163,7 +162,6 @@ def test_a_cursor_outlives_its_process(start_server: Start, connect_redis: Conne
     server.kill()
     redis = connect_redis(server.restart())
     assert sum(scan_pages(redis, cursor=cursor), first) == names
-    assert_error(redis("SCAN", int(cursor) - 1), "ERR invalid cursor")
 
 
 @pytest.mark.slow

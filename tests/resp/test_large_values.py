@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 from support.api_keys import create
-from support.metrics import fetch_metrics
 from support.resp import RespConnection
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, signed_in
 
@@ -18,15 +17,6 @@ NAMES = [f"large/{number}" for number in range(32)]
 def store_large_values(redis: RespConnection) -> None:
     for name in NAMES:
         assert redis("SET", name, b"x" * MiB) == "OK"
-
-
-def test_flushdb_lets_others_write_between_its_steps(start_server: Start, connect_redis: Connect) -> None:
-    server = start_server(*REDIS_PORT, "--redis-allow-flush")
-    redis = connect_redis(server)
-    store_large_values(redis)
-    before = fetch_metrics(server.address).value("armazem_store_batches_total")
-    assert redis.pipeline([("FLUSHDB",), ("DBSIZE",)]) == ["OK", 0]
-    assert fetch_metrics(server.address).value("armazem_store_batches_total") - before >= len(NAMES) / 4
 
 
 def test_long_members_count_as_work(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:

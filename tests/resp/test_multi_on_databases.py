@@ -110,15 +110,12 @@ def test_an_api_key_reaches_only_its_own_keys(start_server: Start, connect_redis
 
 
 @pytest.mark.slow
-def test_a_database_may_be_too_large_for_it(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:
-    """Only the permission `script` lets a client hold up other writers for longer."""
-    file = tmp_path / "keys"
-    plain, trusted = (create(file, "--allow", f"read,write,delete{more}") for more in ("", ",script"))
-    redis = signed_in(connect_redis(start_server(*REDIS_PORT, "--keys", file, "--value-max", "1MiB")), plain)
+def test_no_database_is_too_large_for_it(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:
+    """It does not hold up other writers, so it does not need the permission `script`."""
+    plain = create(tmp_path / "keys", "--allow", "read,write,delete")
+    redis = signed_in(connect_redis(start_server(*REDIS_PORT, "--keys", tmp_path / "keys")), plain)
     redis.pipeline([("SELECT", 1), *(("SET", number, b"x" * MiB) for number in range(70))])
-    assert_error(transaction(redis, ("FLUSHDB",)), "EXECABORT", "permission 'script'")
-    assert redis("DBSIZE") == 70
-    assert transaction(signed_in(redis, trusted), ("FLUSHDB",), ("DBSIZE",)) == ["OK", 0]
+    assert transaction(redis, ("FLUSHDB",), ("DBSIZE",)) == ["OK", 0]
 
 
 def test_scripts_can_be_loaded_and_channels_counted(redis: RespConnection, key: str) -> None:

@@ -199,8 +199,12 @@ INTENDED = [
     Difference("a walk gives no member twice", repeats_members),
     Difference("the same score can have another text", lambda it: has_same_scores(it, as_number_unless_whole)),
     Difference(
-        "a cursor is a number that the server gave",
-        lambda it: it.we_say("^ERR invalid cursor") and it.words[1 if it.name == "scan" else 2] != "0",
+        "a cursor is a number without a sign",
+        lambda it: it.we_say("^ERR invalid cursor") and not str(it.words[1 if it.name == "scan" else 2]).isdigit(),
+    ),
+    Difference(
+        "SCAN begins again at a cursor that the server did not give",
+        lambda it: it.name == "scan" and isinstance(it.ours, list) and it.words[1] != "0",
     ),
     Difference(
         "a cursor of SSCAN, HSCAN or ZSCAN stands for other members",

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "core/apply.h"
+#include "core/key_range.h"
 #include "core/limits.h"
 #include "core/metrics.h"
 #include "core/record.h"
@@ -37,12 +38,6 @@ namespace armazem {
   return fail(ErrorCode::deadline_exceeded, std::string(what) + " did not begin before its deadline");
 }
 
-// The keys of a page are in [first, end). Clients' keys are UTF-8, so they are less than the byte 0xFF.
-struct KeyRange {
-  std::string first;
-  std::string end;
-};
-
 [[nodiscard]] inline KeyRange key_range(const ScanRequest& request) {
   KeyRange range{request.prefix, request.prefix};
   // The least string that is greater than all with this prefix.
@@ -63,6 +58,7 @@ struct KeyRange {
   if (!query.after.empty()) request.after = query.after;
   request.keys_only = true;
   request.now_ms = query.now_ms;
+  request.read_bytes_max = limits::scan_bytes_max;
   return request;
 }
 

@@ -21,11 +21,13 @@ armazem_layer(rocksdb
     log_reader.cc
     new_directory.cc
     noted_time.cc
+    range_removals.cc
     reclaimer.cc
     record_codec.cc
     record_reads.cc
     record_sweep.cc
     record_writer.cc
+    removed_records.cc
     reserve_rules.cc
     reserve_writes.cc
     restore.cc
@@ -39,6 +41,11 @@ armazem_layer(rocksdb
 armazem_test(reserve_rules_test
   LABEL unit
   SOURCES reserve_rules_test.cc
+  USES armazem_rocksdb)
+
+armazem_test(range_removals_test
+  LABEL unit
+  SOURCES range_removals_test.cc
   USES armazem_rocksdb)
 
 armazem_test(block_cache_test

@@ -38,7 +38,8 @@ enum FamilyIndex : std::size_t { default_at, records_at, purge_at, changes_at, t
 //   3   expiries in the change log, lanes in the purge index, internal keys; what format 2 has is read as it is
 //   4   records whose entry in the purge index lies before their expiry; a history may have a fifth effect
 //   5   the family `tombstones`, and heads with sizes; tombstones in `records` stay there until their purge
-inline constexpr std::uint64_t database_format = 5;
+//   6   removed ranges, and records with the number of a removal (range_removals.h)
+inline constexpr std::uint64_t database_format = 6;
 
 // The key in `meta` of the trusted time that was noted last (core/clock_guard.h).
 inline constexpr const char* clock_key = "clock";
@@ -91,6 +92,9 @@ struct Engine {
   const std::shared_ptr<BlockCache> blocks;
   mutable TombstoneFilter tombstone_filter;
   mutable HeldSnapshots snapshots;
+  // From this sequence number on, no removed range hides a record, so reads need not look for one. The writer sets it.
+  static constexpr rocksdb::SequenceNumber not_yet = ~rocksdb::SequenceNumber{0};
+  mutable std::atomic<rocksdb::SequenceNumber> hides_nothing_from{not_yet};
   rocksdb::DBOptions settings;
   std::vector<rocksdb::ColumnFamilyDescriptor> wanted;  // to be opened
   rocksdb::DB* db = nullptr;

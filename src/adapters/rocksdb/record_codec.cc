@@ -25,7 +25,9 @@ constexpr std::array<std::string_view, 12> content_types = {"application/json",
 constexpr char spelled_out = 0;
 
 constexpr std::uint8_t record_format = 1;
-constexpr std::uint8_t format_with_lead = 2;
+// These bits are added to the format.
+constexpr unsigned with_lead = 1;
+constexpr unsigned with_removal = 2;
 constexpr int history_shift = 4;
 static_assert(limits::history_entries_min == 8, "stored: what the flags count without a varint");
 constexpr std::uint8_t long_history = 9;
@@ -53,13 +55,13 @@ bool read_history(ByteReader& in, unsigned code, Record& record) {
 
 }  // namespace
 
-std::string encode_head(const Record& record, std::uint64_t lead_ms) {
+std::string encode_head(const Record& record, std::uint64_t lead_ms, std::uint64_t removal) {
   std::string out;
-  append_head(out, record, lead_ms);
+  append_head(out, record, lead_ms, removal);
   return out;
 }
 
-void append_head(std::string& out, const Record& record, std::uint64_t lead_ms) {
+void append_head(std::string& out, const Record& record, std::uint64_t lead_ms, std::uint64_t removal) {
   ARMAZEM_ASSERT(record.check() && lead_ms <= record.expires_at_ms.value_or(0));
   const std::size_t length = record.history.entries().size();
   const bool complete = !record.history.has_dropped() && length >= limits::history_entries_min;
@@ -68,10 +70,11 @@ void append_head(std::string& out, const Record& record, std::uint64_t lead_ms) 
                                                                 : long_history;
   const unsigned flags = flags_of(record.value.form, record.expires_at_ms.has_value()) |
                          (record.tombstone ? removed_flag : 0) | code << history_shift;
-  out.push_back(static_cast<char>(lead_ms == 0 ? record_format : format_with_lead));
+  out.push_back(static_cast<char>(record_format + (lead_ms != 0 ? with_lead : 0) + (removal != 0 ? with_removal : 0)));
   out.push_back(static_cast<char>(flags));
   if (record.expires_at_ms) put_varint(out, *record.expires_at_ms);
   if (lead_ms != 0) put_varint(out, lead_ms);
+  if (removal != 0) put_varint(out, removal);
   if (!record.tombstone) put_content_type(out, record.value.content_type);
   if (code >= long_history) put_varint(out, length);
   out.append(record.history.bytes());
@@ -79,8 +82,8 @@ void append_head(std::string& out, const Record& record, std::uint64_t lead_ms) 
 
 Result<StoredRecord> decode_head(std::string_view stored) {
   ByteReader in(stored);
-  const std::uint8_t format = in.byte();
-  if (format != record_format && format != format_with_lead) return damaged_record("unknown format");
+  const unsigned parts = unsigned{in.byte()} - record_format;
+  if (parts > with_lead + with_removal) return damaged_record("unknown format");
   const std::uint8_t flags = in.byte();
   const ValueForm form = stored_form_in(flags);
   if (!in.ok()) return damaged_record("wrong flags");
@@ -91,9 +94,13 @@ Result<StoredRecord> decode_head(std::string_view stored) {
   record.value.form = form;
   if ((flags & expiry_flag) != 0) record.expires_at_ms = in.varint();
   if (!in.ok()) return damaged_record("wrong expiry");
-  if (format == format_with_lead) {
+  if ((parts & with_lead) != 0) {
     result.lead_ms = in.varint();
     if (result.lead_ms == 0 || result.lead_ms > record.expires_at_ms.value_or(0)) return damaged_record("wrong lead");
+  }
+  if ((parts & with_removal) != 0) {
+    result.removal = in.varint();
+    if (result.removal == 0) return damaged_record("wrong number of a removal");
   }
   if (!record.tombstone && !read_content_type(in, record.value.content_type)) {
     return damaged_record("wrong content type");

@@ -3,13 +3,14 @@
 // `records`: key → record:
 //
 //   byte   what
-//   0      format, 0x01; 0x02 if it has a lead
+//   0      format, 0x01; 0x02 if it has a lead; 0x03 and 0x04 are the same with the number of a removal
 //   1      flags: bit 0 tombstone | bit 1 has expiry | bits 2..3 value form | bits 4..7 length of the history:
 //            1 to 8   that many entries; with 8, older ones were dropped
 //            9        the length follows as a varint, 9 to 512; older ones were dropped
 //            10       the length follows as a varint, 8 to 512; none was ever dropped
 //   -      expiry in Unix milliseconds, varint; only with bit 1
-//   -      lead: by how many milliseconds its entry in `purge` lies before the expiry, varint, not 0; only with 0x02
+//   -      lead: by how many milliseconds its entry in `purge` lies before the expiry, varint, not 0; 0x02 and 0x04
+//   -      the number of the last removal before its write (range_removals.h), varint, not 0; 0x03 and 0x04
 //   -      content type: a code (see record_codec.cc), or 0, varint length and text; not in a tombstone
 //   -      length of the history, varint; only where the flags say so
 //   -      history, oldest first, 17 bytes each: 16 of version, 1 of effect; the last is the record's own version
@@ -40,13 +41,14 @@
 namespace armazem::rocks {
 
 // The stored form without the value; `record.value.bytes` belongs right after it.
-[[nodiscard]] std::string encode_head(const Record& record, std::uint64_t lead_ms = 0);
-void append_head(std::string& out, const Record& record, std::uint64_t lead_ms);
+[[nodiscard]] std::string encode_head(const Record& record, std::uint64_t lead_ms = 0, std::uint64_t removal = 0);
+void append_head(std::string& out, const Record& record, std::uint64_t lead_ms, std::uint64_t removal = 0);
 
 struct StoredRecord {
   Record record;  // all but value.bytes, which stays empty unless the form is `paged`
   std::string_view value;  // points into the bytes that were decoded
   std::uint64_t lead_ms = 0;
+  std::uint64_t removal = 0;  // It was written after the removal with this number.
 };
 
 // Leaves the value where it is: apply and the filter of a scan do not need it.

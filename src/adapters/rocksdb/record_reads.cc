@@ -1,5 +1,9 @@
 #include "adapters/rocksdb/record_reads.h"
 
+#include <rocksdb/iostats_context.h>
+#include <rocksdb/snapshot.h>
+
+#include <algorithm>
 #include <memory>
 
 #include "adapters/common/store_rules.h"
@@ -13,22 +17,41 @@ constexpr std::size_t scanned_max = 10'000;
 // An event loop loads and checks this many pages in about a millisecond.
 constexpr std::size_t loads_on_loop_max = 384;
 
-Result<Lookup> take_record(std::string_view stored, bool with_value, std::optional<Record>& into) {
-  auto head = decode_head(stored);
-  if (!head) return fail(std::move(head.error()));
-  into = std::move(head->record);
-  if (with_value) into->value.bytes = head->value;
-  return Lookup::done;
+// Counts the work of a scan. The bytes of its values miss the blocks of neighbours and of deleted records. The bytes that
+// its thread reads from files miss what is compressed. So the larger of the two counts.
+class ReadMeter {
+ public:
+  // Returns the total.
+  std::size_t add(std::size_t value_bytes) noexcept {
+    value_bytes_ += value_bytes;
+    return std::max<std::size_t>(value_bytes_, files_.bytes_read - file_bytes_before_);
+  }
+
+ private:
+  const rocksdb::IOStatsContext& files_ = *rocksdb::get_iostats_context();
+  const std::uint64_t file_bytes_before_ = files_.bytes_read;
+  std::size_t value_bytes_ = 0;
+};
+
+bool may_hide_records(const Engine& engine, const rocksdb::Snapshot* snapshot) {
+  const rocksdb::SequenceNumber from = engine.hides_nothing_from;
+  return from == Engine::not_yet || (snapshot != nullptr && snapshot->GetSequenceNumber() < from);
 }
 
-}  // namespace
-
-Result<Lookup> find_record(const Engine& engine, std::string_view key, rocksdb::ReadTier tier,
-                           std::optional<Record>& into, bool with_value, const rocksdb::Snapshot* snapshot) {
+// Calls `take` with the StoredRecord, if there is one.
+template <class Take>
+Result<Lookup> find_stored(const Engine& engine, std::string_view key, rocksdb::ReadTier tier,
+                           const rocksdb::Snapshot* snapshot, const Take& take) {
+  const auto take_record = [&take](std::string_view stored) -> Result<Lookup> {
+    Result<StoredRecord> head = decode_head(stored);
+    if (!head) return fail(std::move(head.error()));
+    take(*head);
+    return Lookup::done;
+  };
   std::optional<HotRecords::Ticket> ticket;
   if (snapshot == nullptr) {
     Result<Lookup> taken = Lookup::done;
-    ticket = engine.hot->find(key, [&](std::string_view stored) { taken = take_record(stored, with_value, into); });
+    ticket = engine.hot->find(key, [&](std::string_view stored) { taken = take_record(stored); });
     if (!ticket) return taken;
   }
   stop_counting();
@@ -50,12 +73,51 @@ Result<Lookup> find_record(const Engine& engine, std::string_view key, rocksdb::
   if (status.IsNotFound()) return Lookup::done;
   if (!status.ok()) return fail(to_error(status, "reading a record"));
   if (ticket) engine.hot->offer(key, stored.ToStringView(), *ticket);
-  return take_record(stored.ToStringView(), with_value, into);
+  return take_record(stored.ToStringView());
+}
+
+}  // namespace
+
+Result<Lookup> find_removals(const Engine& engine, rocksdb::ReadTier tier, const rocksdb::Snapshot* snapshot,
+                             RangeRemovals& into) {
+  Result<RangeRemovals> found;
+  const auto take = [&found](const StoredRecord& stored) { found = RangeRemovals::decode(stored.value); };
+  Result<Lookup> lookup = find_stored(engine, range_removals_key, tier, snapshot, take);
+  if (!found) return fail(std::move(found.error()));
+  into = std::move(*found);
+  return lookup;
+}
+
+// The ranges and the record must be of one moment. A removal that begins during the call may be taken to follow it.
+Result<Lookup> find_record(const Engine& engine, std::string_view key, rocksdb::ReadTier tier,
+                           std::optional<Record>& into, bool with_value, const rocksdb::Snapshot* snapshot) {
+  RangeRemovals removals;
+  std::optional<rocksdb::ManagedSnapshot> moment;
+  if (may_hide_records(engine, snapshot) && !Key::is_internal(key)) {
+    if (snapshot == nullptr) snapshot = moment.emplace(engine.db).snapshot();
+    Result<Lookup> lookup = find_removals(engine, tier, snapshot, removals);
+    if (!lookup || *lookup != Lookup::done) return lookup;
+  }
+  return find_stored(engine, key, tier, snapshot, [&](StoredRecord& stored) {
+    if (!removals.empty() && removals.hides(key, stored)) {
+      into = removals.tombstone_for(key, stored);
+      return;
+    }
+    into = std::move(stored.record);
+    if (with_value) into->value.bytes = stored.value;
+  });
 }
 
 Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request, std::uint64_t batch_ms, bool& in_doubt,
                            const rocksdb::Snapshot* snapshot) {
   if (auto checked = check_page(request.limit, limits::scan_entries_max); !checked) return fail(checked.error());
+  std::optional<rocksdb::ManagedSnapshot> moment;
+  if (snapshot == nullptr) snapshot = moment.emplace(engine.db).snapshot();
+  RangeRemovals removals;
+  if (may_hide_records(engine, snapshot)) {
+    const Result<Lookup> lookup = find_removals(engine, rocksdb::kReadAllTier, snapshot, removals);
+    if (!lookup) return fail(lookup.error());
+  }
   const KeyRange range = key_range(request);
   const rocksdb::Slice end = range.end;
   rocksdb::ReadOptions read;
@@ -66,13 +128,17 @@ Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request, std
   ScanPage page;
   std::size_t bytes = 0;
   std::size_t scanned = 0;
+  ReadMeter meter;
   const std::unique_ptr<rocksdb::Iterator> at(engine.db->NewIterator(read, engine.records()));
   for (at->Seek(range.first); at->Valid(); at->Next(), ++scanned) {
+    page.read_bytes = meter.add(at->value().size());
     // Checked before an entry and not after it, so that the last page knows that it is the last.
+    if (scanned > 0 && page.read_bytes >= request.read_bytes_max) return page;
     if (page.entries.size() == request.limit || bytes >= request.bytes_max || scanned == scanned_max) return page;
     page.next_after = at->key().ToString();
     auto stored = decode_head(at->value().ToStringView());
     if (!stored) return fail(std::move(stored.error()));
+    if (removals.hides(*page.next_after, *stored)) continue;
     in_doubt = in_doubt || ReadTime{request.now_ms, batch_ms}.may_be_renewed(stored->record);
     if (!stored->record.live_at(request.now_ms)) continue;
     auto key = Key::parse(*page.next_after);
@@ -83,6 +149,7 @@ Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request, std
   }
   if (!at->status().ok()) return fail(to_error(at->status(), "scanning records"));
   page.next_after.reset();
+  page.read_bytes = meter.add(0);
   return page;
 }
 

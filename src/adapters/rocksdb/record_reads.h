@@ -11,6 +11,7 @@
 
 #include "adapters/rocksdb/batch_clock.h"
 #include "adapters/rocksdb/engine.h"
+#include "adapters/rocksdb/range_removals.h"
 #include "ports/store.h"
 
 namespace armazem::rocks {
@@ -18,10 +19,14 @@ namespace armazem::rocks {
 // How a lookup ended that did not fail.
 enum class Lookup : std::uint8_t { done, needs_disk };
 
-// `needs_disk`: not all of it is in memory, and the tier does not allow the disk.
+// `needs_disk`: not all of it is in memory, and the tier does not allow the disk. A record that a removed range hides
+// is found as its tombstone.
 [[nodiscard]] Result<Lookup> find_record(const Engine& engine, std::string_view key, rocksdb::ReadTier tier,
                                          std::optional<Record>& into, bool with_value = true,
                                          const rocksdb::Snapshot* snapshot = nullptr);
+
+[[nodiscard]] Result<Lookup> find_removals(const Engine& engine, rocksdb::ReadTier tier,
+                                           const rocksdb::Snapshot* snapshot, RangeRemovals& into);
 
 // Sets `in_doubt` if it leaves out a record that the batch of the time `batch_ms` may renew.
 [[nodiscard]] Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request, std::uint64_t batch_ms,

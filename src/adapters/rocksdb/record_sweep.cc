@@ -54,11 +54,12 @@ Task<Result<ExpireReport>> RecordWriter::expire(ExpireRequest request, Deadline 
     left -= request.limit;
     const Result<ExpireReport> slice = sweep_slice(request);
     if (!slice) co_return slice;
+    const bool has_more_to_bury = bury_some();
     total = {slice->clock_ms,
              slice->trusted_ms,
              total.announced + slice->announced,
              total.removed + slice->removed,
-             slice->more,
+             slice->more || has_more_to_bury,
              std::max(total.lag_ms, slice->lag_ms)};
     if (!total.more || left == 0 || deadline.expired(time_.now())) co_return total;
     co_await yield_now();
@@ -137,6 +138,10 @@ Result<void> RecordWriter::sweep_entry(std::string_view entry, Sweeping& sweepin
   }
   sweeping.bytes_read += stored.size();
   auto head = decode_head(stored);
+  if (head && removals_.hides(key, *head)) {  // It was deleted, so it does not expire.
+    batch_.Delete(engine().purge_entries(), entry);
+    return {};
+  }
   const bool had_value = head && !head->record.tombstone;
   // A damaged record stays as it is, and must not hold up those behind it.
   const Swept swept = status.ok() && head ? sweep(key, head->record, place, sweeping.time) : Swept();

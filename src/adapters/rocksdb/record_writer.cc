@@ -33,12 +33,19 @@ RecordWriter::RecordWriter(Database& database, BatchClock& batch_clock, const Ti
       pages_(options.writer_page_bytes()),
       reserve_(options.reserve_bytes) {}
 
+RecordWriter::Before::Before(std::string_view key, const StoredRecord& stored) noexcept
+    : place(indexed_place_of(key, stored.record)), lead_ms(stored.lead_ms), value_bytes(stored.value.size()) {}
+
 // ---- batches
 
 // It loads an opened key as it loads a declared one, so that the writer knows how the key was stored.
 class RecordWriter::Source final : public EngineSource {
  public:
-  explicit Source(RecordWriter& writer) noexcept : EngineSource(writer.engine(), {}), writer_(writer) {}
+  Source(RecordWriter& writer, const Batch& batch) noexcept
+      : EngineSource(writer.engine(), {}), writer_(writer), batch_(batch) {}
+
+  // A cache must learn of each key that is deleted.
+  [[nodiscard]] bool removes_ranges() const noexcept override { return !batch_.returns_records; }
 
   void load_record(Slot& slot) override {
     slot.unread_up_to.reset();
@@ -56,6 +63,7 @@ class RecordWriter::Source final : public EngineSource {
 
  private:
   RecordWriter& writer_;
+  const Batch& batch_;
 };
 
 Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Deadline deadline) {
@@ -86,14 +94,19 @@ Result<bool> RecordWriter::write_step(const StepRequest& request, BatchResult& r
   if (auto loaded = load(step, request.batch.bytes_max); !loaded) return fail(std::move(loaded.error()));
 
   result.load_time += time_.now() - begun;
-  const BatchClock::InProgress in_progress = batch_clock_.begin();
+  BatchClock::InProgress in_progress = batch_clock_.begin();
   const std::uint64_t now_ms = batch_clock_.batch_ms();
-  Source source(*this);
+  Source source(*this, request.batch);
   if (!step.decide(request.guard.at(now_ms), source, *this, result)) {
     return fail(source.failure().value_or(Error{ErrorCode::internal, "a full read was incomplete"}));
   }
+  const std::span<const RemovedRange> removed = step.workspace().removed_ranges();
+  if (!removed.empty()) {
+    removals_.add(removed);
+    stage_removals();
+  }
   step.workspace().for_each_slot([this, now_ms](const Slot& slot) {
-    if (slot.changed) stage_slot(slot, before_[slot.index], now_ms);
+    if (slot.changed) stage_write(slot.key->text(), *slot.record, slot.bytes(), before_[slot.index], now_ms);
   });
   stage_pages(step.workspace(), now_ms);
   if (!claim_room(step.workspace(), request.deadline)) return false;
@@ -101,6 +114,8 @@ Result<bool> RecordWriter::write_step(const StepRequest& request, BatchResult& r
   if (auto committed = commit(); !committed) return fail(std::move(committed.error()));
   step.workspace().for_each_page([this](PageSlot& page) { pages_.give_back(page); });
   step.return_records(result);
+  in_progress.reset();
+  if (!removed.empty()) bury_some();  // So watches know all deletes of a small range before the answer.
   return true;
 }
 
@@ -121,7 +136,8 @@ void RecordWriter::skip_unwanted_records(WriteStep& step) {
   const std::uint64_t now_ms = time_.wall_ms();
   std::uint64_t skipped = 0;
   for (Slot& slot : step.slots()) {
-    if (!slot.wants_record) slot.unread_up_to = stored_keys_.allow_blind_write(slot.key->text(), now_ms);
+    if (slot.wants_record || removals_.number_for(slot.key->text()) != 0) continue;
+    slot.unread_up_to = stored_keys_.allow_blind_write(slot.key->text(), now_ms);
     if (!slot.unread_up_to) continue;
     slot.state = Slot::State::loaded;
     ++skipped;
@@ -179,7 +195,11 @@ void RecordWriter::take(WriteStep::Load load, std::string_view stored, std::size
   auto head = decode_head(stored);
   slot.state = head ? Slot::State::loaded : Slot::State::damaged;
   if (!head) return;
-  before_[slot.index] = {indexed_place_of(slot.key->text(), head->record), head->lead_ms, head->value.size()};
+  if (std::optional<Record> tombstone = removals_.tombstone_for(slot.key->text(), *head)) {
+    if (!slot.record) bury(slot.key->text(), *head, *tombstone);  // A slot may be loaded again for its value.
+    head = StoredRecord{std::move(*tombstone), {}};
+  }
+  before_[slot.index] = Before(slot.key->text(), *head);
   if (uses_reserve_) before_[slot.index].outline = outline_of(head->record, head->value);
   slot.record = std::move(head->record);
   if (!slot.wants_value) slot.unwanted_bytes = head->value.size();
@@ -209,7 +229,7 @@ Result<void> RecordWriter::begin() {
   chunk_.clear();
   events_.clear();
   if (std::exchange(has_lost_events_, false)) feed_.report_gap(FeedGap::loss);
-  return {};
+  return load_removals();
 }
 
 void RecordWriter::add_change(std::string_view key, const Record& record, std::string_view bytes) {
@@ -227,18 +247,17 @@ void RecordWriter::add_expiry(std::string_view key, const Version& version, std:
 void RecordWriter::add_message(const ChannelMessage& message) { events_.add(event_of_message(message)); }
 
 // A session that is renewed a thousand times changes the index once, because the sweep moves an early entry.
-void RecordWriter::stage_slot(const Slot& slot, const Before& before, std::uint64_t now_ms) {
-  const std::string& key = slot.key->text();
-  const Record& record = *slot.record;
-  garbage_bytes_ += before.value_bytes - std::min(before.value_bytes, slot.bytes().size());
+void RecordWriter::stage_write(std::string_view key, const Record& record, std::string_view bytes, const Before& before,
+                               std::uint64_t now_ms) {
+  garbage_bytes_ += before.value_bytes - std::min(before.value_bytes, bytes.size());
   const std::optional<std::uint64_t> place = indexed_place_of(key, record);
   // An entry that is due may have been moved to the old expiry, or to another lane.
   const std::uint64_t entry = before.place.value_or(0) - before.lead_ms;
   const bool entry_waits = lane_of(entry) == Lane::expiry && entry > place_in(Lane::expiry, now_ms);
   if (entry_waits && place && lane_of(*place) == Lane::expiry && *place >= entry) {
-    return stage_record(key, record, slot.bytes(), *place - entry);
+    return stage_record(key, record, bytes, *place - entry);
   }
-  stage_record(key, record, slot.bytes());
+  stage_record(key, record, bytes);
   if (place == before.place && before.lead_ms == 0) return;
   if (before.place) batch_.Delete(engine().purge_entries(), numbered_key(entry_waits ? entry : *before.place, key));
   if (!place) return;
@@ -275,7 +294,7 @@ void RecordWriter::stage_record(std::string_view key, const Record& record, std:
                                 std::uint64_t lead_ms) {
   stored_keys_.note(key, record);
   head_.clear();
-  append_head(head_, record, lead_ms);
+  append_head(head_, record, lead_ms, record.tombstone ? 0 : removals_.number_for(key));
   if (!record.tombstone || Key::is_internal(key)) return stage_parts(records_at, key, head_, bytes);
   stage_deletion(key);
   stage_parts(tombstones_at, key, head_, {});

@@ -33,12 +33,18 @@ class RecordWriter final : private ChangeSink {
   Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline);
   Task<Result<PurgeReport>> purge(PurgeRequest request, Deadline deadline);
 
+  // Call it when the database is open. Until then, each read has to look for removed ranges.
+  [[nodiscard]] Result<void> load_removals();
+
   // Any thread may use it.
   [[nodiscard]] Feed& feed() noexcept { return feed_; }
 
  private:
   // A slot as it was stored.
   struct Before {
+    Before() = default;
+    Before(std::string_view key, const StoredRecord& stored) noexcept;
+
     std::optional<std::uint64_t> place;
     std::uint64_t lead_ms = 0;
     std::size_t value_bytes = 0;
@@ -59,6 +65,13 @@ class RecordWriter final : private ChangeSink {
     ExpireReport report;
     std::uint64_t freed_bytes = 0;  // of live keys, values and pages
   };
+  struct Burying {
+    std::vector<KeyRange> ranges;
+    std::size_t records = 0;
+    std::size_t read_bytes = 0;
+    std::uint64_t freed_bytes = 0;
+    rocksdb::Status status;
+  };
 
   [[nodiscard]] const Engine& engine() const noexcept { return *database_.engine(); }
   [[nodiscard]] Result<void> begin();
@@ -76,6 +89,15 @@ class RecordWriter final : private ChangeSink {
   [[nodiscard]] static std::optional<ValueOutline> outline_of(const Record& record, std::string_view bytes);
   [[nodiscard]] Footprint footprint_of(Workspace& workspace);
 
+  // These are in removed_records.cc.
+  void stage_removals();
+  void bury(std::string_view key, const StoredRecord& hidden, const Record& tombstone);
+  // Returns true if it should be called again at once.
+  bool bury_some();
+  [[nodiscard]] Result<void> bury_slice();
+  // Returns the key at which to go on, or nullopt at the end of the range.
+  [[nodiscard]] std::optional<std::string> bury_range(const KeyRange& range, Burying& burying);
+
   // These are in record_sweep.cc.
   [[nodiscard]] Result<ExpireReport> sweep_slice(const ExpireRequest& request);
   [[nodiscard]] Result<void> sweep_lane(Lane lane, const std::string& start, Sweeping& sweeping);
@@ -88,7 +110,8 @@ class RecordWriter final : private ChangeSink {
   void add_change(std::string_view key, const Record& record, std::string_view bytes) override;
   void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) override;
   void add_message(const ChannelMessage& message) override;
-  void stage_slot(const Slot& slot, const Before& before, std::uint64_t now_ms);
+  void stage_write(std::string_view key, const Record& record, std::string_view bytes, const Before& before,
+                   std::uint64_t now_ms);
   void stage_pages(Workspace& workspace, std::uint64_t now_ms);
   void stage_parts(FamilyIndex family, std::string_view key, std::string_view head, std::string_view bytes);
   void stage_record(std::string_view key, const Record& record, std::string_view bytes, std::uint64_t lead_ms = 0);
@@ -120,6 +143,8 @@ class RecordWriter final : private ChangeSink {
   std::array<std::string, 3> sweep_from_;
   std::size_t entries_added_ = 0;  // The batch that is being staged adds this number to the index.
   SweepDebt sweep_debt_;
+  RangeRemovals removals_;  // It includes what the batch that is being staged does.
+  MonotonicTime buries_again_at_ = MonotonicTime::min();
   std::optional<std::uint64_t> noted_ms_;
   ChangeChunk chunk_;  // of the batch that is being staged
   // Position of the newest change in the database. nullopt: must be looked up, because a write has failed and may still
@@ -132,6 +157,8 @@ class RecordWriter final : private ChangeSink {
 
   OutcomeMetrics outcomes_;
   Counter batches_{"armazem_store_batches_total", "Batches written, one sync each."};
+  Gauge removed_ranges_{"armazem_store_flushed_ranges",
+                        "Flushed ranges of keys whose records are still being deleted."};
   Counter reads_skipped_{"armazem_store_blind_writes_total", "Records that were replaced without being read."};
   Counter absent_keys_{"armazem_store_absent_keys_total", "Keys that a write knew to be absent without reading them."};
   static constexpr std::array<double, 12> sync_bounds_seconds = {0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005,

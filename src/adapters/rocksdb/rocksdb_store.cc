@@ -112,7 +112,11 @@ class EmbeddedStore final : public RocksdbStore {
  public:
   EmbeddedStore(const RocksdbOptions& options, const TimeSource& time) : time_(time), options_(options) {}
 
-  [[nodiscard]] Result<void> open() { return database_.open(); }
+  [[nodiscard]] Result<void> open() {
+    if (Result<void> opened = database_.open(); !opened) return opened;
+    std::ignore = writer_.load_removals();  // After a failure, each read and each write reports it.
+    return {};
+  }
   [[nodiscard]] Executor& write_executor() noexcept override { return strand_; }
   [[nodiscard]] Feed& feed() noexcept override { return writer_.feed(); }
   [[nodiscard]] ArchiveSource& archive_source() noexcept override { return archive_source_; }

@@ -8,7 +8,10 @@ namespace {
 
 // A database is small up to here. A page has 1,000 keys, and the embedded store reads their values, too.
 constexpr std::size_t small_database_pages_max = 10;
-constexpr std::uint64_t small_database_bytes_max = std::uint64_t{32} << 20;
+constexpr std::uint64_t small_database_bytes_max = std::uint64_t{3} << 20;
+constexpr std::size_t census_page_bytes_max = std::size_t{1} << 20;
+// After this much, a refresh leaves all further databases to the background.
+constexpr std::uint64_t refresh_bytes_max = std::uint64_t{6} << 20;
 // After this time, a refresh reads only one page of each further database.
 constexpr std::chrono::milliseconds refresh_time_max{500};
 // A page ends after this time, also if it has met only deleted keys. So does a turn of the background.
@@ -27,13 +30,14 @@ ListRequest census_request(std::string prefix) {
   request.entries_max = limits::scan_entries_max;
   request.keys_only = true;
   request.time_max = census_step_time;
+  request.read_bytes_max = census_page_bytes_max;
   return request;
 }
 
 }  // namespace
 
 bool KeyCensus::Walk::is_large() const noexcept {
-  return !count.is_complete || pages > small_database_pages_max || value_bytes > small_database_bytes_max;
+  return !count.is_complete || pages > small_database_pages_max || read_bytes > small_database_bytes_max;
 }
 
 // Returns false if the store has failed.
@@ -48,8 +52,8 @@ Task<bool> KeyCensus::count_page(Walk& walk, Deadline deadline) {
     ++walk.count.keys;
     walk.count.expiring += entry.record.expires_at_ms ? 1U : 0U;
     walk.count.expiry_sum_ms += static_cast<double>(entry.record.expires_at_ms.value_or(0));
-    walk.value_bytes += entry.value_bytes;
   }
+  walk.read_bytes += page->read_bytes;
   walk.position = std::move(page->next_after);
   walk.count.is_complete = !walk.position || !is_in_redis_database(walk.database, *walk.position);
   ++walk.pages;
@@ -68,6 +72,12 @@ bool KeyCensus::publish(const Walk& walk) {
   database.is_large = walk.is_large();
   if (walk.count.is_complete) database.rests_until = time_.now() + pause_after_count * walk.busy;
   return true;
+}
+
+void KeyCensus::leave_to_background(int database) {
+  const MutexLock lock(mutex_);
+  Database& left = databases_[static_cast<std::size_t>(database)];
+  left.is_large = left.is_wanted = true;
 }
 
 void KeyCensus::note_flush(int database) {
@@ -114,29 +124,37 @@ Task<void> KeyCensus::refresh(Deadline deadline) {
 
 Task<void> KeyCensus::count_small_databases(Deadline deadline) {
   const MonotonicTime begun = time_.now();
-  const std::optional<std::array<bool, redis_databases>> is_used = co_await find_used_databases(deadline);
+  std::uint64_t read_bytes = 0;
+  const std::optional<std::array<bool, redis_databases>> is_used = co_await find_used_databases(read_bytes, deadline);
   if (!is_used) co_return;
   for (int database = 0; database < redis_databases; ++database) {
     if (is_large(database)) continue;
     Walk walk{database, {.begun = begun, .is_complete = !(*is_used)[static_cast<std::size_t>(database)]}};
+    if (!walk.count.is_complete && read_bytes >= refresh_bytes_max) {
+      leave_to_background(database);
+      continue;
+    }
     for (bool goes_on = true; goes_on && !walk.count.is_complete;) {
       const bool has_answered = co_await count_page(walk, deadline);
       if (!has_answered) co_return;
-      goes_on = walk.pages < small_database_pages_max && walk.value_bytes <= small_database_bytes_max &&
-                time_.now() < begun + refresh_time_max;
+      goes_on = walk.pages < small_database_pages_max && walk.read_bytes <= small_database_bytes_max &&
+                read_bytes + walk.read_bytes < refresh_bytes_max && time_.now() < begun + refresh_time_max;
     }
+    read_bytes += walk.read_bytes;
     publish(walk);
   }
 }
 
 // The prefixes of the databases other than 0 differ only in a number before their last character.
-Task<std::optional<std::array<bool, redis_databases>>> KeyCensus::find_used_databases(Deadline deadline) {
+Task<std::optional<std::array<bool, redis_databases>>> KeyCensus::find_used_databases(std::uint64_t& read_bytes,
+                                                                                      Deadline deadline) {
   const std::string first = redis_database_prefix(1);
   ListRequest request = census_request(redis_databases_prefix());
   request.delimiter = first.back();
   request.prefixes_only = true;
   const Result<ListPage> page = co_await lister_.page(std::move(request), deadline);
   if (!page) co_return std::nullopt;
+  read_bytes += page->read_bytes;
   std::array<bool, redis_databases> is_used{};
   for (int database = 0; database < redis_databases; ++database) {
     const bool is_listed = std::ranges::count(page->prefixes, redis_database_prefix(database)) > 0;

@@ -57,7 +57,7 @@ class KeyCensus {
     Count count = {};
     std::optional<std::string> position = {};
     std::size_t pages = 0;
-    std::uint64_t value_bytes = 0;
+    std::uint64_t read_bytes = 0;
     MonotonicClock::duration busy = {};
 
     [[nodiscard]] bool is_large() const noexcept;
@@ -72,10 +72,12 @@ class KeyCensus {
 
   Task<bool> count_page(Walk& walk, Deadline deadline);
   // It may name databases that are empty.
-  Task<std::optional<std::array<bool, redis_databases>>> find_used_databases(Deadline deadline);
+  Task<std::optional<std::array<bool, redis_databases>>> find_used_databases(std::uint64_t& read_bytes,
+                                                                             Deadline deadline);
   Task<void> count_small_databases(Deadline deadline);
   Task<void> take_turn();
   bool publish(const Walk& walk);
+  void leave_to_background(int database);
   [[nodiscard]] bool is_large(int database) const;
   [[nodiscard]] bool has_refreshed_since(MonotonicTime time) const;
   void note_refresh(std::optional<MonotonicTime> ended_one_begun, MonotonicTime recent_until);

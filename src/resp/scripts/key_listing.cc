@@ -95,9 +95,21 @@ void reply_listed(Call& call, const ListedNames& listed) {
   for (const std::string& name : listed.names) call.reply.bulk(name);
 }
 
-std::size_t open_cursor(Call& call, std::uint64_t cursor) {
+Key key_of_cursor(const Call& call, std::uint64_t cursor) {
   const std::shared_ptr<const ApiKey>& api_key = call.script->api_key;
-  return call.view.open(cursor_key(api_key ? std::string_view(api_key->id) : "", cursor));
+  return cursor_key(api_key ? std::string_view(api_key->id) : "", cursor);
+}
+
+std::string position_of_cursor(Call& call, std::uint64_t cursor) {
+  if (cursor == 0) return {};
+  return std::string(call.view.get(call.view.open(key_of_cursor(call, cursor))).bytes);
+}
+
+// Returns the first page that has a key.
+ListedNames first_names(Call& call, const NameSearch& search) {
+  ListedNames listed = list_names(call, search, {}, false);
+  while (listed.names.empty() && !listed.position.empty()) listed = list_names(call, search, listed.position, false);
+  return listed;
 }
 
 }  // namespace
@@ -111,18 +123,14 @@ void scan_in_transaction(Call& call) {
   const std::optional<std::uint64_t> given = parse_cursor(call.arguments[1], call.reply);
   const auto options = given ? parse_scan_options(call.arguments.subspan(2), Scanned::keys, call.reply) : std::nullopt;
   if (!given || !options || !may_list(call)) return;
-  std::string after;
-  if (*given != 0) {
-    const Call::Entry known = call.view.get(open_cursor(call, *given));
-    if (!known.live) return call.reply.error("ERR invalid cursor");
-    after = known.bytes;
-  }
+  const std::string after = position_of_cursor(call, *given);
   const ListedNames listed = list_names(call, {call.database, *options}, after, call.script->read_only);
   const std::uint64_t cursor = listed.position.empty() ? 0 : cursor_at(listed.position);
   if (cursor != 0) {
     const auto life_ms = static_cast<std::uint64_t>(std::chrono::milliseconds(cursor_life).count());
-    call.view.put(open_cursor(call, cursor), {listed.position, "application/octet-stream", ValueForm::bytes},
-                  call.view.now_ms() + life_ms, Call::Write::replacement);
+    call.view.put(call.view.open(key_of_cursor(call, cursor)),
+                  {listed.position, "application/octet-stream", ValueForm::bytes}, call.view.now_ms() + life_ms,
+                  Call::Write::replacement);
   }
   call.reply.array(2);
   call.reply.bulk(std::to_string(cursor));
@@ -135,19 +143,16 @@ void dbsize_in_transaction(Call& call) {
 
 void randomkey_in_transaction(Call& call) {
   if (!may_list(call)) return;
-  ListedNames listed = list_names(call, {call.database}, {}, false);
-  while (listed.names.empty() && !listed.position.empty()) {
-    listed = list_names(call, {call.database}, listed.position, false);
-  }
+  const ListedNames listed = first_names(call, {call.database});
   listed.names.empty() ? call.reply.null() : call.reply.bulk(listed.names[call.view.random() % listed.names.size()]);
 }
 
-void flushdb_in_transaction(Call& call) {
-  remove_all(call, call.database);
-  call.reply.ok();
+bool has_removable_key(Call& call, int database) {
+  return !first_names(call, {.database = database, .wanted = needs::removal}).names.empty();
 }
 
-void flushall_in_transaction(Call& call) {
+void remove_key_by_key(Call& call, int first_database, int last_database) {
+  if (first_database == last_database) return remove_all(call, first_database);
   // On SQL each listing costs a pass, so only the databases that have keys are listed.
   std::set<int> used{0};
   for (std::optional<std::string> next = ""; next && call.spend(listed_key_work);) {
@@ -159,8 +164,9 @@ void flushall_in_transaction(Call& call) {
     used.insert(last);
     next = redis_database_prefix(last) + '\xFF';
   }
-  for (const int database : used) remove_all(call, database);
-  call.reply.ok();
+  for (const int database : used) {
+    if (database >= first_database && database <= last_database) remove_all(call, database);
+  }
 }
 
 }  // namespace armazem::resp

@@ -13,8 +13,9 @@ void scan_in_transaction(Call& call);
 void dbsize_in_transaction(Call& call);
 // It draws among the first page that has a key.
 void randomkey_in_transaction(Call& call);
-// The planner has checked that the client may do this.
-void flushdb_in_transaction(Call& call);
-void flushall_in_transaction(Call& call);
+
+// These two serve session_commands/flush.h, and do not answer.
+[[nodiscard]] bool has_removable_key(Call& call, int database);
+void remove_key_by_key(Call& call, int first_database, int last_database);
 
 }  // namespace armazem::resp

@@ -25,7 +25,7 @@ Task<bool> StoreWait::pause_after(ErrorCode failure) {
   if (!is_outage(failure) || deadline_.expired(next + pause_)) co_return false;
   pause_ = std::min(2 * pause_, failed_try_pause);
   co_await sleep_until(next);
-  co_return is_still_wanted(*session_);
+  co_return patience_ == Patience::until_deadline || is_still_wanted(*session_);
 }
 
 std::string store_error(const Session& session, const Error& error) {

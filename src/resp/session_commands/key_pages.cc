@@ -1,0 +1,70 @@
+#include "resp/session_commands/key_pages.h"
+
+#include <optional>
+#include <utility>
+
+#include "algorithms/pattern.h"
+#include "async/turns.h"
+#include "core/redis_names.h"
+#include "resp/permissions.h"
+
+namespace armazem::resp {
+namespace {
+
+constexpr std::size_t matching_work_max = std::size_t{2} << 20;  // A turn then takes a few milliseconds.
+
+// Keys are UTF-8, so none with this prefix is greater.
+std::string end_of_prefix(const std::string& prefix) { return prefix + '\xFF'; }
+
+}  // namespace
+
+KeyPages::KeyPages(Session& session, Options options)
+    : session_(session),
+      options_(std::move(options)),
+      prefixes_(
+          permitted_prefixes(session.identity.api_key(), options_.wanted, options_.database, options_.beginning)) {
+  request_.entries_max = limits::scan_entries_max;
+  request_.keys_only = true;
+  request_.with_expired = options_.wanted == needs::removal;
+  request_.read_bytes_max = options_.read_bytes_max;
+  request_.moment = options_.moment;
+  go_on_after(options_.position);
+}
+
+Task<Result<std::vector<KeyPages::Found>>> KeyPages::next(std::string_view pattern) {
+  if (ended()) co_return std::vector<Found>();
+  Line::Places place(session_.shares.client()->list_pages, 1);
+  co_await place.free();
+  const auto read = [this](Deadline until) { return session_.services.lister.page(request_, until); };
+  Result<ListPage> page = co_await call_store(session_, read, options_.patience);
+  if (!page) co_return fail(std::move(page.error()));
+  go_on_after(std::move(page->next_after).value_or(end_of_prefix(request_.prefix)));
+  std::vector<Found> found;
+  std::size_t work = 0;
+  for (ScanEntry& entry : page->entries) {
+    if (!is_in_redis_database(options_.database, entry.key.text())) break;
+    std::string name = redis_name_of_key(options_.database, entry.key.text());
+    work += name.size() * pattern.size();
+    if (work > matching_work_max) {
+      co_await others_first(&session_.shares.turn());
+      work = 0;
+    }
+    if (missing_right(session_.identity.api_key(), options_.wanted, name) || !matches_pattern(pattern, name)) continue;
+    const Shape shape = shape_of(entry.record.value.content_type);
+    found.push_back({std::move(entry.key), std::move(name), shape, entry.value_bytes});
+  }
+  co_return found;
+}
+
+void KeyPages::go_on_after(std::string position) {
+  std::erase_if(prefixes_, [&](const std::string& prefix) {
+    return end_of_prefix(prefix) <= position || !is_in_redis_database(options_.database, position);
+  });
+  options_.position = position;
+  if (ended()) return;
+  request_.prefix = prefixes_.front();
+  const bool is_within = !position.empty() && position.starts_with(request_.prefix);
+  request_.after = is_within ? std::optional(std::move(position)) : std::nullopt;
+}
+
+}  // namespace armazem::resp

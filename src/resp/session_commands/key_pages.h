@@ -1,0 +1,52 @@
+// The keys of one database that begin alike, and for which the API key has a permission, a page at a time.
+//
+// Thread rule: the connection's loop.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "resp/commands/command.h"
+#include "resp/session/session.h"
+#include "resp/session/store_wait.h"
+#include "service/lister.h"
+
+namespace armazem::resp {
+
+class KeyPages {
+ public:
+  struct Options {
+    int database = 0;
+    Needs wanted = needs::sight;
+    std::string beginning = {};
+    std::string position = {};
+    std::size_t read_bytes_max = limits::scan_bytes_max;  // See ScanRequest.
+    StoreMoment* moment = nullptr;  // It must outlive the pages.
+    Patience patience = Patience::while_client_waits;
+  };
+  KeyPages(Session& session, Options options);
+
+  struct Found {
+    Key key;
+    std::string name;
+    Shape shape = Shape::string;
+    std::size_t value_bytes = 0;
+  };
+  // Returns the keys of the next page that match.
+  Task<Result<std::vector<Found>>> next(std::string_view pattern);
+  [[nodiscard]] bool ended() const noexcept { return prefixes_.empty(); }
+  [[nodiscard]] const std::string& position() const noexcept { return options_.position; }
+  [[nodiscard]] bool is_within_a_prefix() const noexcept { return !ended() && request_.after.has_value(); }
+
+ private:
+  void go_on_after(std::string position);
+
+  Session& session_;
+  Options options_;
+  std::vector<std::string> prefixes_;  // These are left.
+  ListRequest request_;
+};
+
+}  // namespace armazem::resp

@@ -1,0 +1,83 @@
+"""The commands that walk over keys take any cursor, show one moment, and read a bounded amount."""
+
+import os
+import re
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from support.resp_checks import REDIS_PORT, MiB, fill, scan_pages, walk
+from support.wait import until
+
+SCAN_BY_NUMBERS = """
+local cursor, count = tonumber(ARGV[2]), 0
+repeat
+  local page = redis.call('scan', tostring(cursor), 'match', ARGV[1])
+  cursor, count = tonumber(page[1]), count + #page[2]
+until cursor == 0
+return count
+"""
+
+
+@pytest.mark.parametrize("cursor", [6144, 2**64 - 1])
+def test_a_cursor_of_another_server_begins_again(redis, key, cursor):
+    names = [f"{key}/{number:04}".encode() for number in range(1500)]
+    fill(redis, names)
+    assert sum(scan_pages(redis, "MATCH", f"{key}/*", cursor=b"%d" % cursor), []) == names
+
+
+def test_so_does_one_beyond_the_end_of_a_set(redis, key):
+    redis("SADD", key, *range(5000))
+    assert len(walk(redis, "SSCAN", key, 2**64 - 1, "COUNT", 1000)[1]) == 5000
+
+
+@pytest.mark.parametrize("cursor", [0, 6144])
+def test_lua_can_keep_a_cursor_as_a_number(redis, key, cursor):
+    fill(redis, [f"{key}/{number}" for number in range(3000)])
+    assert redis("EVAL", SCAN_BY_NUMBERS, 0, f"{key}/*", cursor) == 3000
+
+
+@pytest.mark.slow
+def test_a_key_that_is_renamed_meanwhile_counts_once(start_server, connect_redis):
+    server = start_server(*REDIS_PORT)
+    redis, mover = connect_redis(server), connect_redis(server)
+    fill(redis, ["a", *(f"m{number}" for number in range(20_000))])
+    with ThreadPoolExecutor() as pool:
+        counting = pool.submit(lambda: {redis("DBSIZE") for _ in range(30)})
+        while not counting.done():
+            assert mover("RENAME", "a", "z") == mover("RENAME", "z", "a") == "OK"
+    assert counting.result() == {20_001}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("databases", [1, 40])
+def test_large_values_are_not_all_read(start_server, connect_redis, databases):
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    for number in range(200):
+        redis.pipeline([("SELECT", number % databases), ("SET", number, os.urandom(400_000))])
+    server.stop()
+    redis = connect_redis(server.restart())
+
+    def read_by_readers():
+        threads = [task for task in Path(f"/proc/{server.pid}/task").iterdir() if is_reader(task)]
+        return sum(int((task / "io").read_text().split()[1]) for task in threads)
+
+    for command in ("RANDOMKEY",), ("SCAN", 0, "COUNT", 10):
+        before = read_by_readers()
+        redis(*command)
+        assert 0 < read_by_readers() - before < 20 * MiB, command
+
+    def counted():
+        return sum(map(int, re.findall(rb":keys=(\d+)", redis("INFO", "keyspace"))))
+
+    assert counted() < 200
+    until(lambda: counted() == 200, 120, "the count of the background", every=0.2)
+
+
+def is_reader(task):
+    try:
+        return (task / "comm").read_text().startswith("armazem-read")
+    except OSError:  # Another thread has ended.
+        return False
