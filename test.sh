@@ -54,6 +54,8 @@ Single stages:
   packages      the Debian package and the tarball in a newly installed Debian 12 and 13
   faults        one random fault after another on a whole cluster; armazem-check judges what clients saw.
                 --minutes N (default 3), --seed S, --report FILE, --only WORD…, --once, --list
+  one_server    job queues and large clients on one server with little memory, under random faults that overlap.
+                --minutes N (default 3), --memory MIB (default 256), --seed S, --seeds S…, --program FILE
   extras        http over TLS, the examples, the JMeter plan, tests that install packages, and the benchmarks compile
 
   fuzz          each libFuzzer target. --minutes N (default 1)
@@ -70,14 +72,14 @@ stage=${1:-quick}
 [ "${1:-}" != --help ] || [ "$stage" = faults ] || { usage; exit 0; }
 stages=(check all ci linters hygiene unit http resp web cli clients scripts compatibility crash archive asan tsan simulation
   cluster applications backlogs weekend weekend_1gib failover workers machines current released deploy docker
-  distributions packages faults extras fuzz ageing soak)
+  distributions packages faults one_server extras fuzz ageing soak)
 case $stage in
   -h|--help) usage; exit 0 ;;
   quick) ;;
   *) [[ " ${stages[*]} " == *" $stage "* ]] || unknown_option ./test.sh "$stage" "${stages[@]}" ;;
 esac
 case $stage in
-  all|check|simulation|fuzz|faults|ageing) ;;
+  all|check|simulation|fuzz|faults|one_server|ageing) ;;
   *) [ $# -eq 0 ] || unknown_option "./test.sh $stage" "$1" ;;
 esac
 trap 'exit 130' INT  # otherwise Ctrl-C would end one stage and start the next
@@ -325,6 +327,11 @@ stage_faults() {
   [ $# -gt 0 ] || set -- --minutes 3 --rate 300 ${ARMAZEM_TEST_SEED:+--seed "$ARMAZEM_TEST_SEED"}
   run "faults on a whole cluster" step env ARMAZEM_BIN="$PWD/build/release/bin/armazem" PYTHONDONTWRITEBYTECODE=1 \
     /usr/bin/python3 tests/faults/campaign.py "$@"
+}
+stage_one_server() {
+  packages faults ruby-sidekiq e2fsprogs; build_release; stop_cluster
+  run "faults on one server${*:+ ($*)}" optional_step /usr/bin/python3 -B tests/faults/one_server.py \
+    --program build/release/bin/armazem "$@"
 }
 stage_extras() {
   # Without Java or Maven the JMeter tests are skipped, with the reason.

@@ -11,13 +11,13 @@ from pathlib import Path
 
 import pytest
 
+from applications.ledger import LIBRARIES, SILENCE_SECONDS, Numbers
 from endpoint import Endpoint
 from support.client import Client
 from support.metrics import fetch_metrics
 from support.resp_checks import REDIS_PORT, MiB, Start
 from support.small_disk import small_disk
 from support.wait import until
-from test_no_job_is_lost import LIBRARIES, SILENCE_SECONDS, Numbers
 
 DISK_BYTES = 240 * MiB  # Of these, 128 MiB are the default reserve.
 JOB_BYTES = int(os.environ.get("ARMAZEM_JOB_BYTES", "30000"))

@@ -6,14 +6,11 @@ are never killed. They note each job's number in a file.
 
 import contextlib
 import os
-import subprocess
-from collections import Counter
 from collections.abc import Callable, Sequence
-from pathlib import Path
 
 import pytest
 
-import toolchains
+from applications.ledger import LIBRARIES, SILENCE_SECONDS, Application
 from endpoint import Endpoint
 from killing import kill_and_restart
 from support.resp import RespConnection
@@ -21,68 +18,6 @@ from support.wait import until
 
 JOBS = int(os.environ.get("ARMAZEM_JOBS", "1200"))
 KILLS = int(os.environ.get("ARMAZEM_CRASH_ROUNDS", "3"))
-SILENCE_SECONDS = 120  # Longer than a failover, or than the lease of a dead API's hand-over records.
-LIBRARIES = {
-    "sidekiq": lambda: toolchains.sidekiq("ledger.rb"),
-    "bullmq": lambda: toolchains.node_jobs("ledger.mjs", least=18),  # CI must run it on the Node.js of Debian 12.
-    "celery": lambda: toolchains.python_jobs("celery_ledger.py"),
-}
-
-
-class Numbers:
-    """A file to which other processes append numbers, one on each line."""
-
-    def __init__(self, path: Path) -> None:
-        path.touch()
-        self.path = path
-        self._offset = 0
-        self._counts: Counter[int] = Counter()
-
-    def counts(self) -> Counter[int]:
-        with self.path.open("rb") as file:
-            file.seek(self._offset)
-            lines, end, _ = file.read().rpartition(b"\n")
-        self._offset += len(lines + end)
-        self._counts.update(map(int, lines.split()))
-        return self._counts
-
-    def __len__(self) -> int:
-        return len(self.counts())
-
-
-class Application:
-    """A producer, which adds a job for each number on its input until that is acknowledged, and a worker."""
-
-    def __init__(self, library: str, endpoint: Endpoint, folder: Path, stack: contextlib.ExitStack) -> None:
-        self.library = library
-        self.added, self.done = (Numbers(folder / f"{library}-{name}") for name in ("added", "done"))
-        self._log = folder / f"{library}.log"
-        environment = {**endpoint.environment, "ADDED_FILE": str(self.added.path), "DONE_FILE": str(self.done.path)}
-        log = stack.enter_context(self._log.open("a"))
-        self._processes = []
-        for role in ("produce", "work"):
-            command = [*LIBRARIES[library](), role]
-            process = subprocess.Popen(command, env=environment, stdin=subprocess.PIPE, stdout=log, stderr=log)
-            stack.enter_context(process)
-            stack.callback(process.kill)
-            self._processes.append(process)
-
-    def order(self, numbers: range) -> None:
-        self._processes[0].stdin.write("".join(f"{number}\n" for number in numbers).encode())
-        self._processes[0].stdin.flush()
-
-    def await_count(self, numbers: Numbers, count: int, seconds: float = SILENCE_SECONDS) -> None:
-        """Fails if the numbers stand still for that long."""
-        while (before := len(numbers)) < count:
-            what = f"{numbers.path.name} grows from {before} to {count}; see {self._log}"
-            until(lambda: self._runs() and len(numbers) > before, seconds, what, every=0.005)
-
-    def _runs(self) -> bool:
-        assert all(process.poll() is None for process in self._processes), self._log.read_text()[-4000:]
-        return True
-
-    def missing(self) -> set[int]:
-        return self.added.counts().keys() - self.done.counts().keys()
 
 
 def work_through(application: Application, faults: Sequence[Callable[[], None]]) -> None:

@@ -24,6 +24,7 @@ job_queues_through_a_kill() {
   ARMAZEM_CRASH_ROUNDS=1 pytests "Sidekiq, BullMQ and Celery through kill -9" release \
     tests/applications/test_no_job_is_lost.py::test_through_kill_9 -n 3
 }
+overlapping_faults() { stage_one_server --seeds 1 2; stage_one_server --memory 1024 --seeds 3; }
 large_calls() { backlog_tests "large calls of job libraries, in short" -k armazem -m "not slow"; }
 
 # This is the part of 'simulation' that needs no second build. Other commits get other seeds.
@@ -64,7 +65,8 @@ plan_of_ci() {
   quick
   packages test cluster
   until_minute "$minutes" image_and_compose package_and_tarball debian_13 killed_primary last_release \
-    rest_of_one_server rest_of_the_cluster job_queues_through_a_kill large_calls short_simulation sanitized_units lint_all
+    overlapping_faults rest_of_one_server rest_of_the_cluster job_queues_through_a_kill large_calls short_simulation \
+    sanitized_units lint_all
 }
 
 fresh_systems() { build_release; stop_cluster; fresh_system_tests "fresh systems" tests/shipped tests/distributions; }
@@ -86,5 +88,5 @@ plan_of_all() {
   resumable build/passed-steps "$1" stage_linters quick rest_of_one_server rest_of_the_cluster earlier_releases \
     stage_docker fresh_systems rest_of_the_archive stage_simulation stage_asan stage_tsan stage_extras stage_deploy \
     stage_applications stage_failover stage_cluster stage_current machines_and_workers stage_faults \
-    backlogs_and_weekends
+    overlapping_faults backlogs_and_weekends
 }

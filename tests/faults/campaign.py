@@ -8,7 +8,6 @@ Run by root it works in a network and mount namespace of its own, so that packet
 """
 import argparse
 import contextlib
-import os
 import random
 import shutil
 import signal
@@ -30,6 +29,7 @@ from faults import clock_kinds, disk_kinds, operator_kinds, order_kinds, postgre
 from faults.element_movers import DEADLOCKS, ENOUGH, ElementMovers  # noqa: E402
 from faults.kinds import KINDS  # noqa: E402
 from faults.ledger_clients import LedgerClients  # noqa: E402
+from faults.namespaces import INSIDE, enter_namespaces  # noqa: E402
 from faults.programs import program  # noqa: E402
 from faults.proxies import Proxies  # noqa: E402
 from faults.recovery import Recovery, patience, redis_ports  # noqa: E402
@@ -43,7 +43,6 @@ CACHE_TTL_SECONDS = 10
 RECOVERY_SECONDS = 90   # writes and reads of all kinds succeed again within this
 WHOLE_SECONDS = 400     # every part says that it is well again; a broker on a busy machine takes minutes to start
 THROUGHPUT_SHARE = 0.1  # of the wanted rate, before each fault
-INSIDE = "--inside"
 
 
 class Campaign:
@@ -327,14 +326,6 @@ def parse_arguments():
     return parser.parse_args()
 
 
-def enter_namespaces(seed):
-    """Does not come back where they can be had."""
-    if os.geteuid() != 0 or subprocess.run(["unshare", "--net", "--mount", "true"], stderr=subprocess.DEVNULL).returncode:
-        return
-    os.execvp("unshare", ["unshare", "--net", "--mount", "--", "sh", "-c", 'ip link set lo up && exec "$@"', "sh",
-                          sys.executable, *sys.argv, "--seed", str(seed), INSIDE])
-
-
 def keep(directory, arguments):
     kept = arguments.keep or Path(tempfile.mkdtemp(prefix="armazem-faults-"))
     kept.mkdir(parents=True, exist_ok=True)
@@ -350,7 +341,7 @@ def main():
         return 0
     if not arguments.inside:
         print(f"seed {arguments.seed}: repeat with --seed {arguments.seed}", flush=True)
-        enter_namespaces(arguments.seed)
+        enter_namespaces("--seed", str(arguments.seed))
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that what was started is stopped
     with scratch_directory() as directory:
         campaign = Campaign(arguments, directory)

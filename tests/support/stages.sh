@@ -44,6 +44,7 @@ count() {
       s=$(sed -nE 's/.*[^0-9]([0-9]+) skipped.*/\1/p' <<<" $line")
       local errors; errors=$(sed -nE 's/.*[^0-9]([0-9]+) error.*/\1/p' <<<" $line"); f=$(( ${f:-0} + ${errors:-0} )) ;;
     step) [ "$status" -eq 0 ] && p=1 || f=1 ;;
+    optional_step) case $status in 0) p=1 ;; 77) s=1 status=0 ;; esac ;;  # With 77, it has said why it cannot run.
   esac
   p=${p:-0} f=${f:-0} s=${s:-0}
   if [ "$status" -ne 0 ] && has_given_way; then

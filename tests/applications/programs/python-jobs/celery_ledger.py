@@ -1,4 +1,4 @@
-"""The producer or the worker of test_no_job_is_lost.py."""
+"""The producer or the worker of ledger.py."""
 
 import os
 import sys
@@ -10,13 +10,13 @@ from kombu.exceptions import OperationalError
 from redis import RedisError
 
 app = Celery(broker=URL)
-app.conf.update(
-    task_default_queue=NAME,
-    task_acks_late=True,
+# These settings keep jobs through a kill of the server. With CELERY_DEFAULTS, they are left out.
+careful = {
+    "task_acks_late": True,
     # With `retry_on_timeout`, a worker hangs when a subscription breaks, also on Redis. It subscribes for remote
     # control and for gossip.
-    worker_enable_remote_control=False,
-    broker_transport_options={
+    "worker_enable_remote_control": False,
+    "broker_transport_options": {
         "retry_on_timeout": True,  # It also repeats a command whose connection breaks.
         # A job that the worker had fetched when its connection broke returns after an hour by default.
         "visibility_timeout": 5,
@@ -24,7 +24,9 @@ app.conf.update(
         "unacked_restore_throttle": 1,
         "unacked_mutex_expire": 2,
     },
-)
+}
+HAS_DEFAULTS = bool(os.environ.get("CELERY_DEFAULTS"))
+app.conf.update({} if HAS_DEFAULTS else careful, task_default_queue=NAME)
 
 
 def append(variable, number):
@@ -32,15 +34,26 @@ def append(variable, number):
         file.write(f"{number}\n")
 
 
-@app.task(name="note")
-def note(number, _padding):
+@app.task(name="prepare")
+def prepare(_padding):
+    pass
+
+
+@app.task(name="note", bind=True)
+def note(task, number, plan, _padding):
+    if plan == "retry" and task.request.retries == 0:
+        raise task.retry(countdown=1)
+    time.sleep(0.2 if plan == "slow" else 0)
     append("DONE_FILE", number)
 
 
-def add(number):
+def add(number, plan="plain"):
+    padding = f"celery-job-{number}-" + os.urandom(int(os.environ.get("PADDING_BYTES", "0")) // 2).hex()
+    last = note.si(number, plan, padding)
+    job = prepare.si(padding) | last if plan == "chain" else last
     while True:
         try:
-            note.delay(number, os.urandom(int(os.environ.get("PADDING_BYTES", "0")) // 2).hex())
+            job.apply_async(countdown=3 if plan == "schedule" else None)
             return append("ADDED_FILE", number)
         except (OperationalError, RedisError) as error:
             print(error, flush=True)
@@ -49,7 +62,7 @@ def add(number):
 
 if __name__ == "__main__":
     if sys.argv[1] == "work":
-        app.worker_main(["worker", "--pool=solo", "--without-gossip"])
+        app.worker_main(["worker", *(["--concurrency=2"] if HAS_DEFAULTS else ["--pool=solo", "--without-gossip"])])
     else:
         for line in sys.stdin:
-            add(int(line))
+            add(*line.split())
