@@ -29,6 +29,12 @@ bool is_retransmitting(int descriptor) noexcept {
   return ::getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 || info.tcpi_retransmits > 0;
 }
 
+bool is_unix_socket(int descriptor) noexcept {
+  int domain = 0;
+  socklen_t size = sizeof domain;
+  return ::getsockopt(descriptor, SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 && domain == AF_UNIX;
+}
+
 // `queue` is the ioctl that counts the bytes to leave out. With TLS it counts more than they were before encryption.
 std::uint64_t position_before_queue(int descriptor, unsigned long queue, std::uint64_t written) noexcept {
   int queued = 0;
@@ -44,8 +50,10 @@ void reset_at_close(int descriptor) noexcept {
 
 }  // namespace
 
+// On a Unix socket, the queue is what the client has not read. It can still read that after we have closed.
 std::uint64_t Connection::arrived_position() const noexcept {
-  return position_before_queue(socket_.descriptor(), SIOCOUTQ, out_.written());
+  const std::uint64_t position = position_before_queue(socket_.descriptor(), SIOCOUTQ, out_.written());
+  return position < out_.written() && is_unix_socket(socket_.descriptor()) ? out_.written() : position;
 }
 
 std::uint64_t Connection::sent_position() const noexcept {

@@ -261,3 +261,17 @@ def test_a_job_that_has_arrived_stays_when_a_later_answer_times_out(
 def test_internal_records_are_invisible(start_server: Start) -> None:
     server = start_server(*REDIS_PORT, "--redis-allow-flush", "--send-timeout", "10m")
     check_that_internal_records_are_invisible(server, server)
+
+
+@pytest.mark.slow
+def test_a_worker_that_pauses_on_the_unix_socket_has_the_only_copy(
+    start_server: Start, connect_redis: Connect, tmp_path: Path
+) -> None:
+    server = start_server(*REDIS_PORT, "--redis-socket", tmp_path / "socket", "--send-timeout", "1s")
+    redis = connect_redis(server)
+    redis("RPUSH", "queue", "job")
+    with socket.socket(socket.AF_UNIX) as worker:
+        worker.connect(str(tmp_path / "socket"))
+        pop_without_reading(worker, redis, "BRPOP", "queue", 0)
+        assert redis("BRPOP", "queue", 4) == NULL_ARRAY
+        assert worker.recv(100) == encode("queue", "job")
