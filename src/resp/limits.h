@@ -33,6 +33,8 @@ inline constexpr std::size_t queued_server_commands_max = 100;
 inline constexpr std::size_t script_source_bytes_max = std::size_t{128} << 10;
 // CONFIG GET and COMMAND INFO answer without a pause for other clients, so they take only this many names.
 inline constexpr std::size_t names_asked_max = 256;
+// A poll that finds nothing stores its consumer's time only if that is this old, because each write costs a sync.
+inline constexpr std::uint64_t consumer_time_lag_ms_max = 1000;
 // SCRIPT EXISTS may ask the store once for each script.
 inline constexpr std::size_t scripts_asked_max = 100;
 // HRANDFIELD and its relatives repeat members at most this often, because no collection bounds that answer.

@@ -15,7 +15,7 @@ from support.own_servers import own_database
 from support.pubsub import MARK, messages_until_mark, subscribed
 from support.random_stream_commands import KEYS, NAMES_OF_7_2, Command, StreamCommands, without_clocks
 from support.real_redis import RealRedis, real_redis
-from support.redis_differences import KEEP_THE_IDLE_TIME, in_order
+from support.redis_differences import in_order
 from support.resp import Error, RespConnection, Typed
 from support.resp_checks import PAGE_SIZES, REDIS_PORT, Connect
 from support.server import Server
@@ -208,7 +208,7 @@ def test_a_consumer_that_finds_nothing_is_seen(ours: Server, peer: RealRedis, co
         return {name for name, seen in seen_times(redis).items() if seen > before[name]}
 
     assert seen_again(connect_redis(peer)) == set(rests)
-    assert seen_again(connect_redis(ours)) == set(rests) - KEEP_THE_IDLE_TIME
+    assert seen_again(connect_redis(ours)) == set(rests)
 
 
 def test_keyspace_events(ours: Server, peer: RealRedis, connect_redis: Connect, key: str) -> None:

@@ -9,7 +9,6 @@ from typing import Any
 import pytest
 
 from support.api_keys import create
-from support.client import Client
 from support.resp import NULL, NULL_ARRAY, RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, Start, assert_error, held_bytes, signed_in
 from support.server import Server
@@ -139,15 +138,6 @@ def test_a_known_lag_is_the_number_of_unread_entries(redis: RespConnection, key:
         group = named(redis("XINFO", "GROUPS", key)[0])
         unread = len(redis("XRANGE", key, b"(" + group[b"last-delivered-id"], "+"))
         assert group[b"lag"] in (NULL, unread), number
-
-
-def test_an_empty_poll_writes_nothing(redis: RespConnection, client: Client, key: str) -> None:
-    redis.pipeline([("XGROUP", "CREATE", key, "g", "$", "MKSTREAM"), ("XGROUP", "CREATECONSUMER", key, "g", "c")])
-    before = client.get(key).header("ETag")
-    polls = [("XREADGROUP", "GROUP", "g", "c", *block, "STREAMS", key, ">") for block in ((), ("BLOCK", 1))]
-    assert redis.pipeline(polls) == [NULL_ARRAY] * 2
-    assert redis.pipeline([("XAUTOCLAIM", key, "g", "c", 0, 0), ("XTRIM", key, "MAXLEN", 5)]) == [[b"0-0", [], []], 0]
-    assert client.get(key).header("ETag") == before
 
 
 def test_a_consumer_has_the_times_of_redis_7_2(redis: RespConnection, key: str) -> None:

@@ -242,10 +242,6 @@ INTENDED = [
     ),
 ]
 
-# These are defects: we announce Redis 7.2, and differ from it here. An entry that no longer applies fails its test.
-# If one of these commands finds nothing, Redis resets the idle time of the consumer, and we do not.
-KEEP_THE_IDLE_TIME = {"xreadgroup", "xclaim", "xautoclaim"}
-
 # Where the other server is not Redis 7.2.
 OF_OTHER_VERSIONS = [
     Difference(

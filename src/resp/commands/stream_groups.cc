@@ -89,7 +89,7 @@ void xgroup_destroy(Call& call) {
 void xgroup_createconsumer(Call& call) {
   auto stream = stream_for_group(call);
   if (!stream || !group_of_subcommand(call, *stream) || !name_fits(call, call.arguments[4])) return;
-  const bool is_new = note_consumer(call, *stream, call.arguments[3], call.arguments[4], ConsumerUse::in_vain);
+  const bool is_new = note_consumer(call, *stream, call.arguments[3], call.arguments[4], ConsumerUse::named);
   stream->save();
   if (is_new) call.notify(events::stream, "xgroup-createconsumer");
   call.reply.integer(is_new);

@@ -232,7 +232,8 @@ std::vector<StreamId> deliver_history(Call& call, Stream& stream, const StreamRe
 bool deliver_from(Call& call, const StreamRead& read, std::size_t key, StreamId start, std::vector<ServedKey>& served) {
   auto stream = stream_of(call, key);
   if (!stream) return false;
-  ConsumerUse use = ConsumerUse::in_vain;
+  // Renewing a time wakes a waiter. If that renewed its own, idle consumers could wake each other for ever.
+  ConsumerUse use = kept_of_last_try(call) ? ConsumerUse::named : ConsumerUse::in_vain;
   if (const std::optional<StreamId> first = start.next()) {
     std::vector<StreamId> history = deliver_history(call, *stream, read, *first);
     if (!history.empty()) use = ConsumerUse::seen;

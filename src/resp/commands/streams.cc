@@ -5,6 +5,7 @@
 
 #include "core/counter_text.h"
 #include "core/limits.h"
+#include "resp/limits.h"
 #include "resp/protocol/words.h"
 
 namespace armazem::resp {
@@ -116,7 +117,8 @@ std::string subcommand_syntax_error(std::string_view command, std::string_view s
 
 bool note_consumer(Call& call, Stream& stream, std::string_view group, std::string_view name, ConsumerUse use) {
   const std::optional<StreamConsumer> old = stream.find_consumer(group, name);
-  if (old && use == ConsumerUse::in_vain) return false;
+  if (old && use == ConsumerUse::named) return false;
+  if (old && use == ConsumerUse::in_vain && idle_since(call, old->seen_ms) < consumer_time_lag_ms_max) return false;
   StreamConsumer consumer = old.value_or(StreamConsumer{std::string(group), std::string(name), 0, std::nullopt});
   consumer.seen_ms = call.view.now_ms();
   if (use == ConsumerUse::active) consumer.active_ms = consumer.seen_ms;

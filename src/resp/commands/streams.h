@@ -51,7 +51,8 @@ inline constexpr std::size_t delivery_work = 3 * Tree::operation_work;
 [[nodiscard]] std::string subcommand_syntax_error(std::string_view command, std::string_view subcommand);
 
 enum class ConsumerUse : std::uint8_t {
-  in_vain,  // It got nothing. This changes no consumer that exists, so an empty poll writes nothing.
+  named,  // This changes no consumer that exists.
+  in_vain,  // It got nothing. Its time is renewed only after `consumer_time_lag_ms_max`, so most polls write nothing.
   seen,
   active,  // It got a pending entry.
 };

@@ -49,7 +49,12 @@ Task<BlockingRunner::Finished> BlockingRunner::finish(std::shared_ptr<Run>& run)
     const bool looks_first =
         !std::exchange(has_left_elements_, false) && !run->goes_last && run->steps.front().command->writes();
     Try tried = co_await run_try(run, wait, looks_first);
-    if (tried.outcome.needs_write_step) tried = co_await run_try(run, wait, false);
+    if (tried.outcome.needs_write_step) {
+      Try written = co_await run_try(run, wait, false);
+      // A look that waits has only its consumer to note. A store that refuses this must not end an idle worker.
+      const bool keeps_look = tried.outcome.waits && written.may_be_repeated && !written.finished.progress.closes;
+      if (!keeps_look) tried = std::move(written);
+    }
     if (tried.outcome.waits) {
       note_empty_try(wait, tried);
       if (const auto error = wait.waiter ? std::nullopt : join_lines(wait, *run)) {

@@ -1,0 +1,98 @@
+"""A consumer that polls an empty stream is alive. Applications drop the entries of those that look dead."""
+
+import contextlib
+import os
+import time
+from pathlib import Path
+
+import pytest
+
+from support.client import Client
+from support.resp import NULL_ARRAY, RespConnection, encode
+from support.resp_checks import REDIS_PORT, Connect, MiB, Start, is_error
+from support.server import Server
+from support.small_disk import small_disk
+from support.wait import until
+
+LAG_MS = 1000
+POLLS = [
+    "XREADGROUP GROUP g c BLOCK 20 STREAMS {key} >",
+    "XREADGROUP GROUP g c STREAMS {key} >",
+    "XREADGROUP GROUP g c STREAMS {key} 0",
+    "XAUTOCLAIM {key} g c 0 0",
+    "XCLAIM {key} g c 0 1",
+]
+
+
+def create_consumer(redis: RespConnection, key: str) -> None:
+    commands = [("XGROUP", "CREATE", key, "g", "$", "MKSTREAM"), ("XGROUP", "CREATECONSUMER", key, "g", "c")]
+    assert redis.pipeline(commands) == ["OK", 1]
+
+
+def idle_ms(redis: RespConnection, key: str) -> int:
+    first = redis("XINFO", "CONSUMERS", key, "g")[0]
+    return int(first[first.index(b"idle") + 1])
+
+
+def let_it_age(redis: RespConnection, key: str) -> None:
+    until(lambda: idle_ms(redis, key) > LAG_MS, 10, "the consumer's time is old", every=0.1)
+
+
+def assert_renews(redis: RespConnection, key: str, poll: str) -> None:
+    let_it_age(redis, key)
+    begun = time.monotonic()
+    assert not is_error(redis(*poll.format(key=key).split()))
+    assert idle_ms(redis, key) < (time.monotonic() - begun) * 1000 + LAG_MS / 2
+
+
+@pytest.mark.parametrize("poll", POLLS)
+def test_an_empty_poll_renews_the_time(redis: RespConnection, key: str, poll: str) -> None:
+    create_consumer(redis, key)
+    assert_renews(redis, key, poll)
+
+
+def test_empty_polls_write_once_a_second(redis: RespConnection, client: Client, key: str) -> None:
+    begun = time.monotonic()
+    create_consumer(redis, key)
+    versions = {client.get(key).header("ETag")}
+    for poll in [*POLLS, "XTRIM {key} MAXLEN 5"] * 10:
+        assert not is_error(redis(*poll.format(key=key).split()))
+        versions.add(client.get(key).header("ETag"))
+    assert len(versions) - 1 <= time.monotonic() - begun + 0.1
+
+
+def test_neither_a_wake_up_nor_a_second_creation_renews_it(
+    server: Server, connect_redis: Connect, redis: RespConnection, key: str
+) -> None:
+    assert redis("XGROUP", "CREATE", key, "g", "$", "MKSTREAM") == "OK"
+    connect_redis(server).send(encode("XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "STREAMS", key, ">"))
+    until(lambda: redis("XINFO", "CONSUMERS", key, "g"), 10, "the consumer waits")
+    let_it_age(redis, key)
+    assert redis("XREADGROUP", "GROUP", "g", "other", "BLOCK", 100, "STREAMS", key, ">") == NULL_ARRAY
+    assert redis("XGROUP", "CREATECONSUMER", key, "g", "c") == 0
+    assert idle_ms(redis, key) > LAG_MS
+
+
+def test_the_reserve_of_a_full_disk_admits_it(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    create_consumer(connect_redis(server), "events")
+    server.stop()
+    server.args += ["--store-reserve", "1024GiB"]
+    assert_renews(connect_redis(server.restart()), "events", POLLS[0])
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("owns_process")
+def test_a_consumer_waits_on_a_disk_without_a_free_byte(
+    start_server: Start, connect_redis: Connect, tmp_path: Path
+) -> None:
+    with small_disk(tmp_path, 300 * 1024) as disk:
+        redis = connect_redis(start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter))
+        create_consumer(redis, "events")
+        assert redis("SET", "value", os.urandom(MiB)) == "OK"
+        with open(disk.seen / "filler", "wb", buffering=0) as filler, contextlib.suppress(OSError):
+            while filler.write(bytes(MiB)):
+                pass
+        until(lambda: is_error(redis("SET", "value", os.urandom(MiB)), "TRYAGAIN"), 60, "no write has room")
+        let_it_age(redis, "events")
+        assert redis(*POLLS[0].format(key="events").split()) == NULL_ARRAY
