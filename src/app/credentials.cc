@@ -32,6 +32,10 @@ Result<std::unique_ptr<Password>> open_password(const Settings& settings) {
       settings.password ? *settings.password : io::read_password_file(settings.password_file);
   Result<void> valid = text ? Password::validate(*text) : fail(text.error());
   if (!valid) return fail(std::move(valid.error()).with_context(source));
+  if (text->ends_with(' ')) {
+    log::warn("the password ends with a blank, so HTTP and the command line cannot sign in; remove the blank",
+              {{"event", "access"}, {"setting", source}});
+  }
   return std::make_unique<Password>(*text, settings.access.bad_keys);
 }
 

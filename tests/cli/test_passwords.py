@@ -193,3 +193,11 @@ def test_urls_with_a_late_at_sign_still_reach_their_servers(start_server: Start)
             listener.settimeout(30)
             listener.accept()[0].close()
         server.kill()
+
+
+@pytest.mark.parametrize(("text", "warns"), [("Xfirst \n", True), ("Xfirst Xsecond\r\n", False)])
+def test_a_blank_at_the_end_gets_a_warning(start_server: Start, tmp_path: Path, text: str, warns: bool) -> None:
+    (tmp_path / "password").write_text(text)
+    server = start_server("--redis-password-file", tmp_path / "password")
+    assert ("ends with a blank" in server.log()) == warns
+    assert_hidden(server.log())
