@@ -11,9 +11,11 @@ armazem_layer(resp
     commands/keys.cc
     commands/keyspace_events.cc
     commands/lists.cc
+    commands/missing_commands.cc
     commands/pending_entries.cc
     commands/place_searches.cc
     commands/places.cc
+    commands/refusals.cc
     commands/scan_options.cc
     commands/score_ranges.cc
     commands/sets.cc

@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "resp/commands/refusals.h"
+
 namespace armazem::resp {
 
 std::uint64_t sum_of(const ServerMetrics& server, LoopCounter LoopMetrics::* counter) noexcept {
@@ -39,6 +41,7 @@ void report_commands(const ServerMetrics& server, std::vector<LabelledMetric>& t
     for (const LoopMetrics& loop : server) failed += loop.failed_by_command[i].read();
     failures.samples.push_back({{{"command", name}}, static_cast<double>(failed)});
   }
+  to.push_back(refused_commands_metric());
   to.push_back(std::move(failures));
   to.push_back(std::move(total));
   to.push_back(std::move(duration));

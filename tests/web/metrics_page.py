@@ -38,6 +38,7 @@ SUBJECTS = {
 }
 # The values of these labels depend on the requests or on the build.
 OPEN_LABELS = ("route", "method", "status", "version", "commit", "command", "check", "db", "key")
+OPEN_METRICS = ("armazem_resp_command_refusals_total",)
 # Instead of help texts that are clear only beside their neighbour in the source.
 MEANINGS = {
     "armazem_enqueuer_mutations_total": "Mutations in the messages given to the queue.",
@@ -114,7 +115,7 @@ def labels(name, scrapes):
                 values.setdefault(label, set()).add(value)
     values.pop("le", None)
     return "; ".join(
-        f"`{label}`" + ("" if label in OPEN_LABELS else ": " + ", ".join(sorted(values[label])))
+        f"`{label}`" + ("" if label in OPEN_LABELS or name in OPEN_METRICS else ": " + ", ".join(sorted(values[label])))
         for label in sorted(values)
     )
 

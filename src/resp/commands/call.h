@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "collections/tree.h"
 #include "core/collection.h"
@@ -24,6 +25,7 @@ namespace armazem::resp {
 class Broker;
 struct Blocking;
 struct Command;
+struct RefusedCommand;
 struct ScriptContext;
 
 inline constexpr std::string_view syntax_error = "ERR syntax error";
@@ -53,6 +55,7 @@ class Call {
   bool writes = false;  // The command's row says so.
   const Broker* broker = nullptr;  // PUBLISH counts its receivers there.
   EventClasses notified = 0;  // It is 0 while keyspace notifications are off.
+  std::vector<RefusedCommand>* refusals = nullptr;  // If it is set, a script adds those of its commands.
   std::string unexpected_error;  // It is set by `fail_unlike_redis`.
 
   // An exception stops the command like a limit, so nothing of it is committed, and Lua never sees one.

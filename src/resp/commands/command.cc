@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/text.h"
+#include "resp/commands/missing_commands.h"
 #include "resp/protocol/words.h"
 
 namespace armazem::resp {
@@ -66,20 +67,6 @@ const CommandTable& command_table() {
   return table;
 }
 
-// These commands are missing on purpose.
-std::optional<std::string_view> advice_for_missing(std::string_view name) noexcept {
-  if (is_word(name, "dump") || is_word(name, "restore")) {
-    return "Armazem has no DUMP or RESTORE; use COPY, 'armazem export' or 'armazem import --from redis://...'";
-  }
-  if (is_word(name, "save") || is_word(name, "bgsave") || is_word(name, "lastsave") || is_word(name, "bgrewriteaof")) {
-    return "every write is on disk before its answer; for a copy, use 'armazem backup'";
-  }
-  if (is_word(name, "function") || is_word(name, "fcall") || is_word(name, "fcall_ro")) {
-    return "Armazem has no functions; use EVAL";
-  }
-  return std::nullopt;
-}
-
 }  // namespace
 
 KeyUses Command::key_uses(Arguments arguments) const {
@@ -122,7 +109,8 @@ const Command* find_command(std::string_view name) {
 std::string unknown_command_error(Arguments arguments) {
   constexpr std::size_t shown_max = 128;
   const std::string error = "ERR unknown command '" + excerpt(arguments.front()) + "'";
-  if (const auto advice = advice_for_missing(arguments.front())) return error + ": " + std::string(*advice);
+  const std::optional<MissingCommand> missing = find_missing_command(arguments);
+  if (missing && missing->error_has_remedy) return error + ": " + std::string(missing->remedy);
   std::string shown;
   for (const std::string_view argument : arguments.subspan(1)) {
     if (shown.size() >= shown_max) break;

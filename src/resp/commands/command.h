@@ -104,7 +104,7 @@ struct Subcommand {
   void (*on_session)(Session&, Arguments, Reply&) = nullptr;
   Task<void> (*exclusive)(Session&, Arguments, Reply&) = nullptr;
   Flags flags = 0;
-  void (*on_data)(Call&) = nullptr;
+  void (*on_data)(Call&) = nullptr;  // Beside one of the other functions, it is for scripts.
 };
 
 struct Command {

@@ -55,8 +55,8 @@ TEST(CommandTable, EachSubcommandHasOneFunctionThatItsCommandCanRun) {
   for (const Command& command : all_commands()) {
     for (const Subcommand& one : command.subcommands) {
       EXPECT_EQ(command.find_subcommand(one.name), &one) << command.name << " " << one.name;
-      EXPECT_EQ((one.on_session != nullptr) + (one.exclusive != nullptr) + (one.on_data != nullptr), 1) << one.name;
-      EXPECT_EQ(one.on_data != nullptr, command.on_data != nullptr) << command.name << " " << one.name;
+      EXPECT_EQ((one.on_session != nullptr) + (one.exclusive != nullptr) + (command.on_data != nullptr), 1) << one.name;
+      EXPECT_EQ(one.on_data != nullptr, command.for_script() != nullptr) << command.name << " " << one.name;
       std::vector<std::string_view> call{command.name, one.name};
       call.resize(static_cast<std::size_t>(std::abs(one.arity)));
       EXPECT_TRUE(one.exclusive == nullptr || command.exclusive_for(call) != nullptr)

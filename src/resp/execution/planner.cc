@@ -33,6 +33,10 @@ std::string subscriber_error(const Command& command, Arguments arguments) {
          "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context";
 }
 
+void note_if_refused(std::string_view answer, Arguments arguments) {
+  if (const auto refused = refusal_in(answer, arguments)) note_refused_command(*refused);
+}
+
 }  // namespace
 
 bool Planner::plan(Request& request, Run& run) {
@@ -45,14 +49,12 @@ bool Planner::plan(Request& request, Run& run) {
     refuse(command, "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command", run);
     return true;
   }
-  if (const auto error = refusal(command, arguments)) {
-    refuse(command, *error, run);
-    return true;
-  }
   Multi& multi = session_.multi;
-  if (const auto error = multi.queues(*command) ? multi.admit(*command, request, sizeof(Step) + sizeof(CheckedCommand))
-                                                : std::nullopt) {
+  std::optional<std::string> error = refusal(command, arguments);
+  if (!error && multi.queues(*command)) error = multi.admit(*command, request, sizeof(Step) + sizeof(CheckedCommand));
+  if (error) {
     refuse(command, *error, run);
+    note_if_refused(run.steps.back().answer, arguments);
     return true;
   }
   const bool is_queued_as_it_is = multi.queues(*command) && command->in_transaction != nullptr;
@@ -85,6 +87,7 @@ Task<void> Planner::plan_exclusive(Request request, Run& run) {
     CheckedCommand queued{&command};
     Reply reply = is_queued ? Reply(queued.answer, session_.dialect) : answer(&command, run);
     co_await exclusive(session_, arguments, reply);
+    note_if_refused(is_queued ? queued.answer : run.steps.back().answer, arguments);
     if (is_queued) co_return accept(std::move(queued), run);
     run.steps.back().request = std::move(request);  // SLOWLOG may show it.
     co_return;
@@ -181,7 +184,8 @@ void Planner::add_step(CheckedCommand checked, Run& run) {
     return;
   }
   if (const auto error = command.admit != nullptr ? command.admit(session_, arguments) : std::nullopt) {
-    return answer(&command, run).error(*error);
+    answer(&command, run).error(*error);
+    return note_if_refused(run.steps.back().answer, arguments);
   }
   session_.services.introspection->monitors.show(session_, command, arguments);
   const bool answers_subscriber = command.on_subscriber != nullptr && session_.only_listens();
@@ -189,7 +193,7 @@ void Planner::add_step(CheckedCommand checked, Run& run) {
     Reply reply = answer(&command, run);
     on_session(session_, arguments, reply);
     uncounted_bytes_ += reply.size();
-    return;
+    return note_if_refused(run.steps.back().answer, arguments);
   }
   KeyUses uses = command.key_uses(arguments);
   // Scripts name many keys that they do not use, and only a store with round trips gains from loading them early. The

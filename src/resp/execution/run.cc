@@ -25,6 +25,7 @@ bool is_write(const Step& step) noexcept {
 void Run::run(TransactionView& view) {
   answers.clear();
   lookups = {};
+  refusals.clear();
   steps_done = 0;
   meter.begin_pass();
   was_skipped = is_withdrawn && !meter.long_script_begun();
@@ -37,6 +38,7 @@ void Run::run(TransactionView& view) {
     Step& step = steps[steps_done];
     const std::size_t answers_before = answers.size();
     const Lookups lookups_before = lookups;
+    const std::size_t refusals_before = refusals.size();
     if (step.kind == Step::Kind::exec) {
       step.has_succeeded = perform_exec(view, steps_done, first_key);
     } else {
@@ -47,6 +49,7 @@ void Run::run(TransactionView& view) {
       step.has_succeeded = false;
       answers.resize(answers_before);
       lookups = lookups_before;
+      refusals.resize(refusals_before);
       // A lock that stops the first unit becomes the transaction's Ending.
       if (steps_done > 0 || view.workspace().obstacle() != Obstacle::locked) view.roll_back();
       return;
@@ -77,7 +80,12 @@ std::string Run::perform(TransactionView& view, const Step& step, std::size_t fi
   call.notified = notified;
   call.blocking = blocking.get();
   if (blocking) blocking->outcome = {};
+  call.refusals = &refusals;
+  const std::size_t answer_start = answers.size();
   call.execute(*step.command, step.command->on_view());
+  // The error of a script is its own, or that of a command whose refusal it has kept already.
+  if (!step.command->runs_script())
+    keep_refusal(std::string_view(answers).substr(answer_start), call.arguments, refusals);
   if (!call.writes && !step.script) {
     for (const std::size_t key : indexes) ++(view.get(key).live ? lookups.hits : lookups.misses);
   }
@@ -142,6 +150,7 @@ void Run::clear() {
   steps.clear();
   blocking.reset();
   lookups = {};
+  refusals = std::vector<RefusedCommand>();
   argument_bytes = 0;
   is_closed = is_large = goes_last = false;
   if (answers.capacity() > answers_kept_bytes) free_buffer(answers);

@@ -16,6 +16,7 @@
 #include "resp/commands/blocking.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
+#include "resp/commands/refusals.h"
 #include "resp/scripts/script.h"
 #include "resp/session/choices.h"
 #include "resp/session/multi.h"
@@ -84,6 +85,7 @@ class Run final : public Transaction {
     std::size_t misses = 0;
   };
   Lookups lookups;
+  std::vector<RefusedCommand> refusals;
   bool was_skipped = false;  // It was withdrawn in time.
   std::string answers;
   std::size_t steps_done = 0;  // If it is 0, the meter says why.

@@ -33,6 +33,7 @@ void RunRecorder::record(const Run& done, const Runner::Progress& progress, Mono
   if (!progress.failed) {
     metrics_.hits.add(done.lookups.hits);
     metrics_.misses.add(done.lookups.misses);
+    for (const RefusedCommand& refused : done.refusals) note_refused_command(refused);
   }
   if (slow_requests_ != nullptr && spent >= slow_requests_->limit()) record_slow(done, progress, begun, ended);
 }

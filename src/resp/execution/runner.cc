@@ -6,6 +6,7 @@
 
 #include "core/text.h"
 #include "io/log.h"
+#include "resp/introspection/introspection.h"
 #include "resp/pubsub/broker.h"
 #include "server/limit_refusals.h"
 
@@ -268,6 +269,10 @@ void Runner::audit_scripts(const Run& run) {
   for (const Step& step : run.steps) {
     if (!step.script) continue;
     if (!step.script->audited_command.empty()) session_.identity.log_operation(step.script->audited_command);
+    if (step.script->resets_slow_log) {
+      session_.identity.log_operation("slowlog reset");
+      session_.services.introspection->slow_commands.clear();
+    }
     const std::optional<ScriptContext::Forbidden>& forbidden = step.script->forbidden;
     if (forbidden) std::ignore = session_.identity.may(forbidden->wanted, forbidden->name, step.command->name);
   }

@@ -19,6 +19,24 @@ char letter_of(SubscriptionKind kind) noexcept { return std::string_view("csp")[
 
 std::string field_of(SubscriptionKind kind, std::string_view name) { return letter_of(kind) + std::string(name); }
 
+std::uint64_t stored_count(const LeaseHolder& holder, TransactionView& view, std::string_view field) {
+  std::uint64_t sum = 0;
+  holder.find_everywhere(view, field, [&sum](std::string_view value) {
+    sum += static_cast<std::uint64_t>(parse_counter(value).value_or(0));
+  });
+  return sum;
+}
+
+std::vector<std::string> stored_names(const LeaseHolder& holder, TransactionView& view, char letter) {
+  std::vector<std::string> names;
+  holder.visit_everywhere(view, [&](CollectionMember entry) {
+    if (entry.name.starts_with(letter)) names.emplace_back(entry.name.substr(1));
+  });
+  std::ranges::sort(names);
+  names.erase(std::ranges::unique(names).begin(), names.end());
+  return names;
+}
+
 struct CountReading final : Transaction {
   std::shared_ptr<const LeaseHolder> holder;
   std::vector<std::string> fields;
@@ -26,12 +44,7 @@ struct CountReading final : Transaction {
 
   void run(TransactionView& view) override {
     counts.clear();
-    for (const std::string& field : fields) {
-      std::uint64_t& sum = counts.emplace_back();
-      holder->find_everywhere(view, field, [&sum](std::string_view value) {
-        sum += static_cast<std::uint64_t>(parse_counter(value).value_or(0));
-      });
-    }
+    for (const std::string& field : fields) counts.push_back(stored_count(*holder, view, field));
   }
 };
 
@@ -40,14 +53,7 @@ struct NameReading final : Transaction {
   char letter = 0;
   std::vector<std::string> names;
 
-  void run(TransactionView& view) override {
-    names.clear();
-    holder->visit_everywhere(view, [this](CollectionMember entry) {
-      if (entry.name.starts_with(letter)) names.emplace_back(entry.name.substr(1));
-    });
-    std::ranges::sort(names);
-    names.erase(std::ranges::unique(names).begin(), names.end());
-  }
+  void run(TransactionView& view) override { names = stored_names(*holder, view, letter); }
 };
 
 }  // namespace
@@ -224,6 +230,15 @@ Task<Result<std::vector<std::string>>> SubscriberCounts::list(SubscriptionKind k
   const Result<void> read = co_await read_from_store(reading, deadline);
   if (!read) co_return fail(read.error());
   co_return std::move(reading.names);
+}
+
+std::uint64_t SubscriberCounts::count_in(TransactionView& view, SubscriptionKind kind, std::string_view name) const {
+  const std::string field = field_of(kind, name);
+  return leased_ ? stored_count(*leased_->holder(), view, field) : count_here(field);
+}
+
+std::vector<std::string> SubscriberCounts::list_in(TransactionView& view, SubscriptionKind kind) const {
+  return leased_ ? stored_names(*leased_->holder(), view, letter_of(kind)) : list_here(kind);
 }
 
 std::size_t SubscriberCounts::names_here(SubscriptionKind kind) const {

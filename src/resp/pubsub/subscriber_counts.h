@@ -38,6 +38,9 @@ class SubscriberCounts {
   Task<Result<std::vector<std::uint64_t>>> count(SubscriptionKind kind, Arguments names, Deadline deadline);
   // Returns the names that have a subscriber, in order.
   Task<Result<std::vector<std::string>>> list(SubscriptionKind kind, Deadline deadline);
+  // These two do the same inside a transaction.
+  [[nodiscard]] std::uint64_t count_in(TransactionView& view, SubscriptionKind kind, std::string_view name) const;
+  [[nodiscard]] std::vector<std::string> list_in(TransactionView& view, SubscriptionKind kind) const;
   // Returns how many names have a subscriber in this process.
   [[nodiscard]] std::size_t names_here(SubscriptionKind kind) const;
 

@@ -7,6 +7,8 @@
 #include "core/redis_names.h"
 #include "core/text.h"
 #include "resp/commands/command.h"
+#include "resp/commands/refusals.h"
+#include "resp/commands/subcommands.h"
 #include "resp/name_digest.h"
 #include "resp/permissions.h"
 #include "resp/protocol/redis_version.h"
@@ -49,13 +51,19 @@ std::optional<std::string_view> subcommand_error(const Command& command, Argumen
   return std::nullopt;
 }
 
+// Returns null if scripts may not call it. As in Redis, they may ask every command for HELP.
+decltype(Command::on_data) function_for_script(const Command& command, Arguments arguments) noexcept {
+  const bool asks_for_help = !command.subcommands.empty() && arguments.size() == 2 && is_word(arguments[1], "help");
+  return asks_for_help ? run_data_subcommand : command.for_script();
+}
+
 // The error, if the script may not run this command. `keys` gets their indexes in the view.
 std::optional<std::string> admit_command(const ScriptUsage& usage, const Command* command, Arguments arguments,
                                          boost::container::small_vector<std::size_t, 2>& keys) {
   Call& script = *usage.call;
   if (command == nullptr) return std::string(unknown_in_script);
   if (!command->takes(arguments.size())) return std::string(wrong_arity_in_script);
-  if (command->for_script() == nullptr) {
+  if (function_for_script(*command, arguments) == nullptr) {
     return "ERR This Redis command is not allowed from script";
   }
   if (const auto error = subcommand_error(*command, arguments)) return std::string(*error);
@@ -120,8 +128,9 @@ std::string describe_failed_command(lua_State* lua, std::string_view error) {
   return sentence + ".";
 }
 
-void run_command(lua_State* lua, Reply& reply) {
+void run_command(lua_State* lua, std::string& answer) {
   ScriptUsage& usage = usage_of(lua);
+  Reply reply(answer, usage.dialect);
   Call& script = *usage.call;
   boost::container::small_vector<std::string_view, 16> texts;
   std::size_t bytes = 0;
@@ -142,14 +151,21 @@ void run_command(lua_State* lua, Reply& reply) {
   const Arguments arguments(texts.data(), texts.size());
   const Command* const command = find_command(arguments.front());
   boost::container::small_vector<std::size_t, 2> keys;
-  if (const auto error = admit_command(usage, command, arguments, keys)) return reply.error(*error);
+  const auto keep_if_refused = [&] {
+    if (script.refusals != nullptr) keep_refusal(answer, arguments, *script.refusals);
+  };
+  if (const auto error = admit_command(usage, command, arguments, keys)) {
+    reply.error(*error);
+    return keep_if_refused();
+  }
 
   Call call(arguments, {keys.data(), keys.size()}, script.view, reply, script.meter);
   call.database = usage.database;
   call.script = script.script;
   call.broker = script.broker;
   call.notified = script.notified;
-  if (call.spend()) call.execute(*command, command->for_script());
+  if (call.spend()) call.execute(*command, function_for_script(*command, arguments));
+  keep_if_refused();
   usage.database = call.database;
   script.view.close_opened();
   if (!call.unexpected_error.empty()) usage.unexpected_error = std::move(call.unexpected_error);
@@ -168,10 +184,9 @@ int call_command(lua_State* lua) {
   thread_local std::string kept;
   std::string answer = std::exchange(kept, {});
   answer.clear();
-  Reply reply(answer, usage_of(lua).dialect);
   CostMeter& meter = *usage_of(lua).meter;
   meter.enter(CostMeter::Phase::command_of_script);
-  run_command(lua, reply);
+  run_command(lua, answer);
   const bool fails = raises && answer.starts_with('-');
   if (fails) {
     ScriptUsage& usage = usage_of(lua);

@@ -36,11 +36,13 @@ struct ScriptContext {
   };
   mutable std::optional<Forbidden> forbidden = {};
   mutable std::string_view audited_command = {};  // The connection writes it to the audit log.
+  mutable bool resets_slow_log = false;  // The connection does that, because a pass may be repeated.
 
   // A void pass may have made up a name.
   void forget_pass() noexcept {
     forbidden.reset();
     audited_command = {};
+    resets_slow_log = false;
   }
 };
 

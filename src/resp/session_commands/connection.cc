@@ -12,6 +12,7 @@
 #include "resp/protocol/words.h"
 #include "resp/session/session.h"
 #include "resp/session_commands/clients.h"
+#include "resp/session_commands/stateless.h"
 
 namespace armazem::resp {
 namespace {
@@ -57,7 +58,7 @@ void reset(Session& session, Arguments /*arguments*/, Reply& reply) {
 }
 
 // There are no replicas to read from, so either changes nothing, as on a primary of Redis.
-void read_from_anywhere(Session& /*session*/, Arguments /*arguments*/, Reply& reply) { reply.ok(); }
+void read_from_anywhere(Arguments /*arguments*/, Reply& reply) { reply.ok(); }
 
 // The password is the API key. The user's name means nothing.
 void auth(Session& session, Arguments arguments, Reply& reply) {
@@ -198,8 +199,8 @@ constexpr auto connection_rows = std::to_array<Command>({
      .on_subscriber = ping_as_subscriber,
      .flags = flags::while_subscribed},
     {.name = "quit", .arity = -1, .on_session = quit, .flags = always_runs},
-    {.name = "readonly", .arity = 1, .on_session = read_from_anywhere},
-    {.name = "readwrite", .arity = 1, .on_session = read_from_anywhere},
+    stateless_command<read_from_anywhere>("readonly", 1),
+    stateless_command<read_from_anywhere>("readwrite", 1),
     {.name = "reset", .arity = 1, .on_session = reset, .flags = always_runs | flags::changes_api_key},
     {.name = "select",
      .arity = 2,

@@ -136,14 +136,21 @@ Task<void> pubsub_numsub(Session& session, Arguments arguments, Reply& reply) {
   }
 }
 
-template <SubscriptionKind kind>
-Task<void> pubsub_channels(Session& session, Arguments arguments, Reply& reply) {
+// Returns nullopt if it has answered with an error.
+std::optional<std::string_view> pattern_of_channels(Arguments arguments, Reply& reply) {
   if (arguments.size() > 3) {
-    co_return reply.error("ERR unknown subcommand or wrong number of arguments for '" + excerpt(arguments[1]) +
-                          "'. Try PUBSUB HELP.");
+    reply.error("ERR unknown subcommand or wrong number of arguments for '" + excerpt(arguments[1]) +
+                "'. Try PUBSUB HELP.");
+    return std::nullopt;
   }
   const std::string_view pattern = arguments.size() == 3 ? arguments[2] : "*";
-  if (!is_usable_pattern(pattern, reply)) co_return;
+  return is_usable_pattern(pattern, reply) ? std::optional(pattern) : std::nullopt;
+}
+
+template <SubscriptionKind kind>
+Task<void> pubsub_channels(Session& session, Arguments arguments, Reply& reply) {
+  const std::optional<std::string_view> pattern = pattern_of_channels(arguments, reply);
+  if (!pattern) co_return;
   if (!session.identity.may_somewhere(Right::read, "pubsub")) co_return reply.error(no_permission_for_channel);
   const Deadline deadline = session.deadline();
   Result<std::vector<std::string>> names =
@@ -153,14 +160,14 @@ Task<void> pubsub_channels(Session& session, Arguments arguments, Reply& reply) 
   std::vector<std::string> shown;
   std::size_t work = 0;
   for (std::string& name : *names) {
-    work += (name.size() + 1) * pattern.size();
+    work += (name.size() + 1) * pattern->size();
     if (work > pattern_steps_max) {
       if (deadline.expired(MonotonicClock::now()))
         co_return reply.error(note_refusal("ERR too many channels for this pattern"));
       co_await others_first(&session.shares.turn());
       work = 0;
     }
-    if (may_subscribe(session.identity.api_key(), kind, name) && matches_pattern(pattern, name))
+    if (may_subscribe(session.identity.api_key(), kind, name) && matches_pattern(*pattern, name))
       shown.push_back(std::move(name));
   }
   reply.array(shown.size());
@@ -177,12 +184,86 @@ Task<void> pubsub_numpat(Session& session, Arguments /*arguments*/, Reply& reply
   reply.integer(patterns->size());
 }
 
+// ---- PUBSUB in scripts
+
+constexpr std::size_t channel_name_work = 256;
+
+void forbid_channel(Call& call, std::string_view name) {
+  call.script->forbidden = ScriptContext::Forbidden{needs::sight, std::string(name)};
+  call.reply.error(no_permission_for_channel);
+}
+
+template <SubscriptionKind kind>
+void numsub_in_script(Call& call) {
+  const Arguments channels = call.arguments.subspan(2);
+  for (const std::string_view channel : channels) {
+    if (channel.size() > channel_bytes_max) return call.refuse(long_channel_error());
+    if (!may_subscribe(call.script->api_key.get(), kind, channel)) {
+      return forbid_channel(call, guarded_subscription(kind, channel).value_or(""));
+    }
+  }
+  call.reply.array(2 * channels.size());
+  for (const std::string_view channel : channels) {
+    if (!call.spend(channel_name_work)) return;
+    call.reply.bulk(channel);
+    call.reply.integer(call.script->services->broker->counts().count_in(call.view, kind, channel));
+  }
+}
+
+// Returns nullopt if the command must stop.
+std::optional<std::vector<std::string>> subscribed_names(Call& call, SubscriptionKind kind) {
+  if (call.script->api_key && !call.script->api_key->allows_somewhere(Right::read)) {
+    forbid_channel(call, "");
+    return std::nullopt;
+  }
+  std::vector<std::string> names = call.script->services->broker->counts().list_in(call.view, kind);
+  if (!call.spend(names.size() * channel_name_work)) return std::nullopt;
+  return names;
+}
+
+template <SubscriptionKind kind>
+void channels_in_script(Call& call) {
+  const std::optional<std::string_view> pattern = pattern_of_channels(call.arguments, call.reply);
+  if (!pattern) return;
+  const std::optional<std::vector<std::string>> names = subscribed_names(call, kind);
+  if (!names) return;
+  std::vector<std::string_view> shown;
+  for (const std::string& name : *names) {
+    if (!call.spend((name.size() + 1) * pattern->size())) return;
+    if (may_subscribe(call.script->api_key.get(), kind, name) && matches_pattern(*pattern, name))
+      shown.emplace_back(name);
+  }
+  call.reply.array(shown.size());
+  for (const std::string_view name : shown) call.reply.bulk(name);
+}
+
+void numpat_in_script(Call& call) {
+  if (const auto patterns = subscribed_names(call, SubscriptionKind::pattern)) call.reply.integer(patterns->size());
+}
+
+// ---- the rows
+
+template <SubscriptionKind kind>
+constexpr Subcommand channels_row(std::string_view name, std::string_view usage) {
+  return {.name = name,
+          .arity = -2,
+          .usage = usage,
+          .exclusive = pubsub_channels<kind>,
+          .on_data = channels_in_script<kind>};
+}
+
+template <SubscriptionKind kind>
+constexpr Subcommand numsub_row(std::string_view name, std::string_view usage) {
+  return {
+      .name = name, .arity = -2, .usage = usage, .exclusive = pubsub_numsub<kind>, .on_data = numsub_in_script<kind>};
+}
+
 constexpr auto pubsub_subcommand_rows = std::to_array<Subcommand>({
-    {"channels", -2, "CHANNELS [<pattern>]", nullptr, pubsub_channels<SubscriptionKind::channel>},
-    {"numpat", 2, "NUMPAT", nullptr, pubsub_numpat},
-    {"numsub", -2, "NUMSUB [<channel> ...]", nullptr, pubsub_numsub<SubscriptionKind::channel>},
-    {"shardchannels", -2, "SHARDCHANNELS [<pattern>]", nullptr, pubsub_channels<SubscriptionKind::shard>},
-    {"shardnumsub", -2, "SHARDNUMSUB [<channel> ...]", nullptr, pubsub_numsub<SubscriptionKind::shard>},
+    channels_row<SubscriptionKind::channel>("channels", "CHANNELS [<pattern>]"),
+    {.name = "numpat", .arity = 2, .usage = "NUMPAT", .exclusive = pubsub_numpat, .on_data = numpat_in_script},
+    numsub_row<SubscriptionKind::channel>("numsub", "NUMSUB [<channel> ...]"),
+    channels_row<SubscriptionKind::shard>("shardchannels", "SHARDCHANNELS [<pattern>]"),
+    numsub_row<SubscriptionKind::shard>("shardnumsub", "SHARDNUMSUB [<channel> ...]"),
 });
 
 constexpr Command subscription_row(std::string_view name, int arity, decltype(Command::exclusive) function) {
@@ -195,6 +276,7 @@ constexpr auto pubsub_rows = std::to_array<Command>({
     {.name = "pubsub",
      .arity = -2,
      .exclusive = run_exclusive_subcommand,
+     .in_script = run_data_subcommand,
      .flags = flags::runs_when_queued,
      .subcommands = pubsub_subcommand_rows},
     subscription_row("punsubscribe", -1, unsubscribe<SubscriptionKind::pattern>),

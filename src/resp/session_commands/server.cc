@@ -17,6 +17,7 @@
 #include "resp/pubsub/broker.h"
 #include "resp/session/session.h"
 #include "resp/session/store_wait.h"
+#include "resp/session_commands/stateless.h"
 
 namespace armazem::resp {
 namespace {
@@ -110,7 +111,7 @@ void describe_command(const Command& command, Reply& reply) {
   for (int empty = 0; empty < 4; ++empty) reply.set(0);  // categories, tips, key specifications, subcommands
 }
 
-void command_getkeys(Session& /*session*/, Arguments all, Reply& reply) {
+void command_getkeys(Arguments all, Reply& reply) {
   const Arguments arguments = all.subspan(2);
   const Command* const command = find_command(arguments.front());
   if (command == nullptr) return reply.error("ERR Invalid command specified");
@@ -122,16 +123,14 @@ void command_getkeys(Session& /*session*/, Arguments all, Reply& reply) {
   for (const KeyUse& use : uses) reply.bulk(arguments[use.argument]);
 }
 
-void command_count(Session& /*session*/, Arguments /*arguments*/, Reply& reply) {
-  reply.integer(all_commands().size());
-}
+void command_count(Arguments /*arguments*/, Reply& reply) { reply.integer(all_commands().size()); }
 
 void describe_all_commands(Reply& reply) {
   reply.array(all_commands().size());
   for (const Command& one : all_commands()) describe_command(one, reply);
 }
 
-void command_info(Session& /*session*/, Arguments arguments, Reply& reply) {
+void command_info(Arguments arguments, Reply& reply) {
   const Arguments names = arguments.subspan(2);
   if (names.empty()) return describe_all_commands(reply);
   if (names.size() > names_asked_max) return reply.error(arity_error("command|info"));
@@ -142,26 +141,30 @@ void command_info(Session& /*session*/, Arguments arguments, Reply& reply) {
   }
 }
 
-void command_list(Session& /*session*/, Arguments /*arguments*/, Reply& reply) {
+void command_list(Arguments /*arguments*/, Reply& reply) {
   reply.array(all_commands().size());
   for (const Command& one : all_commands()) reply.bulk(one.name);
 }
 
 // There is no DOCS: when it is refused, redis-cli shows its own help and hints for arguments.
 constexpr auto command_rows = std::to_array<Subcommand>({
-    {"count", -2, "COUNT", command_count},
-    {"getkeys", -3, "GETKEYS <command> [<argument> ...]", command_getkeys},
-    {"info", -2, "INFO [<command> ...]", command_info},
-    {"list", 2, "LIST", command_list},
+    stateless_subcommand<command_count>("count", -2, "COUNT"),
+    stateless_subcommand<command_getkeys>("getkeys", -3, "GETKEYS <command> [<argument> ...]"),
+    stateless_subcommand<command_info>("info", -2, "INFO [<command> ...]"),
+    stateless_subcommand<command_list>("list", 2, "LIST"),
 });
 
 void command(Session& session, Arguments arguments, Reply& reply) {
   arguments.size() == 1 ? describe_all_commands(reply) : run_subcommand(session, arguments, reply);
 }
 
+void command_in_script(Call& call) {
+  call.arguments.size() == 1 ? describe_all_commands(call.reply) : run_data_subcommand(call);
+}
+
 // Every write that was answered is already as durable as the store makes it. The store's standbys are no replicas that
 // this server could count, so it claims none.
-void wait_for_replicas(Session& /*session*/, Arguments arguments, Reply& reply) {
+void wait_for_replicas(Arguments arguments, Reply& reply) {
   if (!parse_counter(arguments[1])) return reply.error(not_an_integer);
   const std::optional<std::int64_t> timeout = parse_counter(arguments[2]);
   if (!timeout) return reply.error("ERR timeout is not an integer or out of range");
@@ -176,11 +179,15 @@ void role(Session& /*session*/, Arguments /*arguments*/, Reply& reply) {
 }
 
 constexpr auto server_rows = std::to_array<Command>({
-    {.name = "command", .arity = -1, .on_session = command, .subcommands = command_rows},
+    {.name = "command",
+     .arity = -1,
+     .on_session = command,
+     .in_script = command_in_script,
+     .subcommands = command_rows},
     {.name = "config", .arity = -2, .on_session = run_subcommand, .subcommands = config_rows},
     {.name = "role", .arity = 1, .on_session = role},
     {.name = "time", .arity = 1, .on_data = time_of_store},
-    {.name = "wait", .arity = 3, .on_session = wait_for_replicas},
+    stateless_command<wait_for_replicas>("wait", 3),
 });
 
 }  // namespace
