@@ -257,7 +257,8 @@ stage_weekend_1gib() { backlog_tests "the long weekend with 1 GiB" -k "long_week
 stage_applications() {
   local software=(tests/applications --ignore=tests/applications/{backlogs,test_workers_live.py})
   # Without Java, Maven, PHP, Ruby or Go their tests are skipped, with the reason.
-  need_packages load php-cli php-redis php-symfony-cache php-laravel-framework ruby-sidekiq ruby-webrick prometheus-redis-exporter || true
+  need_packages load php-cli php-redis php-symfony-cache php-laravel-framework ruby-sidekiq ruby-webrick prometheus-redis-exporter \
+    rspamd nginx-light libnginx-mod-nchan || true
   build_release
   pytests "software for Redis" release "${software[@]}" -n 2 --dist loadfile
   [ -z "$without_repeats" ] || return 0

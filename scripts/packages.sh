@@ -109,7 +109,7 @@ services_of() {
   for package in "$@"; do
     case $package in
       rabbitmq-server) echo rabbitmq-server epmd ;;
-      redis-server|postgresql|pgbouncer|patroni|haproxy|prometheus|prometheus-redis-exporter) echo "$package" ;;
+      redis-server|postgresql|pgbouncer|patroni|haproxy|prometheus|prometheus-redis-exporter|rspamd) echo "$package" ;;
       etcd-server) echo etcd ;;
       nginx-light) echo nginx ;;
       docker.io) echo docker containerd ;;

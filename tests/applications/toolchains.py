@@ -120,6 +120,11 @@ def python_dashboards() -> Path:
     return built(PROGRAMS / "python-dashboards", install_requirements, "requirements.txt") / "venv/bin/python"
 
 
+def prefect() -> list[str | Path]:
+    folder = built(PROGRAMS / "prefect", install_requirements, "requirements.txt")
+    return [folder / "venv/bin/python", PROGRAMS / "prefect/consumers.py"]
+
+
 def gitea() -> Path:
     """It is conda-forge's build, and uses the system's git."""
 

@@ -20,15 +20,17 @@ class WebProgram:
     port: int
 
     def text(self, path: str, body: object = None, **headers: str) -> str:
-        """With a body, it sends a POST of JSON."""
+        """With a body, it sends a POST: of bytes as they are, and of anything else as JSON."""
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=60 * SCALE)) as connection:
             if body is None:
                 connection.request("GET", path, headers=headers)
+            elif isinstance(body, bytes):
+                connection.request("POST", path, body, headers)
             else:
                 connection.request("POST", path, json.dumps(body), {**headers, "Content-Type": "application/json"})
             answer = connection.getresponse()
             text = answer.read().decode()
-        assert answer.status in (200, 201), (path, answer.status, text[:2000])
+        assert answer.status in (200, 201, 202), (path, answer.status, text[:2000])
         return text
 
     def json(self, path: str, body: object = None, **headers: str) -> Any:
