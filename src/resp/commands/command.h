@@ -122,8 +122,6 @@ struct Command {
 
   // A command of the third kind can run inside MULTI and scripts if it has this function, too.
   void (*in_transaction)(Call&) = nullptr;
-  // Returns the error if the session may not run `in_transaction`.
-  std::optional<std::string> (*admit)(Session&, Arguments) = nullptr;
   // A script has no session. It calls this in place of a function that needs one.
   void (*in_script)(Call&) = nullptr;
   // This is awaited before the function of the second kind, after all earlier commands of the connection.
@@ -152,7 +150,7 @@ struct Command {
   [[nodiscard]] decltype(on_data) on_view() const noexcept { return on_data != nullptr ? on_data : in_transaction; }
   // Returns the function that a script calls, or null.
   [[nodiscard]] decltype(on_data) for_script() const noexcept {
-    return in_script != nullptr || admit != nullptr || runs_script() ? in_script : on_view();
+    return in_script != nullptr || runs_script() ? in_script : on_view();
   }
   [[nodiscard]] bool runs_script() const noexcept { return has(flags::script); }
   [[nodiscard]] bool writes() const noexcept {

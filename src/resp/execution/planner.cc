@@ -183,10 +183,6 @@ void Planner::add_step(CheckedCommand checked, Run& run) {
     run.steps.emplace_back(Step{Step::Kind::answered, &command}).answer = std::move(checked.answer);
     return;
   }
-  if (const auto error = command.admit != nullptr ? command.admit(session_, arguments) : std::nullopt) {
-    answer(&command, run).error(*error);
-    return note_if_refused(run.steps.back().answer, arguments);
-  }
   session_.services.introspection->monitors.show(session_, command, arguments);
   const bool answers_subscriber = command.on_subscriber != nullptr && session_.only_listens();
   if (const auto on_session = answers_subscriber ? command.on_subscriber : command.on_session) {
