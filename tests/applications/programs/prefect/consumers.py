@@ -1,4 +1,4 @@
-"""Prefect trims its stream past the groups that look idle. A consumer that has polled a moment ago must lose nothing."""
+"""Prefect trims its stream past the groups that look idle. A consumer that has just polled must lose nothing."""
 
 import asyncio
 import contextlib
