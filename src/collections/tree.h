@@ -136,6 +136,7 @@ class Tree {
   void insert_at(Path& path, PageEntry entry);
   void replace_at(Path& path, PageEntry entry);
   [[nodiscard]] std::vector<Piece> add_leaf_beside(const PageSlot& leaf, PageEntry entry, End end);
+  [[nodiscard]] std::vector<Piece> add_leaf_within(PageSlot& leaf, std::size_t index, PageEntry entry);
   void find_cuts(const PageView& page, std::size_t first, std::size_t end, std::vector<std::size_t>& cuts) const;
   [[nodiscard]] std::vector<Piece> split(PageSlot& slot, End end);
   void link(Path& path, std::vector<Piece> pieces, End end);

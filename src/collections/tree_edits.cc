@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "collections/tree.h"
+#include "core/limits.h"
 
 namespace armazem {
 namespace {
@@ -112,6 +113,9 @@ void Tree::insert_at(Path& path, PageEntry entry) {
   const bool fits = leaf.bytes.size() + stored_bytes(entry) <= page_bytes_;
   const End end = fits ? End::none : end_at(path);
   if (end != End::none) return link(path, add_leaf_beside(leaf, entry, end), end);
+  if (std::max(leaf.bytes.size(), stored_bytes(entry)) > limits::page_bytes_max) {
+    return link(path, add_leaf_within(leaf, path.back().index, entry), End::none);
+  }
   insert_entry(workspace_.edit(leaf, stored_bytes(entry)), path.back().index, entry);
   if (!fits) link(path, split(leaf, End::none), End::none);
 }
@@ -136,6 +140,17 @@ std::vector<Tree::Piece> Tree::add_leaf_beside(const PageSlot& leaf, PageEntry e
   const PageChild added = child_of(add_page(leaf_of(entry)));
   if (end == End::front) return {{{}, added}, {separator_of(entry.key, full.entry(0).key), child_of(leaf)}};
   return {{{}, child_of(leaf)}, {separator_of(full.entry(full.size() - 1).key, entry.key), added}};
+}
+
+// A large entry is alone in its leaf. Inserting and then splitting would copy and write it, or its neighbour, again.
+std::vector<Tree::Piece> Tree::add_leaf_within(PageSlot& leaf, std::size_t index, PageEntry entry) {
+  const PageView page(leaf.bytes);
+  if (index == 0 || index == page.size()) return add_leaf_beside(leaf, entry, index == 0 ? End::front : End::back);
+  Piece after{separator_of(entry.key, page.entry(index).key), child_of(add_page(page.part(index, page.size())))};
+  workspace_.edit(leaf) = page.part(0, index);
+  std::vector<Piece> pieces = add_leaf_beside(leaf, entry, End::back);
+  pieces.push_back(std::move(after));
+  return pieces;
 }
 
 // Halves the entries by their bytes until each part fits or has too few of them.
