@@ -1,7 +1,7 @@
 armazem_layer(app
   SOURCES ../cli/server_commands.cc budgets.cc command_line.cc credentials.cc doctor.cc doctor_report.cc drivers.cc
           environment.cc housekeeping.cc node.cc program.cc settings.cc clock_check.cc ticker.cc tiers.cc worker_node.cc
-          allocator.cc
+          allocator.cc cgroup_limits.cc
           failover_checks.cc length_metrics.cc machine_sizes.cc redis_habits.cc redundancy.cc redundancy_watch.cc
           archive_checks.cc archiving.cc restore_point.cc settings_rules.cc
   USES armazem_http armazem_resp armazem_worker armazem_cli armazem_rocksdb armazem_memory armazem_archive
@@ -27,5 +27,5 @@ endif()
 
 armazem_test(app_test
   LABEL unit
-  SOURCES ../cli/server_commands_test.cc restore_point_test.cc settings_test.cc
+  SOURCES ../cli/server_commands_test.cc cgroup_limits_test.cc restore_point_test.cc settings_test.cc
   USES armazem_app armazem_test_doubles)

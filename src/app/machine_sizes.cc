@@ -7,63 +7,52 @@
 #include <algorithm>
 #include <bit>
 #include <cstdint>
-#include <fstream>
-#include <limits>
-#include <string>
-#include <vector>
 
+#include "app/cgroup_limits.h"
 #include "core/limits.h"
-#include "core/text.h"
 
 namespace armazem {
 namespace {
 
-// What cgroups allow, of the process's own group and all above it. A container sees its own as the root.
-std::uint64_t memory_limit() {
-  std::uint64_t least = std::numeric_limits<std::uint64_t>::max();
-  std::ifstream groups("/proc/self/cgroup");
-  for (std::string line; std::getline(groups, line);) {  // "0::/system.slice/x.service", or "5:memory:/x" in version 1
-    const std::vector<std::string_view> parts = split(line, ':');
-    if (parts.size() != 3 || (!parts[1].empty() && parts[1] != "memory")) continue;
-    const std::string root = parts[1].empty() ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory";
-    const char* const file = parts[1].empty() ? "/memory.max" : "/memory.limit_in_bytes";
-    for (std::string group(parts[2]);; group.resize(group.find_last_of('/'))) {
-      std::uint64_t limit = 0;
-      if (std::ifstream(root + group + file) >> limit) least = std::min(least, limit);
-      if (group.find('/') == group.npos) break;
-    }
-  }
-  return least;
-}
+// The program and what no budget counts take this much, however small the container is.
+constexpr std::size_t fixed_memory_bytes = std::size_t{64} << 20;
+
+// The sizes of a small server are multiples of this. With 1 GiB, they meet those of a large one.
+std::size_t fifteenth_of_rest() { return (std::max(usable_memory(), memory_bytes_min) - fixed_memory_bytes) / 15; }
+
+}  // namespace
 
 std::size_t usable_memory() {
   const auto installed = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
-  std::uint64_t least = std::min(installed, memory_limit());
+  std::uint64_t least = std::min(installed, read_cgroup_limits().memory_bytes);
   for (const auto resource : {RLIMIT_DATA, RLIMIT_AS}) {
     if (rlimit limit{}; ::getrlimit(resource, &limit) == 0) least = std::min<std::uint64_t>(least, limit.rlim_cur);
   }
   return least;
 }
 
-}  // namespace
-
 std::size_t usable_cores() {
   cpu_set_t set;
   CPU_ZERO(&set);
   if (sched_getaffinity(0, sizeof set, &set) != 0) return 1;
-  return static_cast<std::size_t>(std::max(1, CPU_COUNT(&set)));
+  return std::min(static_cast<std::uint64_t>(std::max(1, CPU_COUNT(&set))), read_cgroup_limits().cores);
 }
 
-std::size_t automatic_block_cache() { return std::max(usable_memory() / 8, std::size_t{256} << 20); }
+std::size_t automatic_block_cache() {
+  return std::max(usable_memory() / 8, std::min(4 * fifteenth_of_rest(), std::size_t{256} << 20));
+}
 
-std::size_t automatic_memory_budget() { return std::max(usable_memory() / 2, std::size_t{256} << 20); }
+std::size_t automatic_memory_budget() {
+  return std::min(std::max(usable_memory(), memory_bytes_min) / 2, 8 * fifteenth_of_rest());
+}
 
 std::size_t automatic_value_max(std::size_t memory_budget_bytes) {
   return std::clamp(std::bit_floor(memory_budget_bytes / 24), limits::value_bytes_default, limits::value_bytes_max);
 }
 
 std::size_t automatic_write_buffer(std::size_t block_cache_bytes) {
-  return std::clamp(block_cache_bytes / 4, std::size_t{32} << 20, std::size_t{128} << 20);
+  const std::size_t least = std::min(automatic_block_cache() / 3, std::size_t{32} << 20);
+  return std::clamp(block_cache_bytes / 4, least, std::size_t{128} << 20);
 }
 
 }  // namespace armazem

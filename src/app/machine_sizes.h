@@ -5,11 +5,16 @@
 
 namespace armazem {
 
-// A container or taskset may give this process fewer cores than the machine has.
+// With less memory, the server starts with the sizes for this much, and warns.
+inline constexpr std::size_t memory_bytes_min = std::size_t{128} << 20;
+
+// A container, its quota of processor time, or taskset may give this process fewer cores than the machine has.
 [[nodiscard]] std::size_t usable_cores();
-// This is an eighth of the memory that the process may use, so that a large store needs no setting.
+// A container or ulimit may give it less memory.
+[[nodiscard]] std::size_t usable_memory();
+// This is an eighth of a large memory, so that a large store needs no setting, and up to a quarter of a small one.
 [[nodiscard]] std::size_t automatic_block_cache();
-// This is half of the memory that the process may use.
+// This is half of the memory, and less below 1 GiB.
 [[nodiscard]] std::size_t automatic_memory_budget();
 // A value is copied about ten times between a script and the disk, and must not need the whole budget for that.
 [[nodiscard]] std::size_t automatic_value_max(std::size_t memory_budget_bytes);

@@ -388,7 +388,7 @@ constexpr Setting table[] = {
     {"restore-if-empty", "false", "flag", for_serve, PUT { return put_flag(s.restores_if_empty, v); },
      "If the data directory is empty and the archive is not, restore its newest state and continue it."},
     {"threads", "0", "number", for_both, PUT { return put_number(s.server.threads, v, 0, 256); },
-     "I/O threads; 0: one per available core. With 0 and the embedded store, Redis clients on the same machine use all "
+     "I/O threads; 0: one per available core, within the CPU quota. With 0 and the embedded store, Redis clients on the same machine use all "
      "but one of them."},
     {"value-max", "auto", "size", for_serve, put_value_max,
      "Largest value. auto: 64MiB, or less if `--memory-budget` is below 1536MiB. Values above 1 MiB do not fit into the queue and are written directly to the store."},
@@ -398,7 +398,7 @@ constexpr Setting table[] = {
      "proportion. It can be changed at any time."},
     {"block-cache", "0", "size", for_serve, PUT { return put_block_cache(s.rocksdb.block_cache_bytes, v); },
      "Memory for the store's data, index and filter blocks, including write buffers. 0: an eighth of the memory of the "
-     "machine or container, but at least 256MiB."},
+     "machine or container, but 256MiB from 1 to 2 GiB, and up to a quarter below that."},
     {"key-filter", "auto", "size", for_serve,
      PUT { return put_size(s.rocksdb.key_filter_bytes, v, 64, std::size_t{16} << 30); },
      "Most memory for the filter that saves writes from reading absent keys. It works well with two bytes for each key that "
@@ -407,7 +407,7 @@ constexpr Setting table[] = {
      "For tests: read each key that this filter calls absent, and end the server if it exists."},
     {"write-buffer", "0", "size", for_serve, PUT { return put_write_buffer(s.rocksdb.write_buffer_bytes, v); },
      "Memory for writes that are in the log but not yet in a table file. 0: a quarter of `--block-cache`, from 32MiB to "
-     "128MiB."},
+     "128MiB, and less in a small container."},
     {"store-reserve", "128MiB", "size", for_serve, PUT { return put_size(s.rocksdb.reserve_bytes, v, 0, TiB); },
      "With less free disk space than this, writes get 503 store-full."},
     {"max-connections", "16384", "number", for_both,
@@ -421,7 +421,7 @@ constexpr Setting table[] = {
      "Proxies whose X-Forwarded-For header names the client, for all limits per client: `10.0.0.0/8,127.0.0.1`."},
     {"memory-budget", "auto", "size", for_serve, PUT { return put_size(s.memory.bytes, v, 32 * KiB * KiB, TiB); },
      "Memory for the requests, running commands and answers of all clients. One request can have half of it, and three "
-     "quarters if that is free. auto: half of the memory of the machine or container, but at least 256MiB."},
+     "quarters if that is free. auto: half of the memory of the machine or container, and less below 1 GiB."},
     {"inflight-bytes", "none", "size", for_serve,
      PUT { return put_size(s.memory.inflight_bytes.emplace(), v, KiB, TiB); },
      "Memory for all requests above 16 KiB, apart from `--memory-budget`. Further requests do not wait, but get 503. When more than half is in use, one client "

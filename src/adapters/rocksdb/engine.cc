@@ -214,7 +214,8 @@ Engine::Engine(const RocksdbOptions& options, const std::shared_ptr<rocksdb::Fil
   const std::shared_ptr<rocksdb::Cache>& cache = blocks->cache();
   wanted = all_families(options, cache, tombstone_filter);
   settings.env = env.get();
-  // Write buffers are charged to the cache, so the cache's size bounds both.
+  // Write buffers are charged to the cache, and push blocks out of it. At this size a flush begins, but only
+  // `max_write_buffer_number` stops writes. With `allow_stall`, one large batch would hold all writes until it is flushed.
   settings.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(options.write_buffer_bytes, cache);
   settings.allow_concurrent_memtable_write = false;  // There is one writer, and hash_memtable.h needs that.
   settings.paranoid_checks = true;

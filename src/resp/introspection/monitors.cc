@@ -1,5 +1,6 @@
 #include "resp/introspection/monitors.h"
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <string_view>
@@ -51,6 +52,11 @@ bool may_still_monitor(const Session& session) {
   const ApiKey* const known = session.identity.api_key();
   const std::shared_ptr<const ApiKey> current = known != nullptr ? access.renew(*known) : nullptr;
   return current && may_see_commands(current.get());
+}
+
+// All monitors together must also fit a small container.
+std::size_t unsent_max_of_monitor(const Session& session) noexcept {
+  return std::min(monitor_unsent_bytes_max, session.services.memory.max() / (4 * monitors_max));
 }
 
 }  // namespace
@@ -108,7 +114,7 @@ class Monitors::OnLoop {
       if (session->activity.is_killed) continue;
       if (!may_still_monitor(*session)) {
         disconnect(*session, "permission");
-      } else if (has_gap || session->outlet->unsent() + lines.size() > monitor_unsent_bytes_max) {
+      } else if (has_gap || session->outlet->unsent() + lines.size() > unsent_max_of_monitor(*session)) {
         disconnect(*session, "slow");
       } else {
         session->outlet->push_buffer().append(lines);
