@@ -14,6 +14,7 @@
 #include "app/credentials.h"
 #include "app/housekeeping.h"
 #include "app/length_metrics.h"
+#include "app/machine_sizes.h"
 #include "app/redundancy_watch.h"
 #include "app/ticker.h"
 #include "app/tiers.h"
@@ -170,6 +171,7 @@ struct ServerNode {
   }
 
   void tick(TaskScope& scope, MonotonicTime now) {
+    settings.memory.release_freed_memory();
     group_commit.expire(now);
     if (enqueuer) enqueuer->expire(now);
     changes.expire(now);
@@ -322,6 +324,13 @@ void warn_about_open_data(const Settings& settings) {
             {{"data", settings.rocksdb.path}});
 }
 
+void warn_about_little_memory() {
+  const std::size_t bytes = usable_memory();
+  if (bytes >= memory_bytes_min) return;
+  log::warn("there is too little memory, so the system may kill the server under load: raise the container's limit",
+            {{"bytes", bytes}, {"minimum", memory_bytes_min}});
+}
+
 void log_start(const Settings& settings, std::uint16_t port) {
   const std::string scheme = settings.tls_certificate.empty() ? "http://" : "https://";
   const StoreKind store = settings.store;
@@ -351,6 +360,7 @@ Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end) {
   if (!keys) return fail(keys.error());
   const Result<std::unique_ptr<Password>> password = open_password(settings);
   if (!password) return fail(password.error());
+  warn_about_little_memory();
   Runtime runtime(settings, "http");
   Result<Tiers> tiers = open_for_server(settings, runtime);
   if (!tiers) return fail(std::move(tiers.error()));

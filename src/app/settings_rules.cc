@@ -28,7 +28,17 @@ void complete_memory(Settings& settings) {
   if (settings.value_bytes_max == 0) settings.value_bytes_max = default_value_max(settings);
   memory.request_bytes_min = 2 * settings.value_bytes_max;  // Imports and exports have it in base64.
   memory.wait_max = settings.store_timeout + settings.group_commit.large_extra_time;
-  memory.release_freed_memory = release_all_free_memory;
+  memory.release_freed_memory = [half = usable_memory() / 2] { release_free_memory_above(half); };
+}
+
+// No budget counts these buffers, so below 1 GiB they shrink with the memory.
+void shrink_fixed_buffers(Settings& settings) {
+  constexpr std::size_t full_size_from = std::size_t{1} << 30;
+  const std::size_t memory = std::clamp(usable_memory(), memory_bytes_min, full_size_from);
+  for (std::size_t* const bytes :
+       {&settings.changes.kept_bytes_max, &settings.archive.change_bytes_max, &settings.archive.slice_bytes_max}) {
+    *bytes = *bytes * memory / full_size_from;
+  }
 }
 
 }  // namespace
@@ -80,6 +90,7 @@ void complete_settings(Settings& settings) {
   // Scripts count processor time. On a busy machine they take longer, and on SQL they run several times.
   commit.large_extra_time = 3 * settings.script_time.total;
   complete_memory(settings);
+  shrink_fixed_buffers(settings);
   commit.pending_bytes_max = unlimited_bytes;  // The memory budget has counted them.
   commit.transaction_bytes_max = std::max(commit.transaction_bytes_max, 2 * settings.value_bytes_max);
   if (settings.store == StoreKind::rocksdb) settings.expirer.step_max = 64 * settings.expirer.step;

@@ -32,7 +32,7 @@ armazem_layer(resp
     commands/subcommands.cc
     commands/subsequences.cc
     connection.cc
-    connection_deliveries.cc
+    connection_deliveries.cc connection_pipeline.cc
     execution/blocking_runner.cc
     execution/cost_meter.cc
     execution/planner.cc

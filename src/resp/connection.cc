@@ -29,6 +29,7 @@ constexpr std::size_t request_bytes_max = std::size_t{2} << 30;  // The parser's
 // An argument takes this much besides its bytes, if it is a key. A smaller number of arguments is not counted.
 constexpr std::size_t argument_overhead_bytes = 128;
 constexpr std::size_t uncounted_arguments_max = std::size_t{1} << 17;
+constexpr std::size_t argument_bytes_min = std::string_view("$0\r\n\r\n").size();
 
 // A run that waits for the store costs the loop about this much. Measuring it would cost as much again.
 constexpr std::chrono::microseconds waiting_run_cost{10};
@@ -98,6 +99,8 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
   session_.services.introspection->connections.remove(session_);
   session_.subscriber.reset();
   session_.monitor.reset();
+  session_.multi.discard();
+  session_.multi.settle_memory();
   out_.send();
   co_await out_.drain();
   if (!deliveries_.empty()) co_await end_deliveries();
@@ -110,7 +113,7 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
 
 Task<void> Connection::serve() {
   for (Gathered gathered = Gathered::all; gathered != Gathered::last && !ending_ && !on_.stopping;) {
-    if (gathered == Gathered::all) {
+    if (!std::exchange(has_read_ahead_, false) && gathered == Gathered::all) {
       std::span<char> space = space_to_read();
       if (space.empty()) space = co_await wait_for_space();
       if (space.empty()) break;
@@ -127,7 +130,7 @@ Task<void> Connection::serve() {
     session_.shares.find_client();
     // The share now covers the copy of a large request.
     const bool has_parsed = gathered == Gathered::exclusive || !run_->steps.empty();
-    if (has_parsed && (in_.capacity() > 2 * bulk_bytes_min || session_.shares.input.uses_reserve())) shrink_input();
+    if (has_parsed && (in_.capacity() > 2 * bulk_bytes_min || session_.shares.input.is_beyond_pool())) shrink_input();
     if (!run_->steps.empty()) co_await finish_run(begun);
     if (gathered == Gathered::exclusive && !ending_) {
       out_.send();
@@ -143,7 +146,7 @@ Task<void> Connection::serve() {
     if (gathered == Gathered::all && out_.unsent() <= uncounted_bytes_max && on_.loop.has_more_events())
       co_await yield_now();
     if (gathered == Gathered::all || out_.unsent() > output_kept_bytes) out_.send();
-    if (!session_.shares.hold_unsent(out_.unsent())) co_await wait_for_client();
+    if (!session_.shares.hold_unsent(out_.unsent())) co_await wait_for_client(false);
   }
 }
 
@@ -223,7 +226,9 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
     ending_ = ending_ || progress.closes;
     if (!next || progress.closes) break;
     out_.send();
-    if (progress.awaits_client || !session_.shares.hold_unsent(out_.unsent())) co_await wait_for_client();
+    if (progress.awaits_client || !session_.shares.hold_unsent(out_.unsent())) {
+      co_await wait_for_client(progress.awaits_client);
+    }
     if (session_.shares.turn().over()) co_await others_first(&session_.shares.turn());
     begun = MonotonicClock::now();
   }
@@ -236,7 +241,7 @@ Task<void> Connection::finish_blocking_run() {
     if (!has_paid) co_return;
   }
   session_.activity.is_blocked = true;
-  const BlockingRunner::Finished finished = co_await blocking_runner_.finish(run_);
+  BlockingRunner::Finished finished = co_await blocking_runner_.finish(run_);
   session_.activity.is_blocked = false;
   const MonotonicTime now = MonotonicClock::now();
   account_for(*run_, now - finished.busy, finished.progress);
@@ -245,8 +250,9 @@ Task<void> Connection::finish_blocking_run() {
     ending_ = true;
     co_return;
   }
-  if (!take_silence()) out_.buffer().append(*finished.answer);
-  if (finished.entry) deliveries_.add(*finished.entry, finished.answer->size(), out_.end_position(), now);
+  const std::size_t answer_bytes = finished.answer->size();
+  if (!take_silence()) append_answers(out_.buffer(), *finished.answer);
+  if (finished.entry) deliveries_.add(*finished.entry, answer_bytes, out_.end_position(), now);
   out_.send();
 }
 
@@ -309,7 +315,10 @@ void Connection::shrink_input() {
 
 std::size_t Connection::memory_of_input(std::size_t capacity) const noexcept {
   if (capacity <= uncounted_bytes_max) return 0;
-  const std::size_t arguments = parser_.arguments_read() > uncounted_arguments_max ? parser_.arguments_read() : 0;
+  const MemoryShare& share = session_.shares.input;
+  std::size_t arguments = std::min(parser_.announced_arguments(), capacity / argument_bytes_min);
+  const bool fits_anyway = share.has_own_pool() || arguments * argument_overhead_bytes <= share.max() / 32;
+  if (arguments <= uncounted_arguments_max && fits_anyway) arguments = 0;
   return std::max(capacity, 4 * std::min(capacity, Input::pipeline_capacity)) + arguments * argument_overhead_bytes;
 }
 
@@ -319,8 +328,9 @@ std::span<char> Connection::space_to_read() {
   if (continues && read_due_ == MonotonicTime::max()) read_due_ = on_.coarse_now + options_.request_timeout;
   MemoryShare& share = session_.shares.input;
   std::size_t capacity = in_.wanted_capacity(request_limits().bytes_max);
+  share.use_room(in_.is_full() && parser_.expected_bytes(in_.unread()) < Input::pipeline_capacity);
   if (!in_.is_full() && !share.grow_to(memory_of_input(capacity))) capacity = std::min(capacity, in_.capacity());
-  const bool needs_more = in_.is_full() || parser_.arguments_read() > uncounted_arguments_max;
+  const bool needs_more = in_.is_full() || parser_.announced_arguments() > bulk_arguments_min;
   if (needs_more && !share.claim(memory_of_input(capacity))) return {};
   share.shrink_to(memory_of_input(capacity));
   return in_.prepare(capacity);
@@ -332,7 +342,10 @@ Task<std::span<char>> Connection::wait_for_space() {
   const std::size_t bytes = memory_of_input(in_.wanted_capacity(request_limits().bytes_max));
   const bool has_memory = co_await session_.shares.wait_for(share, bytes);
   session_.activity.last_input = on_.coarse_now;
-  if (ending_) co_return std::span<char>();
+  if (ending_) {
+    if (!has_memory && socket_.hung_up()) Reply(out_.buffer(), session_.dialect).error(memory_error(share));
+    co_return std::span<char>();
+  }
   if (!has_memory) {
     in_.consume(parser_.give_up(in_.unread(), "OOM " + share.refusal().detail));
     if (in_.is_full()) {
@@ -343,13 +356,9 @@ Task<std::span<char>> Connection::wait_for_space() {
   co_return space_to_read();
 }
 
-Task<void> Connection::wait_for_client() {
-  co_await out_.drain();
-  session_.shares.hold_unsent(out_.unsent());
-}
-
 bool Connection::goes_on_after(const io::IoResult& received) {
   in_.commit(received.bytes);
+  received_bytes_ += received.bytes;
   metrics_.input_bytes.add(received.bytes);
   const bool shrinks = std::exchange(wakes_to_shrink_, false) && received.error == ECANCELED && !lost_;
   if (shrinks) {
@@ -399,7 +408,10 @@ void Connection::end_after_answers() {
 
 void Connection::on_drained() {
   if (reading_ || blocking_runner_.is_asleep()) session_.shares.hold_unsent(0);
-  if (reading_ && ending_) socket_.cancel();
+  if ((reading_ && ending_) || waits_for_client_) socket_.cancel();
+  if (!waits_for_client_) return;
+  session_.shares.memory.cancel();
+  output_event_.signal();
 }
 
 // Lets the client read the last answer: closing at once while it still sends would reset the connection and drop it.
@@ -418,12 +430,23 @@ Task<void> Connection::linger() {
 
 // ---- from the listener
 
-// A client that still sends gets longer, but those who wait for it must not run out of time.
-bool Connection::hoards_memory(MonotonicTime now) noexcept {
-  if (!session_.shares.delays_others()) last_unawaited_ = now;
-  if (last_unawaited_ == now || (!reading_ && !blocking_runner_.is_asleep())) return false;
-  const bool is_silent = now >= session_.activity.last_input + options_.request_timeout;
-  return is_silent || now >= last_unawaited_ + session_.services.memory.wait_max() / 2;
+void Connection::sweep_memory(MonotonicTime now) {
+  MemoryWait& memory = session_.shares.memory;
+  const bool is_awaited = reading_ || waits_for_client_ || blocking_runner_.is_asleep();
+  if (is_awaited && out_.is_waiting()) session_.shares.command_memory()->answers.shrink_to(out_.unsent());
+  // The rest of a request is not late while the connection does not ask for it.
+  if (memory.is_waiting() || waits_for_client_) read_due_ = MonotonicTime::max();
+  if (memory.is_waiting()) out_.restart_timeout();  // The client may be unable to read before it has sent everything.
+  if (waits_for_client_ && socket_.hung_up()) memory.cancel();
+  if (waits_for_client_) output_event_.signal();
+  written_before_sweep_ = std::exchange(written_at_sweep_, out_.written());
+  const MemoryWait::Verdict verdict =
+      memory.sweep(now, {.has_closed = socket_.hung_up() && session_.replies != Replies::off,
+                         .is_awaited = is_awaited,
+                         .moved_bytes = received_bytes_ + paced_position_,
+                         .silence_max = out_.is_waiting() ? options_.write_timeout : options_.request_timeout});
+  if (verdict == MemoryWait::Verdict::client_is_gone) ending_ = session_.has_given_up = true;
+  if (verdict == MemoryWait::Verdict::hoards) abort();
 }
 
 // A client that closes during a long wait has timed out, and sends its commands again. One that has closed before may
@@ -441,7 +464,7 @@ void Connection::drop_stale_commands(MonotonicTime now) noexcept {
 void Connection::sweep(MonotonicTime now) {
   count_output();
   note_answer_progress(now);
-  if (hoards_memory(now)) return abort();
+  sweep_memory(now);
   if (socket_.hung_up()) drop_stale_commands(now);
   else last_seen_open_ = now;
   if (session_.subscriber) session_.subscriber->sweep();

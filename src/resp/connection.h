@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 
+#include "async/event.h"
 #include "io/io_handle.h"
 #include "resp/deliveries.h"
 #include "resp/execution/blocking_runner.h"
@@ -64,8 +65,10 @@ class Connection final : public ClientConnection, private Output::Owner, private
   [[nodiscard]] std::span<char> space_to_read();
   // A request that gets no memory is dropped. The space is empty if that is not possible.
   Task<std::span<char>> wait_for_space();
-  // Waits until the client has taken the answers that are being sent.
-  Task<void> wait_for_client();
+  // Waits until the client has taken its answers, or until there is memory for further ones.
+  Task<void> wait_for_client(bool command_lacks_memory);
+  // Receives requests without running them. Returns false if it has got none.
+  Task<bool> read_ahead();
   [[nodiscard]] bool goes_on_after(const io::IoResult& received);
   // Returns the position in the output up to which the client's system has acknowledged it, or a lower one.
   [[nodiscard]] std::uint64_t arrived_position() const noexcept;
@@ -77,7 +80,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   Task<void> end_deliveries();
   Task<void> linger();
   void drop_stale_commands(MonotonicTime now) noexcept;
-  [[nodiscard]] bool hoards_memory(MonotonicTime now) noexcept;
+  void sweep_memory(MonotonicTime now);
   void count_output() noexcept;
   void note_answer_progress(MonotonicTime now) noexcept;
 
@@ -117,13 +120,18 @@ class Connection final : public ClientConnection, private Output::Owner, private
   std::shared_ptr<Run> run_ = std::make_shared<Run>();
 
   bool reading_ = false;
+  bool waits_for_client_ = false;
+  bool has_read_ahead_ = false;  // The input has bytes that `gather` has not seen.
+  Event output_event_;  // It is signalled when the output has drained, and at each sweep.
+  std::uint64_t written_at_sweep_ = 0;
+  std::uint64_t written_before_sweep_ = 0;  // It is that of the sweep before the last one.
+  std::uint64_t received_bytes_ = 0;
   bool was_reset_ = false;  // A read has met ECONNRESET.
   MonotonicTime last_progress_;  // Commands were last read or answered then.
   MonotonicTime last_seen_open_;
   bool has_seen_close_ = false;
   bool wakes_to_shrink_ = false;
   std::uint64_t counted_output_bytes_ = 0;
-  MonotonicTime last_unawaited_ = on_.coarse_now;  // Nobody waited for its memory then.
   MonotonicTime read_due_ = MonotonicTime::max();
   Pace request_pace_{options_.request_step_bytes};
   Pace answer_pace_{options_.write_step_bytes};

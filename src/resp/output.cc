@@ -7,6 +7,10 @@ namespace armazem::resp {
 
 void Output::send() {
   if (!write_ && begin_write()) writer_.spawn(keep_writing());
+  if (gathered_.size() <= output_kept_bytes) return;
+  if (gathered_.size() <= bulk_bytes_min) gathered_.shrink_to_fit();
+  queued_bytes_ += gathered_.size();
+  queued_.emplace_back().swap(gathered_);
 }
 
 void Output::restart_timeout() noexcept {
@@ -20,21 +24,30 @@ void Output::shrink() noexcept {
 }
 
 bool Output::begin_write() {
-  if (is_abandoned_) gathered_.clear();
-  if (gathered_.empty()) return false;
-  sending_.swap(gathered_);
-  io::WriteAll& write = write_.emplace(socket_, sending_, std::string_view());
-  if (write.await_ready()) {
+  while (!is_abandoned_ && unsent() > 0) {
+    sending_.swap(queued_.empty() ? gathered_ : queued_.front());
+    if (!queued_.empty()) {
+      queued_.pop_front();
+      queued_bytes_ -= sending_.size();
+    }
+    io::WriteAll& write = write_.emplace(socket_, sending_, std::string_view());
+    if (!write.await_ready()) break;
     end_write(write.await_resume());
-    return false;
   }
-  restart_timeout();
-  return true;
+  if (is_abandoned_) {
+    gathered_.clear();
+    queued_.clear();
+    queued_bytes_ = 0;
+  }
+  if (write_ && written_ >= due_position_) {
+    due_position_ = end_position();
+    restart_timeout();
+  }
+  return is_waiting();
 }
 
 void Output::end_write(const io::IoResult& result) {
   write_.reset();
-  write_due_ = MonotonicTime::max();
   written_ += result.bytes;
   sending_.clear();
   if (sending_.capacity() > output_kept_bytes) free_buffer(sending_);

@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <list>
 #include <optional>
 #include <string>
 
@@ -38,7 +39,7 @@ class Output {
 
   // The reference stays valid, but `send` takes the contents.
   [[nodiscard]] std::string& buffer() noexcept { return gathered_; }
-  [[nodiscard]] std::size_t unsent() const noexcept { return gathered_.size() + sending_.size(); }
+  [[nodiscard]] std::size_t unsent() const noexcept { return gathered_.size() + queued_bytes_ + sending_.size(); }
   // Returns how many bytes the socket has taken, also of a write that still waits or has failed.
   [[nodiscard]] std::uint64_t written() const noexcept {
     return written_ + (write_ ? write_->await_resume().bytes : 0);
@@ -54,7 +55,7 @@ class Output {
   void abandon() noexcept { is_abandoned_ = true; }
 
   [[nodiscard]] bool is_waiting() const noexcept { return write_.has_value(); }
-  [[nodiscard]] bool is_overdue(MonotonicTime now) const noexcept { return now >= write_due_; }
+  [[nodiscard]] bool is_overdue(MonotonicTime now) const noexcept { return write_ && now >= write_due_; }
   // Gives a write that waits its whole timeout again.
   void restart_timeout() noexcept;
   // Frees the buffers, unless they are in use.
@@ -71,10 +72,14 @@ class Output {
   const std::chrono::milliseconds timeout_;
   Owner& owner_;
   std::string gathered_;  // It grows while `sending_` is written.
+  // A backlog is kept in pieces. One buffer would be copied as it grows, and freed only when all of it has been sent.
+  std::list<std::string> queued_;
+  std::size_t queued_bytes_ = 0;
   std::string sending_;
   std::optional<io::WriteAll> write_;
   TaskScope writer_;
   MonotonicTime write_due_ = MonotonicTime::max();
+  std::uint64_t due_position_ = 0;  // `write_due_` is for the output up to here.
   std::uint64_t written_ = 0;  // It counts the writes that have ended.
   bool is_abandoned_ = false;
 };

@@ -99,16 +99,24 @@ class TestClient final : private Outlet {
   std::string pushed_;
 };
 
-// Takes the whole pool and the reserve.
+// Takes the whole pool, the reserve, and the room for answers.
 class AllMemory {
  public:
-  explicit AllMemory(MemoryBudget& budget) : share_(budget, MemoryUse::commands, this) {
-    EXPECT_TRUE(share_.claim(budget.max() - budget.used(MemoryUse::requests)));
+  explicit AllMemory(MemoryBudget& budget)
+      : wait_(budget, stops_), share_(budget, MemoryUse::commands, &wait_), answers_(budget, MemoryUse::answers) {
+    EXPECT_TRUE(share_.claim(budget.max() / 8 * 7 - budget.used(MemoryUse::requests)));
+    EXPECT_TRUE(answers_.grow_to(budget.max() / 64));
   }
-  void release() { share_.release(); }
+  void release() {
+    share_.release();
+    answers_.release();
+  }
 
  private:
+  const bool stops_ = false;
+  MemoryWait wait_;
   MemoryShare share_;
+  MemoryShare answers_;
 };
 
 class RespTest : public testing::Test {

@@ -92,6 +92,7 @@ class [[nodiscard]] BudgetShare {
     if (account_ != nullptr) account_->fetch_sub(less, std::memory_order_relaxed);
     budget_.used_.fetch_sub(less, std::memory_order_relaxed);
   }
+  [[nodiscard]] std::size_t held() const noexcept { return held_; }
   // Why `grow_to` returned false: the client has its part, else the whole is used up.
   [[nodiscard]] bool client_is_full() const noexcept { return client_is_full_; }
   [[nodiscard]] std::size_t limit() const noexcept { return client_is_full_ ? budget_.client_max_ : budget_.max_; }

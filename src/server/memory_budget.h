@@ -1,8 +1,12 @@
-// The memory for all that clients can make large: requests, running commands, and answers (docs/adr/0036).
+// The memory for all that clients can make large: requests, running commands, and answers (docs/adr/0048).
 //
-// Half of it is a pool that all connections share. The other half is a reserve, which one connection has at a time.
-// A connection that finds no room waits, and may keep what it holds. That cannot deadlock: the first in line gets the
-// reserve, and whoever has the reserve never waits for memory.
+// Three eighths are a pool that all connections share. What finds no place there has two other sources:
+// - The reserve is half of the budget. One connection has it at a time, and the others wait in line.
+// - The last eighth has a room for each MemoryUse, for what is small or cannot wait. Nobody waits for a room.
+//
+// The rule: whoever waits for memory stands in the line for the reserve, and the reserve's holder never does. So waiting
+// connections may keep what they hold, because the first of them needs nothing from the others. `check_rule` asserts
+// this, and server/memory_wait.h has the only code that waits.
 //
 // Thread rule: the budget from any thread; a share from one thread at a time.
 #pragma once
@@ -12,7 +16,8 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <list>
+#include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -21,50 +26,75 @@
 
 namespace armazem {
 
-enum class MemoryUse : std::uint8_t { requests, answers, commands };
+class MemoryWait;
+
+enum class MemoryUse : std::uint8_t {
+  requests,
+  answers,
+  commands,
+  standing,  // Subscriptions and blocked commands may last for ever. They count as requests.
+  messages,  // They count as answers.
+};
+
+// No request, command or answer takes more than this from a room.
+inline constexpr std::size_t small_share_bytes_max = std::size_t{1} << 20;
 
 struct MemoryOptions {
   std::size_t bytes = 0;
   std::size_t request_bytes_min = 0;  // Every pool grows until one client can have this much of it.
   std::chrono::milliseconds wait_max{0};
-  // With these, requests or answers have a pool of their own. It has no reserve, and nothing waits for it.
+  // With these, requests or answers have a pool of their own. It has no reserve or room, and nothing waits for it.
   std::optional<std::size_t> inflight_bytes = {};
   std::optional<std::size_t> answer_bytes = {};
-  // It is called whenever a share grows by a quarter of the reserve, because the allocator keeps freed memory for a while.
-  void (*release_freed_memory)() noexcept = []() noexcept {};
+  // Any thread calls it whenever shares have grown by a 32nd of the budget, because the allocator keeps freed memory.
+  std::function<void()> release_freed_memory = [] {};
 };
 
 class MemoryBudget {
  public:
   explicit MemoryBudget(const MemoryOptions& options);
 
-  // Returns the size of all pools and the reserve.
+  // Returns the size of all pools, the rooms and the reserve.
   [[nodiscard]] std::size_t max() const noexcept;
   [[nodiscard]] std::size_t used(MemoryUse use) const noexcept { return used_[static_cast<std::size_t>(use)]; }
-  [[nodiscard]] std::chrono::milliseconds wait_max() const noexcept { return wait_max_; }
-  // Returns whether this connection has the reserve while others wait.
-  [[nodiscard]] bool is_awaited(const void* connection) const noexcept { return holder_ == connection && waiting_ > 0; }
   // Returns whether any share has lacked memory in the last few seconds. Slow transfers then get no further time.
   [[nodiscard]] bool is_short(MonotonicTime now) const noexcept { return now < short_until_.load(); }
 
  private:
   friend class MemoryShare;
-  [[nodiscard]] Budget& pool_of(MemoryUse use) noexcept;
+  friend class MemoryWait;
+  struct Waiting {
+    const MemoryWait* connection;
+    MonotonicTime since;
+  };
 
+  [[nodiscard]] Budget& pool_of(MemoryUse use) noexcept;
+  void note_growth(std::size_t bytes) noexcept;
+  // Returns false for the holder of the reserve.
+  [[nodiscard]] bool join_line(const MemoryWait* connection, MonotonicTime now);
+  void leave_line(const MemoryWait* connection) noexcept;
+  [[nodiscard]] bool is_near_front(const MemoryWait* connection) noexcept;
+  // Returns when the first in line began to wait.
+  [[nodiscard]] std::optional<MonotonicTime> line_since() noexcept;
+  void check_rule() const noexcept REQUIRES(mutex_);
+
+  const std::size_t half_bytes_;  // The pool and the rooms have this much together.
+  std::array<Budget, 5> rooms_;
   Budget pool_;
   const std::unique_ptr<Budget> request_pool_;
   const std::unique_ptr<Budget> answer_pool_;
   const std::size_t reserve_bytes_;
   const std::chrono::milliseconds wait_max_;
-  void (*const release_freed_memory_)() noexcept;
+  const std::function<void()> release_freed_memory_;
   std::array<std::atomic<std::size_t>, 3> used_{};
   std::atomic<std::size_t> waiting_{0};
+  std::atomic<std::size_t> grown_bytes_{0};
   std::atomic<MonotonicTime> short_until_{MonotonicTime::min()};
 
   Mutex mutex_;
-  std::atomic<const void*> holder_{nullptr};  // It changes under the mutex.
+  std::atomic<const MemoryWait*> holder_{nullptr};  // It changes under the mutex.
   std::size_t reserve_used_ GUARDED_BY(mutex_) = 0;
-  std::list<const void*> line_ GUARDED_BY(mutex_);
+  std::deque<Waiting> line_ GUARDED_BY(mutex_);
 
   Reading request_bytes_{"armazem_http_inflight_body_bytes", "Request bodies held in memory.",
                          [this] { return static_cast<double>(used(MemoryUse::requests)); }};
@@ -80,9 +110,9 @@ class MemoryBudget {
 // What one connection holds for one purpose. `bytes` is always the total, and a call that fails changes nothing.
 class MemoryShare {
  public:
-  // `budget` must outlive the share. `connection` is the same for all shares of a connection, and is only compared. It
-  // is null for memory that may be held for ever, which never gets the reserve.
-  MemoryShare(MemoryBudget& budget, MemoryUse use, const void* connection = nullptr) noexcept
+  // `budget` must outlive the share. `connection` need not, because it is only compared. It is null for memory that never
+  // waits, and so never gets the reserve.
+  MemoryShare(MemoryBudget& budget, MemoryUse use, const MemoryWait* connection = nullptr) noexcept
       : budget_(budget), pool_(budget.pool_of(use)), use_(use), connection_(has_own_pool() ? nullptr : connection) {}
   MemoryShare(const MemoryShare&) = delete;
   MemoryShare& operator=(const MemoryShare&) = delete;
@@ -91,20 +121,24 @@ class MemoryShare {
   // The last client gets back what the share holds.
   void belong_to(std::shared_ptr<Client> client) noexcept;
 
-  // Takes only from the pool.
+  // Every large request begins small. So a request uses its room only after this has said that it will stay small.
+  void use_room(bool uses) noexcept { uses_room_ = uses; }
+
+  // Takes from the pool, or else from its room.
   [[nodiscard]] bool grow_to(std::size_t bytes) noexcept;
   // Also takes from the reserve, unless another connection has it or waits for it.
   [[nodiscard]] bool claim(std::size_t bytes) noexcept;
-  // Returns whether waiting can help after `claim` has failed.
+  // Takes the reserve even if the pool has space, for a connection that cannot know how much it will need.
+  [[nodiscard]] bool claim_reserve(std::size_t bytes) noexcept;
+  // Returns whether a later try can succeed, after one has failed.
   [[nodiscard]] bool may_wait_for(std::size_t bytes) const noexcept;
-  // Waits until `claim` succeeds. Returns false if it cannot, after MemoryOptions::wait_max, or when `stops` is true.
-  Task<bool> wait_for(std::size_t bytes, const bool& stops);
-  // A small rest moves from the reserve to the pool, if that has room.
+  // A small rest moves from the reserve or its room to the pool, if that has space.
   void shrink_to(std::size_t bytes) noexcept;
   void release() noexcept { shrink_to(0); }
 
   [[nodiscard]] std::size_t held() const noexcept { return held_; }
-  [[nodiscard]] bool uses_reserve() const noexcept { return of_reserve_ > 0; }
+  [[nodiscard]] bool is_beyond_pool() const noexcept { return of_reserve_ > 0 || of_room_.held() > 0; }
+  [[nodiscard]] bool has_own_pool() const noexcept { return &pool_ != &budget_.pool_; }
   // Returns the most that it can hold, if others leave that free.
   [[nodiscard]] std::size_t max() const noexcept;
   // Returns how much it can hold whatever other clients do, if it waits.
@@ -116,16 +150,21 @@ class MemoryShare {
   [[nodiscard]] bool can_never_fit() const noexcept { return refused_bytes_ > limit_of_one_; }
 
  private:
-  [[nodiscard]] bool has_own_pool() const noexcept { return &pool_ != &budget_.pool_; }
+  friend class MemoryWait;
+  [[nodiscard]] bool take_pool(std::size_t bytes) noexcept;
+  [[nodiscard]] bool take_room(std::size_t bytes) noexcept;
   [[nodiscard]] bool take_reserve(std::size_t bytes) noexcept;
+  void note_failure(std::size_t bytes) noexcept;
   void count(std::size_t bytes) noexcept;
 
   MemoryBudget& budget_;
   Budget& pool_;
   const MemoryUse use_;
-  const void* const connection_;
+  const MemoryWait* const connection_;
   std::shared_ptr<Client> client_;  // It has the account of `of_pool_`.
   BudgetShare of_pool_{pool_};
+  BudgetShare of_room_{budget_.rooms_[static_cast<std::size_t>(use_)]};
+  bool uses_room_ = use_ != MemoryUse::requests;
   std::size_t of_reserve_ = 0;
   std::size_t held_ = 0;
   std::size_t refused_bytes_ = 0;

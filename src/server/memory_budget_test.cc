@@ -6,102 +6,140 @@
 #include <vector>
 
 #include "async/scope.h"
+#include "server/memory_wait.h"
 #include "support/run_task.h"
 
 namespace armazem {
 namespace {
 
-// The pool has 400 bytes. One client may have 100 of them, or 200 if it is alone.
+// The pool has 300 bytes. One client may have 100 of them, or 200 if it is alone. The reserve has 400.
 class MemoryBudgetTest : public testing::Test {
  protected:
-  MemoryShare& new_connection() {
-    const std::shared_ptr<Client> client = std::make_shared<Client>();
-    shares_.emplace_back(budget_, MemoryUse::requests, client.get()).belong_to(client);
-    return shares_.back();
+  using Verdict = MemoryWait::Verdict;
+  struct Link {
+    explicit Link(MemoryBudget& budget) : wait(budget, stops), share(budget, MemoryUse::requests, &wait) {
+      share.belong_to(std::make_shared<Client>());
+    }
+    bool stops = false;
+    MemoryWait wait;
+    MemoryShare share;
+  };
+
+  Link& holding(std::size_t bytes) {
+    EXPECT_TRUE(links_.emplace_back(budget_).share.claim(bytes));
+    return links_.back();
   }
-  Task<void> grow_and_finish(MemoryShare& share, std::size_t bytes) {
-    const bool has_memory = co_await share.wait_for(bytes, stops_);
-    if (has_memory) finished_.push_back(&share);
-    share.release();
+  Link& waiting(Link& link) {
+    scope_.spawn(grow_and_finish(link));
+    executor_.run_until([&] { return link.wait.is_waiting(); });
+    return link;
+  }
+  Task<void> grow_and_finish(Link& link) {
+    const bool has_memory = co_await link.wait.claim(link.share, 400);
+    if (has_memory) finished_.push_back(&link);
+    link.share.release();
+  }
+  void finish() {
+    executor_.run_until([&] { return scope_.running() == 0; });
+  }
+  static Verdict sweep_after(int seconds, Link& link, MemoryWait::Peer peer) {
+    peer.silence_max = std::chrono::minutes(1);
+    return link.wait.sweep(MonotonicClock::now() + std::chrono::seconds(seconds), peer);
   }
 
-  MemoryBudget budget_{{.bytes = 800, .wait_max = std::chrono::minutes(1)}};
-  std::deque<MemoryShare> shares_;
-  std::vector<MemoryShare*> finished_;
-  bool stops_ = false;
+  MemoryBudget budget_{{.bytes = 800, .wait_max = std::chrono::seconds(600)}};
+  std::deque<Link> links_;
+  std::vector<Link*> finished_;
   test::TestExecutor executor_;
+  TaskScope scope_{executor_};
 };
 
-TEST(MemoryBudget, ReleasesFreedMemoryAsALargeShareGrows) {
-  static int releases = 0;
-  releases = 0;
-  MemoryBudget budget({.bytes = 800, .release_freed_memory = []() noexcept { ++releases; }});
-  MemoryShare share(budget, MemoryUse::commands, &budget);
-  EXPECT_TRUE(share.claim(99));
-  EXPECT_EQ(releases, 0);
-  EXPECT_TRUE(share.claim(100) && share.claim(199));
-  EXPECT_EQ(releases, 1);
-  EXPECT_TRUE(share.claim(500));
+TEST(MemoryBudget, ReleasesFreedMemoryAsSharesGrow) {
+  int releases = 0;
+  MemoryBudget budget({.bytes = 800, .release_freed_memory = [&] { ++releases; }});
+  for (int i = 0; i < 10; ++i) EXPECT_TRUE(MemoryShare(budget, MemoryUse::commands).claim(5));
   EXPECT_EQ(releases, 2);
 }
 
 TEST_F(MemoryBudgetTest, IsShortForAWhileAfterAShareFoundNoRoom) {
-  EXPECT_TRUE(new_connection().claim(600));
+  holding(600);
   EXPECT_FALSE(budget_.is_short(MonotonicClock::now()));
   const MonotonicTime before = MonotonicClock::now();
-  EXPECT_FALSE(new_connection().claim(300));
+  EXPECT_FALSE(holding(0).share.claim(300));
   EXPECT_TRUE(budget_.is_short(before));
   EXPECT_FALSE(budget_.is_short(MonotonicClock::now() + std::chrono::minutes(1)));
 }
 
-TEST_F(MemoryBudgetTest, OneConnectionCanHaveThreeQuartersAndOthersKeepTheirParts) {
-  MemoryShare& large = new_connection();
-  EXPECT_TRUE(large.claim(600));
-  EXPECT_FALSE(executor_.run(large.wait_for(601, stops_)));
-  EXPECT_EQ(large.refusal().detail, "this needs at least 601 bytes of memory, but may have 600 (--memory-budget)");
-  EXPECT_TRUE(new_connection().claim(100));
-  EXPECT_TRUE(new_connection().claim(100));
-  EXPECT_FALSE(new_connection().claim(1));
-  EXPECT_EQ(budget_.used(MemoryUse::requests), 800U);
+TEST_F(MemoryBudgetTest, OneConnectionCanHaveThreeQuartersAndAnotherClientKeepsItsPart) {
+  Link& large = holding(600);
+  EXPECT_FALSE(executor_.run(large.wait.claim(large.share, 601)));
+  EXPECT_EQ(large.share.refusal().detail,
+            "this needs at least 601 bytes of memory, but may have 600 (--memory-budget)");
+  holding(100);
+  EXPECT_FALSE(holding(0).share.claim(1));
+  EXPECT_EQ(budget_.used(MemoryUse::requests), 700U);
 }
 
 TEST_F(MemoryBudgetTest, ConnectionsThatHoldTheWholePoolAndWantMoreFinishInTheirOrder) {
-  MemoryShare& first = new_connection();
-  ASSERT_TRUE(first.claim(400));
-  std::vector<MemoryShare*> waiting;
-  for (int i = 0; i < 4; ++i) ASSERT_TRUE(waiting.emplace_back(&new_connection())->claim(100));
-  TaskScope scope(executor_);
-  for (MemoryShare* const share : waiting) scope.spawn(grow_and_finish(*share, 400));
-  executor_.run_until([] { return metric_value("armazem_memory_waiting_requests") == 4; });
+  MemoryShare& first = holding(400).share;
+  const std::vector<Link*> line{&waiting(holding(100)), &waiting(holding(100)), &waiting(holding(100))};
   first.release();
   EXPECT_FALSE(first.claim(400)) << "it must not pass the line";
-  executor_.run_until([&] { return scope.running() == 0; });
-  EXPECT_EQ(finished_, waiting);
+  finish();
+  EXPECT_EQ(finished_, line);
   EXPECT_EQ(budget_.used(MemoryUse::requests), 0U);
 }
 
 TEST_F(MemoryBudgetTest, TheHolderOfTheReserveNeverWaits) {
-  MemoryShare& holder = new_connection();
-  ASSERT_TRUE(holder.claim(400));
-  for (int i = 0; i < 4; ++i) ASSERT_TRUE(new_connection().claim(100));
-  EXPECT_FALSE(holder.claim(401));
-  EXPECT_FALSE(holder.may_wait_for(401));
+  Link& holder = holding(400);
+  for (int i = 0; i < 3; ++i) holding(100);
+  EXPECT_FALSE(executor_.run(holder.wait.claim(holder.share, 401)));
+  EXPECT_FALSE(holder.share.may_wait_for(401));
 }
 
 TEST_F(MemoryBudgetTest, ASmallRestLeavesTheReserve) {
-  MemoryShare& share = new_connection();
-  ASSERT_TRUE(share.claim(400));
-  share.shrink_to(10);
-  EXPECT_TRUE(new_connection().claim(400));
+  holding(400).share.shrink_to(10);
+  EXPECT_TRUE(holding(400).wait.has_reserve());
+}
+
+TEST_F(MemoryBudgetTest, ASubscriberThatFallsBehindLeavesRoomForOthers) {
+  holding(600);
+  holding(100);
+  MemoryShare slow(budget_, MemoryUse::messages);
+  EXPECT_TRUE(slow.grow_to(9) && slow.grow_to(18));
+  EXPECT_FALSE(slow.grow_to(19));
+  EXPECT_TRUE(MemoryShare(budget_, MemoryUse::messages).grow_to(18));
+}
+
+TEST_F(MemoryBudgetTest, AWaitEndsWhenItsClientHasGone) {
+  holding(400);
+  Link& link = waiting(holding(0));
+  EXPECT_EQ(sweep_after(10, link, {}), Verdict::goes_on);
+  EXPECT_EQ(sweep_after(13, link, {.has_closed = true}), Verdict::client_is_gone);
+  finish();
+  EXPECT_TRUE(finished_.empty());
+}
+
+TEST_F(MemoryBudgetTest, TheHolderHasALimitedTimeForItsClientWhileOthersWait) {
+  Link& holder = holding(400);
+  waiting(holding(0));
+  EXPECT_EQ(sweep_after(20, holder, {.is_awaited = true}), Verdict::goes_on);
+  EXPECT_EQ(sweep_after(61, holder, {.is_awaited = true}), Verdict::hoards);
+  EXPECT_EQ(sweep_after(70, holder, {.is_awaited = true, .moved_bytes = 1}), Verdict::goes_on);
+  EXPECT_EQ(sweep_after(81, holder, {.is_awaited = true, .moved_bytes = 1}), Verdict::hoards);
+  EXPECT_EQ(sweep_after(301, holder, {.is_awaited = true, .moved_bytes = 2}), Verdict::hoards);
+  EXPECT_EQ(sweep_after(302, holder, {}), Verdict::goes_on) << "its command runs";
+  holder.share.release();
+  finish();
+  EXPECT_EQ(sweep_after(1'000, holding(400), {.is_awaited = true}), Verdict::goes_on) << "nobody waits";
 }
 
 TEST_F(MemoryBudgetTest, APoolOfItsOwnHasNoReserveAndNoWaiting) {
   MemoryBudget budget({.bytes = 800, .wait_max = std::chrono::hours(1), .inflight_bytes = 40});
-  MemoryShare share(budget, MemoryUse::requests, this);
-  share.belong_to(std::make_shared<Client>());
-  EXPECT_TRUE(share.claim(20));
-  EXPECT_FALSE(executor_.run(share.wait_for(21, stops_)));
-  EXPECT_EQ(share.setting(), "--inflight-bytes");
+  Link link(budget);
+  EXPECT_TRUE(link.share.claim(20));
+  EXPECT_FALSE(executor_.run(link.wait.claim(link.share, 21)));
+  EXPECT_EQ(link.share.setting(), "--inflight-bytes");
 }
 
 }  // namespace

@@ -2,6 +2,8 @@
 import contextlib
 import http.client
 import json
+import urllib.error
+import urllib.request
 
 import pytest
 
@@ -51,6 +53,20 @@ def test_a_client_that_sends_all_before_it_reads_gets_the_reason(server, key, va
     with nothing_stored(server, key), contextlib.closing(connection):
         connection.request("PUT", path_of(key), bytes(value_max + 1))
         response = connection.getresponse()
+        assert (response.status, json.load(response)["limit"]) == (413, value_max)
+
+
+@pytest.mark.refused_upload
+def test_such_a_client_needs_no_keep_alive(server, key, value_max):
+    """urllib sends `Connection: close`."""
+    host, port = server.address
+    tls = getattr(server.address, "context", None)
+    url = f"{'https' if tls else 'http'}://{host}:{port}{path_of(key)}"
+    request = urllib.request.Request(url, bytes(value_max + 1), method="PUT")
+    without_proxy = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=tls))
+    with nothing_stored(server, key), pytest.raises(urllib.error.HTTPError) as refusal:
+        without_proxy.open(request, timeout=TIMEOUT_SECONDS)
+    with refusal.value as response:
         assert (response.status, json.load(response)["limit"]) == (413, value_max)
 
 

@@ -74,8 +74,9 @@ Connection::Connection(io::FileDescriptor socket, const PeerAddress& peer, const
       on_(on),
       context_(context),
       peer_(peer),
-      body_share_(context.memory, MemoryUse::requests, this),
-      answer_share_(context.memory, MemoryUse::answers, this) {
+      memory_(context.memory, on.stopping),
+      body_share_(context.memory, MemoryUse::requests, &memory_),
+      answer_share_(context.memory, MemoryUse::answers, &memory_) {
   belong_to(network_of(peer_));
   context_.metrics.connections.add();
   context_.metrics.accepted.add();
@@ -166,6 +167,8 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
       request_.body_bytes_max = skip_bytes_max(context_);
       problem = co_await read_body();
       if (problem) keep_alive_ = false;
+    } else if (skips_body && !malformed_ && !timed_out_ && request_.head.content_length <= skip_bytes_max(context_)) {
+      unread_body_bytes_ = request_.head.content_length.value_or(0);
     }
     finish_request();
   }
@@ -215,6 +218,7 @@ std::optional<Problem> Connection::begin_request(std::optional<Problem> problem)
   request_.body_bytes_max = std::min(request_.body_bytes_max, body_share_.guaranteed());
   const std::uint64_t length = request_.head.content_length.value_or(0);
   if (length > request_.body_bytes_max) return body_too_large(request_.body_bytes_max, length);
+  body_share_.use_room(!request_.head.chunked && length <= small_share_bytes_max / 4);
   if (expect && request_.head.has_body() && in_.unread().size() == used_) {
     // The client asks before it sends a body for which there may be no room. None is held for it: it may never come.
     const bool may_fit = request_.drop_body || body_share_.grow_to(length) || body_share_.may_wait_for(length);
@@ -252,7 +256,7 @@ Task<std::optional<Problem>> Connection::read_body() {
 // The wait is not the client's delay, so the body's time begins anew.
 Task<bool> Connection::wait_for_body_memory(std::size_t size) {
   enter(Phase::handling);
-  const bool has_memory = co_await body_share_.wait_for(size, on_.stopping);
+  const bool has_memory = co_await memory_.claim(body_share_, size);
   enter(Phase::body, context_.options.body_timeout);
   co_return has_memory;
 }
@@ -348,6 +352,7 @@ Task<std::size_t> Connection::receive(std::span<char> to) {
     co_return 0;
   }
   times_.body_came = MonotonicClock::now();
+  received_body_bytes_ += received.bytes;
   read_in_a_row_bytes_ += received.bytes;
   if (read_in_a_row_bytes_ >= body_turn_bytes) {
     read_in_a_row_bytes_ = 0;
@@ -552,12 +557,13 @@ Task<void> Connection::linger() {
   socket_.shutdown_send();
   timed_out_ = false;
   enter(Phase::lingering, linger_timeout);
+  const MonotonicTime body_end = on_.coarse_now + context_.options.body_timeout;
   char dropped[4096];
-  for (std::size_t got = 0; got < linger_bytes_max;) {
-    io::ReadSome read(socket_, dropped);
-    const io::IoResult received = co_await read;
-    if (received.error) break;
-    got += received.bytes;
+  for (std::size_t got = 0; got < unread_body_bytes_ + linger_bytes_max && !lost_;) {
+    const std::size_t received = co_await receive(dropped);
+    if (received == 0) break;
+    got += received;
+    if (got < unread_body_bytes_ && on_.coarse_now < body_end) enter(Phase::lingering, linger_timeout);
   }
 }
 
@@ -571,7 +577,11 @@ void Connection::sweep(MonotonicTime now) {
     lost_ = true;
     stop_stream();
   }
-  if (now < phase_end_) return;
+  const MemoryWait::Peer peer{.has_closed = socket_.hung_up(),
+                              .is_awaited = phase_ == Phase::body,
+                              .moved_bytes = received_body_bytes_,
+                              .silence_max = context_.options.body_timeout};
+  if (memory_.sweep(now, peer) != MemoryWait::Verdict::hoards && now < phase_end_) return;
   phase_end_ = MonotonicTime::max();
   timed_out_ = true;
   if (phase_ == Phase::idle) context_.metrics.reject(Rejection::idle_timeout);
@@ -586,6 +596,7 @@ void Connection::begin_stop() {
 
 void Connection::abort() {
   lost_ = true;
+  memory_.cancel();
   stop_stream();
   socket_.cancel();
 }

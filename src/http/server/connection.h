@@ -15,6 +15,7 @@
 #include "http/server/server.h"
 #include "io/io_handle.h"
 #include "server/listener.h"
+#include "server/memory_wait.h"
 #include "server/read_buffer.h"
 
 namespace armazem::http {
@@ -101,11 +102,14 @@ class Connection final : public ClientConnection {
   std::string out_;
   Request request_;
   Response response_;
+  MemoryWait memory_;
   MemoryShare body_share_;
   MemoryShare answer_share_;
   HeadScan scan_;
   Pace body_pace_{context_.options.body_step_bytes};
   std::size_t read_in_a_row_bytes_ = 0;  // of bodies
+  std::uint64_t received_body_bytes_ = 0;
+  std::size_t unread_body_bytes_ = 0;  // The client of the last request may still send this much.
   std::size_t used_ = 0;  // bytes at the front of `in_` that belong to this request
   std::optional<std::string> after_chunks_;  // what was read after a chunked body: the next requests
   bool body_read_ = false;  // although the request was refused

@@ -161,7 +161,7 @@ bool CostMeter::claim_answer(std::size_t bytes) noexcept {
 
 bool CostMeter::claim(MemoryShare* share, std::size_t bytes) noexcept {
   if (exceeded_ == Exceeded::memory) return false;  // The share must keep the reason of the first failure.
-  if (share == nullptr || share->claim(bytes)) return true;
+  if (share == nullptr || (limits_.may_take_reserve ? share->claim(bytes) : share->grow_to(bytes))) return true;
   if (!goes_on()) return false;
   exceeded_ = Exceeded::memory;
   shortage_ = {share, bytes};

@@ -50,6 +50,7 @@ struct CostLimits {
   MemoryShare* command_share = nullptr;
   MemoryShare* answer_share = nullptr;
   std::size_t unsent_bytes = 0;  // Earlier answers have this much of their share.
+  bool may_take_reserve = true;
   std::chrono::nanoseconds (*clock)() noexcept = processor_time;
 };
 

@@ -33,7 +33,8 @@ enum class NextAttempt : std::uint8_t {
   if (result.has_answers) return NextAttempt::none;
   if (result.exceeded == Exceeded::memory) {
     if (result.has_unsent_answers) return NextAttempt::after_client_has_read;
-    return result.may_get_memory ? NextAttempt::after_memory_is_free : NextAttempt::refuse_first_unit;
+    if (result.may_get_memory) return NextAttempt::after_memory_is_free;
+    return result.is_one_unit ? NextAttempt::refuse_first_unit : NextAttempt::first_half;
   }
   if (result.was_large || result.exceeded == Exceeded::final_limit) return NextAttempt::refuse_first_unit;
   if (result.exceeded == Exceeded::ordinary_limit) return NextAttempt::first_unit_as_large;

@@ -20,7 +20,8 @@ TEST(NextAttemptTest, EveryCase) {
       {{.exceeded = Exceeded::final_limit, .may_read_more = true}, refuse_first_unit},
       {{.exceeded = Exceeded::memory, .has_unsent_answers = true, .may_get_memory = true}, after_client_has_read},
       {{.exceeded = Exceeded::memory, .was_large = true, .may_get_memory = true}, after_memory_is_free},
-      {{.exceeded = Exceeded::memory}, refuse_first_unit},
+      {{.exceeded = Exceeded::memory}, first_half},
+      {{.exceeded = Exceeded::memory, .is_one_unit = true}, refuse_first_unit},
   };
   for (std::size_t i = 0; i < cases.size(); ++i) EXPECT_EQ(next_attempt(cases[i].first), cases[i].second) << i;
 }

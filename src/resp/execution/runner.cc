@@ -18,7 +18,7 @@ using RunDone = Result<Transactor::Done>;
 // The store reads values before their size is known, so the memory for them is taken in steps.
 constexpr std::size_t read_growth = 8;
 constexpr std::size_t ordinary_read_bytes_max = std::size_t{4} << 20;
-// A push waits this long for the pops of its waiters. They may be waiting for its memory.
+// A push waits this long for the pops of its waiters.
 constexpr std::chrono::seconds serving_time_max{1};
 constexpr std::chrono::seconds logged_script_time{1};
 
@@ -57,11 +57,14 @@ const Script* first_script(const Run& run) noexcept {
   return found != run.steps.end() ? found->script->script.get() : nullptr;
 }
 
+// It compares hashes, because a set of the keys would take much memory before any has been granted.
 std::size_t bytes_of_slots(const Run& run) {
-  std::vector<const Key*> keys;
-  keys.reserve(run.keys.size());
-  for (const DeclaredKey& declared : run.keys) keys.push_back(&declared.key);
-  return count_different(keys) * limits::declared_key_bytes;
+  std::vector<std::size_t> hashes;
+  hashes.reserve(run.keys.size());
+  for (const DeclaredKey& declared : run.keys) hashes.push_back(TextHash()(declared.key.text()));
+  std::ranges::sort(hashes);
+  return static_cast<std::size_t>(std::unique(hashes.begin(), hashes.end()) - hashes.begin()) *
+         limits::declared_key_bytes;
 }
 
 std::string refusal_of(Run& run) {
@@ -75,6 +78,14 @@ std::string refusal_of(Run& run) {
 
 }  // namespace
 
+void append_answers(std::string& out, std::string& answers) {
+  if (out.empty() && answers.size() > output_kept_bytes) {
+    out.swap(answers);
+  } else {
+    out.append(answers);
+  }
+}
+
 Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent) {
   Progress progress;
   const auto keep_first = [&](std::size_t steps) {
@@ -84,6 +95,9 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     co_await session_.services.broker->pause_publisher();
     progress.waited = true;
   }
+  // A small read must not wait because an earlier one was large.
+  if (read_bytes_ > uncounted_answer_bytes && session_.services.memory.is_short(MonotonicClock::now()))
+    forget_value_sizes();
   std::optional<StoreWait> store_wait;
   for (bool repeats = true; repeats;) {
     if (!store_wait) store_wait.emplace(session_);
@@ -92,6 +106,7 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     submitted_ = run.get();
     RunDone done = co_await std::move(attempting);
     submitted_ = nullptr;
+    if (announcement_ && session_.shares.memory.has_reserve()) announcement_.reset();  // The pops may need the reserve.
     if (announcement_ && done) co_await announcement_->served(Deadline::after(MonotonicClock::now(), serving_time_max));
     announcement_.reset();
     if (done && run->was_skipped) done = fail(ErrorCode::deadline_exceeded, "the client has closed");
@@ -177,11 +192,15 @@ Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsen
       .time = services.script_time,
       .command_share = &run->shares->command,
       .answer_share = &run->shares->answers,
-      .unsent_bytes = unsent};
+      .unsent_bytes = unsent,
+      .may_take_reserve = unsent <= uncounted_answer_bytes || session_.shares.memory.has_reserve()};
   std::size_t loaded_bytes = 0;
   if (run->is_large && writes) loaded_bytes = bytes_of_slots(*run);
   if (!run->is_large && !writes && !run->keys.empty()) loaded_bytes = read_bytes_;
   if (!run->meter.begin_attempt(limits, loaded_bytes)) return Task<RunDone>(Transactor::Done::reads_too_much);
+  if (run->is_large && !writes && !run->meter.hold_data(bytes_of_slots(*run))) {
+    return Task<RunDone>(Transactor::Done::reads_too_much);
+  }
   if (writes) announce_pushes(*run);
   return run->is_large ? attempt_large(run, deadline) : submit(run, deadline);
 }
@@ -254,11 +273,7 @@ Task<bool> Runner::wait_for_memory(CostMeter::Shortage shortage) {
 }
 
 void Runner::take_answers(Run& run, std::string& out) {
-  if (out.empty() && run.answers.size() > output_kept_bytes) {
-    out.swap(run.answers);
-  } else {
-    out.append(run.answers);
-  }
+  append_answers(out, run.answers);
   for (std::string& error : run.meter.answered_refusals) note_refusal(std::move(error));
   for (Step& step : run.steps) {
     if (step.choices && step.has_succeeded) session_.choose(std::move(*step.choices));

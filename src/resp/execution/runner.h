@@ -17,6 +17,9 @@
 
 namespace armazem::resp {
 
+// It takes a large buffer instead of copying it, if it can.
+void append_answers(std::string& out, std::string& answers);
+
 class Runner {
  public:
   // `session` must outlive it.

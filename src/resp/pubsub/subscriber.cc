@@ -26,8 +26,8 @@ Subscriber::Subscriber(Session& session)
     : session_(session),
       demand_(session.services.feed),
       client_(session.shares.client()),
-      for_names_(session.services.memory, MemoryUse::requests),
-      for_messages_(session.services.memory, MemoryUse::answers),
+      for_names_(session.services.memory, MemoryUse::standing),
+      for_messages_(session.services.memory, MemoryUse::messages),
       api_key_(session.identity.shared_api_key()),
       out_(&session.outlet->push_buffer()) {
   for_names_.belong_to(client_);
@@ -48,10 +48,6 @@ std::size_t Subscriber::bytes_with(SubscriptionKind kind, Arguments more) const 
   std::size_t bytes = name_bytes_;
   for (const std::string_view name : more) bytes += names(kind).contains(name) ? 0 : bytes_of_subscription(kind, name);
   return bytes;
-}
-
-Task<bool> Subscriber::wait_for_memory(SubscriptionKind kind, Arguments names) {
-  return session_.shares.wait_for(for_names_, bytes_with(kind, names));
 }
 
 std::optional<std::string> Subscriber::subscribe(SubscriptionKind kind, Arguments names, std::string_view word) {
@@ -104,6 +100,7 @@ bool Subscriber::may_get(const RenderedMessage& message) {
 bool Subscriber::take(RenderedMessage& message) {
   if (!may_get(message)) return false;
   const std::string_view bytes = message.in(session_.dialect);
+  if (counted_bytes_ > 0 && bytes.size() > output_kept_bytes) send();  // The client may have read since.
   // The share comes first, because a closed connection frees its copy only after all others have got theirs.
   if (bytes.size() > output_kept_bytes && !for_messages_.grow_to(counted_bytes_ + bytes.size())) {
     close(Closing::slow);

@@ -34,7 +34,6 @@ class Subscriber : public std::enable_shared_from_this<Subscriber> {
 
   // ---- for the commands
 
-  Task<bool> wait_for_memory(SubscriptionKind kind, Arguments names);
   // Subscribes to all names and confirms each. If the client's share is too small, it returns the error instead.
   // The confirmations and all later messages are held back until `release`.
   [[nodiscard]] std::optional<std::string> subscribe(SubscriptionKind kind, Arguments names, std::string_view word);

@@ -16,10 +16,11 @@ constexpr std::chrono::milliseconds rate_pause_max{200};
 std::string memory_error(const MemoryShare& share) { return note_refusal("OOM " + share.refusal().detail); }
 
 Shares::Shares(const Services& services, const Identity& identity, std::size_t loop_index, const bool& ending)
-    : input(services.memory, MemoryUse::requests, this),
-      queue(services.memory, MemoryUse::requests, this),
-      watches(services.memory, MemoryUse::requests, this),
-      waiter(services.memory, MemoryUse::requests),
+    : memory(services.memory, ending),
+      input(services.memory, MemoryUse::requests, &memory),
+      queue(services.memory, MemoryUse::requests, &memory),
+      watches(services.memory, MemoryUse::requests, &memory),
+      waiter(services.memory, MemoryUse::standing),
       services_(services),
       identity_(identity),
       loop_index_(loop_index),
@@ -53,7 +54,7 @@ Task<void> Shares::pay_for(std::size_t commands) {
 }
 
 void Shares::leave_command_memory() {
-  command_memory_ = std::make_shared<CommandMemory>(services_.memory, this);
+  command_memory_ = std::make_shared<CommandMemory>(services_.memory, &memory);
   command_memory_->command.belong_to(client_);
   command_memory_->answers.belong_to(client_);
 }
@@ -66,7 +67,7 @@ bool Shares::hold_unsent(std::size_t bytes) {
   MemoryShare& answers = command_memory_->answers;
   const bool is_counted = bytes > uncounted_answer_bytes;
   answers.shrink_to(is_counted ? bytes : 0);
-  return !is_counted || (identity_.is_authenticated() && answers.grow_to(bytes) && !answers.uses_reserve());
+  return !is_counted || (identity_.is_authenticated() && answers.grow_to(bytes) && !answers.is_beyond_pool());
 }
 
 }  // namespace armazem::resp

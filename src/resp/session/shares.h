@@ -11,12 +11,13 @@
 
 #include "resp/session/identity.h"
 #include "resp/session/services.h"
+#include "server/memory_wait.h"
 
 namespace armazem::resp {
 
 // A running command grows these from the store's thread.
 struct CommandMemory {
-  CommandMemory(MemoryBudget& budget, const void* connection) noexcept
+  CommandMemory(MemoryBudget& budget, const MemoryWait* connection) noexcept
       : command(budget, MemoryUse::commands, connection), answers(budget, MemoryUse::answers, connection) {}
   MemoryShare command;
   MemoryShare answers;
@@ -46,19 +47,19 @@ class Shares {
 
   // ---- memory
 
+  MemoryWait memory;
   MemoryShare input;
   MemoryShare queue;  // This is for MULTI.
   MemoryShare watches;
   MemoryShare waiter;  // This is for a blocking command.
-  Task<bool> wait_for(MemoryShare& share, std::size_t bytes) const { return share.wait_for(bytes, ending_); }
-  [[nodiscard]] bool delays_others() const noexcept { return services_.memory.is_awaited(this); }
+  Task<bool> wait_for(MemoryShare& share, std::size_t bytes) { return memory.claim(share, bytes); }
 
   [[nodiscard]] const std::shared_ptr<CommandMemory>& command_memory() const noexcept { return command_memory_; }
   // Leaves it to a run that the store may still have.
   void leave_command_memory();
   // Takes the memory for an answer that is being made outside a run.
   [[nodiscard]] bool hold_answer(std::size_t bytes);
-  // Holds no more than the unsent answers need. Returns false if the client must read them before its next command.
+  // Holds no more than the unsent answers need. Returns false if the pool has no space for them.
   bool hold_unsent(std::size_t bytes);
 
  private:

@@ -81,7 +81,6 @@ Task<void> subscribe(Session& session, Arguments arguments, Reply& reply) {
   if (!check_subscriptions(session, kind, arguments.subspan(1), word, reply)) co_return;
   Broker& broker = *session.services.broker;
   if (!session.subscriber) session.subscriber = std::make_shared<Subscriber>(session);
-  co_await session.subscriber->wait_for_memory(kind, arguments.subspan(1));
   const Deadline deadline = session.deadline();
   const Result<void> listening =
       co_await call_store(session, [&](Deadline until) { return session.services.feed.ready(until); });

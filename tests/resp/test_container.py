@@ -1,0 +1,117 @@
+"""With default settings, the server fits its container, and refuses what does not."""
+
+import contextlib
+import os
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from support.client import Client
+from support.contained_server import contained_server, entering, memory_group
+from support.resp import RespConnection
+from support.resp_checks import Connect, MiB, assert_error, log_lines
+from support.server import Server, run_to_exit
+
+
+def fill_cache(redis: RespConnection, megabytes: int) -> None:
+    batches = [[f"key:{batch}:{number}" for number in range(500)] for batch in range(megabytes)]
+    for keys in batches:
+        assert redis.pipeline([("SET", key, os.urandom(2_000)) for key in keys]) == ["OK"] * 500
+    for keys in batches:
+        assert {len(value) for value in redis.pipeline([("GET", key) for key in keys])} == {2_000}
+
+
+def largest_value(redis: RespConnection) -> bytes:
+    return os.urandom(int(redis("CONFIG", "GET", "proto-max-bulk-len")[1]))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("mebibytes", "keys"), [(128, 130_000), (256, 300_000), (1024, 1_400_000)])
+def test_with_a_full_cache_what_cannot_fit_is_refused(connect_redis: Connect, mebibytes: int, keys: int) -> None:
+    with contained_server(mebibytes) as server:
+        redis = connect_redis(server)
+        fill_cache(redis, min(320, mebibytes * 5 // 4))
+        assert redis("SET", "mib", os.urandom(MiB)) == "OK"
+        for command in [
+            ("MGET", *range(keys)),
+            ("DEL", "mib", *range(keys)),
+            ("MGET", *["mib"] * 2_000),
+            ("EVAL", "for i = 1, 1e9 do redis.call('set', 'made' .. i, 1) end", 0),
+            ("EVAL", "local t = {} for i = 1, 1e9 do t[i] = redis.call('get', 'mib') .. i end", 0),
+        ]:
+            assert_error(redis(*command), "", "--memory-budget")
+        assert (redis("EXISTS", "mib"), redis("EXISTS", "made1")) == (1, 0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mebibytes", [128, 256])
+def test_many_clients_use_the_largest_values(connect_redis: Connect, mebibytes: int) -> None:
+    def work(number: int) -> None:
+        with RespConnection(server.redis_address) as redis, contextlib.closing(Client(server.address)) as http:
+            for _ in range(256 // mebibytes):
+                assert http.put(f"put:{number}", value).status in (200, 201)
+                assert redis("COPY", f"put:{number}", f"copy:{number}", "REPLACE") == 1
+                assert http.request("GET", f"/store/copy:{number}?raw").status in (200, 503)
+                assert redis("SET", f"put:{number}", value, "GET") == value
+                assert len(redis("MGET", *(f"key:{number}:{i}" for i in range(10_000)))) == 10_000
+
+    with contained_server(mebibytes) as server, ThreadPoolExecutor(40) as pool:
+        fill_cache(connect_redis(server), mebibytes // 3)
+        value = largest_value(connect_redis(server))
+        list(pool.map(work, range(40)))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mebibytes", [128, 256])
+def test_ten_workers_pop_the_largest_jobs(connect_redis: Connect, mebibytes: int) -> None:
+    def work(redis: RespConnection) -> None:
+        for _ in range(3):
+            popped = redis("BRPOP", "jobs", 0)
+            assert isinstance(popped, list), popped
+            assert popped[1] == job
+
+    with contained_server(mebibytes) as server, ThreadPoolExecutor(10) as pool:
+        producer = connect_redis(server)
+        job = largest_value(producer)
+        assert [producer("LPUSH", "jobs", job) for _ in range(30)] == list(range(1, 31))
+        list(pool.map(work, [connect_redis(server) for _ in range(10)]))
+
+
+def test_monitors_that_do_not_read_are_closed_in_time(connect_redis: Connect) -> None:
+    with contained_server(128) as server:
+        assert [connect_redis(server)("MONITOR") for _ in range(8)] == ["OK"] * 8
+        redis = connect_redis(server)
+        for _ in range(30):
+            assert redis.pipeline([("EXISTS", "k" * 900)] * 1_000) == [0] * 1_000
+
+
+@pytest.mark.parametrize(("mebibytes", "warns"), [(100, True), (128, False)])
+def test_it_warns_below_its_minimum(mebibytes: int, warns: bool) -> None:
+    with contained_server(mebibytes) as server:
+        assert ("too little memory" in server.log()) == warns
+
+
+def test_the_name_of_a_group_may_have_colons() -> None:
+    with memory_group(1024) as parent, contextlib.ExitStack() as stack:
+        group = parent / "a.slice:cri-containerd:b"
+        group.mkdir()
+        stack.callback(group.rmdir)
+        _, table = run_to_exit("settings", "--memory", prefix=entering(group))
+    assert f" {256 * MiB}  blocks" in table and f" {512 * MiB}  requests" in table, table
+
+
+def test_the_threads_follow_the_cpu_quota() -> None:
+    lines = (line.split(":", 2) for line in Path("/proc/self/cgroup").read_text().splitlines())
+    own = next((path for _, controllers, path in lines if "cpu" in controllers.split(",")), "")
+    group = Path(f"/sys/fs/cgroup/cpu{own}", f"armazem-test-{uuid.uuid4().hex}")
+    with contextlib.ExitStack() as stack:
+        try:
+            group.mkdir()
+            stack.callback(group.rmdir)
+            (group / "cpu.cfs_quota_us").write_text("80000")
+        except OSError as reason:
+            pytest.skip(f"no cgroup of version 1 can be made: {reason}")
+        server = stack.enter_context(contextlib.closing(Server(prefix=entering(group)))).start()
+        assert log_lines(server, msg="listening")[0]["threads"] == 1

@@ -1,0 +1,132 @@
+"""While memory is short, nothing waits in a circle, and what is small goes on. The settings are the defaults."""
+
+import contextlib
+import os
+import socket
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from support.client import Client
+from support.contained_server import contained_server
+from support.http_raw import request_bytes
+from support.metrics import fetch_metrics
+from support.resp import RespConnection, encode
+from support.resp_checks import Connect, MiB, held_bytes
+from support.server import Server
+from support.wait import until
+
+CHARGES = ("http_inflight_body_bytes", "http_held_answer_bytes", "memory_command_bytes", "memory_waiting_requests")
+
+
+def waiting(server: Server) -> float:
+    return fetch_metrics(server.address).value("armazem_memory_waiting_requests")
+
+
+def assert_all_returns(server: Server) -> None:
+    def charges() -> float:
+        metrics = fetch_metrics(server.address)
+        return sum(metrics.value(f"armazem_{name}") for name in CHARGES)
+
+    until(lambda: charges() == 0, 20, "all memory to return")
+
+
+@contextlib.contextmanager
+def uploads_under_way(server: Server, count: int, size: int) -> Iterator[None]:
+    """Each SET is half sent during the block, and must succeed after it."""
+    request = encode("SET", "upload", os.urandom(size))
+
+    def finish(redis: RespConnection) -> object:
+        redis.send(request[size // 2 :])
+        return redis.read()
+
+    with contextlib.ExitStack() as stack, ThreadPoolExecutor(count) as pool:
+        links = [stack.enter_context(RespConnection(server.redis_address)) for _ in range(count)]
+        list(pool.map(lambda redis: redis.send(request[: size // 2]), links))
+        until(lambda: held_bytes(server.address) >= 127 * MiB, 30, "the uploads to fill their client's part")
+        yield
+        assert list(pool.map(finish, links)) == ["OK"] * count
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mebibytes", [256, 1024])
+def test_pipelines_that_are_sent_before_any_answer_is_read(connect_redis: Connect, mebibytes: int) -> None:
+    key, value, count = "k" * 80, os.urandom(600), 150_000  # The requests exceed the buffers of the sockets.
+
+    def read(redis: RespConnection) -> int:
+        redis.send(encode("GET", key) * count)
+        return sum(redis.read() == value for _ in range(count))
+
+    with contained_server(mebibytes) as server, ThreadPoolExecutor(4) as pool:
+        assert connect_redis(server)("SET", key, value) == "OK"
+        assert list(pool.map(read, [connect_redis(server) for _ in range(4)])) == [count] * 4
+        assert_all_returns(server)
+
+
+@pytest.mark.slow
+def test_such_pipelines_keep_their_order(connect_redis: Connect) -> None:
+    def echo(redis: RespConnection) -> bool:
+        texts = [b"%010000d" % number for number in range(3_500)]
+        return redis.pipeline([("ECHO", text) for text in texts]) == texts
+
+    with contained_server(256) as server, ThreadPoolExecutor(4) as pool:
+        assert all(pool.map(echo, [connect_redis(server) for _ in range(4)]))
+        assert_all_returns(server)
+
+
+@pytest.mark.parametrize("count", [1_000, 30_000])
+def test_subscriptions_do_not_wait_for_uploads(connect_redis: Connect, count: int) -> None:
+    with contained_server(1024) as server:
+        with uploads_under_way(server, 16, 10_000_000), connect_redis(server) as subscriber:
+            subscriber.send(encode("SUBSCRIBE", *(f"channel:{number:030}" for number in range(count))))
+            assert [subscriber.read()[2] for _ in range(count)] == list(range(1, count + 1))
+        assert_all_returns(server)
+
+
+@pytest.mark.slow
+def test_pops_of_the_largest_jobs_need_only_the_reserve(connect_redis: Connect) -> None:
+    job = b"j" * 16 * MiB
+    with contained_server(1024) as server, ThreadPoolExecutor(10) as pool:
+        workers = [connect_redis(server) for _ in range(10)]
+        assert [redis("LPUSH", "jobs", job) for redis in workers] == list(range(1, 11))
+        assert_all_returns(server)
+        with uploads_under_way(server, 16, 10_000_000):
+            answers = pool.map(lambda redis: redis("BRPOP", "jobs", 0), workers)
+            assert [answer for answer in answers if answer != [b"jobs", job]] == []
+
+
+def test_messages_and_small_answers_pass_uploads(connect_redis: Connect) -> None:
+    value = b"v" * 200_000
+    with contained_server(1024) as server, contextlib.closing(Client(server.address)) as http:
+        subscriber, redis = connect_redis(server), connect_redis(server)
+        assert subscriber("SUBSCRIBE", "news") == [b"subscribe", b"news", 1]
+        with uploads_under_way(server, 140, 1_000_000):
+            until(lambda: waiting(server) > 0, 30, "uploads to wait")
+            assert redis("PUBLISH", "news", value) == 1
+            assert subscriber.read() == [b"message", b"news", value]
+            assert http.put("small", value).status == 201
+            assert http.get("small").status == 200
+            assert redis("GET", "small") == value
+
+
+def test_a_wait_ends_when_its_client_has_gone(connect_redis: Connect) -> None:
+    value = b"v" * 2 * MiB
+    with contained_server(256) as server:
+        holder = connect_redis(server)
+        assert holder.pipeline([("SET", "large", value), ("MULTI",)]) == ["OK", "OK"]
+        while held_bytes(server.address) < 75 * MiB:
+            assert holder.pipeline([("SET", "held", b"h" * 7_000)] * 64) == ["QUEUED"] * 64
+        with contextlib.ExitStack() as stack:
+            for address, request in [
+                (server.redis_address, encode("GET", "large")),
+                *[(server.redis_address, encode("SET", "set", value)[:40_000])] * 20,
+                *[(server.address, request_bytes("PUT", "/store/put", body=value)[:40_000])] * 40,
+            ]:
+                stack.enter_context(socket.create_connection(address)).sendall(request)
+            until(lambda: waiting(server) > 21, 30, "requests of both protocols to wait")
+            with connect_redis(server) as hasty:
+                hasty.send(encode("GET", "large"))
+        until(lambda: holder("PING") == "QUEUED" and waiting(server) == 0, 20, "the waits to end")
+        assert holder("DISCARD") == "OK"
+        assert_all_returns(server)
