@@ -40,7 +40,7 @@ armazem_layer(rocksdb
 
 armazem_test(reserve_rules_test
   LABEL unit
-  SOURCES reserve_rules_test.cc
+  SOURCES disk_space_test.cc reserve_rules_test.cc
   USES armazem_rocksdb)
 
 armazem_test(range_removals_test

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <span>
 #include <utility>
 
 namespace armazem::rocks {
@@ -13,18 +14,43 @@ constexpr std::uint64_t slack_bytes = std::uint64_t{8} << 20;  // It is for a ne
 constexpr std::chrono::milliseconds look_interval{100};
 constexpr std::uint64_t plenty_bytes = std::uint64_t{1} << 30;  // The fastest disk takes less in that time.
 
-// All tables of level 0 are merged with the base level in one compaction. No option bounds it. Returns its size if it
-// has outgrown the default reserve, and otherwise 0.
+std::uint64_t bytes_of_tables(std::span<const TableOutline> tables) {
+  std::uint64_t bytes = 0;
+  for (const TableOutline& table : tables) bytes += table.bytes;
+  return bytes;
+}
+
+// Returns the size of the largest compaction if it has outgrown the default reserve, and otherwise 0.
 std::uint64_t backlog_bytes(const Engine& engine) {
   rocksdb::ColumnFamilyMetaData family;
   engine.db->GetColumnFamilyMetaData(engine.records(), &family);
+  std::vector<TableLevel> levels;
+  for (const rocksdb::LevelMetaData& level : family.levels) {
+    TableLevel& tables = levels.emplace_back();
+    for (const auto& table : level.files) tables.push_back({table.smallestkey, table.largestkey, table.size});
+  }
   const std::uint64_t base = engine.property(records_at, rocksdb::DB::Properties::kBaseLevel);
-  if (family.levels.front().files.empty() || base >= family.levels.size()) return 0;
-  const std::uint64_t bytes = family.levels.front().size + family.levels[base].size + slack_bytes;
+  if (base == 0 || base >= levels.size()) return 0;
+  levels.erase(levels.begin() + 1, levels.begin() + static_cast<std::ptrdiff_t>(base));  // Level 0 skips these.
+  const std::uint64_t bytes = largest_compaction_bytes(levels) + slack_bytes;
   return bytes > RocksdbOptions().reserve_bytes ? bytes : 0;
 }
 
 }  // namespace
+
+// All of level 0 is merged with the next level. Any other table is merged with those that it overlaps there.
+std::uint64_t largest_compaction_bytes(const std::vector<TableLevel>& levels) {
+  std::uint64_t largest = levels[0].empty() ? 0 : bytes_of_tables(levels[0]) + bytes_of_tables(levels[1]);
+  for (std::size_t level = 1; level + 1 < levels.size(); ++level) {
+    const TableLevel& below = levels[level + 1];
+    for (const TableOutline& table : levels[level]) {
+      const auto first = std::ranges::lower_bound(below, table.first_key, {}, &TableOutline::last_key);
+      const auto end = std::ranges::upper_bound(first, below.end(), table.last_key, {}, &TableOutline::first_key);
+      largest = std::max(largest, table.bytes + bytes_of_tables({first, end}));
+    }
+  }
+  return largest;
+}
 
 void DiskSpace::measure(const Engine& engine) {
   flush_bytes_ = engine.memtable_bytes();

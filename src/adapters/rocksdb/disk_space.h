@@ -5,10 +5,23 @@
 
 #include <atomic>
 #include <cstdint>
+#include <string>
+#include <vector>
 
 #include "adapters/rocksdb/engine.h"
 
 namespace armazem::rocks {
+
+struct TableOutline {
+  std::string first_key;
+  std::string last_key;
+  std::uint64_t bytes = 0;
+};
+using TableLevel = std::vector<TableOutline>;  // From level 1 on, the tables are in order and do not overlap.
+
+// Returns the input of the largest compaction that RocksDB cannot divide, whatever `max_compaction_bytes` says. There must
+// be at least two levels.
+[[nodiscard]] std::uint64_t largest_compaction_bytes(const std::vector<TableLevel>& levels);
 
 class DiskSpace {
  public:
