@@ -35,6 +35,8 @@ armazem_layer(resp
     connection_deliveries.cc connection_pipeline.cc
     execution/blocking_runner.cc
     execution/cost_meter.cc
+    execution/job_commands.cc
+    execution/job_moves.cc
     execution/planner.cc
     execution/run.cc
     execution/run_recorder.cc
@@ -101,6 +103,7 @@ armazem_test(resp_test LABEL unit
     commands/options_test.cc
     execution/blocking_runner_test.cc
     execution/cost_meter_test.cc
+    execution/job_moves_test.cc
     execution/next_attempt_test.cc
     execution/planner_test.cc
     execution/run_test.cc

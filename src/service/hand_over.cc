@@ -11,6 +11,7 @@
 #include "collections/sorted_set.h"
 #include "core/byte_codec.h"
 #include "core/limits.h"
+#include "ports/job_move.h"
 
 namespace armazem {
 namespace {
@@ -122,10 +123,11 @@ struct HandOver::Counts {
   }
 };
 
-class HandOver::Settlement final : public Transaction {
+class HandOver::Settlement final : public JobTransaction {
  public:
   explicit Settlement(const HandOver& service) : holder_(service.entries_.holder()), counts_(service.counts_) {
     keys = {{holder_->key()}};
+    puts_back = PutsBack::yes;
   }
 
   EntryIds entries;  // They ascend.

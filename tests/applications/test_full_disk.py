@@ -11,11 +11,12 @@ from pathlib import Path
 
 import pytest
 
-from applications.ledger import LIBRARIES, SILENCE_SECONDS, Numbers
+from applications.ledger import LIBRARIES, PLANS, SILENCE_SECONDS, Application, Numbers
 from endpoint import Endpoint
 from support.client import Client
 from support.metrics import fetch_metrics
-from support.resp_checks import REDIS_PORT, MiB, Start
+from support.resp import RespConnection
+from support.resp_checks import REDIS_PORT, MiB, Start, is_error
 from support.small_disk import small_disk
 from support.wait import until
 
@@ -63,3 +64,29 @@ def test_workers_drain_a_full_disk(start_server: Start, tmp_path: Path, library:
         (disk.seen / "ballast").unlink()
         until(lambda: shutil.disk_usage(disk.seen).used < 48 * MiB, 120, "the space returns", every=0.2)
         assert fetch_metrics(server.address).value("armazem_store_write_failures_total") == 0
+
+
+@pytest.mark.usefixtures("owns_process")
+@pytest.mark.parametrize(("library", "defaults"), [("sidekiq", ""), ("celery", ""), ("celery", "defaults")])
+def test_jobs_move_although_others_have_used_up_their_parts(
+    start_server: Start, tmp_path: Path, library: str, defaults: str
+) -> None:
+    (tmp_path / "disk").mkdir()
+    with small_disk(tmp_path / "disk", DISK_BYTES // 1024) as disk, contextlib.ExitStack() as stack:
+        server = start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter)
+        application = Application(library, Endpoint(*server.redis_address), tmp_path, stack, CELERY_DEFAULTS=defaults)
+        application.worker.kill()
+        for turn, plan in enumerate(PLANS):
+            application.order(range(20 * turn, 20 * turn + 20), plan)
+        until(lambda: len(application.added) == 100, SILENCE_SECONDS, "the jobs are added")
+        (disk.seen / "ballast").write_bytes(bytes(DISK_BYTES - 120 * MiB))
+        redis = stack.enter_context(RespConnection(server.redis_address))
+        for size in 500_000, 5_000, 50:
+            while not is_error(redis("HSET", os.urandom(8), "field", os.urandom(size)), "TRYAGAIN"):
+                pass
+
+        application.restart_worker()
+        application.order(range(100, 1000))
+        application.await_count(application.done, 25)
+        application.restart_worker()
+        until(lambda: application.done.counts().keys() >= set(range(100)), 2 * SILENCE_SECONDS, "all jobs", every=0.2)

@@ -77,6 +77,11 @@ std::uint64_t DiskSpace::kept_bytes() const noexcept {
 
 bool DiskSpace::has_spare(std::uint64_t bytes) const { return free_bytes() >= kept_bytes() + bytes; }
 
+std::uint64_t DiskSpace::used_reserve_bytes() const {
+  const std::uint64_t kept = kept_bytes();
+  return kept - std::min(kept, free_bytes());
+}
+
 bool DiskSpace::has_room_for(std::uint64_t bytes) const { return free_bytes() >= flush_bytes_ + slack_bytes + bytes; }
 
 Error DiskSpace::full_error() const {

@@ -36,6 +36,7 @@ class DiskSpace {
   // Returns whether this much can be written without using the reserve.
   [[nodiscard]] bool has_spare(std::uint64_t bytes) const;
   [[nodiscard]] bool is_full() const { return !has_spare(0); }
+  [[nodiscard]] std::uint64_t used_reserve_bytes() const;
   // Returns whether this much can be written, with the reserve, and the write buffers can still be flushed.
   [[nodiscard]] bool has_room_for(std::uint64_t bytes) const;
   [[nodiscard]] Error full_error() const;

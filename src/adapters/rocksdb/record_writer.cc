@@ -109,7 +109,7 @@ Result<bool> RecordWriter::write_step(const StepRequest& request, BatchResult& r
     if (slot.changed) stage_write(slot.key->text(), *slot.record, slot.bytes(), before_[slot.index], now_ms);
   });
   stage_pages(step.workspace(), now_ms);
-  if (!claim_room(step.workspace(), request.deadline)) return false;
+  if (!claim_room(step.workspace(), request)) return false;
   sweep_debt_.add_batch(std::exchange(entries_added_, 0));
   if (auto committed = commit(); !committed) return fail(std::move(committed.error()));
   step.workspace().for_each_page([this](PageSlot& page) { pages_.give_back(page); });

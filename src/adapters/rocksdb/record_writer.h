@@ -85,7 +85,7 @@ class RecordWriter final : private ChangeSink {
 
   // These are in reserve_writes.cc.
   [[nodiscard]] Result<BatchResult> write_in_reserve(const Batch& batch, ApplyGuard guard, Deadline deadline);
-  [[nodiscard]] bool claim_room(Workspace& workspace, Deadline deadline);
+  [[nodiscard]] bool claim_room(Workspace& workspace, const StepRequest& request);
   [[nodiscard]] static std::optional<ValueOutline> outline_of(const Record& record, std::string_view bytes);
   [[nodiscard]] Footprint footprint_of(Workspace& workspace);
 

@@ -50,6 +50,27 @@ TEST(Footprint, WorkersDoNot) {
   EXPECT_EQ(footprint({expiring_string}).kind(), Kind::bookkeeping);
 }
 
+TEST(Footprint, AJobLeavesTheStoreOnlyIfNothingElseKeepsOrEndsIt) {
+  EXPECT_EQ(footprint({pop}).taken(), Taken::out_of_store);
+  EXPECT_EQ(footprint({members(Shape::sorted_set, 1, 0), expiring_string}).taken(), Taken::out_of_store);
+  EXPECT_EQ(footprint({pop, push}).taken(), Taken::within_store);
+  EXPECT_EQ(footprint({pop, members(Shape::hash, 5, 0)}).taken(), Taken::within_store);
+  EXPECT_EQ(footprint({push, new_hash}).taken(), Taken::nothing);
+}
+
+TEST(ReserveRules, OnlyWorkersCanStopTheHandingOutAndThenStillHaveRoom) {
+  ReserveRules rules(32'000);
+  for (const Footprint& one : {footprint({push}), footprint({new_hash}), footprint({pop, push})}) {
+    while (rules.admits(one, PutsBack::perhaps)) rules.charge(one);
+  }
+  EXPECT_TRUE(rules.admits_handing_out());
+  while (rules.admits_handing_out()) rules.charge(footprint({push}));
+  EXPECT_TRUE(rules.admits(footprint({push}, 3'900), PutsBack::yes));
+  EXPECT_FALSE(rules.admits(footprint({push}, 4'000), PutsBack::yes));
+  rules.limit_growth(12'000);
+  EXPECT_TRUE(rules.admits_handing_out());
+}
+
 TEST(ReserveRules, EachKindLeavesRoomForTheNext) {
   ReserveRules rules(32'000);
   const auto count_admitted = [&rules](const Footprint& one) {

@@ -15,6 +15,8 @@ namespace {
 constexpr std::chrono::milliseconds reserve_batch_time{20};
 // A batch may reach this far into the reserve. So when ordinary writes are refused, the health check says so, too.
 constexpr std::uint64_t overdraft_bytes_max = std::uint64_t{2} << 20;
+// A blocking pop keeps a copy of its job, and adds at most this much to it.
+constexpr std::int64_t hand_over_bytes_max = 4096;
 
 void set_ending(BatchResult& result, std::uint32_t item, Ending ending) {
   result.endings[item - result.outcomes.size()] = ending;
@@ -23,6 +25,11 @@ void set_ending(BatchResult& result, std::uint32_t item, Ending ending) {
 void refuse_item(BatchResult& result, std::uint32_t item) {
   if (item >= result.outcomes.size()) return set_ending(result, item, Ending::refused);
   result.outcomes[item] = {Verdict::refused, {}, {}, {}, false};
+}
+
+JobTransaction* job_transaction_at(const Batch& batch, std::uint32_t item) {
+  if (item < batch.mutations.size()) return nullptr;
+  return dynamic_cast<JobTransaction*>(batch.transactions[item - batch.mutations.size()].get());
 }
 
 }  // namespace
@@ -58,12 +65,21 @@ Result<BatchResult> RecordWriter::write_in_reserve(const Batch& batch, ApplyGuar
 }
 
 // The batch is written twice, to the log and to tables.
-bool RecordWriter::claim_room(Workspace& workspace, Deadline deadline) {
-  const std::uint64_t bytes = 2 * batch_.GetDataSize();
+bool RecordWriter::claim_room(Workspace& workspace, const StepRequest& request) {
+  std::uint64_t bytes = 2 * batch_.GetDataSize();
   if (!uses_reserve_) return bytes <= overdraft_bytes_max || database_.disk().has_spare(bytes);
   if (batch_.Count() == 0) return true;
+  reserve_.limit_growth(database_.disk().used_reserve_bytes());
   const Footprint footprint = footprint_of(workspace);
-  if (!reserve_.admits(footprint) || !database_.wait_for_room(bytes, deadline)) return false;
+  JobTransaction* const job = job_transaction_at(request.batch, request.items.front());
+  if (job != nullptr && job->taking.bytes > 0 && !job->taking.is_certain) job->taking.taken = footprint.taken();
+  PutsBack puts_back = job != nullptr ? job->puts_back : PutsBack::no;
+  if (job != nullptr && job->taking.hands_out()) {
+    if (!reserve_.admits_handing_out()) return false;
+    bytes += reserve_.room_to_put_back(job->taking.bytes);
+    if (footprint.growth() <= hand_over_bytes_max) puts_back = PutsBack::yes;
+  }
+  if (!reserve_.admits(footprint, puts_back) || !database_.wait_for_room(bytes, request.deadline)) return false;
   reserve_.charge(footprint);
   return true;
 }

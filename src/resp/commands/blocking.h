@@ -25,6 +25,7 @@ class Call;
 struct Blocking {
   bool only_looks = false;  // The try runs on a snapshot, although its command writes.
   std::optional<std::string> kept = {};  // It is nullopt in the first try.
+  bool is_withheld = false;  // A pop acts as if its keys were empty.
   std::optional<HandOver::Ticket> ticket = {};  // A pop stores what it takes with this.
 
   struct Taken {

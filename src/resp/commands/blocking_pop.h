@@ -37,6 +37,7 @@ void pop_or_wait(Call& call, const BlockingPop& wanted, const Open& open, const 
     if (collection->empty()) continue;
     if (call.blocking == nullptr) return pop(*collection, i);
     Blocking& blocking = *call.blocking;
+    if (blocking.is_withheld) break;
     const RankRange range = range_at_end(wanted.end, wanted.count, collection->size());
     if (blocking.only_looks || !call.expects(range.count)) return;
     blocking.outcome.taken = {i, collection->size() - range.count};

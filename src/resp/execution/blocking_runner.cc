@@ -55,6 +55,9 @@ Task<BlockingRunner::Finished> BlockingRunner::finish(std::shared_ptr<Run>& run)
       const bool keeps_look = tried.outcome.waits && written.may_be_repeated && !written.finished.progress.closes;
       if (!keeps_look) tried = std::move(written);
     }
+    wait.is_withheld = !wait.kept && tried.finished.progress.failure == ErrorCode::storage_full &&
+                       run->steps.front().command->has(flags::hands_over);
+    if (wait.is_withheld) tried = co_await run_try(run, wait, true);
     if (tried.outcome.waits) {
       note_empty_try(wait, tried);
       if (const auto error = wait.waiter ? std::nullopt : join_lines(wait, *run)) {
@@ -107,7 +110,8 @@ void BlockingRunner::note_empty_try(Wait& wait, Try& empty) {
   if (wait.waiter) wait.waiter->found_nothing();
   wait.kept = std::move(empty.outcome.kept);
   wait.timeout_answer = std::move(empty.finished.answer).value_or("");
-  wait.retry_at = MonotonicTime::max();
+  const bool polls = std::exchange(wait.is_withheld, false);
+  wait.retry_at = polls ? MonotonicClock::now() + failed_try_pause : MonotonicTime::max();
   has_waited_ = true;
   runner_.forget_value_sizes();
   owner_.on_empty_try(empty.finished);
@@ -185,7 +189,7 @@ Task<void> BlockingRunner::ring_at(MonotonicTime time) {
 Task<BlockingRunner::Try> BlockingRunner::run_try(std::shared_ptr<Run>& run, const Wait& wait, bool only_looks) {
   const bool hands_over = !only_looks && run->steps.front().command->has(flags::hands_over);
   HandOver* const hand_over = hands_over ? session_.services.hand_over : nullptr;
-  const auto blocking = std::make_shared<Blocking>(Blocking{only_looks, wait.kept});
+  const auto blocking = std::make_shared<Blocking>(Blocking{only_looks, wait.kept, wait.is_withheld});
   if (hand_over != nullptr) run->keys.push_back({blocking->ticket.emplace(hand_over->begin_try()).key()});
   run->blocking = blocking;
   run->is_large = false;

@@ -73,6 +73,7 @@ class BlockingRunner {
     std::string timeout_answer;
     MonotonicTime timeout_at = MonotonicTime::max();
     MonotonicTime retry_at = MonotonicTime::max();  // It is set after the store has failed.
+    bool is_withheld = false;  // A full disk has refused the first pop, so the next look must begin the wait.
   };
   struct Try {
     Finished finished;

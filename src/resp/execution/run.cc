@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/text.h"
+#include "resp/execution/job_commands.h"
 
 namespace armazem::resp {
 namespace {
@@ -26,6 +27,7 @@ void Run::run(TransactionView& view) {
   answers.clear();
   lookups = {};
   refusals.clear();
+  taking = {};
   steps_done = 0;
   meter.begin_pass();
   was_skipped = is_withdrawn && !meter.long_script_begun();
@@ -55,6 +57,7 @@ void Run::run(TransactionView& view) {
       return;
     }
     only_looks() ? view.roll_back() : view.commit();
+    note_taking({&step, 1 + step.members}, std::string_view(answers).substr(answers_before), taking);
     first_key += keys_of(steps_done, end_of_unit(steps_done));
   }
 }

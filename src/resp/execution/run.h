@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/transaction.h"
+#include "ports/job_move.h"
 #include "resp/commands/blocking.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
@@ -46,7 +46,7 @@ struct Step {
   bool is_counted = true;  // in the metrics. A queued command counts when it runs
 };
 
-class Run final : public Transaction {
+class Run final : public JobTransaction {
  public:
   Run() noexcept { memory = &meter; }
 

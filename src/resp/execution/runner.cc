@@ -37,6 +37,11 @@ std::shared_ptr<Run> joined(std::shared_ptr<Run> first, const std::shared_ptr<Ru
   return first;
 }
 
+// The other commands of the pipeline may put jobs back, so they must not be refused with the pop.
+bool withholds_part_of(const Run& run, ErrorCode failure) noexcept {
+  return failure == ErrorCode::storage_full && run.taking.hands_out() && run.end_of_unit(0) < run.steps.size();
+}
+
 bool is_publication(const Step& step) noexcept {
   return step.command != nullptr && step.command->has(flags::publishes);
 }
@@ -98,6 +103,8 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
   // A small read must not wait because an earlier one was large.
   if (read_bytes_ > uncounted_answer_bytes && session_.services.memory.is_short(MonotonicClock::now()))
     forget_value_sizes();
+  run->puts_back = PutsBack::no;
+  run->taking = {};
   std::optional<StoreWait> store_wait;
   for (bool repeats = true; repeats;) {
     if (!store_wait) store_wait.emplace(session_);
@@ -112,6 +119,10 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     if (done && run->was_skipped) done = fail(ErrorCode::deadline_exceeded, "the client has closed");
     if (!done) {
       progress.waited = true;
+      if (withholds_part_of(*run, done.error().code)) {
+        keep_first(middle_unit(*run));
+        continue;
+      }
       repeats = co_await pause_after(done.error().code, *run, *store_wait);
       if (repeats) continue;
       progress.failed = true;
@@ -171,7 +182,24 @@ Task<bool> Runner::pause_after(ErrorCode failure, Run& run, StoreWait& store_wai
   run.shares->command.release();
   // A command that already waits for its keys keeps its own timeout.
   if (run.blocking && run.blocking->kept) return Task<bool>(false);
+  if (failure == ErrorCode::storage_full && session_.services.is_alone) return wait_for_disk(run, store_wait);
   return store_wait.pause_after(failure);
+}
+
+// A large request does not wait while others lack memory, because workers may need that to make room.
+Task<bool> Runner::wait_for_disk(Run& run, StoreWait& store_wait) {
+  const MonotonicTime now = MonotonicClock::now();
+  const bool has_waited = run.puts_back != PutsBack::no;
+  const std::optional<MonotonicTime> next = job_moves_.after_refusal(run, now);
+  const bool holds_much = run.argument_bytes > job_growth_bytes_max || session_.shares.memory.has_reserve();
+  const bool is_in_the_way = holds_much && session_.services.memory.is_short(now);
+  if (!next || (has_waited && is_in_the_way)) co_return false;
+  if (*next > now) {
+    co_await sleep_until(*next);
+    if (has_waited && !session_.outlet->stays_open()) co_return false;
+  }
+  store_wait = StoreWait(session_);
+  co_return true;
 }
 
 Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsent, Deadline deadline) {
@@ -274,6 +302,7 @@ Task<bool> Runner::wait_for_memory(CostMeter::Shortage shortage) {
 
 void Runner::take_answers(Run& run, std::string& out) {
   append_answers(out, run.answers);
+  if (run.taking.bytes > 0) job_moves_.note(run.taking, MonotonicClock::now());
   for (std::string& error : run.meter.answered_refusals) note_refusal(std::move(error));
   for (Step& step : run.steps) {
     if (step.choices && step.has_succeeded) session_.choose(std::move(*step.choices));

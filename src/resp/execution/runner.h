@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "resp/execution/job_moves.h"
 #include "resp/execution/next_attempt.h"
 #include "resp/execution/run.h"
 #include "resp/session/store_wait.h"
@@ -60,12 +61,14 @@ class Runner {
   Task<Result<Transactor::Done>> submit(const std::shared_ptr<Run>& run, Deadline deadline);
   // Returns true when the attempt is to be repeated.
   Task<bool> pause_after(ErrorCode failure, Run& run, StoreWait& store_wait);
+  Task<bool> wait_for_disk(Run& run, StoreWait& store_wait);
   [[nodiscard]] AttemptResult result_of(const Run& run, Transactor::Done done, std::size_t unsent) const noexcept;
   Task<bool> wait_for_memory(CostMeter::Shortage shortage);
   void take_answers(Run& run, std::string& out);
   void audit_scripts(const Run& run);
 
   Session& session_;
+  JobMoves job_moves_{*session_.services.jobs_out};
   std::size_t read_bytes_ = uncounted_answer_bytes;  // An ordinary attempt that only reads may load this much.
   std::optional<WaiterLines::Announcement> announcement_;
   Run* submitted_ = nullptr;

@@ -7,7 +7,7 @@
 namespace armazem::resp {
 namespace {
 
-// A full disk does not count. It may last for hours, and a waiting push would hold up the pops of its connection.
+// A full disk does not count. It may last for hours, so only some writes wait for it (execution/job_moves.h).
 bool is_outage(ErrorCode code) noexcept {
   return code == ErrorCode::unavailable || code == ErrorCode::overloaded || code == ErrorCode::deadline_exceeded;
 }

@@ -1,0 +1,19 @@
+// Recognises the commands with which libraries take jobs and put them back (docs/adr/0047).
+#pragma once
+
+#include <span>
+#include <string_view>
+
+#include "resp/execution/run.h"
+
+namespace armazem::resp {
+
+// Adds what a command, or an EXEC with its commands, seems to have taken.
+void note_taking(std::span<const Step> unit, std::string_view answer, Taking& taking) noexcept;
+
+// Returns true for what only a worker of Celery or Sidekiq writes. They may use a connection that has taken nothing.
+[[nodiscard]] bool is_write_of_worker(const Step& step) noexcept;
+
+[[nodiscard]] bool may_store_job(const Step& step) noexcept;
+
+}  // namespace armazem::resp

@@ -1,0 +1,43 @@
+// Decides what follows when a full disk refuses a write of one connection (docs/adr/0047).
+//
+// A write that puts a job back is repeated at once, with the right to the workers' part of the reserve. One that may do
+// so is slowed down, and waits for room. Only the others are refused.
+//
+// Thread rule: the connection's loop.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <optional>
+
+#include "resp/execution/run.h"
+#include "resp/session/jobs_out.h"
+
+namespace armazem::resp {
+
+// It keeps producers slower than workers, and is below the shortest default timeout of a library, which is 1 s.
+inline constexpr std::chrono::milliseconds full_disk_pause{500};
+// A job that returns may have grown by this much, for example by the trace of an error.
+inline constexpr std::size_t job_growth_bytes_max = std::size_t{64} << 10;
+
+class JobMoves {
+ public:
+  // `jobs_out` must outlive it.
+  explicit JobMoves(JobsOut& jobs_out) noexcept : jobs_out_(jobs_out) {}
+
+  // Call it when the store has committed a run that may have taken jobs.
+  void note(const Taking& taking, MonotonicTime now);
+  // Sets `run.puts_back`, which must be `no` in the first attempt. Returns the time of the next attempt, or nullopt if
+  // the refusal stands.
+  [[nodiscard]] std::optional<MonotonicTime> after_refusal(Run& run, MonotonicTime now);
+
+ private:
+  [[nodiscard]] PutsBack judge(const Run& run, MonotonicTime now);
+
+  JobsOut& jobs_out_;
+  std::size_t credit_bytes_ = 0;  // The connection has taken this much, and has not put it back.
+  bool moves_within_store_ = false;  // A refusal loses none of its jobs, and a wait would hold up its next ones.
+  MonotonicTime wait_ends_;
+};
+
+}  // namespace armazem::resp
