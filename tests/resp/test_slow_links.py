@@ -67,7 +67,7 @@ def test_slow_transfers(start_server, connect_redis, flags, seconds, finish):
         padding = (b"0" * 8_000 + b"1\r\nv\r\n") * 1_000
         assert not uploads(server.address, CHUNKED + padding + b"0\r\n\r\n", seconds), "framing earns no time"
     assert {name: done.result() for name, done in running.items()} == dict.fromkeys(transfers, finish)
-    assert redis("LLEN", "jobs") == (0 if finish else 1)
+    until(lambda: redis("LLEN", "jobs") == (0 if finish else 1), 30, "the job to return only if it has not arrived")
 
 
 @pytest.mark.slow
