@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "core/key.h"
+#include "core/redis_names.h"
 #include "resp/name_digest.h"
 
 namespace armazem::resp {
@@ -25,6 +26,11 @@ namespace armazem::resp {
   std::uint64_t bits = 0;
   std::memcpy(&bits, name_digest(position).data(), sizeof bits);
   return first | (bits & (first - 1));
+}
+
+// Returns the stored position of a cursor, or the beginning if that lies in another database.
+[[nodiscard]] inline std::string position_in(int database, std::string_view stored) {
+  return std::string(redis_database_of_key(stored) == database ? stored : "");
 }
 
 }  // namespace armazem::resp

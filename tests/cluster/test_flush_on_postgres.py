@@ -1,4 +1,4 @@
-"""A SQL store is flushed page by page."""
+"""A SQL store is flushed and scanned page by page."""
 
 import contextlib
 import socket
@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support.resp import RespConnection, encode
-from support.resp_checks import REDIS_PORT, fill
+from support.resp_checks import REDIS_PORT, assert_error, fill, log_lines
 from support.server import Server
 from support.wait import until
 
@@ -16,6 +16,7 @@ SLOW_WRITES = """
 CREATE FUNCTION pause() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(0.2); RETURN NULL; END $$;
 CREATE TRIGGER pause BEFORE INSERT OR UPDATE ON armazem_records FOR EACH STATEMENT EXECUTE FUNCTION pause()
 """
+FULL_DISK = SLOW_WRITES.replace("PERFORM pg_sleep(0.2)", "RAISE disk_full")
 
 
 @pytest.fixture
@@ -47,3 +48,11 @@ def test_a_key_that_changes_all_the_time_is_flushed_too(filled):
         while not flushing.done():
             redis("HINCRBY", "often", "count", 1)
     assert (flushing.result(), redis("HEXISTS", "often", "old")) == ("OK", 0)
+
+
+def test_a_store_that_refuses_writes_fails_neither_silently(database, filled):
+    server, redis = filled
+    database.sql(FULL_DISK)
+    assert_error(redis("SCAN", 6144), "TRYAGAIN")
+    assert_error(redis("FLUSHDB"), "ERR some keys may be left")
+    until(lambda: any("a flush has stopped" in line["msg"] for line in log_lines(server)), 30, "the warning")

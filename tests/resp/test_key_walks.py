@@ -7,7 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from support.resp import encode
 from support.resp_checks import REDIS_PORT, MiB, fill, scan_pages, walk
+from support.slow_disk import slow_syncs
 from support.wait import until
 
 SCAN_BY_NUMBERS = """
@@ -70,10 +72,36 @@ def test_large_values_are_not_all_read(start_server, connect_redis, databases):
         assert 0 < read_by_readers() - before < 20 * MiB, command
 
     def counted():
-        return sum(map(int, re.findall(rb":keys=(\d+)", redis("INFO", "keyspace"))))
+        return sum(map(int, re.findall(rb":keys=(\d+)", redis("INFO"))))
 
     assert counted() < 200
     until(lambda: counted() == 200, 120, "the count of the background", every=0.2)
+
+
+def test_they_do_not_wait_for_the_writer(start_server, connect_redis):
+    server = start_server(*REDIS_PORT)
+    redis, writer = connect_redis(server), connect_redis(server)
+    fill(redis, ["a"])
+    with slow_syncs(server, 60_000) as has_begun:
+        writer.send(encode("SET", "b", 1))
+        until(has_begun, 30, "the sync")
+        assert redis.pipeline([("KEYS", "*"), ("DBSIZE",)] * 20) == [[b"a"], 1] * 20
+
+
+def test_the_keyspace_of_some_megabytes_is_counted_at_once(start_server, connect_redis):
+    redis = connect_redis(start_server(*REDIS_PORT))
+    redis.pipeline([*(("SET", number, b"x" * 100_000) for number in range(40)), ("INFO",)])
+    assert b"db0:keys=40," in redis("INFO", "keyspace")
+    redis("DEL", *range(5))
+    assert b"db0:keys=35," in redis("INFO", "keyspace")
+
+
+def test_a_cursor_of_another_database_begins_again(start_server, connect_redis):
+    redis = connect_redis(start_server(*REDIS_PORT))
+    redis.pipeline([("SET", "a", 1), ("SELECT", 1)])
+    fill(redis, map(str, range(1500)))
+    cursor, _ = redis("SCAN", 0)
+    assert redis.pipeline([("SELECT", 0), ("SCAN", cursor)]) == ["OK", [b"0", [b"a"]]]
 
 
 def is_reader(task):

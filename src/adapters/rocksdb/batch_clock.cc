@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <thread>
 
 namespace armazem::rocks {
 namespace {
@@ -21,6 +22,13 @@ BatchClock::InProgress BatchClock::begin() noexcept {
 void BatchClock::EndBatch::operator()(BatchClock* clock) const noexcept {
   clock->batch_ms_ = no_batch;
   ++clock->batches_ended_;
+}
+
+std::uint64_t BatchClock::settled_ms() const noexcept {
+  const std::uint64_t now_ms = time_.wall_ms();
+  std::uint64_t batch_ms = batch_ms_;
+  for (; batch_ms == 0; batch_ms = batch_ms_) std::this_thread::yield();  // The writer is reading the clock.
+  return std::min(now_ms, batch_ms);
 }
 
 Task<Result<void>> BatchClock::wait_for_batch_before(std::uint64_t now_ms, Deadline deadline) const {

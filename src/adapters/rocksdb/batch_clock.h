@@ -46,6 +46,8 @@ class BatchClock {
 
   // The time of the batch in progress. Without one, it is later than every other time.
   [[nodiscard]] std::uint64_t batch_ms() const noexcept { return batch_ms_; }
+  // Returns the latest time for which no batch can renew what has expired. It does not wait for the batch.
+  [[nodiscard]] std::uint64_t settled_ms() const noexcept;
   // Ends when no batch with a time before `now_ms` is in progress. The caller's executor must have timers.
   Task<Result<void>> wait_for_batch_before(std::uint64_t now_ms, Deadline deadline) const;
 

@@ -172,12 +172,9 @@ class EmbeddedStore final : public RocksdbStore {
     if (!waited) co_return fail(waited.error());
     co_return co_await on_reader(deadline, read);
   }
-  // After the wait, no batch can renew what has expired at the moment's time.
   Task<Result<std::unique_ptr<StoreMoment>>> hold_moment(Deadline deadline) override {
-    const std::uint64_t now_ms = time_.wall_ms();
-    const Result<void> waited = co_await batch_clock_.wait_for_batch_before(now_ms, deadline);
-    if (!waited) co_return fail(waited.error());
-    const auto hold = [&](const Engine& engine) -> Result<std::unique_ptr<StoreMoment>> {
+    const auto hold = [this](const Engine& engine) -> Result<std::unique_ptr<StoreMoment>> {
+      const std::uint64_t now_ms = batch_clock_.settled_ms();
       return std::make_unique<Moment>(*this, engine.snapshots.hold(engine.db), now_ms);
     };
     co_return co_await on_reader(deadline, hold);

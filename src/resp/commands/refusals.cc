@@ -21,7 +21,7 @@ constexpr std::string_view unlisted_name = "other";
 constexpr std::string_view unknown_reason = "unknown";
 constexpr std::string_view unknown_remedy =
     "look for its name in the client's error, and compare it with the manual's list of Redis commands";
-constexpr std::string_view syntax_remedy = "use only the arguments and options of Redis 7.2";
+constexpr std::string_view syntax_remedy = "use only the options of Redis 7.2, and see the manual's differences";
 
 struct RefusalRule {
   std::string_view words;  // The error has them.
@@ -48,6 +48,8 @@ constexpr auto refusal_rules = std::to_array<RefusalRule>({
     {"-ERR CONFIG SET", "unsupported",
      "use the server's settings; CONFIG SET takes only notify-keyspace-events, without the classes m and n"},
     {"-ERR Armazem does not record reads", "unsupported", "reads are not recorded; let unused keys expire instead"},
+    {"-ERR DB index is out of range", "unsupported", "use the databases 0 to 255"},
+    {"-NOPROTO", "unsupported", "use version 2 or 3 of the protocol"},
     {"-NOPERM", "permission", "use an API key that has the permission and the prefix"},
     {"--redis-allow-flush", "flush",
      "start the server with --redis-allow-flush, or use another database or an API key with a prefix"},

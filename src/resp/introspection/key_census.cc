@@ -1,6 +1,7 @@
 #include "resp/introspection/key_census.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 namespace armazem::resp {
@@ -9,8 +10,9 @@ namespace {
 // A database is small up to here. A page has 1,000 keys, and the embedded store reads their values, too.
 constexpr std::size_t small_database_pages_max = 10;
 constexpr std::uint64_t small_database_bytes_max = std::uint64_t{3} << 20;
+constexpr std::uint64_t thorough_database_bytes_max = std::uint64_t{32} << 20;
 constexpr std::size_t census_page_bytes_max = std::size_t{1} << 20;
-// After this much, a refresh leaves all further databases to the background.
+// After this much, a quick refresh leaves all further databases to the background.
 constexpr std::uint64_t refresh_bytes_max = std::uint64_t{6} << 20;
 // After this time, a refresh reads only one page of each further database.
 constexpr std::chrono::milliseconds refresh_time_max{500};
@@ -36,8 +38,11 @@ ListRequest census_request(std::string prefix) {
 
 }  // namespace
 
-bool KeyCensus::Walk::is_large() const noexcept {
-  return !count.is_complete || pages > small_database_pages_max || read_bytes > small_database_bytes_max;
+bool KeyCensus::Walk::exceeds(Effort effort) const noexcept {
+  const std::size_t needed_pages = pages + (count.is_complete ? 0 : 1);
+  if (needed_pages > small_database_pages_max || count.keys > small_database_pages_max * limits::scan_entries_max)
+    return true;
+  return effort == Effort::quick ? read_bytes > small_database_bytes_max : value_bytes > thorough_database_bytes_max;
 }
 
 // Returns false if the store has failed.
@@ -52,24 +57,27 @@ Task<bool> KeyCensus::count_page(Walk& walk, Deadline deadline) {
     ++walk.count.keys;
     walk.count.expiring += entry.record.expires_at_ms ? 1U : 0U;
     walk.count.expiry_sum_ms += static_cast<double>(entry.record.expires_at_ms.value_or(0));
+    walk.value_bytes += entry.value_bytes;
   }
   walk.read_bytes += page->read_bytes;
   walk.position = std::move(page->next_after);
   walk.count.is_complete = !walk.position || !is_in_redis_database(walk.database, *walk.position);
-  ++walk.pages;
+  if (page->read_bytes < census_page_bytes_max) ++walk.pages;
   walk.busy += time_.now() - begun;
   co_return true;
 }
 
 // A walk that has not ended replaces a count only if it has found more keys. Returns false if the walk is void,
-// because it began before a flush.
+// because it began before a flush or before the last complete count.
 bool KeyCensus::publish(const Walk& walk) {
   const MutexLock lock(mutex_);
   Database& database = databases_[static_cast<std::size_t>(walk.database)];
   if (walk.count.begun < database.flushed) return false;
+  if (database.count && database.count->is_complete && walk.count.begun < database.count->begun) return false;
   const bool knew_less = !database.is_large || !database.count || database.count->keys < walk.count.keys;
   if (walk.count.is_complete || knew_less) database.count = walk.count;
-  database.is_large = walk.is_large();
+  database.is_very_large = walk.exceeds(Effort::thorough) || (database.is_very_large && !walk.count.is_complete);
+  database.is_large = !walk.count.is_complete || walk.exceeds(Effort::quick) || database.is_very_large;
   if (walk.count.is_complete) database.rests_until = time_.now() + pause_after_count * walk.busy;
   return true;
 }
@@ -83,7 +91,7 @@ void KeyCensus::leave_to_background(int database) {
 void KeyCensus::note_flush(int database) {
   const MutexLock lock(mutex_);
   Database& emptied = databases_[static_cast<std::size_t>(database)];
-  emptied.is_large = false;
+  emptied.is_large = emptied.is_very_large = false;
   emptied.rests_until = recent_until_ = MonotonicTime::min();
   emptied.flushed = time_.now();
 }
@@ -110,35 +118,38 @@ void KeyCensus::want_all() {
 
 // ---- while a client waits
 
-Task<void> KeyCensus::refresh(Deadline deadline) {
+Task<void> KeyCensus::refresh(Effort effort, Deadline deadline) {
   const MonotonicTime asked = time_.now();
   Line::Places place(refreshing_, 1);
   co_await place.free();
-  if (has_refreshed_since(asked)) co_return;
+  if (has_refreshed_since(asked) && last_effort_ >= effort) co_return;
+  last_effort_ = effort;
   const MonotonicTime begun = time_.now();
   note_refresh(std::nullopt, MonotonicTime::max());
-  co_await count_small_databases(deadline);
+  co_await count_small_databases(effort, deadline);
   const MonotonicTime now = time_.now();
   note_refresh(begun, now + std::clamp(pause_after_count * (now - begun), recent_time_min, recent_time_max));
 }
 
-Task<void> KeyCensus::count_small_databases(Deadline deadline) {
+Task<void> KeyCensus::count_small_databases(Effort effort, Deadline deadline) {
+  const std::uint64_t bytes_max =
+      effort == Effort::quick ? refresh_bytes_max : std::numeric_limits<std::uint64_t>::max();
   const MonotonicTime begun = time_.now();
   std::uint64_t read_bytes = 0;
   const std::optional<std::array<bool, redis_databases>> is_used = co_await find_used_databases(read_bytes, deadline);
   if (!is_used) co_return;
   for (int database = 0; database < redis_databases; ++database) {
-    if (is_large(database)) continue;
+    if (is_too_large(database, effort)) continue;
     Walk walk{database, {.begun = begun, .is_complete = !(*is_used)[static_cast<std::size_t>(database)]}};
-    if (!walk.count.is_complete && read_bytes >= refresh_bytes_max) {
+    if (!walk.count.is_complete && read_bytes >= bytes_max) {
       leave_to_background(database);
       continue;
     }
     for (bool goes_on = true; goes_on && !walk.count.is_complete;) {
       const bool has_answered = co_await count_page(walk, deadline);
       if (!has_answered) co_return;
-      goes_on = walk.pages < small_database_pages_max && walk.read_bytes <= small_database_bytes_max &&
-                read_bytes + walk.read_bytes < refresh_bytes_max && time_.now() < begun + refresh_time_max;
+      goes_on =
+          !walk.exceeds(effort) && read_bytes + walk.read_bytes < bytes_max && time_.now() < begun + refresh_time_max;
     }
     read_bytes += walk.read_bytes;
     publish(walk);
@@ -163,9 +174,10 @@ Task<std::optional<std::array<bool, redis_databases>>> KeyCensus::find_used_data
   co_return is_used;
 }
 
-bool KeyCensus::is_large(int database) const {
+bool KeyCensus::is_too_large(int database, Effort effort) const {
   const MutexLock lock(mutex_);
-  return databases_[static_cast<std::size_t>(database)].is_large;
+  const Database& known = databases_[static_cast<std::size_t>(database)];
+  return effort == Effort::quick ? known.is_large : known.is_very_large;
 }
 
 // During the first refresh there is nothing to give yet.

@@ -102,7 +102,7 @@ Key key_of_cursor(const Call& call, std::uint64_t cursor) {
 
 std::string position_of_cursor(Call& call, std::uint64_t cursor) {
   if (cursor == 0) return {};
-  return std::string(call.view.get(call.view.open(key_of_cursor(call, cursor))).bytes);
+  return position_in(call.database, call.view.get(call.view.open(key_of_cursor(call, cursor))).bytes);
 }
 
 // Returns the first page that has a key.

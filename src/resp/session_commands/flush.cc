@@ -10,6 +10,7 @@
 #include "access/restore_hint.h"
 #include "core/redis_names.h"
 #include "core/workspace.h"
+#include "io/log.h"
 #include "resp/commands/options.h"
 #include "resp/introspection/introspection.h"
 #include "resp/permissions.h"
@@ -181,7 +182,10 @@ Task<void> empty_databases(Session& session, Flush flush, Reply& reply) {
     if (!at_once->is_done) done = co_await in_pages.empty(database);
     session.services.introspection->census.note_flush(database);
   }
-  done ? reply.ok() : reply.error("ERR some keys may be left; send it again: " + done.error().message);
+  if (done) co_return reply.ok();
+  log::warn("a flush has stopped, and some keys may be left; send it again",
+            {{"command", flush.name}, {"database", session.database}, {"error", done.error().message}});
+  reply.error("ERR some keys may be left; send it again: " + done.error().message);
 }
 
 Task<void> flush_alone(Session& session, Flush flush, Arguments arguments, Reply& reply) {

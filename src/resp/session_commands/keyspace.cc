@@ -2,12 +2,14 @@
 // scripts/key_listing.h has their forms for MULTI and scripts.
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <memory>
 #include <random>
 #include <utility>
 
 #include "algorithms/pattern.h"
 #include "core/byte_codec.h"
+#include "io/log.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
 #include "resp/commands/scan_options.h"
@@ -34,21 +36,30 @@ Task<Result<std::string>> position_of(Session& session, std::uint64_t cursor) {
   if (cursor == 0) co_return std::string();
   std::vector<DeclaredKey> key{{cursor_key(session.identity.owner(), cursor), true}};
   std::optional<std::string> spare = session.services.spare_cursors->find(key.front().key);
-  if (spare) co_return std::move(*spare);
+  if (spare) co_return position_in(session.database, *spare);
   Result<std::vector<Observation>> seen =
       co_await call_store(session, [&](Deadline until) { return observe(session.services.transactor, key, until); });
   if (!seen) co_return fail(std::move(seen.error()));
-  co_return std::move(seen->front().bytes);
+  co_return position_in(session.database, seen->front().bytes);
 }
 
-// SCAN only reads, so it must go on while the store refuses or delays writes.
-Task<void> keep_cursor(Session& session, std::uint64_t cursor, std::string position) {
+// SCAN only reads, so it must go on while the store refuses or delays writes. After an error, only this process has the
+// cursor.
+Task<Result<void>> keep_cursor(Session& session, std::uint64_t cursor, std::string position) {
   const Key key = cursor_key(session.identity.owner(), cursor);
-  if (session.services.running_scripts->delay_writes())
-    co_return session.services.spare_cursors->keep(key, std::move(position));
-  const Result<void> kept =
-      co_await keep_record(session.services.transactor, key, position, cursor_life, session.deadline());
-  if (!kept) session.services.spare_cursors->keep(key, std::move(position));
+  Result<void> kept;
+  if (!session.services.running_scripts->delay_writes()) {
+    kept = co_await keep_record(session.services.transactor, key, position, cursor_life, session.deadline());
+    if (kept) co_return kept;
+  }
+  session.services.spare_cursors->keep(key, std::move(position));
+  co_return kept;
+}
+
+void log_first_restart() {
+  static std::atomic_flag is_logged;
+  if (is_logged.test_and_set()) return;
+  log::info("SCAN began again at an unknown cursor", {{"remedy", "ask for each page within an hour of the last"}});
 }
 
 Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
@@ -63,7 +74,13 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   auto found = co_await pages.next(options->pattern);
   if (!found) co_return reply.error(store_error(session, found.error()));
   const std::uint64_t cursor = pages.ended() ? 0 : cursor_at(pages.position());
-  if (cursor != 0) co_await keep_cursor(session, cursor, pages.position());
+  Result<void> kept;
+  if (cursor != 0) kept = co_await keep_cursor(session, cursor, pages.position());
+  if (*given != 0 && after->empty()) {
+    // Processes that cannot share their cursors would begin again for ever.
+    if (!kept && !session.services.is_alone) co_return reply.error(store_error(session, kept.error()));
+    log_first_restart();
+  }
   std::erase_if(*found,
                 [&](const KeyPages::Found& one) { return options->type && options->type != row_of(one.shape).name; });
   reply.array(2);
