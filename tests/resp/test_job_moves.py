@@ -22,6 +22,7 @@ WRITES_OF_WORKERS = [
     ("SETEX", "celery-task-meta-1", 100, JOB),
     ("ZADD", "retry", 1, b'{"jid":"1","retry_count":0,"args":["%b"]}' % JOB),
     ("RPUSH", "queue:default", b'{"jid":"1","args":["%b"]}' % JOB),
+    ("HSET", "rq:worker:1", "birth", JOB),
 ]
 
 
@@ -64,13 +65,69 @@ def test_known_workers_need_no_credit(full: Server, connect_redis: Connect) -> N
     assert_error(redis("LPUSH", "queue:default", '{"jid":"1"}'), "TRYAGAIN")
 
 
-def test_another_connection_waits_for_room(full: Server, connect_redis: Connect) -> None:
+def test_so_does_a_retry_of_dramatiq(full: Server, connect_redis: Connect) -> None:
+    redis = connect_redis(full)
+    enqueue = ("EVALSHA", redis("SCRIPT", "LOAD", "return redis.call('RPUSH', 'queue', ARGV[1])"), 1, "dramatiq")
+    assert_error(redis(*enqueue, '{"options":{}}'), "TRYAGAIN")
+    assert redis(*enqueue, '{"options":{"retries":1}}') == 1
+
+
+def test_another_connection_puts_back_too(full: Server, connect_redis: Connect) -> None:
+    assert connect_redis(full)("LPUSH", "jobs", connect_redis(full)("RPOP", "jobs")) == 10
+
+
+@pytest.mark.parametrize("end", ["room", "stop"])
+def test_it_waits_if_more_has_returned_than_was_taken(full: Server, connect_redis: Connect, end: str) -> None:
     first, second = connect_redis(full), connect_redis(full)
+    assert first("HSET", "unacked", "tag", os.urandom(5 * MiB)) == 1
     second.send(encode("LPUSH", "jobs", first("RPOP", "jobs")))
     assert first("BLPOP", "empty", 1.2) == NULL_ARRAY
     assert not has_answer(second)
-    assert first("DEL", "others") == 1
+    first("DEL", "others", "unacked") if end == "room" else full.stop()
     assert second.read() == 10
+
+
+def test_many_jobs_return_together(full: Server, connect_redis: Connect) -> None:
+    redis = connect_redis(full)
+    assert redis("RPUSH", "unacked jobs", *[JOB * 10] * 50) == 50
+    assert redis("RPUSH", "batch", *(redis("RPOP", "unacked jobs") for _ in range(50))) == 50
+
+
+def test_a_task_that_sends_many_does_not_stop_the_workers(full: Server, connect_redis: Connect) -> None:
+    redis = connect_redis(full)
+
+    def send(parent: bytes, retries: int) -> object:
+        headers = b'{"retries": %d, "parent_id": "%b"}' % (retries, parent)
+        return redis("LPUSH", "celery", os.urandom(100_000) + headers)
+
+    assert any(is_error(send(b"many", 0), "TRYAGAIN") for _ in range(100))
+    assert not is_error(send(b"many", 1)) and not is_error(send(b"chain", 0))
+    assert redis("RPOP", "jobs") == JOB
+
+
+def test_credit_needs_a_removal_of_about_its_size(full: Server, connect_redis: Connect) -> None:
+    redis = connect_redis(full)
+
+    def is_refused_after(*command: object) -> bool:
+        assert redis(*command) == b"j" * 80
+        return is_error(redis("SET", os.urandom(8), os.urandom(60_000)), "TRYAGAIN")
+
+    redis("RPUSH", "unacked jobs", *[b"j" * 80] * 200)
+    assert is_refused_after("EVAL", "return redis.call('LINDEX', 'unacked jobs', 0)", 0)
+    assert any(is_refused_after("RPOP", "unacked jobs") for _ in range(200))
+    assert redis("RPOP", "jobs") == JOB
+
+
+def test_others_leave_the_room_of_a_job(disk: SmallDisk, start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter)
+    worker, other = connect_redis(server), connect_redis(server)
+    assert worker("RPUSH", "jobs", JOB * 30) == 1
+    (disk.seen / "ballast").write_bytes(bytes(165 * MiB))
+    assert worker("RPOP", "jobs") == JOB * 30
+    for size in 60_000, 10_000:
+        while not is_error(other("HSETNX", "others", os.urandom(8), os.urandom(size)), "TRYAGAIN"):
+            pass
+    assert worker("LPUSH", "jobs", JOB * 30) == 1
 
 
 def test_no_job_is_handed_out_when_workers_have_used_their_part(full: Server, connect_redis: Connect) -> None:

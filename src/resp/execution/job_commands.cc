@@ -9,6 +9,9 @@ namespace {
 // A script that adds a job often answers with its id, which is shorter.
 constexpr std::size_t scripted_job_bytes_min = 64;
 
+constexpr std::string_view before_parent_id = R"("parent_id": ")";
+constexpr std::size_t parent_id_bytes_max = 128;
+
 // An empty member matches everything.
 struct WorkerWrite {
   std::string_view command = {};
@@ -20,7 +23,7 @@ constexpr std::array worker_writes = {
     // Celery copies each job that it pops, and takes a lock to restore old copies.
     WorkerWrite{.in_key = "unacked"},
     // A retry and the next task of a chain name the task that has sent them.
-    WorkerWrite{.command = "lpush", .in_last_argument = R"("parent_id": ")"},
+    WorkerWrite{.command = "lpush", .in_last_argument = before_parent_id},
     // The last task of a chord is sent only when the results of the others are stored.
     WorkerWrite{.in_key = "celery-task-meta-"},
     WorkerWrite{.in_key = "celery-taskset-meta-"},
@@ -31,6 +34,11 @@ constexpr std::array worker_writes = {
     WorkerWrite{.command = "zadd", .in_last_argument = R"("retry_count":)"},
     // It returns unfinished jobs when it stops. Its producers use LPUSH.
     WorkerWrite{.command = "rpush", .in_key = "queue:", .in_last_argument = R"("jid":")"},
+    // Dramatiq acknowledges a failed job even if its retry was refused.
+    WorkerWrite{.command = "evalsha", .in_last_argument = R"("traceback":"Traceback)"},
+    WorkerWrite{.command = "evalsha", .in_key = "dramatiq", .in_last_argument = R"("retries":)"},
+    // A worker of RQ cannot start without this.
+    WorkerWrite{.in_key = "rq:worker"},
 };
 
 constexpr std::array<std::string_view, 10> job_storing_commands = {"lpush", "rpush", "lpushx", "rpushx", "linsert",
@@ -87,6 +95,16 @@ bool is_write_of_worker(const Step& step) noexcept {
     return (write.command.empty() || write.command == step.command->name) && has_part(key, write.in_key) &&
            has_part(arguments.back(), write.in_last_argument);
   });
+}
+
+std::string_view parent_of_new_task(std::span<const Step> steps) noexcept {
+  // A worker that returns an unfinished task does so in a transaction.
+  if (steps.size() != 1 || !is_writing_step(steps.front()) || steps.front().command->name != "lpush") return {};
+  const std::string_view message = steps.front().request.arguments().back();
+  const std::size_t at = message.find(before_parent_id);
+  if (at == std::string_view::npos || !has_part(message, R"("retries": 0)")) return {};
+  const std::string_view rest = message.substr(at + before_parent_id.size(), parent_id_bytes_max);
+  return rest.substr(0, rest.find('"'));
 }
 
 bool may_store_job(const Step& step) noexcept {

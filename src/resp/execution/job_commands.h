@@ -11,8 +11,11 @@ namespace armazem::resp {
 // Adds what a command, or an EXEC with its commands, seems to have taken.
 void note_taking(std::span<const Step> unit, std::string_view answer, Taking& taking) noexcept;
 
-// Returns true for what only a worker of Celery or Sidekiq writes. They may use a connection that has taken nothing.
+// Returns true for what only a worker of a known library writes. It may use a connection that has taken nothing.
 [[nodiscard]] bool is_write_of_worker(const Step& step) noexcept;
+
+// Returns the id of the Celery task that sends a new task, or nothing. A retry is no new task.
+[[nodiscard]] std::string_view parent_of_new_task(std::span<const Step> steps) noexcept;
 
 [[nodiscard]] bool may_store_job(const Step& step) noexcept;
 

@@ -6,13 +6,12 @@
 
 namespace armazem::resp {
 
-// Most jobs never return, so only a little of the earlier credit stays.
 void JobMoves::note(const Taking& taking, MonotonicTime now) {
   if (taking.taken == Taken::nothing) return;
   if (taking.is_in_answer) moves_within_store_ = taking.taken == Taken::within_store;
   if (taking.taken == Taken::within_store) return;
-  credit_bytes_ = std::min(credit_bytes_, job_growth_bytes_max) + taking.bytes;
-  jobs_out_.note(taking.bytes, now);
+  credit_bytes_ = std::min(credit_bytes_, returning_bytes_max) + taking.bytes;
+  jobs_out_.note(taking.bytes, taking.is_in_answer, now);
 }
 
 std::optional<MonotonicTime> JobMoves::after_refusal(Run& run, MonotonicTime now) {
@@ -22,24 +21,34 @@ std::optional<MonotonicTime> JobMoves::after_refusal(Run& run, MonotonicTime now
     wait_ends_ = now + job_time_max;
     return run.puts_back == PutsBack::yes ? now : now + full_disk_pause;
   }
-  if (now < wait_ends_) return now + full_disk_pause;
-  if (run.puts_back == PutsBack::yes) return std::nullopt;
-  run.puts_back = PutsBack::yes;  // Nobody has made room, so the workers themselves may be the ones who wait.
-  return now;
+  // If nobody has made room until the end of the wait, the workers themselves may be the ones who wait.
+  if (run.puts_back == PutsBack::perhaps && (jobs_out_.spend(run.argument_bytes) || now >= wait_ends_)) {
+    run.puts_back = PutsBack::yes;
+    return now;
+  }
+  return now < wait_ends_ ? std::optional(now + full_disk_pause) : std::nullopt;
 }
 
 PutsBack JobMoves::judge(const Run& run, MonotonicTime now) {
   if (run.blocking || run.taking.hands_out()) return PutsBack::no;
-  if (std::ranges::any_of(run.steps, is_write_of_worker)) return PutsBack::yes;
+  // A task that sends many others is a producer. It must not wait, because it may occupy the only worker.
+  if (const std::string_view parent = parent_of_new_task(run.steps);
+      !parent.empty() && !jobs_out_.is_first_of(parent)) {
+    return jobs_out_.spend(run.argument_bytes, returning_bytes_max / 2) ? PutsBack::yes : PutsBack::no;
+  }
+  if (std::ranges::any_of(run.steps, is_write_of_worker)) {
+    jobs_out_.spend(run.argument_bytes);
+    return PutsBack::yes;
+  }
   if (moves_within_store_) return PutsBack::no;
   const auto may_come_from = [&run](std::size_t taken_bytes) {
     return taken_bytes > 0 && run.argument_bytes <= 2 * taken_bytes + job_growth_bytes_max;
   };
-  if (may_come_from(credit_bytes_)) {
+  if (may_come_from(credit_bytes_) && jobs_out_.spend(run.argument_bytes, returning_bytes_max)) {
     credit_bytes_ -= std::min(credit_bytes_, run.argument_bytes);
     return PutsBack::yes;
   }
-  const bool is_job = std::ranges::any_of(run.steps, may_store_job) && may_come_from(jobs_out_.largest_bytes(now));
+  const bool is_job = std::ranges::any_of(run.steps, may_store_job) && may_come_from(jobs_out_.recent_bytes(now));
   return is_job ? PutsBack::perhaps : PutsBack::no;
 }
 

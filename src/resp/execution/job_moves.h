@@ -1,7 +1,7 @@
 // Decides what follows when a full disk refuses a write of one connection (docs/adr/0047).
 //
 // A write that puts a job back is repeated at once, with the right to the workers' part of the reserve. One that may do
-// so is slowed down, and waits for room. Only the others are refused.
+// so is slowed down, and waits until there is room or as much has been taken. Only the others are refused.
 //
 // Thread rule: the connection's loop.
 #pragma once

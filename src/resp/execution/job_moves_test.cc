@@ -59,8 +59,15 @@ TEST_F(JobMovesTest, AWorkerWhoseJobsStayInTheStoreNeverWaits) {
   EXPECT_EQ(verdict(stranger_, "RPUSH logs line"), PutsBack::no);
 }
 
+TEST_F(JobMovesTest, ADeletedMemberMakesNobodyElseWait) {
+  worker_.note({.taken = Taken::out_of_store, .bytes = 3}, now_);
+  EXPECT_EQ(verdict(stranger_, "LPUSH jobs job"), PutsBack::no);
+  EXPECT_EQ(verdict(worker_, "LPUSH jobs job"), PutsBack::yes);
+}
+
 TEST_F(JobMovesTest, AtTheEndOfItsWaitAWriteCountsAsAWorkers) {
   take_job();
+  jobs_out_.spend(2 * returning_bytes_max);
   const auto run = client_.plan_all({"LPUSH jobs job"});
   for (const MonotonicTime end = now_ + job_time_max; now_ < end; now_ += full_disk_pause) {
     ASSERT_EQ(stranger_.after_refusal(*run, now_), now_ + full_disk_pause);

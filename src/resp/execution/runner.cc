@@ -196,7 +196,12 @@ Task<bool> Runner::wait_for_disk(Run& run, StoreWait& store_wait) {
   if (!next || (has_waited && is_in_the_way)) co_return false;
   if (*next > now) {
     co_await sleep_until(*next);
-    if (has_waited && !session_.outlet->stays_open()) co_return false;
+    const bool server_stops = session_.ending && !session_.has_given_up;
+    if (server_stops && run.puts_back == PutsBack::perhaps) {
+      run.puts_back = PutsBack::yes;  // This is its last chance.
+    } else if (has_waited && !session_.outlet->stays_open()) {
+      co_return false;
+    }
   }
   store_wait = StoreWait(session_);
   co_return true;
@@ -302,7 +307,8 @@ Task<bool> Runner::wait_for_memory(CostMeter::Shortage shortage) {
 
 void Runner::take_answers(Run& run, std::string& out) {
   append_answers(out, run.answers);
-  if (run.taking.bytes > 0) job_moves_.note(run.taking, MonotonicClock::now());
+  const bool has_written = run.newest != Tick();
+  if (run.taking.bytes > 0 && has_written) job_moves_.note(run.taking, MonotonicClock::now());
   for (std::string& error : run.meter.answered_refusals) note_refusal(std::move(error));
   for (Step& step : run.steps) {
     if (step.choices && step.has_succeeded) session_.choose(std::move(*step.choices));

@@ -1,4 +1,4 @@
-// Remembers whether any client may hold a job that it has taken out of the store (docs/adr/0047).
+// Accounts for the jobs that all clients have taken out of the store (docs/adr/0047).
 //
 // Thread rule: any thread.
 #pragma once
@@ -6,6 +6,10 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
 
 #include "core/mutex.h"
 #include "core/time.h"
@@ -14,25 +18,53 @@ namespace armazem::resp {
 
 // Most jobs take less time. A write also waits this long for room on the disk.
 inline constexpr std::chrono::minutes job_time_max{5};
+// Most jobs never return. So only this much of the earlier ones counts, besides the last.
+inline constexpr std::size_t returning_bytes_max = std::size_t{4} << 20;
 
 class JobsOut {
  public:
-  void note(std::size_t bytes, MonotonicTime now) {
+  // `is_handed_out` is false for a member that the client has named, and probably only wants to delete.
+  void note(std::size_t bytes, bool is_handed_out, MonotonicTime now) {
     const MutexLock lock(mutex_);
-    largest_bytes_ = now < until_ ? std::max(largest_bytes_, bytes) : bytes;
+    balance_ = std::min<std::int64_t>(balance_, returning_bytes_max) + static_cast<std::int64_t>(bytes);
+    if (!is_handed_out) return;
+    if (now >= until_) recent_bytes_ = 0;
+    recent_bytes_ = std::max({recent_bytes_, bytes, std::min(returning_bytes_max, recent_bytes_ + bytes)});
     until_ = now + job_time_max;
   }
 
-  // Returns 0 if no job was taken within `job_time_max`.
-  [[nodiscard]] std::size_t largest_bytes(MonotonicTime now) const {
+  // Returns 0 if no job was handed out within `job_time_max`.
+  [[nodiscard]] std::size_t recent_bytes(MonotonicTime now) const {
     const MutexLock lock(mutex_);
-    return now < until_ ? largest_bytes_ : 0;
+    return now < until_ ? recent_bytes_ : 0;
+  }
+
+  // Counts a write as a return, unless more has returned than was taken, by `debt_bytes_max`. So whoever is mistaken for
+  // a worker cannot make the data grow for long.
+  bool spend(std::size_t bytes, std::size_t debt_bytes_max = 0) {
+    const MutexLock lock(mutex_);
+    if (balance_ + static_cast<std::int64_t>(debt_bytes_max) <= 0) return false;
+    balance_ -= static_cast<std::int64_t>(bytes);
+    return true;
+  }
+
+  // Returns false if this task has sent another one lately.
+  [[nodiscard]] bool is_first_of(std::string_view parent) {
+    const MutexLock lock(mutex_);
+    const bool is_first = std::erase(parents_, parent) == 0;
+    parents_.emplace_back(parent);
+    if (parents_.size() > parents_max) parents_.pop_front();
+    return is_first;
   }
 
  private:
+  static constexpr std::size_t parents_max = 1024;
+
   mutable Mutex mutex_;
-  std::size_t largest_bytes_ GUARDED_BY(mutex_) = 0;
+  std::int64_t balance_ GUARDED_BY(mutex_) = returning_bytes_max;
+  std::size_t recent_bytes_ GUARDED_BY(mutex_) = 0;
   MonotonicTime until_ GUARDED_BY(mutex_) = MonotonicTime::min();
+  std::deque<std::string> parents_ GUARDED_BY(mutex_);
 };
 
 }  // namespace armazem::resp
