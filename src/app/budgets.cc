@@ -1,5 +1,6 @@
 #include "app/budgets.h"
 
+#include <algorithm>
 #include <iomanip>
 #include <sstream>
 #include <string_view>
@@ -22,6 +23,7 @@ std::string memory_as_text(const Settings& settings) {
   const std::size_t object =
       settings.archive.change_bytes_max + settings.archive.slice_bytes_max + settings.value_bytes_max;
   const std::size_t archive_bytes = settings.archive_url.empty() ? 0 : 3 * object;
+  const std::size_t budget_bytes = MemoryBudget(settings.memory).max();
   const std::pair<std::size_t, std::string_view> parts[] = {
       {program_bytes + archive_bytes, archive_bytes > 0
                                           ? "the program, and the objects of --archive (grows with --value-max)"
@@ -32,8 +34,8 @@ std::string memory_as_text(const Settings& settings) {
        "pages of large collections that were written lately (grows with --block-cache)"},
       {4 * settings.group_commit.transaction_bytes_max,
        "values that a batch of transactions reads and writes (grows with --value-max)"},
-      {MemoryBudget(settings.memory).max(),
-       "requests, running commands and answers (--memory-budget, --inflight-bytes, --answer-bytes)"},
+      {budget_bytes, "requests, running commands and answers (--memory-budget, --inflight-bytes, --answer-bytes)"},
+      {std::max(budget_bytes / 24 * 5, std::size_t{8} << 20), "one pipeline whose client does not read yet"},
       {ListerOptions().pages_max * page, "pages of lists (grows with --value-max)"},
       {settings.server.connections_max * connection_bytes_max,
        "headers and small answers of connections (--max-connections)"},

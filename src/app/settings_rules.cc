@@ -12,6 +12,10 @@ namespace armazem {
 namespace {
 
 constexpr std::size_t unlimited_bytes = std::size_t{1} << 40;
+// The automatic budget of 0.4.0 was at least this. A container of this size still has room for its values of 8 MiB.
+constexpr std::size_t former_budget_bytes_min = std::size_t{256} << 20;
+// In a smaller one, this makes the budget just large enough to read such a value, and to pop one of 6 MiB.
+constexpr std::size_t automatic_request_bytes_min = std::size_t{9} << 20;
 
 // A pool that has its own setting must not grow for a size of values that nobody has asked for.
 std::size_t default_value_max(const Settings& settings) {
@@ -19,14 +23,21 @@ std::size_t default_value_max(const Settings& settings) {
   const MemoryOptions& memory = settings.memory;
   const std::size_t pool =
       std::min(memory.inflight_bytes.value_or(unlimited_bytes), memory.answer_bytes.value_or(unlimited_bytes));
-  return automatic_value_max(std::min(memory.bytes, pool));
+  const std::size_t least = usable_memory() >= former_budget_bytes_min ? former_budget_bytes_min : 0;
+  const std::size_t budget = memory.bytes != 0 ? memory.bytes : std::max(automatic_memory_budget(), least);
+  return automatic_value_max(std::min(budget, pool));
 }
 
 void complete_memory(Settings& settings) {
   MemoryOptions& memory = settings.memory;
-  if (memory.bytes == 0) memory.bytes = automatic_memory_budget();
   if (settings.value_bytes_max == 0) settings.value_bytes_max = default_value_max(settings);
   memory.request_bytes_min = 2 * settings.value_bytes_max;  // Imports and exports have it in base64.
+  if (memory.bytes == 0) {
+    memory.bytes = automatic_memory_budget();
+    if (!memory.inflight_bytes && !memory.answer_bytes) {
+      memory.request_bytes_min = std::max(memory.request_bytes_min, automatic_request_bytes_min);
+    }
+  }
   memory.wait_max = settings.store_timeout + settings.group_commit.large_extra_time;
   memory.release_freed_memory = [half = usable_memory() / 2] { release_free_memory_above(half); };
 }

@@ -16,6 +16,7 @@
 #include "resp/pubsub/subscriber.h"
 #include "resp/socket_ends.h"
 #include "server/handshake.h"
+#include "server/limit_refusals.h"
 
 namespace armazem::resp {
 namespace {
@@ -27,7 +28,8 @@ constexpr std::size_t copies_of_request = 4;
 constexpr std::size_t request_bytes_min = std::size_t{8} << 20;
 constexpr std::size_t request_bytes_max = std::size_t{2} << 30;  // The parser's positions have 32 bits.
 // An argument takes this much besides its bytes, if it is a key. A smaller number of arguments is not counted.
-constexpr std::size_t argument_overhead_bytes = 128;
+constexpr std::size_t argument_overhead_bytes = 96;
+constexpr std::size_t share_bytes_per_argument = 256;
 constexpr std::size_t uncounted_arguments_max = std::size_t{1} << 17;
 constexpr std::size_t argument_bytes_min = std::string_view("$0\r\n\r\n").size();
 
@@ -102,7 +104,9 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
   session_.multi.discard();
   session_.multi.settle_memory();
   out_.send();
+  is_draining_ = true;
   co_await out_.drain();
+  is_draining_ = false;
   if (!deliveries_.empty()) co_await end_deliveries();
   if (!lost_) co_await linger();
   count_output();
@@ -115,6 +119,10 @@ Task<void> Connection::serve() {
   for (Gathered gathered = Gathered::all; gathered != Gathered::last && !ending_ && !on_.stopping;) {
     if (!std::exchange(has_read_ahead_, false) && gathered == Gathered::all) {
       std::span<char> space = space_to_read();
+      if (space.empty() && can_client_free_memory()) {
+        co_await wait_for_client(true);
+        continue;
+      }
       if (space.empty()) space = co_await wait_for_space();
       if (space.empty()) break;
       reading_ = true;
@@ -139,15 +147,20 @@ Task<void> Connection::serve() {
       Task<void> finishing = may_wait(*run_) ? finish_blocking_run() : finish_run(exclusive_begun);
       co_await std::move(finishing);
     }
-    if (!session_.multi.settle_memory()) {
-      co_await session_.multi.wait_for_memory();
-      session_.activity.last_input = on_.coarse_now;
-    }
+    if (has_uncharged_input_) session_.shares.input.shrink_to(memory_of_input(Input::pipeline_capacity));
+    if (!session_.multi.settle_memory()) co_await wait_for_queue_memory();
     if (gathered == Gathered::all && out_.unsent() <= uncounted_bytes_max && on_.loop.has_more_events())
       co_await yield_now();
     if (gathered == Gathered::all || out_.unsent() > output_kept_bytes) out_.send();
     if (!session_.shares.hold_unsent(out_.unsent())) co_await wait_for_client(false);
   }
+}
+
+Task<void> Connection::wait_for_queue_memory() {
+  if (can_client_free_memory() && !session_.shares.queue.claim(session_.multi.queued_bytes()))
+    co_await wait_for_client(true);
+  co_await session_.multi.wait_for_memory();
+  session_.activity.last_input = on_.coarse_now;
 }
 
 // ---- requests
@@ -156,7 +169,7 @@ RequestLimits Connection::request_limits() const noexcept {
   if (!session_.identity.is_authenticated()) return {unauthenticated_arguments_max, unauthenticated_bytes_max, true};
   const MemoryShare& share = session_.shares.input;
   const std::size_t bytes = std::max(share.max() / copies_of_request, session_.services.value_bytes_max / 2 * 3);
-  return {std::max(uncounted_arguments_max, share.max() / (2 * argument_overhead_bytes)),
+  return {std::max(uncounted_arguments_max, share.max() / share_bytes_per_argument),
           std::clamp(bytes, request_bytes_min, request_bytes_max), false, share.setting()};
 }
 
@@ -327,12 +340,15 @@ std::span<char> Connection::space_to_read() {
   const bool continues = !in_.unread().empty() || parser_.is_dropping();
   if (continues && read_due_ == MonotonicTime::max()) read_due_ = on_.coarse_now + options_.request_timeout;
   MemoryShare& share = session_.shares.input;
+  if (has_uncharged_input_) shrink_input();
   std::size_t capacity = in_.wanted_capacity(request_limits().bytes_max);
   share.use_room(in_.is_full() && parser_.expected_bytes(in_.unread()) < Input::pipeline_capacity);
   if (!in_.is_full() && !share.grow_to(memory_of_input(capacity))) capacity = std::min(capacity, in_.capacity());
-  const bool needs_more = in_.is_full() || parser_.announced_arguments() > bulk_arguments_min;
+  const bool needs_more = in_.is_full() || has_uncharged_input_ || parser_.announced_arguments() > bulk_arguments_min;
   if (needs_more && !share.claim(memory_of_input(capacity))) return {};
   share.shrink_to(memory_of_input(capacity));
+  has_uncharged_input_ = false;
+  settle_reserve_token();
   return in_.prepare(capacity);
 }
 
@@ -395,7 +411,9 @@ void Connection::count_output() noexcept {
 void Connection::note_answer_progress(MonotonicTime now) noexcept {
   if (!out_.is_waiting() && deliveries_.empty()) return;
   const std::uint64_t before = std::exchange(paced_position_, std::max(paced_position_, arrived_position()));
-  if (!answer_pace_.advances_by(paced_position_ - before) || session_.services.memory.is_short(now)) return;
+  if (!answer_pace_.advances_by(paced_position_ - before)) return;
+  // MemoryWait limits the time of the reserve's holder.
+  if (session_.services.memory.is_short(now) && !session_.shares.memory.has_reserve()) return;
   out_.restart_timeout();
   last_answer_step_ = now;
 }
@@ -432,8 +450,9 @@ Task<void> Connection::linger() {
 
 void Connection::sweep_memory(MonotonicTime now) {
   MemoryWait& memory = session_.shares.memory;
-  const bool is_awaited = reading_ || waits_for_client_ || blocking_runner_.is_asleep();
+  const bool is_awaited = reading_ || waits_for_client_ || is_draining_ || blocking_runner_.is_asleep();
   if (is_awaited && out_.is_waiting()) session_.shares.command_memory()->answers.shrink_to(out_.unsent());
+  settle_reserve_token();
   // The rest of a request is not late while the connection does not ask for it.
   if (memory.is_waiting() || waits_for_client_) read_due_ = MonotonicTime::max();
   if (memory.is_waiting()) out_.restart_timeout();  // The client may be unable to read before it has sent everything.
@@ -446,7 +465,9 @@ void Connection::sweep_memory(MonotonicTime now) {
                          .moved_bytes = received_bytes_ + paced_position_,
                          .silence_max = out_.is_waiting() ? options_.write_timeout : options_.request_timeout});
   if (verdict == MemoryWait::Verdict::client_is_gone) ending_ = session_.has_given_up = true;
-  if (verdict == MemoryWait::Verdict::hoards) abort();
+  if (verdict != MemoryWait::Verdict::hoards || lost_) return;
+  note_refusal("a slow client was closed, because others waited for its part of --memory-budget");
+  abort();
 }
 
 // A client that closes during a long wait has timed out, and sends its commands again. One that has closed before may

@@ -65,10 +65,16 @@ class Connection final : public ClientConnection, private Output::Owner, private
   [[nodiscard]] std::span<char> space_to_read();
   // A request that gets no memory is dropped. The space is empty if that is not possible.
   Task<std::span<char>> wait_for_space();
+  Task<void> wait_for_queue_memory();
   // Waits until the client has taken its answers, or until there is memory for further ones.
   Task<void> wait_for_client(bool command_lacks_memory);
   // Receives requests without running them. Returns false if it has got none.
   Task<bool> read_ahead();
+  void settle_reserve_token() noexcept;
+  // The holder of the reserve cannot wait for others, but its own answers leave when its client reads.
+  [[nodiscard]] bool can_client_free_memory() const noexcept {
+    return out_.unsent() > 0 && session_.shares.memory.has_reserve();
+  }
   [[nodiscard]] bool goes_on_after(const io::IoResult& received);
   // Returns the position in the output up to which the client's system has acknowledged it, or a lower one.
   [[nodiscard]] std::uint64_t arrived_position() const noexcept;
@@ -120,8 +126,12 @@ class Connection final : public ClientConnection, private Output::Owner, private
   std::shared_ptr<Run> run_ = std::make_shared<Run>();
 
   bool reading_ = false;
+  bool is_draining_ = false;  // Only the last answers are left.
   bool waits_for_client_ = false;
   bool has_read_ahead_ = false;  // The input has bytes that `gather` has not seen.
+  bool has_uncharged_input_ = false;
+  // Its one byte keeps the reserve for a pipeline whose client does not read yet.
+  MemoryShare reserve_token_{session_.services.memory, MemoryUse::commands, &session_.shares.memory};
   Event output_event_;  // It is signalled when the output has drained, and at each sweep.
   std::uint64_t written_at_sweep_ = 0;
   std::uint64_t written_before_sweep_ = 0;  // It is that of the sweep before the last one.

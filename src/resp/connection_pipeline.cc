@@ -1,12 +1,27 @@
 // What a connection does when its unsent answers find no more memory in the pool.
 //
 // Usually its client reads them. But many libraries send a whole pipeline first, and then each side would wait for the
-// other. So if the client reads nothing and has more to send, the connection waits for the reserve. It runs commands until
-// their answers fill half of that, and then only receives the remaining requests.
+// other. So if the client reads nothing and has more to send, the connection waits for the reserve. It runs commands while
+// their answers find memory, and then only receives the remaining requests.
+//
+// Those requests are not charged, because their commands may need the whole reserve, and only running them frees the buffer.
+// The connection keeps the reserve meanwhile, so a process has one such buffer, of the size of the largest request.
 #include "resp/connection.h"
 #include "server/limit_refusals.h"
 
 namespace armazem::resp {
+namespace {
+
+// KEYS and WATCH cannot wait for the client to read, so an eighth of the reserve stays free.
+bool claim_with_headroom(MemoryShare& answers, std::size_t unsent) noexcept {
+  const std::size_t headroom = answers.guaranteed() / 8;
+  if (unsent + 2 * headroom < answers.guaranteed()) return answers.claim_reserve(unsent);
+  const bool has_memory = answers.claim_reserve(unsent + headroom);
+  answers.shrink_to(unsent);
+  return has_memory;
+}
+
+}  // namespace
 
 Task<void> Connection::wait_for_client(bool command_lacks_memory) {
   Shares& shares = session_.shares;
@@ -20,14 +35,14 @@ Task<void> Connection::wait_for_client(bool command_lacks_memory) {
   while (out_.is_waiting() && !runs_on) {
     const bool is_stuck = may_grow && out_.written() == written_before_sweep_ && stays_open();
     const bool sends_more = in_.unread().size() >= in_.capacity() / 2;
-    bool has_read = false;
-    if (is_stuck && sends_more && reserve_can_help && out_.unsent() < answers.guaranteed() / 2) {
-      runs_on = co_await shares.memory.claim_reserve(answers, out_.unsent());
-    } else if (is_stuck) {
-      has_read = co_await read_ahead();
+    if (is_stuck && sends_more) {
+      const bool has_reserve = co_await shares.memory.claim_reserve(reserve_token_, 1);
+      runs_on = has_reserve && reserve_can_help && claim_with_headroom(answers, out_.unsent());
     }
+    bool has_read = false;
+    if (is_stuck && !runs_on && out_.is_waiting() && stays_open()) has_read = co_await read_ahead();
     if (runs_on || has_read || !out_.is_waiting()) continue;
-    is_too_large = is_stuck && in_.is_full();
+    if (!lost_) is_too_large = is_stuck && in_.is_full();
     co_await output_event_.wait();
   }
   waits_for_client_ = false;
@@ -39,15 +54,19 @@ Task<bool> Connection::read_ahead() {
   std::size_t capacity = in_.capacity();
   if (in_.is_full()) {
     capacity = in_.wanted_capacity(request_limits().bytes_max);
-    if (capacity == in_.capacity()) co_return false;
-    session_.shares.input.use_room(false);
-    const bool has_memory = co_await session_.shares.wait_for(session_.shares.input, memory_of_input(capacity));
-    if (!has_memory || !out_.is_waiting()) co_return false;
+    if (capacity == in_.capacity() || !reserve_token_.is_beyond_pool()) co_return false;
+    has_uncharged_input_ = true;
   }
   io::ReadSome read(socket_, in_.prepare(capacity));
   const io::IoResult received = co_await read;
   has_read_ahead_ = has_read_ahead_ || received.bytes > 0;
   co_return goes_on_after(received);
+}
+
+// Many answers may soon fill the reserve, and then the token could not be taken again.
+void Connection::settle_reserve_token() noexcept {
+  if (reserve_token_.held() == 0 || has_uncharged_input_) return;
+  if (out_.unsent() < reserve_token_.guaranteed() / 2) reserve_token_.release();
 }
 
 }  // namespace armazem::resp

@@ -4,6 +4,12 @@
 #include "resp/limits.h"
 
 namespace armazem::resp {
+namespace {
+
+// No budget counts the buffers of an idle connection.
+constexpr std::size_t idle_buffer_bytes_max = 4096;
+
+}  // namespace
 
 void Output::send() {
   if (!write_ && begin_write()) writer_.spawn(keep_writing());
@@ -50,7 +56,7 @@ void Output::end_write(const io::IoResult& result) {
   write_.reset();
   written_ += result.bytes;
   sending_.clear();
-  if (sending_.capacity() > output_kept_bytes) free_buffer(sending_);
+  if (sending_.capacity() > idle_buffer_bytes_max) free_buffer(sending_);
   if (result.error == 0) return;
   abandon();
   owner_.on_write_error();

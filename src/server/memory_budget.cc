@@ -25,6 +25,9 @@ std::array<Budget, 5> rooms_within(std::size_t bytes) noexcept {
   return {eighths(2), eighths(1), eighths(1), eighths(1), eighths(3)};
 }
 
+// A request has twice --value-max, and a pop can count a little more than ten times its job.
+constexpr std::size_t reserve_for(std::size_t request_bytes) noexcept { return request_bytes / 4 * 21; }
+
 constexpr bool cannot_wait(MemoryUse use) noexcept { return use == MemoryUse::standing || use == MemoryUse::messages; }
 
 constexpr MemoryUse counted_as(MemoryUse use) noexcept {
@@ -40,7 +43,7 @@ MemoryBudget::MemoryBudget(const MemoryOptions& options)
       pool_(half_bytes_ - half_bytes_ / 4, std::max(half_bytes_ / 4, options.request_bytes_min), half_bytes_ / 2),
       request_pool_(own_pool(options.inflight_bytes, options.request_bytes_min)),
       answer_pool_(own_pool(options.answer_bytes, options.request_bytes_min)),
-      reserve_bytes_(std::max(options.bytes / 2, 4 * options.request_bytes_min)),
+      reserve_bytes_(std::max(options.bytes / 2, reserve_for(options.request_bytes_min))),
       wait_max_(options.wait_max),
       release_freed_memory_(options.release_freed_memory) {
   publish_refusal_counters();

@@ -10,7 +10,7 @@ import pytest
 
 from support.client import Client
 from support.contained_server import contained_server, entering, memory_group
-from support.resp import RespConnection
+from support.resp import NULL, RespConnection
 from support.resp_checks import Connect, MiB, assert_error, log_lines
 from support.server import Server, run_to_exit
 
@@ -60,7 +60,7 @@ def test_many_clients_use_the_largest_values(connect_redis: Connect, mebibytes: 
     with contained_server(mebibytes) as server, ThreadPoolExecutor(40) as pool:
         fill_cache(connect_redis(server), mebibytes // 3)
         value = largest_value(connect_redis(server))
-        list(pool.map(work, range(40)))
+        list(pool.map(work, range(40 * 128 // mebibytes)))
 
 
 @pytest.mark.slow
@@ -77,6 +77,47 @@ def test_ten_workers_pop_the_largest_jobs(connect_redis: Connect, mebibytes: int
         job = largest_value(producer)
         assert [producer("LPUSH", "jobs", job) for _ in range(30)] == list(range(1, 31))
         list(pool.map(work, [connect_redis(server) for _ in range(10)]))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("subscribes", [False, True])
+def test_idle_connections_keep_no_large_buffers(connect_redis: Connect, subscribes: bool) -> None:
+    value = os.urandom(60_000)
+    with contained_server(128) as server:
+        first = connect_redis(server)
+        fill_cache(first, 20)
+        assert first("SET", "value", value) == "OK"
+        for number in range(900):
+            redis = connect_redis(server)
+            if subscribes:
+                assert redis("SUBSCRIBE", number)[2] == 1
+                assert [(first("PUBLISH", number, value), redis.read()[2]) for _ in range(3)] == [(1, value)] * 3
+            else:
+                assert [redis("GET", "value") for _ in range(3)] == [value] * 3
+
+
+@pytest.mark.slow
+def test_values_of_8_mib_are_stored_with_256_mib_and_read_with_128(connect_redis: Connect, tmp_path: Path) -> None:
+    value = os.urandom(8 * MiB)
+    job = value[: 6 * MiB]
+    with contained_server(256, data=tmp_path / "data") as server:
+        redis = connect_redis(server)
+        assert [redis("SET", "value", value), redis("LPUSH", "jobs", job, "next")] == ["OK", 2]
+    with contained_server(128, data=tmp_path / "data") as server:
+        redis = connect_redis(server)
+        fill_cache(redis, 20)
+        assert redis("GET", "value") == value
+        assert [redis("BRPOP", "jobs", 1) for _ in range(2)] == [[b"jobs", job], [b"jobs", b"next"]]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("mebibytes", "keys"), [(128, 90_000), (256, 160_000), (1024, 600_000)])
+def test_commands_with_many_keys_fit(connect_redis: Connect, mebibytes: int, keys: int) -> None:
+    with contained_server(mebibytes) as server:
+        redis = connect_redis(server)
+        fill_cache(redis, min(60, mebibytes // 4))
+        assert redis("MGET", *range(keys)).count(NULL) == keys
+        assert redis("DEL", *range(keys)) == 0
 
 
 def test_monitors_that_do_not_read_are_closed_in_time(connect_redis: Connect) -> None:

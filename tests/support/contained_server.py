@@ -33,8 +33,11 @@ def memory_group(mebibytes: int) -> Iterator[Path]:
 
 
 @contextlib.contextmanager
-def contained_server(mebibytes: int) -> Iterator[Server]:
-    with memory_group(mebibytes) as group, contextlib.closing(Server(*REDIS_PORT, prefix=entering(group))) as server:
+def contained_server(mebibytes: int, *arguments: str, data: Path | None = None) -> Iterator[Server]:
+    with (
+        memory_group(mebibytes) as group,
+        contextlib.closing(Server(*REDIS_PORT, *arguments, data=data, prefix=entering(group))) as server,
+    ):
         try:
             yield server.start()
         finally:

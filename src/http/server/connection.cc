@@ -21,6 +21,8 @@ namespace {
 constexpr std::size_t gather_bytes_max = 64 * 1024;
 // Content above this size is sent from where it is instead of being copied after its headers.
 constexpr std::size_t copy_bytes_max = 16 * 1024;
+// No budget counts the buffers of an idle connection.
+constexpr std::size_t idle_buffer_bytes_max = 4096;
 // About what a request that waits for the store costs the loop: measuring would cost as much.
 constexpr std::chrono::microseconds waiting_request_cost{10};
 constexpr std::size_t linger_bytes_max = 1 << 20;
@@ -473,10 +475,10 @@ void Connection::finish_request() {
   used_ = 0;
   body_share_.release();
   answer_share_.release();
-  if (request_.body.capacity() > copy_bytes_max) free_buffer(request_.body);
+  if (request_.body.capacity() > idle_buffer_bytes_max) free_buffer(request_.body);
   request_.clear();
   body_read_ = false;
-  if (response_.body.capacity() > copy_bytes_max) free_buffer(response_.body);
+  if (response_.body.capacity() > idle_buffer_bytes_max) free_buffer(response_.body);
   response_.clear();
   enter(Phase::idle);
 }
@@ -549,7 +551,7 @@ Task<void> Connection::write_in_steps(std::string_view content) {
 void Connection::end_write(const io::IoResult& result) {
   if (result.error) lost_ = true;
   out_.clear();
-  if (out_.capacity() > gather_bytes_max) free_buffer(out_);
+  if (out_.capacity() > idle_buffer_bytes_max) free_buffer(out_);
 }
 
 // Lets the client read the last answer: closing at once while it still sends would reset the connection and drop it.

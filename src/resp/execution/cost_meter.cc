@@ -168,9 +168,12 @@ bool CostMeter::claim(MemoryShare* share, std::size_t bytes) noexcept {
   if (share == limits_.answer_share && share->can_never_fit())
     detail_ = ". Read smaller ranges, or use HSCAN, SSCAN or ZSCAN";
   const NoRoom refusal = share->refusal();
+  // A limit below the maximum is what the command's other share has left over.
+  const MemoryShare* const other = share == limits_.answer_share ? limits_.command_share : limits_.answer_share;
+  const std::size_t beside = other != nullptr && refusal.limit < share->max() ? other->held() : 0;
   error_ = share->can_never_fit()
-               ? error_of(std::to_string(refusal.limit) + " bytes of memory (" + std::string(share->setting()) +
-                          "): it needs at least " + std::to_string(bytes))
+               ? error_of(std::to_string(refusal.limit + beside) + " bytes of memory (" +
+                          std::string(share->setting()) + "): it needs at least " + std::to_string(bytes + beside))
                : "TRYAGAIN " + refusal.detail;
   return false;
 }

@@ -11,7 +11,7 @@
 namespace armazem::resp {
 namespace {
 
-constexpr std::size_t answers_kept_bytes = std::size_t{16} << 10;
+constexpr std::size_t answers_kept_bytes = std::size_t{4} << 10;
 constexpr std::size_t steps_kept = 32;
 // Cheap commands count no work, but an EXEC may have a million of them.
 constexpr std::size_t members_between_checks = 256;
