@@ -68,8 +68,8 @@ def test_known_workers_need_no_credit(full: Server, connect_redis: Connect) -> N
 def test_so_does_a_retry_of_dramatiq(full: Server, connect_redis: Connect) -> None:
     redis = connect_redis(full)
     enqueue = ("EVALSHA", redis("SCRIPT", "LOAD", "return redis.call('RPUSH', 'queue', ARGV[1])"), 1, "dramatiq")
-    assert_error(redis(*enqueue, '{"options":{}}'), "TRYAGAIN")
-    assert redis(*enqueue, '{"options":{"retries":1}}') == 1
+    assert_error(redis(*enqueue, '{"kwargs":{"retries":3},"options":{"redis_message_id":"1"}}'), "TRYAGAIN")
+    assert redis(*enqueue, '{"options":{"redis_message_id":"1","retries":1}}') == 1
 
 
 def test_another_connection_puts_back_too(full: Server, connect_redis: Connect) -> None:
@@ -101,7 +101,8 @@ def test_a_task_that_sends_many_does_not_stop_the_workers(full: Server, connect_
         return redis("LPUSH", "celery", os.urandom(100_000) + headers)
 
     assert any(is_error(send(b"many", 0), "TRYAGAIN") for _ in range(100))
-    assert not is_error(send(b"many", 1)) and not is_error(send(b"chain", 0))
+    assert not is_error(send(b"many", 1))
+    assert not any(is_error(send(b"group %d" % (number // 3), 0)) for number in range(120))
     assert redis("RPOP", "jobs") == JOB
 
 
@@ -115,7 +116,7 @@ def test_credit_needs_a_removal_of_about_its_size(full: Server, connect_redis: C
     redis("RPUSH", "unacked jobs", *[b"j" * 80] * 200)
     assert is_refused_after("EVAL", "return redis.call('LINDEX', 'unacked jobs', 0)", 0)
     assert any(is_refused_after("RPOP", "unacked jobs") for _ in range(200))
-    assert redis("RPOP", "jobs") == JOB
+    assert redis("LPUSH", "jobs", redis("RPOP", "jobs")) == 10
 
 
 def test_others_leave_the_room_of_a_job(disk: SmallDisk, start_server: Start, connect_redis: Connect) -> None:
@@ -148,4 +149,5 @@ def test_nor_when_another_program_has_taken_it(disk: SmallDisk, start_server: St
     assert redis.pipeline([("RPUSH", "jobs", JOB), ("ZADD", "schedule", 1, JOB)]) == [1, 1]
     (disk.seen / "ballast").write_bytes(bytes(178 * MiB))
     assert_withheld(redis)
+    assert redis("SET", "lock", 1, "NX", "EX", 30) == "OK"
     assert redis("DEL", "jobs", "schedule") == 2

@@ -18,7 +18,9 @@ constexpr std::uint64_t overdraft_bytes_max = std::uint64_t{2} << 20;
 // A blocking pop keeps a copy of its job, and adds at most this much to it.
 constexpr std::int64_t hand_over_bytes_max = 4096;
 // Other writes leave the room that the jobs that are out need, and that for handing out one of this size.
-constexpr std::uint64_t next_job_bytes = std::uint64_t{1} << 20;
+constexpr std::uint64_t next_job_bytes = std::uint64_t{2} << 20;
+// Workers need small writes, such as locks and the pending entries of streams. These leave only a quarter of that room.
+constexpr std::int64_t lock_or_claim_bytes_max = 8192;
 
 void set_ending(BatchResult& result, std::uint32_t item, Ending ending) {
   result.endings[item - result.outcomes.size()] = ending;
@@ -81,7 +83,7 @@ bool RecordWriter::claim_room(Workspace& workspace, const StepRequest& request) 
     bytes += reserve_.room_to_put_back(job->taking.bytes);
     if (footprint.growth() <= hand_over_bytes_max) puts_back = PutsBack::yes;
   } else if (puts_back != PutsBack::yes && footprint.growth() > 0 && footprint.kind() != Footprint::Kind::removal) {
-    bytes += reserve_.room_to_put_back(next_job_bytes);
+    bytes += reserve_.room_to_put_back(next_job_bytes) / (footprint.growth() <= lock_or_claim_bytes_max ? 4 : 1);
   }
   if (!reserve_.admits(footprint, puts_back) || !database_.wait_for_room(bytes, request.deadline)) return false;
   reserve_.charge(footprint);

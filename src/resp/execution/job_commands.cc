@@ -17,6 +17,7 @@ struct WorkerWrite {
   std::string_view command = {};
   std::string_view in_key = {};
   std::string_view in_last_argument = {};
+  std::string_view after_last = {};  // The user's data lies before the last occurrence of this, and must not match.
 };
 
 constexpr std::array worker_writes = {
@@ -35,8 +36,7 @@ constexpr std::array worker_writes = {
     // It returns unfinished jobs when it stops. Its producers use LPUSH.
     WorkerWrite{.command = "rpush", .in_key = "queue:", .in_last_argument = R"("jid":")"},
     // Dramatiq acknowledges a failed job even if its retry was refused.
-    WorkerWrite{.command = "evalsha", .in_last_argument = R"("traceback":"Traceback)"},
-    WorkerWrite{.command = "evalsha", .in_key = "dramatiq", .in_last_argument = R"("retries":)"},
+    WorkerWrite{.command = "evalsha", .in_last_argument = R"("retries":)", .after_last = R"("redis_message_id":)"},
     // A worker of RQ cannot start without this.
     WorkerWrite{.in_key = "rq:worker"},
 };
@@ -46,6 +46,10 @@ constexpr std::array<std::string_view, 10> job_storing_commands = {"lpush", "rpu
 
 bool has_part(std::string_view text, std::string_view part) noexcept {
   return text.find(part) != std::string_view::npos;
+}
+
+std::string_view from_last(std::string_view text, std::string_view part) noexcept {
+  return part.empty() ? text : text.substr(std::min(text.size(), text.rfind(part)));
 }
 
 bool is_writing_step(const Step& step) noexcept { return step.kind == Step::Kind::command && step.command->writes(); }
@@ -93,7 +97,7 @@ bool is_write_of_worker(const Step& step) noexcept {
   const std::string_view key = arguments[key_at];
   return std::ranges::any_of(worker_writes, [&](const WorkerWrite& write) {
     return (write.command.empty() || write.command == step.command->name) && has_part(key, write.in_key) &&
-           has_part(arguments.back(), write.in_last_argument);
+           has_part(from_last(arguments.back(), write.after_last), write.in_last_argument);
   });
 }
 

@@ -5,12 +5,20 @@
 #include "resp/execution/job_commands.h"
 
 namespace armazem::resp {
+namespace {
+
+// A library adds this much to a job that it only moves, with the commands around it.
+constexpr std::size_t job_wrapping_bytes = 512;
+constexpr std::size_t sent_by_task_bytes_max = std::size_t{2} << 20;
+
+}  // namespace
 
 void JobMoves::note(const Taking& taking, MonotonicTime now) {
   if (taking.taken == Taken::nothing) return;
   if (taking.is_in_answer) moves_within_store_ = taking.taken == Taken::within_store;
   if (taking.taken == Taken::within_store) return;
   credit_bytes_ = std::min(credit_bytes_, returning_bytes_max) + taking.bytes;
+  held_bytes_ = std::min(held_bytes_, job_growth_bytes_max) + taking.bytes;
   jobs_out_.note(taking.bytes, taking.is_in_answer, now);
 }
 
@@ -32,10 +40,8 @@ std::optional<MonotonicTime> JobMoves::after_refusal(Run& run, MonotonicTime now
 PutsBack JobMoves::judge(const Run& run, MonotonicTime now) {
   if (run.blocking || run.taking.hands_out()) return PutsBack::no;
   // A task that sends many others is a producer. It must not wait, because it may occupy the only worker.
-  if (const std::string_view parent = parent_of_new_task(run.steps);
-      !parent.empty() && !jobs_out_.is_first_of(parent)) {
-    return jobs_out_.spend(run.argument_bytes, returning_bytes_max / 2) ? PutsBack::yes : PutsBack::no;
-  }
+  const std::string_view parent = parent_of_new_task(run.steps);
+  if (!parent.empty() && jobs_out_.note_sent(parent, run.argument_bytes) > sent_by_task_bytes_max) return PutsBack::no;
   if (std::ranges::any_of(run.steps, is_write_of_worker)) {
     jobs_out_.spend(run.argument_bytes);
     return PutsBack::yes;
@@ -44,12 +50,15 @@ PutsBack JobMoves::judge(const Run& run, MonotonicTime now) {
   const auto may_come_from = [&run](std::size_t taken_bytes) {
     return taken_bytes > 0 && run.argument_bytes <= 2 * taken_bytes + job_growth_bytes_max;
   };
-  if (may_come_from(credit_bytes_) && jobs_out_.spend(run.argument_bytes, returning_bytes_max)) {
+  const bool stores_job = std::ranges::any_of(run.steps, may_store_job);
+  const bool is_held_job = stores_job && held_bytes_ > 0 && run.argument_bytes <= held_bytes_ + job_wrapping_bytes;
+  const bool is_covered = may_come_from(credit_bytes_) && jobs_out_.spend(run.argument_bytes, returning_bytes_max);
+  if (is_held_job || is_covered) {
     credit_bytes_ -= std::min(credit_bytes_, run.argument_bytes);
+    if (stores_job) held_bytes_ -= std::min(held_bytes_, run.argument_bytes);
     return PutsBack::yes;
   }
-  const bool is_job = std::ranges::any_of(run.steps, may_store_job) && may_come_from(jobs_out_.recent_bytes(now));
-  return is_job ? PutsBack::perhaps : PutsBack::no;
+  return stores_job && may_come_from(jobs_out_.recent_bytes(now)) ? PutsBack::perhaps : PutsBack::no;
 }
 
 }  // namespace armazem::resp

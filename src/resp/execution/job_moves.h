@@ -36,6 +36,7 @@ class JobMoves {
 
   JobsOut& jobs_out_;
   std::size_t credit_bytes_ = 0;  // The connection has taken this much, and has not put it back.
+  std::size_t held_bytes_ = 0;  // This part is of its last jobs. They can return whatever other clients have written.
   bool moves_within_store_ = false;  // A refusal loses none of its jobs, and a wait would hold up its next ones.
   MonotonicTime wait_ends_;
 };

@@ -48,23 +48,29 @@ class JobsOut {
     return true;
   }
 
-  // Returns false if this task has sent another one lately.
-  [[nodiscard]] bool is_first_of(std::string_view parent) {
+  // Returns how much this task has sent before.
+  [[nodiscard]] std::size_t note_sent(std::string_view task, std::size_t bytes) {
     const MutexLock lock(mutex_);
-    const bool is_first = std::erase(parents_, parent) == 0;
-    parents_.emplace_back(parent);
-    if (parents_.size() > parents_max) parents_.pop_front();
-    return is_first;
+    const auto known = std::ranges::find(parents_, task, &Parent::id);
+    const std::size_t before = known != parents_.end() ? known->sent_bytes : 0;
+    if (known != parents_.end()) parents_.erase(known);
+    parents_.push_front({std::string(task), before + bytes});
+    if (parents_.size() > parents_max) parents_.pop_back();
+    return before;
   }
 
  private:
+  struct Parent {
+    std::string id;
+    std::size_t sent_bytes = 0;
+  };
   static constexpr std::size_t parents_max = 1024;
 
   mutable Mutex mutex_;
   std::int64_t balance_ GUARDED_BY(mutex_) = returning_bytes_max;
   std::size_t recent_bytes_ GUARDED_BY(mutex_) = 0;
   MonotonicTime until_ GUARDED_BY(mutex_) = MonotonicTime::min();
-  std::deque<std::string> parents_ GUARDED_BY(mutex_);
+  std::deque<Parent> parents_ GUARDED_BY(mutex_);
 };
 
 }  // namespace armazem::resp
