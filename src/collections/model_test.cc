@@ -32,7 +32,7 @@ std::string random_text(Random& random) {
   const std::uint64_t kind = random() % 20;
   const std::string number = std::to_string(random() % 400);
   if (kind == 0) return {};
-  if (kind == 2 && number.ends_with("7")) return number + std::string(limits::page_bytes_max, 'z');
+  if (kind == 2 && number.ends_with('7')) return number + std::string(limits::page_bytes_max, 'z');
   return (kind == 1 ? std::string(150, 'x') : kind < 5 ? std::string(20, 'y') : "") + number;
 }
 

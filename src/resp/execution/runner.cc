@@ -68,8 +68,7 @@ std::size_t bytes_of_slots(const Run& run) {
   hashes.reserve(run.keys.size());
   for (const DeclaredKey& declared : run.keys) hashes.push_back(TextHash()(declared.key.text()));
   std::ranges::sort(hashes);
-  return static_cast<std::size_t>(std::unique(hashes.begin(), hashes.end()) - hashes.begin()) *
-         limits::declared_key_bytes;
+  return (hashes.size() - std::ranges::unique(hashes).size()) * limits::declared_key_bytes;
 }
 
 std::string refusal_of(Run& run) {
