@@ -86,8 +86,9 @@ def test_subscriptions_do_not_wait_for_uploads(connect_redis: Connect, count: in
 
 @pytest.mark.slow
 def test_pops_of_the_largest_jobs_need_only_the_reserve(connect_redis: Connect) -> None:
+    """The uploads pause until all pops are done, which can take longer than the default timeout."""
     job = b"j" * 16 * MiB
-    with contained_server(1024) as server, ThreadPoolExecutor(10) as pool:
+    with contained_server(1024, "--body-timeout", "10m") as server, ThreadPoolExecutor(10) as pool:
         workers = [connect_redis(server) for _ in range(10)]
         assert [redis("LPUSH", "jobs", job) for redis in workers] == list(range(1, 11))
         assert_all_returns(server)
