@@ -62,6 +62,7 @@ TIMED = {
         "resp/test_script_limits.py::test_time_is_counted_where_instructions_are_few",
     ],
     "f91dfdf": ["resp/test_info.py::test_dbsize_may_take_longer_than_one_call_to_the_store"],
+    "0028973": ["resp/test_slow_links.py::test_slow_transfers[a-flag-limits-the-whole]"],
 }
 # The timed tests of 0.2.0 get its limit for scripts. With today's, endless scripts would take minutes.
 TIMED_SETTINGS = {"a593ab0": ["ARMAZEM_SCRIPT_TIME=10ms"]}

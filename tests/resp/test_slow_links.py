@@ -39,6 +39,7 @@ def downloads(address: tuple[str, int], request: bytes, seconds: float) -> bool:
     with socket.create_connection(address, 60) as link, link.makefile("rb") as answer:
         link.sendall(request)
         try:
+            answer.peek(1)  # The pace begins with the answer, or a slow pop would leave little time to wait.
             return sum(len(answer.read(PIECE)) for _ in offsets_within(len(VALUE), seconds)) == len(VALUE)
         except ConnectionError:
             return False
