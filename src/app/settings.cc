@@ -419,9 +419,14 @@ constexpr Setting table[] = {
     {"trusted-proxies", "none", "networks", for_both,
      PUT { return put(s.server.trusted_proxies, NetworkList::parse(v)); },
      "Proxies whose X-Forwarded-For header names the client, for all limits per client: `10.0.0.0/8,127.0.0.1`."},
-    {"memory-budget", "auto", "size", for_serve, PUT { return put_size(s.memory.bytes, v, 32 * KiB * KiB, TiB); },
+    {"memory-budget", "auto", "size", for_serve,
+     PUT {
+       s.fits_memory_budget = v == "fit";
+       return s.fits_memory_budget ? Result<void>() : put_size(s.memory.bytes, v, 32 * KiB * KiB, TiB);
+     },
      "Memory for the requests, running commands and answers of all clients. One request can have half of it, and three "
-     "quarters if that is free. auto: half of the memory of the machine or container, and less below 1 GiB."},
+     "quarters if that is free. auto: half of the memory of the machine or container, at least 256MiB. "
+     "fit: less below 1 GiB, for a small container."},
     {"inflight-bytes", "none", "size", for_serve,
      PUT { return put_size(s.memory.inflight_bytes.emplace(), v, KiB, TiB); },
      "Memory for all requests above 16 KiB, apart from `--memory-budget`. Further requests do not wait, but get 503. When more than half is in use, one client "

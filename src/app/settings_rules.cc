@@ -12,8 +12,8 @@ namespace armazem {
 namespace {
 
 constexpr std::size_t unlimited_bytes = std::size_t{1} << 40;
-// The automatic budget of 0.4.0 was at least this. A container of this size still has room for its values of 8 MiB.
-constexpr std::size_t former_budget_bytes_min = std::size_t{256} << 20;
+// Programs rely on a default budget of at least this. With `fit`, a container of this size keeps its values of 8 MiB.
+constexpr std::size_t usual_budget_bytes_min = std::size_t{256} << 20;
 // In a smaller one, this makes the budget just large enough to read such a value, and to pop one of 6 MiB.
 constexpr std::size_t automatic_request_bytes_min = std::size_t{9} << 20;
 
@@ -23,13 +23,16 @@ std::size_t default_value_max(const Settings& settings) {
   const MemoryOptions& memory = settings.memory;
   const std::size_t pool =
       std::min(memory.inflight_bytes.value_or(unlimited_bytes), memory.answer_bytes.value_or(unlimited_bytes));
-  const std::size_t least = usable_memory() >= former_budget_bytes_min ? former_budget_bytes_min : 0;
+  const std::size_t least = usable_memory() >= usual_budget_bytes_min ? usual_budget_bytes_min : 0;
   const std::size_t budget = memory.bytes != 0 ? memory.bytes : std::max(automatic_memory_budget(), least);
   return automatic_value_max(std::min(budget, pool));
 }
 
 void complete_memory(Settings& settings) {
   MemoryOptions& memory = settings.memory;
+  if (memory.bytes == 0 && !settings.fits_memory_budget) {
+    memory.bytes = std::max(usable_memory() / 2, usual_budget_bytes_min);
+  }
   if (settings.value_bytes_max == 0) settings.value_bytes_max = default_value_max(settings);
   memory.request_bytes_min = 2 * settings.value_bytes_max;  // Imports and exports have it in base64.
   if (memory.bytes == 0) {

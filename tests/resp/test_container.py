@@ -1,4 +1,4 @@
-"""With default settings, the server fits its container, and refuses what does not."""
+"""With the manual's settings, the server fits its container, and refuses what does not."""
 
 import contextlib
 import os
@@ -156,3 +156,20 @@ def test_the_threads_follow_the_cpu_quota() -> None:
             pytest.skip(f"no cgroup of version 1 can be made: {reason}")
         server = stack.enter_context(contextlib.closing(Server(prefix=entering(group)))).start()
         assert log_lines(server, msg="listening")[0]["threads"] == 1
+
+
+@pytest.mark.slow
+def test_the_default_budget_takes_what_released_programs_send(connect_redis: Connect) -> None:
+    with contained_server(128, "--memory-budget", "auto") as server:
+        assert connect_redis(server)("SET", "large", b"v" * 8 * MiB) == "OK"
+    with contained_server(256, "--memory-budget", "auto") as server:
+        redis = connect_redis(server)
+        for first in range(0, 120_000, 1000):
+            assert redis("MSET", *(word for key in range(first, first + 1000) for word in (key, 1))) == "OK"
+        assert redis("DEL", *range(120_000)) == 120_000
+
+
+@pytest.mark.slow
+def test_reads_beyond_the_cache_need_no_setting(connect_redis: Connect) -> None:
+    with contained_server(256, "--memory-budget", "auto") as server:
+        fill_cache(connect_redis(server), 320)
