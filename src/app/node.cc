@@ -218,6 +218,7 @@ struct ServerNode {
     services.running_scripts = running_scripts;
     services.script_time = settings.script_time;
     services.may_flush_database_0 = settings.redis_allow_flush;
+    services.has_quick_info = settings.redis_quick_info;
     return services;
   }
 

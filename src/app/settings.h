@@ -58,6 +58,7 @@ struct Settings {
   std::optional<std::string> password;  // It comes from `password_variable`.
   bool leaves_core_to_local_clients = false;  // See ListenerOptions.
   bool redis_allow_flush = false;
+  bool redis_quick_info = false;
   bool redis_pop_at_most_once = false;
   bool redis_outage_as_restart = false;
   bool redis_proxy_hand_over = false;

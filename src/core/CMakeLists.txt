@@ -1,7 +1,7 @@
 armazem_layer(core
   SOURCES agreed_time.cc apply.cc clock_guard.cc collection.cc head.cc hybrid_clock.cc key.cc list_cursor.cc metrics.cc
           page.cc record.cc redis_names.cc result.cc stream_members.cc sweep.cc text.cc time_bounds.cc transaction.cc units.cc version.cc
-          logged_value.cc workspace.cc write_step.cc
+          logged_value.cc running_flushes.cc workspace.cc write_step.cc
   USES armazem_expected Boost::container)
 
 armazem_test(core_test
@@ -14,7 +14,7 @@ armazem_test(core_test
 armazem_test(core_transaction_test
   LABEL unit
   SOURCES agreed_time_test.cc clock_guard_test.cc edits_property_test.cc sweep_test.cc time_bounds_test.cc
-          write_step_test.cc
+          running_flushes_test.cc write_step_test.cc
   USES armazem_core)
 
 # Seeded; ARMAZEM_PROPERTY_SEQUENCES, ARMAZEM_LINEARIZABILITY_RUNS and ARMAZEM_SEED choose how many and which.

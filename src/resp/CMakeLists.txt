@@ -85,6 +85,7 @@ armazem_layer(resp
     session_commands/connection.cc
     session_commands/diagnostics.cc
     session_commands/flush.cc
+    session_commands/paged_flush.cc
     session_commands/info.cc
     session_commands/key_pages.cc
     session_commands/keyspace.cc

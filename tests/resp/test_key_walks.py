@@ -55,7 +55,7 @@ def test_a_key_that_is_renamed_meanwhile_counts_once(start_server, connect_redis
 @pytest.mark.slow
 @pytest.mark.parametrize("databases", [1, 40])
 def test_large_values_are_not_all_read(start_server, connect_redis, databases):
-    server = start_server(*REDIS_PORT)
+    server = start_server(*REDIS_PORT, "--redis-quick-info")
     redis = connect_redis(server)
     for number in range(200):
         redis.pipeline([("SELECT", number % databases), ("SET", number, os.urandom(400_000))])
@@ -88,8 +88,23 @@ def test_they_do_not_wait_for_the_writer(start_server, connect_redis):
         assert redis.pipeline([("KEYS", "*"), ("DBSIZE",)] * 20) == [[b"a"], 1] * 20
 
 
-def test_the_keyspace_of_some_megabytes_is_counted_at_once(start_server, connect_redis):
+def test_a_plain_info_counts_some_megabytes_at_once(start_server, connect_redis):
     redis = connect_redis(start_server(*REDIS_PORT))
+    redis.pipeline([("SET", number, b"x" * 100_000) for number in range(60)])
+    assert b"db0:keys=60," in redis("INFO")
+
+
+def test_info_counts_again_after_a_flush_in_a_transaction(start_server, connect_redis):
+    redis = connect_redis(start_server(*REDIS_PORT))
+    redis("SELECT", 1)
+    fill(redis, map(str, range(12_000)))
+    until(lambda: b"db1:keys=12000," in redis("INFO", "keyspace"), 60, "the count", every=0.2)
+    assert redis.pipeline([("MULTI",), ("FLUSHDB",), ("EXEC",)])[-1] == ["OK"]
+    assert b"db1:" not in redis("INFO", "keyspace")
+
+
+def test_a_quick_info_leaves_the_keyspace_exact(start_server, connect_redis):
+    redis = connect_redis(start_server(*REDIS_PORT, "--redis-quick-info"))
     redis.pipeline([*(("SET", number, b"x" * 100_000) for number in range(40)), ("INFO",)])
     assert b"db0:keys=40," in redis("INFO", "keyspace")
     redis("DEL", *range(5))

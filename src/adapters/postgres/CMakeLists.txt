@@ -6,6 +6,7 @@ armazem_layer(postgres
     examination.cc
     feed_cursor.cc
     fetched_rows.cc
+    flushed_rows.cc
     locked_keys.cc
     old_snapshots.cc
     pool.cc

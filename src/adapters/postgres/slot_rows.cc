@@ -59,6 +59,7 @@ void gather_page(const PageSlot& page, std::uint64_t now_ms, RowWrites& writes) 
 Result<void> DeclaredRows::load_into(WriteStep& step) const {
   Result<void> loaded = load_rows(step.slots(), *rows, all_keys);
   if (loaded && values != nullptr) load_values(slots_with_values(step), *values);
+  for (const std::size_t index : withheld) step.slots()[index].state = Slot::State::locked;
   return loaded;
 }
 

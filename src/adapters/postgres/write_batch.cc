@@ -20,6 +20,7 @@
 #include <limits>
 
 #include "adapters/postgres/fetched_rows.h"
+#include "adapters/postgres/flushed_rows.h"
 #include "adapters/postgres/pool.h"
 #include "adapters/postgres/postgres_feed.h"
 #include "adapters/postgres/row_writes.h"
@@ -154,6 +155,8 @@ class PostgresStore::BatchWriter {
     if (asks_schema) note_schema(*result++);
     DeclaredRows declared;
     declared.now_ms = (result++)->integer(0, 0);
+    const PgResult& flushes = *result++;
+    flushes_ = RunningFlushes(flushes.rows() == 1 ? flushes.bytes(0, RecordColumn::value) : "", declared.now_ms);
     declared.values = asks_values ? &*result++ : nullptr;
     declared.all_keys = skips_locked_ ? &result[1] : nullptr;
     declared.rows = &result[skips_locked_ ? 2 : 0];
@@ -201,7 +204,12 @@ class PostgresStore::BatchWriter {
       } else {
         is_complete = run_pass(step, declared.now_ms, writes);
       }
-      if (is_complete) co_return std::nullopt;
+      if (is_complete) {
+        const std::vector<std::size_t> doomed = doomed_writes(flushes_, batch_, step.slots());
+        if (doomed.empty()) co_return std::nullopt;
+        declared.withheld.insert(declared.withheld.end(), doomed.begin(), doomed.end());
+        continue;
+      }
       if (deadline_.expired(MonotonicClock::now())) co_return give_up(pool_.timed_out());
       if (passes >= shared_passes_max || fetched.is_full()) {
         // A first transaction that takes too long ends as `reads_too_much`, so that the mutations can still commit.
@@ -253,7 +261,7 @@ class PostgresStore::BatchWriter {
   }
 
   bool run_pass(WriteStep& step, std::uint64_t now_ms, RowWrites& writes) {
-    const bool is_complete = step.decide(guard_.at(now_ms), *fetched_, writes, result_);
+    const bool is_complete = FlushedRows(flushes_, *fetched_, writes).decide(step, guard_.at(now_ms), result_);
     if (!is_complete) return false;
     gather_rows(step, now_ms, writes);
     if (step.has_transactions()) store_.row_hints_.learn(step.slots(), step.workspace());
@@ -315,6 +323,9 @@ class PostgresStore::BatchWriter {
     if (!wanted.empty()) {
       connection.send(sql::get_rows_within, {wanted_keys.whole(), with_values.whole(), pg_bigint(batch_.bytes_max)});
     }
+    PgArray flushes;
+    flushes.add(RunningFlushes::key().text());
+    connection.send(sql::get_rows, {flushes.whole()});
     connection.send(sql::read_clock);
     return !wanted.empty();
   }
@@ -453,6 +464,7 @@ class PostgresStore::BatchWriter {
   std::vector<std::uint32_t> order_ = order_of(batch_);
   BatchResult result_{batch_};
   std::vector<Key> expected_;  // Earlier attempts at this part have opened these keys.
+  RunningFlushes flushes_;
   std::optional<FetchedRows> fetched_;
   std::optional<WriteStep> step_;  // of the last attempt that read rows
   std::optional<PgPool::Claim> claim_;

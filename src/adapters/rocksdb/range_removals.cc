@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/stamps.h"
+#include "core/running_flushes.h"
 
 namespace armazem::rocks {
 
@@ -49,15 +49,7 @@ const RangeRemovals::Range* RangeRemovals::hider_of(std::string_view key, const 
 std::optional<Record> RangeRemovals::tombstone_for(std::string_view key, const StoredRecord& stored) const {
   const Range* const range = hider_of(key, stored);
   if (range == nullptr) return std::nullopt;
-  const Record& hidden = stored.record;
-  const Tick tick = std::max(range->tick, hidden.version.tick().next());
-  Record tombstone;
-  tombstone.tombstone = true;
-  tombstone.version = Version::make(tick, stamps::op_for(std::nullopt, true, tick));
-  tombstone.history = hidden.history;
-  tombstone.history.push(
-      {tombstone.version, hidden.live_at(range->tick.ms()) ? Effect::deleted : Effect::nothing_to_delete});
-  return tombstone;
+  return tombstone_of_flushed(stored.record, range->tick);
 }
 
 std::uint64_t RangeRemovals::number_for(std::string_view key) const noexcept {

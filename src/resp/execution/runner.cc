@@ -318,6 +318,10 @@ void Runner::audit_scripts(const Run& run) {
   for (const Step& step : run.steps) {
     if (!step.script) continue;
     if (!step.script->audited_command.empty()) session_.identity.log_operation(step.script->audited_command);
+    const auto& flushed = step.script->flushed_databases;
+    for (int database = 0; flushed.any() && database < redis_databases; ++database) {
+      if (flushed[static_cast<std::size_t>(database)]) session_.services.introspection->census.note_flush(database);
+    }
     if (step.script->resets_slow_log) {
       session_.identity.log_operation("slowlog reset");
       session_.services.introspection->slow_commands.clear();

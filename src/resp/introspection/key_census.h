@@ -36,7 +36,7 @@ class KeyCensus {
   // Both must outlive the census.
   KeyCensus(Lister& lister, const TimeSource& time) noexcept : lister_(lister), time_(time) {}
 
-  // Libraries send a plain INFO when they connect, so it reads little. Who asks for the keyspace can wait for more.
+  // Libraries send a plain INFO when they connect, so --redis-quick-info lets it read little.
   enum class Effort : std::uint8_t { quick, thorough };
   // Counts the small databases again. Concurrent calls share the work. If the store fails, the old counts stay.
   Task<void> refresh(Effort effort, Deadline deadline);

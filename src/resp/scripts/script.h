@@ -1,6 +1,7 @@
 // Lua scripts, and what running one needs to know.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -8,6 +9,7 @@
 #include <string_view>
 
 #include "access/key_ring.h"
+#include "core/redis_names.h"
 #include "resp/commands/command.h"
 
 namespace armazem::resp {
@@ -35,12 +37,14 @@ struct ScriptContext {
     std::string name;
   };
   mutable std::optional<Forbidden> forbidden = {};
+  mutable std::bitset<redis_databases> flushed_databases = {};  // INFO must count them again.
   mutable std::string_view audited_command = {};  // The connection writes it to the audit log.
   mutable bool resets_slow_log = false;  // The connection does that, because a pass may be repeated.
 
   // A void pass may have made up a name.
   void forget_pass() noexcept {
     forbidden.reset();
+    flushed_databases.reset();
     audited_command = {};
     resets_slow_log = false;
   }

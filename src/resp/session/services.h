@@ -41,6 +41,7 @@ struct Services {
   std::chrono::milliseconds store_timeout{10'000};
   TimeLimits script_time = {};
   bool may_flush_database_0 = false;
+  bool has_quick_info = false;
   bool shows_outage_as_restart = false;
   Broker* broker = nullptr;  // It must be set before the first command.
   Introspection* introspection = nullptr;  // It must be set before the first connection.

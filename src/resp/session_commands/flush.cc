@@ -1,14 +1,13 @@
 #include "resp/session_commands/flush.h"
 
 #include <memory>
-#include <optional>
-#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "access/restore_hint.h"
 #include "core/redis_names.h"
+#include "core/running_flushes.h"
 #include "core/workspace.h"
 #include "io/log.h"
 #include "resp/commands/options.h"
@@ -18,6 +17,7 @@
 #include "resp/scripts/script.h"
 #include "resp/session/store_wait.h"
 #include "resp/session_commands/key_pages.h"
+#include "resp/session_commands/paged_flush.h"
 #include "resp/store_calls.h"
 
 namespace armazem::resp {
@@ -38,18 +38,29 @@ constexpr std::string_view database_0_is_shared =
     "ERR database 0 is also the store of HTTP. Use another database or an API key with a prefix, or start the "
     "server with --redis-allow-flush";
 
-// Returns false, and does nothing, if the keys must be deleted one by one.
-bool remove_ranges(TransactionView& view, const Flush& flush, const ApiKey* api_key) {
-  if (!view.workspace().removes_ranges()) return false;
+struct FlushedKeys {
   std::vector<KeyRange> ranges;
+  bool are_all = true;  // A very long prefix has been shortened, so its range may have keys of others.
+};
+
+FlushedKeys flushed_keys(const Flush& flush, const ApiKey* api_key) {
+  FlushedKeys keys;
   for (int database = flush.first_database; database <= flush.last_database; ++database) {
     for (std::string& prefix : permitted_prefixes(api_key, needs::removal, database, "")) {
-      // A very long prefix has been shortened, so it may have keys of others.
-      if (missing_right(api_key, needs::removal, redis_name_of_key(database, prefix))) return false;
-      ranges.push_back(range_of_redis_keys(std::move(prefix)));
+      if (missing_right(api_key, needs::removal, redis_name_of_key(database, prefix))) {
+        keys.are_all = false;
+      } else {
+        keys.ranges.push_back(range_of_redis_keys(std::move(prefix)));
+      }
     }
   }
-  for (const KeyRange& range : ranges) view.remove_range(range);
+  return keys;
+}
+
+// Returns false, and does nothing, if the keys must be deleted one by one.
+bool remove_ranges(TransactionView& view, const FlushedKeys& keys) {
+  if (!view.workspace().removes_ranges() || !keys.are_all) return false;
+  for (const KeyRange& range : keys.ranges) view.remove_range(range);
   return true;
 }
 
@@ -69,92 +80,24 @@ void flush_in_transaction(Call& call, Flush flush) {
   }
   script.audited_command = flush.name;
   log_restore_hint(flush.name);
-  if (!remove_ranges(call.view, flush, api_key)) remove_key_by_key(call, flush.first_database, flush.last_database);
+  for (int database = flush.first_database; database <= flush.last_database; ++database) {
+    script.flushed_databases.set(static_cast<std::size_t>(database));
+  }
+  if (!remove_ranges(call.view, flushed_keys(flush, api_key))) {
+    remove_key_by_key(call, flush.first_database, flush.last_database);
+  }
   call.reply.ok();
 }
-
-// ---- in many transactions
-
-struct SparingDeletion final : Transaction {
-  std::optional<Tick> spares_after;
-  std::vector<DeclaredKey> spared;
-
-  void run(TransactionView& view) override {
-    spared.clear();
-    for (std::size_t i = 0; i < keys.size(); ++i) {
-      if (spares_after && view.get(i).version.tick() > *spares_after) {
-        spared.push_back(keys[i]);
-      } else {
-        view.remove_if_stored(i);
-      }
-    }
-    view.commit();
-  }
-};
-
-// A client that has timed out writes again, and expects that to stay. So a key is deleted only if the client was still
-// waiting after its last change.
-class PagedFlush {
- public:
-  // The command has arrived before `begun`.
-  PagedFlush(Session& session, Tick begun) noexcept : session_(session), awaited_at_(begun) {}
-
-  Task<Result<void>> empty(int database) {
-    KeyPages pages(session_, {.database = database, .wanted = needs::removal, .patience = Patience::until_deadline});
-    while (!pages.ended()) {
-      auto found = co_await pages.next("*");
-      if (!found) co_return fail(std::move(found.error()));
-      for (std::span<KeyPages::Found> rest = *found; !rest.empty();) {
-        std::vector<DeclaredKey> doomed = take_keys(rest);
-        co_await session_.shares.pay_for(doomed.size());
-        Result<void> deleted = co_await remove(doomed, false);
-        if (deleted && !doomed.empty()) deleted = co_await remove(doomed, true);
-        if (!deleted) co_return deleted;
-      }
-    }
-    co_return Result<void>();
-  }
-
- private:
-  // Takes the keys of one transaction from the front. The store may have to read their values while other writes wait.
-  static std::vector<DeclaredKey> take_keys(std::span<KeyPages::Found>& found) {
-    std::vector<DeclaredKey> doomed;
-    for (std::size_t bytes = 0; !found.empty() && bytes < limits::batch_bytes_max; found = found.subspan(1)) {
-      bytes += found.front().value_bytes;
-      doomed.push_back({std::move(found.front().key), false});
-    }
-    return doomed;
-  }
-
-  // Leaves the spared keys in `doomed`. It must insist on a key that changes all the time, while the client waits.
-  Task<Result<void>> remove(std::vector<DeclaredKey>& doomed, bool insists) {
-    const auto deletion = std::make_shared<SparingDeletion>();
-    deletion->keys = std::exchange(doomed, {});
-    deletion->client = tag_of(session_.shares.client().get());
-    const auto write = [&](Deadline until) {
-      deletion->spares_after = insists && session_.outlet->stays_open() ? std::nullopt : std::optional(awaited_at_);
-      return write_transaction(session_.services.transactor, deletion, until);
-    };
-    const Result<void> written = co_await call_store(session_, write, Patience::until_deadline);
-    if (!written) co_return written;
-    if (session_.outlet->stays_open()) awaited_at_ = deletion->not_before;
-    doomed = std::move(deletion->spared);
-    co_return written;
-  }
-
-  Session& session_;
-  Tick awaited_at_;
-};
 
 // ---- as a command of its own
 
 struct RangeFlush final : Transaction {
-  Flush flush;
-  std::shared_ptr<const ApiKey> api_key;
+  FlushedKeys flushed;
   bool is_done = false;
 
   void run(TransactionView& view) override {
-    is_done = remove_ranges(view, flush, api_key.get());
+    is_done = remove_ranges(view, flushed);
+    if (!is_done) announce_flush(view, flushed.ranges, not_before);
     view.commit();
   }
 };
@@ -171,15 +114,17 @@ Task<Result<bool>> is_database_0_used(Session& session) {
 
 Task<void> empty_databases(Session& session, Flush flush, Reply& reply) {
   const auto at_once = std::make_shared<RangeFlush>();
-  at_once->flush = flush;
-  at_once->api_key = session.identity.shared_api_key();
+  at_once->keys.push_back({RunningFlushes::key()});
+  at_once->flushed = flushed_keys(flush, session.identity.api_key());
   at_once->client = tag_of(session.shares.client().get());
   const auto write = [&](Deadline until) { return write_transaction(session.services.transactor, at_once, until); };
   Result<void> done = co_await call_store(session, write);
   if (!done) co_return reply.error(store_error(session, done.error()));
-  PagedFlush in_pages(session, at_once->not_before);
-  for (int database = flush.first_database; done && database <= flush.last_database; ++database) {
-    if (!at_once->is_done) done = co_await in_pages.empty(database);
+  if (!at_once->is_done) {
+    PagedFlush in_pages(session, at_once->flushed.ranges, at_once->not_before);
+    done = co_await in_pages.run(flush.first_database, flush.last_database);
+  }
+  for (int database = flush.first_database; database <= flush.last_database; ++database) {
     session.services.introspection->census.note_flush(database);
   }
   if (done) co_return reply.ok();

@@ -238,7 +238,8 @@ Task<void> count_keys_for_info(Session& session, Arguments arguments) {
   const bool is_named = names_section(arguments, "keyspace");
   const bool needs_counts = is_named || (asks_for_default(arguments) && !census.is_recent());
   if (!needs_counts || !may_see_figures(reader_of(session))) co_return;
-  co_await census.refresh(is_named ? KeyCensus::Effort::thorough : KeyCensus::Effort::quick,
+  const bool is_quick = session.services.has_quick_info && !is_named;
+  co_await census.refresh(is_quick ? KeyCensus::Effort::quick : KeyCensus::Effort::thorough,
                           Deadline::after(MonotonicClock::now(), session.services.transactor.store_timeout()));
   if (is_named) census.want_all();
 }

@@ -1,0 +1,46 @@
+#include "adapters/postgres/flushed_rows.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace armazem {
+
+bool FlushedRows::decide(WriteStep& step, ApplyGuard guard, BatchResult& result) {
+  for (Slot& slot : step.slots()) bury_if_doomed(slot);
+  if (!step.decide(guard, *this, changes_, result)) return false;
+  // This comes last, so that no transaction rolls it back.
+  for (const std::string& head : buried_heads_) step.workspace().drop_collection(head);
+  return true;
+}
+
+void FlushedRows::load_record(Slot& slot) {
+  stored_.load_record(slot);
+  bury_if_doomed(slot);
+}
+
+void FlushedRows::bury_if_doomed(Slot& slot) {
+  if (slot.state != Slot::State::loaded || !slot.record) return;
+  Record& record = *slot.record;
+  const std::optional<Tick> flushed_at = flushes_.doom_of(slot.key->text(), record);
+  if (!flushed_at) return;
+  const std::optional<Expiry> expiry = expiry_of(slot.record);
+  if (record.value.form == ValueForm::paged) buried_heads_.push_back(std::move(record.value.bytes));
+  record = tombstone_of_flushed(record, *flushed_at);
+  slot.has_value = slot.changed = slot.changed_by_transaction = true;  // The last one makes the cache learn of it.
+  log_write(changes_, slot, record.history.entries().back().effect, expiry);
+}
+
+std::vector<std::size_t> doomed_writes(const RunningFlushes& flushes, const Batch& batch, std::span<const Slot> slots) {
+  std::vector<std::size_t> doomed;
+  if (flushes.empty()) return doomed;
+  for (const Slot& slot : slots) {
+    if (!slot.changed || !slot.record || !flushes.doom_of(slot.key->text(), *slot.record)) continue;
+    const auto restores_it = [&slot](const Mutation& mutation) {
+      return mutation.restores && mutation.key == *slot.key;
+    };
+    if (slot.changed_by_transaction || std::ranges::any_of(batch.mutations, restores_it)) doomed.push_back(slot.index);
+  }
+  return doomed;
+}
+
+}  // namespace armazem
