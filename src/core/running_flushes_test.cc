@@ -11,17 +11,17 @@ class RunningFlushesTest : public testing::Test {
   [[nodiscard]] std::optional<Tick> doom(std::string_view key, std::uint64_t tick, std::uint64_t now_ms = 0) const {
     Record record;
     record.version = Version::make(Tick(tick), OpId(1));
-    return RunningFlushes(flushes.encode(), now_ms).doom_of(key, record);
+    return RunningFlushes(flushes_.encode(), now_ms).doom_of(key, record);
   }
 
-  RunningFlushes flushes;
-  const std::vector<KeyRange> narrow{{"b", "c"}};
-  const std::vector<KeyRange> wide{{"a", "d"}};
+  RunningFlushes flushes_;
+  const std::vector<KeyRange> narrow_{{"b", "c"}};
+  const std::vector<KeyRange> wide_{{"a", "d"}};
 };
 
 TEST_F(RunningFlushesTest, TheNewestFlushOfARangeDoomsWhatIsNotNewer) {
-  flushes.add_or_renew(narrow, Tick(20), 0);
-  flushes.add_or_renew(wide, Tick(10), 0);
+  flushes_.add_or_renew(narrow_, Tick(20), 0);
+  flushes_.add_or_renew(wide_, Tick(10), 0);
   EXPECT_EQ(doom("b", 5), Tick(20));
   EXPECT_EQ(doom("b", 20), Tick(20));
   EXPECT_EQ(doom("b", 21), std::nullopt);
@@ -30,25 +30,25 @@ TEST_F(RunningFlushesTest, TheNewestFlushOfARangeDoomsWhatIsNotNewer) {
 }
 
 TEST_F(RunningFlushesTest, AnEarlierFlushNeitherWeakensNorEndsALaterOne) {
-  flushes.add_or_renew(narrow, Tick(20), 0);
-  flushes.add_or_renew(narrow, Tick(10), 0);
-  flushes.finish(narrow, Tick(10));
-  flushes.finish(wide, Tick(20));
+  flushes_.add_or_renew(narrow_, Tick(20), 0);
+  flushes_.add_or_renew(narrow_, Tick(10), 0);
+  flushes_.finish(narrow_, Tick(10));
+  flushes_.finish(wide_, Tick(20));
   EXPECT_EQ(doom("b", 15), Tick(20));
-  flushes.finish(narrow, Tick(20));
-  EXPECT_TRUE(flushes.empty());
+  flushes_.finish(narrow_, Tick(20));
+  EXPECT_TRUE(flushes_.empty());
 }
 
 TEST_F(RunningFlushesTest, AnEntryExpiresUnlessItIsRenewed) {
-  flushes.add_or_renew(narrow, Tick(20), 0);
+  flushes_.add_or_renew(narrow_, Tick(20), 0);
   EXPECT_EQ(doom("b", 5, RunningFlushes::lease_ms), std::nullopt);
-  flushes.add_or_renew(narrow, Tick(20), 1);
+  flushes_.add_or_renew(narrow_, Tick(20), 1);
   EXPECT_EQ(doom("b", 5, RunningFlushes::lease_ms), Tick(20));
 }
 
 TEST_F(RunningFlushesTest, ACutEntryDoomsNothing) {
-  flushes.add_or_renew(narrow, Tick(20), 0);
-  const std::string bytes = flushes.encode();
+  flushes_.add_or_renew(narrow_, Tick(20), 0);
+  const std::string bytes = flushes_.encode();
   for (std::size_t size = 0; size < bytes.size(); ++size) EXPECT_TRUE(RunningFlushes(bytes.substr(0, size), 0).empty());
 }
 

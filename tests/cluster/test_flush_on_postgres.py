@@ -15,7 +15,8 @@ from support.wait import until
 NAMES = [f"key:{number:05}" for number in range(20_000)]
 IN_THE_MIDDLE = """
 CREATE FUNCTION hinder() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$ BEGIN {}; RETURN NEW; END $$;
-CREATE TRIGGER hinder BEFORE UPDATE ON armazem_records FOR EACH ROW WHEN (NEW.key = 'key:10000') EXECUTE FUNCTION hinder()
+CREATE TRIGGER hinder BEFORE UPDATE ON armazem_records FOR EACH ROW WHEN (NEW.key = 'key:10000')
+  EXECUTE FUNCTION hinder()
 """
 STUCK_IN_THE_MIDDLE = "CREATE TABLE stuck AS SELECT 1;" + IN_THE_MIDDLE.format(
     "WHILE EXISTS (SELECT FROM stuck) LOOP PERFORM pg_sleep(0.05); END LOOP"
