@@ -6,6 +6,7 @@ python3 bench/keyspace.py build/release/bin/armazem OLDER_PROGRAM
 import argparse
 import os
 import statistics
+import subprocess
 import sys
 import tempfile
 import time
@@ -22,6 +23,7 @@ from lib.redis_servers import port_of
 from support.resp import RespConnection
 from support.thread_times import busy_seconds
 
+QUICK_INFO = "--redis-quick-info"
 SCAN_AND_DELETE = """
 local cursor, count = '0', 0
 repeat
@@ -36,9 +38,9 @@ Figures = Iterator[tuple[str, float]]
 
 
 @contextmanager
-def serving(program: Path, folder: Path) -> Iterator[tuple[int, RespConnection]]:
+def serving(program: Path, folder: Path, *flags: str) -> Iterator[tuple[int, RespConnection]]:
     with Processes(folder) as processes:
-        server = Armazem(processes, program, folder / "data", ("--redis-port", "0", "--redis-allow-flush"))
+        server = Armazem(processes, program, folder / "data", ("--redis-port", "0", "--redis-allow-flush", *flags))
         with RespConnection(("127.0.0.1", port_of(server).port)) as redis:
             yield server.process.pid, redis
 
@@ -75,10 +77,13 @@ def first_info(program: Path, folder: Path) -> Figures:
     with serving(program, folder) as (_, redis):
         for number in range(1000):
             assert redis("SET", f"{number:04}", os.urandom(400_000)) == "OK"
-    with serving(program, folder) as (pid, redis):
-        before = read_mib(pid)
-        redis("INFO")
-        yield "first INFO over 1,000 values of 400 kB, MiB read until its answer", read_mib(pid) - before
+    usage = subprocess.check_output([program, "serve", "--help"], text=True, timeout=30)
+    for flags in [[], [QUICK_INFO]] if QUICK_INFO in usage else [[]]:
+        with serving(program, folder, *flags) as (pid, redis):
+            before = read_mib(pid)
+            redis("INFO")
+            name = ", ".join(["first INFO over 1,000 values of 400 kB", *flags, "MiB read until its answer"])
+            yield name, read_mib(pid) - before
 
 
 def main() -> None:

@@ -38,6 +38,7 @@ OF_APIS = (
     "redis-pop-at-most-once",
     "redis-outage-as-restart",
     "redis-proxy-hand-over",
+    "redis-quick-info",
     "length-metrics",
     PASSWORD_FILE,
 )
@@ -65,6 +66,7 @@ FLAGS = (
     "redis-pop-at-most-once",
     "redis-outage-as-restart",
     "redis-proxy-hand-over",
+    "redis-quick-info",
 )
 OPTIONS = ("listen", "keys", PASSWORD_FILE, "without-keys", "tls-certificate", "tls-key", "value-max")
 
