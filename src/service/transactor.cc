@@ -86,7 +86,8 @@ Task<TransactionDone> Transactor::write(std::shared_ptr<Transaction> transaction
     }
     const MonotonicTime next = time_.now() + locked_pause;
     if (lock_deadline.expired(next)) {
-      co_return fail(ErrorCode::unavailable, "another program keeps this key locked in the database");
+      co_return fail(ErrorCode::unavailable,
+                     "another program keeps this key locked in the database, or a flush has not ended");
     }
     co_await sleep_until(next);
   }

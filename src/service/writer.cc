@@ -10,6 +10,9 @@
 namespace armazem {
 namespace {
 
+constexpr std::chrono::milliseconds restore_pause_min{100};
+constexpr std::chrono::milliseconds restore_pause_max{1000};
+
 WriteAnswer::Kind answer_kind(Effect effect) noexcept {
   switch (effect) {
     case Effect::created: return WriteAnswer::Kind::created;
@@ -29,7 +32,9 @@ std::uint64_t ahead_entry(std::uint64_t hash, MonotonicTime time) noexcept {
 
 Error record_damaged() { return {ErrorCode::data_damaged, "the stored record fails its checks; nothing was changed"}; }
 bool is_locked(const Result<Outcome>& outcome) noexcept { return outcome && outcome->verdict == Verdict::locked; }
-Error key_locked() { return {ErrorCode::unavailable, "another program keeps this key locked in the database"}; }
+Error key_locked() {
+  return {ErrorCode::unavailable, "another program keeps this key locked in the database, or a flush has not ended"};
+}
 
 // Each write has its own, so that those that failed together do not come back together.
 std::chrono::milliseconds pause_before_retry(const Mutation& mutation) noexcept {
@@ -114,11 +119,31 @@ Task<std::vector<Result<Outcome>>> Writer::restore(std::vector<Mutation> mutatio
   // A client chooses these versions. While one lay in the future, it would hold up or supersede other writes.
   while (const auto until = clock_.wait_to_stamp_above(newest)) co_await sleep_until(*until);
   while (const auto until = clock_.wait_to_answer(newest)) co_await sleep_until(*until);
-  const Deadline deadline = Deadline::after(time_.now(), options_.store_timeout);
-  std::vector<Result<Outcome>> outcomes = co_await store_.submit_all(std::move(mutations), deadline);
+  std::vector<Result<Outcome>> outcomes = co_await submit_when_unlocked(mutations);
   for (Result<Outcome>& outcome : outcomes) {
     if (is_locked(outcome)) outcome = fail(key_locked());
     if (outcome && outcome->verdict == Verdict::damaged) outcome = fail(record_damaged());
+  }
+  co_return outcomes;
+}
+
+// A running flush withholds whole batches of an import, so the pauses grow.
+Task<std::vector<Result<Outcome>>> Writer::submit_when_unlocked(const std::vector<Mutation>& mutations) {
+  const Deadline until = Deadline::after(time_.now(), options_.store_timeout);
+  std::vector<Result<Outcome>> outcomes = co_await store_.submit_all(mutations, until);
+  for (auto pause = restore_pause_min; std::ranges::any_of(outcomes, is_locked) && !until.expired(time_.now() + pause);
+       pause = std::min(2 * pause, restore_pause_max)) {
+    co_await sleep_until(time_.now() + pause);
+    std::vector<Mutation> locked;
+    for (std::size_t i = 0; i < outcomes.size(); ++i) {
+      if (is_locked(outcomes[i])) locked.push_back(mutations[i]);
+    }
+    const Deadline deadline = Deadline::after(time_.now(), options_.store_timeout);
+    std::vector<Result<Outcome>> newer = co_await store_.submit_all(std::move(locked), deadline);
+    auto next = newer.begin();
+    for (Result<Outcome>& outcome : outcomes) {
+      if (is_locked(outcome)) outcome = std::move(*next++);
+    }
   }
   co_return outcomes;
 }

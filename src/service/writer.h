@@ -98,6 +98,7 @@ class Writer {
     bool may_be_queued = false;  // a copy may still arrive at the store
     Result<Outcome> outcome = Outcome{};
   };
+  Task<std::vector<Result<Outcome>>> submit_when_unlocked(const std::vector<Mutation>& mutations);
   Task<Result<Outcome>> wait_for_lock(const Mutation& mutation, Deadline until);
   Task<Attempt> send(Mutation mutation, const WriteRequest& request, DecisionWait wait, bool overtaken);
   Task<Attempt> try_directly(const Mutation& mutation, const WriteRequest& request, DecisionWait wait);

@@ -1,6 +1,7 @@
 """A SQL store is flushed and scanned page by page."""
 
 import contextlib
+import json
 import socket
 from concurrent.futures import ThreadPoolExecutor
 
@@ -89,6 +90,23 @@ def test_an_import_of_older_versions_waits_for_it(database, filled, start_server
         until(lambda: fetch_metrics(other.address).value("armazem_batcher_mutations_total") > 0, 30, "its first try")
     assert importing.result()[0] == 0, importing.result()
     assert redis("KEYS", "*") == [b"old", b"older"]
+
+
+def test_a_restore_waits_in_the_server(database, make_client):
+    version = "0193a1b2-c3d4-7001-8abc-0123456789ab"
+    operations = [{"op": "restore", "key": key, "value": "x", "version": version} for key in (NAMES[0], "old")]
+    request = "POST", "/batch", {"Content-Type": "application/json"}, json.dumps({"operations": operations}).encode()
+    with serving(database) as (server, redis), serving(database) as (other, _), ThreadPoolExecutor() as pool:
+
+        def has_tried_twice():
+            return restoring.done() or fetch_metrics(other.address).value("armazem_batcher_mutations_total") > 2
+
+        fill(redis, NAMES[:10_001])
+        with abandoned_flush(database, server, redis):
+            restoring = pool.submit(make_client(other).request, *request)
+            until(has_tried_twice, 30, "its second try")
+        assert [result["status"] for result in restoring.result().json()["results"]] == [200, 201]
+        assert redis("KEYS", "*") == [b"old"]
 
 
 def test_a_key_that_changes_all_the_time_is_flushed_too(filled):
