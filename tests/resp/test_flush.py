@@ -154,3 +154,17 @@ def test_a_very_long_prefix_spares_its_neighbours(start_server, connect_redis, t
         fill(everything, [f"{long}/a", f"{long}/b"])
         mine.pipeline(commands)
         assert everything("KEYS", "*") == [f"{long}/b".encode()]
+
+
+def test_the_flush_of_a_very_long_prefix_stops_with_its_client(start_server, connect_redis, tmp_path):
+    long = "p" * 300
+    api_key = create(tmp_path / "keys", "--allow", "read,write,delete", "--prefix", long)
+    server = start_server(*REDIS_PORT, "--keys", tmp_path / "keys")
+    redis, impatient = (signed_in(connect_redis(server), api_key) for _ in range(2))
+    fill(redis, [f"{long}{number}" for number in range(20_000)])
+    with slow_syncs(server, 300) as has_begun:
+        impatient.send(encode("FLUSHDB"))
+        until(has_begun, 30, "the first page")
+        impatient.close()
+        until(lambda: "a flush has stopped" in server.log(), 30, "the warning")
+    assert redis("DBSIZE") > 0

@@ -38,11 +38,6 @@ constexpr std::string_view database_0_is_shared =
     "ERR database 0 is also the store of HTTP. Use another database or an API key with a prefix, or start the "
     "server with --redis-allow-flush";
 
-struct FlushedKeys {
-  std::vector<KeyRange> ranges;
-  bool are_all = true;  // A very long prefix has been shortened, so its range may have keys of others.
-};
-
 FlushedKeys flushed_keys(const Flush& flush, const ApiKey* api_key) {
   FlushedKeys keys;
   for (int database = flush.first_database; database <= flush.last_database; ++database) {
@@ -121,7 +116,7 @@ Task<void> empty_databases(Session& session, Flush flush, Reply& reply) {
   Result<void> done = co_await call_store(session, write);
   if (!done) co_return reply.error(store_error(session, done.error()));
   if (!at_once->is_done) {
-    PagedFlush in_pages(session, at_once->flushed.ranges, at_once->not_before);
+    PagedFlush in_pages(session, at_once->flushed, at_once->not_before);
     done = co_await in_pages.run(flush.first_database, flush.last_database);
   }
   for (int database = flush.first_database; database <= flush.last_database; ++database) {

@@ -107,6 +107,8 @@ Task<Result<void>> PagedFlush::empty(int database) {
 }
 
 Task<Result<void>> PagedFlush::remove(std::vector<DeclaredKey>& keys, bool insists) {
+  if (!flushed_.are_all && !session_.outlet->stays_open())
+    co_return fail(ErrorCode::unavailable, "its client has closed");
   const auto deletion = std::make_shared<PageDeletion>();
   deletion->keys = std::exchange(keys, {});
   deletion->client = tag_of(session_.shares.client().get());
@@ -125,7 +127,7 @@ Task<Result<void>> PagedFlush::give_notice(Notice notice) {
   change->keys.push_back({RunningFlushes::key()});
   change->client = tag_of(session_.shares.client().get());
   change->notice = notice;
-  change->ranges = ranges_;
+  change->ranges = flushed_.ranges;
   change->tick = tick_;
   announced_at_ = MonotonicClock::now();
   const auto write = [&](Deadline until) { return write_transaction(session_.services.transactor, change, until); };

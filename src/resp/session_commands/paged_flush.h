@@ -1,7 +1,8 @@
 // Empties databases in many transactions, for a store that cannot remove a range in one (docs/adr/0051).
 //
 // It goes on without its client. But a client that has timed out writes again, and expects that to stay. So the flush
-// announces itself to all writers (core/running_flushes.h), and deletes a newer value only while its client waits.
+// announces itself to all writers (core/running_flushes.h), and deletes a newer value only while its client waits. If its ranges do
+// not cover all of its keys, it must stop with its client.
 //
 // Thread rule: the connection's loop.
 #pragma once
@@ -16,14 +17,19 @@
 
 namespace armazem::resp {
 
+struct FlushedKeys {
+  std::vector<KeyRange> ranges;
+  bool are_all = true;  // A very long prefix has been shortened, so its range may have keys of others.
+};
+
 // Stages the entry of a flush that begins at `tick`, or renews it.
 void announce_flush(TransactionView& view, std::span<const KeyRange> ranges, Tick tick);
 
 class PagedFlush {
  public:
   // The flush has just been announced with these ranges and this tick. `session` must outlive it.
-  PagedFlush(Session& session, std::vector<KeyRange> ranges, Tick tick) noexcept
-      : session_(session), ranges_(std::move(ranges)), tick_(tick) {}
+  PagedFlush(Session& session, FlushedKeys keys, Tick tick) noexcept
+      : session_(session), flushed_(std::move(keys)), tick_(tick) {}
 
   Task<Result<void>> run(int first_database, int last_database);
 
@@ -37,7 +43,7 @@ class PagedFlush {
   Task<Result<void>> give_notice(Notice notice);
 
   Session& session_;
-  const std::vector<KeyRange> ranges_;
+  const FlushedKeys flushed_;
   const Tick tick_;
   MonotonicTime announced_at_ = MonotonicClock::now();
 };
