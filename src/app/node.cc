@@ -25,6 +25,7 @@
 #include "io/build_info.h"
 #include "io/log.h"
 #include "monitoring/overview.h"
+#include "resp/flushes/flush_relay.h"
 #include "resp/introspection/introspection.h"
 #include "resp/pubsub/broker.h"
 #include "resp/server.h"
@@ -154,6 +155,7 @@ struct ServerNode {
                                                                settings.store == StoreKind::sql)
                               : nullptr;
   HandOver hand_over{transactor, runtime.time, hand_over_options(settings)};
+  resp::FlushRelay flush_relay{transactor, lister};
   resp::Introspection introspection{runtime.loops, lister, runtime.time, redis_metrics, introspection_options()};
   resp::Server redis{redis_services(), redis_options(), redis_metrics};
   std::unique_ptr<Ticker> ticker = nullptr;
@@ -181,6 +183,7 @@ struct ServerNode {
     if (settings.speaks_redis()) introspection.tick(scope, now);
     if (settings.speaks_redis()) waiter_counts.tick(scope, now);
     if (settings.store == StoreKind::sql) running_scripts->tick(scope, transactor);
+    if (settings.store == StoreKind::sql && settings.speaks_redis()) flush_relay.tick(scope, now);
     length_metrics.tick(scope, now);
     if (!enqueuer) housekeeping.tick(scope, now);  // with a queue, the workers do it
   }
@@ -211,6 +214,7 @@ struct ServerNode {
     services.is_alone = settings.store != StoreKind::sql;
     services.store_timeout = settings.redis_store_timeout;
     services.shows_outage_as_restart = settings.redis_outage_as_restart;
+    services.flush_relay = services.is_alone ? nullptr : &flush_relay;
     services.broker = broker.get();
     services.introspection = &introspection;
     services.waiters = &waiters;
@@ -302,6 +306,7 @@ struct ServerNode {
     }
     if (enqueuer) enqueuer->stop_waiting();
     ticker->hurry();
+    flush_relay.stop(MonotonicClock::now() + settings.grace);
     if (redis_listener) redis_listener->begin_stop(settings.grace);
     std::size_t cut = server->listener().stop(settings.grace);
     if (redis_listener) cut += redis_listener->join();

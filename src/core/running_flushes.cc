@@ -8,21 +8,24 @@
 
 namespace armazem {
 
-RunningFlushes::RunningFlushes(std::string_view bytes, std::uint64_t now_ms) {
+RunningFlushes::RunningFlushes(std::string_view bytes, std::uint64_t now_ms) : now_ms_(now_ms) {
   for (ByteReader in(bytes); in.ok() && !in.rest().empty();) {
     Entry entry;
-    entry.until_ms = in.varint();
+    entry.is_hold = in.varint() != 0;
+    entry.written_ms = in.varint();
     entry.tick = Tick(in.varint());
     entry.keys.first = in.text(bytes.size());
     entry.keys.end = in.text(bytes.size());
-    if (in.ok() && entry.until_ms > now_ms) entries_.push_back(std::move(entry));
+    const std::uint64_t life_ms = entry.is_hold ? hold_ms : lease_ms;
+    if (in.ok() && age_ms(entry.written_ms, now_ms) < life_ms) entries_.push_back(std::move(entry));
   }
 }
 
 std::string RunningFlushes::encode() const {
   std::string out;
   for (const Entry& entry : entries_) {
-    put_varint(out, entry.until_ms);
+    put_varint(out, entry.is_hold ? 1 : 0);
+    put_varint(out, entry.written_ms);
     put_varint(out, entry.tick.bits());
     put_text(out, entry.keys.first);
     put_text(out, entry.keys.end);
@@ -34,23 +37,56 @@ std::optional<Tick> RunningFlushes::doom_of(std::string_view key, const Record& 
   if (record.tombstone) return std::nullopt;
   std::optional<Tick> newest;
   for (const Entry& entry : entries_) {
+    if (entry.is_hold) continue;
     if (entry.tick >= newest.value_or(record.version.tick()) && entry.keys.contains(key)) newest = entry.tick;
   }
   return newest;
 }
 
-// A range has one entry, so clients that time out and flush again do not make the record grow.
-void RunningFlushes::add_or_renew(std::span<const KeyRange> ranges, Tick tick, std::uint64_t now_ms) {
-  for (const KeyRange& range : ranges) {
-    const auto known = std::ranges::find(entries_, range, &Entry::keys);
-    Entry& entry = known != entries_.end() ? *known : entries_.emplace_back();
-    entry = {{range, std::max(entry.tick, tick)}, now_ms + lease_ms};
+bool RunningFlushes::holds(std::string_view key) const noexcept {
+  return std::ranges::any_of(entries_, [key](const Entry& entry) { return entry.is_hold && entry.keys.contains(key); });
+}
+
+Tick RunningFlushes::newest() const noexcept {
+  return empty() ? Tick() : std::ranges::max_element(entries_, {}, &Entry::tick)->tick;
+}
+
+std::optional<RunningFlushes::Flush> RunningFlushes::orphan() const {
+  static_assert(hold_ms <= silence_ms, "no hold gets old enough");
+  const auto oldest = std::ranges::min_element(entries_, {}, &Entry::written_ms);
+  if (empty() || oldest->written_ms + silence_ms > now_ms_) return std::nullopt;
+  Flush flush{{}, oldest->tick};
+  for (const Entry& entry : entries_) {
+    if (!entry.is_hold && entry.tick == flush.tick) flush.ranges.push_back(entry.keys);
+  }
+  return flush;
+}
+
+void RunningFlushes::hold(const Flush& flush) {
+  for (const KeyRange& range : flush.ranges) entries_.push_back({{range, flush.tick}, now_ms_, true});
+}
+
+// A range keeps one entry, so clients that time out and flush again do not make the record grow.
+bool RunningFlushes::begin(const Flush& held, Tick tick) {
+  const auto is_own = [&held](const Entry& entry) { return entry.is_hold && entry.tick == held.tick; };
+  if (std::erase_if(entries_, is_own) == 0) return false;
+  finish({held.ranges, tick});
+  for (const KeyRange& range : held.ranges) entries_.push_back({{range, tick}, now_ms_, false});
+  return true;
+}
+
+void RunningFlushes::renew(const Flush& flush) {
+  for (Entry& entry : entries_) {
+    if (entry.is_done_by(flush)) entry.written_ms = now_ms_;
   }
 }
 
-void RunningFlushes::finish(std::span<const KeyRange> ranges, Tick tick) {
-  std::erase_if(entries_,
-                [&](const Entry& entry) { return entry.tick <= tick && std::ranges::count(ranges, entry.keys) > 0; });
+void RunningFlushes::finish(const Flush& flush) {
+  std::erase_if(entries_, [&flush](const Entry& entry) { return entry.is_done_by(flush); });
+}
+
+bool RunningFlushes::Entry::is_done_by(const Flush& flush) const noexcept {
+  return !is_hold && tick <= flush.tick && std::ranges::find(flush.ranges, keys) != flush.ranges.end();
 }
 
 Record tombstone_of_flushed(const Record& value, Tick flushed_at) {

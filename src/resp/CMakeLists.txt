@@ -41,6 +41,8 @@ armazem_layer(resp
     execution/run.cc
     execution/run_recorder.cc
     execution/runner.cc
+    flushes/flush_relay.cc
+    flushes/paged_flush.cc
     introspection/introspection.cc
     introspection/key_census.cc
     introspection/monitors.cc
@@ -85,7 +87,6 @@ armazem_layer(resp
     session_commands/connection.cc
     session_commands/diagnostics.cc
     session_commands/flush.cc
-    session_commands/paged_flush.cc
     session_commands/info.cc
     session_commands/key_pages.cc
     session_commands/keyspace.cc

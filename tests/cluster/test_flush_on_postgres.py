@@ -2,7 +2,7 @@
 
 import contextlib
 import json
-import socket
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -14,6 +14,7 @@ from support.server import Server, run_to_exit
 from support.wait import until
 
 NAMES = [f"key:{number:05}" for number in range(20_000)]
+DATABASE_1 = "\U0010ff00db1/"
 IN_THE_MIDDLE = """
 CREATE FUNCTION hinder() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$ BEGIN {}; RETURN NEW; END $$;
 CREATE TRIGGER hinder BEFORE UPDATE ON armazem_records FOR EACH ROW WHEN (NEW.key = 'key:10000')
@@ -28,8 +29,8 @@ CREATE TRIGGER full_disk BEFORE INSERT OR UPDATE ON armazem_records FOR EACH STA
 
 
 @contextlib.contextmanager
-def serving(database):
-    with contextlib.closing(Server("--store", database.url, *REDIS_PORT, "--redis-allow-flush")) as server:
+def serving(database, *flags):
+    with contextlib.closing(Server("--store", database.url, *REDIS_PORT, "--redis-allow-flush", *flags)) as server:
         with RespConnection(server.start().redis_address) as redis:
             yield server, redis
 
@@ -42,17 +43,35 @@ def filled(database):
 
 
 @contextlib.contextmanager
-def abandoned_flush(database, server, redis):
-    """The flush cannot get past the middle of its keys during the block, and has ended after it."""
+def stuck_flush(database, flusher, redis):
+    """The flush cannot get past the middle of its keys during the block."""
     database.sql(STUCK_IN_THE_MIDDLE)
-    with socket.create_connection(server.redis_address) as impatient:
-        impatient.sendall(encode("FLUSHALL"))
-        until(lambda: not redis("EXISTS", NAMES[0]), 60, "the first page")
+    flusher.send(encode("FLUSHALL"))
     try:
+        until(lambda: not redis("EXISTS", NAMES[0]), 60, "the first page")
         yield
     finally:
         database.sql("DELETE FROM stuck")
+
+
+def until_alone(redis):
     until(lambda: b"connected_clients:1\r" in redis("INFO", "clients"), 120, "the end of the flush")
+
+
+@contextlib.contextmanager
+def abandoned_flush(database, server, redis):
+    """It is stuck during the block, and has ended after it."""
+    with RespConnection(server.redis_address) as impatient, stuck_flush(database, impatient, redis):
+        impatient.close()
+        yield
+    until_alone(redis)
+
+
+def restore(client, *keys):
+    version = "0193a1b2-c3d4-7001-8abc-0123456789ab"
+    body = json.dumps({"operations": [{"op": "restore", "key": key, "value": "x", "version": version} for key in keys]})
+    answer = client.request("POST", "/batch", {"Content-Type": "application/json"}, body.encode())
+    return [result["status"] for result in answer.json()["results"]]
 
 
 def test_it_finishes_without_its_client_and_comes_before_later_writes(database, filled):
@@ -93,9 +112,6 @@ def test_an_import_of_older_versions_waits_for_it(database, filled, start_server
 
 
 def test_a_restore_waits_in_the_server(database, make_client):
-    version = "0193a1b2-c3d4-7001-8abc-0123456789ab"
-    operations = [{"op": "restore", "key": key, "value": "x", "version": version} for key in (NAMES[0], "old")]
-    request = "POST", "/batch", {"Content-Type": "application/json"}, json.dumps({"operations": operations}).encode()
     with serving(database) as (server, redis), serving(database) as (other, _), ThreadPoolExecutor() as pool:
 
         def has_tried_twice():
@@ -103,10 +119,70 @@ def test_a_restore_waits_in_the_server(database, make_client):
 
         fill(redis, NAMES[:10_001])
         with abandoned_flush(database, server, redis):
-            restoring = pool.submit(make_client(other).request, *request)
+            restoring = pool.submit(restore, make_client(other), NAMES[0], "old")
             until(has_tried_twice, 30, "its second try")
-        assert [result["status"] for result in restoring.result().json()["results"]] == [200, 201]
+        assert restoring.result() == [200, 201]
         assert redis("KEYS", "*") == [b"old"]
+
+
+def test_later_writes_stay_whole_while_its_client_seems_to_wait(database, filled):
+    server, redis = filled
+    assert redis("RPUSH", "queue", "old") == 1
+    adding = [("MULTI",), ("HSET", "queue:job", "a", 1), ("RPUSH", "queue", "job"), ("EXEC",)]
+    with serving(database) as (_, other), RespConnection(server.redis_address) as flusher:
+        with stuck_flush(database, flusher, redis):
+            assert other.pipeline(adding)[-1] == [1, 1]
+        until(lambda: not redis("EXISTS", NAMES[-1]), 120, "the last page")
+        assert flusher.read() == "OK"
+    assert redis("KEYS", "*") == [b"queue", b"queue:job"]
+
+
+def test_a_flush_that_another_has_overtaken_spares_an_import(database, filled, make_client):
+    server, redis = filled
+    with serving(database) as (second, other), abandoned_flush(database, server, redis):
+        assert other.pipeline([("SELECT", 1), ("FLUSHDB",)]) == ["OK", "OK"]
+        assert restore(make_client(second), DATABASE_1 + "old") == [201]
+    assert redis.pipeline([("SELECT", 1), ("KEYS", "*")]) == ["OK", [b"old"]]
+
+
+@pytest.mark.parametrize("ending", ["kill", "terminate"])
+def test_another_process_goes_on_with_it(database, filled, make_client, ending):
+    heir, redis = filled
+    with serving(database, "--grace", "1ms") as (leaver, flusher):
+        with stuck_flush(database, flusher, redis):
+            getattr(leaver, ending)()
+            assert redis("SET", NAMES[-1], "new") == "OK"
+        if ending == "terminate":
+            leaver.wait_exit()
+    until(lambda: redis("DBSIZE") == 1, 120, "the end of the flush", every=0.5)
+    assert "going on with a flush" in heir.log()
+    assert restore(make_client(heir), "old") == [201]
+    assert redis("GET", NAMES[-1]) == b"new"
+
+
+def test_busy_keys_lose_their_old_content_without_its_client(database):
+    busy = [f"z{number}" for number in range(8)]
+    has_ended = threading.Event()
+
+    def change(server, name):
+        with RespConnection(server.redis_address) as changer:
+            while not has_ended.is_set():
+                assert changer("HINCRBY", name, "count", 1) > 0
+
+    with serving(database) as (server, redis), serving(database) as (other, _), ThreadPoolExecutor(8) as pool:
+        changing = [pool.submit(change, other, name) for name in busy]
+        try:
+            for _ in range(15):
+                fill(redis, NAMES[:2000])
+                assert redis.pipeline([("HSET", name, "old", 1) for name in busy]) == [1] * len(busy)
+                with RespConnection(server.redis_address) as impatient:
+                    impatient.send(encode("FLUSHDB"))
+                    until(lambda: not redis("EXISTS", NAMES[0]), 60, "the first page")
+                until_alone(redis)
+        finally:
+            has_ended.set()
+        for one in changing:
+            one.result()
 
 
 def test_a_key_that_changes_all_the_time_is_flushed_too(filled):

@@ -2,6 +2,7 @@
 
 #include "adapters/common/store_rules.h"
 #include "core/clock_guard.h"
+#include "core/running_flushes.h"
 #include "core/text.h"
 
 namespace armazem {
@@ -102,6 +103,7 @@ Task<Result<BatchResult>> MemoryStore::write(Batch batch, ApplyGuard guard, Dead
   BatchResult result(batch);
   const std::uint64_t now_ms = time_.wall_ms();
   step.decide(guard.at(now_ms), *this, *this, result);
+  for (const RemovedRange& range : step.workspace().removed_ranges()) remove_range(range, step.workspace());
   step.workspace().for_each_slot([this](const Slot& slot) {
     mutex_.assert_held();
     store_slot(slot);
@@ -113,6 +115,22 @@ Task<Result<BatchResult>> MemoryStore::write(Batch batch, ApplyGuard guard, Dead
   feed_.deliver(events_);
   step.return_records(result);
   return Task<Result<BatchResult>>(std::move(result));
+}
+
+// A key that the batch has changed has already lost its old value.
+void MemoryStore::remove_range(const RemovedRange& range, Workspace& workspace) {
+  std::set<std::string_view> changed;
+  workspace.for_each_slot([&changed](const Slot& slot) {
+    if (slot.changed) changed.insert(slot.key->text());
+  });
+  for (auto at = records_.lower_bound(range.keys.first); at != records_.end() && at->first < range.keys.end; ++at) {
+    Record& record = at->second.record;
+    if (record.tombstone || changed.contains(at->first)) continue;
+    if (record.value.form == ValueForm::paged) workspace.drop_collection(record.value.bytes);
+    record = tombstone_of_flushed(record, range.tick);
+    set_place(*at, place_of(at->first, record));
+    add_change(at->first, record, {});
+  }
 }
 
 void MemoryStore::store_slot(const Slot& slot) {

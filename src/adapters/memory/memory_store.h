@@ -50,6 +50,8 @@ class MemoryStore final : public Store, public ChangeLog, private ChangeSink, pr
   void load_record(Slot& slot) override;
   void load_page(PageSlot& page) override;
   std::optional<KeyListing> list_keys(const KeyQuery& query) override;
+  [[nodiscard]] bool removes_ranges() const noexcept override { return true; }
+  void remove_range(const RemovedRange& range, Workspace& workspace) REQUIRES(mutex_);
   [[nodiscard]] ScanPage scan_page(const ScanRequest& request) const REQUIRES(mutex_);
   void store_slot(const Slot& slot) REQUIRES(mutex_);
   void store_page(const PageSlot& page, std::uint64_t now_ms) REQUIRES(mutex_);

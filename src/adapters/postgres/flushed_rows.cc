@@ -6,7 +6,7 @@
 namespace armazem {
 
 bool FlushedRows::decide(WriteStep& step, ApplyGuard guard, BatchResult& result) {
-  for (Slot& slot : step.slots()) bury_if_doomed(slot);
+  for (Slot& slot : step.slots()) apply_flushes(slot);
   if (!step.decide(guard, *this, changes_, result)) return false;
   // This comes last, so that no transaction rolls it back.
   for (const std::string& head : buried_heads_) step.workspace().drop_collection(head);
@@ -15,11 +15,16 @@ bool FlushedRows::decide(WriteStep& step, ApplyGuard guard, BatchResult& result)
 
 void FlushedRows::load_record(Slot& slot) {
   stored_.load_record(slot);
-  bury_if_doomed(slot);
+  apply_flushes(slot);
 }
 
-void FlushedRows::bury_if_doomed(Slot& slot) {
-  if (slot.state != Slot::State::loaded || !slot.record) return;
+void FlushedRows::apply_flushes(Slot& slot) {
+  if (slot.state != Slot::State::loaded) return;
+  if (slot.of_transaction && !slot.changed && flushes_.holds(slot.key->text())) {
+    slot.state = Slot::State::locked;
+    return;
+  }
+  if (!slot.record) return;
   Record& record = *slot.record;
   const std::optional<Tick> flushed_at = flushes_.doom_of(slot.key->text(), record);
   if (!flushed_at) return;

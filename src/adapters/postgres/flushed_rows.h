@@ -1,5 +1,5 @@
 // Gives one pass of a batch its rows as they are after the running flushes (core/running_flushes.h). A doomed value becomes
-// a tombstone when it is loaded, and the batch writes that with its own changes.
+// a tombstone when it is loaded, and the batch writes that with its own changes. For transactions, a held key counts as locked.
 //
 // Thread rule: one thread at a time.
 #pragma once
@@ -30,7 +30,7 @@ class FlushedRows final : public RecordSource {
   [[nodiscard]] bool takes_sized_heads() const noexcept override { return stored_.takes_sized_heads(); }
 
  private:
-  void bury_if_doomed(Slot& slot);
+  void apply_flushes(Slot& slot);
 
   const RunningFlushes& flushes_;
   RecordSource& stored_;

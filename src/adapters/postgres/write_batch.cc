@@ -157,6 +157,7 @@ class PostgresStore::BatchWriter {
     declared.now_ms = (result++)->integer(0, 0);
     const PgResult& flushes = *result++;
     flushes_ = RunningFlushes(flushes.rows() == 1 ? flushes.bytes(0, RecordColumn::value) : "", declared.now_ms);
+    order_after_flushes(part);
     declared.values = asks_values ? &*result++ : nullptr;
     declared.all_keys = skips_locked_ ? &result[1] : nullptr;
     declared.rows = &result[skips_locked_ ? 2 : 0];
@@ -175,6 +176,16 @@ class PostgresStore::BatchWriter {
   }
 
   WriteStep& begin_step(BatchPart part) { return step_.emplace(batch_, part, nullptr, expected_); }
+
+  // A transaction that sees the effect of a flush must not be doomed by it.
+  void order_after_flushes(BatchPart part) {
+    const Tick after = flushes_.newest().next();
+    for (const std::uint32_t item : part) {
+      if (item < batch_.mutations.size()) continue;
+      Tick& not_before = batch_.transactions[item - batch_.mutations.size()]->not_before;
+      not_before = std::max(not_before, after);
+    }
+  }
 
   void note_schema(const PgResult& schema) {
     if (schema.rows() == 1 && schema.integer(0, 1) >= schema_with_new_forms) store_.takes_new_forms_ = true;

@@ -26,6 +26,7 @@ class WaiterLines;
 namespace armazem::resp {
 
 class Broker;
+class FlushRelay;
 class Introspection;
 
 struct Services {
@@ -43,6 +44,7 @@ struct Services {
   bool may_flush_database_0 = false;
   bool has_quick_info = false;
   bool shows_outage_as_restart = false;
+  const FlushRelay* flush_relay = nullptr;  // Only a SQL store has one.
   Broker* broker = nullptr;  // It must be set before the first command.
   Introspection* introspection = nullptr;  // It must be set before the first connection.
   bool is_alone = true;  // No other process uses the store.

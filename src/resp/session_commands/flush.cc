@@ -1,24 +1,25 @@
 #include "resp/session_commands/flush.h"
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "access/restore_hint.h"
 #include "core/redis_names.h"
-#include "core/running_flushes.h"
 #include "core/workspace.h"
-#include "io/log.h"
 #include "resp/commands/options.h"
+#include "resp/flushes/flush_relay.h"
+#include "resp/flushes/paged_flush.h"
 #include "resp/introspection/introspection.h"
 #include "resp/permissions.h"
 #include "resp/scripts/key_listing.h"
 #include "resp/scripts/script.h"
 #include "resp/session/store_wait.h"
 #include "resp/session_commands/key_pages.h"
-#include "resp/session_commands/paged_flush.h"
 #include "resp/store_calls.h"
+#include "service/deletion.h"
 
 namespace armazem::resp {
 namespace {
@@ -38,6 +39,11 @@ constexpr std::string_view database_0_is_shared =
     "ERR database 0 is also the store of HTTP. Use another database or an API key with a prefix, or start the "
     "server with --redis-allow-flush";
 
+struct FlushedKeys {
+  std::vector<KeyRange> ranges;
+  bool are_all = true;  // A very long prefix has been shortened, so its range may have keys of others.
+};
+
 FlushedKeys flushed_keys(const Flush& flush, const ApiKey* api_key) {
   FlushedKeys keys;
   for (int database = flush.first_database; database <= flush.last_database; ++database) {
@@ -50,13 +56,6 @@ FlushedKeys flushed_keys(const Flush& flush, const ApiKey* api_key) {
     }
   }
   return keys;
-}
-
-// Returns false, and does nothing, if the keys must be deleted one by one.
-bool remove_ranges(TransactionView& view, const FlushedKeys& keys) {
-  if (!view.workspace().removes_ranges() || !keys.are_all) return false;
-  for (const KeyRange& range : keys.ranges) view.remove_range(range);
-  return true;
 }
 
 // ---- in MULTI and scripts
@@ -78,7 +77,9 @@ void flush_in_transaction(Call& call, Flush flush) {
   for (int database = flush.first_database; database <= flush.last_database; ++database) {
     script.flushed_databases.set(static_cast<std::size_t>(database));
   }
-  if (!remove_ranges(call.view, flushed_keys(flush, api_key))) {
+  if (const FlushedKeys keys = flushed_keys(flush, api_key); keys.are_all && call.view.workspace().removes_ranges()) {
+    for (const KeyRange& range : keys.ranges) call.view.remove_range(range);
+  } else {
     remove_key_by_key(call, flush.first_database, flush.last_database);
   }
   call.reply.ok();
@@ -87,12 +88,10 @@ void flush_in_transaction(Call& call, Flush flush) {
 // ---- as a command of its own
 
 struct RangeFlush final : Transaction {
-  FlushedKeys flushed;
-  bool is_done = false;
+  std::vector<KeyRange> ranges;
 
   void run(TransactionView& view) override {
-    is_done = remove_ranges(view, flushed);
-    if (!is_done) announce_flush(view, flushed.ranges, not_before);
+    for (const KeyRange& range : ranges) view.remove_range(range);
     view.commit();
   }
 };
@@ -107,25 +106,76 @@ Task<Result<bool>> is_database_0_used(Session& session) {
   co_return false;
 }
 
-Task<void> empty_databases(Session& session, Flush flush, Reply& reply) {
-  const auto at_once = std::make_shared<RangeFlush>();
-  at_once->keys.push_back({RunningFlushes::key()});
-  at_once->flushed = flushed_keys(flush, session.identity.api_key());
-  at_once->client = tag_of(session.shares.client().get());
-  const auto write = [&](Deadline until) { return write_transaction(session.services.transactor, at_once, until); };
-  Result<void> done = co_await call_store(session, write);
+Task<Result<void>> write_for(Session& session, std::shared_ptr<Transaction> transaction) {
+  transaction->client = tag_of(session.shares.client().get());
+  const auto write = [&](Deadline until) { return write_transaction(session.services.transactor, transaction, until); };
+  co_return co_await call_store(session, write);
+}
+
+Task<void> flush_at_once(Session& session, std::vector<KeyRange> ranges, Reply& reply) {
+  const auto removal = std::make_shared<RangeFlush>();
+  removal->ranges = std::move(ranges);
+  const Result<void> done = co_await write_for(session, removal);
   if (!done) co_return reply.error(store_error(session, done.error()));
-  if (!at_once->is_done) {
-    PagedFlush in_pages(session, at_once->flushed, at_once->not_before);
-    done = co_await in_pages.run(flush.first_database, flush.last_database);
+  reply.ok();
+}
+
+Task<Result<std::size_t>> next_step(Session& session, PagedFlush& flush) {
+  std::optional<Line::Places> place;
+  if (flush.must_list()) co_await place.emplace(session.shares.client()->list_pages, 1).free();
+  if (session.services.flush_relay->is_grace_over()) co_return fail(ErrorCode::unavailable, "this server stops");
+  const auto step = [&flush](Deadline until) { return flush.step(until); };
+  co_return co_await call_store(session, step, Patience::until_deadline);
+}
+
+Task<void> flush_in_pages(Session& session, std::vector<KeyRange> ranges, Reply& reply) {
+  const Services& services = session.services;
+  PagedFlush flush(services.transactor, services.lister, tag_of(session.shares.client().get()));
+  const auto begin = [&](Deadline until) { return flush.begin(ranges, until); };
+  const Result<void> begun = co_await call_store(session, begin);
+  if (!begun) co_return reply.error(store_error(session, begun.error()));
+  while (!flush.is_done()) {
+    const Result<std::size_t> keys = co_await next_step(session, flush);
+    if (!keys) co_return reply.error(report_unfinished_flush(keys.error()));
+    if (*keys > 0) co_await session.shares.pay_for(*keys);
+  }
+  reply.ok();
+}
+
+// No writer knows of this flush. A client that has timed out writes again, so the flush must stop with it.
+Task<Result<void>> delete_next_page(Session& session, KeyPages& pages) {
+  auto found = co_await pages.next("*");
+  if (!found) co_return fail(std::move(found.error()));
+  if (found->empty()) co_return Result<void>();
+  co_await session.shares.pay_for(found->size());
+  if (!session.outlet->stays_open()) co_return fail(ErrorCode::unavailable, "its connection has ended");
+  const auto deletion = std::make_shared<Deletion>();
+  for (KeyPages::Found& one : *found) deletion->keys.push_back({std::move(one.key), false});
+  co_return co_await write_for(session, deletion);
+}
+
+Task<void> flush_key_by_key(Session& session, Flush flush, Reply& reply) {
+  for (int database = flush.first_database; database <= flush.last_database; ++database) {
+    for (KeyPages pages(session, {.database = database, .wanted = needs::removal}); !pages.ended();) {
+      const Result<void> done = co_await delete_next_page(session, pages);
+      if (!done) co_return reply.error(report_unfinished_flush({ErrorCode::internal, done.error().message}));
+    }
+  }
+  reply.ok();
+}
+
+Task<void> empty_databases(Session& session, Flush flush, Reply& reply) {
+  FlushedKeys keys = flushed_keys(flush, session.identity.api_key());
+  if (!keys.are_all) {
+    co_await flush_key_by_key(session, flush, reply);
+  } else if (session.services.flush_relay != nullptr) {
+    co_await flush_in_pages(session, std::move(keys.ranges), reply);
+  } else {
+    co_await flush_at_once(session, std::move(keys.ranges), reply);
   }
   for (int database = flush.first_database; database <= flush.last_database; ++database) {
     session.services.introspection->census.note_flush(database);
   }
-  if (done) co_return reply.ok();
-  log::warn("a flush has stopped, and some keys may be left; send it again",
-            {{"command", flush.name}, {"database", session.database}, {"error", done.error().message}});
-  reply.error("ERR some keys may be left; send it again: " + done.error().message);
 }
 
 Task<void> flush_alone(Session& session, Flush flush, Arguments arguments, Reply& reply) {

@@ -7,6 +7,7 @@
 #include "async/turns.h"
 #include "core/redis_names.h"
 #include "resp/permissions.h"
+#include "resp/session/store_wait.h"
 
 namespace armazem::resp {
 namespace {
@@ -36,7 +37,7 @@ Task<Result<std::vector<KeyPages::Found>>> KeyPages::next(std::string_view patte
   Line::Places place(session_.shares.client()->list_pages, 1);
   co_await place.free();
   const auto read = [this](Deadline until) { return session_.services.lister.page(request_, until); };
-  Result<ListPage> page = co_await call_store(session_, read, options_.patience);
+  Result<ListPage> page = co_await call_store(session_, read);
   if (!page) co_return fail(std::move(page.error()));
   go_on_after(std::move(page->next_after).value_or(end_of_prefix(request_.prefix)));
   std::vector<Found> found;
@@ -51,7 +52,7 @@ Task<Result<std::vector<KeyPages::Found>>> KeyPages::next(std::string_view patte
     }
     if (missing_right(session_.identity.api_key(), options_.wanted, name) || !matches_pattern(pattern, name)) continue;
     const Shape shape = shape_of(entry.record.value.content_type);
-    found.push_back({std::move(entry.key), std::move(name), shape, entry.value_bytes});
+    found.push_back({std::move(entry.key), std::move(name), shape});
   }
   co_return found;
 }

@@ -10,7 +10,6 @@
 
 #include "resp/commands/command.h"
 #include "resp/session/session.h"
-#include "resp/session/store_wait.h"
 #include "service/lister.h"
 
 namespace armazem::resp {
@@ -24,7 +23,6 @@ class KeyPages {
     std::string position = {};
     std::size_t read_bytes_max = limits::scan_bytes_max;  // See ScanRequest.
     StoreMoment* moment = nullptr;  // It must outlive the pages.
-    Patience patience = Patience::while_client_waits;
   };
   KeyPages(Session& session, Options options);
 
@@ -32,7 +30,6 @@ class KeyPages {
     Key key;
     std::string name;
     Shape shape = Shape::string;
-    std::size_t value_bytes = 0;
   };
   // Returns the keys of the next page that match.
   Task<Result<std::vector<Found>>> next(std::string_view pattern);
