@@ -66,10 +66,13 @@ void RunningFlushes::hold(const Flush& flush) {
   for (const KeyRange& range : flush.ranges) entries_.push_back({{range, flush.tick}, now_ms_, true});
 }
 
+bool RunningFlushes::release(const Flush& held) {
+  return std::erase_if(entries_, [&held](const Entry& entry) { return entry.is_hold && entry.tick == held.tick; }) > 0;
+}
+
 // A range keeps one entry, so clients that time out and flush again do not make the record grow.
 bool RunningFlushes::begin(const Flush& held, Tick tick) {
-  const auto is_own = [&held](const Entry& entry) { return entry.is_hold && entry.tick == held.tick; };
-  if (std::erase_if(entries_, is_own) == 0) return false;
+  if (!release(held)) return false;
   finish({held.ranges, tick});
   for (const KeyRange& range : held.ranges) entries_.push_back({{range, tick}, now_ms_, false});
   return true;

@@ -51,7 +51,8 @@ class RunningFlushes {
 
   // The tick only names the hold.
   void hold(const Flush& flush);
-  // Replaces the hold by a flush at `tick`. Returns false, and does nothing, if the hold has ended.
+  // Both return false, and do nothing, if the hold has ended. The second replaces it by a flush at `tick`.
+  bool release(const Flush& held);
   bool begin(const Flush& held, Tick tick);
   // These two also apply to earlier flushes of the same ranges, whose work this one does.
   void renew(const Flush& flush);

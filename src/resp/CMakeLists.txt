@@ -41,6 +41,7 @@ armazem_layer(resp
     execution/run.cc
     execution/run_recorder.cc
     execution/runner.cc
+    flushes/client_flush.cc
     flushes/flush_relay.cc
     flushes/paged_flush.cc
     introspection/introspection.cc

@@ -65,7 +65,7 @@ Task<TransactionDone> Transactor::write(std::shared_ptr<Transaction> transaction
   const MonotonicTime end = Deadline::after(deadline.time(), large_extra_time()).time();
   // The store has answered, perhaps after the pause for a large transaction. So a further try gets its time again.
   for (;; deadline = Deadline::at(std::min(end, Deadline::after(time_.now(), timeout).time()))) {
-    transaction->not_before = clock_.stamp(OpId()).tick();
+    transaction->not_before = next_tick();
     const Result<Ending> ending = co_await group_commit_.submit(transaction, deadline);
     if (!ending) co_return fail(ending.error());
     transaction->goes_last = false;  // Otherwise full batches could postpone it for ever.

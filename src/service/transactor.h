@@ -30,6 +30,8 @@ class Transactor {
   // when the store has the records in memory. It runs again if it opens keys or pages. `bytes_max`: of what it loads.
   Task<Result<Done>> read(Transaction& transaction, std::size_t bytes_max, Deadline deadline);
 
+  // Returns a tick above all that this process has stamped.
+  [[nodiscard]] Tick next_tick() noexcept { return clock_.stamp(OpId()).tick(); }
   // Of the values that one transaction may read, and of those that it may write.
   [[nodiscard]] std::size_t bytes_max() const noexcept { return group_commit_.transaction_bytes_max(); }
   // Returns how long the store may take for one batch.

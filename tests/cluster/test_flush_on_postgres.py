@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -23,6 +24,10 @@ CREATE TRIGGER hinder BEFORE UPDATE ON armazem_records FOR EACH ROW WHEN (NEW.ke
 STUCK_IN_THE_MIDDLE = "CREATE TABLE stuck AS SELECT 1;" + IN_THE_MIDDLE.format(
     "WHILE EXISTS (SELECT FROM stuck) LOOP PERFORM pg_sleep(0.05); END LOOP"
 )
+AT_THE_HOLD = """
+CREATE TRIGGER hold BEFORE INSERT ON armazem_records FOR EACH ROW WHEN (position('running flushes' IN NEW.key) > 0)
+  EXECUTE FUNCTION hinder()
+"""
 FULL_DISK = """
 CREATE TRIGGER full_disk BEFORE INSERT OR UPDATE ON armazem_records FOR EACH STATEMENT EXECUTE FUNCTION hinder()
 """
@@ -135,6 +140,26 @@ def test_later_writes_stay_whole_while_its_client_seems_to_wait(database, filled
         until(lambda: not redis("EXISTS", NAMES[-1]), 120, "the last page")
         assert flusher.read() == "OK"
     assert redis("KEYS", "*") == [b"queue", b"queue:job"]
+
+
+@pytest.mark.parametrize("timeout", [None, 0.8, 2])
+def test_it_does_not_begin_after_its_client_has_timed_out(database, timeout):
+    """A client without a timeout closes its side at once, as netcat does, and still wants its flush."""
+    sleepers = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+    with serving(database) as (server, redis), serving(database) as (_, other):
+        assert redis("SET", "old", 1) == "OK"
+        database.sql(STUCK_IN_THE_MIDDLE + ";" + AT_THE_HOLD)
+        with socket.create_connection(server.redis_address, timeout) as flusher:
+            flusher.sendall(encode("FLUSHDB"), 0 if timeout else socket.MSG_MORE)
+            if timeout:
+                with pytest.raises(TimeoutError):
+                    flusher.recv(1)
+            flusher.shutdown(socket.SHUT_WR)
+            until(lambda: database.sql(sleepers) == "1", 30, "the hold")
+            assert other("RPUSH", "queue", "job") == 1
+            database.sql("DELETE FROM stuck")
+            until_alone(redis)
+        assert redis("KEYS", "*") == ([b"old", b"queue"] if timeout else [])
 
 
 def test_a_flush_that_another_has_overtaken_spares_an_import(database, filled, make_client):

@@ -44,6 +44,7 @@ struct OrphanSearch final : Transaction {
 
 struct PagedFlush::NoticeWrite final : Transaction {
   Notice notice = Notice::renewal;
+  Tick sent_at;  // What is written while the notice waits for the store comes after the flush.
   RunningFlushes::Flush before;
   RunningFlushes::Flush after;  // It has no ranges if there is nothing to go on with.
   std::uint64_t now_ms = 0;
@@ -66,8 +67,12 @@ struct PagedFlush::NoticeWrite final : Transaction {
     switch (notice) {
       case Notice::hold: after.tick = std::max(not_before, flushes.newest().next()); return flushes.hold(after);
       case Notice::beginning:
-        after.tick = std::max(not_before, Tick::from_ms(now_ms + flush_lead_ms));
+        after.tick = std::max(before.tick, Tick::from_ms(sent_at.ms() + flush_lead_ms));
         if (!flushes.begin(before, after.tick)) after = {};
+        return;
+      case Notice::withdrawal:
+        after = {};
+        flushes.release(before);
         return;
       case Notice::take_over: after = flushes.orphan().value_or(RunningFlushes::Flush()); return flushes.renew(after);
       case Notice::renewal: return flushes.renew(before);
@@ -76,11 +81,14 @@ struct PagedFlush::NoticeWrite final : Transaction {
   }
 };
 
-Task<Result<void>> PagedFlush::begin(std::vector<KeyRange> ranges, Deadline deadline) {
+Task<Result<void>> PagedFlush::hold(std::vector<KeyRange> ranges, Deadline deadline) {
   flush_.ranges = std::move(ranges);
+  return give_notice(Notice::hold, deadline);
+}
+
+Task<Result<void>> PagedFlush::begin(Deadline deadline) {
   if (is_done()) co_return Result<void>();
-  Result<void> done = co_await give_notice(Notice::hold, deadline);
-  if (done) done = co_await give_notice(Notice::beginning, deadline);
+  Result<void> done = co_await give_notice(Notice::beginning, deadline);
   if (done && is_done()) done = fail(ErrorCode::overloaded, "the store is too slow to begin a flush");
   co_return done;
 }
@@ -117,6 +125,7 @@ Task<Result<void>> PagedFlush::give_notice(Notice notice, Deadline deadline) {
   write->keys.push_back({RunningFlushes::key()});
   write->client = client_;
   write->notice = notice;
+  write->sent_at = transactor_.next_tick();
   write->before = flush_;
   const Result<void> written = co_await write_transaction(transactor_, write, deadline);
   if (!written) co_return written;

@@ -1,7 +1,7 @@
 // Empties ranges of a SQL store in many transactions (docs/adr/0051). It only announces the flush and walks over its keys.
 // The store decides which values are doomed (core/running_flushes.h), so any process can repeat any part of the walk.
 //
-// A call that has failed may be repeated.
+// A step that has failed may be repeated.
 //
 // Thread rule: one loop.
 #pragma once
@@ -24,8 +24,11 @@ class PagedFlush {
   PagedFlush(Transactor& transactor, Lister& lister, ClientTag client = ClientTag::none) noexcept
       : transactor_(transactor), lister_(lister), client_(client) {}
 
-  // One of these two comes first. The second leaves it done if no flush has lost its process.
-  Task<Result<void>> begin(std::vector<KeyRange> ranges, Deadline deadline);
+  // A new flush holds its ranges, and then begins or withdraws. After a failure, it must hold them again.
+  Task<Result<void>> hold(std::vector<KeyRange> ranges, Deadline deadline);
+  Task<Result<void>> begin(Deadline deadline);
+  Task<Result<void>> withdraw(Deadline deadline) { return give_notice(Notice::withdrawal, deadline); }
+  // Goes on with a flush that has lost its process. If there is none, it is done.
   Task<Result<void>> take_over(Deadline deadline);
 
   // Makes one call to the store. Returns the number of keys that it has dealt with.
@@ -34,7 +37,7 @@ class PagedFlush {
   [[nodiscard]] bool must_list() const noexcept { return listed_.empty() && listed_ranges_ < flush_.ranges.size(); }
 
  private:
-  enum class Notice : std::uint8_t { hold, beginning, take_over, renewal, end };
+  enum class Notice : std::uint8_t { hold, beginning, withdrawal, take_over, renewal, end };
   struct NoticeWrite;
 
   Task<Result<void>> give_notice(Notice notice, Deadline deadline);

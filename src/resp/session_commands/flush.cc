@@ -1,7 +1,6 @@
 #include "resp/session_commands/flush.h"
 
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,7 +9,7 @@
 #include "core/redis_names.h"
 #include "core/workspace.h"
 #include "resp/commands/options.h"
-#include "resp/flushes/flush_relay.h"
+#include "resp/flushes/client_flush.h"
 #include "resp/flushes/paged_flush.h"
 #include "resp/introspection/introspection.h"
 #include "resp/permissions.h"
@@ -117,28 +116,6 @@ Task<void> flush_at_once(Session& session, std::vector<KeyRange> ranges, Reply& 
   removal->ranges = std::move(ranges);
   const Result<void> done = co_await write_for(session, removal);
   if (!done) co_return reply.error(store_error(session, done.error()));
-  reply.ok();
-}
-
-Task<Result<std::size_t>> next_step(Session& session, PagedFlush& flush) {
-  std::optional<Line::Places> place;
-  if (flush.must_list()) co_await place.emplace(session.shares.client()->list_pages, 1).free();
-  if (session.services.flush_relay->is_grace_over()) co_return fail(ErrorCode::unavailable, "this server stops");
-  const auto step = [&flush](Deadline until) { return flush.step(until); };
-  co_return co_await call_store(session, step, Patience::until_deadline);
-}
-
-Task<void> flush_in_pages(Session& session, std::vector<KeyRange> ranges, Reply& reply) {
-  const Services& services = session.services;
-  PagedFlush flush(services.transactor, services.lister, tag_of(session.shares.client().get()));
-  const auto begin = [&](Deadline until) { return flush.begin(ranges, until); };
-  const Result<void> begun = co_await call_store(session, begin);
-  if (!begun) co_return reply.error(store_error(session, begun.error()));
-  while (!flush.is_done()) {
-    const Result<std::size_t> keys = co_await next_step(session, flush);
-    if (!keys) co_return reply.error(report_unfinished_flush(keys.error()));
-    if (*keys > 0) co_await session.shares.pay_for(*keys);
-  }
   reply.ok();
 }
 
