@@ -472,22 +472,25 @@ void Connection::sweep_memory(MonotonicTime now) {
 
 // A client that closes during a long wait has timed out, and sends its commands again. One that has closed before may
 // still want them. With several processes, its newer writes could overtake them, so their wait is limited.
-void Connection::drop_stale_commands(MonotonicTime now) noexcept {
+bool Connection::check_for_stale_writes(MonotonicTime now) noexcept {
+  if (!socket_.hung_up()) {
+    last_seen_open_ = now;
+    return false;
+  }
   const bool has_just_closed = !std::exchange(has_seen_close_, true);
   const bool waits_for_store = !reading_ && !out_.is_waiting();
-  if (!waits_for_store || session_.replies == Replies::off || now - last_progress_ < client_timeout_min) return;
+  if (!waits_for_store || session_.replies == Replies::off || now - last_progress_ < client_timeout_min) return false;
   if (has_just_closed) ending_ = session_.has_given_up = true;
   const bool may_still_wait =
       last_seen_open_ < last_progress_ + half_close_delay_max && now < last_progress_ + half_closed_wait_max;
-  if (has_just_closed || (!session_.services.is_alone && !may_still_wait)) runner_.withdraw_write();
+  return has_just_closed || (!session_.services.is_alone && !may_still_wait);
 }
 
 void Connection::sweep(MonotonicTime now) {
   count_output();
   note_answer_progress(now);
   sweep_memory(now);
-  if (socket_.hung_up()) drop_stale_commands(now);
-  else last_seen_open_ = now;
+  if (check_for_stale_writes(now)) runner_.withdraw_write();
   if (session_.subscriber) session_.subscriber->sweep();
   blocking_runner_.nudge();
   runner_.nudge();

@@ -85,7 +85,6 @@ class Connection final : public ClientConnection, private Output::Owner, private
   [[nodiscard]] bool is_delivery_overdue(MonotonicTime now) const noexcept;
   Task<void> end_deliveries();
   Task<void> linger();
-  void drop_stale_commands(MonotonicTime now) noexcept;
   void sweep_memory(MonotonicTime now);
   void count_output() noexcept;
   void note_answer_progress(MonotonicTime now) noexcept;
@@ -105,6 +104,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   bool unblock(Unblocking how) override { return blocking_runner_.unblock(how); }
   [[nodiscard]] std::size_t unsent() const noexcept override { return out_.unsent(); }
   [[nodiscard]] bool stays_open() const noexcept override { return !ending_ && !socket_.hung_up(); }
+  bool check_for_stale_writes(MonotonicTime now) noexcept override;
 
   const ListenerLoop& on_;
   const ServerOptions& options_;

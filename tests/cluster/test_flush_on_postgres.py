@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import select
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -142,7 +143,7 @@ def test_later_writes_stay_whole_while_its_client_seems_to_wait(database, filled
     assert redis("KEYS", "*") == [b"queue", b"queue:job"]
 
 
-@pytest.mark.parametrize("timeout", [None, 0.8, 2])
+@pytest.mark.parametrize("timeout", [None, 1.1, 2])
 def test_it_does_not_begin_after_its_client_has_timed_out(database, timeout):
     """A client without a timeout closes its side at once, as netcat does, and still wants its flush."""
     sleepers = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
@@ -150,7 +151,7 @@ def test_it_does_not_begin_after_its_client_has_timed_out(database, timeout):
         assert redis("SET", "old", 1) == "OK"
         database.sql(STUCK_IN_THE_MIDDLE + ";" + AT_THE_HOLD)
         with socket.create_connection(server.redis_address, timeout) as flusher:
-            flusher.sendall(encode("FLUSHDB"), 0 if timeout else socket.MSG_MORE)
+            flusher.sendall(encode("FLUSHDB") + encode("SET", "reloaded", 1), 0 if timeout else socket.MSG_MORE)
             if timeout:
                 with pytest.raises(TimeoutError):
                     flusher.recv(1)
@@ -159,7 +160,29 @@ def test_it_does_not_begin_after_its_client_has_timed_out(database, timeout):
             assert other("RPUSH", "queue", "job") == 1
             database.sql("DELETE FROM stuck")
             until_alone(redis)
-        assert redis("KEYS", "*") == ([b"old", b"queue"] if timeout else [])
+        assert redis("KEYS", "*") == ([b"old", b"queue"] if timeout else [b"reloaded"])
+
+
+@pytest.mark.parametrize(("ending", "stall"), [("client", 0), ("client", 1.2), ("server", 0.1)])
+def test_no_command_behind_it_runs_without_it(database, ending, stall):
+    with serving(database) as (server, redis), serving(database) as (_, other):
+        assert redis("RPUSH", "list", "old") == 1
+        database.sql(STUCK_IN_THE_MIDDLE + ";" + AT_THE_HOLD)
+        redis.send(encode("FLUSHDB") + encode("RPUSH", "list", "new"))
+        assert not select.select([redis.socket], [], [], 0.4)[0]
+        if ending == "client":
+            redis.socket.shutdown(socket.SHUT_WR)
+        else:
+            server.terminate()
+        assert not select.select([redis.socket], [], [], stall)[0]
+        database.sql("DELETE FROM stuck")
+        if ending == "client":
+            with redis.socket.makefile("rb") as answers:
+                has_flushed = answers.read().startswith(b"+OK")
+            assert other("LRANGE", "list", 0, -1) == [b"new" if has_flushed else b"old"]
+        else:
+            assert redis.read() == "OK"
+            server.wait_exit()
 
 
 def test_a_flush_that_another_has_overtaken_spares_an_import(database, filled, make_client):

@@ -11,6 +11,9 @@
 
 namespace armazem::resp {
 
+// Answers a flush that could not begin. If its client has gone, the commands behind it do not run.
+void refuse_flush(Session& session, const Error& error, Reply& reply);
+
 Task<void> flush_in_pages(Session& session, std::vector<KeyRange> ranges, Reply& reply);
 
 }  // namespace armazem::resp

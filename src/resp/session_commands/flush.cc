@@ -115,7 +115,7 @@ Task<void> flush_at_once(Session& session, std::vector<KeyRange> ranges, Reply& 
   const auto removal = std::make_shared<RangeFlush>();
   removal->ranges = std::move(ranges);
   const Result<void> done = co_await write_for(session, removal);
-  if (!done) co_return reply.error(store_error(session, done.error()));
+  if (!done) co_return refuse_flush(session, done.error(), reply);
   reply.ok();
 }
 
@@ -160,7 +160,7 @@ Task<void> flush_alone(Session& session, Flush flush, Arguments arguments, Reply
   if (!session.identity.may_somewhere(Right::remove, flush.name)) co_return reply.error(no_permission_for_key);
   if (meets_guard(flush, session.services, session.identity.api_key())) {
     const Result<bool> is_used = co_await is_database_0_used(session);
-    if (!is_used) co_return reply.error(store_error(session, is_used.error()));
+    if (!is_used) co_return refuse_flush(session, is_used.error(), reply);
     if (*is_used) co_return reply.error(database_0_is_shared);
     if (++flush.first_database > flush.last_database) co_return reply.ok();
   }
