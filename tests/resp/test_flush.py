@@ -1,6 +1,7 @@
 """On one server, a flush is one write. Whatever meets its records before they are deleted finds them gone."""
 
 import contextlib
+import select
 import socket
 from concurrent.futures import ThreadPoolExecutor
 
@@ -156,7 +157,7 @@ def test_a_very_long_prefix_spares_its_neighbours(start_server, connect_redis, t
         assert everything("KEYS", "*") == [f"{long}/b".encode()]
 
 
-def test_the_flush_of_a_very_long_prefix_stops_with_its_client(start_server, connect_redis, tmp_path):
+def test_the_flush_of_a_very_long_prefix_stops_only_after_a_timeout(start_server, connect_redis, tmp_path):
     long = "p" * 300
     api_key = create(tmp_path / "keys", "--allow", "read,write,delete", "--prefix", long)
     server = start_server(*REDIS_PORT, "--keys", tmp_path / "keys")
@@ -165,6 +166,11 @@ def test_the_flush_of_a_very_long_prefix_stops_with_its_client(start_server, con
     with slow_syncs(server, 300) as has_begun:
         impatient.send(encode("FLUSHDB"))
         until(has_begun, 30, "the first page")
+        assert not select.select([impatient.socket], [], [], 1.2)[0]
         impatient.close()
         until(lambda: "a flush has stopped" in server.log(), 30, "the warning")
     assert redis("DBSIZE") > 0
+    netcat = signed_in(connect_redis(server), api_key)
+    netcat.send(encode("FLUSHDB") + encode("SET", long, 1))
+    netcat.socket.shutdown(socket.SHUT_WR)
+    assert [netcat.read(), netcat.read(), redis("DBSIZE")] == ["OK", "OK", 1]

@@ -1,4 +1,4 @@
-// Runs the flush of a SQL store for the client that has asked for it.
+// Ties a flush to the client that has asked for it.
 //
 // Thread rule: the connection's loop.
 #pragma once
@@ -11,9 +11,13 @@
 
 namespace armazem::resp {
 
-// Answers a flush that could not begin. If its client has gone, the commands behind it do not run.
+[[nodiscard]] bool has_timed_out(Session& session) noexcept;
+// The commands behind a failed flush must not run if its client has gone.
+void drop_later_commands_at(Session& session, ErrorCode failure);
+// Answers a flush that could not begin.
 void refuse_flush(Session& session, const Error& error, Reply& reply);
 
+// Runs the flush of a SQL store.
 Task<void> flush_in_pages(Session& session, std::vector<KeyRange> ranges, Reply& reply);
 
 }  // namespace armazem::resp

@@ -125,7 +125,7 @@ Task<Result<void>> delete_next_page(Session& session, KeyPages& pages) {
   if (!found) co_return fail(std::move(found.error()));
   if (found->empty()) co_return Result<void>();
   co_await session.shares.pay_for(found->size());
-  if (!session.outlet->stays_open()) co_return fail(ErrorCode::unavailable, "its connection has ended");
+  if (has_timed_out(session)) co_return fail(ErrorCode::unavailable, "the client has closed");
   const auto deletion = std::make_shared<Deletion>();
   for (KeyPages::Found& one : *found) deletion->keys.push_back({std::move(one.key), false});
   co_return co_await write_for(session, deletion);
@@ -135,7 +135,9 @@ Task<void> flush_key_by_key(Session& session, Flush flush, Reply& reply) {
   for (int database = flush.first_database; database <= flush.last_database; ++database) {
     for (KeyPages pages(session, {.database = database, .wanted = needs::removal}); !pages.ended();) {
       const Result<void> done = co_await delete_next_page(session, pages);
-      if (!done) co_return reply.error(report_unfinished_flush({ErrorCode::internal, done.error().message}));
+      if (done) continue;
+      drop_later_commands_at(session, done.error().code);
+      co_return reply.error(report_unfinished_flush({ErrorCode::internal, done.error().message}));
     }
   }
   reply.ok();
