@@ -9,9 +9,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from support.api_keys import create
 from support.metrics import fetch_metrics
 from support.resp import RespConnection, encode
-from support.resp_checks import REDIS_PORT, assert_error, fill, log_lines
+from support.resp_checks import REDIS_PORT, assert_error, fill, log_lines, signed_in
 from support.server import Server, run_to_exit
 from support.wait import until
 
@@ -28,6 +29,10 @@ STUCK_IN_THE_MIDDLE = "CREATE TABLE stuck AS SELECT 1;" + IN_THE_MIDDLE.format(
 AT_THE_HOLD = """
 CREATE TRIGGER hold BEFORE INSERT ON armazem_records FOR EACH ROW WHEN (position('running flushes' IN NEW.key) > 0)
   EXECUTE FUNCTION hinder()
+"""
+SLOW_WRITES = """
+CREATE FUNCTION hinder() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(1); RETURN NULL; END $$;
+CREATE TRIGGER slow BEFORE UPDATE ON armazem_records FOR EACH STATEMENT EXECUTE FUNCTION hinder()
 """
 FULL_DISK = """
 CREATE TRIGGER full_disk BEFORE INSERT OR UPDATE ON armazem_records FOR EACH STATEMENT EXECUTE FUNCTION hinder()
@@ -183,6 +188,18 @@ def test_no_command_behind_it_runs_without_it(database, ending, stall):
         else:
             assert redis.read() == "OK"
             server.wait_exit()
+
+
+def test_a_very_long_prefix_is_flushed_for_a_client_that_only_reads_on(database, tmp_path):
+    long = "p" * 300
+    api_key = create(tmp_path / "keys", "--allow", "read,write,delete", "--prefix", long)
+    with serving(database, "--keys", tmp_path / "keys") as (_, netcat):
+        fill(signed_in(netcat, api_key), [long + name for name in NAMES[:12_000]])
+        database.sql(SLOW_WRITES)
+        netcat.send(encode("FLUSHDB") + encode("DBSIZE"))
+        netcat.socket.shutdown(socket.SHUT_WR)
+        netcat.socket.settimeout(120)
+        assert [netcat.read(), netcat.read()] == ["OK", 0]
 
 
 def test_a_flush_that_another_has_overtaken_spares_an_import(database, filled, make_client):

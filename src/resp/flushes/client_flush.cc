@@ -14,7 +14,8 @@ Task<Result<void>> begin_flush(Session& session, PagedFlush& flush, const std::v
                                Deadline deadline) {
   const Result<void> held = co_await flush.hold(ranges, deadline);
   if (!held) co_return held;
-  if (!has_timed_out(session)) co_return co_await flush.begin(deadline);
+  const bool is_stale = session.has_given_up || session.outlet->check_for_stale_writes(MonotonicClock::now());
+  if (!is_stale) co_return co_await flush.begin(deadline);
   (void)co_await flush.withdraw(deadline);  // The hold also ends by itself.
   co_return fail(ErrorCode::unavailable, "the client has closed");
 }
@@ -28,10 +29,6 @@ Task<Result<std::size_t>> next_flush_step(Session& session, PagedFlush& flush) {
 }
 
 }  // namespace
-
-bool has_timed_out(Session& session) noexcept {
-  return session.has_given_up || session.outlet->check_for_stale_writes(MonotonicClock::now());
-}
 
 void drop_later_commands_at(Session& session, ErrorCode failure) {
   if (!closes_at(session, failure)) return;

@@ -11,7 +11,6 @@
 
 namespace armazem::resp {
 
-[[nodiscard]] bool has_timed_out(Session& session) noexcept;
 // The commands behind a failed flush must not run if its client has gone.
 void drop_later_commands_at(Session& session, ErrorCode failure);
 // Answers a flush that could not begin.

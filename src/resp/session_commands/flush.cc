@@ -125,7 +125,7 @@ Task<Result<void>> delete_next_page(Session& session, KeyPages& pages) {
   if (!found) co_return fail(std::move(found.error()));
   if (found->empty()) co_return Result<void>();
   co_await session.shares.pay_for(found->size());
-  if (has_timed_out(session)) co_return fail(ErrorCode::unavailable, "the client has closed");
+  if (session.has_given_up) co_return fail(ErrorCode::unavailable, "the client has closed");
   const auto deletion = std::make_shared<Deletion>();
   for (KeyPages::Found& one : *found) deletion->keys.push_back({std::move(one.key), false});
   co_return co_await write_for(session, deletion);
