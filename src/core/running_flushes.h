@@ -18,7 +18,7 @@ namespace armazem {
 
 class RunningFlushes {
  public:
-  static constexpr std::uint64_t hold_ms = 8'000;  // A hold ends by itself, because its process can be killed.
+  static constexpr std::uint64_t hold_ms = 8'000;  // A hold expires, because its process can be killed.
   static constexpr std::uint64_t silence_ms = 10'000;  // After this time without a renewal, any process takes over.
   // After this time, a flush is forgotten. Programs that do not know of it may have used the store meanwhile.
   static constexpr std::uint64_t lease_ms = 3'600'000;

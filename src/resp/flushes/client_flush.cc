@@ -16,7 +16,7 @@ Task<Result<void>> begin_flush(Session& session, PagedFlush& flush, const std::v
   if (!held) co_return held;
   const bool is_stale = session.has_given_up || session.outlet->check_for_stale_writes(MonotonicClock::now());
   if (!is_stale) co_return co_await flush.begin(deadline);
-  (void)co_await flush.withdraw(deadline);  // The hold also ends by itself.
+  (void)co_await flush.withdraw(deadline);  // If this fails, the hold expires.
   co_return fail(ErrorCode::unavailable, "the client has closed");
 }
 
