@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "access/key_ring.h"
+#include "access/restore_hint.h"
 #include "core/hybrid_clock.h"
 #include "core/mutex.h"
 #include "http/handlers/json_body.h"
@@ -47,6 +48,7 @@ struct Services {
   std::size_t value_bytes_max = limits::value_bytes_default;
   std::size_t listed_collection_bytes_max = value_bytes_max;  // A list assembles paged collections up to this size.
   std::chrono::milliseconds store_timeout{5'000};
+  MarkRestorePoint mark_restore_point = nullptr;
 };
 
 // ---- store.cc

@@ -325,7 +325,7 @@ Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Requ
   }
   const bool deletes = request.head.method == Method::remove;
   const Deadline deadline = Deadline::after(request.begun, services.store_timeout);
-  if (deletes && !request.list.after) log_restore_hint("prefix delete");
+  if (deletes && !request.list.after) log_restore_hint("prefix delete", services.mark_restore_point);
   // The store lists only what has left the queue. Later steps continue the first, so they need not wait.
   if (deletes && services.barrier != nullptr && !request.list.after) {
     const Result<void> passed = co_await services.barrier->pass(deadline);

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "access/access.h"
+#include "access/restore_hint.h"
 #include "ports/feed.h"
 #include "resp/scripts/running_scripts.h"
 #include "resp/scripts/script_store.h"
@@ -43,6 +44,7 @@ struct Services {
   TimeLimits script_time = {};
   bool may_flush_database_0 = false;
   bool has_quick_info = false;
+  MarkRestorePoint mark_restore_point = nullptr;
   bool shows_outage_as_restart = false;
   const FlushRelay* flush_relay = nullptr;  // Only a SQL store has one.
   Broker* broker = nullptr;  // It must be set before the first command.

@@ -72,7 +72,7 @@ void flush_in_transaction(Call& call, Flush flush) {
     if (++flush.first_database > flush.last_database) return call.reply.ok();
   }
   script.audited_command = flush.name;
-  log_restore_hint(flush.name);
+  log_restore_hint(flush.name, script.services->mark_restore_point);
   for (int database = flush.first_database; database <= flush.last_database; ++database) {
     script.flushed_databases.set(static_cast<std::size_t>(database));
   }
@@ -168,7 +168,7 @@ Task<void> flush_alone(Session& session, Flush flush, Arguments arguments, Reply
   }
   if (session.has_given_up) co_return reply.error("TRYAGAIN the client has closed");
   session.identity.log_operation(flush.name);
-  log_restore_hint(flush.name);
+  log_restore_hint(flush.name, session.services.mark_restore_point);
   co_await empty_databases(session, flush, reply);
 }
 
