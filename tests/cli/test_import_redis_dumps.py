@@ -142,6 +142,7 @@ def test_an_rdb_file_comes_in_the_way_that_its_error_names(
         folder.take(b"VALKEY080" + saved[9:]),
     ):
         assert done.code == 6 and "an RDB file" in done.err and FROM_SERVER in done.err, done
+        assert "--appendonly yes" in done.err
 
     target = start_server("--redis-port", "0")
     with contextlib.closing(RedisServer(tmp_path, "--dbfilename", "dump.rdb")) as redis:

@@ -111,7 +111,9 @@ Result<void> refuse_file_of_redis(std::string_view head) {
     return fail(ErrorCode::invalid_argument,
                 "it is an RDB file of Redis. Load it into a server with 'redis-server --port PORT --dir FOLDER "
                 "--dbfilename FILE', " +
-                    std::string(import_from_server));
+                    std::string(import_from_server) +
+                    ". If it is of an append-only file or folder, that would lose the newest writes: use "
+                    "'--appendonly yes' instead of --dbfilename, and the FOLDER that holds appendonlydir");
   }
   return has_commands_of_protocol(head) ? refuse_commands() : Result<void>();
 }
