@@ -242,6 +242,12 @@ groups:
         annotations:
           summary: The archive of {{ $labels.instance }} lacks recent writes
           runbook_url: docs/reference/operations.md#armazemarchivebehind
+      - alert: ArmazemArchiveGap
+        expr: increase(armazem_archive_gaps_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The archive of {{ $labels.instance }} has a gap
+          runbook_url: docs/reference/operations.md#armazemarchivegap
       - alert: ArmazemDiskFilling
         expr: predict_linear(armazem_store_free_bytes[6h], 86400) < 1073741824
         for: 1h

@@ -1,9 +1,10 @@
 armazem_layer(app
-  SOURCES ../cli/server_commands.cc budgets.cc command_line.cc credentials.cc doctor.cc doctor_report.cc drivers.cc
+  SOURCES archive_checks.cc archiving.cc outbox_folder.cc restore_point.cc restoring.cc
+          ../cli/server_commands.cc budgets.cc command_line.cc credentials.cc doctor.cc doctor_report.cc drivers.cc
           environment.cc housekeeping.cc node.cc program.cc settings.cc clock_check.cc ticker.cc tiers.cc worker_node.cc
           allocator.cc cgroup_limits.cc
           failover_checks.cc length_metrics.cc machine_sizes.cc redis_habits.cc redundancy.cc redundancy_watch.cc
-          archive_checks.cc archiving.cc restore_point.cc settings_rules.cc
+          settings_rules.cc
   USES armazem_http armazem_resp armazem_worker armazem_cli armazem_rocksdb armazem_memory armazem_archive
        armazem_bucket armazem_io
   PRIVATE_USES Boost::json)

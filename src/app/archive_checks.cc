@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "adapters/rocksdb/restore.h"
+#include "app/outbox_folder.h"
 #include "app/tiers.h"
 #include "archive/outbox.h"
 #include "archive/verification.h"
@@ -24,12 +25,36 @@ void check_archive_place(const Settings& settings, Findings& findings) {
 }
 
 // A running server changes its outbox, so one that cannot be read proves nothing.
+std::optional<archive::Outbox::State> outbox_state(const std::string& data) {
+  const auto files = open_outbox(data);
+  if (!files) return std::nullopt;
+  archive::Outbox outbox(**files);
+  return outbox.open() ? std::optional(outbox.state()) : std::nullopt;
+}
+
 bool is_of_another_server(const std::string& data, const archive::ObjectHead& newest) {
   if (!has_outbox(data)) return !is_unused_directory(data).value_or(true);
-  const auto files = open_outbox(data);
-  if (!files) return false;
-  archive::Outbox outbox(**files);
-  return outbox.open() && outbox.state().newest.writer != newest.writer;
+  const auto state = outbox_state(data);
+  return state && state->newest.writer != newest.writer && state->sent.writer != newest.writer;
+}
+
+// A server that was killed has set no flag.
+bool has_overdue_changes(const std::string& data, std::uint64_t now_ms) {
+  const auto state = outbox_state(data);
+  return state && state->newest.position != state->sent.position &&
+         now_ms > state->sent.time_ms + archive::silence_ms_max;
+}
+
+void report_archive_size(const archive::Verification& verified, bool keeps_versions, Findings& findings) {
+  const std::uint64_t keep_ms = verified.spans.back().last.keep_ms;
+  const std::string keep =
+      keep_ms % 86'400'000 == 0 ? std::to_string(keep_ms / 86'400'000) + "d" : std::to_string(keep_ms / 1000) + "s";
+  findings.ok("size",
+              std::to_string(verified.bytes >> 20) + " MiB" + (keep_ms != 0 ? ", with a retention of " + keep : ""));
+  if (!keeps_versions) return;
+  findings.note("versions", "the bucket keeps versions, so pruning frees space only if it may delete them",
+                "Allow s3:DeleteObjectVersion, or set a lifecycle rule with NoncurrentVersionExpiration and "
+                "ExpiredObjectDeleteMarker");
 }
 
 void check_archive_lag(std::uint64_t newest_ms, std::uint64_t now_ms, Findings& findings) {
@@ -44,9 +69,14 @@ void report_archive_content(const archive::Verification& verified, Findings& fin
     findings.ok("restorable", "from " + rfc3339(first.time_ms) + " to " + rfc3339(last.time_ms) + " (objects " +
                                   object_name(first.number) + " to " + object_name(last.number) + ")");
   }
+  for (std::size_t i = 1; i < verified.spans.size(); ++i) {
+    findings.warning("gap",
+                     "no state between " + rfc3339(verified.spans[i - 1].last.time_ms) + " and " +
+                         rfc3339(verified.spans[i].first.time_ms) + " can be restored",
+                     "The server's log of that time may say why. Later states do not depend on these");
+  }
   if (!verified.is_complete) {
-    findings.note("restorable",
-                  "the times before the last of these spans were not all verified; a restore may still find them",
+    findings.note("restorable", "all objects were listed, but the content of some older ones was not read",
                   "Raise --timeout");
   }
   for (const std::string& damage : verified.damage) {
@@ -54,15 +84,31 @@ void report_archive_content(const archive::Verification& verified, Findings& fin
   }
   if (verified.has_newest_state()) return findings.ok("newest", "all objects of the newest state are whole");
   findings.problem("newest", "the newest state cannot be restored",
-                   "If the server is making a full copy, wait for it. Otherwise give it a new, empty archive");
+                   "A running server makes a new full copy if an object is missing. If one is damaged, remove it "
+                   "and restart the server");
 }
 
 }  // namespace
 
+Findings examine_outbox(const Settings& settings, const TimeSource& time) {
+  Findings findings;
+  const std::string& data = settings.rocksdb.path;
+  if (!has_outbox(data)) return findings;
+  if (has_outbox_flag(data, unsent_flag) || has_overdue_changes(data, time.wall_ms())) {
+    findings.warning("unsent", "'" + data + "' has writes that its archive lacks, so this disk is still needed",
+                     "Run its server with --archive until the lag is gone. To stop archiving for good, remove the "
+                     "folder 'outbox'");
+  } else if (settings.archive_url.empty()) {
+    findings.note("setting", "this data directory has an archive, but --archive is not given",
+                  "Give it to the server, and to this command");
+  }
+  return findings;
+}
+
 Findings examine_archive_place(const Settings& settings) {
   Findings findings;
   const auto bucket = open_archive(settings, false);
-  if (const auto listed = bucket ? (*bucket)->first_after(0) : fail(bucket.error()); !listed) {
+  if (const auto listed = bucket ? (*bucket)->first_after(object_number_max) : fail(bucket.error()); !listed) {
     findings.problem("connection", listed.error().message, "Nothing can be sent or restored until this works");
     return findings;
   }
@@ -91,6 +137,7 @@ Findings examine_archive(const Settings& settings, const TimeSource& time, std::
   }
   report_archive_content(*verified, findings);
   if (verified->spans.empty()) return findings;
+  report_archive_size(*verified, (*bucket)->keeps_versions(), findings);
   check_archive_lag(verified->spans.back().last.state_ms(), now_ms, findings);
   if (const std::string& data = settings.rocksdb.path; is_of_another_server(data, verified->spans.back().last)) {
     findings.problem("owner", "it is not written by the server of '" + data + "'", "Correct --archive or --data");

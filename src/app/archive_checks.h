@@ -7,6 +7,9 @@
 
 namespace armazem {
 
+// Says whether the data directory has writes that its archive lacks. It does not touch the archive.
+[[nodiscard]] Findings examine_outbox(const Settings& settings, const TimeSource& time);
+
 // It is quick, unless the archive hangs.
 [[nodiscard]] Findings examine_archive_place(const Settings& settings);
 

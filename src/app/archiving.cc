@@ -1,96 +1,76 @@
 #include "app/archiving.h"
 
 #include <algorithm>
-#include <csignal>
-#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
-#include <random>
+#include <future>
 #include <system_error>
 #include <utility>
 
 #include "adapters/rocksdb/restore.h"
+#include "app/outbox_folder.h"
+#include "app/restoring.h"
 #include "app/tiers.h"
+#include "archive/archiver.h"
+#include "archive/search.h"
 #include "cli/server_commands.h"
-#include "core/calendar.h"
 #include "io/log.h"
 
 namespace armazem {
 namespace {
 
-constexpr std::chrono::seconds progress_interval{2};
+constexpr std::chrono::seconds slow_archive_after{6};
+constexpr std::chrono::minutes first_contact_time_max{10};  // It exceeds the timeouts and retries of S3.
+constexpr std::string_view without_archive_flag =
+    "this data directory has an archive, but --archive is not given, so new writes have no second copy";
+constexpr std::string_view how_to_restore =
+    "To get the archive's data instead, move the data directory away and start with --restore-if-empty";
 
-std::uint64_t random_id() {
-  std::random_device device;
-  return std::uniform_int_distribution<std::uint64_t>()(device);
-}
+// It stands in for the archiver when --archive is missing, so that the alert and the console report that.
+class OmittedArchive final : public archive::SecondCopy {
+ public:
+  [[nodiscard]] std::optional<std::string> trouble() const override { return std::string(without_archive_flag); }
+  [[nodiscard]] std::optional<std::uint64_t> mark() override { return std::nullopt; }
 
-// A container is started again whatever its exit code. With this file, it serves only after a successful check.
-std::string replaced_mark(const std::string& data) { return data + "/outbox/REPLACED"; }
+ private:
+  const MonotonicTime begun_ = MonotonicClock::now();
+  Reading lag_{archive::lag_metric, archive::lag_metric_help,
+               [this] { return std::chrono::duration<double>(MonotonicClock::now() - begun_).count(); }};
+};
 
 [[noreturn]] void end_as_replaced(const std::string& data, const Error& why) {
-  std::ofstream(replaced_mark(data)) << why.message << '\n';
-  log::error("this server stops, because the archive is not its own",
-             {{"reason", why.message}, {"advice", "its data is kept; to use it, give it a new, empty archive"}});
+  set_outbox_flag(data, replaced_flag, true);
+  const std::string advice =
+      "its data is kept; to use it, give it a new, empty archive. " + std::string(how_to_restore);
+  log::error("this server stops, because the archive is not its own", {{"reason", why.message}, {"advice", advice}});
   std::_Exit(exit_usage);  // No further write may be acknowledged, and all that were are durable.
 }
 
-// The server has blocked these signals, and takes them only once it listens.
-bool is_asked_to_stop() {
-  sigset_t pending;
-  return ::sigpending(&pending) == 0 && (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
-}
-
-// Reads the state of `last`, and gives `show` a line at the first object and then every few seconds.
-Result<void> fill_with_state(Bucket& bucket, const archive::ObjectHead& last, const RestoreSteps::Apply& apply,
-                             void (*show)(const std::string& progress)) {
-  std::uint64_t bytes = 0;
-  MonotonicTime next_line = MonotonicTime::min();
-  return archive::read_state(bucket, last, [&](const archive::OpenedObject& object) -> Result<void> {
-    if (is_asked_to_stop()) return fail(ErrorCode::unavailable, "the restore was interrupted");
-    bytes += object.entries.size();
-    if (MonotonicClock::now() >= next_line) {
-      next_line = MonotonicClock::now() + progress_interval;
-      show(std::to_string(object.head.number - last.restore_from + 1) + " of " +
-           std::to_string(last.number - last.restore_from + 1) + " objects, " + std::to_string(bytes >> 20) + " MiB");
-    }
-    Result<void> applied = apply(object.entries, object.head.record_format);
-    if (!applied) return fail(std::move(applied.error()).with_context("object " + object_name(object.head.number)));
-    return {};
-  });
-}
-
-// The number is claimed last. So a restore that fails leaves a running server alone, and a busy one keeps its archive.
-Result<void> restore_and_take_over(const Settings& settings, Bucket& bucket, const TimeSource& time) {
-  const Result<archive::ObjectHead> last = archive::choose_state(bucket, {});
-  if (!last) return fail(last.error());
-  const auto fill = [&](const RestoreSteps::Apply& apply) {
-    return fill_with_state(bucket, *last, apply,
-                           [](const std::string& done) { log::info("restoring", {{"done", done}}); });
+// Following links touches the archive, whose mount may hang.
+Result<void> check_outside_of_data(const Settings& settings, bool follows_links) {
+  if (settings.archive_url.starts_with("s3://")) return {};
+  const auto resolved = [follows_links](const std::string& path) {
+    std::error_code unknown;
+    if (follows_links) return std::filesystem::canonical(path, unknown);
+    return (std::filesystem::absolute(path, unknown) / "").lexically_normal().parent_path();
   };
-  bool has_lost = false;
-  const auto claim = [&](const std::string& path, std::uint64_t position) -> Result<void> {
-    const auto outbox = open_outbox(path);
-    if (!outbox) return fail(outbox.error());
-    Result<void> taken = archive::take_over(bucket, **outbox, *last, position, random_id(), time.wall_ms());
-    has_lost = !taken && archive::means_replaced(taken.error());
-    return taken;
-  };
-  Result<void> restored = restore_in_place(settings.rocksdb, {fill, claim});
-  if (has_lost) {
-    log::error("cannot start", {{"reason", "another server still writes to the archive. Stop it first"}});
-    std::_Exit(exit_usage);
-  }
-  if (restored) log::info("restored", {{"state_of", rfc3339(last->state_ms())}, {"object", object_name(last->number)}});
-  return restored;
+  const std::filesystem::path archive = resolved(settings.archive_url);
+  const std::filesystem::path data = resolved(settings.rocksdb.path);
+  if (archive.empty() || data.empty() || std::ranges::mismatch(data, archive).in1 != data.end()) return {};
+  // A link in the data directory may lead to another disk.
+  if (!follows_links) return check_outside_of_data(settings, true);
+  return fail(ErrorCode::invalid_argument, "it lies in the data directory. Put it on another disk");
 }
 
-bool lies_in_data_directory(const Settings& settings) {
-  std::error_code unknown;
-  const std::filesystem::path archive = std::filesystem::canonical(settings.archive_url, unknown);
-  const std::filesystem::path data = std::filesystem::canonical(settings.rocksdb.path, unknown);
-  return !archive.empty() && !data.empty() && std::ranges::mismatch(data, archive).in1 == data.end();
+// Runs a call that the start cannot do without. Nothing interrupts a mount that hangs, so then the process ends.
+template <class Call>
+auto await_archive(const Settings& settings, Call call) {
+  auto result = std::async(std::launch::async, std::move(call));
+  if (result.wait_for(slow_archive_after) == std::future_status::ready) return result.get();
+  log::warn("the start waits for the archive", {{"archive", settings.archive_url}});
+  if (result.wait_for(first_contact_time_max) == std::future_status::ready) return result.get();
+  log::error("cannot start", {{"reason", "the archive does not answer. Look for a mount that hangs"}});
+  std::_Exit(exit_failure);
 }
 
 }  // namespace
@@ -98,33 +78,36 @@ bool lies_in_data_directory(const Settings& settings) {
 Result<void> prepare_for_archive(const Settings& settings, const TimeSource& time) {
   if (settings.archive_url.empty()) return {};
   const std::string& path = settings.rocksdb.path;
-  if (lies_in_data_directory(settings)) {
-    return fail(ErrorCode::invalid_argument, "it lies in the data directory. Put it on another disk");
-  }
+  if (Result<void> outside = check_outside_of_data(settings, false); !outside) return outside;
   if (Result<void> moved = finish_restore_in_place(path); !moved) return moved;
   if (has_outbox(path)) return {};
 
   const auto bucket = open_archive(settings, true);
-  const auto oldest = bucket ? (*bucket)->first_after(0) : fail(bucket.error());
+  if (!bucket) return fail(bucket.error());
+  const Result<std::uint64_t> oldest = await_archive(settings, [&] {
+    const Result<void> outside = check_outside_of_data(settings, true);
+    return outside ? archive::oldest_number(**bucket) : fail(outside.error());
+  });
   if (!oldest) return fail(oldest.error());
   const Result<bool> is_unused = is_unused_directory(path);
   if (!is_unused) return fail(is_unused.error());
-  if (!*oldest) {
+  if (*oldest == 0) {
     if (*is_unused && settings.restores_if_empty) log::warn("the archive is empty, so a new, empty store begins");
     return {};
   }
   if (!*is_unused) {
     return fail(ErrorCode::precondition, "it belongs to another store than the one in '" + path +
                                              "'. Give this one a new, empty archive. A backup or the result of "
-                                             "'armazem restore' needs one, too");
+                                             "'armazem restore' needs one, too. " +
+                                             std::string(how_to_restore));
   }
   if (settings.restores_if_empty) return restore_and_take_over(settings, **bucket, time);
   return fail(ErrorCode::precondition, "it holds a store, but the data directory '" + path +
                                            "' is empty. To continue from the archive, add --restore-if-empty");
 }
 
-Result<std::unique_ptr<archive::Archiver>> start_archiver(const Settings& settings, ArchiveSource& source,
-                                                          const TimeSource& time) {
+Result<std::unique_ptr<archive::SecondCopy>> start_archiver(const Settings& settings, ArchiveSource& source,
+                                                            const TimeSource& time) {
   const std::string& path = settings.rocksdb.path;
   if (settings.archive_url.empty()) {
     source.release(std::nullopt);  // An earlier run with an archive may have kept logs.
@@ -135,45 +118,31 @@ Result<std::unique_ptr<archive::Archiver>> start_archiver(const Settings& settin
   auto outbox = std::make_unique<archive::Outbox>(**files);
   Result<void> opened = outbox->open();
   if (settings.archive_url.empty()) {
-    log::warn("this data directory has an archive, but --archive is not given, so new writes have no second copy");
+    log::warn(without_archive_flag);
+    set_outbox_flag(path, unsent_flag, true);
     // If this fails, the missing logs show the gap.
     if (opened) opened = outbox->add_gap(time.wall_ms(), outbox->state().newest.age_ms);
-    return nullptr;
+    return std::make_unique<OmittedArchive>();
   }
   if (!opened) return fail(std::move(opened.error()));
   auto bucket = open_archive(settings, false);
   if (!bucket) return fail(std::move(bucket.error()));
-  archive::Archiver::Parts parts{std::move(*bucket), std::move(*files), std::move(outbox),
-                                 std::bind_front(end_as_replaced, path)};
+  archive::Archiver::Parts parts{std::move(*bucket),
+                                 std::move(*files),
+                                 std::move(outbox),
+                                 std::bind_front(end_as_replaced, path),
+                                 std::bind_front(set_outbox_flag, path, unsent_flag),
+                                 identity_of_outbox(path, settings.archive_url)};
   auto archiver = std::make_unique<archive::Archiver>(std::move(parts), source, settings.archive, time);
-  std::error_code ignored;
-  const bool was_replaced = std::filesystem::exists(replaced_mark(path), ignored);
-  if (Result<void> started = archiver->start(random_id(), was_replaced); !started) {
+  const auto start = [&] { return archiver->start(has_outbox_flag(path, replaced_flag)); };
+  if (Result<void> started = await_archive(settings, start); !started) {
     if (archive::means_replaced(started.error())) end_as_replaced(path, started.error());
     return fail(std::move(started.error()));
   }
-  std::filesystem::remove(replaced_mark(path), ignored);
-  log::info("archiving", {{"archive", settings.archive_url}});
+  set_outbox_flag(path, replaced_flag, false);
+  log::info("archiving",
+            {{"archive", settings.archive_url}, {"keep_seconds", archiver->keep() / std::chrono::seconds(1)}});
   return archiver;
-}
-
-Result<void> restore_data(const Settings& settings, const std::string& to, const archive::RestorePoint& point) {
-  const auto bucket = open_archive(settings, true);
-  if (!bucket) return fail(bucket.error());
-  const Result<archive::ObjectHead> last = archive::choose_state(**bucket, point);
-  if (!last) return fail(last.error());
-  const auto fill = [&](const RestoreSteps::Apply& apply) {
-    return fill_with_state(**bucket, *last, apply,
-                           [](const std::string& done) { std::fprintf(stderr, "restoring: %s\n", done.c_str()); });
-  };
-  if (Result<void> restored = restore_to(settings.rocksdb, to, {fill}); !restored) return restored;
-  if (point.time_ms > last->state_ms() + archive::silence_ms_max) {
-    std::fprintf(stderr, "armazem: warning: the archive has nothing from the minutes before %s\n",
-                 rfc3339(*point.time_ms).c_str());
-  }
-  std::printf("restored the state of %s (object %s) in %s\n", rfc3339(last->state_ms()).c_str(),
-              object_name(last->number).c_str(), to.c_str());
-  return {};
 }
 
 }  // namespace armazem

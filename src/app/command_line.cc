@@ -326,6 +326,7 @@ Result<void> read_settings(Invocation& invocation, Texts texts, char** environme
     const std::string_view value = given == texts.end() ? setting.default_value : given->second;
     if (auto done = apply_setting(setting, value, settings); !done) return done;
   }
+  settings.archive.is_keep_given = texts.contains("archive-keep");
   complete_settings(settings);
   invocation.given = std::move(texts);
   if (auto usable = check_drivers(command, settings); !usable) return usable;

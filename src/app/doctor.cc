@@ -136,6 +136,9 @@ int run_doctor(const Settings& settings, const DoctorRequest& request, std::ostr
     begin("store", settings.postgres.url, [&] { return examine_store(settings, time, timeout); });
     if (!cache.empty()) begin("cache", cache, [&] { return examine_redis(cache, timeout); });
     if (settings.has_queue()) begin("queue", queue.url, [&] { return examine_rabbitmq(queue, timeout); });
+    if (settings.store == StoreKind::rocksdb) {
+      begin("archive", "", [&]() -> Result<Findings> { return examine_outbox(settings, time); });
+    }
     if (!settings.archive_url.empty()) {
       begin("archive", "", [&]() -> Result<Findings> { return examine_archive_place(settings); });
     }

@@ -140,7 +140,8 @@ struct ServerNode {
                  .clock = &runtime.clock,
                  .value_bytes_max = settings.value_bytes_max,
                  .listed_collection_bytes_max = settings.listed_collection_bytes_max,
-                 .store_timeout = settings.store_timeout},
+                 .store_timeout = settings.store_timeout,
+                 .mark_restore_point = restore_marker()},
                 admin_handlers};
   // Beyond loopback it needs the same API keys.
   const bool admin_needs_key = access.needs_keys() && is_beyond_loopback(settings.admin_address);
@@ -188,6 +189,10 @@ struct ServerNode {
     if (!enqueuer) housekeeping.tick(scope, now);  // with a queue, the workers do it
   }
 
+  MarkRestorePoint restore_marker() {
+    return [this] { return tiers.archiver ? tiers.archiver->mark() : std::nullopt; };
+  }
+
   OverviewOptions overview_options() {
     OverviewOptions options = settings.overview;
     options.risks = [this] {
@@ -223,6 +228,7 @@ struct ServerNode {
     services.script_time = settings.script_time;
     services.may_flush_database_0 = settings.redis_allow_flush;
     services.has_quick_info = settings.redis_quick_info;
+    services.mark_restore_point = restore_marker();
     return services;
   }
 

@@ -21,11 +21,11 @@
 #include <string>
 
 #include "app/allocator.h"
-#include "app/archiving.h"
 #include "app/budgets.h"
 #include "app/command_line.h"
 #include "app/doctor.h"
 #include "app/node.h"
+#include "app/restoring.h"
 #include "app/settings.h"
 #include "app/tiers.h"
 #include "cli/client.h"

@@ -386,7 +386,8 @@ constexpr Setting table[] = {
     {"archive-every", "1s", "duration", for_serve, put_archive_every,
      "How often changes are sent to the archive; at most 30s. A lost disk costs about this much of the writes."},
     {"archive-keep", "7d", "duration", for_serve, PUT { return put_duration(s.archive.keep, v, Milliseconds(1000)); },
-     "How far back the archive can be restored. Only the time in which a server runs counts."},
+     "How far back the archive can be restored. Only the time in which a server runs counts. "
+     "If it is not given, a longer time that the archive remembers stays in force."},
     {"restore-if-empty", "false", "flag", for_serve, PUT { return put_flag(s.restores_if_empty, v); },
      "If the data directory is empty and the archive is not, restore its newest state and continue it."},
     {"threads", "0", "number", for_both, PUT { return put_number(s.server.threads, v, 0, 256); },

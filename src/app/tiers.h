@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "app/settings.h"
-#include "archive/archiver.h"
+#include "archive/second_copy.h"
 #include "core/agreed_time.h"
 #include "core/hybrid_clock.h"
 #include "core/mutex.h"
@@ -16,6 +16,7 @@
 #include "core/time_bounds.h"
 #include "io/io_loop.h"
 #include "monitoring/health.h"
+#include "ports/bucket.h"
 #include "ports/cache.h"
 #include "ports/changes.h"
 #include "ports/feed.h"
@@ -68,7 +69,7 @@ struct Tiers {
   ChangeLog* changes = nullptr;  // of the store
   Feed* feed = nullptr;  // It belongs to the store, too.
   Executor* write_executor = nullptr;  // where group commit runs best
-  std::unique_ptr<archive::Archiver> archiver;  // It is null without --archive.
+  std::unique_ptr<archive::SecondCopy> archiver;  // It is null if the data directory has no archive.
   std::unique_ptr<Cache> cache;  // may be null
   std::unique_ptr<QueuePublisher> publisher;  // may be null
   std::unique_ptr<QueueConsumer> consumer;  // only of a worker

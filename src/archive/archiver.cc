@@ -19,6 +19,7 @@ constexpr auto closing_time = 10s;
 constexpr auto closing_interval = 5ms;
 constexpr auto cancel_time = 10s;
 constexpr auto retry_pause = 1s;
+constexpr auto audit_retry_pause = 10s;
 constexpr auto busy_wait_max = 5s;
 constexpr auto trouble_after = 1min;  // The alert ArmazemArchiveBehind has the same.
 constexpr int prunings_per_keep = 16;
@@ -33,33 +34,56 @@ std::optional<Error> error_of(const Result<Value>& result) {
 Archiver::Archiver(Parts parts, ArchiveSource& source, const Options& options, const TimeSource& time)
     : parts_(std::move(parts)),
       options_(options),
-      packer_(source, outbox_, options_, time),
-      sender_(*parts_.bucket, outbox_, time) {}
+      packer_(source, outbox_, options_, time, parts_.identity),
+      sender_(*parts_.bucket, outbox_, time, parts_.identity),
+      auditor_(*parts_.bucket, outbox_, time) {}
 
-Result<void> Archiver::start(std::uint64_t random, bool was_replaced) {
-  if (Result<void> begun = packer_.begin(random); !begun) return begun;
-  if (was_replaced || outbox_.state().sent.number == 0) {
-    if (Result<bool> sent = sender_.step(); !sent) return fail(std::move(sent.error()));
+Result<void> Archiver::start(bool was_replaced) {
+  if (Result<void> begun = packer_.begin(); !begun) return begun;
+  for (bool must_reach = was_replaced || outbox_.state().sent.number == 0; must_reach;) {
+    const Result<bool> sent = sender_.step();
+    if (!sent) return fail(sent.error());
+    has_tried_upload_ = *sent;
+    must_reach = !sender_.is_owner();
+    if (must_reach) wait(MonotonicClock::now() + Claim::step_interval);
   }
   spawn("archive-send", &Archiver::send);
-  wait(MonotonicClock::now() + first_check_wait, [this] { return has_checked_.load(); });
   spawn("archive-pack", &Archiver::pack);
+  spawn("archive-answer", &Archiver::answer_claims);
+  spawn("archive-audit", &Archiver::audit);
   spawn("archive-prune", &Archiver::prune_regularly);
+  wait(MonotonicClock::now() + first_check_wait,
+       [this] { return has_tried_upload_ || (sender_.is_owner() && has_packed_ && outbox_.state().waiting() == 0); });
+  if (!has_tried_upload_ && !sender_.is_owner()) {
+    log::warn("the archive has not answered yet, or its owner is not certain; the server serves meanwhile");
+  }
   return {};
+}
+
+// An archive that is down, but has all writes, does not delay the stop.
+bool Archiver::send_rest(MonotonicTime until) {
+  const auto has_all = [this, age = packer_.age_ms()] { return outbox_.state().covered_age_ms() > age; };
+  MutexLock lock(mutex_);
+  is_closing_ = true;
+  changed_.notify_all();
+  lock.unlock();
+  wait(until, [&] {
+    return ((has_audited_last_ && outbox_.state().sent.occasion == Occasion::stop) || !is_sending_) && has_all();
+  });
+  return has_all();
 }
 
 Archiver::~Archiver() {
   if (threads_.empty()) return;
-  const auto has_all = [this, age = packer_.age_ms()] { return outbox_.state().covered_age_ms() > age; };
   const MonotonicTime end = MonotonicClock::now() + closing_time;
-  MutexLock lock(mutex_);
-  is_closing_ = true;
-  changed_.notify_all();
-  while (!has_all() && !stop_.stop_requested() && MonotonicClock::now() < end) changed_.wait_until(mutex_, end);
-  if (!has_all()) {
-    log::warn("the archive lacks the last writes; the next start sends them", {{"lag_seconds", lag() / 1s}});
+  const bool has_all = send_rest(end);
+  parts_.note_unsent(!has_all);
+  if (!has_all) {
+    log::error("the archive lacks the last writes; the next start sends them",
+               {{"lag_seconds", lag() / 1s}, {"advice", "keep this disk until then"}});
   }
 
+  MutexLock lock(mutex_);
   stop_.request_stop();
   parts_.bucket->cancel();
   changed_.notify_all();
@@ -74,6 +98,13 @@ Archiver::~Archiver() {
   threads_.clear();
 }
 
+std::optional<std::uint64_t> Archiver::mark() {
+  const std::optional<std::uint64_t> time_ms = packer_.mark();
+  const MutexLock lock(mutex_);
+  changed_.notify_all();  // A crash would forget a mark that is not packed.
+  return time_ms;
+}
+
 // ---- the threads
 
 void Archiver::pack() {
@@ -81,40 +112,78 @@ void Archiver::pack() {
   while (!stop_.stop_requested()) {
     const MonotonicTime begun = MonotonicClock::now();
     const bool was_closing = is_closing_;
+    if (was_closing) packer_.close();
     const Result<Packer::Next> next = packer_.step();
+    has_packed_ = true;
     note(packing, next ? packer_.pass_trouble() : next.error());
     if (next && *next == Packer::Next::at_once) continue;
     const bool has_slices = next && *next == Packer::Next::when_not_busy;
+    const auto has_mark = [&] { return next && packer_.has_mark(); };
     wait(begun + (was_closing ? closing_interval : options_.every),
-         [&] { return is_closing_ != was_closing || (has_slices && is_idle()); });
+         [&] { return is_closing_ != was_closing || has_mark() || (has_slices && is_idle()); });
     // An archive that is slower than the interval gets fewer and larger objects. Otherwise it would never catch up.
-    wait(begun + busy_wait_max, [&] { return is_idle() || !is_sending_; });
+    wait(begun + busy_wait_max, [&] { return is_idle() || !is_sending_ || has_mark(); });
   }
 }
 
 void Archiver::send() {
   const auto can_send = [this] {
     const Outbox::State state = outbox_.state();
-    return state.waiting() > 0 && !state.newest.needs(state.lost);
+    return sender_.is_owner() && state.waiting() > 0 && !state.newest.needs(state.lost);
   };
+  const std::uint64_t first_age_ms = packer_.age_ms();
+  bool has_caught_up = false;
   while (!stop_.stop_requested()) {
     const Result<bool> sent = sender_.step();
     if (!sent && means_replaced(sent.error())) {
       parts_.on_replaced(sent.error());
       stop_.request_stop();
     }
-    has_checked_ = true;
+    if (!has_caught_up && !is_closing_ && outbox_.state().covered_age_ms() > first_age_ms) {
+      has_caught_up = true;
+      parts_.note_unsent(false);
+    }
+    if (!sent || *sent) has_tried_upload_ = true;
     is_sending_ = sent.has_value();
     note(sending, error_of(sent));
-    wait(MonotonicClock::now() + retry_pause, [&] { return sent && can_send(); });
+    wait(MonotonicClock::now() + (sent && !sender_.is_owner() ? Claim::step_interval : retry_pause),
+         [&] { return sent && can_send(); });
   }
 }
 
+void Archiver::answer_claims() {
+  ClaimAnswerer answerer(*parts_.bucket);
+  while (!stop_.stop_requested()) {
+    const bool was_owner = sender_.is_owner();
+    if (was_owner) note(answering, error_of(answerer.step()));
+    wait(MonotonicClock::now() + answer_interval, [&] { return sender_.is_owner() != was_owner; });
+  }
+}
+
+// The first steps come quickly, so that the metrics have values soon.
+void Archiver::audit() {
+  const auto longest = std::min(Auditor::step_interval, keep());
+  std::chrono::milliseconds pause = 250ms;
+  while (wait(MonotonicClock::now() + pause, [this] { return is_closing_.load(); }) && !is_closing_) {
+    if (!sender_.is_owner()) continue;
+    const Result<void> audited = auditor_.step();
+    note(auditing, error_of(audited));
+    pause = std::min<std::chrono::milliseconds>(2 * pause, audited ? longest : audit_retry_pause);
+  }
+  // The disk may be discarded after the stop, so this is the last chance to repair a hole.
+  if (!wait(MonotonicClock::now() + closing_time, [this] { return sender_.is_owner(); }) || !sender_.is_owner()) return;
+  const Result<void> audited = auditor_.check_new_objects();
+  has_audited_last_ = true;
+  note(auditing, error_of(audited));
+}
+
 void Archiver::prune_regularly() {
-  const auto interval = std::min<std::chrono::milliseconds>(options_.keep / prunings_per_keep, 1h);
+  const auto interval = std::min<std::chrono::milliseconds>(keep() / prunings_per_keep, 1h);
   const auto soon = std::min<std::chrono::milliseconds>(interval, 30s);
   for (auto pause = soon; wait(MonotonicClock::now() + pause);) {
-    const Result<void> pruned = prune(*parts_.bucket, outbox_, options_.keep, stop_.get_token());
+    const auto pruned =
+        prune(*parts_.bucket, outbox_, {keep(), packer_.age_ms(), sender_.is_owner()}, stop_.get_token());
+    if (!pruned || *pruned > 0) auditor_.note_pruning();
     note(pruning, error_of(pruned));
     pause = pruned ? interval : soon;
   }
@@ -154,7 +223,8 @@ void Archiver::note(Job job, const std::optional<Error>& error) {
   failed_[job].add();
   if (!failure) failure = Failure{"", now};
   failure->reason = error->message;
-  if (now < next_log_[job]) return;
+  const bool repeats_outage = (job == answering || job == auditing) && !is_sending_;
+  if (now < next_log_[job] || repeats_outage) return;
   next_log_[job] = now + trouble_after;
   failure->was_logged = true;
   log::warn("the archive does not work", {{"task", task}, {"reason", error->message}, {"lag_seconds", lag() / 1s}});

@@ -5,9 +5,11 @@
 #include "archive/pruner.h"
 #include "archive/restore.h"
 #include "archive/search.h"
+#include "archive/takeover.h"
 #include "archive/verification.h"
 #include "ports/archive_source.h"
 #include "support/memory_bucket.h"
+#include "support/test_time.h"
 
 namespace armazem::archive {
 namespace {
@@ -52,7 +54,7 @@ class Chain : public testing::Test {
     test::MemoryBucket files;
     files.objects.insert(*bucket_.objects.rbegin());
     Outbox outbox(files);
-    EXPECT_TRUE(outbox.open() && prune(bucket_, outbox, keep));
+    EXPECT_TRUE(outbox.open() && prune(bucket_, outbox, {keep, newest_.age_ms}));
     std::vector<std::uint64_t> numbers;
     numbers.reserve(bucket_.objects.size());
     for (const auto& [number, bytes] : bucket_.objects) numbers.push_back(number);
@@ -127,10 +129,62 @@ TEST_F(Chain, AGapIsNoState) {
 TEST_F(Chain, TheVerificationListsWhatARestoreCanRead) {
   add_each({0, 2, 2, 0, 0, 5, 5, 5, 8, 8});
   EXPECT_THAT(spans(), ElementsAre(Pair(2, 3), Pair(6, 10)));
-  EXPECT_THAT(spans(false), ElementsAre(Pair(9, 10)));
+  EXPECT_THAT(spans(false), ElementsAre(Pair(2, 3), Pair(6, 10)));
   bucket_.objects[7].pop_back();
   bucket_.objects[10] = "";
   EXPECT_THAT(spans(), ElementsAre(Pair(2, 3), Pair(6, 6), Pair(9, 9)));
+}
+
+TEST_F(Chain, TheVerificationNamesEveryHoleWithoutTimeToRead) {
+  for (std::uint64_t number = 1; number <= 3000; ++number) add(1000 * number, (number - 1) / 100 * 100 + 1);
+  bucket_.objects.erase(bucket_.objects.find(450), bucket_.objects.find(1250));
+  for (std::uint64_t number = 1400; number < 2900; number += 100) bucket_.objects.erase(number);
+  const Verification found = verify(bucket_, [] { return false; }).value();
+  ASSERT_EQ(found.damage.size(), 16U);
+  EXPECT_EQ(found.damage.front(), "objects 00000000/0450 to 00000000/1249 are missing");
+  EXPECT_EQ(found.spans.at(1).first.number, 1301U);
+  EXPECT_TRUE(found.has_newest_state());
+}
+
+TEST_F(Chain, TheVerificationMissesABeginningThatTheRetentionNeeds) {
+  newest_.keep_ms = 86'400'000;
+  add_each({1, 1, 1, 4, 4});
+  bucket_.objects.erase(1);
+  EXPECT_THAT(verify(bucket_, [] { return true; }).value().damage, ElementsAre(HasSubstr("before 00000000/0002")));
+}
+
+TEST_F(Chain, AWrongNoteHidesNoObject) {
+  add_each({1, 1, 1});
+  for (const std::uint64_t noted : {2U, 3U, 4U, 99U}) {
+    ASSERT_TRUE(note_oldest_number(bucket_, noted));
+    EXPECT_EQ(oldest_number(bucket_).value(), 1U);
+  }
+}
+
+TEST_F(Chain, TheFirstHeadIsFoundAfterManyDamagedOnes) {
+  for (std::uint64_t number = 1; number <= 100; ++number) add(number);
+  for (std::uint64_t number = 1; number < 100; ++number) {
+    bucket_.objects[number] = "";
+    ASSERT_EQ(first_head(bucket_, 1, 100).value().value().number, number + 1);
+  }
+}
+
+TEST_F(Chain, ATakeoverKeepsAllHistoryIfNoRetentionIsRecorded) {
+  add(1000);
+  newest_.age_ms += 30 * 86'400'000ULL;
+  add(2000);
+  test::TestTime time;
+  time.hold_still();
+  const auto pause = [&] {
+    time.pass(std::chrono::seconds(1));
+    return Result<void>();
+  };
+  const Options options;
+  Takeover takeover(bucket_, options, time);
+  test::MemoryBucket files;
+  ASSERT_TRUE(takeover.restore({[](const auto&, const auto&) { return Result<void>(); }, pause}, 1));
+  ASSERT_TRUE(takeover.finish(files, 0, {}));
+  EXPECT_GE(read_head(bucket_, 3).value().keep_ms, 30 * 86'400'000ULL);
 }
 
 TEST_F(Chain, PruningKeepsWhatTheOldestStateNeedsAndAllThatIsForeign) {

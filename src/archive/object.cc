@@ -17,7 +17,7 @@ namespace armazem::archive {
 namespace {
 
 constexpr std::string_view object_magic = "ARMAZEM\x1A";
-constexpr std::uint64_t archive_format = 1;
+constexpr std::uint64_t archive_format = 2;
 constexpr std::size_t hash_bytes = SHA256_DIGEST_LENGTH;
 constexpr int compression_level = 1;
 constexpr std::uint64_t compression_ratio_max = 32'768;  // A block of 128 KiB takes at least 4 bytes.
@@ -32,6 +32,7 @@ constexpr std::array head_numbers{&ObjectHead::record_format, &ObjectHead::chain
                                   &ObjectHead::pass_age_ms,   &ObjectHead::pass_bytes,      &ObjectHead::change_bytes,
                                   &ObjectHead::queued_bytes,  &ObjectHead::entry_bytes};
 constexpr std::array head_texts{&ObjectHead::next_slice, &ObjectHead::previous_hash, &ObjectHead::body_hash};
+constexpr std::array numbers_of_format_2{&ObjectHead::site, &ObjectHead::address, &ObjectHead::keep_ms};
 
 std::string hash_of(std::string_view bytes) {
   std::string hash(hash_bytes, '\0');
@@ -47,11 +48,16 @@ Result<ObjectHead> take_head(std::uint64_t number, ByteReader& in) {
   ByteReader fields(in.text(head_bytes_max));
   head.hash = in.take(hash_bytes);
   if (!has_magic || head.hash != hash_of(fields.rest())) return bad_object(number, "is damaged");
-  if (const std::uint64_t format = fields.varint(); format != archive_format) {
+  const std::uint64_t format = fields.varint();
+  if (format == 0 || format > archive_format) {
     return fail(ErrorCode::precondition, "object " + object_name(number) + " has format " + std::to_string(format) +
                                              ". Use the newer program that wrote it");
   }
   for (const auto field : head_numbers) head.*field = fields.varint();
+  if (format >= 2) {
+    for (const auto field : numbers_of_format_2) head.*field = fields.varint();
+    head.occasion = static_cast<Occasion>(fields.byte());
+  }
   for (const auto field : head_texts) head.*field = fields.text(head_bytes_max);
   const std::uint64_t latest = std::max({head.clock_from, head.restore_from, head.last_restorable, head.pass_from});
   if (!fields.ok() || !fields.rest().empty() || latest > head.number || head.clock_from == 0) {
@@ -96,8 +102,11 @@ ObjectHead successor_of(const ObjectHead& previous, std::uint64_t time_ms, std::
   head.previous_hash = previous.hash;
   head.time_ms = time_ms;
   head.age_ms = age_ms;
+  head.occasion = Occasion::routine;
   const bool has_jumped = time_ms < previous.time_ms || time_ms - previous.time_ms > clock_step_ms_max;
-  if (has_jumped || previous.number == 0) head.clock_from = head.number;
+  // A search by time finds the last of equal times, so it would overlook the mark.
+  const bool hides_mark = previous.occasion == Occasion::mark && time_ms == previous.time_ms;
+  if (has_jumped || hides_mark || previous.number == 0) head.clock_from = head.number;
   return head;
 }
 
@@ -113,6 +122,8 @@ SealedObject seal(ObjectHead head, std::string_view entries, bool is_counted) {
   std::string fields;
   put_varint(fields, archive_format);
   for (const auto field : head_numbers) put_varint(fields, head.*field);
+  for (const auto field : numbers_of_format_2) put_varint(fields, head.*field);
+  fields.push_back(static_cast<char>(head.occasion));
   for (const auto field : head_texts) put_text(fields, head.*field);
   head.hash = hash_of(fields);
   std::string front(object_magic);
@@ -146,6 +157,8 @@ Result<OpenedObject> open_object(std::uint64_t number, std::string_view bytes) {
   if (size != entries.size() || !are_entries(entries)) return bad_object(number, "is damaged");
   return OpenedObject{std::move(*head), std::move(entries)};
 }
+
+std::uint64_t fingerprint_of(std::string_view text) { return get_u64(hash_of(text)); }
 
 tl::unexpected<Error> bad_object(std::uint64_t number, std::string_view what) {
   return fail(ErrorCode::data_damaged, "object " + object_name(number) + " " + std::string(what));

@@ -18,11 +18,18 @@ inline constexpr std::size_t head_bytes_max = 4096;  // It has room for ArchiveS
 inline constexpr std::uint64_t entry_bytes_max = std::uint64_t{2} << 30;  // One request to S3 may have 5 GB.
 inline constexpr std::uint64_t silence_ms_max = 150'000;  // Even an idle store writes once a minute.
 
+// Why an object was made. The numbers are part of the format.
+enum class Occasion : std::uint8_t {
+  routine = 0,
+  mark = 1,  // It ends just before a flush, whose log line has its `time_ms`.
+  stop = 2,  // Its server has stopped.
+};
+
 // Where a field names an object, 0 means none.
 struct ObjectHead {
   std::uint64_t record_format = 0;  // See ArchiveSource::format.
   std::uint64_t chain = 0;  // It is drawn at random for the first object.
-  std::uint64_t writer = 0;  // It is drawn for each data directory that continues the chain.
+  std::uint64_t writer = 0;  // It is drawn for each restore, and when a data directory gets another `address`.
   std::uint64_t number = 0;
   std::uint64_t position = 0;  // It is the writer's, of ArchiveSource.
 
@@ -40,6 +47,12 @@ struct ObjectHead {
   std::uint64_t queued_bytes = 0;  // It sums up what the chain's objects have counted against the outbox's limit.
   std::string next_slice;
   std::string previous_hash;
+
+  // Format 1 lacks these, so there they are 0.
+  std::uint64_t site = 0;  // See Identity.
+  std::uint64_t address = 0;
+  std::uint64_t keep_ms = 0;  // It is the retention.
+  Occasion occasion = Occasion::routine;
 
   // `seal` sets these.
   std::uint64_t entry_bytes = 0;
@@ -79,6 +92,9 @@ struct OpenedObject {
   std::string entries;  // They are well-formed.
 };
 [[nodiscard]] Result<OpenedObject> open_object(std::uint64_t number, std::string_view bytes);
+
+// Returns a number for the text that is the same in every release.
+[[nodiscard]] std::uint64_t fingerprint_of(std::string_view text);
 
 // Returns "object NAME `what`" as data_damaged.
 [[nodiscard]] tl::unexpected<Error> bad_object(std::uint64_t number, std::string_view what);

@@ -96,6 +96,13 @@ Result<void> Outbox::note_sent(const ObjectHead& head) {
   return {};
 }
 
+void Outbox::note_speed(std::uint64_t entry_bytes, MonotonicClock::duration taken) {
+  if (entry_bytes < large_object_bytes) return;
+  const auto taken_ms = static_cast<std::uint64_t>(taken / std::chrono::milliseconds(1));
+  const MutexLock lock(mutex_);
+  state_.bytes_per_second = 1000 * entry_bytes / (taken_ms + 1);
+}
+
 void Outbox::note_lost(std::uint64_t number) {
   const MutexLock lock(mutex_);
   state_.lost = std::max(state_.lost, number);

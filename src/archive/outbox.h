@@ -11,16 +11,21 @@
 
 #include "archive/object.h"
 #include "core/mutex.h"
+#include "core/time.h"
 #include "ports/bucket.h"
 
 namespace armazem::archive {
 
 class Outbox {
  public:
+  // The time for a smaller object says nothing about the speed.
+  static constexpr std::uint64_t large_object_bytes = std::uint64_t{256} << 10;
+
   struct State {
     ObjectHead sent;
     ObjectHead newest;  // Its number is 0 if the outbox is empty.
     std::uint64_t lost = 0;  // It is the newest object that was sent, and then found missing.
+    std::uint64_t bytes_per_second = 4 * large_object_bytes;  // The last large upload has sent entries at this speed.
 
     [[nodiscard]] std::uint64_t waiting() const noexcept { return newest.number - sent.number; }
     [[nodiscard]] std::uint64_t waiting_bytes() const noexcept { return newest.queued_bytes - sent.queued_bytes; }
@@ -46,6 +51,7 @@ class Outbox {
   // Returns the first waiting object. There must be one.
   [[nodiscard]] Result<SealedObject> next() const;
   [[nodiscard]] Result<void> note_sent(const ObjectHead& head);
+  void note_speed(std::uint64_t entry_bytes, MonotonicClock::duration taken);
   void note_lost(std::uint64_t number);
   [[nodiscard]] Result<bool> holds(const ObjectHead& head) const;
 

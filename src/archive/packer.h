@@ -3,15 +3,17 @@
 // When changes cannot be kept, it marks a gap: nothing after it can be restored until a new pass is complete. That one
 // path serves the first start, a full outbox, a time without the archive, and an archive that has lost objects.
 //
-// Thread rule: one thread at a time; `age_ms` on any.
+// Thread rule: one thread at a time; `age_ms`, `keep`, `mark` and `has_mark` on any.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string_view>
 
+#include "archive/marks.h"
 #include "archive/options.h"
 #include "archive/outbox.h"
+#include "archive/ownership.h"
 #include "core/metrics.h"
 #include "core/time.h"
 #include "ports/archive_source.h"
@@ -24,15 +26,24 @@ class Packer {
   static constexpr std::uint64_t busy_from = 2;
 
   // All must outlive it, and the outbox must be open.
-  Packer(ArchiveSource& source, Outbox& outbox, const Options& options, const TimeSource& time)
-      : source_(source), outbox_(outbox), options_(options), time_(time) {}
+  Packer(ArchiveSource& source, Outbox& outbox, const Options& options, const TimeSource& time,
+         const Identity& identity)
+      : source_(source), outbox_(outbox), options_(options), time_(time), identity_(identity) {}
 
-  // Call it before the store takes a write. If the outbox is empty, it begins a chain with the name `random`.
-  [[nodiscard]] Result<void> begin(std::uint64_t random);
+  // Call it before the store takes a write. If the outbox is empty, it begins a chain.
+  [[nodiscard]] Result<void> begin();
 
   enum class Next : std::uint8_t { at_once, when_not_busy, after_interval };
   // Adds the next object, if there is anything to add. Returns when to call it again.
   [[nodiscard]] Result<Next> step();
+  // The store takes no more writes. Steps then hold nothing back, and end the chain with a stop once all is archived.
+  void close() noexcept { closed_at_age_ms_ = closed_at_age_ms_.value_or(age_ms()); }
+
+  // Lets an object end at the present state. Returns the time that restores it, or nullopt if none will.
+  [[nodiscard]] std::optional<std::uint64_t> mark();
+  [[nodiscard]] bool has_mark() const { return marks_.first().has_value(); }
+  // Returns the retention that is in force.
+  [[nodiscard]] std::chrono::milliseconds keep() const noexcept { return std::chrono::milliseconds(keep_ms_); }
 
   // See ObjectHead::age_ms.
   [[nodiscard]] std::uint64_t age_ms() const noexcept;
@@ -41,7 +52,10 @@ class Packer {
 
  private:
   [[nodiscard]] bool wants_pass(const ObjectHead& newest) const noexcept;
-  [[nodiscard]] Result<Next> pack(const Outbox::State& state, bool with_slice);
+  [[nodiscard]] bool may_postpone(const Outbox::State& state) const;
+  [[nodiscard]] Result<Next> pack(const Outbox::State& state, bool with_slice, Occasion occasion = Occasion::routine);
+  [[nodiscard]] Result<Next> add(const Outbox::State& state, const SealedObject& object, bool is_current);
+  void sign(ObjectHead& head) const noexcept;
   [[nodiscard]] ObjectHead head_for(const ArchiveSource::Portion& portion, const ObjectHead& newest, bool has_slice,
                                     std::uint64_t age) const;
   [[nodiscard]] Result<Next> mark_gap(std::string_view reason);
@@ -50,6 +64,12 @@ class Packer {
   Outbox& outbox_;
   const Options& options_;
   const TimeSource& time_;
+  const Identity identity_;
+  const std::uint64_t keep_ms_ = options_.keep_ms(outbox_.state().newest.keep_ms);
+  Marks marks_{source_, time_, options_.every};
+  // Each start adds an object, even without changes. It ends the stop, and leaves copies of the directory behind.
+  bool has_added_ = false;
+  std::optional<std::uint64_t> closed_at_age_ms_;
   const MonotonicTime begun_at_ = time_.now();
   const std::uint64_t first_age_ms_ = outbox_.state().newest.age_ms;
   MonotonicTime slices_from_ = begun_at_;

@@ -12,8 +12,15 @@
 
 namespace armazem::archive {
 
-// It removes nothing while the newest state cannot be restored, and nothing whose head does not name this chain.
-[[nodiscard]] Result<void> prune(Bucket& bucket, const Outbox& outbox, std::chrono::milliseconds keep,
-                                 const std::stop_token& stop = {});
+struct Retention {
+  std::chrono::milliseconds keep;
+  std::uint64_t age_ms = 0;  // It is the present one, which also grows while a full archive takes nothing.
+  bool is_owner = true;  // Otherwise the archive's own retention counts, if that is longer.
+};
+
+// Returns how many objects it has removed. It keeps the last state that can be restored, and every object that proves to
+// be foreign. It removes nothing between the loss of an object and the next complete copy.
+[[nodiscard]] Result<std::uint64_t> prune(Bucket& bucket, const Outbox& outbox, const Retention& retention,
+                                          const std::stop_token& stop = {});
 
 }  // namespace armazem::archive

@@ -1,5 +1,6 @@
 #include "archive/restore.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -15,7 +16,8 @@ constexpr std::string_view ask_the_doctor = ". 'armazem doctor --archive URL' li
 // Adds the last state before the object `obstacle` to an error that is about the archive's content.
 tl::unexpected<Error> with_earlier_state(Bucket& bucket, Error error, std::uint64_t obstacle) {
   if (error.code != ErrorCode::data_damaged) return fail(std::move(error));
-  auto head = last_head(bucket, 1, obstacle - 1).value_or(std::nullopt);
+  const std::uint64_t oldest = std::max<std::uint64_t>(oldest_number(bucket).value_or(0), 1);
+  auto head = last_head(bucket, oldest, obstacle - 1).value_or(std::nullopt);
   if (head && head->restore_from == 0) head = find_head(bucket, head->last_restorable).value_or(std::nullopt);
   if (head && read_head(bucket, head->restore_from)) {
     error.message += ". The last state before it is of " + rfc3339(head->time_ms) + ": use 'armazem restore --at " +
@@ -28,10 +30,12 @@ tl::unexpected<Error> with_earlier_state(Bucket& bucket, Error error, std::uint6
 
 Result<std::uint64_t> number_of_point(Bucket& bucket, const RestorePoint& point) {
   if (point.number) return *point.number;
-  Result<std::uint64_t> newest = newest_number(bucket);
-  if (newest && *newest == 0) return fail(ErrorCode::precondition, "the archive is empty. Check its URL");
+  const Result<std::uint64_t> oldest = oldest_number(bucket);
+  if (!oldest) return fail(oldest.error());
+  if (*oldest == 0) return fail(ErrorCode::precondition, "the archive is empty. Check its URL");
+  Result<std::uint64_t> newest = newest_number(bucket, *oldest);
   if (!newest || !point.time_ms) return newest;
-  const FoundHead head = head_at_time(bucket, *newest, *point.time_ms);
+  const FoundHead head = head_at_time(bucket, *oldest, *newest, *point.time_ms);
   if (!head) return fail(head.error());
   if (!*head) {
     return fail(ErrorCode::precondition,

@@ -18,6 +18,10 @@ using FoundHead = Result<std::optional<ObjectHead>>;
 // The same, with nullopt for an object that is missing or damaged.
 [[nodiscard]] FoundHead find_head(Bucket& bucket, std::uint64_t number);
 
+// Returns the lowest number, or 0 for an empty archive.
+[[nodiscard]] Result<std::uint64_t> oldest_number(Bucket& bucket);
+// Tells `oldest_number` that all lower numbers were removed. A list across their delete markers can take minutes.
+[[nodiscard]] Result<void> note_oldest_number(Bucket& bucket, std::uint64_t number);
 // Returns the highest number, or `above` if no object has a higher one.
 [[nodiscard]] Result<std::uint64_t> newest_number(Bucket& bucket, std::uint64_t above = 0);
 
@@ -28,7 +32,8 @@ using FoundHead = Result<std::optional<ObjectHead>>;
 [[nodiscard]] FoundHead last_head_where(Bucket& bucket, std::uint64_t low, std::uint64_t high,
                                         const std::function<bool(const ObjectHead&)>& holds);
 
-// Returns the last object that is not from after this time. If the clock has shown the time twice, the later one counts.
-[[nodiscard]] FoundHead head_at_time(Bucket& bucket, std::uint64_t newest, std::uint64_t time_ms);
+// Returns the last object that is not from after this time. If the clock has shown the time twice, a mark with exactly
+// this time counts, and otherwise the later one.
+[[nodiscard]] FoundHead head_at_time(Bucket& bucket, std::uint64_t low, std::uint64_t high, std::uint64_t time_ms);
 
 }  // namespace armazem::archive

@@ -9,55 +9,25 @@ namespace armazem::archive {
 namespace {
 
 constexpr std::chrono::minutes check_interval{1};
+constexpr std::chrono::seconds unreadable_time_max{90};
 
-tl::unexpected<Error> replaced_at(std::uint64_t number) {
-  return fail(ErrorCode::precondition, "another server, or a later state of this data directory, has written object " +
-                                           object_name(number) + " of the archive");
-}
-
-// Equal bytes under its number are an earlier try whose answer was lost.
-Result<void> publish(Bucket& bucket, const SealedObject& object) {
-  const std::uint64_t number = object.head.number;
-  const Result<bool> created = bucket.create(number, object.bytes);
-  if (!created) return fail(created.error());
-  if (*created) return {};
-  const auto stored = bucket.read(number, object.bytes.size() + 1);
-  if (!stored) return fail(stored.error());
-  if (!*stored) return bad_object(number, "exists, but cannot be read");
-  if (**stored != object.bytes) return replaced_at(number);
-  return {};
-}
-
-// Some storage ignores what it does not know. The object must have been published.
-Result<void> probe(Bucket& bucket, const SealedObject& object) {
-  const std::uint64_t number = object.head.number;
-  const Result<bool> created_again = bucket.create(number, object.bytes);
-  if (!created_again) return fail(created_again.error());
-  if (*created_again) {
-    return fail(ErrorCode::invalid_argument,
-                "the storage ignores If-None-Match, so two servers could overwrite each other's objects. Use other "
-                "storage, or add exclusive=no to the URL and never start a second server");
+// Returns the newest object from `from` on, or from the oldest on with 0. A torn upload of `next` does not count.
+FoundHead find_end(Bucket& bucket, std::uint64_t from, std::uint64_t next) {
+  const Result<std::uint64_t> low = from != 0 ? Result<std::uint64_t>(from) : oldest_number(bucket);
+  if (!low) return fail(low.error());
+  if (*low == 0) return std::nullopt;
+  Result<std::uint64_t> high = newest_number(bucket, *low);
+  if (!high) return fail(std::move(high.error()));
+  if (*high == next) {
+    const auto bytes = bucket.read(next, Bucket::whole);
+    const Result<ObjectHead> head =
+        bytes ? verify_object(next, *bytes ? std::string_view(**bytes) : "") : fail(bytes.error());
+    if (!head && head.error().code == ErrorCode::data_damaged) --*high;
   }
-  const auto listed = bucket.first_after(number - 1);
-  const auto later = bucket.first_after(number);
-  if (!listed || !later) return fail(listed ? later.error() : listed.error());
-  if (*listed == number) return {};
-  return fail(ErrorCode::invalid_argument, "the storage does not list its objects correctly. Use other storage");
+  return last_head(bucket, *low, *high);
 }
 
 }  // namespace
-
-Result<void> take_over(Bucket& bucket, Bucket& outbox, const ObjectHead& last, std::uint64_t position,
-                       std::uint64_t random, std::uint64_t time_ms) {
-  ObjectHead head = successor_of(last, time_ms, last.age_ms);
-  head.writer = random;
-  head.position = position;
-  const SealedObject claim = seal(std::move(head), "");
-  if (Result<void> published = publish(bucket, claim); !published) return published;
-  // The sender probes again, so a passing failure need not cost the whole restore.
-  if (auto probed = probe(bucket, claim); !probed && probed.error().code != ErrorCode::unavailable) return probed;
-  return Outbox(outbox).add(claim);
-}
 
 Result<bool> Sender::step() {
   Result<bool> sent = check_and_send();
@@ -67,7 +37,8 @@ Result<bool> Sender::step() {
 
 Result<bool> Sender::check_and_send() {
   if (auto checked = time_.now() >= next_check_ ? check() : Result<void>(); !checked) return fail(checked.error());
-  if (outbox_.state().waiting() == 0) return false;
+  if (auto pursued = claim_ ? pursue_claim() : Result<void>(); !pursued) return fail(pursued.error());
+  if (!is_owner_ || outbox_.state().waiting() == 0) return false;
   const Result<SealedObject> object = outbox_.next();
   if (!object) return fail(object.error());
   const bool has_new_base = object->head.restore_from != outbox_.state().sent.restore_from;
@@ -75,7 +46,9 @@ Result<bool> Sender::check_and_send() {
   // The packer must first mark the gap, or a restart could forget the loss.
   if (const Outbox::State state = outbox_.state(); state.newest.needs(state.lost)) return false;
 
+  const MonotonicTime begun = time_.now();
   Result<void> done = publish(bucket_, *object);
+  if (done) outbox_.note_speed(object->head.entry_bytes, time_.now() - begun);
   if (done && !has_probed_) done = probe(bucket_, *object);
   if (done) done = outbox_.note_sent(object->head);
   if (!done) return fail(std::move(done.error()));
@@ -85,38 +58,73 @@ Result<bool> Sender::check_and_send() {
   return true;
 }
 
+Result<void> Sender::pursue_claim() {
+  const Result<Ownership::State> state = claim_->step();
+  if (!state) return fail(state.error());
+  if (*state == Ownership::State::refused) {
+    return fail(ErrorCode::precondition,
+                "another server still writes to the archive, so this data directory is a copy");
+  }
+  is_owner_ = *state == Ownership::State::won;
+  if (is_owner_) claim_.reset();
+  return {};
+}
+
 Result<void> Sender::check() {
   const Outbox::State state = outbox_.state();
-  const ObjectHead& sent = state.sent;
-  std::uint64_t lost = 0;
-  for (const std::uint64_t number : {sent.number, sent.pass_from, sent.restore_from}) {
-    if (number == 0) continue;
-    const FoundHead head = find_head(bucket_, number);
-    if (!head) return fail(head.error());
-    if (!*head) lost = std::max(lost, number);
-    if (*head && number == sent.number && (*head)->hash != sent.hash) return replaced_at(number);
+  const Result<std::uint64_t> lost = find_lost(state.sent);
+  if (!lost) return fail(lost.error());
+  if (*lost != 0 || !is_owner_) {
+    if (Result<void> own = check_end(state, *lost == state.sent.number ? 0 : state.sent.number); !own) return own;
   }
-  if (lost != 0 || !knows_end_) {
-    if (Result<void> own = check_end(state, lost == sent.number ? 0 : sent.number); !own) return own;
-  }
-  outbox_.note_lost(lost);
-  knows_end_ = true;
+  outbox_.note_lost(*lost);
+  is_owner_ = !claim_;
   next_check_ = time_.now() + check_interval;
   return {};
 }
 
-// The archive's newest object, if there is one above `above`, must be of this data directory.
-Result<void> Sender::check_end(const Outbox::State& state, std::uint64_t above) {
-  const Result<std::uint64_t> newest = newest_number(bucket_, above);
-  if (!newest) return fail(newest.error());
-  const FoundHead found = last_head(bucket_, above + 1, *newest);
+// An object that exists but cannot be read stops no upload. It counts as lost if that lasts while a newer one can be
+// read. Otherwise a key that may not read would cause one copy after another.
+Result<std::uint64_t> Sender::find_lost(const ObjectHead& sent) {
+  std::uint64_t lost = 0;
+  std::uint64_t unreadable = 0;
+  for (const std::uint64_t number : {sent.number, sent.pass_from, sent.restore_from}) {
+    if (number == 0) continue;
+    const FoundHead head = find_head(bucket_, number);
+    if (!head && bucket_.first_after(number - 1).value_or(std::nullopt) != number) return fail(head.error());
+    if (!head) unreadable = std::max(unreadable, number);
+    if (head && !*head) lost = std::max(lost, number);
+    // `check_end` finds out whose object has taken its place.
+    if (head && *head && number == sent.number && (*head)->hash != sent.hash) lost = number;
+  }
+  if (unreadable == 0 || unreadable == sent.number) {
+    unreadable_since_.reset();
+    return lost;
+  }
+  unreadable_since_ = unreadable_since_.value_or(time_.now());
+  return time_.now() > *unreadable_since_ + unreadable_time_max ? std::max(lost, unreadable) : lost;
+}
+
+Result<void> Sender::check_end(const Outbox::State& state, std::uint64_t from) {
+  const FoundHead found = find_end(bucket_, from, state.sent.number + 1);
   if (!found) return fail(found.error());
   if (!*found) return {};
   const ObjectHead& end = **found;
-  if (end.chain != state.newest.chain) return fail(ErrorCode::precondition, "the archive belongs to another store");
-  const Result<bool> is_own = end.number < state.sent.number ? end.writer == state.sent.writer : outbox_.holds(end);
-  if (!is_own) return fail(is_own.error());
-  return *is_own ? Result<void>() : replaced_at(end.number);
+  const Result<bool> holds_end = outbox_.holds(end);
+  if (!holds_end) return fail(holds_end.error());
+  // Only a successor stops an owner. With a wrong mount, it serves on and waits for its archive.
+  const ErrorCode code = is_owner_ ? ErrorCode::unavailable : ErrorCode::precondition;
+  switch (standing_of(end, state.sent.number != 0 ? state.sent : state.newest, *holds_end, identity_.site)) {
+    case Standing::other_store: return fail(code, "the archive belongs to another store");
+    case Standing::branched:
+      return fail(code, "another server has written the archive, and this data directory has used another one since");
+    case Standing::replaced: return replaced_at(end.number);
+    case Standing::must_claim:
+      if (!is_owner_ && !claim_) claim_.emplace(bucket_, time_, end, identity_.random, std::chrono::seconds(0));
+      break;
+    case Standing::owner: break;
+  }
+  return {};
 }
 
 }  // namespace armazem::archive

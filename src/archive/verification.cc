@@ -1,6 +1,7 @@
 #include "archive/verification.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "archive/chain_reader.h"
@@ -9,75 +10,109 @@
 namespace armazem::archive {
 namespace {
 
-void add_span(Verification& found, const Verification::Span& span) {
-  if (!found.spans.empty() && found.spans.back().last.number + 1 == span.first.number) {
-    found.spans.back().last = span.last;
-  } else {
-    found.spans.push_back(span);
+using Damage = std::map<std::uint64_t, std::string>;
+
+// Reads the objects of `run` while `goes_on` returns true. Returns whether it has read all.
+Result<bool> read_run(Bucket& bucket, const ObjectRun& run, const std::function<bool()>& goes_on, std::launch launch,
+                      Damage& damage) {
+  std::optional<ChainReader> reader;
+  for (std::uint64_t number = run.first; number <= run.last; ++number) {
+    if (!goes_on()) return false;
+    if (!reader) reader.emplace(bucket, number, run.last, launch);
+    const Result<OpenedObject> object = reader->next();
+    if (object) continue;
+    if (object.error().code != ErrorCode::data_damaged) return fail(object.error());
+    damage[number] = object.error().message;
   }
+  return true;
 }
 
-void add_damage(Verification& found, const std::string& damage) {
-  constexpr std::size_t reported_max = 10;
-  if (found.damage.size() < reported_max && std::ranges::count(found.damage, damage) == 0)
-    found.damage.push_back(damage);
+std::string missing_text(std::uint64_t first, std::uint64_t last) {
+  if (first == last) return bad_object(first, "is missing").value().message;
+  return "objects " + object_name(first) + " to " + object_name(last) + " are missing";
 }
 
-// Reads from `first` until `last` or the first damage. Returns the number at which it has stopped.
-Result<std::uint64_t> read_intact(Bucket& bucket, std::uint64_t first, std::uint64_t last,
-                                  const std::function<bool()>& goes_on, Verification& found) {
-  ChainReader reader(bucket, first, last);
-  for (std::uint64_t number = first; number <= last; ++number) {
-    found.is_complete = goes_on();
-    if (!found.is_complete) break;
-    const Result<OpenedObject> object = reader.next();
-    if (!object && object.error().code != ErrorCode::data_damaged) return fail(object.error());
-    if (!object) {
-      const bool was_pruned = bucket.first_after(0).value_or(std::nullopt) > number;
-      was_pruned ? found.spans.clear() : add_damage(found, object.error().message);
-      return number;
+// Names the holes and the damage from `oldest` on. Returns the runs that lie between them.
+std::vector<ObjectRun> intact_runs(const std::vector<ObjectRun>& runs, const Damage& damage, std::uint64_t oldest,
+                                   Verification& found) {
+  std::vector<ObjectRun> intact;
+  std::uint64_t next = oldest;
+  for (const ObjectRun& run : runs) {
+    if (run.last < next) continue;
+    if (run.first > next) found.damage.push_back(missing_text(next, run.first - 1));
+    next = std::max(next, run.first);
+    for (auto bad = damage.lower_bound(next); bad != damage.end() && bad->first <= run.last;
+         bad = damage.lower_bound(next)) {
+      if (bad->first > next) intact.push_back({next, bad->first - 1});
+      next = bad->first + 1;
+      while (damage.contains(next)) ++next;
+      const std::string more = next > bad->first + 1 ? ". The damage reaches to " + object_name(next - 1) : "";
+      found.damage.push_back(bad->second + more);
     }
-    if (object->head.restore_from >= first) add_span(found, {object->head, object->head});
+    if (next <= run.last) intact.push_back({next, run.last});
+    next = run.last + 1;
   }
-  return last;
+  return intact;
 }
 
-Result<Verification> read_range(Bucket& bucket, std::uint64_t first, std::uint64_t last,
-                                const std::function<bool()>& goes_on) {
-  Verification found;
-  while (first <= last) {
-    const Result<std::uint64_t> end = read_intact(bucket, first, last, goes_on, found);
-    const auto next = end ? bucket.first_after(*end) : fail(end.error());
-    if (!next) return fail(next.error());
-    first = next->value_or(last + 1);
-  }
-  return found;
+// Pruning leaves a state that is as old as the retention. A first span that begins later must follow a gap, or begin
+// with the oldest object's copy.
+bool lacks_beginning(Bucket& bucket, const Verification& found, std::uint64_t oldest) {
+  if (found.spans.empty()) return false;
+  const ObjectHead& first = found.spans.front().first;
+  const ObjectHead& last = found.spans.back().last;
+  if (first.restore_from == oldest || first.age_ms + last.keep_ms <= last.age_ms + silence_ms_max) return false;
+  const std::uint64_t needed = read_head(bucket, first.number - 1).value_or(ObjectHead()).restore_from;
+  return needed != 0 && needed < oldest;
+}
+
+// Returns the first object that the last state which can be restored needs.
+Result<std::uint64_t> newest_copy(Bucket& bucket, std::uint64_t oldest, std::uint64_t newest) {
+  FoundHead end = last_head(bucket, oldest, newest);
+  if (end && *end && (*end)->restore_from == 0) end = find_head(bucket, (*end)->last_restorable);
+  if (!end) return fail(end.error());
+  return *end ? (*end)->restore_from : newest;
 }
 
 }  // namespace
 
-Result<Verification> verify(Bucket& bucket, const std::function<bool()>& goes_on) {
-  const Result<std::uint64_t> newest = newest_number(bucket);
-  if (!newest) return fail(newest.error());
-  if (*newest == 0) return Verification();
-  FoundHead end = last_head(bucket, 1, *newest);
-  if (end && *end && (*end)->restore_from == 0) end = find_head(bucket, (*end)->last_restorable);
-  if (!end) return fail(end.error());
-  const std::uint64_t copy_from = *end ? (*end)->restore_from : *newest;
-  Result<Verification> recent = read_range(bucket, copy_from, *newest, [] { return true; });
-  if (!recent) return recent;
-
-  // The objects of the newest pass also end states of the pass before it.
-  const auto oldest = bucket.first_after(0);
+Result<Verification> verify(Bucket& bucket, const std::function<bool()>& goes_on, std::launch launch) {
+  Result<std::uint64_t> oldest = oldest_number(bucket);
   if (!oldest) return fail(oldest.error());
-  const std::uint64_t older_until = recent->spans.empty() ? *newest : recent->spans.front().first.number - 1;
-  Result<Verification> all = read_range(bucket, oldest->value_or(copy_from), older_until, goes_on);
-  if (!all) return all;
-  for (const Verification::Span& span : recent->spans) add_span(*all, span);
-  for (const std::string& damage : recent->damage) add_damage(*all, damage);
-  if (*oldest > copy_from) add_damage(*all, bad_object(copy_from, "is missing").value().message);
-  all->newest = *newest;
-  return all;
+  Inventory inventory;
+  if (Result<void> listed = inventory.refresh(bucket, *oldest, object_number_max); !listed) return fail(listed.error());
+  const std::vector<ObjectRun> runs = inventory.runs();
+  Verification found;
+  if (runs.empty()) return found;
+  found.newest = runs.back().last;
+  const Result<std::uint64_t> copy_from = newest_copy(bucket, runs.front().first, found.newest);
+  if (!copy_from) return fail(copy_from.error());
+
+  Damage damage;
+  for (const ObjectRun& run : runs) {
+    found.bytes += run.bytes;
+    const auto read =
+        read_run(bucket, {std::max(run.first, *copy_from), run.last}, [] { return true; }, launch, damage);
+    if (!read) return fail(read.error());
+  }
+  for (const ObjectRun& run : runs) {
+    const auto read = read_run(bucket, {run.first, std::min(run.last, *copy_from - 1)}, goes_on, launch, damage);
+    if (!read) return fail(read.error());
+    found.is_complete = found.is_complete && *read;
+  }
+
+  oldest = oldest_number(bucket);  // What was pruned meanwhile is no damage.
+  if (!oldest) return fail(oldest.error());
+  for (const ObjectRun& run : intact_runs(runs, damage, std::min(*oldest, *copy_from), found)) {
+    const auto spans = spans_of(bucket, run);
+    if (!spans) return fail(spans.error());
+    found.spans.insert(found.spans.end(), spans->begin(), spans->end());
+  }
+  if (lacks_beginning(bucket, found, *oldest)) {
+    found.damage.push_back("objects before " + object_name(*oldest) +
+                           " are missing, although the retention needs them");
+  }
+  return found;
 }
 
 }  // namespace armazem::archive

@@ -3,30 +3,27 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
+#include <future>
 #include <string>
 #include <vector>
 
-#include "archive/object.h"
+#include "archive/inventory.h"
 #include "ports/bucket.h"
 
 namespace armazem::archive {
 
 struct Verification {
-  // Each object from `first` to `last` ends a state that can be restored.
-  struct Span {
-    ObjectHead first;
-    ObjectHead last;
-  };
-  std::vector<Span> spans;  // They are in order.
+  std::vector<RestorableSpan> spans;  // They are in order, with a gap between each two.
   std::vector<std::string> damage;
+  std::uint64_t bytes = 0;
   std::uint64_t newest = 0;  // It is 0 for an empty archive.
-  bool is_complete = true;  // Otherwise some older objects were not read.
+  bool is_complete = true;  // Otherwise some older objects were only listed.
 
   [[nodiscard]] bool has_newest_state() const noexcept { return !spans.empty() && spans.back().last.number == newest; }
 };
 
-// It always reads all that the newest state needs. Then it reads the older objects while `goes_on` returns true.
-[[nodiscard]] Result<Verification> verify(Bucket& bucket, const std::function<bool()>& goes_on);
+// It lists all objects, and reads all that the newest state needs. Then it reads the older objects while `goes_on` returns true.
+[[nodiscard]] Result<Verification> verify(Bucket& bucket, const std::function<bool()>& goes_on,
+                                          std::launch launch = std::launch::async);
 
 }  // namespace armazem::archive

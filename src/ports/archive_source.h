@@ -45,13 +45,15 @@ class ArchiveSource {
     std::optional<std::string> slice_from;  // It asks for a slice. The first one begins at the empty text.
     std::size_t change_bytes_max = 0;  // The last batch may exceed it.
     std::size_t slice_bytes_max = 0;  // The last entry may exceed it.
+    std::optional<std::uint64_t> until =
+        std::nullopt;  // The changes end at this earlier `position()`. Ask for no slice.
   };
   struct Portion {
     std::string entries;  // The last change of each key comes first, and then the slice.
     std::size_t change_bytes = 0;
     std::uint64_t position = 0;  // The changes end here, between two batches, and the slice shows this moment.
     std::uint64_t time_ms = 0;  // No write up to `position` happened later.
-    bool is_current = true;  // It has all writes from before the call. Otherwise it has no slice.
+    bool is_current = true;  // It has all writes from before the call, or up to `until`. Otherwise it has no slice.
     std::optional<std::string> next_slice;  // It is nullopt after the last one.
   };
 
@@ -59,6 +61,10 @@ class ArchiveSource {
 
   // Returns nullopt if some of the changes are no longer there.
   virtual Result<std::optional<Portion>> read(const Request& request) = 0;
+  // Returns the present position, or nullopt while the store is closed. Any thread may call it, and it never waits.
+  [[nodiscard]] virtual std::optional<std::uint64_t> position() = 0;
+  // Returns whether changes that were not released take extra space.
+  [[nodiscard]] virtual bool holds_space() const = 0;
   // Frees what was kept for the changes up to this position, or with nullopt for all changes so far.
   virtual void release(std::optional<std::uint64_t> position) = 0;
   // Returns whether the store's disk has this much space besides its reserve.

@@ -60,6 +60,24 @@ TEST_P(BucketContract, NumbersAreListedInOrderAndRemoved) {
   EXPECT_EQ(bucket_->first_after(0).value(), std::nullopt);
 }
 
+TEST_P(BucketContract, AListHasTheSizesAfterAReplacement) {
+  for (const std::uint64_t number : {9998U, 9999U, 10'000U, 10'001U}) ASSERT_TRUE(bucket_->create(number, "x").value());
+  ASSERT_TRUE(bucket_->replace(10'000, "whole"));
+  EXPECT_EQ(bucket_->read(10'000, Bucket::whole).value(), "whole");
+  const std::vector<Bucket::Listed> page = bucket_->list(9998, 2).value();
+  ASSERT_EQ(page.size(), 2U);
+  EXPECT_TRUE(page[0].number == 9999 && page[0].bytes == 1 && page[1].number == 10'000 && page[1].bytes == 5);
+}
+
+TEST_P(BucketContract, ANoteChangesAndIsNoObject) {
+  EXPECT_EQ(bucket_->read_note("note").value(), "");
+  for (const char* const text : {"first", "2"}) {
+    ASSERT_TRUE(bucket_->write_note("note", text));
+    EXPECT_EQ(bucket_->read_note("note").value(), text);
+  }
+  EXPECT_EQ(bucket_->first_after(0).value(), std::nullopt);
+}
+
 class SharedBucketContract : public BucketContract {};
 
 TEST_P(SharedBucketContract, ARaceHasOneWinner) {
@@ -78,6 +96,8 @@ TEST_P(SharedBucketContract, AMissingPlaceIsNotEmpty) {
   EXPECT_FALSE(missing->create(1, "x").has_value());
   EXPECT_FALSE(missing->read(1, 1).has_value());
   EXPECT_FALSE(missing->first_after(0).has_value());
+  EXPECT_FALSE(missing->read_note("note").has_value());
+  EXPECT_FALSE(missing->write_note("note", "x").has_value());
   EXPECT_FALSE(missing->remove(1).has_value());
 }
 

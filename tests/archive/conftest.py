@@ -4,7 +4,7 @@ import contextlib
 
 import pytest
 
-from support.archives import DirectoryArchive, S3Archive
+from support.archives import Archive, DirectoryArchive, S3Archive
 from support.minio import MISSING, Minio
 
 
@@ -24,6 +24,14 @@ def directory(start_server, tmp_path):
 @pytest.fixture
 def s3(minio, start_server, tmp_path):
     return S3Archive(minio, start_server, tmp_path)
+
+
+@pytest.fixture
+def archive_at(fake_server, start_server, tmp_path):
+    def make(answers):
+        return Archive(f"s3://bucket/x?endpoint=http://127.0.0.1:{fake_server(answers).port}", start_server, tmp_path)
+
+    return make
 
 
 @pytest.fixture(params=["directory", "s3"])

@@ -32,12 +32,13 @@ class ModelStore final : public ArchiveSource {
     Portion portion;
     portion.time_ms = time_.wall_ms();
     portion.position = request.after.value_or(position_);
-    while (portion.position != position_ && portion.entries.size() < request.change_bytes_max) {
+    const std::uint64_t last = request.until.value_or(position_);
+    while (portion.position != last && portion.entries.size() < request.change_bytes_max) {
       if (!log_.contains(++portion.position)) return std::nullopt;
       portion.entries += log_[portion.position];
     }
     portion.change_bytes = portion.entries.size();
-    portion.is_current = portion.position == position_;
+    portion.is_current = portion.position == last;
     if (!request.slice_from || !portion.is_current) return portion;
     auto at = content.lower_bound(*request.slice_from);
     for (; at != content.end() && portion.entries.size() < portion.change_bytes + request.slice_bytes_max; ++at) {
@@ -46,6 +47,8 @@ class ModelStore final : public ArchiveSource {
     if (at != content.end()) portion.next_slice = at->first;
     return portion;
   }
+  [[nodiscard]] std::optional<std::uint64_t> position() override { return position_; }
+  [[nodiscard]] bool holds_space() const override { return false; }
   void release(std::optional<std::uint64_t> position) override {
     log_.erase(log_.begin(), log_.upper_bound(position.value_or(position_)));
   }

@@ -3,7 +3,23 @@
 
 namespace armazem::test {
 
-enum class Bug { none, prunes_a_needed_object, overlooks_a_gap, old_server_goes_on };
+enum class Bug {
+  none,
+  prunes_a_needed_object,
+  overlooks_a_gap,
+  old_server_goes_on,
+  // These were the rules of 0.4.0.
+  ignores_claims,
+  copy_keeps_writer,
+  torn_object_is_rival,
+  gives_up_at_once,
+  copies_by_count,
+  prunes_by_sent_age,
+  lists_from_zero,
+  overlooks_holes,
+  forgets_retention,
+  ignores_marks,
+};
 inline Bug planted_bug = Bug::none;
 
 }  // namespace armazem::test

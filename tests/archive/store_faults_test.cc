@@ -41,7 +41,7 @@ class ArchivedStore : public testing::TestWithParam<unsigned> {
     const RocksdbOptions options = store_options(path);
     files_ = std::static_pointer_cast<UnreliableFileSystem>(options.test_file_system);
     store_ = RocksdbStore::open(options, time_).value();
-    ASSERT_TRUE(packer_.emplace(store_->archive_source(), outbox_, options_, time_).begin(1));
+    ASSERT_TRUE(packer_.emplace(store_->archive_source(), outbox_, options_, time_, identity_).begin());
     note_content();
   }
 
@@ -114,7 +114,8 @@ class ArchivedStore : public testing::TestWithParam<unsigned> {
   MemoryBucket outbox_files_;  // Each change of the real ones is synced, so a power loss leaves them, too.
   archive::Options options_;
   archive::Outbox outbox_{outbox_files_};
-  archive::Sender sender_{bucket_, outbox_, time_};
+  const archive::Identity identity_{1, 1, 1};
+  archive::Sender sender_{bucket_, outbox_, time_, identity_};
   std::optional<archive::Packer> packer_;
 };
 
@@ -144,6 +145,23 @@ TEST_P(ArchivedStore, APowerLossNeverGivesAWrongState) {
     open(path);
   }
   expect_restores();
+}
+
+TEST_P(ArchivedStore, EachMarkRestoresItsOwnMoment) {
+  expect_restores();
+  std::map<std::uint64_t, std::uint64_t> positions;
+  for (int round = 0; round < 5; ++round) {
+    for (int i = 0; i < 15; ++i) ASSERT_TRUE(write());
+    positions[packer_->mark().value()] = content_of(*store_).first;
+  }
+  ASSERT_TRUE(write());
+  expect_restores();
+  ASSERT_EQ(positions.size(), 5U);
+  for (const auto& [time_ms, position] : positions) {
+    const archive::ObjectHead last = archive::choose_state(bucket_, {.time_ms = time_ms}).value();
+    EXPECT_EQ(last.position, position);
+    expect_restore(last);
+  }
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ArchivedStore, testing::Range(1U, 4U));

@@ -4,6 +4,8 @@ import contextlib
 import shutil
 import signal
 
+import pytest
+
 from support.archives import ask, logged, metric, until_archived
 from support.server import run_to_exit
 from support.small_disk import small_disk
@@ -16,10 +18,11 @@ def stopped_server(archive):
     return server
 
 
-def test_ten_lost_disks_continue_one_chain(archive):
+@pytest.mark.parametrize("disks", [1, pytest.param(10, marks=pytest.mark.slow)])
+def test_lost_disks_continue_one_chain(archive, disks):
     server = archive.serve("--restore-if-empty")
     logged(server, "a new, empty store begins")
-    for count in range(1, 11):
+    for count in range(1, disks + 1):
         assert ask(server, "RPUSH", "jobs", count) == count
         until_archived(server)
         assert metric(server, "gaps_total") == 0

@@ -21,11 +21,13 @@ def test_an_outage_through_a_restart_leaves_no_gap(archive, make_client):
         until(lambda: metric(server, "lag_seconds") > 3, 60, "the lag grows")
         ask(server, "INCR", "count")
         server.stop()
-        logged(server, "the archive lacks the last writes")
+        assert logged(server, "the archive lacks the last writes")["level"] == "error"
+        assert "this disk is still needed" in archive.doctor("--data", server.data).text("warning archive unsent")
         assert metric(server.restart(), "lag_seconds") > 2
         assert make_client(server).request("GET", "/health/ready").status == 200
         assert ask(server, "INCR", "count") == 3
     archive.assert_equals(server)
+    assert "warning archive unsent" not in archive.doctor("--data", server.data).wrong
     assert "gap" not in server.log().replace(archive.url, "").replace(str(server.data), "")
 
 

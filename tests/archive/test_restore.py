@@ -28,11 +28,11 @@ def export_of(server):
 @pytest.mark.parametrize("accident", ACCIDENTS)
 def test_the_log_has_the_time_before_an_accident(directory, start_server, make_client, accident):
     server = directory.serve("--redis-allow-flush")
+    until_archived(server)
     ask(server, "SET", "key", "value", "EX", 9999)
     ask(server, "RPUSH", "kept jobs", *range(20_000))
     before = export_of(server)
     assert len(before) == 2
-    until_archived(server)
     with RespConnection(server.redis_address) as redis:
         redis.pipeline(ACCIDENTS[accident]) or make_client(server).request("DELETE", "/store?prefix=k")
     until_archived(server)

@@ -8,8 +8,9 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
-from support.archives import Archive, ask, until_archived
+from support.archives import ask, until_archived
 from support.minio import CREDENTIALS, KEY_ID, SECRET
+from support.mock_s3 import answer
 from support.server import binary, child_environment
 
 
@@ -50,10 +51,6 @@ def test_storage_that_hangs_stops_neither_writes_nor_a_restart(s3):
     s3.assert_equals(server)
 
 
-def answer(status, body=b"", header=""):
-    return f"HTTP/1.1 {status} X\r\nContent-Length: {len(body)}\r\n{header}\r\n".encode() + body
-
-
 class CarelessStorage:
     def __init__(self, ignored):
         self.ignored, self.objects = ignored, {}
@@ -72,14 +69,6 @@ class CarelessStorage:
             return answer(412)
         self.objects[name] = body
         return answer(200)
-
-
-@pytest.fixture
-def archive_at(fake_server, start_server, tmp_path):
-    def make(answers):
-        return Archive(f"s3://bucket/x?endpoint=http://127.0.0.1:{fake_server(answers).port}", start_server, tmp_path)
-
-    return make
 
 
 @pytest.mark.parametrize("ignored", ["If-None-Match", "start-after"])

@@ -119,6 +119,10 @@ ArmazemArchiveBehind:
   at: 5m
   fires: {'armazem_archive_lag_seconds{instance="a"}': 1+60x10}
   quiet: {'armazem_archive_lag_seconds{instance="a"}': 31x10}
+ArmazemArchiveGap:
+  at: 5m
+  fires: {'armazem_archive_gaps_total{instance="a"}': 0 0 1x10}
+  quiet: {'armazem_archive_gaps_total{instance="a"}': 1x10}
 ArmazemDiskFilling:
   at: 8h
   fires: {'armazem_store_free_bytes{instance="a"}': 60000000000-60000000x600}

@@ -16,6 +16,7 @@ from applications.three_queues import ThreeQueues
 from docker_engine import docker
 from docker_stack import SCRIPT_SECONDS, free_ports
 from support import minio
+from support.manual import block_of
 from support.replace_page import PASSWORD, block, span
 from support.resp import RespConnection
 from support.server import ROOT
@@ -121,8 +122,7 @@ def test_no_password(project: Project) -> None:
         assert redis("SET", "a", "b") == "OK"
 
 
-@pytest.mark.skipif(bool(minio.MISSING), reason=str(minio.MISSING))
-def test_a_new_volume_continues_from_the_archive(project: Project, image: str, tmp_path: Path) -> None:
+def start_with_archive(project: Project, image: str) -> None:
     storage = {
         "image": image,
         "entrypoint": ["sh", "-c", "mkdir -p /tmp/data/bucket && HOME=/tmp exec /minio server /tmp/data"],
@@ -134,9 +134,26 @@ def test_a_new_volume_continues_from_the_archive(project: Project, image: str, t
     ours = project.ours.replace("environment:\n", f"environment:\n{lines}")
     project.write(ours.replace("services:\n", f"services:\n  storage: {json.dumps(storage)}\n"))
     values = {**minio.CREDENTIALS, "ARCHIVE_URL": "s3://bucket/shop?endpoint=http://storage:9000"}
-    with (tmp_path / ".env").open("a") as file:
+    with (project.folder / ".env").open("a") as file:
         file.writelines(f"{name}={value}\n" for name, value in values.items())
     project.until_healthy(span("docker compose up"))
+
+
+@pytest.mark.skipif(bool(minio.MISSING), reason=str(minio.MISSING))
+def test_a_flushall_is_undone(project: Project, image: str) -> None:
+    start_with_archive(project, image)
+    with RespConnection(("127.0.0.1", project.ports["redis"])) as redis:
+        assert redis.pipeline([["AUTH", PASSWORD], ["SET", "a", "kept"], ["FLUSHALL"]]) == ["OK"] * 3
+    [point] = re.findall(r'"restore_at":"(.*?)"', project.type(block_of("operate/archive.md", "compose logs")))
+    new_url = "s3://bucket/shop-2?endpoint=http://storage:9000"
+    project.until_healthy(f"AT={point} NEW_URL='{new_url}'\n" + block_of("operate/archive.md", "compose stop"))
+    assert project.type("docker compose exec redis armazem get a") == "kept"
+    assert new_url in project.type("docker compose logs redis")
+
+
+@pytest.mark.skipif(bool(minio.MISSING), reason=str(minio.MISSING))
+def test_a_new_volume_continues_from_the_archive(project: Project, image: str) -> None:
+    start_with_archive(project, image)
     project.type("docker compose exec redis armazem put a kept; docker compose rm --stop --force redis")
     project.type("docker volume rm ${COMPOSE_PROJECT_NAME}_armazem-data")
     project.until_healthy(span("docker compose up"))

@@ -14,6 +14,7 @@ from applications.endpoint import Endpoint
 from applications.three_queues import ThreeQueues
 from shipped.builds import install
 from support.fresh_system import terminate
+from support.manual import block_of
 from support.replace_page import PASSWORD, block
 from support.server import ROOT
 from support.wait import SCALE
@@ -126,6 +127,22 @@ def test_the_service_continues_from_its_archive(system, package):
         system.run("sh", "-c", f"systemctl stop armazem && rm -r /{DATA} && systemctl start armazem")
         assert system.run("armazem", "get", "greeting") == "Olá"
     system.run("apt-get", "purge", "-y", "armazem")
+
+
+def test_a_flushall_is_undone(system, package):
+    install(system, package, "systemd", "sudo", "redis-tools")
+    old, new = "/var/backups/armazem/before", "/var/backups/armazem/after"
+    system.run("rm", "-rf", f"/{DATA}/data")
+    system.run("install", "-d", "-o", "armazem", old, new)
+    with (system.root / SETTINGS).open("a") as settings:
+        settings.write(f'archive = "{old}"\nrestore-if-empty = true\nredis-port = 6379\nredis-allow-flush = true\n')
+    with system.booted():
+        system.run("sh", "-ec", "armazem put a kept; redis-cli -p 6379 flushall; journalctl --sync")
+        [point] = re.findall(r'"restore_at":"(.*?)"', system.run("sh", "-ec", block_of("operate/archive.md", "journalctl")))
+        system.run("sh", "-ec", f"AT={point} NEW_URL={new}\n" + block_of("operate/archive.md", "systemctl stop"))
+        assert system.run("armazem", "get", "a") == "kept" and system.run("ls", new)
+    system.run("apt-get", "purge", "-y", "armazem")
+    system.run("rm", "-rf", f"/{DATA}")
 
 
 def test_replace_redis_and_go_back(system, package, tmp_path):

@@ -7,25 +7,41 @@
 
 namespace armazem::test {
 
-class MemoryBucket final : public Bucket {
+class MemoryBucket : public Bucket {
  public:
   Result<bool> create(std::uint64_t number, std::string_view bytes) override {
     return objects.emplace(number, bytes).second;
+  }
+  Result<void> replace(std::uint64_t number, std::string_view bytes) override {
+    objects[number] = bytes;
+    return {};
   }
   Result<std::optional<std::string>> read(std::uint64_t number, std::size_t bytes_max) override {
     const auto found = objects.find(number);
     return found == objects.end() ? std::nullopt : std::optional(found->second.substr(0, bytes_max));
   }
-  Result<std::optional<std::uint64_t>> first_after(std::uint64_t number) override {
-    const auto found = objects.upper_bound(number);
-    return found == objects.end() ? std::nullopt : std::optional(found->first);
+  Result<std::vector<Listed>> list(std::uint64_t after, std::size_t count_max) override {
+    std::vector<Listed> page;
+    for (auto at = objects.upper_bound(after); at != objects.end() && page.size() < count_max; ++at) {
+      page.push_back({at->first, at->second.size()});
+    }
+    return page;
   }
   Result<void> remove(std::uint64_t number) override {
     objects.erase(number);
     return {};
   }
+  Result<std::string> read_note(std::string_view name) override {
+    const auto found = notes.find(name);
+    return found == notes.end() ? "" : found->second;
+  }
+  Result<void> write_note(std::string_view name, std::string_view text) override {
+    notes[std::string(name)] = text;
+    return {};
+  }
 
   std::map<std::uint64_t, std::string> objects;
+  std::map<std::string, std::string, std::less<>> notes;
 };
 
 }  // namespace armazem::test

@@ -66,7 +66,7 @@ class Minio:
     def url(self, prefix: str) -> str:
         return f"s3://bucket/{prefix}?endpoint=https://{self.address}&ca={self.certificate.file}"
 
-    def request(self, method: str, target: str, body: bytes | None = None) -> tuple[int, bytes]:
+    def request(self, method: str, target: str, body: bytes | None = None, header: str = "") -> tuple[int, bytes]:
         command = ["curl", "--silent", "--noproxy", "*", "--cacert", str(self.certificate.file), "--request", method]
         command += [
             "--aws-sigv4",
@@ -78,6 +78,7 @@ class Minio:
         ]
         command += ["--header", f"x-amz-content-sha256: {hashlib.sha256(body or b'').hexdigest()}"]
         command += ["--data-binary", "@-", "--header", "Content-Type: application/octet-stream"] if body else []
+        command += ["--header", header] if header else []
         command.append(f"https://{self.address}/bucket{target}")
         said = subprocess.run(command, input=body, capture_output=True, check=False, timeout=120).stdout
         return int(said[-3:]), said[:-3]

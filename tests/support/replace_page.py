@@ -2,6 +2,7 @@
 
 import re
 
+from support.manual import block_of
 from support.server import ROOT
 
 PAGE = ROOT / "docs/use/replace-redis.md"
@@ -10,9 +11,7 @@ PASSWORD = "kept-from-Redis"
 
 def block(words: str) -> str:
     """The only block of code with these words."""
-    blocks = re.findall(r"^```\w+\n(.*?)^```$", PAGE.read_text("utf-8"), re.MULTILINE | re.DOTALL)
-    [found] = [one for one in blocks if words in one]
-    return found
+    return block_of("use/replace-redis.md", words)
 
 
 def span(beginning: str) -> str:

@@ -70,6 +70,19 @@ void remove_unfinished(const fs::path& object) {
   }
 }
 
+Result<void> overwrite_file(const fs::path& path, std::string_view bytes, mode_t mode) {
+  std::string unfinished = path.string().append(unfinished_mark).append("XXXXXX");
+  const io::FileDescriptor file(::mkostemp(unfinished.data(), O_CLOEXEC));
+  if (!file.is_open()) return file_error("create", path);
+  ::fchmod(file.get(), mode);  // Some file systems have no modes.
+  if (write_and_sync(file.get(), bytes) && ::rename(unfinished.c_str(), path.c_str()) == 0) {
+    return sync_folder(path.parent_path());
+  }
+  const int code = errno;
+  ::unlink(unfinished.c_str());
+  return file_error("write", path, code);
+}
+
 class DirectoryBucket final : public Bucket {
  public:
   explicit DirectoryBucket(std::string path) : root_(std::move(path)) {}
@@ -89,8 +102,58 @@ class DirectoryBucket final : public Bucket {
     return is_created;
   }
 
+  Result<void> replace(std::uint64_t number, std::string_view bytes) override {
+    return overwrite_file(root_ / object_name(number), bytes, 0600);
+  }
+
   Result<std::optional<std::string>> read(std::uint64_t number, std::size_t bytes_max) override {
+    return read_file(root_ / object_name(number), bytes_max);
+  }
+
+  Result<std::vector<Listed>> list(std::uint64_t after, std::size_t count_max) override {
+    std::vector<Listed> page;
+    std::error_code error;
+    const std::vector<std::string> folders = sorted_names(root_, error);
+    if (error) return file_error("list", root_, error.value());
+    for (const std::string& folder : folders) {
+      if (object_number(folder + "/9999").value_or(0) <= after) continue;
+      const std::vector<std::string> files = sorted_names(root_ / folder, error);
+      errno = error.value();
+      if (error && !is_absent()) return file_error("list", root_ / folder);
+      const std::string prefix = folder + "/";
+      for (const std::string& file : files) {
+        const std::uint64_t number = object_number(prefix + file).value_or(0);
+        if (number <= after) continue;
+        const std::uintmax_t bytes = fs::file_size(root_ / folder / file, error);
+        page.push_back({number, error ? 0 : bytes});
+        if (page.size() == count_max) return page;
+      }
+    }
+    return page;
+  }
+
+  Result<void> remove(std::uint64_t number) override {
     const fs::path path = root_ / object_name(number);
+    if (::unlink(path.c_str()) != 0 && !is_absent()) return file_error("remove", path);
+    const bool is_folder_gone = ::rmdir(path.parent_path().c_str()) == 0 || errno == ENOENT;
+    return sync_folder(is_folder_gone ? root_ : path.parent_path());
+  }
+
+  Result<std::string> read_note(std::string_view name) override {
+    // Opening the directory makes NFS check the names that it has cached.
+    const io::FileDescriptor folder(::open(root_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    const auto text = read_file(root_ / name, note_bytes_max);
+    if (!text) return fail(text.error());
+    return text->value_or("");
+  }
+
+  // The server must be able to read what a drill by root has written.
+  Result<void> write_note(std::string_view name, std::string_view text) override {
+    return overwrite_file(root_ / name, text, 0644);
+  }
+
+ private:
+  Result<std::optional<std::string>> read_file(const fs::path& path, std::size_t bytes_max) const {
     const io::FileDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
     if (!file.is_open() && is_absent()) return std::nullopt;
     struct stat status{};
@@ -105,31 +168,6 @@ class DirectoryBucket final : public Bucket {
     return bytes;
   }
 
-  Result<std::optional<std::uint64_t>> first_after(std::uint64_t number) override {
-    std::error_code error;
-    const std::vector<std::string> folders = sorted_names(root_, error);
-    if (error) return file_error("list", root_, error.value());
-    for (const std::string& folder : folders) {
-      if (object_number(folder + "/9999").value_or(0) <= number) continue;
-      const std::vector<std::string> files = sorted_names(root_ / folder, error);
-      errno = error.value();
-      if (error && !is_absent()) return file_error("list", root_ / folder);
-      for (const std::string& file : files) {
-        const std::optional<std::uint64_t> found = object_number((fs::path(folder) / file).string());
-        if (found > number) return found;
-      }
-    }
-    return std::nullopt;
-  }
-
-  Result<void> remove(std::uint64_t number) override {
-    const fs::path path = root_ / object_name(number);
-    if (::unlink(path.c_str()) != 0 && !is_absent()) return file_error("remove", path);
-    const bool is_folder_gone = ::rmdir(path.parent_path().c_str()) == 0 || errno == ENOENT;
-    return sync_folder(is_folder_gone ? root_ : path.parent_path());
-  }
-
- private:
   // Returns whether the last system call has failed only because an object or its folder does not exist.
   [[nodiscard]] bool is_absent() const { return errno == ENOENT && ::access(root_.c_str(), F_OK) == 0; }
 

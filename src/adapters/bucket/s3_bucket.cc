@@ -1,16 +1,19 @@
 #include "adapters/bucket/s3_bucket.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cctype>
 #include <utility>
 #include <vector>
 
 #include "adapters/bucket/s3_client.h"
+#include "io/log.h"
 
 namespace armazem {
 namespace {
 
-constexpr int list_pages_max = 100;  // Only foreign names that begin like ours need a second page.
+constexpr int list_pages_max = 100'000;  // Pages of delete markers are empty, and a day can leave 87 of them.
+constexpr int versions_max = 16;  // An object gets a second version only if an upload was torn.
 constexpr std::size_t error_code_chars_max = 64;
 
 // Returns the texts of the elements with this name. They stay escaped, which changes no name of an object.
@@ -42,15 +45,35 @@ std::string refusal_text(const S3Client::Answer& answer) {
   const bool is_name = std::ranges::all_of(code, [](unsigned char c) { return std::isalnum(c) != 0; });
   if (is_name && !code.empty() && code.size() <= error_code_chars_max) text.append(" ").append(code);
   if (code == "RequestTimeTooSkewed") return text + ". Correct this machine's clock";
-  if (code == "ExpiredToken") return text + ". Renew the credentials, and restart";
+  if (code == "ExpiredToken") return text + ". Renew the file of --archive-credentials, or restart with new variables";
+  if (code == "InvalidObjectState") return text + ". Bring it back from cold storage";
+  if (code.find("Quota") != code.npos) return text + ". Raise the quota, or lower --archive-keep";
   if (code == "NoSuchBucket") return text + ". Create the bucket, or correct its name";
   if (answer.status == 501) return text + ". If it lacks If-None-Match, add exclusive=no to the URL";
   if (answer.status == 401 || answer.status == 403) return text + ". Check the credentials and their permissions";
-  return answer.status <= 404 ? text + ". Check the endpoint and the region" : text;
+  return answer.status <= 404 && (answer.status != 200 || code.empty()) ? text + ". Check the endpoint and the region"
+                                                                        : text;
 }
 
 bool says_absent(const Result<S3Client::Answer>& answer) {
   return answer && answer->status == 404 && xml_text(answer->body, "Code") == "NoSuchKey";
+}
+
+bool says_removed(const Result<S3Client::Answer>& answer) {
+  if (says_absent(answer)) return true;
+  return answer && (answer->status == 200 || answer->status == 204) && xml_text(answer->body, "Code").empty();
+}
+
+std::vector<Bucket::Listed> objects_in(std::string_view document, const std::string& prefix) {
+  const std::vector<std::string_view> keys = xml_texts(document, "Key");
+  std::vector<std::string_view> sizes = xml_texts(document, "Size");
+  sizes.resize(keys.size());
+  std::vector<Bucket::Listed> objects;
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    const auto number = keys[i].starts_with(prefix) ? object_number(keys[i].substr(prefix.size())) : std::nullopt;
+    if (number) objects.push_back({*number, parse_digits<std::uint64_t>(sizes[i]).value_or(0)});
+  }
+  return objects;
 }
 
 class S3Bucket final : public Bucket {
@@ -64,61 +87,119 @@ class S3Bucket final : public Bucket {
       if (*stored) return false;
     }
     const auto answer = client_.call({"PUT", path_of(number), options_.is_exclusive ? "If-None-Match: *" : "", bytes});
-    if (answer && (answer->status == 200 || answer->status == 412)) return answer->status == 200;
-    return failure("write", path_of(number), answer);
+    if (answer && answer->status == 412) return false;
+    if (Result<void> stored = confirm(path_of(number), bytes, answer); !stored) return fail(std::move(stored.error()));
+    return true;
   }
+
+  Result<void> replace(std::uint64_t number, std::string_view bytes) override { return put(path_of(number), bytes); }
 
   Result<std::optional<std::string>> read(std::uint64_t number, std::size_t bytes_max) override {
-    const std::string range = bytes_max == whole ? "" : "Range: bytes=0-" + std::to_string(bytes_max - 1);
-    auto answer = client_.call({"GET", path_of(number), range});
-    if (says_absent(answer)) return std::nullopt;
-    if (answer && answer->status == 416) return std::string();  // The object is empty.
-    if (!answer || (answer->status != 200 && answer->status != 206)) return failure("read", path_of(number), answer);
-    answer->body.resize(std::min(answer->body.size(), bytes_max));
-    return std::move(answer->body);
+    return get(path_of(number), bytes_max);
   }
 
-  Result<std::optional<std::uint64_t>> first_after(std::uint64_t number) override {
+  Result<std::vector<Listed>> list(std::uint64_t after, std::size_t count_max) override {
     const std::string& prefix = options_.prefix;
-    const std::string after = prefix + object_name(number);
-    const std::string bounds = "&prefix=" + query_value(prefix + "0") + "&start-after=" + query_value(after);
-    std::string query = "/?list-type=2&max-keys=1";
+    const std::string bounds =
+        "&prefix=" + query_value(prefix + "0") + "&start-after=" + query_value(prefix + object_name(after));
+    std::string query = "/?list-type=2&max-keys=" + std::to_string(count_max);
     for (int page = 0; page < list_pages_max; ++page) {
-      const auto answer = client_.call({"GET", query + bounds});
+      // A list from the beginning crosses all delete markers.
+      const auto answer = client_.call({.method = "GET", .target = query + bounds, .may_be_slow = after == 0});
       if (!answer || answer->status != 200 || answer->body.find("</ListBucketResult>") == std::string::npos) {
         return failure("list", "/" + prefix, answer);
       }
-      for (const std::string_view key : xml_texts(answer->body, "Key")) {
-        const auto found = key.starts_with(prefix) ? object_number(key.substr(prefix.size())) : std::nullopt;
-        if (found > number) return found;
-        if (found) return fail(ErrorCode::unavailable, "the storage ignores start-after in lists. Use other storage");
+      std::vector<Listed> objects = objects_in(answer->body, prefix);
+      if (std::ranges::any_of(objects, [after](const Listed& object) { return object.number <= after; })) {
+        return fail(ErrorCode::unavailable, "the storage ignores start-after in lists. Use other storage");
       }
-      if (xml_text(answer->body, "IsTruncated") == "false") return std::nullopt;
+      objects.resize(std::min(objects.size(), count_max));
+      if (!objects.empty() || xml_text(answer->body, "IsTruncated") == "false") return objects;
       const std::string_view token = xml_text(answer->body, "NextContinuationToken");
-      query = "/?continuation-token=" + query_value(token) + "&list-type=2&max-keys=1000";
+      const std::string next = "/?continuation-token=" + query_value(token) + "&list-type=2&max-keys=1000";
+      if (std::exchange(query, next) == next) break;
     }
     return fail(ErrorCode::unavailable, "the list of the archive does not end. Give it a prefix of its own");
   }
 
   Result<void> remove(std::uint64_t number) override {
+    const Result<bool> is_gone = keeps_versions() ? remove_versions(path_of(number)) : Result<bool>(false);
+    if (!is_gone) return fail(is_gone.error());
+    if (*is_gone) return {};
     const auto answer = client_.call({"DELETE", path_of(number)});
-    if (says_absent(answer) || (answer && (answer->status == 200 || answer->status == 204))) return {};
-    return failure("remove", path_of(number), answer);
+    return says_removed(answer) ? Result<void>() : failure("remove", path_of(number), answer);
   }
 
+  Result<std::string> read_note(std::string_view name) override {
+    const auto text = get(path_of(name), note_bytes_max);
+    if (text) return text->value_or("");
+    // A note in cold storage is too old to matter.
+    return text.error().code == ErrorCode::data_damaged ? Result<std::string>("") : fail(text.error());
+  }
+
+  Result<void> write_note(std::string_view name, std::string_view text) override { return put(path_of(name), text); }
+
+  [[nodiscard]] bool keeps_versions() const noexcept override { return client_.has_seen_version(); }
   void cancel() noexcept override { client_.cancel(); }
 
  private:
-  [[nodiscard]] std::string path_of(std::uint64_t number) const { return "/" + options_.prefix + object_name(number); }
+  [[nodiscard]] std::string path_of(std::string_view name) const { return ("/" + options_.prefix).append(name); }
+  [[nodiscard]] std::string path_of(std::uint64_t number) const { return path_of(object_name(number)); }
+
+  Result<std::optional<std::string>> get(const std::string& path, std::size_t bytes_max) {
+    const std::string range = bytes_max == whole ? "" : "Range: bytes=0-" + std::to_string(bytes_max - 1);
+    auto answer = client_.call({"GET", path, range});
+    if (says_absent(answer)) return std::nullopt;
+    if (answer && answer->status == 416) return std::string();  // The object is empty.
+    if (!answer || (answer->status != 200 && answer->status != 206)) return failure("read", path, answer);
+    answer->body.resize(std::min(answer->body.size(), bytes_max));
+    return std::move(answer->body);
+  }
+
+  Result<void> put(const std::string& path, std::string_view bytes) {
+    return confirm(path, bytes, client_.call({"PUT", path, "", bytes}));
+  }
+
+  // A status of 200 proves nothing. Without an ETag, which some proxies drop, the object is read back.
+  Result<void> confirm(const std::string& path, std::string_view bytes, const Result<S3Client::Answer>& answer) {
+    const bool is_accepted = answer && answer->status == 200 && answer->body.find("<Error") == std::string::npos;
+    if (is_accepted && (answer->has_etag || get(path, whole).value_or(std::nullopt) == bytes)) return {};
+    return failure("write", path, answer);
+  }
+
+  // A plain DELETE would only hide the object. Returns false if a lock or the key's permissions allow nothing else.
+  Result<bool> remove_versions(const std::string& path) {
+    for (int count = 0; count < versions_max; ++count) {
+      const auto found = client_.call({"HEAD", path});
+      if (!found) return failure("remove", path, found);
+      if (found->status != 200) return found->status == 404;
+      // An object from before versioning was turned on has the version "null".
+      const std::string version = found->version.empty() ? "null" : query_value(found->version);
+      const auto answer = client_.call({"DELETE", (path + "?versionId=").append(version)});
+      if (says_removed(answer)) continue;
+      if (!answer || answer->status == 500 || answer->status > 501) return failure("remove", path, answer);
+      // Some storage names versions without keeping them, and answers 501.
+      if (answer->status != 501 && !has_warned_of_versions_.exchange(true)) {
+        log::warn("the bucket keeps old versions, so pruning frees no space",
+                  {{"reason", refusal_text(*answer)},
+                   {"advice", "allow s3:DeleteObjectVersion, or let a lifecycle rule expire noncurrent versions"}});
+      }
+      break;
+    }
+    return false;
+  }
 
   [[nodiscard]] tl::unexpected<Error> failure(const std::string& doing, const std::string& path,
                                               const Result<S3Client::Answer>& answer) const {
-    return fail(ErrorCode::unavailable, "cannot " + doing + " " + options_.bucket_url + path + ": " +
-                                            (answer ? refusal_text(*answer) : answer.error().message));
+    const bool is_cold = answer && xml_text(answer->body, "Code") == "InvalidObjectState";
+    return fail(is_cold ? ErrorCode::data_damaged : ErrorCode::unavailable,
+                "cannot " + doing + " " + options_.bucket_url + path + ": " +
+                    (answer ? refusal_text(*answer) : answer.error().message));
   }
 
   const S3Options options_;
   S3Client client_{options_};
+  std::atomic<bool> has_warned_of_versions_{false};
 };
 
 }  // namespace

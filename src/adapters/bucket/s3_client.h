@@ -22,10 +22,13 @@ class S3Client {
     std::string target;  // It follows the bucket's URL. libcurl 7.88 needs its query sorted and encoded.
     std::string header = {};
     std::string_view body = {};
+    bool may_be_slow = false;  // The storage may work for minutes before it answers.
   };
   struct Answer {
     long status = 0;
     std::string body;
+    std::string version;  // It is empty unless the bucket keeps versions.
+    bool has_etag = false;
   };
 
   // `options` must outlive it.
@@ -34,16 +37,20 @@ class S3Client {
   // It fails only if there is no whole answer.
   [[nodiscard]] Result<Answer> call(const Request& request);
   void cancel() noexcept { is_cancelled_ = true; }
+  [[nodiscard]] bool has_seen_version() const noexcept { return has_seen_version_; }
 
  private:
   using Connection = std::unique_ptr<void, void (*)(void*)>;
   [[nodiscard]] Connection take_connection();
-  [[nodiscard]] Result<Answer> call_once(void* connection, const Request& request);
+  [[nodiscard]] Result<Answer> call_with_current_key(void* connection, const Request& request);
+  [[nodiscard]] Result<Answer> call_once(void* connection, const Request& request, const S3Credentials& credentials);
 
   const S3Options& options_;
   std::atomic<bool> is_cancelled_{false};
   std::atomic<bool> has_succeeded_{false};
+  std::atomic<bool> has_seen_version_{false};
   Mutex mutex_;
+  S3Credentials credentials_ GUARDED_BY(mutex_);
   std::vector<Connection> idle_ GUARDED_BY(mutex_);
 };
 

@@ -30,13 +30,13 @@ std::pair<std::string_view, std::string_view> cut_at(std::string_view text, char
 }
 
 Result<NamedTexts> parse_s3_query(std::string_view query) {
-  NamedTexts given{{"endpoint", ""}, {"region", ""}, {"ca", ""}, {"exclusive", ""}};
+  NamedTexts given{{"endpoint", ""}, {"region", ""}, {"ca", ""}, {"exclusive", ""}, {"style", ""}};
   if (query.empty()) return given;
   for (const std::string_view part : split(query, '&')) {
     const auto [name, value] = cut_at(part, '=');
     const auto known = given.find(std::string(name));
     if (known == given.end() || !known->second.empty()) {
-      return bad_s3_setting("the URL may have the parameters endpoint, region, ca and exclusive, each once");
+      return bad_s3_setting("the URL may have the parameters endpoint, region, ca, exclusive and style, each once");
     }
     known->second = percent_decode(value).value_or("");
     if (known->second.empty()) return bad_s3_setting("the parameter " + known->first + " needs a value");
@@ -44,18 +44,28 @@ Result<NamedTexts> parse_s3_query(std::string_view query) {
   return given;
 }
 
-Result<std::string> bucket_url(const std::string& bucket, std::string endpoint, const std::string& region) {
-  if (endpoint.empty()) {
-    endpoint = "s3." + region + ".amazonaws.com";
-    // Amazon's certificate does not cover a name with dots.
-    if (bucket.find('.') == bucket.npos) return "https://" + bucket + "." + endpoint;
-  }
+// Versions of libcurl sign other characters in different ways.
+bool is_plain_path(std::string_view path) {
+  return std::ranges::all_of(split(path, '/'),
+                             [](std::string_view part) { return is_word(part, "-_.") && part != "." && part != ".."; });
+}
+
+Result<std::string> bucket_url(const std::string& bucket, std::string endpoint, const std::string& region,
+                               const std::string& style) {
+  if (!style.empty() && style != "host" && style != "path") return bad_s3_setting("style must be host or path");
+  // Amazon's certificate does not cover a name with dots.
+  const bool is_in_host = style.empty() ? endpoint.empty() && bucket.find('.') == bucket.npos : style == "host";
+  if (endpoint.empty()) endpoint = "s3." + region + ".amazonaws.com";
   if (!endpoint.starts_with("http://") && !endpoint.starts_with("https://")) endpoint.insert(0, "https://");
-  if (endpoint.ends_with('/')) endpoint.pop_back();
-  if (!is_word(std::string_view(endpoint).substr(endpoint.find("//") + 2), "-_.:[]")) {
-    return bad_s3_setting("the endpoint must look like https://host:port, without a login or a path");
+  const std::size_t host_at = endpoint.find("//") + 2;
+  if (endpoint.size() > host_at && endpoint.ends_with('/')) endpoint.pop_back();
+  const auto [host, path] = cut_at(std::string_view(endpoint).substr(host_at), '/');
+  if (!is_word(host, "-_.:[]") || host.ends_with(':') || endpoint.ends_with('/') ||
+      !(path.empty() || is_plain_path(path))) {
+    return bad_s3_setting("the endpoint must look like https://host:port or https://host/path, without a login");
   }
-  return endpoint + "/" + bucket;
+  if (!is_in_host) return endpoint + "/" + bucket;
+  return endpoint.insert(host_at, bucket + ".");
 }
 
 std::string first_given(std::initializer_list<std::string> texts) {
@@ -85,9 +95,7 @@ NamedTexts parse_credentials(std::string_view text) {
 Result<S3Options> parse_s3_url(std::string_view url, const Variables& variables) {
   auto [path, query] = cut_at(url.substr(url.find("//") + 2), '?');
   if (path.ends_with('/')) path.remove_suffix(1);
-  // Versions of libcurl sign other characters in different ways.
-  for (const std::string_view part : split(path, '/')) {
-    if (is_word(part, "-_.") && part != "." && part != "..") continue;
+  if (!is_plain_path(path)) {
     return bad_s3_setting(
         "write s3://BUCKET/PREFIX with letters, digits, '-', '_' and '.'. Give a host as ?endpoint=https://HOST, and "
         "credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
@@ -107,7 +115,7 @@ Result<S3Options> parse_s3_url(std::string_view url, const Variables& variables)
   if (!options.is_exclusive && given["exclusive"] != "no") return bad_s3_setting("exclusive must be yes or no");
   const std::string endpoint =
       first_given({given["endpoint"], variables("AWS_ENDPOINT_URL_S3"), variables("AWS_ENDPOINT_URL")});
-  Result<std::string> base = bucket_url(std::string(bucket), endpoint, options.region);
+  Result<std::string> base = bucket_url(std::string(bucket), endpoint, options.region, given["style"]);
   if (!base) return fail(std::move(base.error()));
   options.bucket_url = std::move(*base);
   return options;
@@ -121,17 +129,17 @@ Result<void> read_s3_credentials(const std::string& file, const Variables& varia
   const auto value_of = [&](const char* name) {
     return file.empty() ? std::string(io::without_blanks(variables(name))) : saved[io::lower_case(name)];
   };
-  into.key_id = value_of("AWS_ACCESS_KEY_ID");
-  into.secret = value_of("AWS_SECRET_ACCESS_KEY");
-  into.session_token = value_of("AWS_SESSION_TOKEN");
-  if (into.key_id.empty() || into.secret.empty()) {
+  S3Credentials found{value_of("AWS_ACCESS_KEY_ID"), value_of("AWS_SECRET_ACCESS_KEY"), value_of("AWS_SESSION_TOKEN")};
+  if (found.key_id.empty() || found.secret.empty()) {
     return bad_s3_setting(std::string("set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in ") +
                           (file.empty() ? "the environment, or in " : "") + "the file of --archive-credentials");
   }
   const auto is_control = [](unsigned char c) { return std::iscntrl(c) != 0; };
-  if (std::ranges::any_of(into.key_id + into.secret + into.session_token, is_control)) {
+  if (std::ranges::any_of(found.key_id + found.secret + found.session_token, is_control)) {
     return bad_s3_setting("the credentials have a line break or another control character inside");
   }
+  into.credentials = std::move(found);
+  into.credentials_file = file;
   return {};
 }
 

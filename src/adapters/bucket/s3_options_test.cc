@@ -21,6 +21,8 @@ TEST(S3Url, NamesOneEndpoint) {
   EXPECT_EQ(place_of("s3://b.c/x/y/?region=eu-west-1"), "https://s3.eu-west-1.amazonaws.com/b.c x/y/");
   EXPECT_EQ(place_of("s3://b/x?endpoint=store.example"), "https://store.example/b x/");
   EXPECT_EQ(place_of("s3://b/x?endpoint=http%3A%2F%2F[::1]:9000/"), "http://[::1]:9000/b x/");
+  EXPECT_EQ(place_of("s3://b/x?endpoint=https://store.example/v1/s3/"), "https://store.example/v1/s3/b x/");
+  EXPECT_EQ(place_of("s3://b/x?endpoint=store.example&style=host"), "https://b.store.example x/");
   const auto endpoint = [](std::string_view name) { return name == "AWS_ENDPOINT_URL" ? "https://own.example" : ""; };
   EXPECT_EQ(place_of("s3://b/x", endpoint), "https://own.example/b x/");
 }
@@ -29,7 +31,8 @@ TEST(S3Url, RefusesWhatItMightMisread) {
   for (const char* const url :
        {"s3://", "s3:///x", "s3://b//x", "s3://b/../c", "s3://id:secret@b/x", "s3://b/x y",
         "s3://b?endpoint=", "s3://b?endpont=x", "s3://b?region=a&region=b", "s3://b?region=a/b",
-        "s3://b?endpoint=ftp://x", "s3://b?endpoint=https://id:secret@x", "s3://b?exclusive=0"}) {
+        "s3://b?endpoint=ftp://x", "s3://b?endpoint=https://id:secret@x", "s3://b?exclusive=0", "s3://b?style=x",
+        "s3://b?endpoint=x/../y", "s3://b?endpoint=x/y?z", "s3://b?endpoint=http://", "s3://b?endpoint=http:/x"}) {
     EXPECT_EQ(place_of(url), "refused") << url;
   }
 }
@@ -43,7 +46,7 @@ TEST(S3Credentials, ComeFromFilesAsPeopleSaveThem) {
     std::ofstream(folder.sub("file")) << text;
     S3Options options;
     ASSERT_TRUE(read_s3_credentials(folder.sub("file"), no_variables, options)) << text;
-    EXPECT_EQ(options.key_id + " " + options.secret, "id a/b=");
+    EXPECT_EQ(options.credentials.key_id + " " + options.credentials.secret, "id a/b=");
   }
 }
 

@@ -95,7 +95,7 @@ Result<std::optional<ArchiveSource::Portion>> DatabaseSource::read(const Request
     return fail(ErrorCode::unavailable, "the database could not be opened again");
   }
   rocksdb::ManagedSnapshot moment(engine->db);
-  const std::uint64_t last = moment.snapshot()->GetSequenceNumber();
+  const std::uint64_t last = request.until.value_or(moment.snapshot()->GetSequenceNumber());
   Portion portion;
   portion.time_ms = time_.wall_ms();
   portion.position = request.after.value_or(last);
@@ -119,6 +119,13 @@ Result<std::optional<ArchiveSource::Portion>> DatabaseSource::read(const Request
     if (!status.ok()) return fail(to_error(status, "reading the store for a full copy"));
   }
   return portion;
+}
+
+std::optional<std::uint64_t> DatabaseSource::position() {
+  const Database::ReadAccess access = database_.try_read();
+  const Engine* const engine = access ? database_.engine() : nullptr;
+  if (engine == nullptr || engine->is_read_only) return std::nullopt;
+  return engine->db->GetLatestSequenceNumber();
 }
 
 // The list comes first: a log that moves later may hold writes that are newer than the sequence number seen here.

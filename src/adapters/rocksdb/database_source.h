@@ -26,6 +26,8 @@ class DatabaseSource final : public ArchiveSource {
       : database_(database), time_(time), logs_(options.path) {}
 
   Result<std::optional<Portion>> read(const Request& request) override;
+  [[nodiscard]] std::optional<std::uint64_t> position() override;
+  [[nodiscard]] bool holds_space() const override { return !logs_.unread_logs().empty(); }
   void release(std::optional<std::uint64_t> position) override;
   [[nodiscard]] bool has_room(std::uint64_t bytes) const override { return database_.disk().has_spare(bytes); }
   [[nodiscard]] std::uint64_t format() const noexcept override { return database_format; }

@@ -1,0 +1,71 @@
+#include "app/outbox_folder.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <ctime>
+#include <filesystem>
+#include <fstream>
+#include <random>
+#include <system_error>
+
+#include "core/byte_codec.h"
+#include "io/log.h"
+
+namespace armazem {
+namespace {
+
+std::filesystem::path outbox_path(const std::string& data) { return std::filesystem::path(data) / "outbox"; }
+
+std::chrono::nanoseconds reading_of_clock(clockid_t clock) {
+  timespec now{};
+  ::clock_gettime(clock, &now);
+  return std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec);
+}
+
+// The package's service cannot see /proc/sys, so there the time of the boot serves. A step of the clock changes that,
+// which only costs a claim.
+std::string name_of_boot() {
+  std::string name;
+  if (std::ifstream("/proc/sys/kernel/random/boot_id") >> name) return name;
+  const auto booted_at = reading_of_clock(CLOCK_REALTIME) - reading_of_clock(CLOCK_BOOTTIME);
+  return std::to_string(booted_at / std::chrono::milliseconds(10));
+}
+
+}  // namespace
+
+void set_outbox_flag(const std::string& data, std::string_view flag, bool is_set) {
+  const std::filesystem::path path = outbox_path(data) / flag;
+  std::error_code error;
+  if (!is_set) std::filesystem::remove(path, error);
+  if (is_set ? !std::ofstream(path) : static_cast<bool>(error)) {
+    log::warn("cannot change a file of the data directory", {{"file", path.string()}});
+  }
+}
+
+bool has_outbox_flag(const std::string& data, std::string_view flag) {
+  std::error_code unknown;
+  return std::filesystem::exists(outbox_path(data) / flag, unknown);
+}
+
+std::uint64_t random_archive_id() {
+  std::random_device device;
+  return std::uniform_int_distribution<std::uint64_t>()(device);
+}
+
+// A copy of the files has another inode or time of birth. A snapshot of the disk has another device or boot.
+archive::Identity identity_of_outbox(const std::string& data, const std::string& archive_url) {
+  std::string site = name_of_boot();
+  struct statx folder{};
+  if (::statx(AT_FDCWD, outbox_path(data).c_str(), 0, STATX_INO | STATX_BTIME, &folder) != 0) {
+    put_u64(site, random_archive_id());
+  }
+  put_u64(site, folder.stx_dev_major);
+  put_u64(site, folder.stx_dev_minor);
+  put_u64(site, folder.stx_ino);
+  put_u64(site, static_cast<std::uint64_t>(folder.stx_btime.tv_sec));
+  put_u64(site, folder.stx_btime.tv_nsec);
+  return {random_archive_id(), archive::fingerprint_of(site), archive::fingerprint_of(archive_url)};
+}
+
+}  // namespace armazem

@@ -1,0 +1,24 @@
+// What a data directory knows about its archive, beside the objects in its folder `outbox`.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "archive/ownership.h"
+
+namespace armazem {
+
+// A container is started again whatever its exit code. With this file, it serves only after a successful check.
+inline constexpr std::string_view replaced_flag = "REPLACED";
+// A server has stopped with unsent writes, or has run without --archive.
+inline constexpr std::string_view unsent_flag = "UNSENT";
+
+// The files are empty, so that they fit on a full disk. A failure is logged.
+void set_outbox_flag(const std::string& data, std::string_view flag, bool is_set);
+[[nodiscard]] bool has_outbox_flag(const std::string& data, std::string_view flag);
+
+[[nodiscard]] std::uint64_t random_archive_id();
+// The folder must exist.
+[[nodiscard]] archive::Identity identity_of_outbox(const std::string& data, const std::string& archive_url);
+
+}  // namespace armazem

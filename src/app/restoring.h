@@ -1,0 +1,19 @@
+// Makes a data directory of an archive, for `armazem restore` and for `serve --restore-if-empty`.
+#pragma once
+
+#include <string>
+
+#include "app/settings.h"
+#include "archive/restore.h"
+
+namespace armazem {
+
+// It only reads the archive, and prints its progress and its result.
+[[nodiscard]] Result<void> restore_data(const Settings& settings, const std::string& to,
+                                        const archive::RestorePoint& point);
+
+// Fills the unused data directory, and makes it the archive's owner. If the last owner still runs, the process ends with
+// `exit_usage`.
+[[nodiscard]] Result<void> restore_and_take_over(const Settings& settings, Bucket& bucket, const TimeSource& time);
+
+}  // namespace armazem

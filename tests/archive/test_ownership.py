@@ -1,0 +1,121 @@
+"""A running owner always wins, and a server that has stopped hands over all its writes."""
+
+import contextlib
+import os
+import shutil
+import signal
+import threading
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from support.archives import Archive, ask, logged, until_archived
+from support.server import Server
+from support.wait import until
+
+ROUNDS = int(os.environ.get("ARMAZEM_ARCHIVE_ROUNDS", "2"))
+
+
+@contextlib.contextmanager
+def writing(server: Server) -> Iterator[None]:
+    done = threading.Event()
+
+    def write() -> None:
+        while not done.wait(0.05):
+            ask(server, "INCR", "count")
+
+    with ThreadPoolExecutor() as pool:
+        writer = pool.submit(write)
+        try:
+            yield
+        finally:
+            done.set()
+        writer.result()
+
+
+def production_of(archive: Archive) -> Server:
+    server: Server = archive.serve("--restore-if-empty")
+    ask(server, "SET", "key", "production")
+    until_archived(server)
+    return server
+
+
+@pytest.mark.parametrize("load", ["quiet", pytest.param("busy", marks=pytest.mark.slow)])
+def test_drills_never_stop_production(archive: Archive, load: str) -> None:
+    production = production_of(archive)
+
+    def drill(_: int) -> None:
+        data = archive.new_path()
+        assert "another server still writes" in archive.refusal(data, "--restore-if-empty", code=2)
+        assert not list(data.iterdir())
+
+    with writing(production) if load == "busy" else contextlib.nullcontext(), ThreadPoolExecutor(4) as pool:
+        list(pool.map(drill, range(ROUNDS)))
+    logged(production, "another server has asked")
+    ask(production, "SET", "later", "write")
+    archive.assert_equals(production)
+
+
+def test_rolling_deployments_end_with_one_server_that_has_all(archive: Archive) -> None:
+    old = production_of(archive)
+    for count in range(1, ROUNDS + 1):
+        with ThreadPoolExecutor() as pool:
+            starting = pool.submit(archive.serve, "--restore-if-empty")
+            if count % 2 == 1:  # Otherwise the stop meets the restore.
+                until(lambda o=old: archive.start_server.servers[-1] is not o, 60, "the start")
+                logged(archive.start_server.servers[-1], "restoring")
+            assert ask(old, "INCR", "count") == count
+            old.close()
+            old = starting.result()
+    assert int(ask(old, "GET", "count")) == ROUNDS
+    archive.assert_equals(old)
+
+
+def test_a_snapshot_of_a_running_server_steps_back(archive: Archive) -> None:
+    production = production_of(archive)
+    production.process.send_signal(signal.SIGSTOP)
+    try:
+        snapshot = shutil.copytree(production.data, archive.new_path())
+    finally:
+        production.process.send_signal(signal.SIGCONT)
+    code, printed = archive.run("serve", "--port", 0, "--data", snapshot, "--archive-keep", "1s")
+    assert code == 2 and "another server" in printed
+    assert archive.names()[0] == "00000000/0001"
+    archive.assert_equals(production)
+
+
+@pytest.mark.parametrize("ending", ["stop", pytest.param("kill", marks=pytest.mark.slow)])
+def test_a_moved_data_directory_continues(directory: Archive, ending: str) -> None:
+    old = production_of(directory)
+    getattr(old, ending)()
+    moved = directory.serve(data=shutil.copytree(old.data, directory.new_path()))
+    ask(moved, "SET", "key", "moved")
+    directory.assert_equals(moved)
+    assert "has a gap" not in moved.log() and "another server" in directory.refusal(old.data, code=2)
+
+
+def test_staging_cannot_write_into_the_history_of_production(archive: Archive) -> None:
+    production = production_of(archive)
+    production.stop()
+    (own := archive.new_path()).mkdir()
+    copy = shutil.copytree(production.data, archive.new_path())
+    staging = archive.start_server("--redis-port", 0, "--archive", own, "--archive-every", "20ms", data=copy)
+    for _ in range(10):
+        ask(staging, "SET", "key", "staging")
+        until_archived(staging)
+    staging.stop()
+    assert "has used another one since" in archive.refusal(copy, code=2)
+    production.restart()
+    archive.refusal(copy, code=2)
+    archive.assert_equals(production)
+
+
+def test_a_mistyped_archive_can_be_corrected(directory: Archive) -> None:
+    production = production_of(directory)
+    production.stop()
+    for data in production.data, (new_disk := directory.new_path()):
+        (typo := directory.new_path()).mkdir()
+        directory.start_server("--archive", typo, "--restore-if-empty", data=data).stop()
+    assert "move the data directory away and start with --restore-if-empty" in directory.refusal(new_disk, code=2)
+    directory.assert_equals(production.restart())
