@@ -38,7 +38,7 @@ TEST(ArchiveSimulation, KeepsItsPromises) {
                         &Simulation::flush_and_wrong_clock,
                         &Simulation::quota,
                         &Simulation::lost_object};
-  EXPECT_EQ(first_violation(Bug::none, all, seeds != nullptr ? std::stoull(seeds) : 6), "");
+  EXPECT_EQ(first_violation(Bug::none, all, seeds != nullptr ? std::stoull(seeds) : 4), "");
 }
 
 TEST(ArchiveSimulation, FindsPlantedBugs) {

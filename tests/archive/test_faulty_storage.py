@@ -97,6 +97,17 @@ def test_a_renewed_key_is_read(mocked: Archive, storage: MockS3, tmp_path: Path)
     mocked.assert_equals(server)
 
 
+def test_a_key_may_get_403_for_absent_names(mocked: Archive, storage: MockS3) -> None:
+    def deny(call: Call) -> bytes | None:
+        is_absent = call.method == "GET" and call.name and call.name not in storage.objects
+        return error(403, "AccessDenied") if is_absent else None
+
+    storage.fault = deny
+    fill_and_stop(mocked)
+    server = mocked.serve("--restore-if-empty")
+    assert ask(server, "GET", "key") == b"value" and metric(server, "failures_total") == 0
+
+
 def test_a_base_in_cold_storage_starts_a_new_copy(mocked: Archive, storage: MockS3) -> None:
     data = fill_and_stop(mocked)
     cold = sorted(storage.objects)[:2]

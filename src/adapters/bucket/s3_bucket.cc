@@ -150,10 +150,19 @@ class S3Bucket final : public Bucket {
     const std::string range = bytes_max == whole ? "" : "Range: bytes=0-" + std::to_string(bytes_max - 1);
     auto answer = client_.call({"GET", path, range});
     if (says_absent(answer)) return std::nullopt;
+    const bool is_denied = answer && answer->status == 403 && xml_text(answer->body, "Code") == "AccessDenied";
+    if (is_denied && is_unlisted(path)) return std::nullopt;
     if (answer && answer->status == 416) return std::string();  // The object is empty.
     if (!answer || (answer->status != 200 && answer->status != 206)) return failure("read", path, answer);
     answer->body.resize(std::min(answer->body.size(), bytes_max));
     return std::move(answer->body);
+  }
+
+  // A key that may list only its own prefix can get 403 for a name that does not exist.
+  bool is_unlisted(const std::string& path) {
+    const auto answer = client_.call({"GET", "/?list-type=2&max-keys=1&prefix=" + query_value(path.substr(1))});
+    return answer && answer->status == 200 && xml_text(answer->body, "IsTruncated") == "false" &&
+           xml_text(answer->body, "Key").empty();
   }
 
   Result<void> put(const std::string& path, std::string_view bytes) {
