@@ -1,7 +1,7 @@
 """Measures how soon the archive of a quiet store catches up after an outage. Each request to its storage takes 30 ms.
 
-    python3 bench/archive_outage.py --document       takes an hour, and almost no CPU time
-    python3 bench/archive_outage.py --speedup 10     divides the outage, the pause between writes and --archive-every
+python3 bench/archive_outage.py --document       takes an hour, and almost no CPU time
+python3 bench/archive_outage.py --speedup 10     divides the outage, the pause between writes and --archive-every
 """
 
 import argparse
@@ -44,7 +44,8 @@ def measure(server: Armazem, storage: MockS3, speedup: int) -> str:
     storage.fault = lambda _: time.sleep(REQUEST_SECONDS)
     taken = seconds_until_archived(server)
     return (
-        f"After {OUTAGE_SECONDS:,} intervals of {1000 // speedup} ms with one write each, the archive had all writes in {taken:.1f} s.\n"
+        f"After {OUTAGE_SECONDS:,} intervals of {1000 // speedup} ms with one write each, "
+        f"the archive had all writes in {taken:.1f} s.\n"
         f"That took {len(storage.objects) - before} uploads of {REQUEST_SECONDS * 1000:.0f} ms each."
     )
 

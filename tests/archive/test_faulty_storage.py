@@ -111,7 +111,9 @@ def test_a_key_may_get_403_for_absent_names(mocked: Archive, storage: MockS3) ->
 def test_a_base_in_cold_storage_starts_a_new_copy(mocked: Archive, storage: MockS3) -> None:
     data = fill_and_stop(mocked)
     cold = sorted(storage.objects)[:2]
-    storage.fault = lambda call: error(403, "InvalidObjectState") if call.method == "GET" and call.name in cold else None
+    storage.fault = lambda call: (
+        error(403, "InvalidObjectState") if call.method == "GET" and call.name in cold else None
+    )
     assert "InvalidObjectState" in mocked.failed_restore()
     mocked.assert_equals(mocked.serve(data=data))
     assert "cold storage" in mocked.doctor().text("warning archive objects")

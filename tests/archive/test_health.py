@@ -138,7 +138,8 @@ def test_pruning_in_a_versioned_bucket(start_server: Callable[..., Server], tmp_
         assert minio.request("PUT", "?versioning=", versioning)[0] == 200
         if is_locked:
             rule = "<Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule>"
-            lock = f"<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>{rule}</ObjectLockConfiguration>"
+            enabled = "<ObjectLockEnabled>Enabled</ObjectLockEnabled>"
+            lock = f"<ObjectLockConfiguration>{enabled}{rule}</ObjectLockConfiguration>"
             assert minio.request("DELETE", "", header="x-minio-force-delete: true")[0] == 204
             assert minio.request("PUT", "", header="x-amz-bucket-object-lock-enabled: true")[0] == 200
             assert minio.request("PUT", "?object-lock=", lock.encode())[0] == 200

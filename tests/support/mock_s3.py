@@ -74,7 +74,9 @@ class MockS3:
     def _list(self, query: dict[str, str]) -> bytes:
         after, count = query.get("continuation-token", query.get("start-after", "")), int(query["max-keys"])
         names = [name for name in sorted(self.objects) if name.startswith(query["prefix"]) and name > after]
-        return listing({name: len(self.objects[name]) for name in names[:count]}, names[count - 1] if names[count:] else "")
+        return listing(
+            {name: len(self.objects[name]) for name in names[:count]}, names[count - 1] if names[count:] else ""
+        )
 
 
 def listing(sizes: dict[str, int], token: str) -> bytes:
