@@ -50,7 +50,7 @@ def test_drills_never_stop_production(archive: Archive, load: str) -> None:
         assert "another server still writes" in archive.refusal(data, "--restore-if-empty", code=2)
         assert not list(data.iterdir())
 
-    with writing(production) if load == "busy" else contextlib.nullcontext(), ThreadPoolExecutor(4) as pool:
+    with writing(production) if load == "busy" else contextlib.nullcontext(), ThreadPoolExecutor(10) as pool:
         list(pool.map(drill, range(ROUNDS)))
     logged(production, "another server has asked")
     ask(production, "SET", "later", "write")
