@@ -116,6 +116,7 @@ void complete_settings(Settings& settings) {
     settings.changes.poll_interval = std::chrono::milliseconds(50);  // each poll is a query
     // If the answer to a COMMIT is lost, the history must still have every write of the batch.
     commit.batch_mutations_max = limits::history_entries_max;
+    commit.has_large_lane = settings.postgres.write_connections > 1;
   }
   if (!settings.has_queue()) return;
   settings.reader.writes_may_be_pending = true;

@@ -14,6 +14,9 @@ constexpr double byte_write_time_ns = 1;
 
 GroupCommit::GroupCommit(Applier& applier, Executor& executor, const TimeSource& time, GroupCommitOptions options)
     : applier_(applier), time_(time), options_(options) {
+  if (std::exchange(options.has_large_lane, false)) {
+    large_lane_ = std::make_unique<GroupCommit>(applier, executor, time, options);
+  }
   loop_.start(executor, run());
 }
 
@@ -28,16 +31,20 @@ GathererOptions GroupCommit::waiting_calls() {
           .refused = &refused_};
 }
 
+GroupCommit& GroupCommit::lane_for(std::size_t bytes) noexcept {
+  return large_lane_ && bytes > options_.batch_bytes_max ? *large_lane_ : *this;
+}
+
 Task<Result<Ending>> GroupCommit::submit(std::shared_ptr<Transaction> transaction, Deadline deadline) {
   const std::size_t bytes = std::max(transaction->size_bytes(), transaction->is_large ? options_.batch_bytes_max : 0);
   const ClientTag client = transaction->client;
-  return transactions_.submit(std::move(transaction), bytes, deadline, client);
+  return lane_for(bytes).transactions_.submit(std::move(transaction), bytes, deadline, client);
 }
 
 Task<Result<Outcome>> GroupCommit::submit(Mutation mutation, Deadline deadline, DeadlineKind deadline_kind) {
   const std::size_t bytes = mutation.size_bytes();
   const ClientTag client = mutation.client;
-  return writes_.submit(std::move(mutation), bytes, deadline, client, deadline_kind);
+  return lane_for(bytes).writes_.submit(std::move(mutation), bytes, deadline, client, deadline_kind);
 }
 
 Task<std::vector<Result<Outcome>>> GroupCommit::submit_all(std::vector<Mutation> mutations, Deadline deadline) {
@@ -51,6 +58,7 @@ void GroupCommit::expire(MonotonicTime now) {
   }
   writes_.expire(now);
   transactions_.expire(now);
+  if (large_lane_) large_lane_->expire(now);
 }
 
 void GroupCommit::count_pause(MonotonicTime now) {
@@ -88,6 +96,7 @@ Task<void> GroupCommit::run() {
     batches_.add();
     mutations_.add(writes.items.size());
     const bool is_large = std::ranges::any_of(transactions.items, &Transaction::is_large) ||
+                          (has_transactions && transactions.sizes.front() > options_.batch_bytes_max) ||
                           (has_writes && writes.sizes.front() > options_.batch_bytes_max);
     const MonotonicTime pause_end = is_large ? now + options_.large_extra_time : now;
     if (is_large) pause_until(pause_end);
@@ -135,6 +144,7 @@ void GroupCommit::close() {
   transactions_.close(why);
   closing_ = true;
   work_.signal();
+  if (large_lane_) large_lane_->close();
   loop_.wait();
 }
 

@@ -11,12 +11,17 @@
 // A large transaction shares its batch with no other. Its time does not count against the deadlines of the writes that
 // wait for it, so they pause and do not fail.
 //
+// A store that takes several batches at once gets a second lane for items that exceed a batch, so that small writes do
+// not wait for them. Calls in different lanes have no order, like those of two servers.
+//
 // Thread rule: `submit` and `expire` from any thread. The loop that feeds the store runs on the executor given at
 // construction (for a blocking store the store's own executor, which saves a hand-over per batch).
 //
 // Order of effects: the applier has returned, so the change is durable and the cache knows it, before any caller of its
 // batch resumes.
 #pragma once
+
+#include <memory>
 
 #include "async/gatherer.h"
 #include "async/scope.h"
@@ -39,6 +44,7 @@ struct GroupCommitOptions {
   // How long one store call may take. A request's own deadline may be shorter, and ends only that request.
   std::chrono::milliseconds store_timeout{10'000};
   std::chrono::milliseconds large_extra_time{0};  // A batch with a large transaction may take this much longer.
+  bool has_large_lane = false;
 };
 
 class GroupCommit {
@@ -70,6 +76,7 @@ class GroupCommit {
   using Writes = Gatherer<Mutation, Outcome>;
   using Transactions = Gatherer<std::shared_ptr<Transaction>, Ending>;
 
+  [[nodiscard]] GroupCommit& lane_for(std::size_t bytes) noexcept;
   Task<void> run();
   // Returns the time that the batch has worked.
   static std::chrono::nanoseconds charge(Writes::Batch& writes, Transactions::Batch& transactions,
@@ -82,6 +89,7 @@ class GroupCommit {
   Applier& applier_;
   const TimeSource& time_;
   const GroupCommitOptions options_;
+  std::unique_ptr<GroupCommit> large_lane_;
 
   Counter batches_{"armazem_batcher_batches_total", "Batches handed to the store."};
   Counter mutations_{"armazem_batcher_mutations_total", "Mutations handed to the store."};

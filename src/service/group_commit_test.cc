@@ -61,6 +61,19 @@ TEST_F(BatcherTest, WhatGathersDuringAStoreCallBecomesOneBatch) {
   EXPECT_EQ(store_.calls(), 2U);
 }
 
+TEST_F(BatcherTest, ASmallWritePassesLargeOnesInTheirOwnLane) {
+  start({.batch_bytes_max = 1'000, .has_large_lane = true});
+  const std::string large(2'000, 'x');
+  occupy_the_store({put("first", large, 1), put("second", large, 2)});
+  writes_->submit(put("small", "v", 3));
+  ASSERT_TRUE(eventually([this] { return store_.held() == 2; }));
+  EXPECT_EQ(metric_value("armazem_batcher_pending"), 1U);
+  store_.release();
+  writes_->finish();
+  EXPECT_EQ(stored_bytes("second"), large);
+  EXPECT_EQ(stored_bytes("small"), "v");
+}
+
 TEST_F(BatcherTest, EveryWaiterGetsItsOwnOutcome) {
   start();
   occupy_the_store();
