@@ -144,9 +144,7 @@ void PgConnection::tune_transaction() {
 
 // The time follows the size, so that a frozen server is still noticed soon during a small write.
 bool PgConnection::allow_time_for(std::size_t rows, std::size_t bytes) {
-  constexpr std::size_t rows_per_ms = 2;
-  constexpr std::size_t bytes_per_ms = 4'000;
-  const std::chrono::milliseconds needed(rows / rows_per_ms + bytes / bytes_per_ms);
+  const std::chrono::milliseconds needed = pg_time_for(rows, bytes);
   if (needed < pg_statement_timeout / 2) return false;
   send(sql::raise_timeout, {"statement_timeout", std::to_string((pg_statement_timeout + needed).count())});
   data_time_ = needed;

@@ -28,6 +28,13 @@ namespace armazem {
 // The server enforces it, so that no statement or idle transaction outlives its client and keeps its locks.
 inline constexpr std::chrono::milliseconds pg_statement_timeout{5000};
 
+// Returns how much longer a statement may take for so much data. scripts/cluster/value_limits.py has the same rate.
+[[nodiscard]] constexpr std::chrono::milliseconds pg_time_for(std::size_t rows, std::size_t bytes) noexcept {
+  constexpr std::size_t rows_per_ms = 2;
+  constexpr std::size_t bytes_per_ms = 4'000;
+  return std::chrono::milliseconds(rows / rows_per_ms + bytes / bytes_per_ms);
+}
+
 // `server` is the beginning of its version(): "PostgreSQL 15.4".
 [[nodiscard]] inline bool is_cockroach(std::string_view server) noexcept { return server.starts_with("CockroachDB"); }
 

@@ -92,7 +92,8 @@ Task<FetchedRows::Round> FetchedRows::fetch(PgConnection& connection, std::uint6
 // The transaction's memory is counted when it loads the rows, so a round at most doubles them. After a round without
 // progress, any one value fits.
 void FetchedRows::ask_for_rows(PgConnection& connection) const {
-  connection.allow_time_for(wanted_keys_.size() + wanted_pages_.size(), bytes_);
+  const std::size_t expected_bytes = bytes_ + (has_stalled_ ? limits::value_bytes_max : 0);
+  connection.allow_time_for(wanted_keys_.size() + wanted_pages_.size(), expected_bytes);
   PgArray keys;
   PgArray with_values;
   for (const Key& key : wanted_keys_) keys.add(key.text());

@@ -166,8 +166,8 @@ Error PgPool::timed_out(std::string message) {
   return {ErrorCode::deadline_exceeded, std::move(message)};
 }
 
-Task<Result<std::optional<Record>>> PgPool::get(std::string key, Deadline deadline) {
-  if (const Error* const why = refusal(readers_)) return Task<Result<std::optional<Record>>>(fail(*why));
+Task<Result<PgPool::Found>> PgPool::get(std::string key, Deadline deadline) {
+  if (const Error* const why = refusal(readers_)) return Task<Result<Found>>(fail(*why));
   return get_requests_.submit({std::move(key)}, 0, deadline);
 }
 
@@ -197,7 +197,7 @@ Task<void> PgPool::answer_gets(PgConnection& connection, MonotonicTime replace_a
     }
     PgArray keys;
     for (const Get& get : gets.items) keys.add(get.key);
-    connection.send(sql::get_rows, {keys.whole()});
+    connection.send(sql::get_rows, {keys.whole(), pg_bigint(shared_read_bytes_max)});
     // It uses a read connection, because write connections block while there is no standby.
     const bool describes = !connection.cockroach() && std::ranges::count(gets.items, health_key, &Get::key) > 0;
     if (describes) {
@@ -227,17 +227,20 @@ std::size_t PgPool::answer(GetRequests::Batch& gets, const PgResult& rows, const
     row_of.emplace(rows.bytes(row, RecordColumn::key), row);
     bytes += rows.bytes(row, RecordColumn::value).size();
   }
-  gets.answer([&](std::size_t i) -> Result<std::optional<Record>> {
+  gets.answer([&](std::size_t i) -> Result<Found> {
     if (doubt && gets.items[i].key != health_key) return fail(doubt->error("reading"));
     gets_answered_.add();
     const auto found = row_of.find(gets.items[i].key);
     if (found == row_of.end()) {
       get_misses_.add();
-      return std::optional<Record>();
+      return Found();
+    }
+    if (rows.is_null(found->second, RecordColumn::value)) {
+      return Found{.left_out_bytes = rows.integer(found->second, RecordColumn::others)};
     }
     Result<Record> record = decode_record(rows, found->second);
     if (!record) return fail(std::move(record.error()));
-    return std::optional(std::move(*record));
+    return Found{std::move(*record)};
   });
   return bytes / std::max<std::size_t>(row_of.size(), 1);
 }
@@ -245,6 +248,7 @@ std::size_t PgPool::answer(GetRequests::Batch& gets, const PgResult& rows, const
 bool PgPool::may_repeat(const PgConnection& connection, const PgFailure& failure, int attempts, Error& error) {
   const PgErrorKind kind = note_failure(connection, failure);
   error = closing ? closing_error() : failure.error("reading");
+  if (kind == PgErrorKind::damaged) error.code = ErrorCode::data_damaged;
   return !closing && !failure.timed_out && may_read_again(kind) && attempts < read_attempts_max;
 }
 
@@ -253,7 +257,7 @@ void PgPool::fail_or_repeat(GetRequests::Batch& gets, const PgConnection& connec
   for (Get& get : gets.items) attempts = std::max(attempts, ++get.attempts);
   Error error;
   if (may_repeat(connection, failure, attempts, error)) return gets.put_back();
-  gets.answer([&](std::size_t) { return Result<std::optional<Record>>(fail(error)); });
+  gets.answer([&](std::size_t) { return Result<Found>(fail(error)); });
 }
 
 Task<Result<PgLease>> PgPool::borrow(Deadline deadline, PgUse use) {

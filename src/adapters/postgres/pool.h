@@ -3,7 +3,7 @@
 // Some answer gets: all gets that arrive during a round trip share the next one, as one statement. So a get alone costs
 // one round trip, and reads are linearizable, because a round trip begins after every get that it answers, and goes to
 // a server that is known to be the primary (primary_check.h). The other connections are lent to one call at a time,
-// for a transaction or a scan.
+// for a transaction, a scan or a large value.
 //
 // All connections are opened at the start, and replaced when they break or grow old. Under load calls wait, up to a
 // bound. While no connection of a kind is open and the last attempt failed, calls fail at once, with the reason.
@@ -50,8 +50,14 @@ class PgPool {
   // See 'Closing' in postgres_store.h.
   Task<void> close();
 
+  // A read of more would hold up those that share its connection.
+  static constexpr std::size_t shared_read_bytes_max = limits::batch_bytes_max;
+  struct Found {
+    std::optional<Record> record = {};
+    std::size_t left_out_bytes = 0;  // If it is not 0, the value has this size and needs `read_apart`.
+  };
   // Must also be called on the loop, not only awaited there.
-  Task<Result<std::optional<Record>>> get(std::string key, Deadline deadline);
+  Task<Result<Found>> get(std::string key, Deadline deadline);
   struct SnapshotRequest {
     std::vector<DeclaredKey> keys;
     std::size_t bytes_max = 0;
@@ -59,6 +65,8 @@ class PgPool {
   };
   // Like gets, these share round trips.
   Task<Result<Snapshot>> get_many(SnapshotRequest request, Deadline deadline);
+  // It reads on a borrowed connection, with the time that `request.bytes_max` needs.
+  Task<Result<Snapshot>> read_apart(SnapshotRequest request, Deadline deadline);
   Task<Result<PgLease>> borrow(Deadline deadline, PgUse use = PgUse::any_data);
   // One statement that only reads, on a borrowed connection; repeated on another one if that fails.
   // `failure` gets the kind of the last failure of the statement, if there was one.
@@ -96,7 +104,7 @@ class PgPool {
     std::string key;
     int attempts = 0;
   };
-  using GetRequests = Gatherer<Get, std::optional<Record>>;
+  using GetRequests = Gatherer<Get, Found>;
   using SnapshotRequests = Gatherer<SnapshotRequest, Snapshot>;
   using LeaseRequests = Gatherer<std::monostate, PgLease>;
   using Connections = std::deque<PgConnection>;

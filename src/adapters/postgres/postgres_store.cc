@@ -118,11 +118,6 @@ Result<PgTarget> parse_postgres_url(std::string_view url) {
 
 namespace {
 
-// It is a coroutine so that the pool is called on its own loop.
-Task<Result<Snapshot>> read_snapshot(PgPool& pool, PgPool::SnapshotRequest request, Deadline deadline) {
-  co_return co_await pool.get_many(std::move(request), deadline);
-}
-
 // A page is one statement. It looks at a bounded number of rows, dead ones included, so a page may end early, or be
 // empty, with more to follow. The server cuts a page by its bytes before it sends it.
 Task<Result<ScanPage>> read_page(PgPool& pool, ScanRequest request, Deadline deadline) {
@@ -231,23 +226,60 @@ auto PostgresStore::run_on_pool(std::string_view call_name, Deadline deadline, C
   co_return co_await run_at(pool.loop, std::move(task));
 }
 
+template <class Call>
+auto PostgresStore::run_large_read(Deadline deadline, Call call) -> std::invoke_result_t<Call, PgPool&> {
+  constexpr std::chrono::milliseconds place_poll{10};
+  std::optional<Semaphore::Place> place;
+  while (!place.emplace(large_read_places_)) {
+    place.reset();
+    const MonotonicTime next = MonotonicClock::now() + place_poll;
+    if (deadline.expired(next)) co_return fail(ErrorCode::deadline_exceeded, "other large reads have taken too long");
+    co_await sleep_until(next);
+  }
+  co_return co_await run_on_pool("the read", deadline, call);
+}
+
 Task<Result<std::optional<Record>>> PostgresStore::get(const Key& key, Deadline deadline) {
   if (deadline.expired(MonotonicClock::now())) return Task<Result<std::optional<Record>>>(too_late("the read"));
   PgPool& pool = pool_here();
-  if (pool.loop.running_here()) return pool.get(key.text(), deadline);
-  const auto get = [](PgPool& there, std::string text, Deadline until) -> Task<Result<std::optional<Record>>> {
-    co_return co_await there.get(std::move(text), until);
-  };
-  return run_at(pool.loop, get(pool, key.text(), deadline));
+  if (pool.loop.running_here()) return read_record(pool, key, deadline);
+  return run_at(pool.loop, read_record(pool, key, deadline));
+}
+
+Task<Result<std::optional<Record>>> PostgresStore::read_record(PgPool& here, Key key, Deadline deadline) {
+  Result<PgPool::Found> shared = co_await here.get(key.text(), deadline);
+  if (shared && shared->left_out_bytes == 0) co_return std::move(shared->record);
+  if (!shared && shared.error().code != ErrorCode::data_damaged) co_return fail(std::move(shared.error()));
+  if (shared) deadline = Deadline::after(deadline.time(), pg_time_for(1, shared->left_out_bytes));
+  const std::vector<DeclaredKey> keys(1, DeclaredKey{std::move(key)});
+  Result<Snapshot> own = co_await read_apart(keys, limits::value_bytes_max, deadline);
+  if (!own) co_return fail(std::move(own.error()));
+  if (own->too_large) co_return fail(ErrorCode::data_damaged, "the stored value is larger than any value may be");
+  co_return std::move(own->records.front());
+}
+
+Task<Result<Snapshot>> PostgresStore::read_snapshot(PgPool& here, std::span<const DeclaredKey> keys,
+                                                    std::size_t bytes_max, Deadline deadline) {
+  const std::size_t shared_bytes = std::min(bytes_max, PgPool::shared_read_bytes_max);
+  PgPool::SnapshotRequest request{{keys.begin(), keys.end()}, shared_bytes};
+  Result<Snapshot> shared = co_await here.get_many(std::move(request), deadline);
+  const bool is_large = shared && shared->too_large && shared_bytes < bytes_max;
+  const bool met_damage = !shared && shared.error().code == ErrorCode::data_damaged;
+  if (!is_large && !met_damage) co_return shared;
+  co_return co_await read_apart(keys, bytes_max, deadline);
+}
+
+Task<Result<Snapshot>> PostgresStore::read_apart(std::span<const DeclaredKey> keys, std::size_t bytes_max,
+                                                 Deadline deadline) {
+  return run_large_read(
+      deadline, [=](PgPool& pool) { return pool.read_apart({{keys.begin(), keys.end()}, bytes_max}, deadline); });
 }
 
 Task<Result<Snapshot>> PostgresStore::get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max,
                                                Deadline deadline) {
   if (deadline.expired(MonotonicClock::now())) co_return too_late("the read");
   PgPool& here = pool_here();
-  const auto read = [&] {
-    return run_at(here.loop, read_snapshot(here, {{keys.begin(), keys.end()}, bytes_max}, deadline));
-  };
+  const auto read = [&] { return run_at(here.loop, read_snapshot(here, keys, bytes_max, deadline)); };
   Result<Snapshot> found = co_await read();
   if (!found) co_return found;
   const std::vector<const Key*> expired = expired_keys(keys, *found);
@@ -263,16 +295,10 @@ Task<Result<Snapshot>> PostgresStore::get_many(std::span<const DeclaredKey> keys
 }
 
 Task<Result<Ending>> PostgresStore::read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) {
-  constexpr std::chrono::milliseconds place_poll{10};
-  std::optional<Semaphore::Place> place;
-  while (transaction.is_large && !place.emplace(large_read_places_)) {
-    place.reset();
-    const MonotonicTime next = MonotonicClock::now() + place_poll;
-    if (deadline.expired(next)) co_return fail(ErrorCode::deadline_exceeded, "other large reads have taken too long");
-    co_await sleep_until(next);
-  }
-  const auto read = [&](PgPool& pool) { return read_in_passes(pool, transaction, bytes_max, deadline); };
-  co_return co_await run_on_pool("the read", deadline, read);
+  const auto read = [=, this, &transaction](PgPool& pool) {
+    return read_in_passes(pool, transaction, bytes_max, deadline);
+  };
+  return transaction.is_large ? run_large_read(deadline, read) : run_on_pool("the read", deadline, read);
 }
 
 Task<Result<BatchResult>> PostgresStore::write(Batch batch, ApplyGuard guard, Deadline deadline) {

@@ -10,7 +10,8 @@
 // noticed up to 50 ms late. After an unanswered COMMIT the store finds out what became of it (write_batch.cc); if the
 // deadline and `settle_time` come first, the answer is outcome_unknown. Before any COMMIT it is deadline_exceeded.
 //
-// Reads come only from a server that has proved to be the primary still (primary_check.h).
+// Reads come only from a server that has proved to be the primary still (primary_check.h). A get that finds a
+// large value has more time than its deadline, in proportion to the size.
 //
 // No server: the store opens all the same and keeps trying. Until a server answers, calls fail at once as unavailable,
 // with the reason. The first connection creates the tables.
@@ -110,6 +111,16 @@ class PostgresStore final : public Store, public ChangeLog {
   // Runs `call(pool)` on that pool's loop, unless it is too late.
   template <class Call>
   auto run_on_pool(std::string_view call_name, Deadline deadline, Call call) -> std::invoke_result_t<Call, PgPool&>;
+
+  // These try a shared round trip first. A large value needs its own, and so does a read that a damaged page has failed,
+  // because that page may be another caller's.
+  Task<Result<std::optional<Record>>> read_record(PgPool& here, Key key, Deadline deadline);
+  Task<Result<Snapshot>> read_snapshot(PgPool& here, std::span<const DeclaredKey> keys, std::size_t bytes_max,
+                                       Deadline deadline);
+  Task<Result<Snapshot>> read_apart(std::span<const DeclaredKey> keys, std::size_t bytes_max, Deadline deadline);
+  // As `run_on_pool`, when one of `large_read_places_` is free.
+  template <class Call>
+  auto run_large_read(Deadline deadline, Call call) -> std::invoke_result_t<Call, PgPool&>;
 
   // These run on the pool's loop.
   Task<Result<PurgeReport>> purge_step(PgPool& pool, PurgeRequest request, Deadline deadline);

@@ -33,7 +33,7 @@ struct SharedSnapshot {
 };
 
 std::vector<SharedSnapshot> decode_snapshots(SnapshotRequestSpan requests, const PgReply& reply) {
-  const PgResult& rows = reply.results.front();
+  const PgResult& rows = reply.results[reply.results.size() - 2];
   std::vector<int> row_of;  // by the number of the key
   for (const PgPool::SnapshotRequest& request : requests) row_of.resize(row_of.size() + request.keys.size(), -1);
   for (int row = 0; row < rows.rows(); ++row) {
@@ -71,6 +71,25 @@ Task<Result<Snapshot>> PgPool::get_many(SnapshotRequest request, Deadline deadli
   const std::size_t bytes = request.keys.size() * limits::declared_key_bytes;
   gets_answered_.add(request.keys.size());
   return snapshot_requests_.submit(std::move(request), bytes, deadline);
+}
+
+Task<Result<Snapshot>> PgPool::read_apart(SnapshotRequest request, Deadline deadline) {
+  const SnapshotRequestSpan alone(&request, 1);
+  while (true) {
+    // The pool rolls the transaction back when the lease ends.
+    const Result<PgLease> lease = co_await borrow(deadline, PgUse::current_data);
+    if (!lease) co_return fail(lease.error());
+    PgConnection& connection = **lease;
+    connection.begin();
+    connection.allow_time_for(request.keys.size(), std::min(request.bytes_max, limits::large_transaction_bytes_max));
+    ask_for_snapshots(connection, alone);
+    const PgReply reply = co_await connection.finish(deadline);
+    if (!reply.failure) co_return std::move(decode_snapshots(alone, reply).front().snapshot);
+    Error error;
+    const bool repeats = may_repeat(connection, *reply.failure, ++request.attempts, error);
+    if (deadline.expired(MonotonicClock::now())) co_return fail(timed_out());
+    if (!repeats) co_return fail(std::move(error));
+  }
 }
 
 Task<void> PgPool::answer(SnapshotRequests::Batch& requests, PgConnection& connection) {

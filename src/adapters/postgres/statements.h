@@ -232,9 +232,10 @@ SQL(log_counted_changes,
 
 // One statement for several gets; its snapshot is taken after each of them began. Never AS OF SYSTEM TIME on
 // CockroachDB, because a follower's answer may be older than an acknowledged write.
+// A value with more than $2 bytes is NULL.
 SQL(get_rows,
-    "SELECT key, version, tombstone, form, content_type, value, expires_at_ms, history FROM armazem_records "
-    "WHERE key = ANY ($1::bytea[])");
+    "SELECT key, version, tombstone, form, content_type, CASE WHEN octet_length(value) <= $2::bigint THEN value END, "
+    "expires_at_ms, history, octet_length(value)::bigint FROM armazem_records WHERE key = ANY ($1::bytea[])");
 
 // $1: keys; $2: whether each is wanted with its value; $3: bytes of values. Those beyond are NULL. `n` counts from 1.
 SQL(get_rows_within,
