@@ -23,8 +23,7 @@ LONG_FILES = {"test_console.py", "test_console_cluster.py", "test_browser.py", "
               "test_differential_streams.py", "test_hand_over.py", "test_rights.py", "test_tls.py", "test_upgrade.py",
               "test_standby_backup.py", "test_long_absence_sql.py", "test_life_of_a_cluster.py"}
 NEEDS_PROCESS = "ARMAZEM_URL is set: this test must own the server process"
-NOT_VIA_PROXY = {"edge": "a proxy's parser would answer, not the server's",
-                 "refused_upload": "NGINX counts an API as dead if it closes during a large body, and other tests would get 502"}
+NOT_VIA_PROXY = {"edge": "a proxy's parser would answer, not the server's"}
 
 
 def pytest_report_header():

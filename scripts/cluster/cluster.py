@@ -123,8 +123,7 @@ class Cluster:
                 self._run_migrate(notify)
             for wave in PROCESSES:
                 self._start_wave(wave, wanted, notify)
-            # A reload also forgets failures. Otherwise a restarted API gets no requests for 20 s, and if all have failed
-            # within that time, clients get only 502.
+            # A reload also forgets failures. Otherwise a restarted API gets no requests for 20 s.
             if api_returns or nginx.leaves_some_out():
                 nginx.send_nothing_to()
             self._await_redis_port([part for part in self.tiers["api"].components if part in wanted])

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from cluster import operator_settings
+from cluster import operator_settings, value_limits
 from cluster.ports import LOOPBACK
 
 # The same as the program's own: forward secrecy and authenticated encryption.
@@ -109,9 +109,8 @@ class Front:
         return operator_settings.connections_per_address(self.values) or default
 
     def nginx_values(self, pem: Path | str, files_max: int) -> dict[str, str]:
-        """For nginx.conf.in. In JSON, a byte of a value can need six; the rest is room for a batch."""
+        """For nginx.conf.in."""
         connections = min(NGINX_CONNECTIONS_MAX, files_max // 2)
-        mebibytes = -(-operator_settings.value_bytes(self.values) >> 20)
         lines = [
             f"ssl_certificate {pem};",
             f"ssl_certificate_key {pem};",
@@ -120,7 +119,7 @@ class Front:
             "ssl_session_cache shared:sessions:4m;",
         ]
         return {
-            "BODY_MAX": f"{6 * mebibytes + 10}m",
+            **value_limits.of_nginx(operator_settings.value_bytes(self.values)),
             "FILES_MAX": str(files_max),
             "CONNECTIONS": str(connections),
             "PER_ADDRESS": str(self.connections_per_address(connections // 2)),

@@ -16,8 +16,8 @@ from cluster.waiting import TimedOut, until
 API_KEEPALIVE = "    keepalive_timeout 60s;"
 
 
-# After a reload, running requests have this many seconds. More than 'proxy_read_timeout' (40 s), so only streams of
-# /watch are closed. Their clients reconnect.
+# After a reload, running requests have this many seconds. Only streams of /watch, whose clients reconnect, and a long
+# line of large writes need more.
 SHUTDOWN_SECONDS = 45
 # Time until workers with the new configuration exist.
 RELOAD_SECONDS = 15
@@ -68,6 +68,7 @@ class Nginx(Component):
         # time would leave a restarted API idle.
         servers = [f"    server {self._address(port)} max_fails=1 fail_timeout=20s"
                    f"{' backup' * (port in self.backups)}{' down' * (port in self.down)};" for port in self.upstreams]
+        every_api = [f"    server {self._address(port)} max_fails=0{' down' * (port in self.down)};" for port in self.upstreams]
         front, pem = self.settings.front, self.home / "front.pem"
         # A running NGINX has the limit of the shell that started it.
         pid = self.daemon.running()
@@ -78,6 +79,7 @@ class Nginx(Component):
             PRIVILEGES="user www-data www-data;" if os.geteuid() == 0 else "",
             SHUTDOWN_SECONDS=self.shutdown_seconds, **front.nginx_values(pem, min(65536, files_max)),
             ACCESS_LOG=self.settings.data / "logs" / "nginx-access.log", API_SERVERS="\n".join(servers), API_KEEPALIVE=API_KEEPALIVE,
+            EVERY_API="\n".join(every_api),
             # With keys, the API asks for the permission.
             METRICS_ALLOWED="      allow all;" if front.has_keys else "      allow 127.0.0.1;\n      allow ::1;",
         )

@@ -154,11 +154,12 @@ def _nginx(deployment):
     home, front = _config(deployment, "nginx"), deployment.front
     of_front = front.nginx_values(_pem(deployment, "nginx"), files_max=16384)
     of_front["TLS"] += PLAIN_HEALTH * front.tls
+    haproxy = f"    server {deployment.address(5)}:8000 max_fails=0;"
     templates.render("nginx/nginx.conf.in", home / "nginx.conf", LISTEN=EVERYWHERE, PORT=8000, DIRECTORY="/var/cache/nginx",
                      HOSTS=deployment.choices.hosts.replace(",", " "), WORKERS=THREADS, ALSO_IPV4="",
                      PRIVILEGES=NOBODY_TO_BECOME, **of_front, SHUTDOWN_SECONDS=SHUTDOWN_SECONDS,
                      ACCESS_LOG="/dev/stdout", METRICS_ALLOWED="      allow all;" if front.has_keys else PRIVATE_NETWORKS,
-                     API_SERVERS=f"    server {deployment.address(5)}:8000 max_fails=0;", API_KEEPALIVE=API_KEEPALIVE)
+                     API_SERVERS=haproxy, EVERY_API=haproxy, API_KEEPALIVE=API_KEEPALIVE)
     templates.render("nginx/problems.conf.in", home / "problems.conf")
 
 

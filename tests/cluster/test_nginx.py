@@ -174,6 +174,19 @@ def test_reads_go_on_when_an_api_is_gone(edge_before):
     assert {ask(nginx, "GET", "/store/k").status for _ in range(10)} == {200}
 
 
+@pytest.mark.parametrize("size", [1, 2 << 20])
+def test_failed_requests_never_leave_nginx_without_an_api(edge_before, size):
+    apis = [FakeUpstream(lambda request: None if b"/fatal " in request else OK) for _ in range(2)]
+    nginx = edge_before(*apis)
+    for _ in range(4):
+        assert assert_bad_gateway(ask(nginx, "PUT", "/store/fatal", body=bytes(size)))["retryable"] is False
+    assert ask(nginx, "GET", "/store/k").status == 200
+    assert ask(nginx, "PUT", "/store/a//b", body=b"v" * size).status == 200
+    assert sum(len(api.targets()) for api in apis) == 6
+    [write] = [request for api in apis for request in api.requests if request.startswith(b"PUT /store/a//b ")]
+    assert write.partition(b"\r\n\r\n")[2] == b"v" * size
+
+
 def assert_bad_gateway(response):
     assert response.status == 502 and response.header("Content-Type") == "application/problem+json"
     body = response.json()

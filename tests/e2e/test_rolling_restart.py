@@ -46,7 +46,7 @@ def test_without_a_failed_request(cluster, brief_shutdown, tmp_path):
     assert set(load.statuses("PUT")) <= set(ACKNOWLEDGED), load.statuses("PUT")
     assert set(load.statuses("GET")) <= {200}, load.statuses("GET")
     assert load.violations == []
-    upstreams = [line for line in (cluster.cluster.components["nginx"].home / "nginx.conf").read_text().splitlines() if "max_fails" in line]
+    upstreams = [line for line in (cluster.cluster.components["nginx"].home / "nginx.conf").read_text().splitlines() if "max_fails=1" in line]
     assert len(upstreams) == len(cluster.parts("api")) and all("server unix:" in line for line in upstreams), upstreams
     cluster.wait_until_drained()
     converged(load, cluster.front())

@@ -32,7 +32,7 @@ def test_value_of_exactly_the_limit(client, key, value_max):
 
 
 @pytest.mark.parametrize("over", [1, pytest.param(1000, marks=pytest.mark.slow)])
-@pytest.mark.parametrize("form", [pytest.param("raw", marks=pytest.mark.refused_upload), "json"])
+@pytest.mark.parametrize("form", ["raw", "json"])
 def test_value_over_the_limit(server, client, key, value_max, over, form):
     size = value_max + over
     with nothing_stored(server, key):
@@ -46,7 +46,6 @@ def test_value_over_the_limit(server, client, key, value_max, over, form):
             assert problem["size"] == size
 
 
-@pytest.mark.refused_upload
 def test_a_client_that_sends_all_before_it_reads_gets_the_reason(server, key, value_max):
     """Unlike our raw client, http.client gives up at a broken pipe."""
     connection = http.client.HTTPConnection(*server.address, timeout=TIMEOUT_SECONDS)
@@ -56,7 +55,6 @@ def test_a_client_that_sends_all_before_it_reads_gets_the_reason(server, key, va
         assert (response.status, json.load(response)["limit"]) == (413, value_max)
 
 
-@pytest.mark.refused_upload
 def test_such_a_client_needs_no_keep_alive(server, key, value_max):
     """urllib sends `Connection: close`."""
     host, port = server.address

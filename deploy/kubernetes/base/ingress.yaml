@@ -11,11 +11,13 @@ metadata:
   name: armazem
   annotations:
     nginx.org/lb-method: least_conn
+    # Only the readiness probe takes an API out, never a request that has failed.
+    nginx.org/max-fails: "0"
     nginx.org/keepalive: "64"
     nginx.org/proxy-connect-timeout: 1s
-    nginx.org/proxy-read-timeout: 40s
-    nginx.org/proxy-send-timeout: 10s
-    # Six times --value-max (8 MiB with an API's 512 MiB), for JSON with escapes, and a little more.
+    # scripts/cluster/value_limits.py gives these three for a --value-max of 8 MiB, as with an API's 512 MiB.
+    nginx.org/proxy-read-timeout: 88s
+    nginx.org/proxy-send-timeout: 88s
     nginx.org/client-max-body-size: 58m
     nginx.org/server-snippets: |
       merge_slashes off;

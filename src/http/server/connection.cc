@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cstdint>
 #include <utility>
 
 #include "core/text.h"
@@ -555,7 +556,9 @@ void Connection::end_write(const io::IoResult& result) {
 }
 
 // Lets the client read the last answer: closing at once while it still sends would reset the connection and drop it.
+// A proxy would also count this server as dead, so it may send any amount, whatever was wrong with the request.
 Task<void> Connection::linger() {
+  if (context_.options.trusted_proxies.contains(peer_)) unread_body_bytes_ = SIZE_MAX - linger_bytes_max;
   socket_.shutdown_send();
   timed_out_ = false;
   enter(Phase::lingering, linger_timeout);
