@@ -243,7 +243,7 @@ services:
       POSTGRES_USER: operator
       POSTGRES_DB: postgres
       POSTGRES_PASSWORD_FILE: /run/secrets/postgres-operator
-      POSTGRES_INITDB_ARGS: "--encoding=UTF8 --locale=C --auth=scram-sha-256 --wal-segsize=2"
+      POSTGRES_INITDB_ARGS: "--encoding=UTF8 --locale=C --auth=scram-sha-256 --wal-segsize=2 --data-checksums"
     secrets: [postgres-operator]
     stop_signal: SIGINT
     stop_grace_period: 60s

@@ -5,13 +5,14 @@ import signal
 import sys
 
 from arguments import Parser, add_spelling, host_names, not_empty, one_server_as, or_none, path
-from cluster import backup, cockroach, dumps, operator_settings, server_path, upgrade
+from cluster import backup, checksums, cockroach, dumps, operator_settings, server_path, upgrade
 from cluster.armazem import binary
 from cluster.cluster import SQL_STORES, Cluster, StartFailed, require_ports
 from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low
 from cluster.progress import Progress
 from cluster.settings import default_data
 from cluster.status import outdated, print_redis_port, print_status, print_welcome
+from cluster.waiting import TimedOut
 from first_start import report
 from first_start.check import CheckFailed
 from first_start.state import FirstStart
@@ -82,6 +83,8 @@ def parse(arguments):
     other.add_argument("--rolling-restart", action="store_true",
                        help="restart the workers and API processes of a running cluster one by one, with the new program\n"
                             "and without a failed request. Then restart the servers whose configuration has changed")
+    other.add_argument("--enable-checksums", action="store_true",
+                       help="give PostgreSQL of an earlier release its data checksums, one node at a time")
     other.add_argument("--status", action="store_true",
                        help="show the state and start nothing; exit code 1 if a component is not healthy, 3 if all are\n"
                             "but the loss of one more node may stop writes or lose data")
@@ -106,11 +109,11 @@ def fail(text):
 def start(options):
     names = options.only.split(",") if options.only else []
     given = operator_settings.given_options(options)
-    if given and (options.status or options.rolling_restart or options.backup):
+    if given and (options.status or options.rolling_restart or options.backup or options.enable_checksums):
         return fail(f"--{next(iter(given))} would have no effect here; stop the cluster, and start it with this option.")
     if not (options.status or options.backup):
         operator_settings.refuse_variables("use an option of ./start.sh --cluster, or its --config FILE")
-    if options.status or options.rolling_restart:
+    if options.status or options.rolling_restart or options.enable_checksums:
         server_path.recall(options.data)
     if options.status:
         cluster = Cluster.load(options.data)
@@ -121,6 +124,8 @@ def start(options):
         return code
     if options.rolling_restart:
         return restart(options)
+    if options.enable_checksums:
+        return enable_checksums(options)
     if options.only and (options.backup or options.restore):
         return fail("--backup and --restore concern the whole cluster; leave out --only.")
     if options.backup:
@@ -192,6 +197,22 @@ def back_up(options):
     if cluster is None:
         return fail(f"no cluster was ever started in {options.data}")
     backup.back_up(cluster, options.backup.absolute(), tell)
+    return 0
+
+
+def enable_checksums(options):
+    cluster = Cluster.load(options.data)
+    if cluster is None:
+        return fail(f"no cluster was ever started in {options.data}")
+    if options.only:
+        return fail("--enable-checksums concerns all nodes; leave out --only.")
+    if options.check_options:
+        return 0
+    try:
+        with cluster.locked():
+            checksums.enable(cluster, tell)
+    except StartFailed as failed:
+        return explain(failed, options.data)
     return 0
 
 
@@ -298,7 +319,7 @@ def main(arguments):
     except PortTaken as taken:
         flags = "--port, --port-base and --redis-port" if "--redis-port" in str(taken) else "--port and --port-base"
         return fail(f"{taken}; stop what uses it, or choose other ports with {flags}.")
-    except (KeyError, ValueError, OSError, RuntimeError) as error:
+    except (KeyError, ValueError, OSError, RuntimeError, TimedOut) as error:
         return fail(error.args[0] if isinstance(error, KeyError) else error)
 
 

@@ -6,7 +6,7 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import log_rotation, redundancy_checks, server_path, spare_standby
+from cluster import checksums, log_rotation, redundancy_checks, server_path, spare_standby
 from cluster.armazem import ArmazemTier, Migrate, binary
 from cluster.cockroach import CockroachTier
 from cluster.component import ComponentFailed, base_environment
@@ -91,8 +91,9 @@ class Cluster:
         sql = self.tiers["sql"]
         # A machine without servers does not have the operator's password.
         nodes = sql.servers if isinstance(sql, PatroniTier) and sql.components else []
-        backups = spare_standby.risks({node.name: node for node in nodes if is_healthy(node.name)})
-        return redundancy_checks.ask_doctor(binary, self.settings, self.store_url()) + backups
+        healthy = {node.name: node for node in nodes if is_healthy(node.name)}
+        of_nodes = spare_standby.risks(healthy) + checksums.risks(healthy)
+        return redundancy_checks.ask_doctor(binary, self.settings, self.store_url()) + of_nodes
 
     def differences(self):
         """Returns {name: what differs from the configuration of this release} for the running components."""
@@ -248,15 +249,15 @@ class Cluster:
         """Restarts one at a time, and only while the cluster can spare a node."""
         outdated = self.outdated_servers()
         for part in outdated:
-            self._await_redundancy(f"{part.name} keeps its old configuration, because no node is spare")
+            self.await_redundancy(f"{part.name} keeps its old configuration, because no node is spare")
             next(tier for tier in self.tiers.values() if part in tier.components).check([part])
             notify(part.name, "stopping")
             part.stop(say)
             self.start(part.name, notify=notify)
         if outdated:
-            self._await_redundancy(f"no node is spare after the restart of {outdated[-1].name}")
+            self.await_redundancy(f"no node is spare after the restart of {outdated[-1].name}")
 
-    def _await_redundancy(self, otherwise):
+    def await_redundancy(self, otherwise):
         def problem():
             return " ".join(str(risk) for risk in self.risks() if not risk.is_by_design or risk.cause == spare_standby.BUSY) or None
         try:

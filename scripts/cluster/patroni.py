@@ -18,7 +18,7 @@ from cluster.guard import settings as shared_settings
 from cluster.ports import LOOPBACK
 from cluster.postgres import Postgres, PostgresTier
 from cluster.redundancy import Risk
-from cluster.waiting import TimedOut
+from cluster.waiting import TimedOut, until
 
 NODES = 3
 ROLES = {"leader": "primary", "sync_standby": "synchronous standby"}  # as Patroni calls them
@@ -296,6 +296,10 @@ class PatroniTier(PostgresTier):
                     return str(error)
                 return f"Patroni has not taken the settings {changed}" if changed else None
             primary.wait(problem)
+
+    def change_settings(self, patch):
+        primary = until(self.primary, 60, "a primary of PostgreSQL")
+        calls.Patroni(f"{LOOPBACK}:{primary.patroni_port}", self.settings.secret("patroni")).change("PATCH", "/config", patch)
 
     def differences(self):
         found = Tier.differences(self)

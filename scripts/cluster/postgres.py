@@ -83,6 +83,7 @@ class Postgres(Component):
         with self.daemon.open_log() as log:
             done = subprocess.run(
                 self.as_user([server_program("initdb"), "-D", str(fresh), "-U", "operator", "-E", "UTF8", "--locale=C",
+                              "--data-checksums",
                               "--auth=scram-sha-256", f"--pwfile={password}", "--wal-segsize=2"]),  # see patroni.yml.in
                 cwd=self.home, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, timeout=300,
             )

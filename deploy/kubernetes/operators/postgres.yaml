@@ -9,6 +9,7 @@ spec:
     initdb:
       database: armazem
       owner: armazem  # the operator creates its password, in the Secret armazem-postgres-app
+      dataChecksums: true
       walSegmentSize: 2  # writes wait while PostgreSQL creates a log file; larger ones take longer
   storage:
     size: 100Gi

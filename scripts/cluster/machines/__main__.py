@@ -13,7 +13,7 @@ from dataclasses import asdict
 from pathlib import Path
 
 from arguments import Parser, path
-from cluster import operator_settings, rabbitmq, resp, upgrade
+from cluster import checksums, operator_settings, rabbitmq, resp, upgrade
 from cluster.__main__ import fail, progress_rows, tell, tell_stopped
 from cluster.cluster import StartFailed, require_ports
 from cluster.component import ComponentFailed, program
@@ -65,12 +65,14 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     stop.add_argument("components", nargs="*", metavar="component")
     action("backup", "write the data to a new file, and check it").add_argument("file", type=path)
     action("restore", "replace the data with a backup; the earlier data is kept").add_argument("file", type=path)
+    action("enable-checksums", "give this machine's PostgreSQL its data checksums, if an earlier release made it")
     actions.add_parser("service")
     actions.add_parser("compare")
     job = actions.add_parser("job")
     job.add_argument("names", nargs="*")
     job.add_argument("--for-operator", action="store_true")
     job.add_argument("--restart-servers", action="store_true")
+    job.add_argument("--enable-checksums", action="store_true")
     for waits in start, restart, job:
         text = "how long to wait for the other machines (default %(default)s)"
         waits.add_argument("--wait", type=int, default=WAIT_SECONDS, metavar="SECONDS", help=text)
@@ -133,6 +135,8 @@ def run_job(options: argparse.Namespace) -> int:
                 machine.bring_up(wanted, progress)
                 if options.restart_servers:
                     machine.restart_outdated_servers(progress)
+            if options.enable_checksums:
+                checksums.enable(machine, tell)
         if not settings.held():
             key = settings.secret(bundles.OWN_KEY)
             report.check_once(FirstStart(DATA), choices.port, choices.redis_port, settings.front, key)
@@ -189,6 +193,12 @@ def on_this_machine(options: argparse.Namespace) -> int:
     machine = Machine.installed(DATA)
     if options.action == "status":
         return day_two.print_status(machine)
+    if options.action == "enable-checksums":
+        day_two.require_servers(machine)
+        if not service.answers():
+            return fail("this machine is stopped; start it first.")
+        with service.turn():
+            return service.request("--enable-checksums")
     if options.action == "service":
         service.run()
     elif options.action == "compare":

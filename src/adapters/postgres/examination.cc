@@ -6,6 +6,7 @@
 
 #include "adapters/postgres/collections_check.h"
 #include "adapters/postgres/connection.h"
+#include "adapters/postgres/disk_checks.h"
 #include "adapters/postgres/old_snapshots.h"
 #include "adapters/postgres/probe.h"
 #include "adapters/postgres/replication_check.h"
@@ -97,7 +98,7 @@ class PgExamination {
 
   Findings run() && {
     connect_to_all();
-    for (const PgServer& server : servers_) check_server(server);
+    for (PgServer& server : servers_) check_server(server);
     if (PgServer* const primary = find_primary()) check_primary(*primary);
     return std::move(findings_);
   }
@@ -114,6 +115,8 @@ class PgExamination {
       findings.note(check, "the replication of CockroachDB is not checked", "See docs/cluster/cockroachdb.md");
     } else if (const Result<void> done = check_spare_standby(primary->probe, has_patroni, findings); !done) {
       findings.problem(check, "the check failed: " + done.error().message, "Look for the cause in the database's log");
+    } else {
+      check_disk_faults(primary->probe, Severity::warning, findings);
     }
     return findings;
   }
@@ -161,7 +164,7 @@ class PgExamination {
   }
 
   // A standby counts as much as the primary: it will take over.
-  void check_server(const PgServer& server) {
+  void check_server(PgServer& server) {
     const std::string name = server.probe.name();
     if (server.cockroach()) {
       return findings_.note("version", name + " is " + server.product + ", of which only the clock is checked",
@@ -182,6 +185,8 @@ class PgExamination {
     } else {
       findings_.ok("fsync", name + " has fsync and full_page_writes on");
     }
+    check_checksums(server.probe, findings_);
+    check_disk_faults(server.probe, Severity::problem, findings_);
     if (server.is_cut_off) {
       findings_.warning("replication",
                         name + " is a standby that does not stream, so a failover to it loses acknowledged writes",

@@ -203,14 +203,16 @@ Task<void> PgPool::answer_gets(PgConnection& connection, MonotonicTime replace_a
     if (describes) {
       connection.send(sql::find_write_obstacle);
       connection.send(sql::describe_replication);
+      connection.send(sql::find_hanging_commits);
     }
     get_rounds_.add();
     const PgReply reply = co_await connection.finish(Deadline::none());
     get_round_seconds_.add(MonotonicClock::now() - begin);
     if (describes) {
-      write_obstacle = reply.results.size() > 1 ? reply.results[1].bytes(0, 0) : "";
+      const auto text = [&](std::size_t at) { return at < reply.results.size() ? reply.results[at].bytes(0, 0) : ""; };
+      write_obstacle = text(1).empty() ? text(3) : text(1);
       if (write_obstacle.empty() && doubt) write_obstacle = doubt->message;
-      replication = reply.failure ? "" : reply.results.back().bytes(0, 0);
+      replication = text(2);
     }
     if (reply.failure && (!describes || reply.failure->lost || reply.results.empty())) {  // the description may fail
       fail_or_repeat(gets, connection, *reply.failure);

@@ -284,6 +284,17 @@ SQL(find_write_obstacle,
     "WHEN current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') <> 'local' "
     "AND NOT EXISTS (SELECT FROM pg_stat_replication) THEN 'commits wait for a standby, and none is connected' END");
 
+// It returns a text for people if a session of this user hangs in a commit or on the disk, and otherwise NULL. Other
+// statements count only when no value is large enough to explain their time. It is not for CockroachDB.
+SQL(find_hanging_commits,
+    "SELECT (SELECT format('commits hang: one has waited %s s for %s', "
+    "floor(extract(epoch FROM clock_timestamp() - query_start)), "
+    "CASE wait_event WHEN 'SyncRep' THEN 'a standby' ELSE 'the disk of the primary' END) "
+    "FROM pg_stat_activity WHERE usename = current_user AND datname = current_database() AND state = 'active' "
+    "AND application_name LIKE 'armazem/%' AND (wait_event IN ('SyncRep', 'WALWrite') OR wait_event_type = 'IO') "
+    "AND clock_timestamp() - query_start > CASE query WHEN 'COMMIT' THEN INTERVAL '5 s' ELSE INTERVAL '60 s' END "
+    "ORDER BY query_start LIMIT 1)");
+
 // It returns the age of the oldest snapshot in transactions, and its holder. Other users' times are hidden, but these
 // ages are not. An open write in any database ages all snapshots, so it wins a tie. A vacuum holds nothing back.
 // The statement's own snapshot ensures a row. It is not for CockroachDB.
