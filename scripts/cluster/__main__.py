@@ -10,7 +10,7 @@ from cluster.armazem import binary
 from cluster.cluster import SQL_STORES, Cluster, StartFailed, require_ports
 from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low
 from cluster.progress import Progress
-from cluster.settings import default_data
+from cluster.settings import default_data, wanted_values
 from cluster.status import outdated, print_redis_port, print_status, print_welcome
 from cluster.waiting import TimedOut
 from first_start import report
@@ -244,7 +244,7 @@ def restart(options):
     if options.only or not cluster.can_restart_rolling():
         return fail("--rolling-restart needs a whole cluster with at least two API processes and two workers")
     choices = cluster.settings.choices
-    if operator_settings.chosen(choices.config, choices.options) != choices.values:
+    if wanted_values(choices) != choices.values:
         return fail(f"{choices.config} has changed, which would have no effect here; stop the cluster and start it.")
     if options.check_options:
         return 0

@@ -131,7 +131,7 @@ class PatroniNode(Postgres):
     start_seconds = 120
     stop_seconds = 60
     # Only a new cluster reads this section. The tier compares it with Patroni's shared settings.
-    incidental = r"(?m)^bootstrap:\n(?:(?: .*)?\n)*"
+    incidental = Postgres.incidental + r"|^bootstrap:\n(?:(?: .*)?\n)*"
 
     def __init__(self, settings, number, tier):
         super().__init__(settings, f"postgres-{number}")
@@ -144,7 +144,7 @@ class PatroniNode(Postgres):
         return {self.port: self.name, self.patroni_port: f"{self.name} (Patroni)"}
 
     def files(self):
-        return {self.home / "postgresql.conf": templates.text("postgres/postgresql.conf.in", LISTEN=LOOPBACK, PORT=self.port),
+        return {self.home / "postgresql.conf": self.postgresql_conf(len(self.tier.own_servers())),
                 self.home / "patroni.yml": self.patroni_yml()}
 
     def patroni_yml(self):

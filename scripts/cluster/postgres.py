@@ -7,7 +7,7 @@ import struct
 import subprocess
 from pathlib import Path
 
-from cluster import data_versions, redundancy, server_path, templates
+from cluster import data_versions, memory, redundancy, server_path, templates
 from cluster.component import Component, ComponentFailed, Tier, base_environment, program
 from cluster.ports import LOOPBACK
 from cluster.settings import write_private
@@ -34,6 +34,8 @@ class Postgres(Component):
     # SIGINT is the 'fast' shutdown, which ends sessions. SIGTERM would wait for every client.
     stop_signal = signal.SIGINT
     start_seconds = 90
+    # Another size of the buffers is not worth a failover. It applies from the node's next start.
+    incidental = r"(?m)^shared_buffers = .*"
 
     def __init__(self, settings, name="postgres"):
         super().__init__(settings, name)
@@ -56,8 +58,12 @@ class Postgres(Component):
                 return str(data_versions.postgres_folder(list(dict.fromkeys(filter(None, found))), major, database) / name)
         return server_program(name)
 
+    def postgresql_conf(self, nodes_here):
+        return templates.text("postgres/postgresql.conf.in", LISTEN=LOOPBACK, PORT=self.port,
+                              SHARED_BUFFERS=memory.shared_buffers(memory.usable_bytes(), nodes_here))
+
     def files(self):
-        return {self.database / "postgresql.conf": templates.text("postgres/postgresql.conf.in", LISTEN=LOOPBACK, PORT=self.port),
+        return {self.database / "postgresql.conf": self.postgresql_conf(nodes_here=1),
                 self.database / "pg_hba.conf": templates.text("postgres/pg_hba.conf.in", NETWORK=f"{LOOPBACK}/32")}
 
     def prepare(self):

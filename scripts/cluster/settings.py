@@ -58,6 +58,7 @@ class Choices:
     config: str = ""  # the operator's file of settings
     options: dict = field(default_factory=dict)  # the operator's settings from the command line
     values: dict = field(default_factory=dict)  # those in force, of both
+    redis_defaults: dict = field(default_factory=dict)  # These apply with a Redis port, unless the operator sets them.
 
 
 class DataDirectory:
@@ -120,7 +121,8 @@ class Settings(DataDirectory):
             if free_ports and port_base is None:
                 port_base = ports.pick_base(apis or 3, workers or 3)
                 port = port if port is not None else port_base
-            known = Choices(ports.DEFAULT_BASE, ports.DEFAULT_NGINX, default_processes(), default_processes(), "patroni")
+            known = Choices(ports.DEFAULT_BASE, ports.DEFAULT_NGINX, default_processes(), default_processes(), "patroni",
+                            redis_defaults=operator_settings.REDIS_DEFAULTS)
         given = {"port_base": port_base, "port": port, "apis": apis, "workers": workers, "sql": sql, "hosts": hosts,
                  "queue_when": "" if queue_when == "always" else queue_when, "redis_port": redis_port}
         if before and sql not in (None, known.sql) and not FirstStart(before.data).has_failed():
@@ -152,10 +154,14 @@ class Settings(DataDirectory):
             self.directory(name)
 
 
+def wanted_values(choices):
+    return operator_settings.chosen(choices.config, choices.options, choices.redis_defaults if choices.redis_port else {})
+
+
 def take_settings(choices, given):
     """Adds the operator's new options to the saved ones, reads the operator's file, and checks the result."""
     choices.config, choices.options = operator_settings.update(choices.config, choices.options, given)
-    choices.values = operator_settings.chosen(choices.config, choices.options)
+    choices.values = wanted_values(choices)
     Front(choices.values).check(choices.redis_port)
 
 

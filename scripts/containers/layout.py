@@ -17,6 +17,7 @@ from pathlib import Path
 
 from cluster.broker_disks import BrokerDisks, Disk
 from cluster.front import Front, bracketed
+from cluster.operator_settings import REDIS_DEFAULTS
 from cluster.settings import ROOT, DataDirectory, take_settings, text_of, write_private
 from first_start.state import FirstStart
 
@@ -53,6 +54,7 @@ class Choices:
     config: str = ""  # the operator's file of settings
     options: dict = field(default_factory=dict)  # the operator's settings from the command line
     values: dict = field(default_factory=dict)  # those in force, of both
+    redis_defaults: dict = field(default_factory=dict)  # These apply with a Redis port, unless the operator sets them.
 
 
 class Deployment(DataDirectory):
@@ -83,7 +85,7 @@ class Deployment(DataDirectory):
         given = {name: value for name, value in given.items() if value is not None}
         if before and given.get("store", before.choices.store) != before.choices.store and not before.may_change_store():
             raise ValueError(f"{data} holds a {before.choices.store} store; use another --data for {given['store']}")
-        choices = Choices(**{**asdict(before.choices if before else Choices()), **given})
+        choices = Choices(**{**asdict(before.choices if before else Choices(redis_defaults=REDIS_DEFAULTS)), **given})
         take_settings(choices, options or {})
         return cls(data, choices)
 

@@ -22,6 +22,7 @@ REDIS_PROTOCOL_PORT = 6379
 # Of Armazém and NGINX: as many as 'cpus' in compose.yaml. That limit hides no cores, and each thread costs memory and
 # a connection to the store.
 THREADS = 2
+SHARED_BUFFERS = "128MB"  # The memory of a container is fixed in compose.yaml.
 NOBODY_TO_BECOME = "# one unprivileged user from the beginning"
 # Shorter than --drain, so that no connection closes while NGINX sends a write on it.
 DRAIN, API_KEEPALIVE = "6s", "    keepalive_timeout 2s;\n    keepalive_time 10s;"
@@ -233,7 +234,8 @@ def _rabbitmq(deployment, disks, disk):
 def _postgres(deployment):
     deployment.directory("postgres")
     config = _config(deployment, "postgres")
-    templates.render("postgres/postgresql.conf.in", config / "postgresql.conf", LISTEN="*", PORT=5432)
+    templates.render("postgres/postgresql.conf.in", config / "postgresql.conf", LISTEN="*", PORT=5432,
+                     SHARED_BUFFERS=SHARED_BUFFERS)
     templates.render("postgres/roles.sql.in", config / "roles.sql", PASSWORD=deployment.secret("postgres-armazem"))
 
 
@@ -249,7 +251,8 @@ def _patroni(deployment):
         write_private(config / "start-node.sh", (ROOT / "deploy/postgres/start-node.sh").read_bytes())
         for module in GUARD.glob("*.py"):
             write_private(_config(deployment, f"{name}/guard") / module.name, module.read_bytes())
-        templates.render("postgres/postgresql.conf.in", deployment.directory(name) / "postgresql.conf", LISTEN="*", PORT=SQL_PORT)
+        templates.render("postgres/postgresql.conf.in", deployment.directory(name) / "postgresql.conf", LISTEN="*", PORT=SQL_PORT,
+                         SHARED_BUFFERS=SHARED_BUFFERS)
         templates.render(
             "postgres/patroni.yml.in", config / "patroni.yml", NAME=name, LISTEN=EVERYWHERE, ADDRESS=deployment.address(161 + at),
             PORT=SQL_PORT, PATRONI_PORT=PATRONI_PORT, DIRECTORY="/data", PROGRAMS="/usr/local/lib/postgresql", NETWORK="all",

@@ -36,6 +36,15 @@ Error key_locked() {
   return {ErrorCode::unavailable, "another program keeps this key locked in the database, or a flush has not ended"};
 }
 
+// With the default of 10 s, this outlasts the brokers' election (10 s) and the replacement of a lost primary (24 s).
+constexpr int election_store_timeouts = 3;
+
+// A lost primary refuses connections, or does not answer.
+bool may_be_failover(const Error& error) noexcept {
+  return error.code == ErrorCode::unavailable || error.code == ErrorCode::deadline_exceeded ||
+         error.code == ErrorCode::outcome_unknown;
+}
+
 // Each write has its own, so that those that failed together do not come back together.
 std::chrono::milliseconds pause_before_retry(const Mutation& mutation) noexcept {
   return std::chrono::milliseconds(100 + mutation.version.op().bits() % 100);
@@ -224,8 +233,9 @@ bool Writer::skips_queue() {
 // until the client has waited long enough, because one of them is usually back within seconds.
 Task<Writer::Attempt> Writer::send_by_queue(const Mutation& mutation, const WriteRequest& request, DecisionWait wait) {
   using Status = QueuedWrite::Status;
-  const MonotonicTime patience = time_.now() + (request.wait ? *request.wait : options_.queue_wait);
-  std::optional<Deadline> until;  // does not count the time that the queue takes first
+  const auto elections = std::max(options_.queue_wait, election_store_timeouts * options_.store_timeout);
+  const MonotonicTime give_up = time_.now() + (request.wait ? *request.wait : elections);
+  std::optional<MonotonicTime> store_end;  // The store has its time, even if the queue has taken long.
   bool maybe_queued = false;
   std::optional<Error> error;
   for (bool both_away = true;;) {
@@ -236,15 +246,17 @@ Task<Writer::Attempt> Writer::send_by_queue(const Mutation& mutation, const Writ
     const bool durable = queued.status == Status::reply_lost;  // so it can be answered with 202 at any time
     maybe_queued = maybe_queued || queued.status != Status::not_queued;
     if (!both_away && !durable) break;
-    if (!until) until = direct_deadline(request);
-    Result<Outcome> direct =
-        co_await store_.submit(mutation, durable ? Deadline::at(wait.until) : *until, DeadlineKind::firm);
+    const MonotonicTime try_end = direct_deadline(request).time();
+    if (!store_end) store_end = std::max(try_end, give_up);
+    const Deadline until = Deadline::at(durable ? wait.until : std::min(try_end, *store_end));
+    Result<Outcome> direct = co_await store_.submit(mutation, until, DeadlineKind::firm);
     if (is_locked(direct)) direct = fail(key_locked());
-    if (direct) co_return Attempt{.may_be_queued = maybe_queued, .outcome = std::move(direct)};
+    const bool has_other_copy = maybe_queued || (error && !error->retryable());
+    if (direct) co_return Attempt{.may_be_queued = has_other_copy, .outcome = std::move(direct)};
     if (durable) co_return Attempt{.accepted = true};
     if (!error || error->retryable()) error = direct.error();
     const MonotonicTime next = time_.now() + pause_before_retry(mutation);
-    both_away = direct.error().code == ErrorCode::unavailable && next < patience && !queue_->stops();
+    both_away = may_be_failover(direct.error()) && next < give_up && !queue_->stops();
     if (both_away && wait.no_alternative) co_await sleep_until(next);
     wait.no_alternative = true;
   }

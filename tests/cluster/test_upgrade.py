@@ -14,7 +14,7 @@ import pytest
 from cluster import Cluster, processes
 from cluster.patroni import call
 from cluster.ports import Ports, pick_base
-from released.conftest import program_0_2_0, program_0_3_0  # noqa: F401 (fixtures)
+from released.conftest import program_0_2_0, program_0_3_0, program_0_4_0  # noqa: F401 (fixtures)
 from released.history import extract
 from support.cluster_view import ClusterView, converged
 from support.guide import Shell, guide
@@ -22,14 +22,15 @@ from support.server import child_environment
 from support.wait import SCALE, until
 from support.workload import ACKNOWLEDGED, Workload
 
-RELEASES = {"0_2_0": "a593ab0", "0_3_0": "f91dfdf"}
+RELEASES = {"0_2_0": "a593ab0", "0_3_0": "f91dfdf", "0_4_0": "0028973"}
 STATUS = "./start.sh --cluster --status"
+# An upgrade restarts no node for shared_buffers.
 OF_POSTGRES = """SELECT name, setting FROM pg_settings WHERE source IN ('configuration file', 'command line')
-                 AND name !~ '^(primary_|recovery_|synchronous_standby)'"""
+                 AND name !~ '^(primary_|recovery_|synchronous_standby|shared_buffers)'"""
 
 
 # tests/machines also upgrades the servers of 0.2.0.
-@pytest.fixture(params=[pytest.param("0_2_0", marks=pytest.mark.repeats), "0_3_0"])
+@pytest.fixture(params=[pytest.param("0_2_0", marks=pytest.mark.repeats), "0_3_0", "0_4_0"])
 def cluster(request: pytest.FixtureRequest, scratch: Path) -> Iterator[Cluster]:
     program, base, data = request.getfixturevalue(f"program_{request.param}"), pick_base(), scratch / "data"
     extract(RELEASES[request.param], scratch, "scripts", "deploy")
@@ -61,7 +62,9 @@ def configuration_of(cluster: Cluster) -> dict[str, object]:
         for file in part.home.iterdir():
             if file.suffix in (".cfg", ".conf", ".config", ".json", ".toml", ".yml") and file.name != "nodes.conf":
                 text = re.sub(r"(?s)\nbootstrap:.*?\n\n", "", file.read_text())  # Patroni is asked for that part.
-                found[f"{name}/{file.name}"] = re.findall(r"(?m)^ *(?![#%]|cluster_formation.classic)\S.*", text)
+                found[f"{name}/{file.name}"] = re.findall(
+                    r"(?m)^ *(?![#%]|cluster_formation.classic|shared_buffers)\S.*", text
+                )
     for node in sql.servers:
         found[f"{node.name} settings"] = sorted(node.sql(OF_POSTGRES).splitlines())
         found[node.guard.name] = [word for word in processes.command_of(node.guard.running()) if "-pid" not in word]
@@ -80,7 +83,9 @@ def test_the_configuration_becomes_that_of_a_new_cluster(cluster: Cluster, tmp_p
     code, said = shell.run(STATUS)
     assert code == 3 and re.search(r"\ndegraded: configuration: .*the guard of.*--rolling-restart", said), said
     assert "\nok: " not in said
-    assert "as before an upgrade. Dumping the primary" in shell.succeeds(guide("./start.sh --cluster --backup monday"))
+    standbys_wait = cluster.tiers["sql"].primary().sql("SHOW max_standby_streaming_delay") == "-1\n"
+    said = shell.succeeds(guide("./start.sh --cluster --backup monday"))
+    assert ("as before an upgrade. Dumping the primary" in said) != standbys_wait, said
     caches = [part.daemon.running() for part in cluster.select(["redis"])]
     restarts_servers = bool(cluster.outdated_servers())
 

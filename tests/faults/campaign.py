@@ -170,7 +170,6 @@ class Campaign:
 
     def _break_and_heal(self, kind, record):
         recovered = None
-        since = time.monotonic() + kind.queue_away_seconds if kind.queue_away_seconds else self.well_since
         try:
             with contextlib.ExitStack() as healing:
                 record["what"], seconds = healing.enter_context(kind.broken(self, self.random))
@@ -183,7 +182,7 @@ class Campaign:
             if recovered is None:
                 raise
         record["recovery"] = round(recovered.result(), 2)
-        refused = self.clients.refused_within([(since, time.monotonic())])
+        refused = self.clients.refused_within([(self.well_since, time.monotonic())])
         reasons = {each["why"] for each in refused}
         assert not (refused and kind.only_sql), f"{len(refused)} writes without a condition were refused: {reasons}"
 

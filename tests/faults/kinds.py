@@ -14,24 +14,20 @@ import time
 KINDS = {}
 
 
-def kind(name, quick=True, needs=None, early=False, queue_away_seconds=0):
-    """Registers a kind; `needs(campaign)` says why it is not possible here, or None.
-
-    A fault of the SQL store may refuse only writes that begin within its first `queue_away_seconds`.
-    """
+def kind(name, quick=True, needs=None, early=False):
+    """Registers a kind; `needs(campaign)` says why it is not possible here, or None."""
     def add(function):
-        KINDS[name] = Kind(name, contextlib.contextmanager(function), quick, needs, early, queue_away_seconds)
+        KINDS[name] = Kind(name, contextlib.contextmanager(function), quick, needs, early)
         return function
     return add
 
 
 class Kind:
-    def __init__(self, name, broken, quick, needs, early, queue_away_seconds):
+    def __init__(self, name, broken, quick, needs, early):
         self.name, self.broken, self.quick, self.needs = name, broken, quick, needs
         self.early = early
         # The queue takes the writes meanwhile.
         self.only_sql = "PostgreSQL" in name or "etcd" in name
-        self.queue_away_seconds = queue_away_seconds
 
 
 # Processes: each group, in three ways.

@@ -14,15 +14,12 @@ from support.client import Client
 
 AHEAD_SECONDS = 0.9
 TOKEN_SECONDS = 8
-# With `net_ticktime = 8`, the brokers need up to this long to notice that a queue's leader is frozen.
-FROZEN_BROKER_SECONDS = 10
 
 
 @kind(
     "frozen machine: the primary with its guard, etcd, a broker, an API and a worker",
     quick=False,
     early=True,
-    queue_away_seconds=FROZEN_BROKER_SECONDS,
 )
 def frozen(campaign, random):
     cluster = campaign.cluster

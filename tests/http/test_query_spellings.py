@@ -143,6 +143,13 @@ def test_flags(client: Client, key: str, flag: str, on: bool) -> None:
     assert ("checks" in client.request("GET", "/health/ready?verbose" + flag).json()) is on
 
 
+def test_only_a_browser_is_led_from_the_store_to_the_console(client: Client) -> None:
+    answer = client.request("GET", "/store/", {"Accept": "text/html,application/xhtml+xml,*/*;q=0.8"})
+    assert (answer.status, answer.header("Location"), answer.header("Vary")) == (308, "../", "Accept")
+    of_java = {"Accept": "text/html, image/gif, image/jpeg, *; q=.2, */*; q=.2"}
+    assert_problem(client.request("GET", "/store/", of_java), 400, "key-invalid")
+
+
 def test_a_slash_before_the_query_of_a_list(client: Client, key: str) -> None:
     client.put(key, b"x")
     assert client.request("GET", f"/store/?prefix={key}").json()["entries"][0]["key"] == key

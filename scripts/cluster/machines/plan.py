@@ -41,7 +41,7 @@ class Plan:
     tls: bool  # for clients
 
 
-def read(file: Path, numbers: dict[str, int]) -> Plan:
+def read(file: Path, numbers: dict[str, int], redis_defaults: dict[str, str] | None = None) -> Plan:
     """`numbers` are those that the machines had in the last bundles."""
     entries = settings_file.entries(file)
     for entry in entries:
@@ -57,7 +57,7 @@ def read(file: Path, numbers: dict[str, int]) -> Plan:
     numbered = number(servers, range(1, SERVERS + 1), numbers)
     numbered |= number(others, range(SERVERS + 1, MACHINES_MAX + 1), numbers)
     hosts = sorted((Host(name, addresses[name], at) for name, at in numbered.items()), key=lambda host: host.number)
-    return with_settings(hosts, {entry.name: entry for entry in settings})
+    return with_settings(hosts, {entry.name: entry for entry in settings}, redis_defaults or {})
 
 
 def checked_addresses(machines: list[Entry]) -> dict[str, str]:
@@ -135,7 +135,7 @@ def checked_ports(settings: dict[str, Entry]) -> dict[str, int]:
     return ports
 
 
-def with_settings(hosts: list[Host], settings: dict[str, Entry]) -> Plan:
+def with_settings(hosts: list[Host], settings: dict[str, Entry], redis_defaults: dict[str, str]) -> Plan:
     # The other ways to start a cluster choose their store in these words.
     settings = {name: one for name, one in settings.items() if name not in ("sql", "store") or one.value != "patroni"}
     for name, entry in settings.items():
@@ -164,4 +164,6 @@ def with_settings(hosts: list[Host], settings: dict[str, Entry]) -> Plan:
     for name, value in values.items():
         if complaint := operator_settings.complaint_of_program(binary(), {name: value}):
             raise settings[name].refused(complaint)
+    if ports["redis-port"]:
+        values = operator_settings.in_force(redis_defaults | given)
     return Plan(hosts, ports, names, queue_when, values, tls=given.get("tls-certificate") != "none")

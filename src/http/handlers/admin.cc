@@ -39,6 +39,7 @@ bool asks_verbose(std::string_view query) noexcept {
 
 // Relative, so that it also holds below the path of a proxy. Empty: the path is a page.
 std::string_view redirect_of(std::string_view path) noexcept {
+  if (path == "/store/") return "../";
   if (path == "/swagger-ui") return "swagger-ui/index.html";
   if (path == "/swagger-ui/") return "index.html";
   return path == "/ui/guide" ? "guide/" : "";
@@ -111,6 +112,7 @@ std::optional<Problem> AdminHandlers::asset(const Request& request, Response& re
   if (const std::string_view location = redirect_of(request.path); !location.empty()) {
     response.status = 308;
     response.add_header("Location", location);
+    response.add_header("Vary", "Accept");
     return std::nullopt;
   }
   const web::Asset* found = web::find_asset(request.path == "/ui/guide/" ? "/ui/guide/README.html" : request.path);

@@ -21,6 +21,12 @@ bool is_list_with_slash(const Request& request) noexcept {
          request.head.method != Method::put && !request.query.starts_with("raw");
 }
 
+// A person has opened /store/. Programs still learn that their key is empty, even Java's, which accept text/html.
+bool is_visit_of_store(const Request& request) noexcept {
+  return request.head.target == row_of(Route::store_key).below && request.head.method == Method::get &&
+         request.head.header(Header::accept).value_or("").starts_with("text/html,application/xhtml+xml");
+}
+
 bool answers(const Served& served, Part part) noexcept {
   if (part == Part::health) return true;
   if (!served.pages) return part == Part::metrics;
@@ -64,6 +70,7 @@ std::optional<Problem> Router::admit(Request& request) const {
   request.path = target.substr(0, mark);
   request.query = mark == target.npos ? std::string_view() : target.substr(mark + 1);
   request.route = is_list_with_slash(request) ? Route::store : route_of(request.path);
+  if (is_visit_of_store(request)) request.route = Route::console;
   if (!answers(served, row_of(request.route).part)) request.route = Route::other;
   const RouteRow& row = row_of(request.route);
   const Action* const action = row.action(request.head.method);

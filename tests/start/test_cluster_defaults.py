@@ -1,0 +1,32 @@
+"""What a new cluster gets without a setting, and an earlier one does not."""
+
+from pathlib import Path
+
+import pytest
+
+from cluster import memory
+from cluster.settings import Settings
+from containers.layout import Deployment
+
+HAND_OVER = "redis-proxy-hand-over"
+
+
+@pytest.mark.parametrize(
+    ("gibibytes", "nodes", "buffers"), [(2, 3, "128MB"), (4, 1, "512MB"), (24, 3, "1024MB"), (512, 1, "16384MB")]
+)
+def test_the_buffers_follow_the_memory(gibibytes: int, nodes: int, buffers: str) -> None:
+    assert memory.shared_buffers(gibibytes << 30, nodes) == buffers
+
+
+@pytest.mark.parametrize("kind", [Settings, Deployment])
+def test_only_a_new_cluster_hands_over_by_default(kind: type[Settings], tmp_path: Path) -> None:
+    data, config = tmp_path / "data", tmp_path / "cluster.toml"
+    kind.make(data).save()
+    assert HAND_OVER in kind.make(data, redis_port=6379).choices.values
+    config.write_text(f"{HAND_OVER} = false")
+    assert HAND_OVER not in kind.make(data, redis_port=6379, options={"config": str(config)}).choices.values
+
+    earlier = kind.load(data)
+    earlier.choices.redis_defaults = {}
+    earlier.save()
+    assert HAND_OVER not in kind.make(data, redis_port=6379).choices.values
