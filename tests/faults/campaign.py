@@ -34,7 +34,7 @@ from faults.programs import program  # noqa: E402
 from faults.proxies import Proxies  # noqa: E402
 from faults.recovery import Recovery, patience, redis_ports  # noqa: E402
 from faults.report import Report  # noqa: E402
-from support import disks  # noqa: E402
+from support import disks, freezable_disks  # noqa: E402
 from support.cluster_view import ClusterView  # noqa: E402
 from support.scratch import scratch_directory  # noqa: E402
 from support.wait import SCALE, until  # noqa: E402
@@ -64,8 +64,12 @@ class Campaign:
         self.recovery = Recovery(self.cluster)
         self.report = Report(arguments)
         self.own_disks = list(self.cluster.components.values()) if arguments.inside else []
+        self.no_hanging_disks = freezable_disks.why_not_here()
         for part in self.own_disks:
-            disks.mount(part)
+            if self.no_hanging_disks:
+                disks.mount(part)
+            else:
+                freezable_disks.mount(part.home)
         self.no_packet_filter = packet_filter_missing()
         if not self.no_packet_filter:
             postgres_kinds.tell_apart(self.cluster.tiers["sql"].servers)

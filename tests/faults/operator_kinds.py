@@ -1,16 +1,26 @@
 """Faults without a crash: settings of the database, clocks, restarts in the wrong order. Each says itself what must hold."""
 import contextlib
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster.postgres import DATABASE
 from faults.kinds import kind, one_of
 from support.client import Client
+from support.refused_uploads import send_refused_uploads
 from support.wait import until
 from support.watchers import Watchers, Writers, check
 
 
 def operator_sql(campaign, text, database="postgres"):
     return campaign.cluster.tiers["sql"].primary().sql(text, database)
+
+
+@kind("refused uploads", quick=False, early=True)
+def refused_uploads(campaign, random):
+    begun, count = time.monotonic(), random.randint(8, 24)
+    send_refused_uploads(campaign.view.front(), count)
+    yield f"{count} of 20 MiB", 1
+    assert not campaign.clients.refused_within([(begun, time.monotonic())]), "other clients' writes were refused"
 
 
 @kind("PostgreSQL: a table lock held longer than lock_timeout")

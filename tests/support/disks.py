@@ -2,6 +2,7 @@
 
 import contextlib
 import errno
+import os
 import shutil
 import subprocess
 
@@ -35,11 +36,15 @@ def resize(part, size):
 
 @contextlib.contextmanager
 def full(part):
-    """The disk shrinks first, so that little is left to fill."""
+    """A disk in memory shrinks first, so that little is left to fill. Another one gives most of its room away."""
     filler = part.home / FILLER
-    resize(part, shutil.disk_usage(part.home).used + (16 << 20))
+    usage, is_in_memory = shutil.disk_usage(part.home), os.major(part.home.stat().st_dev) == 0
+    if is_in_memory:
+        resize(part, usage.used + (16 << 20))
+    else:
+        subprocess.run(["fallocate", "-l", str(usage.free - (64 << 20)), filler], check=True, timeout=60)
     try:
-        with open(filler, "wb", buffering=0) as file:
+        with open(filler, "ab", buffering=0) as file:
             try:
                 while True:
                     file.write(bytes(1 << 20))
@@ -48,4 +53,5 @@ def full(part):
         yield
     finally:
         filler.unlink(missing_ok=True)
-        resize(part, SIZE)
+        if is_in_memory:
+            resize(part, SIZE)

@@ -14,6 +14,7 @@ from .ended_container import EndedContainer
 from .etcd_leader import EtcdLeader
 from .etcd_upkeep import EtcdUpkeep
 from .full_disk import FullDisk
+from .hanging_disk import HangingDisk
 from .held_replay import HeldReplay
 from .node import Node
 from .read_lease import ReadLease
@@ -48,7 +49,7 @@ def main() -> None:
         become(given.user)
     node = Node(given.config, given.own_etcd)
     ended = threading.Event()
-    duties = [duty(node) for duty in DUTIES]
+    duties = [*(duty(node) for duty in DUTIES), HangingDisk(node, given.patroni_pid)]
     if given.move_etcd_leader:
         duties.append(EtcdLeader(node))
     if given.locks:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import signal
 import time
 from pathlib import Path
@@ -28,10 +29,18 @@ class Process(NamedTuple):
     started: int
 
 
+def is_killed(pid: int) -> bool:
+    pending = re.findall(r"(?m)^(?:Sig|Shd)Pnd:\s*(\w+)", Path(f"/proc/{pid}/status").read_text(errors="replace"))
+    return any(int(mask, 16) >> (signal.SIGKILL - 1) & 1 for mask in pending)
+
+
 def process(pid: int) -> Process | None:
-    """None if it has ended, even if its parent has not reaped it. See proc(5)."""
+    """None if it has ended, even if its parent has not reaped it. See proc(5). A killed process that waits for a
+    hanging disk has ended too, because it never returns from the kernel."""
     try:
         head, _, tail = Path(f"/proc/{pid}/stat").read_text(errors="replace").rpartition(")")
+        if tail.startswith(" D") and is_killed(pid):
+            return None
     except (FileNotFoundError, ProcessLookupError):
         return None
     fields = tail.split()
