@@ -33,7 +33,7 @@ docker_test_packages="python3 debootstrap binutils ruby-sidekiq"
 # The load test with JMeter. JMeter itself comes from Maven Central (load/jmeter.sh). maven installs Java, too.
 load_packages="python3 maven wrk"
 # The fault campaign drops packets and uses its own namespaces.
-faults_packages="nftables iproute2 util-linux libfaketime"
+faults_packages="nftables iproute2 util-linux libfaketime e2fsprogs"
 # tests/machines makes machines of namespaces, and captures their packets.
 machines_packages="iproute2 util-linux procps tcpdump"
 
