@@ -106,6 +106,14 @@ def test_it_finishes_without_its_client_and_comes_before_later_writes(database, 
     until(lambda: database.sql(pages) == "0", 120, "the removal of the old pages", every=0.5)
 
 
+def test_damage_in_one_database_leaves_the_others_doomed(database, filled):
+    _, redis = filled
+    assert redis.pipeline([("SELECT", 1), ("SET", "other", 1)]) == ["OK", "OK"]
+    database.sql("UPDATE armazem_records SET history = 'x' WHERE key = 'key:10000'")
+    assert_error(redis("FLUSHALL"), "ERR some keys may be left")
+    assert redis("SETNX", "other", 2) == 1
+
+
 def test_an_import_of_older_versions_waits_for_it(database, filled, start_server, tmp_path):
     def url(of):
         return "http://{}:{}".format(*of.address)

@@ -105,18 +105,25 @@ Task<Result<void>> PagedFlush::take_over(Deadline deadline) {
 Task<Result<std::size_t>> PagedFlush::step(Deadline deadline) {
   const std::size_t listed = listed_.size();
   Result<void> done;
+  std::optional<std::string> walked_key;
   if (MonotonicClock::now() >= next_renewal_) {
     done = co_await give_notice(Notice::renewal, deadline);
   } else if (listed > 0) {
+    walked_key = listed_.front().key.text();
     done = co_await delete_some(deadline);
   } else if (must_list()) {
+    walked_key = flush_.ranges[listed_ranges_].first;
     done = co_await list_page(deadline);
   } else {
     done = co_await give_notice(Notice::end, deadline);
   }
   if (done) co_return listed - std::min(listed, listed_.size());
-  // Otherwise imports would wait for ever. If this fails too, the next process comes to the same point.
-  if (ends_flush(done.error())) (void)co_await give_notice(Notice::end, deadline);
+  if (ends_flush(done.error())) {
+    // The other ranges stay doomed, because an earlier flush may rely on that. The relay finishes them.
+    std::erase_if(flush_.ranges, [&](const KeyRange& range) { return walked_key && !range.contains(*walked_key); });
+    // Otherwise imports would wait for ever. If this fails too, the next process comes to the same point.
+    (void)co_await give_notice(Notice::end, deadline);
+  }
   co_return fail(std::move(done.error()));
 }
 

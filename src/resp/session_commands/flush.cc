@@ -125,6 +125,7 @@ Task<Result<void>> delete_next_page(Session& session, KeyPages& pages) {
   if (!found) co_return fail(std::move(found.error()));
   if (found->empty()) co_return Result<void>();
   co_await session.shares.pay_for(found->size());
+  session.outlet->check_for_stale_writes(MonotonicClock::now());  // It may set `has_given_up`.
   if (session.has_given_up) co_return fail(ErrorCode::unavailable, "the client has closed");
   const auto deletion = std::make_shared<Deletion>();
   for (KeyPages::Found& one : *found) deletion->keys.push_back({std::move(one.key), false});
