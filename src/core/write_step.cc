@@ -188,6 +188,7 @@ void WriteStep::decide_transactions(ApplyGuard guard, ChangeSink& changes, Batch
     const std::size_t bytes_max = transaction.is_large ? transaction.large_bytes_max : batch_.bytes_max;
     result.endings[item - batch_.mutations.size()] = view.run(transaction, own, bytes_max);
     used_bytes += view.used_bytes();
+    if (observer_) observer_(item);
     const MonotonicTime run_begun = std::exchange(now, read_clock());
     result.run_times[item - batch_.mutations.size()] += now - run_begun + take_time_of_unwanted(own);
   }

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <memory>
 #include <optional>
@@ -90,6 +91,8 @@ class WriteStep {
 
   // Transactions beyond this number will be postponed.
   void run_at_most(std::size_t transactions) noexcept { transactions_max_ = transactions; }
+  // `decide` will call it with each transaction's item, when that has run and before the next one does.
+  void after_each_run(std::function<void(std::uint32_t)> observer) noexcept { observer_ = std::move(observer); }
   // Once. `guard` has the store's time. Fills in what `result` says of these items. Returns false after a void pass,
   // whose changes and results mean nothing.
   bool decide(ApplyGuard guard, RecordSource& source, ChangeSink& changes, BatchResult& result);
@@ -118,6 +121,7 @@ class WriteStep {
   std::vector<Slot*> uses_;  // the slot of each mutation, then of each declared key, then of each expected one
   std::vector<Load> loads_;
   std::optional<Workspace> workspace_;
+  std::function<void(std::uint32_t)> observer_;
   std::size_t transactions_max_ = std::numeric_limits<std::size_t>::max();
   std::size_t transactions_before_miss_ = 0;
 };

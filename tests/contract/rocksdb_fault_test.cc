@@ -61,6 +61,20 @@ TEST_F(RocksdbFault, AnAppendThatFailsHalfwayIsUnknownAndTheNextWriteRecovers) {
   EXPECT_EQ(metric_value("armazem_store_recoveries_total"), times);
 }
 
+TEST_F(RocksdbFault, SubscribersLearnOfAGapOnlyIfTheFailedWriteHasSurvived) {
+  file_system_->fail_appends(".log", 1);
+  EXPECT_EQ(error_of_put("torn", "v"), ErrorCode::outcome_unknown);
+  ASSERT_TRUE(eventually([&] { return put_works("k", "v"); }));
+  ASSERT_EQ(bytes(*store_, "torn"), "(none)");
+  EXPECT_EQ(metric_value("armazem_feed_losses_total"), 0);
+
+  file_system_->fail_syncs(".log", 1);
+  EXPECT_EQ(error_of_put("whole", "v"), ErrorCode::outcome_unknown);
+  ASSERT_TRUE(eventually([&] { return put_works("k", "v"); }));
+  ASSERT_EQ(bytes(*store_, "whole"), "v");
+  EXPECT_EQ(metric_value("armazem_feed_losses_total"), 1);
+}
+
 TEST_F(RocksdbFault, TheFirstWriteAfterARecoveryMayFailToo) {
   for (int time = 1; time <= 4; ++time) {
     file_system_->fail_appends(".log", 1);

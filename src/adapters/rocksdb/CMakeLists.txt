@@ -13,9 +13,11 @@ armazem_layer(rocksdb
     engine.cc
     entry_index.cc
     examination.cc
+    footprint_meter.cc
     hash_memtable.cc
     held_files.cc
     hot_records.cc
+    info_log.cc
     log_checker.cc
     log_files.cc
     log_reader.cc
@@ -28,6 +30,7 @@ armazem_layer(rocksdb
     record_sweep.cc
     record_writer.cc
     removed_records.cc
+    reserve_pass.cc
     reserve_rules.cc
     reserve_writes.cc
     restore.cc

@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::chrono::milliseconds recovery_pause_min{100};
 constexpr std::chrono::milliseconds recovery_pause_max{5000};
-constexpr std::chrono::milliseconds room_poll{10};
+constexpr std::chrono::milliseconds flush_wait_max{700};  // The shortest default timeout of a library is 1 s.
 
 // Softer errors stop compaction for a while, not writes, and RocksDB recovers from them.
 bool stops_writes(const rocksdb::Status& error) { return error.severity() >= rocksdb::Status::kHardError; }
@@ -76,24 +76,29 @@ Database::ReadAccess Database::read() noexcept {
 
 // ---- writes
 
-bool Database::is_flushing() const {
-  return !fault() && (engine_->property(records_at, rocksdb::DB::Properties::kNumImmutableMemTable) > 0 ||
-                      engine_->property(records_at, rocksdb::DB::Properties::kNumRunningFlushes) > 0);
+void Database::wait_for_flush() {
+  const bool is_needed = !disk_.has_spare(options_.write_buffer_bytes) && is_flushing();
+  has_waited_in_vain_ = has_waited_in_vain_ && is_needed;
+  if (!is_needed || has_waited_in_vain_) return;
+  const MonotonicTime end = time_.now() + flush_wait_max;
+  while (is_flushing() && time_.now() < end) std::this_thread::sleep_for(room_poll);
+  has_waited_in_vain_ = is_flushing();
+  disk_.measure(*engine_);
 }
 
-void Database::wait_for_flush(Deadline deadline) {
-  if (disk_.has_spare(options_.write_buffer_bytes)) return;
-  while (is_flushing() && !deadline.expired(time_.now())) std::this_thread::sleep_for(room_poll);
+Room Database::room_for(std::uint64_t bytes) {
+  if (disk_.has_room_for(bytes)) return Room::granted;
+  const bool is_working =
+      is_flushing() || engine_->property(records_at, rocksdb::DB::Properties::kNumRunningCompactions) > 0;
   disk_.measure(*engine_);
+  if (disk_.has_room_for(bytes)) return Room::granted;
+  return is_working ? Room::coming : Room::refused;
 }
 
 bool Database::wait_for_room(std::uint64_t bytes, Deadline deadline) {
   while (true) {
-    const bool is_working =
-        is_flushing() || engine_->property(records_at, rocksdb::DB::Properties::kNumRunningCompactions) > 0;
-    disk_.measure(*engine_);
-    if (disk_.has_room_for(bytes)) return true;
-    if (!is_working || deadline.expired(time_.now())) return false;
+    const Room room = room_for(bytes);
+    if (room != Room::coming || deadline.expired(time_.now())) return room == Room::granted;
     std::this_thread::sleep_for(room_poll);
   }
 }

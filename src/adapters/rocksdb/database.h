@@ -23,8 +23,16 @@
 
 namespace armazem::rocks {
 
+enum class Room : std::uint8_t {
+  granted,
+  coming,  // RocksDB holds space that it will soon free.
+  refused,
+};
+
 class Database {
  public:
+  static constexpr std::chrono::milliseconds room_poll{10};
+
   Database(const RocksdbOptions& options, const TimeSource& time) : options_(options), time_(time) {}
   Database(const Database&) = delete;
   Database& operator=(const Database&) = delete;
@@ -64,8 +72,10 @@ class Database {
   // The same before a purge, which needs only room for a flush.
   [[nodiscard]] Result<void> admit_purge();
   // Close to the reserve, it waits for the end of a flush. Until then, the data takes room both in a log and in a table.
-  void wait_for_flush(Deadline deadline);
-  // Waits while RocksDB holds space that it will soon free. Returns DiskSpace::has_room_for.
+  // All calls together wait only briefly for one flush, because a worker that times out loses the job that it is moving.
+  void wait_for_flush();
+  [[nodiscard]] Room room_for(std::uint64_t bytes);
+  // Waits while the room is coming, and returns whether it is granted.
   [[nodiscard]] bool wait_for_room(std::uint64_t bytes, Deadline deadline);
   // After `admit_…`. If RocksDB cannot finish it, the error is outcome_unknown.
   [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch);
@@ -78,7 +88,7 @@ class Database {
   class FaultListener;
   void set_fault(std::optional<Error> fault);
   [[nodiscard]] std::optional<Error> fault() const;
-  [[nodiscard]] bool is_flushing() const;
+  [[nodiscard]] bool is_flushing() const { return !fault() && reclaimer_->is_flushing(); }
   void reopen();
 
   const RocksdbOptions options_;
@@ -99,6 +109,7 @@ class Database {
   std::atomic<MonotonicTime> next_recovery_{MonotonicTime()};
 
   DiskSpace disk_{options_, time_};
+  bool has_waited_in_vain_ = false;  // This holds until the end of the flush.
   std::unique_ptr<Reclaimer> reclaimer_;  // It belongs to the engine, if that is open for writing.
 
   std::atomic<bool> has_new_log_{true};  // that may have no write in the file SYNCED yet

@@ -14,6 +14,7 @@
 #include <cstring>
 
 #include "adapters/rocksdb/hash_memtable.h"
+#include "adapters/rocksdb/info_log.h"
 #include "adapters/rocksdb/log_files.h"
 #include "adapters/rocksdb/opened_into.h"
 #include "core/assert.h"
@@ -208,7 +209,7 @@ ErrorCode code_of(const rocksdb::Status& status) noexcept {
 
 Engine::Engine(const RocksdbOptions& options, const std::shared_ptr<rocksdb::FileSystem>& files)
     : has_table_files(!files && !options.test_file_system),
-      env(rocksdb::NewCompositeEnv(files ? files : file_system_for(options))),
+      env(rocksdb::NewCompositeEnv(with_lossy_info_log(files ? files : file_system_for(options)))),
       hot(std::make_unique<HotRecords>(hot_bytes(options))),
       blocks(std::make_shared<BlockCache>(options.block_cache_bytes - hot->bytes_max(), options.write_buffer_bytes)) {
   const std::shared_ptr<rocksdb::Cache>& cache = blocks->cache();

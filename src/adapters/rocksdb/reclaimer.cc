@@ -83,6 +83,11 @@ void Reclaimer::purge_tombstones(std::uint64_t before_ms, std::uint64_t retentio
 
 // ---- logs
 
+bool Reclaimer::is_flushing() const {
+  return engine_.property(records_at, rocksdb::DB::Properties::kNumImmutableMemTable) > 0 ||
+         engine_.property(records_at, rocksdb::DB::Properties::kNumRunningFlushes) > 0;
+}
+
 void Reclaimer::shorten_logs() {
   const bool is_nearly_full = !disk_.has_spare(nearly_full_bytes);
   if (is_nearly_full && logged_bytes_ >= short_log_bytes) flush_all();
@@ -96,8 +101,9 @@ void Reclaimer::shorten_logs() {
 }
 
 // A write-ahead log stays until each family has flushed its part of it. A failure reaches Database's listener.
+// RocksDB would stop all writes if these small flushes piled up.
 void Reclaimer::flush_all() {
-  if (!disk_.has_room_for(0)) return;
+  if (!disk_.has_room_for(0) || is_flushing()) return;
   logged_bytes_ = 0;
   rocksdb::FlushOptions in_background;
   in_background.wait = false;

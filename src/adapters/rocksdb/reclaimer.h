@@ -31,6 +31,7 @@ class Reclaimer {
   void tick();
   // Lets compactions remove the tombstones before this time, and begins one a few times per retention.
   void purge_tombstones(std::uint64_t before_ms, std::uint64_t retention_ms);
+  [[nodiscard]] bool is_flushing() const;
 
  private:
   void shorten_logs();

@@ -58,7 +58,7 @@ class RecordWriter::Source final : public EngineSource {
 
   void load_page(PageSlot& page) override {
     if (!writer_.pages_.take(page)) EngineSource::load_page(page);
-    if (writer_.uses_reserve_) writer_.page_bytes_before_[page.name] = page.bytes.size();
+    if (writer_.reserve_pass_ != nullptr) writer_.reserve_pass_->meter().note_stored(page);
   }
 
  private:
@@ -70,7 +70,7 @@ Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Dea
   if (deadline.expired(time_.now())) co_return too_late("the write");
   if (auto checked = check_batch(batch.mutations); !checked) co_return fail(std::move(checked.error()));
   if (auto admitted = database_.admit_write(); !admitted) co_return fail(std::move(admitted.error()));
-  if (!uses_reserve_) database_.wait_for_flush(deadline);
+  if (!uses_reserve_) database_.wait_for_flush();
   if (!database_.disk().is_full()) {
     BatchResult result(batch);
     const Result<bool> written = write_step({batch, step_order(batch), guard, deadline}, result);
@@ -88,7 +88,7 @@ Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Dea
 
 Result<bool> RecordWriter::write_step(const StepRequest& request, BatchResult& result) {
   if (auto ready = begin(); !ready) return fail(std::move(ready.error()));
-  uses_reserve_ = request.uses_reserve;
+  uses_reserve_ = reserve_pass_ != nullptr;
   const MonotonicTime begun = time_.now();
   WriteStep step(request.batch, request.items, &hash_);
   if (auto loaded = load(step, request.batch.bytes_max); !loaded) return fail(std::move(loaded.error()));
@@ -97,9 +97,14 @@ Result<bool> RecordWriter::write_step(const StepRequest& request, BatchResult& r
   BatchClock::InProgress in_progress = batch_clock_.begin();
   const std::uint64_t now_ms = batch_clock_.batch_ms();
   Source source(*this, request.batch);
+  if (uses_reserve_) {
+    step.after_each_run([&](std::uint32_t item) { reserve_pass_->judge_transaction(item, step.workspace()); });
+  }
   if (!step.decide(request.guard.at(now_ms), source, *this, result)) {
     return fail(source.failure().value_or(Error{ErrorCode::internal, "a full read was incomplete"}));
   }
+  if (uses_reserve_ && !step.has_transactions()) reserve_pass_->judge_deletes(request.items, step.workspace());
+  if (uses_reserve_ && reserve_pass_->is_dropped()) return false;
   const std::span<const RemovedRange> removed = step.workspace().removed_ranges();
   if (!removed.empty()) {
     removals_.add(removed);
@@ -109,7 +114,7 @@ Result<bool> RecordWriter::write_step(const StepRequest& request, BatchResult& r
     if (slot.changed) stage_write(slot.key->text(), *slot.record, slot.bytes(), before_[slot.index], now_ms);
   });
   stage_pages(step.workspace(), now_ms);
-  if (!claim_room(step.workspace(), request)) return false;
+  if (!claim_room()) return false;
   sweep_debt_.add_batch(std::exchange(entries_added_, 0));
   if (auto committed = commit(); !committed) return fail(std::move(committed.error()));
   step.workspace().for_each_page([this](PageSlot& page) { pages_.give_back(page); });
@@ -200,7 +205,7 @@ void RecordWriter::take(WriteStep::Load load, std::string_view stored, std::size
     head = StoredRecord{std::move(*tombstone), {}};
   }
   before_[slot.index] = Before(slot.key->text(), *head);
-  if (uses_reserve_) before_[slot.index].outline = outline_of(head->record, head->value);
+  if (uses_reserve_) reserve_pass_->meter().note_stored(slot, head->record, head->value);
   slot.record = std::move(head->record);
   if (!slot.wants_value) slot.unwanted_bytes = head->value.size();
   if (!load.with_value) return;
@@ -217,6 +222,8 @@ Result<void> RecordWriter::begin() {
     const auto newest = newest_position(engine());
     if (!newest) return fail(database_.cannot_write(newest.error()));
     newest_change_ = *newest;
+    // If the write that failed has left nothing behind, nobody has missed its events.
+    if (std::exchange(has_lost_events_, false) && *newest >= newest_staged_) feed_.report_gap(FeedGap::loss);
     sweep_from_ = {};  // the step that failed may be undone
     noted_ms_.reset();
   }
@@ -224,11 +231,9 @@ Result<void> RecordWriter::begin() {
   stored_keys_.look_after();
   if (batch_.GetDataSize() > batch_bytes_kept) batch_ = rocksdb::WriteBatch();  // It was refused.
   batch_.Clear();
-  if (!page_bytes_before_.empty()) page_bytes_before_ = decltype(page_bytes_before_)();
   garbage_bytes_ = 0;
   chunk_.clear();
   events_.clear();
-  if (std::exchange(has_lost_events_, false)) feed_.report_gap(FeedGap::loss);
   return load_removals();
 }
 

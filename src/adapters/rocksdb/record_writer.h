@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 #include "adapters/common/local_feed.h"
@@ -16,7 +15,7 @@
 #include "adapters/rocksdb/database.h"
 #include "adapters/rocksdb/record_codec.h"
 #include "adapters/rocksdb/record_reads.h"
-#include "adapters/rocksdb/reserve_rules.h"
+#include "adapters/rocksdb/reserve_pass.h"
 #include "adapters/rocksdb/stored_keys.h"
 #include "adapters/rocksdb/sweep_debt.h"
 #include "adapters/rocksdb/writer_pages.h"
@@ -48,14 +47,12 @@ class RecordWriter final : private ChangeSink {
     std::optional<std::uint64_t> place;
     std::uint64_t lead_ms = 0;
     std::size_t value_bytes = 0;
-    std::optional<ValueOutline> outline = {};  // It is only set in a step that uses the reserve.
   };
   struct StepRequest {
     const Batch& batch;
     std::span<const std::uint32_t> items;
     ApplyGuard guard;
     Deadline deadline;
-    bool uses_reserve = false;
   };
   class Source;
   struct Sweeping {
@@ -85,9 +82,9 @@ class RecordWriter final : private ChangeSink {
 
   // These are in reserve_writes.cc.
   [[nodiscard]] Result<BatchResult> write_in_reserve(const Batch& batch, ApplyGuard guard, Deadline deadline);
-  [[nodiscard]] bool claim_room(Workspace& workspace, const StepRequest& request);
-  [[nodiscard]] static std::optional<ValueOutline> outline_of(const Record& record, std::string_view bytes);
-  [[nodiscard]] Footprint footprint_of(Workspace& workspace);
+  // Returns false if no item was admitted.
+  [[nodiscard]] Result<bool> write_admitted(StepRequest request, BatchResult& result);
+  [[nodiscard]] bool claim_room();
 
   // These are in removed_records.cc.
   void stage_removals();
@@ -134,8 +131,8 @@ class RecordWriter final : private ChangeSink {
   std::string swept_record_;
   std::vector<Before> before_;  // by Slot::index
   ReserveRules reserve_;
-  bool uses_reserve_ = false;  // It holds for the latest step, as do the next two.
-  std::unordered_map<PageName, std::size_t, PageName::Hash> page_bytes_before_;  // Only the reserve needs them.
+  ReservePass* reserve_pass_ = nullptr;  // It is set during a step that uses the reserve.
+  bool uses_reserve_ = false;  // It holds for the latest step, as does the next one.
   std::uint64_t garbage_bytes_ = 0;
   std::string purge_from_;  // where the next purge step continues; empty: at the front
   // By lane: no entry of the index lies before this one. Otherwise each sweep would step over all that earlier ones

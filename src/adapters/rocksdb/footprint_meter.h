@@ -1,0 +1,39 @@
+// Finds what each transaction of a step has done, although they share its slots and pages.
+//
+// Thread rule: one thread at a time.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "adapters/rocksdb/reserve_rules.h"
+#include "core/workspace.h"
+
+namespace armazem::rocks {
+
+class FootprintMeter {
+ public:
+  // Call these with all that the step loads.
+  void note_stored(const Slot& slot, const Record& record, std::string_view bytes);
+  void note_stored(const PageSlot& page) { page_bytes_[page.name] = page.bytes.size(); }
+
+  // Returns what has changed since the last call, or nullopt if no key has.
+  [[nodiscard]] std::optional<Footprint> measure(Workspace& workspace);
+
+ private:
+  struct KeyState {
+    Version version;
+    std::optional<ValueOutline> outline = {};
+    std::size_t bytes = 0;
+  };
+  [[nodiscard]] static KeyState state_of(const Slot& slot, const Record& record, std::string_view bytes);
+  [[nodiscard]] KeyState& known_state(const Slot& slot);
+
+  std::vector<KeyState> keys_;  // They are in the order of Slot::index.
+  std::unordered_map<PageName, std::size_t, PageName::Hash> page_bytes_;
+};
+
+}  // namespace armazem::rocks

@@ -1,0 +1,61 @@
+// Judges the items of one step on a full disk (docs/adr/0038).
+//
+// What a transaction does is known only after it has run, and by then the next ones see it. So if one is turned away, the
+// whole pass is dropped, and the writer runs the others again. They still share one sync.
+//
+// Thread rule: the writer's strand.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "adapters/rocksdb/database.h"
+#include "adapters/rocksdb/footprint_meter.h"
+#include "core/write_step.h"
+
+namespace armazem::rocks {
+
+// A batch is written to the log, and later to a table.
+inline constexpr std::uint64_t copies_on_disk = 2;
+
+[[nodiscard]] inline Outcome refused_outcome() { return {Verdict::refused, {}, {}, {}, false}; }
+
+class ReservePass {
+ public:
+  // The references must outlive it. It notes in `result` what it refuses or postpones.
+  ReservePass(Database& database, ReserveRules rules, const Batch& batch, BatchResult& result, Deadline deadline);
+
+  [[nodiscard]] FootprintMeter& meter() noexcept { return meter_; }
+  // Call the first after each transaction, or the second once for a step that has only deletes.
+  void judge_transaction(std::uint32_t item, Workspace& workspace);
+  void judge_deletes(std::span<const std::uint32_t> items, Workspace& workspace);
+  // Call it last, with the size of the staged batch.
+  void judge_size(std::uint64_t batch_bytes);
+
+  [[nodiscard]] bool is_dropped() const noexcept { return is_dropped_; }
+  // Returns the items to run again if the pass is dropped. They are fewer than before.
+  [[nodiscard]] const std::vector<std::uint32_t>& admitted() const noexcept { return admitted_; }
+  // Returns the rules as they stand if the pass is written.
+  [[nodiscard]] const ReserveRules& rules() const noexcept { return rules_; }
+
+ private:
+  // Returns null for a delete.
+  [[nodiscard]] Transaction* transaction_at(std::uint32_t item) const noexcept;
+  [[nodiscard]] Room claim_room(std::uint32_t item, const Footprint& footprint);
+  [[nodiscard]] Room find_room(std::uint32_t item, std::uint64_t bytes);
+  void turn_away(std::uint32_t item, Room room);
+
+  Database& database_;
+  ReserveRules rules_;
+  const Batch& batch_;
+  BatchResult& result_;
+  const Deadline deadline_;
+  FootprintMeter meter_;
+  std::vector<std::uint32_t> admitted_;
+  std::uint64_t handed_out_bytes_ = 0;
+  std::uint64_t kept_free_bytes_ = 0;  // This much must be left after the batch.
+  bool is_dropped_ = false;
+};
+
+}  // namespace armazem::rocks
