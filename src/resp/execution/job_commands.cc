@@ -111,6 +111,18 @@ std::string_view parent_of_new_task(std::span<const Step> steps) noexcept {
   return rest.substr(0, rest.find('"'));
 }
 
+// Sidekiq adds the name of the queue to a set before each push.
+bool only_enqueues(std::span<const Step> steps) noexcept {
+  bool enqueues = false;
+  for (const Step& step : steps) {
+    if (!is_writing_step(step) || step.command->name == "sadd") continue;
+    const std::string_view name = step.command->name;
+    enqueues = name == "lpush" || name == "rpush" || name == "zadd";
+    if (!enqueues) break;
+  }
+  return enqueues;
+}
+
 bool may_store_job(const Step& step) noexcept {
   return is_writing_step(step) &&
          (step.command->has(flags::script) || std::ranges::count(job_storing_commands, step.command->name) > 0);

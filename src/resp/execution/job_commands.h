@@ -18,5 +18,7 @@ void note_taking(std::span<const Step> unit, std::string_view answer, Taking& ta
 [[nodiscard]] std::string_view parent_of_new_task(std::span<const Step> steps) noexcept;
 
 [[nodiscard]] bool may_store_job(const Step& step) noexcept;
+// Returns true if the steps add to a list or a sorted set, and remove nothing.
+[[nodiscard]] bool only_enqueues(std::span<const Step> steps) noexcept;
 
 }  // namespace armazem::resp

@@ -37,6 +37,12 @@ std::optional<MonotonicTime> JobMoves::after_refusal(Run& run, MonotonicTime now
   return now < wait_ends_ ? std::optional(now + full_disk_pause) : std::nullopt;
 }
 
+bool JobMoves::only_puts_back(const Run& run) const noexcept {
+  const bool has_job =
+      held_bytes_ > 0 || run.puts_back == PutsBack::yes || std::ranges::any_of(run.steps, is_write_of_worker);
+  return has_job && only_enqueues(run.steps);
+}
+
 PutsBack JobMoves::judge(const Run& run, MonotonicTime now) {
   if (run.blocking || run.taking.hands_out()) return PutsBack::no;
   // A task that sends many others is a producer. It must not wait, because it may occupy the only worker.

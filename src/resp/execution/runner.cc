@@ -171,9 +171,14 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
   co_return progress;
 }
 
+// A worker that times out forgets the job that it is putting back. Redis would still store it.
+bool Runner::may_withdraw(const Run& run) const noexcept {
+  return !session_.services.is_alone || !job_moves_.only_puts_back(run);
+}
+
 Task<bool> Runner::pause_after(ErrorCode failure, Run& run, StoreWait& store_wait) {
   if (failure == ErrorCode::outcome_unknown) {
-    run.is_withdrawn = true;  // The store still has it, with its memory.
+    run.is_withdrawn = may_withdraw(run);  // The store still has it, with its memory.
     session_.shares.leave_command_memory();
     return Task<bool>(false);
   }
@@ -216,7 +221,7 @@ Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsen
   run->client = tag_of(session_.shares.client().get());
   run->steps_begun = 0;
   run->was_skipped = false;
-  run->is_withdrawn.store(session_.has_given_up, std::memory_order_relaxed);
+  run->is_withdrawn.store(session_.has_given_up && may_withdraw(*run), std::memory_order_relaxed);
   const CostLimits limits{
       .is_large = run->is_large,
       .may_take_long = !run->is_large || !writes || api_key == nullptr || api_key->allows_somewhere(Right::script),

@@ -47,7 +47,7 @@ class Runner {
 
   // Makes a write that waits in the store fail without an effect, if it is not too late.
   void withdraw_write() noexcept {
-    if (submitted_ != nullptr && submitted_->writes()) submitted_->is_withdrawn = true;
+    if (submitted_ != nullptr && submitted_->writes() && may_withdraw(*submitted_)) submitted_->is_withdrawn = true;
   }
   // Makes a push that waits for its waiters check its deadline.
   void nudge() {
@@ -55,6 +55,7 @@ class Runner {
   }
 
  private:
+  [[nodiscard]] bool may_withdraw(const Run& run) const noexcept;
   void announce_pushes(const Run& run);
   Task<Result<Transactor::Done>> attempt(const std::shared_ptr<Run>& run, std::size_t unsent, Deadline deadline);
   Task<Result<Transactor::Done>> attempt_large(std::shared_ptr<Run> run, Deadline deadline);
