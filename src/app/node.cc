@@ -336,11 +336,15 @@ void warn_about_open_data(const Settings& settings) {
             {{"data", settings.rocksdb.path}});
 }
 
-void warn_about_little_memory() {
+void warn_about_little_memory(const Settings& settings) {
   const std::size_t bytes = usable_memory();
-  if (bytes >= memory_bytes_min) return;
-  log::warn("there is too little memory, so the system may kill the server under load: raise the container's limit",
-            {{"bytes", bytes}, {"minimum", memory_bytes_min}});
+  if (bytes < memory_bytes_min) {
+    log::warn("there is too little memory, so the system may kill the server under load: raise the container's limit",
+              {{"bytes", bytes}, {"minimum", memory_bytes_min}});
+  } else if (bytes < 4 * memory_bytes_min && settings.memory.bytes > automatic_memory_budget()) {
+    log::warn("large requests may get the server killed, because their budget does not fit: set --memory-budget fit",
+              {{"bytes", bytes}, {"budget", settings.memory.bytes}});
+  }
 }
 
 void log_start(const Settings& settings, std::uint16_t port) {
@@ -372,7 +376,7 @@ Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end) {
   if (!keys) return fail(keys.error());
   const Result<std::unique_ptr<Password>> password = open_password(settings);
   if (!password) return fail(password.error());
-  warn_about_little_memory();
+  warn_about_little_memory(settings);
   Runtime runtime(settings, "http");
   Result<Tiers> tiers = open_for_server(settings, runtime);
   if (!tiers) return fail(std::move(tiers.error()));

@@ -12,10 +12,8 @@ namespace armazem {
 namespace {
 
 constexpr std::size_t unlimited_bytes = std::size_t{1} << 40;
-// Programs rely on a default budget of at least this. With `fit`, a container of this size keeps its values of 8 MiB.
+// Programs rely on a default budget of at least this. Only `fit` goes below it.
 constexpr std::size_t usual_budget_bytes_min = std::size_t{256} << 20;
-// In a smaller one, this makes the budget just large enough to read such a value, and to pop one of 6 MiB.
-constexpr std::size_t automatic_request_bytes_min = std::size_t{9} << 20;
 
 // A pool that has its own setting must not grow for a size of values that nobody has asked for.
 std::size_t default_value_max(const Settings& settings) {
@@ -23,24 +21,17 @@ std::size_t default_value_max(const Settings& settings) {
   const MemoryOptions& memory = settings.memory;
   const std::size_t pool =
       std::min(memory.inflight_bytes.value_or(unlimited_bytes), memory.answer_bytes.value_or(unlimited_bytes));
-  const std::size_t least = usable_memory() >= usual_budget_bytes_min ? usual_budget_bytes_min : 0;
-  const std::size_t budget = memory.bytes != 0 ? memory.bytes : std::max(automatic_memory_budget(), least);
-  return automatic_value_max(std::min(budget, pool));
+  return automatic_value_max(std::min(memory.bytes, pool));
 }
 
 void complete_memory(Settings& settings) {
   MemoryOptions& memory = settings.memory;
-  if (memory.bytes == 0 && !settings.fits_memory_budget) {
-    memory.bytes = std::max(usable_memory() / 2, usual_budget_bytes_min);
+  if (memory.bytes == 0) {
+    memory.bytes =
+        settings.fits_memory_budget ? automatic_memory_budget() : std::max(usable_memory() / 2, usual_budget_bytes_min);
   }
   if (settings.value_bytes_max == 0) settings.value_bytes_max = default_value_max(settings);
   memory.request_bytes_min = 2 * settings.value_bytes_max;  // Imports and exports have it in base64.
-  if (memory.bytes == 0) {
-    memory.bytes = automatic_memory_budget();
-    if (!memory.inflight_bytes && !memory.answer_bytes) {
-      memory.request_bytes_min = std::max(memory.request_bytes_min, automatic_request_bytes_min);
-    }
-  }
   memory.wait_max = settings.store_timeout + settings.group_commit.large_extra_time;
   memory.release_freed_memory = [half = usable_memory() / 2] { release_free_memory_above(half); };
 }
@@ -107,7 +98,10 @@ void complete_settings(Settings& settings) {
   shrink_fixed_buffers(settings);
   commit.pending_bytes_max = unlimited_bytes;  // The memory budget has counted them.
   commit.transaction_bytes_max = std::max(commit.transaction_bytes_max, 2 * settings.value_bytes_max);
-  if (settings.store == StoreKind::rocksdb) settings.expirer.step_max = 64 * settings.expirer.step;
+  if (settings.store == StoreKind::rocksdb) {
+    settings.expirer.step_max = 64 * settings.expirer.step;
+    commit.small_item_bytes_max = commit.batch_bytes_max / 8;
+  }
   // Other servers of a SQL store may have a queue.
   settings.expirer.has_queue = settings.store == StoreKind::sql;
   settings.worker.retention_margin =
@@ -116,7 +110,7 @@ void complete_settings(Settings& settings) {
     settings.changes.poll_interval = std::chrono::milliseconds(50);  // each poll is a query
     // If the answer to a COMMIT is lost, the history must still have every write of the batch.
     commit.batch_mutations_max = limits::history_entries_max;
-    commit.has_large_lane = settings.postgres.write_connections > 1;
+    if (settings.postgres.write_connections > 1) commit.small_item_bytes_max = commit.batch_bytes_max;
   }
   if (!settings.has_queue()) return;
   settings.reader.writes_may_be_pending = true;

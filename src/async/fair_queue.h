@@ -24,6 +24,12 @@ class FairQueue {
  public:
   void push_back(ClientTag client, Item item) { line_to_join(client).items.push_back(item); }
   void push_front(ClientTag client, Item item) { line_to_join(client).items.push_front(item); }
+  // Adds the item before the first one of its client for which `passes` is true.
+  template <class Passes>
+  void insert(ClientTag client, Item item, Passes passes) {
+    std::deque<Item>& items = line_to_join(client).items;
+    items.insert(std::ranges::find_if(items, passes), item);
+  }
   [[nodiscard]] std::size_t size() const noexcept { return size_; }
 
   // Offers the items in their fair order, and removes them until `take(item, cost)` returns false. `cost` is the time

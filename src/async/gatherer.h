@@ -50,6 +50,7 @@ class Gatherer {
     Deadline deadline;
     ClientTag client;
     DeadlineKind deadline_kind = DeadlineKind::soft;
+    std::optional<MonotonicTime> first_tried = {};
     OneShot<Result<Answer>> answer{};
   };
 
@@ -61,9 +62,11 @@ class Gatherer {
   Gatherer& operator=(const Gatherer&) = delete;
   ~Gatherer() { ARMAZEM_ASSERT(waiting_.size() == 0 && taken_.empty()); }
 
+  // An item that has had its turn in vain says when it was `first_tried`, and passes the newer ones of its client.
   Task<Result<Answer>> submit(Item item, std::size_t bytes, Deadline deadline, ClientTag client = ClientTag::none,
-                              DeadlineKind deadline_kind = DeadlineKind::soft) {
-    Call call{std::move(item), bytes, deadline, client, deadline_kind};
+                              DeadlineKind deadline_kind = DeadlineKind::soft,
+                              std::optional<MonotonicTime> first_tried = {}) {
+    Call call{std::move(item), bytes, deadline, client, deadline_kind, first_tried};
     if (const Error* const refused = add(call)) co_return fail(*refused);
     work_came_();
     co_return co_await call.answer.value();
@@ -247,7 +250,14 @@ class Gatherer {
       if (options_.refused != nullptr) options_.refused->add();
       return closed_ ? &*closed_ : &options_.full;
     }
-    waiting_.push_back(call.client, &call);
+    if (call.first_tried) {
+      const auto is_newer = [&call](const Call* one) {
+        return !one->first_tried || one->first_tried > call.first_tried;
+      };
+      waiting_.insert(call.client, &call, is_newer);
+    } else {
+      waiting_.push_back(call.client, &call);
+    }
     waiting_bytes_ += call.bytes;
     return nullptr;
   }

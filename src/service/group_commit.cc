@@ -14,10 +14,7 @@ constexpr double byte_write_time_ns = 1;
 
 GroupCommit::GroupCommit(Applier& applier, Executor& executor, const TimeSource& time, GroupCommitOptions options)
     : applier_(applier), time_(time), options_(options) {
-  if (std::exchange(options.has_large_lane, false)) {
-    large_lane_ = std::make_unique<GroupCommit>(applier, executor, time, options);
-  }
-  loop_.start(executor, run());
+  for (Lane& lane : lanes_) loop_.start(executor, run(lane));
 }
 
 GroupCommit::~GroupCommit() { close(); }
@@ -31,24 +28,23 @@ GathererOptions GroupCommit::waiting_calls() {
           .refused = &refused_};
 }
 
-GroupCommit& GroupCommit::lane_for(std::size_t bytes) noexcept {
-  return large_lane_ && bytes > options_.batch_bytes_max ? *large_lane_ : *this;
-}
-
-Task<Result<Ending>> GroupCommit::submit(std::shared_ptr<Transaction> transaction, Deadline deadline) {
-  const std::size_t bytes = std::max(transaction->size_bytes(), transaction->is_large ? options_.batch_bytes_max : 0);
+Task<Result<Ending>> GroupCommit::submit(std::shared_ptr<Transaction> transaction, Deadline deadline,
+                                         std::optional<MonotonicTime> first_tried) {
+  const std::size_t own_bytes = transaction->size_bytes();
+  const std::size_t bytes = std::max(own_bytes, transaction->is_large ? options_.batch_bytes_max : 0);
   const ClientTag client = transaction->client;
-  return lane_for(bytes).transactions_.submit(std::move(transaction), bytes, deadline, client);
+  Transactions& line = lane_for(own_bytes).transactions;
+  return line.submit(std::move(transaction), bytes, deadline, client, DeadlineKind::soft, first_tried);
 }
 
 Task<Result<Outcome>> GroupCommit::submit(Mutation mutation, Deadline deadline, DeadlineKind deadline_kind) {
   const std::size_t bytes = mutation.size_bytes();
   const ClientTag client = mutation.client;
-  return lane_for(bytes).writes_.submit(std::move(mutation), bytes, deadline, client, deadline_kind);
+  return lane_for(bytes).writes.submit(std::move(mutation), bytes, deadline, client, deadline_kind);
 }
 
 Task<std::vector<Result<Outcome>>> GroupCommit::submit_all(std::vector<Mutation> mutations, Deadline deadline) {
-  return writes_.submit_all(std::move(mutations), deadline);
+  return lanes_[0].writes.submit_all(std::move(mutations), deadline);
 }
 
 void GroupCommit::expire(MonotonicTime now) {
@@ -56,30 +52,33 @@ void GroupCommit::expire(MonotonicTime now) {
     const MutexLock lock(pause_mutex_);
     count_pause(now);
   }
-  writes_.expire(now);
-  transactions_.expire(now);
-  if (large_lane_) large_lane_->expire(now);
+  for (Lane& lane : lanes_) {
+    lane.writes.expire(now);
+    lane.transactions.expire(now);
+  }
 }
 
 void GroupCommit::count_pause(MonotonicTime now) {
-  const MonotonicTime end = std::min(now, pause_end_);
+  const MonotonicTime end = std::min(now, std::max(lanes_[0].pause_end, lanes_[1].pause_end));
   if (end <= pause_counted_to_) return;
   const MonotonicClock::duration passed = end - std::exchange(pause_counted_to_, end);
-  writes_.delay_deadlines(passed);
-  transactions_.delay_deadlines(passed);
+  for (Lane& lane : lanes_) {
+    lane.writes.delay_deadlines(passed);
+    lane.transactions.delay_deadlines(passed);
+  }
 }
 
-void GroupCommit::pause_until(MonotonicTime end) {
+void GroupCommit::pause_until(Lane& lane, MonotonicTime end) {
   const MonotonicTime now = time_.now();
   const MutexLock lock(pause_mutex_);
   count_pause(now);
   pause_counted_to_ = now;
-  pause_end_ = end;
+  lane.pause_end = end;
 }
 
-Task<void> GroupCommit::run() {
-  Writes::Batch writes(writes_);
-  Transactions::Batch transactions(transactions_);
+Task<void> GroupCommit::run(Lane& lane) {
+  Writes::Batch writes(lane.writes);
+  Transactions::Batch transactions(lane.transactions);
   std::chrono::nanoseconds work_time = options_.work_time_min;
   while (true) {
     const bool closing = closing_;  // asked first: nothing is submitted after it was set
@@ -89,7 +88,7 @@ Task<void> GroupCommit::run() {
         transactions.take(options_.batch_mutations_max, options_.batch_bytes_max, now, work_time);
     if (!has_writes && !has_transactions) {
       if (closing) break;
-      co_await work_.wait();
+      co_await lane.work.wait();
       continue;
     }
     now = time_.now();  // If this thread has stalled, its calls are newer than the first reading.
@@ -99,7 +98,7 @@ Task<void> GroupCommit::run() {
                           (has_transactions && transactions.sizes.front() > options_.batch_bytes_max) ||
                           (has_writes && writes.sizes.front() > options_.batch_bytes_max);
     const MonotonicTime pause_end = is_large ? now + options_.large_extra_time : now;
-    if (is_large) pause_until(pause_end);
+    if (is_large) pause_until(lane, pause_end);
     const Deadline deadline = Deadline::after(pause_end, options_.store_timeout);
     // No purge horizon: stamps are made just before they come here, so none is older than the retention. Only a restore
     // brings older ones, on purpose.
@@ -109,7 +108,7 @@ Task<void> GroupCommit::run() {
     batch.time_max = work_time;
     batch.page_bytes = options_.page_bytes;
     const Result<BatchResult> decided = co_await applier_.write(std::move(batch), guard, deadline);
-    if (is_large) pause_until(now);
+    if (is_large) pause_until(lane, now);
     if (decided) {
       const std::chrono::nanoseconds waited = time_.now() - now - charge(writes, transactions, *decided);
       work_time = std::clamp<std::chrono::nanoseconds>(waited, options_.work_time_min, options_.work_time_max);
@@ -140,11 +139,12 @@ std::chrono::nanoseconds GroupCommit::charge(Writes::Batch& writes, Transactions
 
 void GroupCommit::close() {
   const Error why{ErrorCode::unavailable, "the server is shutting down"};
-  writes_.close(why);
-  transactions_.close(why);
+  for (Lane& lane : lanes_) {
+    lane.writes.close(why);
+    lane.transactions.close(why);
+  }
   closing_ = true;
-  work_.signal();
-  if (large_lane_) large_lane_->close();
+  for (Lane& lane : lanes_) lane.work.signal();
   loop_.wait();
 }
 

@@ -11,8 +11,8 @@
 // A large transaction shares its batch with no other. Its time does not count against the deadlines of the writes that
 // wait for it, so they pause and do not fail.
 //
-// A store that takes several batches at once gets a second lane for items that exceed a batch, so that small writes do
-// not wait for them. Calls in different lanes have no order, like those of two servers.
+// Items with many bytes have a lane of their own, so a small write never waits for more than one batch of them. The lanes
+// take turns on a blocking store, and otherwise run at once. Their calls have no order, like those of two servers.
 //
 // Thread rule: `submit` and `expire` from any thread. The loop that feeds the store runs on the executor given at
 // construction (for a blocking store the store's own executor, which saves a hand-over per batch).
@@ -21,7 +21,10 @@
 // batch resumes.
 #pragma once
 
+#include <array>
+#include <limits>
 #include <memory>
+#include <optional>
 
 #include "async/gatherer.h"
 #include "async/scope.h"
@@ -44,7 +47,7 @@ struct GroupCommitOptions {
   // How long one store call may take. A request's own deadline may be shorter, and ends only that request.
   std::chrono::milliseconds store_timeout{10'000};
   std::chrono::milliseconds large_extra_time{0};  // A batch with a large transaction may take this much longer.
-  bool has_large_lane = false;
+  std::size_t small_item_bytes_max = std::numeric_limits<std::size_t>::max();  // Larger ones use the second lane.
 };
 
 class GroupCommit {
@@ -60,8 +63,9 @@ class GroupCommit {
   // not answer in time.
   Task<Result<Outcome>> submit(Mutation mutation, Deadline deadline, DeadlineKind deadline_kind = DeadlineKind::soft);
   Task<std::vector<Result<Outcome>>> submit_all(std::vector<Mutation> mutations, Deadline deadline);
-  // The same for a transaction.
-  Task<Result<Ending>> submit(std::shared_ptr<Transaction> transaction, Deadline deadline);
+  // The same for a transaction. One that was postponed keeps its place, or heavy ones could pass it for ever.
+  Task<Result<Ending>> submit(std::shared_ptr<Transaction> transaction, Deadline deadline,
+                              std::optional<MonotonicTime> first_tried = {});
   [[nodiscard]] std::size_t transaction_bytes_max() const noexcept { return options_.transaction_bytes_max; }
   [[nodiscard]] std::chrono::milliseconds store_timeout() const noexcept { return options_.store_timeout; }
   [[nodiscard]] std::chrono::milliseconds large_extra_time() const noexcept { return options_.large_extra_time; }
@@ -76,32 +80,41 @@ class GroupCommit {
   using Writes = Gatherer<Mutation, Outcome>;
   using Transactions = Gatherer<std::shared_ptr<Transaction>, Ending>;
 
-  [[nodiscard]] GroupCommit& lane_for(std::size_t bytes) noexcept;
-  Task<void> run();
+  struct Lane {
+    explicit Lane(const GathererOptions& options)
+        : writes(options, [this] { work.signal(); }), transactions(options, [this] { work.signal(); }) {}
+    [[nodiscard]] std::size_t waiting() const { return writes.waiting() + transactions.waiting(); }
+
+    Event work;  // Closing signals it, too.
+    Writes writes;
+    Transactions transactions;
+    MonotonicTime pause_end;  // It is guarded by `pause_mutex_`.
+  };
+
+  [[nodiscard]] Lane& lane_for(std::size_t bytes) noexcept {
+    return lanes_[bytes > options_.small_item_bytes_max ? 1 : 0];
+  }
+  Task<void> run(Lane& lane);
   // Returns the time that the batch has worked.
   static std::chrono::nanoseconds charge(Writes::Batch& writes, Transactions::Batch& transactions,
                                          const BatchResult& result);
   [[nodiscard]] GathererOptions waiting_calls();
   // Moves the deadlines by the part of the pause that has passed since the last call.
   void count_pause(MonotonicTime now) REQUIRES(pause_mutex_);
-  void pause_until(MonotonicTime end);
+  void pause_until(Lane& lane, MonotonicTime end);
 
   Applier& applier_;
   const TimeSource& time_;
   const GroupCommitOptions options_;
-  std::unique_ptr<GroupCommit> large_lane_;
 
   Counter batches_{"armazem_batcher_batches_total", "Batches handed to the store."};
   Counter mutations_{"armazem_batcher_mutations_total", "Mutations handed to the store."};
   Counter refused_{"armazem_batcher_refused_total", "Writes refused because too many were waiting."};
-  Event work_;  // or `closing_`
-  Writes writes_{waiting_calls(), [this] { work_.signal(); }};
-  Transactions transactions_{waiting_calls(), [this] { work_.signal(); }};
+  std::array<Lane, 2> lanes_{Lane(waiting_calls()), Lane(waiting_calls())};
   Reading pending_{"armazem_batcher_pending", "Writes waiting for a batch.",
-                   [this] { return static_cast<double>(writes_.waiting() + transactions_.waiting()); }};
+                   [this] { return static_cast<double>(lanes_[0].waiting() + lanes_[1].waiting()); }};
   Mutex pause_mutex_;
   MonotonicTime pause_counted_to_ GUARDED_BY(pause_mutex_);
-  MonotonicTime pause_end_ GUARDED_BY(pause_mutex_);
   std::atomic<bool> closing_{false};
   BackgroundTasks loop_;
 };

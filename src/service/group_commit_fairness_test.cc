@@ -60,6 +60,23 @@ TEST_F(FairCommitTest, ALightClientPassesAllThatAHeavyOneHasQueued) {
   EXPECT_EQ(order_, "Hlllll" + std::string(100, 'H'));
 }
 
+TEST_F(FairCommitTest, APostponedTransactionKeepsItsPlace) {
+  constexpr std::chrono::milliseconds whole_batch{5};
+  {
+    const Pause together(batch_thread_);
+    submit('H', whole_batch);
+    submit('H', whole_batch, [this] { order_.push_back('!'); });
+  }
+  ASSERT_TRUE(eventually([] { return metric_value("armazem_batcher_batches_total") == 1; }));
+  {
+    const Pause together(batch_thread_);
+    for (int i = 0; i < 3; ++i) submit('H', whole_batch);
+    executor_.run_ready();
+  }
+  finish();
+  EXPECT_EQ(order_, "HH!HHH");
+}
+
 TEST_F(FairCommitTest, ABatchEndsWhenItsTimeIsUsedUp) {
   {
     const Pause together(batch_thread_);

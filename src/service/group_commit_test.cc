@@ -62,7 +62,7 @@ TEST_F(BatcherTest, WhatGathersDuringAStoreCallBecomesOneBatch) {
 }
 
 TEST_F(BatcherTest, ASmallWritePassesLargeOnesInTheirOwnLane) {
-  start({.batch_bytes_max = 1'000, .has_large_lane = true});
+  start({.batch_bytes_max = 1'000, .small_item_bytes_max = 1'000});
   const std::string large(2'000, 'x');
   occupy_the_store({put("first", large, 1), put("second", large, 2)});
   writes_->submit(put("small", "v", 3));

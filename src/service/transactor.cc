@@ -60,13 +60,15 @@ Task<TransactionDone> run_when_found(PendingRead read, Task<Result<Snapshot>> fi
 Task<TransactionDone> Transactor::write(std::shared_ptr<Transaction> transaction, Deadline deadline,
                                         std::chrono::milliseconds lock_wait) {
   transaction->seed = 0;
-  const MonotonicClock::duration timeout = deadline.remaining(time_.now());
+  const MonotonicTime begun = time_.now();
+  std::optional<MonotonicTime> first_tried;
+  const MonotonicClock::duration timeout = deadline.remaining(begun);
   const Deadline lock_deadline = Deadline::after(deadline.time(), lock_wait);
   const MonotonicTime end = Deadline::after(deadline.time(), large_extra_time()).time();
   // The store has answered, perhaps after the pause for a large transaction. So a further try gets its time again.
   for (;; deadline = Deadline::at(std::min(end, Deadline::after(time_.now(), timeout).time()))) {
     transaction->not_before = next_tick();
-    const Result<Ending> ending = co_await group_commit_.submit(transaction, deadline);
+    const Result<Ending> ending = co_await group_commit_.submit(transaction, deadline, std::exchange(first_tried, {}));
     if (!ending) co_return fail(ending.error());
     transaction->goes_last = false;  // Otherwise full batches could postpone it for ever.
     if (*ending == Ending::done) {
@@ -77,7 +79,7 @@ Task<TransactionDone> Transactor::write(std::shared_ptr<Transaction> transaction
     switch (*ending) {
       case Ending::done: co_return Done::yes;
       case Ending::reads_too_much: co_return Done::reads_too_much;
-      case Ending::postponed: continue;  // at the end of the line, so that lighter ones pass
+      case Ending::postponed: first_tried = begun; continue;
       case Ending::refused:
         co_return fail(ErrorCode::internal, "the store can never take this write; nothing was changed");
       case Ending::damaged:

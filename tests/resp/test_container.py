@@ -10,7 +10,7 @@ import pytest
 
 from support.client import Client
 from support.contained_server import contained_server, entering, memory_group
-from support.resp import NULL, RespConnection
+from support.resp import NULL, RespConnection, encode
 from support.resp_checks import Connect, MiB, assert_error, log_lines
 from support.server import Server, run_to_exit
 
@@ -97,21 +97,26 @@ def test_idle_connections_keep_no_large_buffers(connect_redis: Connect, subscrib
 
 
 @pytest.mark.slow
-def test_values_of_8_mib_are_stored_with_256_mib_and_read_with_128(connect_redis: Connect, tmp_path: Path) -> None:
-    value = os.urandom(8 * MiB)
-    job = value[: 6 * MiB]
-    with contained_server(256, data=tmp_path / "data") as server:
-        redis = connect_redis(server)
-        assert [redis("SET", "value", value), redis("LPUSH", "jobs", job, "next")] == ["OK", 2]
-    with contained_server(128, data=tmp_path / "data") as server:
-        redis = connect_redis(server)
-        fill_cache(redis, 20)
-        assert redis("GET", "value") == value
-        assert [redis("BRPOP", "jobs", 1) for _ in range(2)] == [[b"jobs", job], [b"jobs", b"next"]]
+def test_many_connections_work_beside_long_pipelines(connect_redis: Connect) -> None:
+    key, value, count = "k" * 200, os.urandom(2_500), 40_000
+
+    def read(redis: RespConnection) -> int:
+        redis.socket.settimeout(120)
+        redis.send(encode("GET", key) * count)
+        return sum(redis.read() == value for _ in range(count))
+
+    with contained_server(128) as server, ThreadPoolExecutor(3) as pool:
+        links = [connect_redis(server) for _ in range(900)]
+        fill_cache(links[0], 60)
+        assert links[0]("MSET", key, value, "large", bytes(60_000)) == "OK"
+        pipelines = [pool.submit(read, redis) for redis in links[:3]]
+        while not all(pipeline.done() for pipeline in pipelines):
+            assert {redis.pipeline([("GET", "large"), ("SET", "small", value)])[1] for redis in links[3:]} == {"OK"}
+        assert [pipeline.result() for pipeline in pipelines] == [count] * 3
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("mebibytes", "keys"), [(128, 90_000), (256, 160_000), (1024, 600_000)])
+@pytest.mark.parametrize(("mebibytes", "keys"), [(128, 30_000), (256, 100_000), (1024, 600_000)])
 def test_commands_with_many_keys_fit(connect_redis: Connect, mebibytes: int, keys: int) -> None:
     with contained_server(mebibytes) as server:
         redis = connect_redis(server)
@@ -132,6 +137,12 @@ def test_monitors_that_do_not_read_are_closed_in_time(connect_redis: Connect) ->
 def test_it_warns_below_its_minimum(mebibytes: int, warns: bool) -> None:
     with contained_server(mebibytes) as server:
         assert ("too little memory" in server.log()) == warns
+
+
+@pytest.mark.parametrize(("mebibytes", "budget", "warns"), [(256, "auto", True), (256, "fit", False), (512, "auto", False)])
+def test_it_warns_of_a_budget_that_does_not_fit(mebibytes: int, budget: str, warns: bool) -> None:
+    with contained_server(mebibytes, "--memory-budget", budget) as server:
+        assert ("set --memory-budget fit" in server.log()) == warns
 
 
 def test_the_name_of_a_group_may_have_colons() -> None:

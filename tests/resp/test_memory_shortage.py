@@ -116,7 +116,7 @@ def test_a_wait_ends_when_its_client_has_gone(connect_redis: Connect) -> None:
     with contained_server(256) as server:
         holder = connect_redis(server)
         assert holder.pipeline([("SET", "large", value), ("MULTI",)]) == ["OK", "OK"]
-        while held_bytes(server.address) < 108 * MiB:
+        while held_bytes(server.address) < 75 * MiB:
             assert holder.pipeline([("SET", "held", b"h" * 7_000)] * 64) == ["QUEUED"] * 64
         with contextlib.ExitStack() as stack:
             for address, request in [

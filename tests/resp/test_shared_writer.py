@@ -41,6 +41,35 @@ def answered(connections: list[RespConnection]) -> int:
     return len(poll.poll(0))
 
 
+def test_a_small_write_passes_the_uploads_of_its_own_client(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    small, *uploads = (connect_redis(server) for _ in range(11))
+    with slow_syncs(server, 60_000):
+        for upload in uploads:
+            upload.send(encode("RPUSH", "order", bytes(3 << 20)))
+        until(lambda: figure(server, "armazem_batcher_pending") >= 9, 30, "the uploads wait")
+        small.send(encode("RPUSH", "order", "small"))
+        until(lambda: figure(server, "armazem_batcher_pending") >= 10, 30, "the small write waits")
+    assert small.read() <= 3
+    assert max(upload.read() for upload in uploads) == 11
+
+
+def test_a_job_returns_although_its_worker_has_timed_out(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    redis, worker, popping = (connect_redis(server) for _ in range(3))
+    assert worker.pipeline([("RPUSH", "due", "first", "second"), ("LPOP", "due")]) == [2, b"first"]
+    with slow_syncs(server, 60_000) as has_begun:
+        redis.send(encode("SET", "stalls", 1))
+        until(has_begun, 20, "the disk stalls")
+        worker.send(encode("MULTI") + encode("SADD", "queues", "q") + encode("LPUSH", "q", "first") + encode("EXEC"))
+        popping.send(encode("LPOP", "due"))
+        assert not select.select([popping.socket], [], [], 1.5)[0]
+        worker.close()
+        popping.close()
+        assert not select.select([redis.socket], [], [], 1)[0]
+    assert [redis.read(), redis("LPOP", "q"), redis("LPOP", "due")] == ["OK", b"first", b"second"]
+
+
 @pytest.mark.slow
 def test_a_write_passes_those_that_another_client_has_queued(
     start_server: Start, connect_redis: Connect, tmp_path: Path

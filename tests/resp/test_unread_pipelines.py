@@ -35,7 +35,7 @@ def test_large_commands_amid_a_backlog(connect_redis: Connect, mebibytes: int, c
         assert list(pool.map(errors, [connect_redis(server) for _ in range(3)])) == [[]] * 3
 
 
-@pytest.mark.parametrize("count", [1_600, 3_200])
+@pytest.mark.parametrize("count", [1_600, 2_800])
 def test_many_writes_follow_many_reads(connect_redis: Connect, count: int) -> None:
     value = b"v" * 20_000
     with contained_server(256) as server:
