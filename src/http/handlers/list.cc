@@ -325,7 +325,7 @@ Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Requ
   }
   const bool deletes = request.head.method == Method::remove;
   const Deadline deadline = Deadline::after(request.begun, services.store_timeout);
-  if (deletes && !request.list.after) log_restore_hint("prefix delete", services.mark_restore_point);
+  bool owes_hint = deletes && !request.list.after;
   // The store lists only what has left the queue. Later steps continue the first, so they need not wait.
   if (deletes && services.barrier != nullptr && !request.list.after) {
     const Result<void> passed = co_await services.barrier->pass(deadline);
@@ -344,6 +344,11 @@ Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Requ
     if (!page) {
       step.failure = page.error();
       break;
+    }
+    if (std::exchange(owes_hint, false)) {
+      // Exact points are scarce, so a delete that matches nothing takes none.
+      const bool may_match = !page->entries.empty() || page->next_after;
+      log_restore_hint("prefix delete", may_match ? services.mark_restore_point : MarkRestorePoint());
     }
     // Each key counts as a request, as in a batch. This request has paid for the first.
     if (auto problem = Access::check_rate(request, deletes ? page->entries.size() + (step.keys > 0 ? 1 : 0) : 0)) {
