@@ -35,23 +35,14 @@ void report_directory_error(std::string_view check, const Error& error, Findings
   findings.problem(check, error.message.substr(0, end), error.message.substr(end + 2));
 }
 
-// Asks without taking the lock.
-bool is_locked(const std::string& path) {
-  const io::FileDescriptor file(::open((path + "/LOCK").c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
-  struct flock lock{};
-  lock.l_type = F_WRLCK;
-  lock.l_whence = SEEK_SET;
-  return file.is_open() && ::fcntl(file.get(), F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
-}
-
 void check_database(const RocksdbOptions& options, Findings& findings) {
-  if (!is_locked(options.path)) {
+  if (!is_in_use(options.path)) {
     const Result<bool> unfinished = prepare_directory(options);  // only reads, because a database exists
     if (unfinished) {
       return findings.ok("database", *unfinished ? "it is empty" : "its log is whole and its table files exist");
     }
     // Unless a server has started meanwhile.
-    if (!is_locked(options.path)) return report_directory_error("database", unfinished.error(), findings);
+    if (!is_in_use(options.path)) return report_directory_error("database", unfinished.error(), findings);
   }
   findings.note("database", "a running server uses it, so its log and its tables were not checked",
                 "'armazem health' asks that server, and 'armazem backup' checks every record");
@@ -182,6 +173,14 @@ Findings examine_rocksdb(const RocksdbOptions& options, const TimeSource& time, 
   }
   rocks::check_sync(existing, time, findings);
   return findings;
+}
+
+bool is_in_use(const std::string& path) {
+  const io::FileDescriptor file(::open((path + "/LOCK").c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+  struct flock lock{};
+  lock.l_type = F_WRLCK;
+  lock.l_whence = SEEK_SET;
+  return file.is_open() && ::fcntl(file.get(), F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
 }  // namespace armazem

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <string>
 
 #include "adapters/common/findings.h"
 #include "adapters/rocksdb/rocksdb_store.h"
@@ -12,5 +13,8 @@ namespace armazem {
 // Blocks on the disk. Not in a process that has the store open: that would lose its lock.
 [[nodiscard]] Findings examine_rocksdb(const RocksdbOptions& options, const TimeSource& time,
                                        std::chrono::milliseconds timeout);
+
+// Returns whether a server has this data directory open. The same rule applies.
+[[nodiscard]] bool is_in_use(const std::string& path);
 
 }  // namespace armazem
