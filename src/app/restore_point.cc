@@ -60,6 +60,19 @@ std::size_t place_of_name(std::string_view names, std::string_view word) {
 
 std::string with_two_digits(std::string_view number) { return (number.size() == 1 ? "0" : "") + std::string(number); }
 
+// Rewrites "02:03:07 pm" as "14:03:07". Any other text stays as it is.
+std::string with_24_hours(std::string text) {
+  const std::size_t colon = text.find(':');
+  const std::size_t end = text.find(' ', colon);
+  if (end == text.npos) return text;
+  const std::string half = text.substr(end, text.find(' ', end + 1) - end);
+  const std::size_t begin = text.rfind(' ', colon) + 1;
+  const unsigned hour = parse_digits<unsigned>(text.substr(begin, colon - begin)).value_or(0);
+  if ((half != " am" && half != " pm") || hour < 1 || hour > 12) return text;
+  text.erase(end, half.size());
+  return text.replace(begin, colon - begin, with_two_digits(std::to_string(hour % 12 + (half == " pm" ? 12 : 0))));
+}
+
 // Rewrites the times of syslog, date, systemd, Redis, Go, nginx and HTTP as "2026-12-29 14:03:07 ZONE".
 std::string with_numeric_date(std::string_view text, std::uint64_t now_ms) {
   std::string year;
@@ -144,7 +157,7 @@ Result<archive::RestorePoint> parse_restore_point(std::string_view text, std::ui
     ms = time_before(words.substr(0, words.size() - ago.size()), now_ms);
   } else {
     ms = unix_time_with_fraction(words.substr(is_marked ? 1 : 0));
-    if (!ms) ms = time_on_calendar(with_numeric_date(words, now_ms), now_ms);
+    if (!ms) ms = time_on_calendar(with_numeric_date(with_24_hours(words), now_ms), now_ms);
   }
   if (ms && *ms <= now_ms + future_ms_max) return archive::RestorePoint{.time_ms = ms};
   const std::string why = ms ? "is in the future; it is now " + rfc3339(now_ms)
