@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "adapters/rocksdb/examination.h"
 #include "adapters/rocksdb/restore.h"
 #include "app/outbox_folder.h"
 #include "app/tiers.h"
@@ -35,14 +36,13 @@ std::optional<archive::Outbox::State> outbox_state(const std::string& data) {
 bool is_of_another_server(const std::string& data, const archive::ObjectHead& newest) {
   if (!has_outbox(data)) return !is_unused_directory(data).value_or(true);
   const auto state = outbox_state(data);
-  return state && state->newest.writer != newest.writer && state->sent.writer != newest.writer;
+  return state && state->newest.writer != newest.writer;
 }
 
 // A server that was killed has set no flag.
-bool has_overdue_changes(const std::string& data, std::uint64_t now_ms) {
-  const auto state = outbox_state(data);
-  return state && state->newest.position != state->sent.position &&
-         now_ms > state->sent.time_ms + archive::silence_ms_max;
+bool has_overdue_changes(const archive::Outbox::State& state, bool is_running, std::uint64_t now_ms) {
+  return state.newest.position != state.sent.position &&
+         (!is_running || now_ms > state.sent.time_ms + archive::silence_ms_max);
 }
 
 void report_archive_size(const archive::Verification& verified, bool keeps_versions, Findings& findings) {
@@ -70,10 +70,10 @@ void report_archive_content(const archive::Verification& verified, Findings& fin
                                   object_name(first.number) + " to " + object_name(last.number) + ")");
   }
   for (std::size_t i = 1; i < verified.spans.size(); ++i) {
-    findings.warning("gap",
-                     "no state between " + rfc3339(verified.spans[i - 1].last.time_ms) + " and " +
-                         rfc3339(verified.spans[i].first.time_ms) + " can be restored",
-                     "The server's log of that time may say why. Later states do not depend on these");
+    findings.note("gap",
+                  "no state between " + rfc3339(verified.spans[i - 1].last.time_ms) + " and " +
+                      rfc3339(verified.spans[i].first.time_ms) + " can be restored",
+                  "The server's log of that time may say why. Later states do not depend on these");
   }
   if (!verified.is_complete) {
     findings.note("restorable", "all objects were listed, but the content of some older ones was not read",
@@ -94,11 +94,22 @@ Findings examine_outbox(const Settings& settings, const TimeSource& time) {
   Findings findings;
   const std::string& data = settings.rocksdb.path;
   if (!has_outbox(data)) return findings;
-  if (has_outbox_flag(data, unsent_flag) || has_overdue_changes(data, time.wall_ms())) {
-    findings.warning("unsent", "'" + data + "' has writes that its archive lacks, so this disk is still needed",
-                     "Run its server with --archive until the lag is gone. To stop archiving for good, remove the "
-                     "folder 'outbox'");
-  } else if (settings.archive_url.empty()) {
+  const archive::Outbox::State state = outbox_state(data).value_or(archive::Outbox::State());
+  const bool is_running = is_in_use(data);
+  if (has_outbox_flag(data, unsent_flag) || has_overdue_changes(state, is_running, time.wall_ms())) {
+    const std::string found = "'" + data + "' has writes that its archive lacks, so this disk is still needed";
+    const std::string advice =
+        "Run its server with --archive until the lag is gone. To stop archiving for good, remove the folder 'outbox'";
+    // If neither the server nor this command has the flag, that may be intended, and scripts rely on the exit code.
+    const bool is_turned_off = settings.archive_url.empty() && !state.newest.follows_changes();
+    is_turned_off ? findings.note("unsent", found, advice) : findings.warning("unsent", found, advice);
+    return findings;
+  }
+  if (!is_running && state.newest.site != 0 && state.newest.occasion != archive::Occasion::stop) {
+    findings.note("unsent", "the archive has not seen this server stop, so it may lack the last writes",
+                  "Start and stop the server before you discard this disk");
+  }
+  if (settings.archive_url.empty()) {
     findings.note("setting", "this data directory has an archive, but --archive is not given",
                   "Give it to the server, and to this command");
   }

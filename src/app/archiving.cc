@@ -40,6 +40,7 @@ class OmittedArchive final : public archive::SecondCopy {
 
 [[noreturn]] void end_as_replaced(const std::string& data, const Error& why) {
   set_outbox_flag(data, replaced_flag, true);
+  set_outbox_flag(data, continue_flag, false);
   const std::string advice =
       "its data is kept; to use it, give it a new, empty archive. " + std::string(how_to_restore);
   log::error("this server stops, because the archive is not its own", {{"reason", why.message}, {"advice", advice}});
@@ -132,7 +133,8 @@ Result<std::unique_ptr<archive::SecondCopy>> start_archiver(const Settings& sett
                                  std::move(outbox),
                                  std::bind_front(end_as_replaced, path),
                                  std::bind_front(set_outbox_flag, path, unsent_flag),
-                                 identity_of_outbox(path, settings.archive_url)};
+                                 identity_of_outbox(path, place_of_archive(settings)),
+                                 open_mark_file(path)};
   auto archiver = std::make_unique<archive::Archiver>(std::move(parts), source, settings.archive, time);
   const auto start = [&] { return archiver->start(has_outbox_flag(path, replaced_flag)); };
   if (Result<void> started = await_archive(settings, start); !started) {
@@ -140,6 +142,7 @@ Result<std::unique_ptr<archive::SecondCopy>> start_archiver(const Settings& sett
     return fail(std::move(started.error()));
   }
   set_outbox_flag(path, replaced_flag, false);
+  set_outbox_flag(path, continue_flag, false);
   log::info("archiving",
             {{"archive", settings.archive_url}, {"keep_seconds", archiver->keep() / std::chrono::seconds(1)}});
   return archiver;

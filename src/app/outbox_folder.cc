@@ -2,15 +2,19 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <ctime>
 #include <filesystem>
 #include <fstream>
+#include <memory>
 #include <random>
 #include <system_error>
+#include <utility>
 
 #include "core/byte_codec.h"
 #include "io/log.h"
+#include "io/socket.h"
 
 namespace armazem {
 namespace {
@@ -54,7 +58,7 @@ std::uint64_t random_archive_id() {
 }
 
 // A copy of the files has another inode or time of birth. A snapshot of the disk has another device or boot.
-archive::Identity identity_of_outbox(const std::string& data, const std::string& archive_url) {
+archive::Identity identity_of_outbox(const std::string& data, const std::string& archive_place) {
   std::string site = name_of_boot();
   struct statx folder{};
   if (::statx(AT_FDCWD, outbox_path(data).c_str(), 0, STATX_INO | STATX_BTIME, &folder) != 0) {
@@ -65,7 +69,22 @@ archive::Identity identity_of_outbox(const std::string& data, const std::string&
   put_u64(site, folder.stx_ino);
   put_u64(site, static_cast<std::uint64_t>(folder.stx_btime.tv_sec));
   put_u64(site, folder.stx_btime.tv_nsec);
-  return {random_archive_id(), archive::fingerprint_of(site), archive::fingerprint_of(archive_url)};
+  return {random_archive_id(), archive::fingerprint_of(site), archive::fingerprint_of(archive_place),
+          has_outbox_flag(data, continue_flag)};
+}
+
+archive::MarkFile open_mark_file(const std::string& data) {
+  constexpr std::size_t file_bytes_max = 512;
+  const std::string path = outbox_path(data) / "MARKS";
+  const auto file = std::make_shared<io::FileDescriptor>(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  std::string found(file_bytes_max, '\0');
+  const ssize_t count = ::pread(file->get(), found.data(), found.size(), 0);
+  found.resize(count > 0 ? static_cast<std::size_t>(count) : 0);
+  const auto save = [file, path](std::string_view bytes) {
+    if (std::cmp_equal(::pwrite(file->get(), bytes.data(), bytes.size(), 0), bytes.size())) return;
+    log::warn("cannot change a file of the data directory", {{"file", path}});
+  };
+  return {std::move(found), save};
 }
 
 }  // namespace armazem

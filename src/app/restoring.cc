@@ -63,7 +63,7 @@ Result<void> try_takeover(const Settings& settings, archive::Takeover& takeover)
   const auto finish = [&](const std::string& path, std::uint64_t position) -> Result<void> {
     const auto outbox = open_outbox(path);
     if (!outbox) return fail(outbox.error());
-    return takeover.finish(**outbox, position, identity_of_outbox(path, settings.archive_url));
+    return takeover.finish(**outbox, position, identity_of_outbox(path, place_of_archive(settings)));
   };
   return restore_in_place(settings.rocksdb, {fill, finish});
 }

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <thread>
 #include <utility>
 
@@ -42,6 +43,11 @@ Result<Tiers> open_sql(const Settings& settings, io::LoopGroup& loops) {
 #else
 Result<Tiers> open_sql(const Settings&, io::LoopGroup&) { return without_drivers("PostgreSQL"); }
 #endif
+
+std::string variable_or_empty(const char* name) {
+  const char* const value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
 
 Result<Tiers> open_rocksdb(const Settings& settings, const TimeSource& time) {
   if (auto prepared = prepare_for_archive(settings, time); !prepared) {
@@ -180,16 +186,23 @@ Result<Tiers> open_for_worker(const Settings& settings, Runtime& runtime) {
 
 Result<std::unique_ptr<Bucket>> open_archive(const Settings& settings, bool retries) {
   if (!settings.archive_url.starts_with("s3://")) return make_directory_bucket(settings.archive_url);
-  const Variables variables = [](const char* name) -> std::string {
-    const char* const value = std::getenv(name);
-    return value == nullptr ? "" : value;
-  };
-  Result<S3Options> options = parse_s3_url(settings.archive_url, variables);
+  Result<S3Options> options = parse_s3_url(settings.archive_url, variable_or_empty);
   if (!options) return fail(std::move(options.error()));
-  if (auto read = read_s3_credentials(settings.archive_credentials, variables, *options); !read)
+  if (auto read = read_s3_credentials(settings.archive_credentials, variable_or_empty, *options); !read)
     return fail(read.error());
   if (retries) options->retry_time = std::chrono::minutes(1);
   return make_s3_bucket(std::move(*options));
+}
+
+std::string place_of_archive(const Settings& settings) {
+  if (settings.archive_url.starts_with("s3://")) {
+    const S3Options options = parse_s3_url(settings.archive_url, variable_or_empty).value_or(S3Options());
+    return options.bucket_url + "/" + options.prefix;
+  }
+  std::string machine;
+  std::ifstream("/etc/machine-id") >> machine;
+  std::error_code unknown;
+  return machine + (std::filesystem::absolute(settings.archive_url, unknown) / "").lexically_normal().string();
 }
 
 Result<std::unique_ptr<Bucket>> open_outbox(const std::string& data) {

@@ -84,6 +84,8 @@ struct Tiers {
 
 // Opens --archive. With `retries`, its calls wait through a short outage, so that a long restore survives one.
 [[nodiscard]] Result<std::unique_ptr<Bucket>> open_archive(const Settings& settings, bool retries);
+// Returns a name for where the URL leads, with its endpoint or machine. It does not touch the archive.
+[[nodiscard]] std::string place_of_archive(const Settings& settings);
 // Opens the outbox of a data directory, and creates it if necessary.
 [[nodiscard]] Result<std::unique_ptr<Bucket>> open_outbox(const std::string& data);
 [[nodiscard]] bool has_outbox(const std::string& data);

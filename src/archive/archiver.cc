@@ -15,7 +15,9 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr auto first_check_wait = 5s;
+constexpr auto decision_wait = 3 * silence_to_win;
 constexpr auto closing_time = 10s;
+constexpr auto last_steps_time = 2s;  // A stop waits this long for calls that carry no writes.
 constexpr auto closing_interval = 5ms;
 constexpr auto cancel_time = 10s;
 constexpr auto retry_pause = 1s;
@@ -34,7 +36,8 @@ std::optional<Error> error_of(const Result<Value>& result) {
 Archiver::Archiver(Parts parts, ArchiveSource& source, const Options& options, const TimeSource& time)
     : parts_(std::move(parts)),
       options_(options),
-      packer_(source, outbox_, options_, time, parts_.identity),
+      source_(source),
+      packer_(source, outbox_, options_, time, parts_.identity, parts_.mark_file),
       sender_(*parts_.bucket, outbox_, time, parts_.identity),
       auditor_(*parts_.bucket, outbox_, time) {}
 
@@ -43,33 +46,54 @@ Result<void> Archiver::start(bool was_replaced) {
   for (bool must_reach = was_replaced || outbox_.state().sent.number == 0; must_reach;) {
     const Result<bool> sent = sender_.step();
     if (!sent) return fail(sent.error());
-    has_tried_upload_ = *sent;
+    has_uploaded_ = *sent;
     must_reach = !sender_.is_owner();
     if (must_reach) wait(MonotonicClock::now() + Claim::step_interval);
   }
   spawn("archive-send", &Archiver::send);
   spawn("archive-pack", &Archiver::pack);
-  spawn("archive-answer", &Archiver::answer_claims);
+  next_answer_ = MonotonicClock::now() + Claim::step_interval;
+  for (int i = 0; i < answers_at_once; ++i) spawn("archive-answer", &Archiver::answer_claims);
   spawn("archive-audit", &Archiver::audit);
   spawn("archive-prune", &Archiver::prune_regularly);
-  wait(MonotonicClock::now() + first_check_wait,
-       [this] { return has_tried_upload_ || (sender_.is_owner() && has_packed_ && outbox_.state().waiting() == 0); });
-  if (!has_tried_upload_ && !sender_.is_owner()) {
+  await_first_upload();
+  return {};
+}
+
+// Only an upload proves that no rival has won. But an archive that is down or hangs must not keep the store from serving.
+void Archiver::await_first_upload() {
+  const MonotonicTime begun = MonotonicClock::now();
+  const auto is_settled = [this] {
+    const bool has_nothing_to_send = sender_.is_owner() && has_packed_ && outbox_.state().waiting() == 0;
+    return has_uploaded_ || has_nothing_to_send || (!is_sending_ && !sender_.has_claimed());
+  };
+  const auto needs_no_claim = [this] { return sender_.is_owner() && !sender_.has_claimed(); };
+  wait(begun + first_check_wait, is_settled);
+  if (sender_.has_reached()) wait(begun + decision_wait, [&] { return is_settled() || needs_no_claim(); });
+  if (!is_settled() && !sender_.is_owner()) {
     log::warn("the archive has not answered yet, or its owner is not certain; the server serves meanwhile");
   }
-  return {};
 }
 
 // An archive that is down, but has all writes, does not delay the stop.
 bool Archiver::send_rest(MonotonicTime until) {
-  const auto has_all = [this, age = packer_.age_ms()] { return outbox_.state().covered_age_ms() > age; };
+  const auto has_all = [this, age = packer_.age_ms(), position = source_.position()] {
+    const Outbox::State state = outbox_.state();
+    const bool is_unchanged = state.can_restore() && state.newest.restore_from != 0 && state.sent.position == position;
+    return is_unchanged || state.covered_age_ms() > age;
+  };
+  const auto is_finished = [this] {
+    return !is_sending_ || (has_audited_last_ && outbox_.state().sent.occasion == Occasion::stop);
+  };
   MutexLock lock(mutex_);
   is_closing_ = true;
   changed_.notify_all();
   lock.unlock();
-  wait(until, [&] {
-    return ((has_audited_last_ && outbox_.state().sent.occasion == Occasion::stop) || !is_sending_) && has_all();
-  });
+  // The last audit may find a hole, and then writes are missing again.
+  while (wait(until, has_all) && MonotonicClock::now() < until) {
+    wait(std::min(until, MonotonicClock::now() + last_steps_time), [&] { return is_finished() || !has_all(); });
+    if (has_all()) return true;
+  }
   return has_all();
 }
 
@@ -101,7 +125,7 @@ Archiver::~Archiver() {
 std::optional<std::uint64_t> Archiver::mark() {
   const std::optional<std::uint64_t> time_ms = packer_.mark();
   const MutexLock lock(mutex_);
-  changed_.notify_all();  // A crash would forget a mark that is not packed.
+  changed_.notify_all();  // A power cut could lose a mark that is not packed.
   return time_ms;
 }
 
@@ -143,7 +167,7 @@ void Archiver::send() {
       has_caught_up = true;
       parts_.note_unsent(false);
     }
-    if (!sent || *sent) has_tried_upload_ = true;
+    if (sent && *sent) has_uploaded_ = true;
     is_sending_ = sent.has_value();
     note(sending, error_of(sent));
     wait(MonotonicClock::now() + (sent && !sender_.is_owner() ? Claim::step_interval : retry_pause),
@@ -151,12 +175,11 @@ void Archiver::send() {
   }
 }
 
+// Each turn goes to one of the threads that are free.
 void Archiver::answer_claims() {
-  ClaimAnswerer answerer(*parts_.bucket);
-  while (!stop_.stop_requested()) {
-    const bool was_owner = sender_.is_owner();
-    if (was_owner) note(answering, error_of(answerer.step()));
-    wait(MonotonicClock::now() + answer_interval, [&] { return sender_.is_owner() != was_owner; });
+  for (MonotonicTime turn = next_answer_; wait(turn); turn = next_answer_) {
+    if (!next_answer_.compare_exchange_strong(turn, MonotonicClock::now() + answer_interval)) continue;
+    note(answering, error_of(answerer_.step(sender_.is_owner())));
   }
 }
 
@@ -172,7 +195,8 @@ void Archiver::audit() {
   }
   // The disk may be discarded after the stop, so this is the last chance to repair a hole.
   if (!wait(MonotonicClock::now() + closing_time, [this] { return sender_.is_owner(); }) || !sender_.is_owner()) return;
-  const Result<void> audited = auditor_.check_new_objects();
+  Result<void> audited = auditor_.check_new_objects();  // The time may not suffice for more.
+  if (audited) audited = auditor_.check_newest_state();
   has_audited_last_ = true;
   note(auditing, error_of(audited));
 }

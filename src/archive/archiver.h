@@ -1,4 +1,4 @@
-// Keeps the archive of a running store, with one thread each to pack, send, answer claims, audit and prune.
+// Keeps the archive of a running store, with one thread each to pack, send, audit and prune, and a few to answer claims.
 //
 // No write waits for any of them. A task that fails tries again, and says why in the log and in `trouble`.
 //
@@ -34,6 +34,7 @@ class Archiver final : public SecondCopy {
     // It gets true when a stop leaves writes unsent, and false when those of earlier runs have arrived.
     std::function<void(bool)> note_unsent;
     Identity identity;
+    MarkFile mark_file;
   };
   // `source` and `time` must outlive it.
   Archiver(Parts parts, ArchiveSource& source, const Options& options, const TimeSource& time);
@@ -41,7 +42,7 @@ class Archiver final : public SecondCopy {
   ~Archiver() override;
 
   // Call it before the store takes a write. A new chain must reach the archive, and so must a server that was replaced.
-  // Any other waits a few seconds for its first upload, so that it learns of a rival before it listens.
+  // Any other waits for its first upload while the archive answers, so that it learns of a rival before it listens.
   [[nodiscard]] Result<void> start(bool was_replaced);
 
   [[nodiscard]] std::optional<std::string> trouble() const override;
@@ -61,6 +62,7 @@ class Archiver final : public SecondCopy {
   void answer_claims();
   void audit();
   void prune_regularly();
+  void await_first_upload();
   // Returns whether the archive has all writes.
   bool send_rest(MonotonicTime until);
   void spawn(const char* name, void (Archiver::*work)());
@@ -72,17 +74,20 @@ class Archiver final : public SecondCopy {
 
   const Parts parts_;
   const Options options_;
+  ArchiveSource& source_;
   Outbox& outbox_ = *parts_.outbox;
   Packer packer_;
   Sender sender_;
   Auditor auditor_;
+  ClaimAnswerer answerer_{*parts_.bucket};
+  std::atomic<MonotonicTime> next_answer_;
 
   mutable Mutex mutex_;
   ConditionVariable changed_;
   std::array<std::optional<Failure>, jobs> failures_ GUARDED_BY(mutex_);
   std::array<MonotonicTime, jobs> next_log_ GUARDED_BY(mutex_) = {};
   // These are atomic for the conditions of `wait`. After a change, lock the mutex and wake the threads.
-  std::atomic<bool> has_tried_upload_{false};
+  std::atomic<bool> has_uploaded_{false};
   std::atomic<bool> has_packed_{false};
   std::atomic<bool> has_audited_last_{false};
   std::atomic<bool> is_sending_{true};

@@ -20,10 +20,8 @@ std::uint64_t last_hole(const std::vector<ObjectRun>& runs, std::uint64_t last) 
 
 Result<void> Auditor::step() {
   const MonotonicTime now = time_.now();
-  const ObjectHead sent = outbox_.state().sent;
-  if (now >= next_list_of_state_ && sent.follows_changes()) {
-    const std::uint64_t base = sent.restore_from != 0 ? sent.restore_from : sent.pass_from;
-    if (Result<void> checked = check_from(std::min(base, listed_until_ + 1)); !checked) return checked;
+  if (now >= next_list_of_state_ && outbox_.state().sent.follows_changes()) {
+    if (Result<void> checked = check_newest_state(); !checked) return checked;
     next_list_of_state_ = now + state_list_interval;
   } else if (Result<void> checked = check_new_objects(); !checked) {
     return checked;
@@ -37,6 +35,12 @@ Result<void> Auditor::step() {
 }
 
 Result<void> Auditor::check_new_objects() { return check_from(listed_until_ + 1); }
+
+Result<void> Auditor::check_newest_state() {
+  const ObjectHead sent = outbox_.state().sent;
+  if (!sent.follows_changes()) return {};
+  return check_from(std::min(sent.restore_from != 0 ? sent.restore_from : sent.pass_from, listed_until_ + 1));
+}
 
 Result<void> Auditor::check_from(std::uint64_t first) {
   const ObjectHead sent = outbox_.state().sent;

@@ -25,8 +25,9 @@ class Auditor {
 
   // Only the archive's owner may call it.
   [[nodiscard]] Result<void> step();
-  // It checks only the objects that were sent since the last step, so it is quick enough for a stop.
+  // It checks only the objects that were sent since the last step, so it is quick.
   [[nodiscard]] Result<void> check_new_objects();
+  [[nodiscard]] Result<void> check_newest_state();
   void note_pruning() noexcept { ++prunings_; }
 
  private:
@@ -37,7 +38,7 @@ class Auditor {
   Bucket& bucket_;
   Outbox& outbox_;
   const TimeSource& time_;
-  Inventory inventory_;
+  Inventory inventory_{sealed_bytes_min};
   std::uint64_t listed_until_ = outbox_.state().sent.number;
   MonotonicTime next_list_of_state_ = MonotonicTime::min();
   MonotonicTime next_list_of_all_ = MonotonicTime::min();

@@ -50,11 +50,14 @@ class Chain : public testing::Test {
     for (const auto& [first, last] : found.spans) numbers.emplace_back(first.number, last.number);
     return numbers;
   }
-  std::vector<std::uint64_t> left_by_pruning(std::chrono::seconds keep) {
+  std::vector<std::uint64_t> left_by_pruning(std::chrono::seconds keep, std::uint64_t lost = 0) {
     test::MemoryBucket files;
     files.objects.insert(*bucket_.objects.rbegin());
     Outbox outbox(files);
-    EXPECT_TRUE(outbox.open() && prune(bucket_, outbox, {keep, newest_.age_ms}));
+    EXPECT_TRUE(outbox.open());
+    outbox.note_lost(lost);
+    bucket_.objects.erase(lost);
+    EXPECT_TRUE(prune(bucket_, outbox, {keep, newest_.age_ms}));
     std::vector<std::uint64_t> numbers;
     numbers.reserve(bucket_.objects.size());
     for (const auto& [number, bytes] : bucket_.objects) numbers.push_back(number);
@@ -195,6 +198,16 @@ TEST_F(Chain, PruningKeepsWhatTheOldestStateNeedsAndAllThatIsForeign) {
   EXPECT_THAT(left_by_pruning(std::chrono::seconds(4)), ElementsAre(1, 2, 3, 4, 5, 6, 7, 8));
   EXPECT_THAT(left_by_pruning(std::chrono::seconds(3)), ElementsAre(1, 2, 4, 5, 6, 7, 8));
   EXPECT_THAT(left_by_pruning(std::chrono::seconds(0)), ElementsAre(1, 2, 7, 8));
+}
+
+TEST_F(Chain, PruningKeepsTheLastCopyBeforeAHole) {
+  add_each({1, 1, 3, 3, 3, 5, 5});
+  EXPECT_THAT(left_by_pruning(std::chrono::seconds(0), 6), ElementsAre(3, 4, 5, 7));
+}
+
+TEST_F(Chain, PruningGoesOnWithoutTheNewestObject) {
+  add_each({1, 1, 3, 3, 5});
+  EXPECT_THAT(left_by_pruning(std::chrono::seconds(0), 5), ElementsAre(3, 4));
 }
 
 }  // namespace

@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::string_view claim_note = "armazem-claim";
 constexpr std::string_view answer_note = "armazem-answer";
+constexpr std::string_view candidate_note = "armazem-candidate";
 
 }  // namespace
 
@@ -27,6 +28,11 @@ Result<Ownership::State> Claim::step() {
 Result<void> Claim::observe() {
   Result<std::string> answer = bucket_.read_note(answer_note);
   if (!answer) return fail(std::move(answer.error()));
+  if (by_ == By::empty_newcomer) {
+    const Result<std::string> of_candidate = bucket_.read_note(candidate_note);
+    if (!of_candidate) return fail(of_candidate.error());
+    answer->append(" ").append(*of_candidate);
+  }
   const Result<std::uint64_t> newest = newest_number(bucket_, seen_.newest);
   if (!newest) return fail(newest.error());
   if (*newest != seen_.newest) {
@@ -40,16 +46,20 @@ Result<void> Claim::observe() {
   return {};
 }
 
-Result<void> ClaimAnswerer::step() {
+Result<void> ClaimAnswerer::step(bool is_owner) {
   Result<std::string> claim = bucket_.read_note(claim_note);
   if (!claim) return fail(std::move(claim.error()));
-  if (!claim->empty() && *claim != answered_) {
-    if (Result<void> written = bucket_.write_note(answer_note, *claim); !written) return written;
-    // The claim that a server finds at its start is an old one, or its own.
-    if (has_begun_) log::warn("another server has asked for the archive; this one keeps it while it runs");
-    answered_ = std::move(*claim);
+  MutexLock reading(mutex_);
+  const bool is_open = !claim->empty() && (*claim != answered_ || is_owner != was_owner_);
+  reading.unlock();
+  if (is_open) {
+    if (auto written = bucket_.write_note(is_owner ? answer_note : candidate_note, *claim); !written) return written;
   }
-  has_begun_ = true;
+  const MutexLock writing(mutex_);
+  // The claim that a new owner finds is an old one, or its own.
+  if (is_open && was_owner_) log::warn("another server has asked for the archive; this one keeps it while it runs");
+  answered_ = std::move(*claim);
+  was_owner_ = is_owner;
   return {};
 }
 

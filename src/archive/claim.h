@@ -1,8 +1,9 @@
 // Both sides of a claim (ownership.h). A newcomer writes a new text into one note, and the owner repeats it in another.
+// A candidate repeats it in a third, which only empty newcomers read. So two candidates cannot refuse each other.
 //
 // So a claim adds nothing to the history, and an owner can answer while it uploads a large object or has a full disk.
 //
-// Thread rule: one thread for each object.
+// Thread rule: one thread for a Claim; any, and several at once, for a ClaimAnswerer.
 #pragma once
 
 #include <chrono>
@@ -10,6 +11,7 @@
 #include <string>
 
 #include "archive/ownership.h"
+#include "core/mutex.h"
 #include "ports/bucket.h"
 
 namespace armazem::archive {
@@ -17,15 +19,19 @@ namespace armazem::archive {
 class Claim {
  public:
   static constexpr std::chrono::milliseconds step_interval{500};
+  // An empty newcomer gives the owner this long to stop. One that is stopping sends its rest for up to 10 s.
+  static constexpr std::chrono::seconds wait_for_stop{15};
+
+  enum class By : std::uint8_t { candidate, empty_newcomer };
 
   // `bucket` and `time` must outlive it. `end` is the newest object that the caller knows.
-  Claim(Bucket& bucket, const TimeSource& time, const ObjectHead& end, std::uint64_t random,
-        std::chrono::seconds wait_for_stop)
+  Claim(Bucket& bucket, const TimeSource& time, const ObjectHead& end, std::uint64_t random, By by)
       : bucket_(bucket),
         time_(time),
+        by_(by),
         next_text_(random),
         seen_{end.number, end.occasion == Occasion::stop, ""},
-        ownership_(time.now() + wait_for_stop) {}
+        ownership_(time.now() + (by == By::empty_newcomer ? wait_for_stop : std::chrono::seconds(0))) {}
 
   // Call it until the claim is won or refused. It may be called again after a failure.
   [[nodiscard]] Result<Ownership::State> step();
@@ -36,6 +42,7 @@ class Claim {
 
   Bucket& bucket_;
   const TimeSource& time_;
+  const By by_;
   std::uint64_t next_text_;
   Ownership::Observation seen_;
   Ownership ownership_;
@@ -46,13 +53,14 @@ class ClaimAnswerer {
   // `bucket` must outlive it.
   explicit ClaimAnswerer(Bucket& bucket) noexcept : bucket_(bucket) {}
 
-  // The owner calls it every `answer_interval`.
-  [[nodiscard]] Result<void> step();
+  // A running server calls it every `answer_interval`.
+  [[nodiscard]] Result<void> step(bool is_owner);
 
  private:
   Bucket& bucket_;
-  std::string answered_;
-  bool has_begun_ = false;
+  Mutex mutex_;
+  std::string answered_ GUARDED_BY(mutex_);
+  bool was_owner_ GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace armazem::archive

@@ -45,6 +45,7 @@ Result<void> Inventory::refresh(Bucket& bucket, std::uint64_t first, std::uint64
     const auto page = bucket.list(after, Bucket::page_objects_max);
     if (!page) return fail(page.error());
     for (const auto& [number, bytes] : *page) {
+      if (bytes < bytes_min_) continue;
       if (number / block_objects <= last_block) append_run(found[number / block_objects], {number, number, bytes});
     }
     after = page->empty() ? last : page->back().number;

@@ -21,6 +21,9 @@ struct ObjectRun {
 
 class Inventory {
  public:
+  // An object that is listed with less than `bytes_min` counts as missing.
+  explicit Inventory(std::uint64_t bytes_min = 0) noexcept : bytes_min_(bytes_min) {}
+
   // Lists at least the objects from `first` to `last` again. After a failure, it knows what it knew before.
   [[nodiscard]] Result<void> refresh(Bucket& bucket, std::uint64_t first, std::uint64_t last);
   // Forgets the objects that pruning has removed.
@@ -29,6 +32,7 @@ class Inventory {
   [[nodiscard]] std::vector<ObjectRun> runs() const;
 
  private:
+  const std::uint64_t bytes_min_;
   // The runs are cut into blocks of numbers, so that a refresh can replace some without knowing each object's size.
   std::map<std::uint64_t, std::vector<ObjectRun>> blocks_;
 };

@@ -32,7 +32,8 @@ constexpr std::array head_numbers{&ObjectHead::record_format, &ObjectHead::chain
                                   &ObjectHead::pass_age_ms,   &ObjectHead::pass_bytes,      &ObjectHead::change_bytes,
                                   &ObjectHead::queued_bytes,  &ObjectHead::entry_bytes};
 constexpr std::array head_texts{&ObjectHead::next_slice, &ObjectHead::previous_hash, &ObjectHead::body_hash};
-constexpr std::array numbers_of_format_2{&ObjectHead::site, &ObjectHead::address, &ObjectHead::keep_ms};
+constexpr std::array numbers_of_format_2{&ObjectHead::site, &ObjectHead::address, &ObjectHead::keep_ms,
+                                         &ObjectHead::inherited_ms};
 
 std::string hash_of(std::string_view bytes) {
   std::string hash(hash_bytes, '\0');
@@ -57,6 +58,8 @@ Result<ObjectHead> take_head(std::uint64_t number, ByteReader& in) {
   if (format >= 2) {
     for (const auto field : numbers_of_format_2) head.*field = fields.varint();
     head.occasion = static_cast<Occasion>(fields.byte());
+  } else {
+    head.inherited_ms = head.time_ms;
   }
   for (const auto field : head_texts) head.*field = fields.text(head_bytes_max);
   const std::uint64_t latest = std::max({head.clock_from, head.restore_from, head.last_restorable, head.pass_from});

@@ -15,6 +15,7 @@
 namespace armazem::archive {
 
 inline constexpr std::size_t head_bytes_max = 4096;  // It has room for ArchiveSource::place_bytes_max.
+inline constexpr std::uint64_t sealed_bytes_min = 100;  // Even an object without entries has more.
 inline constexpr std::uint64_t entry_bytes_max = std::uint64_t{2} << 30;  // One request to S3 may have 5 GB.
 inline constexpr std::uint64_t silence_ms_max = 150'000;  // Even an idle store writes once a minute.
 
@@ -29,7 +30,7 @@ enum class Occasion : std::uint8_t {
 struct ObjectHead {
   std::uint64_t record_format = 0;  // See ArchiveSource::format.
   std::uint64_t chain = 0;  // It is drawn at random for the first object.
-  std::uint64_t writer = 0;  // It is drawn for each restore, and when a data directory gets another `address`.
+  std::uint64_t writer = 0;  // It is drawn for the first object, and for each takeover.
   std::uint64_t number = 0;
   std::uint64_t position = 0;  // It is the writer's, of ArchiveSource.
 
@@ -53,6 +54,8 @@ struct ObjectHead {
   std::uint64_t address = 0;
   std::uint64_t keep_ms = 0;  // It is the retention.
   Occasion occasion = Occasion::routine;
+  // It is the time of the last object that the writer has inherited, by a takeover or by the upgrade from format 1.
+  std::uint64_t inherited_ms = 0;
 
   // `seal` sets these.
   std::uint64_t entry_bytes = 0;

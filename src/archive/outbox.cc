@@ -97,9 +97,10 @@ Result<void> Outbox::note_sent(const ObjectHead& head) {
 }
 
 void Outbox::note_speed(std::uint64_t entry_bytes, MonotonicClock::duration taken) {
+  const MutexLock lock(mutex_);
+  state_.request_time = taken / static_cast<std::int64_t>(1 + entry_bytes / large_object_bytes);
   if (entry_bytes < large_object_bytes) return;
   const auto taken_ms = static_cast<std::uint64_t>(taken / std::chrono::milliseconds(1));
-  const MutexLock lock(mutex_);
   state_.bytes_per_second = 1000 * entry_bytes / (taken_ms + 1);
 }
 

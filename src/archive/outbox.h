@@ -26,6 +26,7 @@ class Outbox {
     ObjectHead newest;  // Its number is 0 if the outbox is empty.
     std::uint64_t lost = 0;  // It is the newest object that was sent, and then found missing.
     std::uint64_t bytes_per_second = 4 * large_object_bytes;  // The last large upload has sent entries at this speed.
+    MonotonicClock::duration request_time{};  // One more small object would take about this long.
 
     [[nodiscard]] std::uint64_t waiting() const noexcept { return newest.number - sent.number; }
     [[nodiscard]] std::uint64_t waiting_bytes() const noexcept { return newest.queued_bytes - sent.queued_bytes; }

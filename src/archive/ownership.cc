@@ -4,12 +4,25 @@
 #include <utility>
 
 namespace armazem::archive {
+namespace {
 
-Standing standing_of(const ObjectHead& end, const ObjectHead& own, bool holds_end, std::uint64_t site) {
+// Returns whether the archive only lacks its newest objects, as after a late mount. The other explanation for an early
+// `end` is that the directory has sent them to another archive, or that a successor has taken over meanwhile.
+bool has_lost_its_end(const ObjectHead& end, const ObjectHead& own) {
+  const bool is_inherited = end.time_ms <= own.inherited_ms;
+  if (end.address != own.address) return end.address == 0 && is_inherited;
+  return end.writer == own.writer || (end.address != 0 && is_inherited);
+}
+
+}  // namespace
+
+Standing standing_of(const ObjectHead& end, const ObjectHead& own, bool holds_end, const Identity& identity) {
   if (end.chain != own.chain) return Standing::other_store;
   if (end.number >= own.number && !holds_end) return Standing::replaced;
-  if (end.site == site) return Standing::owner;
-  if (end.number < own.number && end.writer != own.writer) return Standing::branched;
+  if (end.site == identity.site) return Standing::owner;
+  if (end.number < own.number && !has_lost_its_end(end, own)) {
+    return identity.is_confirmed ? Standing::must_claim : Standing::branched;
+  }
   // An object without a site is of 0.4.0, which answers no claim.
   return end.occasion == Occasion::stop || end.site == 0 ? Standing::owner : Standing::must_claim;
 }

@@ -7,6 +7,7 @@
 //       +-- the owner is alive, ----+-- the owner is alive, and the time to wait for its stop is over --> refused
 //           or a call has failed
 //
+// An empty newcomer also yields to a candidate: a running server that has the data, but is not the owner yet.
 // Several servers can win at once. Only one of them can then create the next object.
 #pragma once
 
@@ -24,13 +25,17 @@ inline constexpr std::chrono::seconds answer_interval{2};  // An owner looks for
 inline constexpr std::chrono::seconds silence_to_win{10};
 inline constexpr std::chrono::seconds silence_to_win_after_stop{3};  // An owner that only restarts is back by then.
 static_assert(answer_interval < silence_to_win_after_stop);
+// Each look begins on time, even while earlier ones hang. All but one of these may hang without the loss of the archive.
+inline constexpr int answers_at_once = 4;
+static_assert(answers_at_once * answer_interval < silence_to_win);
 
 struct Identity {
   std::uint64_t random = 0;  // It is drawn at each start.
   // It names this very data directory, until the machine boots again. A copy has another. The directory's lock allows
   // only one server on a site.
   std::uint64_t site = 0;
-  std::uint64_t address = 0;  // It names the archive's URL.
+  std::uint64_t address = 0;  // It names the archive's place.
+  bool is_confirmed = false;  // The operator has said that this directory is the one to continue the archive.
 };
 
 // What the newest object of an archive means for a data directory.
@@ -38,11 +43,12 @@ enum class Standing : std::uint8_t {
   owner,
   must_claim,  // The history is its own, but it may be a copy of a directory whose server still runs.
   replaced,  // The archive has gone on without it.
-  branched,  // It has gone on in another archive.
+  branched,  // It has gone on elsewhere. Only the operator knows whether it is production or a copy.
   other_store,
 };
 // `own` is the last object that the directory has sent, or its first. `holds_end` says that its outbox has `end`.
-[[nodiscard]] Standing standing_of(const ObjectHead& end, const ObjectHead& own, bool holds_end, std::uint64_t site);
+[[nodiscard]] Standing standing_of(const ObjectHead& end, const ObjectHead& own, bool holds_end,
+                                   const Identity& identity);
 
 class Ownership {
  public:

@@ -62,11 +62,11 @@ TEST_F(Newcomer, DoesNotTakeAnOutageForSilence) {
 }
 
 TEST(DataDirectory, OwnsOnlyItsOwnHistory) {
-  constexpr std::uint64_t original = 1;
-  constexpr std::uint64_t copy = 2;
+  constexpr Identity original{.site = 1};
+  constexpr Identity copy{.site = 2};
   ObjectHead end;
   end.number = 7;
-  end.site = original;
+  end.site = original.site;
   ObjectHead own = end;
   EXPECT_EQ(standing_of(end, own, true, original), Standing::owner);
   EXPECT_EQ(standing_of(end, own, true, copy), Standing::must_claim);
@@ -79,6 +79,32 @@ TEST(DataDirectory, OwnsOnlyItsOwnHistory) {
   EXPECT_EQ(standing_of(end, own, false, original), Standing::owner);
   ++own.chain;
   EXPECT_EQ(standing_of(end, own, false, original), Standing::other_store);
+}
+
+TEST(DataDirectory, ContinuesAnArchiveThatEndsEarly) {
+  ObjectHead end;
+  end.number = 7;
+  end.time_ms = end.inherited_ms = 1000;
+  ObjectHead own = end;
+  own.number = 20;
+  own.address = 1;
+  Identity identity{.site = 2};
+  const auto standing = [&] { return standing_of(end, own, false, identity); };
+  EXPECT_EQ(standing(), Standing::owner) << "it ends before the upgrade";
+  ++end.time_ms;
+  EXPECT_EQ(standing(), Standing::branched) << "0.4.0 has gone on";
+  end.site = end.address = 1;
+  EXPECT_EQ(standing(), Standing::must_claim) << "its mount was late";
+  ++end.writer;
+  EXPECT_EQ(standing(), Standing::branched) << "a successor has written it";
+  --end.time_ms;
+  EXPECT_EQ(standing(), Standing::must_claim) << "it ends before the takeover";
+  ++own.address;
+  EXPECT_EQ(standing(), Standing::branched) << "the directory has used another archive";
+  identity.is_confirmed = true;
+  EXPECT_EQ(standing(), Standing::must_claim);
+  end.number = own.number;
+  EXPECT_EQ(standing(), Standing::replaced);
 }
 
 }  // namespace

@@ -25,29 +25,29 @@ std::uint64_t Packer::age_ms() const noexcept {
 Result<void> Packer::begin() {
   ObjectHead newest = outbox_.state().newest;
   if (newest.number == 0) {
-    newest.chain = identity_.random;
+    newest.chain = newest.writer = identity_.random;
     sign(newest);
     newest.record_format = source_.format();
     return outbox_.add(seal(successor_of(newest, time_.wall_ms(), 0), ""));
   }
   const auto now = source_.read({});
   if (!now) return fail(now.error());
+  marks_.recover(newest, *now ? (*now)->position : 0);
   if (*now && (*now)->position >= newest.position) return {};
   // New writes would get the positions of those that were archived.
   const Result<Next> marked = mark_gap("the data directory has lost writes");
   return marked ? Result<void>() : fail(marked.error());
 }
 
-// With a new writer, a directory that has gone on in another archive cannot pass for the one that it was copied from.
 void Packer::sign(ObjectHead& head) const noexcept {
-  if (head.address != identity_.address) head.writer = identity_.random;
   head.address = identity_.address;
   head.site = identity_.site;
   head.keep_ms = keep_ms_;
 }
 
 std::optional<std::uint64_t> Packer::mark() {
-  return outbox_.state().newest.restore_from != 0 ? marks_.add(age_ms()) : std::nullopt;
+  const Outbox::State state = outbox_.state();
+  return state.newest.restore_from != 0 ? marks_.add(age_ms(), state) : std::nullopt;
 }
 
 Result<Packer::Next> Packer::step() {
@@ -83,7 +83,7 @@ Result<Packer::Next> Packer::step() {
   if (state.newest.follows_changes()) {
     Result<Next> next = pack(state, false, occasion);
     if (!next && !has_room) return mark_gap(next.error().message);  // The unread logs would fill the disk.
-    if (!next || *next == Next::at_once) return next;
+    if (!next || *next == Next::at_once || occasion == Occasion::mark) return next;
   } else {
     source_.release(std::nullopt);
   }
@@ -152,10 +152,10 @@ Result<Packer::Next> Packer::add(const Outbox::State& state, const SealedObject&
   has_added_ = true;
   source_.release(object.head.position);
   if (object.head.occasion == Occasion::mark) {
-    marks_.remove_first();
+    marks_.note_packed(object.head.number);
     log::info("an object ends before the removal",
               {{"state_of", rfc3339(object.head.time_ms)}, {"object", object_name(object.head.number)}});
-    return Next::at_once;
+    return Next::when_not_busy;
   }
   if (!is_current) return Next::at_once;
   return object.head.pass_from != 0 ? Next::when_not_busy : Next::after_interval;

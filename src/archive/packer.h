@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <utility>
 
 #include "archive/marks.h"
 #include "archive/options.h"
@@ -27,8 +28,13 @@ class Packer {
 
   // All must outlive it, and the outbox must be open.
   Packer(ArchiveSource& source, Outbox& outbox, const Options& options, const TimeSource& time,
-         const Identity& identity)
-      : source_(source), outbox_(outbox), options_(options), time_(time), identity_(identity) {}
+         const Identity& identity, MarkFile mark_file = {})
+      : source_(source),
+        outbox_(outbox),
+        options_(options),
+        time_(time),
+        identity_(identity),
+        marks_(source, time, options.every, std::move(mark_file)) {}
 
   // Call it before the store takes a write. If the outbox is empty, it begins a chain.
   [[nodiscard]] Result<void> begin();
@@ -66,7 +72,7 @@ class Packer {
   const TimeSource& time_;
   const Identity identity_;
   const std::uint64_t keep_ms_ = options_.keep_ms(outbox_.state().newest.keep_ms);
-  Marks marks_{source_, time_, options_.every};
+  Marks marks_;
   // Each start adds an object, even without changes. It ends the stop, and leaves copies of the directory behind.
   bool has_added_ = false;
   std::optional<std::uint64_t> closed_at_age_ms_;

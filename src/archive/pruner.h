@@ -19,7 +19,7 @@ struct Retention {
 };
 
 // Returns how many objects it has removed. It keeps the last state that can be restored, and every object that proves to
-// be foreign. It removes nothing between the loss of an object and the next complete copy.
+// be foreign. After the loss of an object, that is a state before the hole, until a new copy is complete.
 [[nodiscard]] Result<std::uint64_t> prune(Bucket& bucket, const Outbox& outbox, const Retention& retention,
                                           const std::stop_token& stop = {});
 

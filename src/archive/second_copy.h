@@ -1,6 +1,6 @@
 // What a server asks of its archive while it serves.
 //
-// Thread rule: any thread. No call waits for a disk or the network.
+// Thread rule: any thread. No call waits for a sync or the network.
 #pragma once
 
 #include <cstdint>

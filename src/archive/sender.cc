@@ -53,6 +53,7 @@ Result<bool> Sender::check_and_send() {
   if (done) done = outbox_.note_sent(object->head);
   if (!done) return fail(std::move(done.error()));
   has_probed_ = true;
+  identity_.is_confirmed = false;
   objects_.add();
   bytes_.add(object->bytes.size());
   return true;
@@ -61,12 +62,16 @@ Result<bool> Sender::check_and_send() {
 Result<void> Sender::pursue_claim() {
   const Result<Ownership::State> state = claim_->step();
   if (!state) return fail(state.error());
+  has_claimed_ = true;
   if (*state == Ownership::State::refused) {
     return fail(ErrorCode::precondition,
                 "another server still writes to the archive, so this data directory is a copy");
   }
-  is_owner_ = *state == Ownership::State::won;
-  if (is_owner_) claim_.reset();
+  if (*state != Ownership::State::won) return {};
+  // An owner that has stopped meanwhile is silent, too, but it has left this directory behind.
+  if (Result<void> checked = check(); !checked) return checked;
+  claim_.reset();
+  is_owner_ = true;
   return {};
 }
 
@@ -92,6 +97,7 @@ Result<std::uint64_t> Sender::find_lost(const ObjectHead& sent) {
     if (number == 0) continue;
     const FoundHead head = find_head(bucket_, number);
     if (!head && bucket_.first_after(number - 1).value_or(std::nullopt) != number) return fail(head.error());
+    has_reached_ = true;
     if (!head) unreadable = std::max(unreadable, number);
     if (head && !*head) lost = std::max(lost, number);
     // `check_end` finds out whose object has taken its place.
@@ -114,13 +120,16 @@ Result<void> Sender::check_end(const Outbox::State& state, std::uint64_t from) {
   if (!holds_end) return fail(holds_end.error());
   // Only a successor stops an owner. With a wrong mount, it serves on and waits for its archive.
   const ErrorCode code = is_owner_ ? ErrorCode::unavailable : ErrorCode::precondition;
-  switch (standing_of(end, state.sent.number != 0 ? state.sent : state.newest, *holds_end, identity_.site)) {
+  switch (standing_of(end, state.sent.number != 0 ? state.sent : state.newest, *holds_end, identity_)) {
     case Standing::other_store: return fail(code, "the archive belongs to another store");
     case Standing::branched:
-      return fail(code, "another server has written the archive, and this data directory has used another one since");
+      return fail(
+          code,
+          "this data directory has left the archive and has used another one since, so it may be a copy. If it is "
+          "production, create the empty file outbox/CONTINUE in it, and start the server again");
     case Standing::replaced: return replaced_at(end.number);
     case Standing::must_claim:
-      if (!is_owner_ && !claim_) claim_.emplace(bucket_, time_, end, identity_.random, std::chrono::seconds(0));
+      if (!is_owner_ && !claim_) claim_.emplace(bucket_, time_, end, identity_.random, Claim::By::candidate);
       break;
     case Standing::owner: break;
   }

@@ -4,7 +4,7 @@
 // But pruning frees old numbers again. So the sender also checks that the objects on which it builds still exist: at the
 // start, after a failure, each minute, and before it builds on others.
 //
-// Thread rule: one thread at a time; `is_owner` on any.
+// Thread rule: one thread at a time; the const methods on any.
 #pragma once
 
 #include <atomic>
@@ -29,6 +29,9 @@ class Sender {
   // Makes the check if it is due, and sends at most one object. Returns whether it has sent one.
   [[nodiscard]] Result<bool> step();
   [[nodiscard]] bool is_owner() const noexcept { return is_owner_; }
+  // These say whether the archive has ever answered a call, and whether it has ever taken a claim.
+  [[nodiscard]] bool has_reached() const noexcept { return has_reached_; }
+  [[nodiscard]] bool has_claimed() const noexcept { return has_claimed_; }
 
  private:
   [[nodiscard]] Result<bool> check_and_send();
@@ -41,10 +44,12 @@ class Sender {
   Bucket& bucket_;
   Outbox& outbox_;
   const TimeSource& time_;
-  const Identity identity_;
+  Identity identity_;
   MonotonicTime next_check_ = MonotonicTime::min();
   std::optional<Claim> claim_;
   std::atomic<bool> is_owner_{false};
+  std::atomic<bool> has_reached_{false};
+  std::atomic<bool> has_claimed_{false};
   std::optional<MonotonicTime> unreadable_since_;
   bool has_probed_ = false;
 

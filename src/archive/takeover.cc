@@ -20,7 +20,7 @@ Result<void> Takeover::restore(const Steps& steps, std::uint64_t random) {
   if (Result<void> read = read_state(bucket_, last_, apply, steps.launch); !read) return read;
 
   log::info("asking whether the archive's last server still runs");
-  Claim claim(bucket_, time_, last_, random, wait_for_stop);
+  Claim claim(bucket_, time_, last_, random, Claim::By::empty_newcomer);
   while (true) {
     const Result<Ownership::State> state = claim.step();
     if (!state) return fail(state.error());
@@ -63,9 +63,14 @@ Result<void> Takeover::finish(Bucket& outbox, std::uint64_t position, const Iden
   if (!remembered_ms) return fail(remembered_ms.error());
   ObjectHead head = successor_of(last_, time_.wall_ms(), last_.age_ms);
   head.writer = identity.random;
+  head.inherited_ms = last_.time_ms;
   head.site = identity.site;
   head.address = identity.address;
   head.keep_ms = options_.keep_ms(*remembered_ms);
+  if (last_.keep_ms == 0 && !options_.is_keep_given) {
+    log::warn("the archive is of 0.4.0, which did not record its retention",
+              {{"keep_seconds", head.keep_ms / 1000}, {"advice", "if it was longer, set --archive-keep"}});
+  }
   head.position = position;
   const SealedObject object = seal(std::move(head), "");
   if (Result<void> published = publish(bucket_, object); !published) {

@@ -14,9 +14,6 @@ namespace armazem::archive {
 
 class Takeover {
  public:
-  // An owner that is stopping sends its rest for up to 10 s.
-  static constexpr std::chrono::seconds wait_for_stop{15};
-
   struct Steps {
     // It gets each object in order, and the head of the state that is being read.
     std::function<Result<void>(const OpenedObject& object, const ObjectHead& last)> apply;

@@ -19,6 +19,33 @@ void Simulation::drill() {
   demand(take_over(options_, meanwhile) == nullptr, "a drill takes the archive");
 }
 
+void Simulation::drill_during_reboot() {
+  int moments_down = static_cast<int>(random_() % 15);
+  server_->identity.site = random_();
+  server_->start(link_);
+  const auto meanwhile = [&] { moments_down-- > 0 ? time_.pass(Claim::step_interval) : moment(); };
+  demand(take_over(options_, meanwhile) == nullptr, "a drill takes the archive");
+}
+
+void Simulation::late_mount_after_reboot() {
+  link_.bare_mount_point.emplace();
+  server_->identity.site = random_();
+  server_->start(link_);
+  for (int i = 0; i < 6; ++i) moment();
+  forget_promises();
+  link_.bare_mount_point.reset();
+  if (one_in(2)) server_->start(link_);
+}
+
+void Simulation::archive_loses_a_takeover() {
+  const std::uint64_t last = server_->sent().number;
+  recovery_without_flags();
+  moment();
+  forget_promises();
+  bucket_.objects.erase(bucket_.objects.upper_bound(last), bucket_.objects.end());
+  server_->start(link_);
+}
+
 void Simulation::rolling_deployment() {
   int moments_left = static_cast<int>(random_() % 25);
   Server next = take_over(options_, [&] {
@@ -89,6 +116,7 @@ void Simulation::flush_and_wrong_clock() {
   const Content before = server_->store.content;
   const std::uint64_t logged_ms = server_->packer->mark().value();
   write(*server_);
+  if (one_in(2)) server_->start(link_);
   if (one_in(2)) moment();
   time_.set_wall_ms(logged_ms - 6000);
   for (int i = 0; i < 30; ++i) {
@@ -121,7 +149,8 @@ void Simulation::lost_object() {
     case 1: link_.bare_mount_point.emplace(); break;
     case 2:
       number = sent.restore_from + random_() % (sent.number - sent.restore_from + 1);
-      bucket_.objects.erase(number);
+      bucket_.objects[number].clear();
+      if (one_in(2)) bucket_.objects.erase(number);
       break;
     default:
       number = sent.restore_from;

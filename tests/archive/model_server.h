@@ -26,7 +26,9 @@ struct ModelServer {
     ++identity.random;
     const auto fails = std::exchange(disk.fails, [] { return false; });
     demand(outbox.emplace(disk).open().has_value(), "the outbox does not open");
-    demand(packer.emplace(store, *outbox, options, time, identity).begin().has_value(), "the packer does not begin");
+    const archive::MarkFile marks{saved_marks, [this](std::string_view bytes) { saved_marks = bytes; }};
+    demand(packer.emplace(store, *outbox, options, time, identity, marks).begin().has_value(),
+           "the packer does not begin");
     disk.fails = fails;
     sender.emplace(archive, *outbox, time, identity);
     auditor.emplace(archive, *outbox, time);
@@ -44,9 +46,7 @@ struct ModelServer {
     while (send()) {
     }
   }
-  void answer() {
-    if (sender->is_owner()) std::ignore = answerer->step();
-  }
+  void answer() { std::ignore = answerer->step(sender->is_owner()); }
   void audit() {
     if (sender->is_owner()) std::ignore = auditor->step();
   }
@@ -61,6 +61,7 @@ struct ModelServer {
   const TimeSource& time;
   ModelStore store;
   FaultyBucket disk;
+  std::string saved_marks;
   archive::Options options;
   archive::Identity identity;
   bool has_exited = false;

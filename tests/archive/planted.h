@@ -8,9 +8,12 @@ enum class Bug {
   prunes_a_needed_object,
   overlooks_a_gap,
   old_server_goes_on,
+  overlooks_candidates,
+  forgets_inheritance,
+  trusts_empty_objects,
   // These were the rules of 0.4.0.
   ignores_claims,
-  copy_keeps_writer,
+  ignores_address,
   torn_object_is_rival,
   gives_up_at_once,
   copies_by_count,

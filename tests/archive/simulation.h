@@ -25,6 +25,9 @@ class Simulation {
   void run_days(int days, const std::vector<Incident>& incidents);
 
   void drill();
+  void drill_during_reboot();
+  void late_mount_after_reboot();
+  void archive_loses_a_takeover();
   void rolling_deployment();
   void copy_of_running_server();
   void staging_gets_the_url();

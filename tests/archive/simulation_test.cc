@@ -30,6 +30,9 @@ std::string first_violation(Bug bug, const std::vector<Simulation::Incident>& in
 TEST(ArchiveSimulation, KeepsItsPromises) {
   const char* const seeds = std::getenv("ARMAZEM_ARCHIVE_SEEDS");
   const std::vector all{&Simulation::drill,
+                        &Simulation::drill_during_reboot,
+                        &Simulation::late_mount_after_reboot,
+                        &Simulation::archive_loses_a_takeover,
                         &Simulation::rolling_deployment,
                         &Simulation::copy_of_running_server,
                         &Simulation::staging_gets_the_url,
@@ -49,7 +52,11 @@ TEST(ArchiveSimulation, FindsPlantedBugs) {
 
 TEST(ArchiveSimulation, FindsWrongOwners) {
   EXPECT_THAT(first_violation(Bug::ignores_claims, {&Simulation::drill}), HasSubstr("a drill takes"));
-  EXPECT_THAT(first_violation(Bug::copy_keeps_writer, {&Simulation::staging_gets_the_url}), HasSubstr("second server"));
+  EXPECT_THAT(first_violation(Bug::ignores_address, {&Simulation::staging_gets_the_url}), HasSubstr("second server"));
+  EXPECT_THAT(first_violation(Bug::overlooks_candidates, {&Simulation::drill_during_reboot}),
+              HasSubstr("a drill takes"));
+  EXPECT_THAT(first_violation(Bug::forgets_inheritance, {&Simulation::archive_loses_a_takeover}),
+              HasSubstr("the owner stops"));
   EXPECT_THAT(first_violation(Bug::torn_object_is_rival), HasSubstr("the owner stops"));
   EXPECT_THAT(first_violation(Bug::gives_up_at_once, {&Simulation::rolling_deployment}), HasSubstr("with no server"));
 }
@@ -58,6 +65,7 @@ TEST(ArchiveSimulation, FindsWhatCannotBeRestored) {
   EXPECT_THAT(first_violation(Bug::prunes_by_sent_age, {&Simulation::quota}), HasSubstr("stays full"));
   EXPECT_THAT(first_violation(Bug::lists_from_zero), HasSubstr("delete markers"));
   EXPECT_THAT(first_violation(Bug::overlooks_holes, {&Simulation::lost_object}), HasSubstr("no alert"));
+  EXPECT_THAT(first_violation(Bug::trusts_empty_objects, {&Simulation::lost_object}), HasSubstr("no alert"));
   EXPECT_THAT(first_violation(Bug::forgets_retention, {&Simulation::recovery_without_flags}), HasSubstr("is gone"));
   EXPECT_THAT(first_violation(Bug::ignores_marks, {&Simulation::flush_and_wrong_clock}), HasSubstr("of a flush"));
 }

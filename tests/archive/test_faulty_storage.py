@@ -2,6 +2,7 @@
 
 import collections
 import os
+import shutil
 import threading
 from collections.abc import Callable
 from pathlib import Path
@@ -9,6 +10,8 @@ from pathlib import Path
 import pytest
 
 from support.archives import Archive, ask, logged, metric, until_archived
+from support.fake_upstream import FakeUpstream
+from support.minio import CREDENTIALS
 from support.mock_s3 import Call, MockS3, answer, error, listing
 from support.wait import until
 
@@ -160,3 +163,33 @@ def test_the_bucket_may_be_in_the_host_name(mocked: Archive, storage: MockS3) ->
     mocked.url = mocked.url.replace("127.0.0.1", "localhost") + "&style=host"
     fill_and_stop(mocked)
     assert mocked.content() == {(0, b"key"): (b"value", False)}
+
+
+@pytest.mark.parametrize("note", ["x/armazem-claim", "x/armazem-answer"])
+def test_the_owner_answers_while_an_earlier_call_hangs(mocked: Archive, storage: MockS3, note: str) -> None:
+    mocked.serve()
+    hangs, released = threading.Event(), threading.Event()
+
+    def hang_once(call: Call) -> None:
+        if call.name == note and not hangs.is_set():
+            hangs.set()
+            released.wait(60)
+
+    storage.fault = hang_once
+    storage.objects["x/armazem-claim"] = b"1"
+    try:
+        assert hangs.wait(60)
+        until(lambda: storage.objects.get("x/armazem-answer") == b"1", 10, "the answer, before a newcomer wins")
+    finally:
+        released.set()
+
+
+def test_the_endpoint_tells_staging_from_production(mocked: Archive, fake_server: Callable[..., FakeUpstream]) -> None:
+    copy = shutil.copytree(fill_and_stop(mocked), mocked.new_path())
+    mocked.url, endpoint = mocked.url.split("?endpoint=")
+    of_production = CREDENTIALS | {"AWS_ENDPOINT_URL": endpoint}
+    of_staging = CREDENTIALS | {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{fake_server(MockS3()).port}"}
+    mocked.start_server("--archive", mocked.url, data=copy, env=of_production).stop()
+    staging = shutil.copytree(copy, mocked.new_path())
+    mocked.start_server("--archive", mocked.url, data=staging, env=of_staging).stop()
+    assert "may be a copy" in mocked.refusal(staging, code=2, env=of_production)

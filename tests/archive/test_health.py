@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from support.archives import Archive, DirectoryArchive, S3Archive, ask, logged, metric, until_archived
+from support.client import Client
 from support.doctor import doctor
 from support.minio import MISSING, Minio
 from support.server import Server
@@ -35,7 +36,29 @@ def test_a_hole_starts_a_new_copy_and_doctor_names_it(archive: Archive) -> None:
     archive.assert_equals(server)
     report = archive.doctor()
     assert f"{gone[0]} to {gone[-1]} are missing" in report.text("warning archive objects")
-    assert "no state between" in report.text("warning archive gap") and "problem archive newest" not in report.wrong
+    assert "no state between" in report.text("note archive gap") and "problem archive newest" not in report.wrong
+
+
+def test_an_emptied_object_is_repaired_before_the_stop(archive: Archive) -> None:
+    add_objects(server := archive.serve(*QUICK), 4)
+    server.stop()
+    server.restart()
+    until(lambda: metric(server, "size_bytes") > 0, 60, "the first audit")
+    archive.write(archive.names()[3], b"")
+    server.stop()
+    assert archive.content() == {(0, b"count"): (b"4", False)}
+
+
+def test_only_writes_count_as_unsent(directory: DirectoryArchive) -> None:
+    (server := directory.serve()).stop()
+    with directory.down():
+        server.restart().stop()
+        assert "lacks the last writes" not in server.log()
+        assert "warning archive unsent" not in doctor("--data", server.data).wrong
+        ask(server.restart(), "SET", "key", os.urandom(100_000))
+        until(lambda: metric(server, "outbox_bytes") > 100_000, 60, "the write is packed")
+        server.kill()
+    assert "warning archive unsent" in doctor("--data", server.data).wrong
 
 
 def test_a_mount_that_was_away_is_repaired_before_the_stop(directory: DirectoryArchive) -> None:
@@ -79,7 +102,8 @@ def test_a_lost_flag_keeps_the_alert(directory: Archive) -> None:
     assert "warning archive unsent" not in doctor("--data", server.data).wrong
     without = directory.start_server(data=server.data)
     until(lambda: metric(without, "lag_seconds") > 0.5, 30, "the lag grows")
-    assert "this disk is still needed" in doctor("--data", server.data).text("warning archive unsent")
+    assert "this disk is still needed" in doctor("--data", server.data).text("note archive unsent")
+    assert "warning archive unsent" in directory.doctor("--data", server.data).wrong
 
 
 def test_an_old_state_is_restored_with_a_warning(directory: Archive) -> None:
@@ -112,6 +136,28 @@ def test_a_flush_is_undone_exactly_despite_a_long_interval_and_a_wrong_clock(arc
     behind.stop()
     assert archive.content("--at", line["restore_at"]) == {(0, b"key"): (b"2", False)} and line["exact"]
     assert archive.content("--at", logged(server, "ends before the removal")["object"]) == {(0, b"key"): (b"2", False)}
+
+
+def test_the_point_of_a_flush_survives_a_crash(directory: Archive) -> None:
+    directory.serve(data=(data := directory.new_path())).stop()
+    server = directory.serve("--archive-every", "10s", "--redis-allow-flush", data=data)
+    for key in range(20):
+        ask(server, "SET", key, os.urandom(500_000))
+    ask(server, "FLUSHALL")
+    server.kill()
+    point = logged(server, "removing many keys")["restore_at"]
+    server.restart().stop()
+    assert len(directory.content("--at", point)) == 20
+
+
+def test_a_delete_that_matches_nothing_takes_no_point(directory: Archive, make_client: Callable[..., Client]) -> None:
+    ask(server := directory.serve(), "SET", "key", "value")
+    until_archived(server)
+    client = make_client(server)
+    for prefix in ["other"] * 80 + ["key"]:
+        assert client.request("DELETE", f"/store?prefix={prefix}").status == 200
+    server.stop()
+    assert logged(server, "removing many keys")["exact"] and server.log().count("ends before the removal") == 1
 
 
 def test_the_size_and_the_oldest_time_are_metrics(archive: Archive) -> None:

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support.archives import Archive, ask, logged, until_archived
+from support.archives import Archive, ask, logged, metric, until_archived
 from support.server import Server
 from support.wait import until
 
@@ -79,8 +79,7 @@ def test_a_snapshot_of_a_running_server_steps_back(archive: Archive) -> None:
         snapshot = shutil.copytree(production.data, archive.new_path())
     finally:
         production.process.send_signal(signal.SIGCONT)
-    code, printed = archive.run("serve", "--port", 0, "--data", snapshot, "--archive-keep", "1s")
-    assert code == 2 and "another server" in printed
+    assert "another server" in archive.refusal(snapshot, "--archive-keep", "1s", code=2)
     assert archive.names()[0] == "00000000/0001"
     archive.assert_equals(production)
 
@@ -107,7 +106,8 @@ def test_staging_cannot_write_into_the_history_of_production(archive: Archive) -
     staging.stop()
     assert "has used another one since" in archive.refusal(copy, code=2)
     production.restart()
-    archive.refusal(copy, code=2)
+    (copy / "outbox/CONTINUE").touch()
+    assert "another server still writes" in archive.refusal(copy, code=2)
     archive.assert_equals(production)
 
 
@@ -119,3 +119,38 @@ def test_a_mistyped_archive_can_be_corrected(directory: Archive) -> None:
         directory.start_server("--archive", typo, "--restore-if-empty", data=data).stop()
     assert "move the data directory away and start with --restore-if-empty" in directory.refusal(new_disk, code=2)
     directory.assert_equals(production.restart())
+
+
+def test_a_moved_directory_returns_from_another_archive_as_the_error_says(directory: Archive) -> None:
+    (production := production_of(directory)).stop()
+    moved = shutil.copytree(production.data, directory.new_path())
+    (typo := directory.new_path()).mkdir()
+    directory.start_server("--archive", typo, data=moved).stop()
+    assert "create the empty file outbox/CONTINUE" in directory.refusal(moved, code=2)
+    (confirmation := moved / "outbox/CONTINUE").touch()
+    ask(server := directory.serve(data=moved), "SET", "key", "moved")
+    directory.assert_equals(server)
+    assert not confirmation.exists()
+
+
+def test_an_archive_that_has_lost_a_takeover_is_continued(directory: Archive) -> None:
+    production_of(directory).stop()
+    before = directory.names()
+    (server := production_of(directory)).stop()
+    for name in directory.names()[len(before) :]:
+        directory.remove(name)
+    ask(server.restart(), "SET", "key", "later")
+    directory.assert_equals(server)
+
+
+@pytest.mark.slow
+def test_a_drill_yields_to_a_production_whose_machine_has_crashed(directory: Archive) -> None:
+    (crashed := production_of(directory)).kill()
+    rebooted = shutil.copytree(crashed.data, directory.new_path())
+    with ThreadPoolExecutor() as pool:
+        drill = pool.submit(directory.refusal, directory.new_path(), "--restore-if-empty", code=2)
+        until(lambda: os.path.exists(f"{directory.url}/armazem-claim"), 60, "the claim")
+        production = directory.serve(data=rebooted)
+        assert metric(production, "sent_objects_total") > 0, "it serves only after it has won"
+        assert "another server still writes" in drill.result()
+    directory.assert_equals(production)

@@ -129,5 +129,30 @@ TEST_F(ArchiveVolume, ConstantFlushesAddOneObjectASecond) {
   EXPECT_NEAR(marks, 600 + 64, 1);
 }
 
+TEST_F(ArchiveVolume, ConstantFlushesInAnOutageLeaveFewObjects) {
+  start_with(0);
+  for (int second = 0; second < 3600; ++second) {
+    write_after(1s);
+    std::ignore = server_.packer->mark();
+    ASSERT_TRUE(server_.packer->step());
+  }
+  EXPECT_LT(server_.outbox->state().waiting(), 100U);
+}
+
+TEST_F(ArchiveVolume, ConstantFlushesDoNotOutrunSlowUploads) {
+  start_with(0);
+  bucket_.before_upload = [this](std::size_t /*bytes*/) {
+    for (int i = 0; i < 3; ++i) {
+      write_after(500ms);
+      if (server_.packer->mark() || server_.outbox->state().waiting() < archive::Packer::busy_from) {
+        ASSERT_TRUE(server_.packer->step());
+      }
+    }
+  };
+  bucket_.before_upload(0);
+  for (int i = 0; i < 400; ++i) ASSERT_TRUE(server_.send());
+  EXPECT_LT(server_.lag_ms(), 5000U);
+}
+
 }  // namespace
 }  // namespace armazem::test

@@ -60,7 +60,19 @@ def test_an_archive_is_restored_and_continued(name: str, has_disk: bool, start_s
     before = observe(server)
     server.stop()
     assert "has a gap" not in server.log()
+    has_format_1 = name.startswith(("41e7196", "0028973"))
+    assert ("did not record its retention" in server.log()) == (has_format_1 and not has_disk)
     assert observe(start_server(*options)) == before
+
+
+def test_an_upgrade_with_a_mistyped_archive_can_be_corrected(start_server: Start, tmp_path: Path) -> None:
+    name = "0028973/archive/objects.tar.gz"
+    options = [*REDIS_PORT, *clock(), "--archive"]
+    data = unpack(name.replace("objects", "data"), tmp_path / "data")
+    (typo := tmp_path / "typo").mkdir()
+    start_server(*options, typo, data=data).stop()
+    start_server(*options, objects := unpack(name, tmp_path / "objects"), data=data).stop()
+    assert_whole(start_server(*options, objects, "--restore-if-empty"), name)
 
 
 @pytest.mark.parametrize("name", fixtures("collections/dump.sql.gz"))

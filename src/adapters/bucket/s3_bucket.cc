@@ -12,6 +12,8 @@
 namespace armazem {
 namespace {
 
+using Pace = S3Client::Pace;
+
 constexpr int list_pages_max = 100'000;  // Pages of delete markers are empty, and a day can leave 87 of them.
 constexpr int versions_max = 16;  // An object gets a second version only if an upload was torn.
 constexpr std::size_t error_code_chars_max = 64;
@@ -105,7 +107,8 @@ class S3Bucket final : public Bucket {
     std::string query = "/?list-type=2&max-keys=" + std::to_string(count_max);
     for (int page = 0; page < list_pages_max; ++page) {
       // A list from the beginning crosses all delete markers.
-      const auto answer = client_.call({.method = "GET", .target = query + bounds, .may_be_slow = after == 0});
+      const auto answer =
+          client_.call({.method = "GET", .target = query + bounds, .pace = after == 0 ? Pace::slow : Pace::usual});
       if (!answer || answer->status != 200 || answer->body.find("</ListBucketResult>") == std::string::npos) {
         return failure("list", "/" + prefix, answer);
       }
@@ -131,13 +134,15 @@ class S3Bucket final : public Bucket {
   }
 
   Result<std::string> read_note(std::string_view name) override {
-    const auto text = get(path_of(name), note_bytes_max);
+    const auto text = get(path_of(name), note_bytes_max, Pace::urgent);
     if (text) return text->value_or("");
     // A note in cold storage is too old to matter.
     return text.error().code == ErrorCode::data_damaged ? Result<std::string>("") : fail(text.error());
   }
 
-  Result<void> write_note(std::string_view name, std::string_view text) override { return put(path_of(name), text); }
+  Result<void> write_note(std::string_view name, std::string_view text) override {
+    return put(path_of(name), text, Pace::urgent);
+  }
 
   [[nodiscard]] bool keeps_versions() const noexcept override { return client_.has_seen_version(); }
   void cancel() noexcept override { client_.cancel(); }
@@ -146,9 +151,9 @@ class S3Bucket final : public Bucket {
   [[nodiscard]] std::string path_of(std::string_view name) const { return ("/" + options_.prefix).append(name); }
   [[nodiscard]] std::string path_of(std::uint64_t number) const { return path_of(object_name(number)); }
 
-  Result<std::optional<std::string>> get(const std::string& path, std::size_t bytes_max) {
+  Result<std::optional<std::string>> get(const std::string& path, std::size_t bytes_max, Pace pace = Pace::usual) {
     const std::string range = bytes_max == whole ? "" : "Range: bytes=0-" + std::to_string(bytes_max - 1);
-    auto answer = client_.call({"GET", path, range});
+    auto answer = client_.call({"GET", path, range, "", pace});
     if (says_absent(answer)) return std::nullopt;
     const bool is_denied = answer && answer->status == 403 && xml_text(answer->body, "Code") == "AccessDenied";
     if (is_denied && is_unlisted(path)) return std::nullopt;
@@ -165,8 +170,8 @@ class S3Bucket final : public Bucket {
            xml_text(answer->body, "Key").empty();
   }
 
-  Result<void> put(const std::string& path, std::string_view bytes) {
-    return confirm(path, bytes, client_.call({"PUT", path, "", bytes}));
+  Result<void> put(const std::string& path, std::string_view bytes, Pace pace = Pace::usual) {
+    return confirm(path, bytes, client_.call({"PUT", path, "", bytes, pace}));
   }
 
   // A status of 200 proves nothing. Without an ETag, which some proxies drop, the object is read back.

@@ -20,6 +20,7 @@ constexpr long stalled_bytes_per_second = 256;
 constexpr long stalled_seconds_max = 20;
 constexpr long slow_call_stalled_seconds_max = 120;
 constexpr long call_seconds_max = 3600;
+constexpr long urgent_call_seconds_max = 8;
 constexpr std::size_t answer_bytes_max = std::size_t{3} << 30;  // It exceeds every object.
 constexpr std::chrono::milliseconds s3_retry_pause{1100};  // Some storage takes one write a second to each name.
 constexpr int first_contact_divisor = 30;  // A wrong endpoint gets only this part of the retry time.
@@ -85,7 +86,7 @@ S3Client::S3Client(const S3Options& options) : options_(options), credentials_(o
 }
 
 Result<S3Client::Answer> S3Client::call(const Request& request) {
-  Connection connection = take_connection();
+  Connection connection = take_connection(request.pace);
   Result<Answer> answer = call_with_current_key(connection.get(), request);
   const MonotonicTime end =
       MonotonicClock::now() + options_.retry_time / (answer || has_succeeded_ ? 1 : first_contact_divisor);
@@ -95,12 +96,15 @@ Result<S3Client::Answer> S3Client::call(const Request& request) {
   }
   has_succeeded_ = !may_pass(request, answer);
   const MutexLock lock(mutex_);
+  if (request.pace == Pace::urgent) --urgent_calls_;
   idle_.push_back(std::move(connection));
   return answer;
 }
 
-S3Client::Connection S3Client::take_connection() {
+S3Client::Connection S3Client::take_connection(Pace pace) {
   const MutexLock lock(mutex_);
+  // If the last urgent call still waits, a firewall may have forgotten all connections.
+  if (pace == Pace::urgent && ++urgent_calls_ > 1) idle_.clear();
   if (idle_.empty()) idle_.emplace_back(curl_easy_init(), curl_easy_cleanup);
   Connection connection = std::move(idle_.back());
   idle_.pop_back();
@@ -150,8 +154,8 @@ Result<S3Client::Answer> S3Client::call_once(void* connection, const Request& re
   set(CURLOPT_NOSIGNAL, 1L);
   set(CURLOPT_CONNECTTIMEOUT, connect_seconds_max);
   set(CURLOPT_LOW_SPEED_LIMIT, stalled_bytes_per_second);
-  set(CURLOPT_LOW_SPEED_TIME, request.may_be_slow ? slow_call_stalled_seconds_max : stalled_seconds_max);
-  set(CURLOPT_TIMEOUT, call_seconds_max);
+  set(CURLOPT_LOW_SPEED_TIME, request.pace == Pace::slow ? slow_call_stalled_seconds_max : stalled_seconds_max);
+  set(CURLOPT_TIMEOUT, request.pace == Pace::urgent ? urgent_call_seconds_max : call_seconds_max);
   set(CURLOPT_NOPROGRESS, 0L);
   set(CURLOPT_XFERINFOFUNCTION, ends_if_set);
   set(CURLOPT_XFERINFODATA, &is_cancelled_);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -17,12 +18,17 @@ namespace armazem {
 
 class S3Client {
  public:
+  enum class Pace : std::uint8_t {
+    usual,
+    slow,  // The storage may work for minutes before it answers.
+    urgent,  // It is small, and useless after a few seconds.
+  };
   struct Request {
     const char* method;
     std::string target;  // It follows the bucket's URL. libcurl 7.88 needs its query sorted and encoded.
     std::string header = {};
     std::string_view body = {};
-    bool may_be_slow = false;  // The storage may work for minutes before it answers.
+    Pace pace = Pace::usual;
   };
   struct Answer {
     long status = 0;
@@ -41,7 +47,7 @@ class S3Client {
 
  private:
   using Connection = std::unique_ptr<void, void (*)(void*)>;
-  [[nodiscard]] Connection take_connection();
+  [[nodiscard]] Connection take_connection(Pace pace);
   [[nodiscard]] Result<Answer> call_with_current_key(void* connection, const Request& request);
   [[nodiscard]] Result<Answer> call_once(void* connection, const Request& request, const S3Credentials& credentials);
 
@@ -52,6 +58,7 @@ class S3Client {
   Mutex mutex_;
   S3Credentials credentials_ GUARDED_BY(mutex_);
   std::vector<Connection> idle_ GUARDED_BY(mutex_);
+  int urgent_calls_ GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace armazem
