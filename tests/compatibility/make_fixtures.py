@@ -321,6 +321,7 @@ KINDS = {
         Maker.collections_sql_dump,
         Maker.archive,
     ],  # Version 0.4.0 releases data directory 5 and archive 1.
+    "e125e88": [Maker.archive],  # It has archive 2 and data directory 6.
 }
 
 
