@@ -71,7 +71,7 @@ TEST_F(FairCommitTest, APostponedTransactionKeepsItsPlace) {
   {
     const Pause together(batch_thread_);
     for (int i = 0; i < 3; ++i) submit('H', whole_batch);
-    executor_.run_ready();
+    executor_.run_until([] { return metric_value("armazem_batcher_pending") == 4; });
   }
   finish();
   EXPECT_EQ(order_, "HH!HHH");
