@@ -36,9 +36,6 @@ Error key_locked() {
   return {ErrorCode::unavailable, "another program keeps this key locked in the database, or a flush has not ended"};
 }
 
-// With the default of 10 s, this outlasts the brokers' election (10 s) and the replacement of a lost primary (24 s).
-constexpr int election_store_timeouts = 3;
-
 // A lost primary refuses connections, or does not answer.
 bool may_be_failover(const Error& error) noexcept {
   return error.code == ErrorCode::unavailable || error.code == ErrorCode::deadline_exceeded ||
@@ -233,7 +230,8 @@ bool Writer::skips_queue() {
 // until the client has waited long enough, because one of them is usually back within seconds.
 Task<Writer::Attempt> Writer::send_by_queue(const Mutation& mutation, const WriteRequest& request, DecisionWait wait) {
   using Status = QueuedWrite::Status;
-  const auto elections = std::max(options_.queue_wait, election_store_timeouts * options_.store_timeout);
+  // Clients already allow for both times. With the defaults, their sum outlasts the brokers' election (10 s).
+  const auto elections = options_.queue_wait + options_.store_timeout;
   const MonotonicTime give_up = time_.now() + (request.wait ? *request.wait : elections);
   std::optional<MonotonicTime> store_end;  // The store has its time, even if the queue has taken long.
   bool maybe_queued = false;

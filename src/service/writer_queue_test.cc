@@ -406,7 +406,7 @@ TEST_F(WriterQueueTest, MaybeInTheQueueAndNotInTheStoreIsUnknown) {
   broker_.lose_confirms(1'000);
   faulty_.fail_next(1'000, store_down);
   const Write& write = this->write(put_request("k", "v"));
-  pass(39'000);
+  pass(24'000);
   EXPECT_EQ(write.error().code, ErrorCode::outcome_unknown);
   EXPECT_NE(write.error().message.find(store_down.message), std::string::npos);
   EXPECT_EQ(write.ended->operation, deliveries().at(0).mutations.front().version);
@@ -431,7 +431,7 @@ TEST_F(WriterQueueTest, NeitherInTheQueueNorInTheStoreIsNoEffect) {
   broker_.refuse_publishes(1'000, no_queue);
   faulty_.fail_next(1'000, store_down);
   const Write& write = this->write(put_request("k", "v"));
-  pass(29'500);
+  pass(14'500);
   EXPECT_TRUE(write.waits()) << "one of them may come back";
   pass(500);
   EXPECT_EQ(write.error().code, ErrorCode::unavailable);
@@ -443,7 +443,7 @@ TEST_F(WriterQueueTest, AWriteOutlastsAFrozenStoreAndTheElectionOfTheQueue) {
   broker_.refuse_publishes(1'000, no_queue);
   faulty_.fail_next(1'000, {ErrorCode::deadline_exceeded, "the database did not answer in time"});
   const Write& write = this->write(put_request("k", "v"));
-  pass(15'000);
+  pass(12'000);
   EXPECT_TRUE(write.waits());
   broker_.refuse_publishes(0, no_queue);
   pass(5'000);

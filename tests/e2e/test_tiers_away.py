@@ -77,7 +77,7 @@ def test_queue_and_store_away_refuses_writes_and_says_so(cluster):
     cluster.away(names, "stopped")
 
     def refused():
-        response = client.put(key, b"after", {"Prefer": "wait=5"})
+        response = client.put(key, b"after")
         return response if response.status == 503 else None
     response = until(refused, 30, "503 for a write")
     assert response.header("Retry-After") and response.json()["retryable"] is True
