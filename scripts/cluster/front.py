@@ -119,7 +119,7 @@ class Front:
             "ssl_session_cache shared:sessions:4m;",
         ]
         return {
-            **value_limits.of_nginx(operator_settings.value_bytes(self.values)),
+            **value_limits.of_nginx(self.values),
             "FILES_MAX": str(files_max),
             "CONNECTIONS": str(connections),
             "PER_ADDRESS": str(self.connections_per_address(connections // 2)),

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from cluster import memory
+from cluster.front import Front
 from cluster.settings import Settings
 from containers.layout import Deployment
 
@@ -16,6 +17,15 @@ HAND_OVER = "redis-proxy-hand-over"
 )
 def test_the_buffers_follow_the_memory(gibibytes: int, nodes: int, buffers: str) -> None:
     assert memory.shared_buffers(gibibytes << 30, nodes) == buffers
+
+
+@pytest.mark.parametrize(
+    ("values", "read", "write"),
+    [({"store-timeout": "auto"}, "32", "40"), ({"store-timeout": "1m10s"}, "92", "220"), ({"queue-wait": "45000ms"}, "32", "160")],
+)
+def test_nginx_waits_longer_than_the_api(values: dict[str, str], read: str, write: str) -> None:
+    found = Front(values).nginx_values("front.pem", files_max=1024)
+    assert (found["READ_SECONDS"], found["WRITE_SECONDS"]) == (read, write)
 
 
 @pytest.mark.parametrize("kind", [Settings, Deployment])
