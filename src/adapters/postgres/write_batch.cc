@@ -336,7 +336,7 @@ class PostgresStore::BatchWriter {
     }
     PgArray flushes;
     flushes.add(RunningFlushes::key().text());
-    connection.send(sql::get_rows, {flushes.whole()});
+    connection.send(sql::get_rows, {flushes.whole(), pg_bigint(limits::value_bytes_max)});
     connection.send(sql::read_clock);
     return !wanted.empty();
   }
