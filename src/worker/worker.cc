@@ -155,7 +155,8 @@ void Worker::answer(std::span<const Delivery> deliveries, std::span<const std::s
   consumer_.acknowledge(ids);
   if (locked_.empty()) return;
   if (locked_messages_ == 0) {
-    log::warn("another program keeps keys locked in the database", {{"next", "their writes wait, others are applied"}});
+    log::warn("another program keeps keys locked in the database, or their pages are damaged",
+              {{"next", "their writes wait, others are applied"}});
   }
   locked_messages_ = locked_.size();
 }

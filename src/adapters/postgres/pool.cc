@@ -250,7 +250,6 @@ std::size_t PgPool::answer(GetRequests::Batch& gets, const PgResult& rows, const
 bool PgPool::may_repeat(const PgConnection& connection, const PgFailure& failure, int attempts, Error& error) {
   const PgErrorKind kind = note_failure(connection, failure);
   error = closing ? closing_error() : failure.error("reading");
-  if (kind == PgErrorKind::damaged) error.code = ErrorCode::data_damaged;
   return !closing && !failure.timed_out && may_read_again(kind) && attempts < read_attempts_max;
 }
 

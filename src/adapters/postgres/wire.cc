@@ -63,6 +63,7 @@ Error PgFailure::error(std::string_view doing) const {
     case PgErrorKind::conflict:
     case PgErrorKind::no_memory: error.code = ErrorCode::overloaded; break;
     case PgErrorKind::disk_full: error.code = ErrorCode::storage_full; break;
+    case PgErrorKind::damaged: error.code = ErrorCode::data_damaged; break;
     case PgErrorKind::not_fit: error.code = ErrorCode::precondition; break;
     case PgErrorKind::bad_data:  // the server's message may hold some of the data
       error = {ErrorCode::internal, "the database refuses the data"};

@@ -101,7 +101,8 @@ TEST(PostgresSqlstate, OnlyFourClassesAreTheFaultOfTheData) {
             .lost = false, .timed_out = false, .sqlstate = sqlclass + rest, .message = "why", .at = 0};
         EXPECT_EQ(failure.kind() == PgErrorKind::bad_data, is_data) << failure.sqlstate;
         const ErrorCode code = failure.error("writing").code;
-        EXPECT_EQ(code == ErrorCode::internal || code == ErrorCode::data_damaged, is_data) << failure.sqlstate;
+        EXPECT_EQ(code == ErrorCode::internal, is_data) << failure.sqlstate;
+        EXPECT_EQ(code == ErrorCode::data_damaged, failure.sqlstate == "XX001") << failure.sqlstate;
       }
     }
   }

@@ -59,7 +59,7 @@ constexpr std::size_t cockroach_page_bytes = limits::page_bytes_default / 4;
 
 }  // namespace
 
-// One call. Halves the batch to find an item that the database refuses, or to need less of its memory.
+// One call. Halves the batch to find an item that the database refuses or cannot read, or to need less of its memory.
 class PostgresStore::BatchWriter {
  public:
   BatchWriter(PostgresStore& store, PgPool& pool, Batch batch, ApplyGuard guard, Deadline deadline)
@@ -426,6 +426,22 @@ class PostgresStore::BatchWriter {
     return NextStep::done;
   }
 
+  // Only this node's copy of the page is damaged. So a write that may have its 202 waits in the queue for another
+  // primary, as if its key were locked. The mutations of one key end together, because they are tried again and again.
+  NextStep after_damage(BatchPart part) {
+    if (maybe_committed_) return give_up(std::move(error_));
+    const auto& mutations = batch_.mutations;
+    const auto is_of_first_key = [&](std::uint32_t item) {
+      return item < mutations.size() && mutations[item].key == mutations[part.front()].key;
+    };
+    if (part.size() > 1 && !std::ranges::all_of(part, is_of_first_key)) return NextStep::halve;
+    for (const std::uint32_t item : part) {
+      const bool may_be_queued = item < mutations.size() && !mutations[item].may_restamp && !mutations[item].restores;
+      end_alone(item, may_be_queued ? Verdict::locked : Verdict::damaged, Ending::damaged);
+    }
+    return NextStep::done;
+  }
+
   NextStep after_failure(const PgConnection& connection, const PgFailure& failure, BatchPart part) {
     const PgErrorKind kind = pool_.note_failure(connection, failure);
     error_ = failure.error("writing");
@@ -446,6 +462,7 @@ class PostgresStore::BatchWriter {
       case PgErrorKind::timeout:
       case PgErrorKind::no_memory: return NextStep::repeat;
       case PgErrorKind::bad_data: return end_alone(part.front(), Verdict::refused, Ending::refused);
+      case PgErrorKind::damaged: return after_damage(part);
       case PgErrorKind::disk_full:
         store_.disk_full_until_ = MonotonicClock::now() + unhealthy_after_disk_full;
         [[fallthrough]];
