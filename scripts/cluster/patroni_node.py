@@ -1,15 +1,20 @@
 """Runs Patroni, with a fix that Debian 12 does not have. Before version 3.0.3, a primary that was paused for longer than its
 lease overwrote the leader's key of the new primary. Writes that the new one had acknowledged were then lost.
 
-It also adds the free space of the disk to the node's status, for guard/full_disk.py."""
+It also adds the free space of the disk to the node's status, for guard/full_disk.py, and keeps the synchronous standby
+while the primary's disk hangs."""
 import os
+import subprocess
 import time
 
 from patroni.__main__ import main
 from patroni.api import RestApiHandler
 from patroni.dcs import catch_return_false_exception
 from patroni.dcs.etcd3 import Etcd3, Etcd3Error, base64_encode
+from patroni.ha import Ha
 from patroni.version import __version__
+
+DISK_SECONDS = 2
 
 
 @catch_return_false_exception
@@ -43,6 +48,24 @@ def status_with_free_bytes(self, *arguments, patronis_own=RestApiHandler.get_pos
     return {**status, "free_bytes": disk.f_bavail * disk.f_frsize}
 
 
+def choose_standby_unless_disk_hangs(self, patronis_own=Ha.process_sync_replication):
+    """Patroni strikes the old standby from etcd, and then needs the disk to name a new one. If that hangs, no node may
+    take over. The test is a process, because a hanging thread would keep the ports of a killed Patroni open."""
+    if self.cluster.sync and self.cluster.sync.sync_standby:
+        if self.disk_test is None:
+            file = os.path.join(os.path.dirname(self.state_handler.data_dir), "disk-probe")  # The guard creates it.
+            command = ["dd", f"if={file}", f"of={file}", "conv=nocreat,notrunc,fdatasync"]
+            self.disk_test = subprocess.Popen(command, stderr=subprocess.DEVNULL)
+        try:
+            self.disk_test.wait(DISK_SECONDS)
+        except subprocess.TimeoutExpired:
+            return
+        self.disk_test = None
+    patronis_own(self)
+
+
+Ha.disk_test = None
+Ha.process_sync_replication = choose_standby_unless_disk_hangs
 RestApiHandler.get_postgresql_status = status_with_free_bytes
 if tuple(map(int, __version__.split(".")[:3])) < (3, 0, 3):
     Etcd3._update_leader = renew_leader_key

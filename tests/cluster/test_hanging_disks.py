@@ -57,12 +57,48 @@ def await_more(writes: list[float]) -> None:
     until(lambda: len(writes) >= wanted, 90, "further writes")
 
 
+def let_pass(seconds: float) -> None:
+    end = time.monotonic() + seconds
+    until(lambda: time.monotonic() > end, 2 * seconds, "the end of the fault")
+
+
+@pytest.mark.parametrize(("standbys", "head_start"), [(1, 1), (2, 9)])
+def test_standbys_stall_first_and_return_first(
+    cluster: Cluster, writes: list[float], standbys: int, head_start: int
+) -> None:
+    sql = cluster.tiers["sql"]
+    primary, standby = sql.primary(), sql.synchronous_standby()
+    spare = next(node for node in sql.servers if node not in (primary, standby))
+    with contextlib.ExitStack() as long_stall:
+        with contextlib.ExitStack() as short_stall:
+            for node in (spare, standby)[-standbys:]:
+                short_stall.enter_context(frozen(node.home))
+            let_pass(head_start)
+            long_stall.enter_context(frozen(primary.home))
+            let_pass(8)
+        await_more(writes)
+        assert sql.primary() in (standby, spare)
+
+
+def test_the_standby_is_away_while_the_primary_hangs(cluster: Cluster, writes: list[float]) -> None:
+    sql = cluster.tiers["sql"]
+    primary, standby = sql.primary(), sql.synchronous_standby()
+    with frozen(primary.home):
+        cluster.stop(standby.name)
+        let_pass(5)
+        standby.launch()
+        await_more(writes)
+        assert sql.primary() is standby
+
+
 def test_the_other_standby_takes_over(cluster: Cluster, writes: list[float]) -> None:
     sql = cluster.tiers["sql"]
     primary, standby = sql.primary(), sql.synchronous_standby()
     with frozen(standby.home):
         await_more(writes)
         assert sql.primary() is primary and standby.problem()
+    # A short time would also end the copy for a node's rebuild.
+    assert primary.sql("SHOW wal_sender_timeout").strip() == "1min"
 
 
 def test_the_primary_is_replaced(cluster: Cluster, writes: list[float]) -> None:

@@ -1,6 +1,12 @@
 """When a guard takes a disk for hanging, and when for sound."""
 
-from cluster.guard.hanging_disk import DiskHistory
+import errno
+from pathlib import Path
+from unittest import mock
+
+import pytest
+
+from cluster.guard.hanging_disk import HANGING_LOOKS, DiskHistory, HangingDisk
 
 
 def sync(history: DiskHistory, seconds: int = 0, times: int = 1) -> bool:
@@ -25,6 +31,20 @@ def test_a_disk_is_not_sound_right_after_a_stall() -> None:
     assert not sync(history, times=10) and history.is_sound()
     history.note(has_ended=True, has_succeeded=False)
     assert not history.is_sound()
+
+
+@pytest.mark.parametrize(("code", "gives_way"), [(errno.EIO, True), (errno.EROFS, True), (errno.ENOSPC, False)])
+def test_a_sync_that_fails_at_once(code: int, gives_way: bool, tmp_path: Path) -> None:
+    node = mock.Mock(database=tmp_path / "data")
+    node.session().rows.return_value = [(False, "")]
+    node.successor.return_value = None
+    with mock.patch("os.fdatasync", side_effect=OSError(code, "no")):
+        duty = HangingDisk(node, mock.sentinel.pid)
+        for _ in range(HANGING_LOOKS):
+            duty.sync.join()
+            with pytest.raises(OSError, match="the test of the disk fails"):
+                duty.look()
+    assert node.successor.called == gives_way
 
 
 def test_a_new_primary_has_more_time() -> None:

@@ -20,8 +20,9 @@ from .node import Node
 from .read_lease import ReadLease
 from .rebuild import Rebuild
 from .settings import NewSettings
+from .stalled_standby import StalledStandby
 
-DUTIES: list[type[Duty]] = [FullDisk, HeldReplay, ReadLease, Rebuild, EtcdUpkeep]
+DUTIES: list[type[Duty]] = [FullDisk, HeldReplay, ReadLease, Rebuild, StalledStandby, EtcdUpkeep]
 
 
 def arguments() -> argparse.Namespace:

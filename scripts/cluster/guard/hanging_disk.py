@@ -7,10 +7,10 @@ whose syncs are fast says so in the name of its session, because that needs no d
 from __future__ import annotations
 
 import contextlib
+import errno
 import os
 import signal
 import threading
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from .duty import Duty, say
@@ -27,8 +27,8 @@ SOUND_LOOKS = 10
 SOUND, UNSOUND = "armazem disk sound", "armazem disk slow"
 
 REPORT = "SELECT pg_is_in_recovery(), set_config('application_name', %s, false)"
-IS_SOUND = f"""SELECT 1 FROM pg_stat_activity WHERE application_name = '{SOUND}' AND usename = current_user
-               AND state_change > clock_timestamp() - INTERVAL '3 seconds'"""
+SAYS = """SELECT 1 FROM pg_stat_activity WHERE application_name = %s AND usename = current_user
+          AND state_change > clock_timestamp() - INTERVAL '3 seconds'"""
 
 
 class DiskHistory:
@@ -54,18 +54,26 @@ class DiskHistory:
 class Sync(threading.Thread):
     """It writes to the disk once, and may never end."""
 
-    def __init__(self, file: Path) -> None:
+    def __init__(self, node: Node) -> None:
         super().__init__(daemon=True)
-        self.file = file
+        self.file = node.database.with_name("disk-probe")
+        self.error: OSError | None = None
         self.has_succeeded = False
         self.start()
 
     def run(self) -> None:
         # The file keeps its block, so a full disk does not fail this.
-        with contextlib.suppress(OSError), open(os.open(self.file, os.O_WRONLY | os.O_CREAT, 0o600), "wb", 0) as file:
-            file.write(b"The guard tests the disk with this file.\n")
-            os.fdatasync(file.fileno())
+        try:
+            with open(os.open(self.file, os.O_WRONLY | os.O_CREAT, 0o600), "wb", 0) as file:
+                file.write(b"The guard tests the disk with this file.\n")
+                os.fdatasync(file.fileno())
             self.has_succeeded = True
+        except OSError as error:
+            self.error = error
+
+    def is_stuck(self) -> bool:
+        """A disk that fails every write is no better than one that hangs."""
+        return self.is_alive() or (self.error is not None and self.error.errno in (errno.EIO, errno.EROFS))
 
 
 class HangingDisk(Duty):
@@ -74,19 +82,22 @@ class HangingDisk(Duty):
         self.patroni_pid = patroni_pid
         self.session = node.session()
         self.history = DiskHistory()
-        self.sync = Sync(node.database.with_name("disk-probe"))
+        self.sync = Sync(node)
 
     def look(self) -> None:
-        has_ended = not self.sync.is_alive()
-        self.history.note(has_ended, self.sync.has_succeeded)
+        sync = self.sync
+        has_ended = not sync.is_alive()
+        self.history.note(not sync.is_stuck(), sync.has_succeeded)
         if has_ended:
-            self.sync = Sync(self.sync.file)
+            self.sync = Sync(self.node)
         # A complaint would block this thread if the log is on the same disk. The other duties report such errors.
         with contextlib.suppress(OSError):
             if self.history.hangs():
                 self.give_way()
             elif has_ended:
                 self.report()
+        if sync.error:
+            raise OSError(f"the test of the disk fails: {sync.error}")
 
     def report(self) -> None:
         ((is_standby, _),) = self.session.rows(REPORT, SOUND if self.history.is_sound() else UNSOUND)
@@ -94,13 +105,11 @@ class HangingDisk(Duty):
             self.history.since_standby = 0
 
     def give_way(self) -> None:
-        cluster = self.node.patroni.get("/cluster")
-        roles = {member["role"]: member for member in cluster.get("members", [])}
-        standby = roles.get("sync_standby")
-        if cluster.get("pause") or standby is None or roles.get("leader", {}).get("name") != self.node.name:
+        standby = self.node.successor()
+        if standby is None:
             return
         with contextlib.closing(self.node.session(f"{standby['host']}:{standby['port']}")) as successor:
-            if not successor.rows(IS_SOUND) or not self.sync.is_alive():
+            if not successor.rows(SAYS, SOUND) or not self.sync.is_stuck():
                 return
         os.kill(self.patroni_pid, signal.SIGKILL)  # A clean stop would need the disk. failover.py does the rest.
-        say(f"the disk of {self.node.name} hangs; ended the node, so that {standby['name']} takes over")
+        say(f"the disk of {self.node.name} hangs or fails; ended the node, so that {standby['name']} takes over")

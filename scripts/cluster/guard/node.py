@@ -37,6 +37,14 @@ class Node:
         """The 'leader' or the 'sync_standby', as etcd has it: {name, host, port, api_url, …}."""
         return next((each for each in self.patroni.get("/cluster")["members"] if each["role"] == role), None)
 
+    def successor(self) -> dict[str, Any] | None:
+        """Returns the synchronous standby, if this node is the leader and Patroni is not paused."""
+        cluster = self.patroni.get("/cluster")
+        roles = {member["role"]: member for member in cluster.get("members", [])}
+        if cluster.get("pause") or roles.get("leader", {}).get("name") != self.name:
+            return None
+        return roles.get("sync_standby")
+
     def free_bytes(self) -> int:
         disk = os.statvfs(self.database)
         return disk.f_bavail * disk.f_frsize
