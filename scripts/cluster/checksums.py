@@ -13,17 +13,21 @@ from typing import TYPE_CHECKING
 
 from cluster.component import base_environment
 from cluster.dumps import Server
+from cluster.guard.calls import Patroni
+from cluster.guard.damaged_pages import DAMAGED, HAS_FAILURES
 from cluster.patroni import PatroniTier
 from cluster.postgres import Postgres, PostgresTier
 from cluster.redundancy import Risk
-from cluster.spare_standby import FAILURES, holds
+from cluster.spare_standby import FAILURES, has_session, holds
 
 if TYPE_CHECKING:
     from cluster.cluster import Cluster
 
 GUIDE = "docs/cluster/disks.md"
 ARE_ON = "current_setting('data_checksums') = 'on'"
-STATE = f"SELECT {ARE_ON}, EXISTS (SELECT FROM pg_stat_database WHERE checksum_failures > 0)"
+STATE = f"SELECT {ARE_ON}, {HAS_FAILURES} OR {has_session(DAMAGED)}"
+# Patroni's settings keep the earlier use_pg_rewind under this name, because another machine may have to restore it.
+EARLIER_REWIND = "armazem_earlier_rewind"
 CONVERSION_SECONDS_MAX = 24 * 3600
 
 
@@ -55,6 +59,16 @@ def convert(node: Postgres) -> None:
         raise RuntimeError(f"{node.name} still has no checksums: {done.stderr.strip()}")
 
 
+def forbid_rewind(patroni: Patroni) -> None:
+    if earlier := patroni.get("/config").get("postgresql", {}).get("use_pg_rewind"):
+        patroni.change("PATCH", "/config", {"postgresql": {"use_pg_rewind": False}, EARLIER_REWIND: earlier})
+
+
+def restore_rewind(patroni: Patroni) -> None:
+    if earlier := patroni.get("/config").get(EARLIER_REWIND):
+        patroni.change("PATCH", "/config", {"postgresql": {"use_pg_rewind": earlier}, EARLIER_REWIND: None})
+
+
 def enable(cluster: Cluster, say: Callable[[str], None]) -> None:
     """Converts this machine's nodes, each while the cluster can spare it. The caller holds the cluster's lock."""
     tier = cluster.tiers["sql"]
@@ -68,7 +82,7 @@ def enable(cluster: Cluster, say: Callable[[str], None]) -> None:
             continue
         if isinstance(tier, PatroniTier):
             cluster.await_redundancy(f"{node.name} gets no checksums, because no node is spare")
-            tier.change_settings({"postgresql": {"use_pg_rewind": False}})
+            forbid_rewind(tier.patroni_of_primary())
         say(f"Stopping {node.name} and writing its checksums …")
         node.stop(say)
         try:
@@ -79,5 +93,5 @@ def enable(cluster: Cluster, say: Callable[[str], None]) -> None:
         say(f"Now run this command on the machine of {' and of '.join(left)}.")
         return
     if isinstance(tier, PatroniTier):
-        tier.change_settings({"postgresql": {"use_pg_rewind": True}})
+        restore_rewind(tier.patroni_of_primary())
     say("All nodes have checksums.")

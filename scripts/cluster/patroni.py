@@ -297,9 +297,9 @@ class PatroniTier(PostgresTier):
                 return f"Patroni has not taken the settings {changed}" if changed else None
             primary.wait(problem)
 
-    def change_settings(self, patch):
+    def patroni_of_primary(self):
         primary = until(self.primary, 60, "a primary of PostgreSQL")
-        calls.Patroni(f"{LOOPBACK}:{primary.patroni_port}", self.settings.secret("patroni")).change("PATCH", "/config", patch)
+        return calls.Patroni(f"{LOOPBACK}:{primary.patroni_port}", self.settings.secret("patroni"))
 
     def differences(self):
         found = Tier.differences(self)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 
-from cluster import redundancy, redundancy_checks, spare_standby
+from cluster import checksums, redundancy, redundancy_checks, spare_standby
 from cluster.status import print_conditions
 from containers import backup, outdated, tools
 from containers.compose import Compose
@@ -69,4 +69,6 @@ def print_status(deployment: Deployment) -> int:
     health = {name: not problem for name, problem in problems.items()}
     nodes = {name: node for name, node in backup.nodes_of(deployment).items() if health.get(name)}
     of_configuration = outdated.risks(deployment, containers, has_checks(deployment))
-    return redundancy.report(lambda: ask_doctor(deployment) + spare_standby.risks(nodes), health, of_configuration)
+    return redundancy.report(
+        lambda: ask_doctor(deployment) + spare_standby.risks(nodes) + checksums.risks(nodes), health, of_configuration
+    )

@@ -9,6 +9,7 @@ import threading
 from pathlib import Path
 
 from . import failover
+from .damaged_pages import DamagedPages
 from .duty import Duty
 from .ended_container import EndedContainer
 from .etcd_leader import EtcdLeader
@@ -22,7 +23,7 @@ from .rebuild import Rebuild
 from .settings import NewSettings
 from .stalled_standby import StalledStandby
 
-DUTIES: list[type[Duty]] = [FullDisk, HeldReplay, ReadLease, Rebuild, StalledStandby, EtcdUpkeep]
+DUTIES: list[type[Duty]] = [DamagedPages, FullDisk, HeldReplay, ReadLease, Rebuild, StalledStandby, EtcdUpkeep]
 
 
 def arguments() -> argparse.Namespace:

@@ -5,28 +5,30 @@
 namespace armazem {
 namespace {
 
-constexpr const char* ask_checksums = "SELECT current_setting('data_checksums'), current_setting('cluster_name')";
-constexpr const char* ask_damaged_reads = "SELECT COALESCE(sum(checksum_failures), 0) FROM pg_stat_database";
+constexpr const char* ask_checksums = "SELECT current_setting('data_checksums')";
+// A crash resets the count, but the node's guard remembers it (scripts/cluster/guard/damaged_pages.py).
+constexpr const char* ask_damage =
+    "SELECT (EXISTS (SELECT FROM pg_stat_database WHERE checksum_failures > 0) "
+    "OR EXISTS (SELECT FROM pg_stat_activity WHERE application_name = 'armazem pages damaged'))::text";
 
 }  // namespace
 
 void check_checksums(PgProbe& server, Findings& findings) {
-  const auto row = server.row(ask_checksums, 2);
+  const auto row = server.row(ask_checksums, 1);
   if (!row) return;
   if ((*row)[0] == "on") {
     findings.ok("checksums", server.name() + " has data checksums");
     return;
   }
-  // The operator's own server may be on storage that checks its blocks.
-  const bool is_of_our_cluster = (*row)[1] == "armazem";
-  findings.add(is_of_our_cluster ? Severity::warning : Severity::note, "checksums",
-               server.name() + " has no data checksums, so it would serve a value that its disk has changed",
-               "Turn them on, one node at a time: docs/cluster/disks.md");
+  // A warning would change the exit code for every healthy cluster of an earlier release.
+  findings.note("checksums",
+                server.name() + " has no data checksums, so it would serve a value that its disk has changed",
+                "Turn them on, one node at a time: docs/cluster/disks.md");
 }
 
 void check_disk_faults(PgProbe& server, Severity severity, Findings& findings) {
-  if (const auto reads = server.row(ask_damaged_reads, 1); reads && reads->front() != "0") {
-    findings.add(severity, "damage", server.name() + " has found damaged pages in " + reads->front() + " reads",
+  if (const auto damage = server.row(ask_damage, 1); damage && damage->front() == "true") {
+    findings.add(severity, "damage", server.name() + " has read damaged pages",
                  "Rebuild that node: docs/cluster/disks.md");
   }
   if (const auto hanging = server.row(sql::find_hanging_commits.text, 1); hanging && !hanging->front().empty()) {
