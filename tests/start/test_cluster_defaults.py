@@ -21,7 +21,11 @@ def test_the_buffers_follow_the_memory(gibibytes: int, nodes: int, buffers: str)
 
 @pytest.mark.parametrize(
     ("values", "read", "write"),
-    [({"store-timeout": "auto"}, "32", "40"), ({"store-timeout": "1m10s"}, "92", "220"), ({"queue-wait": "45000ms"}, "32", "160")],
+    [
+        ({"store-timeout": "auto"}, "32", "40"),
+        ({"store-timeout": "1m10s"}, "92", "220"),
+        ({"queue-wait": "45000ms"}, "32", "160"),
+    ],
 )
 def test_nginx_waits_longer_than_the_api(values: dict[str, str], read: str, write: str) -> None:
     found = Front(values).nginx_values("front.pem", files_max=1024)

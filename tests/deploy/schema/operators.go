@@ -49,6 +49,7 @@ type postgresCluster struct {
 		Initdb struct {
 			Database       string `json:"database,omitempty"`
 			Owner          string `json:"owner,omitempty"`
+			DataChecksums  bool   `json:"dataChecksums,omitempty"`
 			WalSegmentSize int    `json:"walSegmentSize,omitempty"`
 			Secret         struct {
 				Name string `json:"name"`
