@@ -343,7 +343,9 @@ void warn_about_little_memory(const Settings& settings) {
               {{"bytes", bytes}, {"minimum", memory_bytes_min}});
   } else if (bytes < 4 * memory_bytes_min && settings.memory.bytes > automatic_memory_budget()) {
     log::warn("large requests may get the server killed, because their budget does not fit: set --memory-budget fit",
-              {{"bytes", bytes}, {"budget", settings.memory.bytes}});
+              {{"bytes", bytes},
+               {"budget", settings.memory.bytes},
+               {"caution", "fit lowers --value-max, and larger stored values or jobs may be refused"}});
   }
 }
 

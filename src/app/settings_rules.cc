@@ -98,10 +98,7 @@ void complete_settings(Settings& settings) {
   shrink_fixed_buffers(settings);
   commit.pending_bytes_max = unlimited_bytes;  // The memory budget has counted them.
   commit.transaction_bytes_max = std::max(commit.transaction_bytes_max, 2 * settings.value_bytes_max);
-  if (settings.store == StoreKind::rocksdb) {
-    settings.expirer.step_max = 64 * settings.expirer.step;
-    commit.small_item_bytes_max = commit.batch_bytes_max / 8;
-  }
+  if (settings.store == StoreKind::rocksdb) settings.expirer.step_max = 64 * settings.expirer.step;
   // Other servers of a SQL store may have a queue.
   settings.expirer.has_queue = settings.store == StoreKind::sql;
   settings.worker.retention_margin =
@@ -110,7 +107,7 @@ void complete_settings(Settings& settings) {
     settings.changes.poll_interval = std::chrono::milliseconds(50);  // each poll is a query
     // If the answer to a COMMIT is lost, the history must still have every write of the batch.
     commit.batch_mutations_max = limits::history_entries_max;
-    if (settings.postgres.write_connections > 1) commit.small_item_bytes_max = commit.batch_bytes_max;
+    commit.store_takes_two_batches = settings.postgres.write_connections > 1;
   }
   if (!settings.has_queue()) return;
   settings.reader.writes_may_be_pending = true;

@@ -34,16 +34,13 @@ class FairQueue {
 
   // Offers the items in their fair order, and removes them until `take(item, cost)` returns false. `cost` is the time
   // per unit of work that the item's client was charged last, in nanoseconds.
-  template <class Take>
-  void take_while(Take take) {
+  // Items for which `stays` is true are not offered, and keep their places.
+  template <class Take, class Stays = bool (*)(Item)>
+  void take_while(Take take, Stays stays = [](Item /*item*/) { return false; }) {
     if (busy_.empty()) return;
     if (busy_.size() > 1) std::ranges::stable_sort(busy_, {}, &ClientLine::used);
     for (ClientLine* const line : busy_) {
-      for (; !line->items.empty() && take(line->items.front(), line->unit_cost_ns); --size_) {
-        line->items.pop_front();
-        floor_ = std::max(floor_, line->used);
-      }
-      if (!line->items.empty()) break;
+      if (!take_from(*line, take, stays)) break;
     }
     drop_empty_lines();
   }
@@ -84,6 +81,25 @@ class FairQueue {
     double unit_cost_ns = 0;
     bool was_charged = false;  // This is cleared by `forget_idle_clients`.
   };
+
+  // Returns false if `take` has declined an item.
+  template <class Take, class Stays>
+  bool take_from(ClientLine& line, Take& take, Stays& stays) {
+    auto kept_end = line.items.begin();
+    auto at = kept_end;
+    for (; at != line.items.end(); ++at) {
+      if (stays(*at)) {
+        *kept_end++ = *at;
+        continue;
+      }
+      if (!take(*at, line.unit_cost_ns)) break;
+      --size_;
+      floor_ = std::max(floor_, line.used);
+    }
+    const bool has_offered_all = at == line.items.end();
+    line.items.erase(kept_end, at);
+    return has_offered_all;
+  }
 
   ClientLine& line_to_join(ClientTag client) {
     ClientLine& line = lines_[client];

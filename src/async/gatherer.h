@@ -103,9 +103,10 @@ class Gatherer {
     }
 
     // Takes the next calls within these bounds, but at least one. False: none waits. Their time is estimated from what
-    // their clients were charged last.
+    // their clients were charged last. If there is a `may_go`, it is asked in their order, and can leave calls waiting.
     [[nodiscard]] bool take(std::size_t calls_max, std::size_t bytes_max, MonotonicTime now,
-                            std::chrono::nanoseconds time_max = std::chrono::nanoseconds::max()) {
+                            std::chrono::nanoseconds time_max = std::chrono::nanoseconds::max(),
+                            const std::function<bool(const Item&)>& may_go = {}) {
       items.clear();
       sizes.clear();
       clients_.clear();
@@ -114,7 +115,7 @@ class Gatherer {
       ARMAZEM_ASSERT(calls_.empty());
       std::size_t bytes = 0;
       auto time_left_ns = static_cast<double>(time_max.count());
-      gatherer_.waiting_.take_while([&](Call* call, double byte_cost_ns) {
+      const auto take_call = [&](Call* call, double byte_cost_ns) {
         gatherer_.mutex_.assert_held();
         const bool late = call->deadline.expired(now);
         const bool fits = calls_.empty() || (bytes + call->bytes <= bytes_max && time_left_ns > 0);
@@ -131,7 +132,8 @@ class Gatherer {
         sizes.push_back(call->bytes);
         clients_.push_back(call->client);
         return true;
-      });
+      };
+      gatherer_.waiting_.take_while(take_call, [&may_go](const Call* call) { return may_go && !may_go(call->item); });
       return !calls_.empty();
     }
 
@@ -168,6 +170,14 @@ class Gatherer {
       for (std::size_t i = 0; i < calls.size(); ++i) {
         if (calls[i] != nullptr) calls[i]->answer.deliver(answer_of(i), woken);
       }
+    }
+    // Both must be of the same gatherer.
+    void swap(Batch& other) noexcept {
+      const MutexLock lock(gatherer_.mutex_);
+      items.swap(other.items);
+      sizes.swap(other.sizes);
+      calls_.swap(other.calls_);
+      clients_.swap(other.clients_);
     }
     // The calls wait again, before the others of their client, with what is in `items` now.
     void put_back() {

@@ -48,6 +48,9 @@ class Transaction {
   // a void pass it is called again, and must then begin that answer anew. It must not wait.
   virtual void run(TransactionView& view) = 0;
 
+  // Returns false if `keys` does not tell what it is about, as with a flush. Then it keeps its order with all others.
+  [[nodiscard]] virtual bool names_its_keys() const noexcept { return !keys.empty(); }
+
   // Bytes that count against batch limits.
   [[nodiscard]] std::size_t size_bytes() const noexcept;
 

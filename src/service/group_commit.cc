@@ -9,12 +9,15 @@ namespace {
 
 // Writing is not measured apart from the wait for the disk, so it is estimated. A fast disk takes a gigabyte a second.
 constexpr double byte_write_time_ns = 1;
+// These are fractions of `batch_bytes_max`.
+constexpr std::size_t full_batch_divisor = 2;
+constexpr std::size_t small_item_divisor = 32;
 
 }  // namespace
 
 GroupCommit::GroupCommit(Applier& applier, Executor& executor, const TimeSource& time, GroupCommitOptions options)
-    : applier_(applier), time_(time), options_(options) {
-  for (Lane& lane : lanes_) loop_.start(executor, run(lane));
+    : applier_(applier), executor_(executor), time_(time), options_(options) {
+  loop_.start(executor, run());
 }
 
 GroupCommit::~GroupCommit() { close(); }
@@ -30,21 +33,19 @@ GathererOptions GroupCommit::waiting_calls() {
 
 Task<Result<Ending>> GroupCommit::submit(std::shared_ptr<Transaction> transaction, Deadline deadline,
                                          std::optional<MonotonicTime> first_tried) {
-  const std::size_t own_bytes = transaction->size_bytes();
-  const std::size_t bytes = std::max(own_bytes, transaction->is_large ? options_.batch_bytes_max : 0);
+  const std::size_t bytes = std::max(transaction->size_bytes(), transaction->is_large ? options_.batch_bytes_max : 0);
   const ClientTag client = transaction->client;
-  Transactions& line = lane_for(own_bytes).transactions;
-  return line.submit(std::move(transaction), bytes, deadline, client, DeadlineKind::soft, first_tried);
+  return transactions_.submit(std::move(transaction), bytes, deadline, client, DeadlineKind::soft, first_tried);
 }
 
 Task<Result<Outcome>> GroupCommit::submit(Mutation mutation, Deadline deadline, DeadlineKind deadline_kind) {
   const std::size_t bytes = mutation.size_bytes();
   const ClientTag client = mutation.client;
-  return lane_for(bytes).writes.submit(std::move(mutation), bytes, deadline, client, deadline_kind);
+  return writes_.submit(std::move(mutation), bytes, deadline, client, deadline_kind);
 }
 
 Task<std::vector<Result<Outcome>>> GroupCommit::submit_all(std::vector<Mutation> mutations, Deadline deadline) {
-  return lanes_[0].writes.submit_all(std::move(mutations), deadline);
+  return writes_.submit_all(std::move(mutations), deadline);
 }
 
 void GroupCommit::expire(MonotonicTime now) {
@@ -52,78 +53,131 @@ void GroupCommit::expire(MonotonicTime now) {
     const MutexLock lock(pause_mutex_);
     count_pause(now);
   }
-  for (Lane& lane : lanes_) {
-    lane.writes.expire(now);
-    lane.transactions.expire(now);
-  }
+  writes_.expire(now);
+  transactions_.expire(now);
 }
 
 void GroupCommit::count_pause(MonotonicTime now) {
-  const MonotonicTime end = std::min(now, std::max(lanes_[0].pause_end, lanes_[1].pause_end));
+  const MonotonicTime end = std::min(now, pause_end_);
   if (end <= pause_counted_to_) return;
   const MonotonicClock::duration passed = end - std::exchange(pause_counted_to_, end);
-  for (Lane& lane : lanes_) {
-    lane.writes.delay_deadlines(passed);
-    lane.transactions.delay_deadlines(passed);
-  }
+  writes_.delay_deadlines(passed);
+  transactions_.delay_deadlines(passed);
 }
 
-void GroupCommit::pause_until(Lane& lane, MonotonicTime end) {
+void GroupCommit::pause_until(MonotonicTime end) {
   const MonotonicTime now = time_.now();
   const MutexLock lock(pause_mutex_);
   count_pause(now);
   pause_counted_to_ = now;
-  lane.pause_end = end;
+  pause_end_ = end;
 }
 
-Task<void> GroupCommit::run(Lane& lane) {
-  Writes::Batch writes(lane.writes);
-  Transactions::Batch transactions(lane.transactions);
-  std::chrono::nanoseconds work_time = options_.work_time_min;
+Task<void> GroupCommit::run() {
+  const PassingRule nothing_ahead(options_.batch_bytes_max / small_item_divisor);
+  Calls calls(*this);
   while (true) {
     const bool closing = closing_;  // asked first: nothing is submitted after it was set
-    MonotonicTime now = time_.now();
-    const bool has_writes = writes.take(options_.batch_mutations_max, options_.batch_bytes_max, now, work_time);
-    const bool has_transactions =
-        transactions.take(options_.batch_mutations_max, options_.batch_bytes_max, now, work_time);
-    if (!has_writes && !has_transactions) {
+    if (!take_in_order(calls)) {
       if (closing) break;
-      co_await lane.work.wait();
+      co_await work_.wait();
       continue;
     }
-    now = time_.now();  // If this thread has stalled, its calls are newer than the first reading.
-    batches_.add();
-    mutations_.add(writes.items.size());
-    const bool is_large = std::ranges::any_of(transactions.items, &Transaction::is_large) ||
-                          (has_transactions && transactions.sizes.front() > options_.batch_bytes_max) ||
-                          (has_writes && writes.sizes.front() > options_.batch_bytes_max);
-    const MonotonicTime pause_end = is_large ? now + options_.large_extra_time : now;
-    if (is_large) pause_until(lane, pause_end);
-    const Deadline deadline = Deadline::after(pause_end, options_.store_timeout);
-    // No purge horizon: stamps are made just before they come here, so none is older than the retention. Only a restore
-    // brings older ones, on purpose.
-    constexpr ApplyGuard guard{.retention_ms = ApplyGuard::for_ever};
-    Batch batch{std::move(writes.items), std::move(transactions.items), options_.transaction_bytes_max};
-    batch.time = &time_;
-    batch.time_max = work_time;
-    batch.page_bytes = options_.page_bytes;
-    const Result<BatchResult> decided = co_await applier_.write(std::move(batch), guard, deadline);
-    if (is_large) pause_until(lane, now);
-    if (decided) {
-      const std::chrono::nanoseconds waited = time_.now() - now - charge(writes, transactions, *decided);
-      work_time = std::clamp<std::chrono::nanoseconds>(waited, options_.work_time_min, options_.work_time_max);
+    const bool has_huge_item = exceeds_a_batch(calls.writes.sizes) || exceeds_a_batch(calls.transactions.sizes);
+    if (has_huge_item && options_.store_takes_two_batches) {
+      co_await commit_beside_small_ones(calls, nothing_ahead);
+    } else {
+      co_await commit(calls);
     }
-    writes.answer([&](std::size_t i) { return decided ? decided->outcome_of(i) : fail(decided.error()); });
-    transactions.answer([&](std::size_t i) { return decided ? decided->ending_of(i) : fail(decided.error()); });
-    co_await yield_now();
+    const bool was_full = calls.bytes() >= options_.batch_bytes_max / full_batch_divisor;
+    if (was_full && take_passing(calls, nothing_ahead)) co_await commit(calls);
   }
 }
 
+std::size_t GroupCommit::Calls::bytes() const noexcept {
+  return std::reduce(writes.sizes.begin(), writes.sizes.end()) +
+         std::reduce(transactions.sizes.begin(), transactions.sizes.end());
+}
+
+bool GroupCommit::exceeds_a_batch(const std::vector<std::size_t>& sizes) const noexcept {
+  return !sizes.empty() && sizes.front() > options_.batch_bytes_max;
+}
+
+bool GroupCommit::take_in_order(Calls& calls) {
+  const MonotonicTime now = time_.now();
+  const std::size_t count = options_.batch_mutations_max;
+  const bool has_writes = calls.writes.take(count, options_.batch_bytes_max, now, work_time_);
+  return calls.transactions.take(count, options_.batch_bytes_max, now, work_time_) || has_writes;
+}
+
+bool GroupCommit::take_passing(Calls& calls, PassingRule rule) {
+  const MonotonicTime now = time_.now();
+  const std::size_t count = options_.batch_mutations_max;
+  const auto may_pass = [&rule](const auto& item) { return rule.may_pass(item); };
+  const bool has_writes = calls.writes.take(count, options_.batch_bytes_max, now, work_time_, may_pass);
+  return calls.transactions.take(count, options_.batch_bytes_max, now, work_time_, may_pass) || has_writes;
+}
+
+Task<void> GroupCommit::commit(Calls& calls) {
+  Writes::Batch& writes = calls.writes;
+  Transactions::Batch& transactions = calls.transactions;
+  const MonotonicTime now = time_.now();
+  batches_.add();
+  mutations_.add(writes.items.size());
+  const bool is_large = std::ranges::any_of(transactions.items, &Transaction::is_large) ||
+                        exceeds_a_batch(transactions.sizes) || exceeds_a_batch(writes.sizes);
+  const MonotonicTime pause_end = is_large ? now + options_.large_extra_time : now;
+  if (is_large) pause_until(pause_end);
+  const Deadline deadline = Deadline::after(pause_end, options_.store_timeout);
+  // No purge horizon: stamps are made just before they come here, so none is older than the retention. Only a restore
+  // brings older ones, on purpose.
+  constexpr ApplyGuard guard{.retention_ms = ApplyGuard::for_ever};
+  Batch batch{std::move(writes.items), std::move(transactions.items), options_.transaction_bytes_max};
+  batch.time = &time_;
+  batch.time_max = work_time_;
+  batch.page_bytes = options_.page_bytes;
+  const Result<BatchResult> decided = co_await applier_.write(std::move(batch), guard, deadline);
+  if (is_large) pause_until(now);
+  if (decided) {
+    const std::chrono::nanoseconds waited = time_.now() - now - charge(calls, *decided);
+    work_time_ = std::clamp<std::chrono::nanoseconds>(waited, options_.work_time_min, options_.work_time_max);
+  }
+  writes.answer([&](std::size_t i) { return decided ? decided->outcome_of(i) : fail(decided.error()); });
+  transactions.answer([&](std::size_t i) { return decided ? decided->ending_of(i) : fail(decided.error()); });
+  co_await yield_now();
+}
+
+Task<void> GroupCommit::commit_beside_small_ones(Calls& large, PassingRule rule) {
+  Calls small(*this);
+  // The calls of the other line have only come along, and need not wait.
+  if (!exceeds_a_batch(large.writes.sizes)) small.writes.swap(large.writes);
+  if (!exceeds_a_batch(large.transactions.sizes)) small.transactions.swap(large.transactions);
+  if (!small.writes.items.empty() || !small.transactions.items.empty()) co_await commit(small);
+
+  for (const Mutation& mutation : large.writes.items) rule.note_ahead(mutation);
+  for (const auto& transaction : large.transactions.items) rule.note_ahead(*transaction);
+  is_writing_large_ = true;
+  loop_.start(executor_, commit_and_signal(large));
+  while (is_writing_large_) {
+    if (take_passing(small, rule)) {
+      co_await commit(small);
+    } else {
+      co_await work_.wait();
+    }
+  }
+}
+
+Task<void> GroupCommit::commit_and_signal(Calls& large) {
+  co_await commit(large);
+  is_writing_large_ = false;
+  work_.signal();
+}
+
 // The items share the time of loading by their sizes.
-std::chrono::nanoseconds GroupCommit::charge(Writes::Batch& writes, Transactions::Batch& transactions,
-                                             const BatchResult& result) {
-  const std::size_t bytes = std::reduce(writes.sizes.begin(), writes.sizes.end()) +
-                            std::reduce(transactions.sizes.begin(), transactions.sizes.end());
+std::chrono::nanoseconds GroupCommit::charge(Calls& calls, const BatchResult& result) {
+  Writes::Batch& writes = calls.writes;
+  Transactions::Batch& transactions = calls.transactions;
+  const std::size_t bytes = calls.bytes();
   const double byte_time_ns =
       byte_write_time_ns + static_cast<double>(result.load_time.count()) / static_cast<double>(bytes + 1);
   const auto time_of = [byte_time_ns](std::size_t size) {
@@ -139,12 +193,10 @@ std::chrono::nanoseconds GroupCommit::charge(Writes::Batch& writes, Transactions
 
 void GroupCommit::close() {
   const Error why{ErrorCode::unavailable, "the server is shutting down"};
-  for (Lane& lane : lanes_) {
-    lane.writes.close(why);
-    lane.transactions.close(why);
-  }
+  writes_.close(why);
+  transactions_.close(why);
   closing_ = true;
-  for (Lane& lane : lanes_) lane.work.signal();
+  work_.signal();
   loop_.wait();
 }
 

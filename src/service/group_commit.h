@@ -11,8 +11,8 @@
 // A large transaction shares its batch with no other. Its time does not count against the deadlines of the writes that
 // wait for it, so they pause and do not fail.
 //
-// Items with many bytes have a lane of their own, so a small write never waits for more than one batch of them. The lanes
-// take turns on a blocking store, and otherwise run at once. Their calls have no order, like those of two servers.
+// Small writes do not wait for a whole line of uploads. After each batch with many bytes, they get one of their own
+// (passing_rule.h). If the store takes two batches at once, they also go on while a very large item is written.
 //
 // Thread rule: `submit` and `expire` from any thread. The loop that feeds the store runs on the executor given at
 // construction (for a blocking store the store's own executor, which saves a hand-over per batch).
@@ -21,16 +21,12 @@
 // batch resumes.
 #pragma once
 
-#include <array>
-#include <limits>
-#include <memory>
-#include <optional>
-
 #include "async/gatherer.h"
 #include "async/scope.h"
 #include "core/limits.h"
 #include "core/time.h"
 #include "service/applier.h"
+#include "service/passing_rule.h"
 
 namespace armazem {
 
@@ -47,7 +43,7 @@ struct GroupCommitOptions {
   // How long one store call may take. A request's own deadline may be shorter, and ends only that request.
   std::chrono::milliseconds store_timeout{10'000};
   std::chrono::milliseconds large_extra_time{0};  // A batch with a large transaction may take this much longer.
-  std::size_t small_item_bytes_max = std::numeric_limits<std::size_t>::max();  // Larger ones use the second lane.
+  bool store_takes_two_batches = false;
 };
 
 class GroupCommit {
@@ -80,41 +76,49 @@ class GroupCommit {
   using Writes = Gatherer<Mutation, Outcome>;
   using Transactions = Gatherer<std::shared_ptr<Transaction>, Ending>;
 
-  struct Lane {
-    explicit Lane(const GathererOptions& options)
-        : writes(options, [this] { work.signal(); }), transactions(options, [this] { work.signal(); }) {}
-    [[nodiscard]] std::size_t waiting() const { return writes.waiting() + transactions.waiting(); }
+  // The calls that have been taken for one batch.
+  struct Calls {
+    explicit Calls(GroupCommit& owner) : writes(owner.writes_), transactions(owner.transactions_) {}
+    [[nodiscard]] std::size_t bytes() const noexcept;
 
-    Event work;  // Closing signals it, too.
-    Writes writes;
-    Transactions transactions;
-    MonotonicTime pause_end;  // It is guarded by `pause_mutex_`.
+    Writes::Batch writes;
+    Transactions::Batch transactions;
   };
 
-  [[nodiscard]] Lane& lane_for(std::size_t bytes) noexcept {
-    return lanes_[bytes > options_.small_item_bytes_max ? 1 : 0];
-  }
-  Task<void> run(Lane& lane);
+  Task<void> run();
+  // These return false if they have found none.
+  [[nodiscard]] bool take_in_order(Calls& calls);
+  [[nodiscard]] bool take_passing(Calls& calls, PassingRule rule);
+  [[nodiscard]] bool exceeds_a_batch(const std::vector<std::size_t>& sizes) const noexcept;
+  Task<void> commit(Calls& calls);
+  Task<void> commit_beside_small_ones(Calls& large, PassingRule rule);
+  Task<void> commit_and_signal(Calls& large);
   // Returns the time that the batch has worked.
-  static std::chrono::nanoseconds charge(Writes::Batch& writes, Transactions::Batch& transactions,
-                                         const BatchResult& result);
+  static std::chrono::nanoseconds charge(Calls& calls, const BatchResult& result);
   [[nodiscard]] GathererOptions waiting_calls();
   // Moves the deadlines by the part of the pause that has passed since the last call.
   void count_pause(MonotonicTime now) REQUIRES(pause_mutex_);
-  void pause_until(Lane& lane, MonotonicTime end);
+  void pause_until(MonotonicTime end);
 
   Applier& applier_;
+  Executor& executor_;
   const TimeSource& time_;
   const GroupCommitOptions options_;
+  // These two belong to the executor.
+  std::chrono::nanoseconds work_time_ = options_.work_time_min;
+  bool is_writing_large_ = false;
 
   Counter batches_{"armazem_batcher_batches_total", "Batches handed to the store."};
   Counter mutations_{"armazem_batcher_mutations_total", "Mutations handed to the store."};
   Counter refused_{"armazem_batcher_refused_total", "Writes refused because too many were waiting."};
-  std::array<Lane, 2> lanes_{Lane(waiting_calls()), Lane(waiting_calls())};
+  Event work_;  // or `closing_`
+  Writes writes_{waiting_calls(), [this] { work_.signal(); }};
+  Transactions transactions_{waiting_calls(), [this] { work_.signal(); }};
   Reading pending_{"armazem_batcher_pending", "Writes waiting for a batch.",
-                   [this] { return static_cast<double>(lanes_[0].waiting() + lanes_[1].waiting()); }};
+                   [this] { return static_cast<double>(writes_.waiting() + transactions_.waiting()); }};
   Mutex pause_mutex_;
   MonotonicTime pause_counted_to_ GUARDED_BY(pause_mutex_);
+  MonotonicTime pause_end_ GUARDED_BY(pause_mutex_);
   std::atomic<bool> closing_{false};
   BackgroundTasks loop_;
 };

@@ -61,16 +61,18 @@ TEST_F(BatcherTest, WhatGathersDuringAStoreCallBecomesOneBatch) {
   EXPECT_EQ(store_.calls(), 2U);
 }
 
-TEST_F(BatcherTest, ASmallWritePassesLargeOnesInTheirOwnLane) {
-  start({.batch_bytes_max = 1'000, .small_item_bytes_max = 1'000});
-  const std::string large(2'000, 'x');
+TEST_F(BatcherTest, SmallWritesOfOtherKeysGoOnBesideALargeOne) {
+  start({.batch_bytes_max = 100'000, .store_takes_two_batches = true});
+  const std::string large(200'000, 'x');
   occupy_the_store({put("first", large, 1), put("second", large, 2)});
-  writes_->submit(put("small", "v", 3));
+  writes_->submit(put("first", "newer", 3));
+  writes_->submit(put("second", "newer", 4));
+  writes_->submit(put("small", "v", 5));
   ASSERT_TRUE(eventually([this] { return store_.held() == 2; }));
-  EXPECT_EQ(metric_value("armazem_batcher_pending"), 1U);
+  EXPECT_EQ(metric_value("armazem_batcher_pending"), 3U);
   store_.release();
   writes_->finish();
-  EXPECT_EQ(stored_bytes("second"), large);
+  EXPECT_EQ(stored_bytes("second"), "newer");
   EXPECT_EQ(stored_bytes("small"), "v");
 }
 

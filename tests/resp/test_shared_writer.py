@@ -41,33 +41,56 @@ def answered(connections: list[RespConnection]) -> int:
     return len(poll.poll(0))
 
 
-def test_a_small_write_passes_the_uploads_of_its_own_client(start_server: Start, connect_redis: Connect) -> None:
-    server = start_server(*REDIS_PORT)
+def behind_uploads(server: Server, connect_redis: Connect, commands: bytes) -> RespConnection:
+    """Queues the commands behind ten uploads, and returns their connection when those are done."""
     small, *uploads = (connect_redis(server) for _ in range(11))
     with slow_syncs(server, 60_000):
         for upload in uploads:
-            upload.send(encode("RPUSH", "order", bytes(3 << 20)))
+            upload.send(encode("RPUSH", "uploads", bytes(3 << 20)))
         until(lambda: figure(server, "armazem_batcher_pending") >= 9, 30, "the uploads wait")
-        small.send(encode("RPUSH", "order", "small"))
+        small.send(commands)
         until(lambda: figure(server, "armazem_batcher_pending") >= 10, 30, "the small write waits")
-    assert small.read() <= 3
-    assert max(upload.read() for upload in uploads) == 11
+    assert sorted(upload.read() for upload in uploads) == list(range(1, 11))
+    return small
 
 
-def test_a_job_returns_although_its_worker_has_timed_out(start_server: Start, connect_redis: Connect) -> None:
+def test_a_small_write_passes_the_uploads_of_its_own_client(start_server: Start, connect_redis: Connect) -> None:
+    script = "redis.call('SET', KEYS[1], 1) return redis.call('LLEN', 'uploads')"
+    assert behind_uploads(start_server(*REDIS_PORT), connect_redis, encode("EVAL", script, 1, "small")).read() <= 2
+
+
+@pytest.mark.parametrize("commands", ["DEL uploads", "FLUSHDB", "MULTI, SET a 1, FLUSHDB, EXEC"])
+def test_no_write_passes_an_upload_of_its_key(start_server: Start, connect_redis: Connect, commands: str) -> None:
+    server = start_server(*REDIS_PORT, "--redis-allow-flush")
+    behind_uploads(server, connect_redis, b"".join(encode(*command.split()) for command in commands.split(",")))
+    assert connect_redis(server)("RPUSH", "uploads", "new") == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("key", "commands"),
+    [
+        ("q", "SADD queues q, LPUSH q first"),
+        ("unacked", "ZADD unacked_index 1 tag, HSET unacked tag first"),
+        ("dead", 'ZADD dead 5 {"retry_count":25}, ZREMRANGEBYSCORE dead -inf 1'),
+    ],
+)
+def test_a_job_returns_although_its_worker_has_timed_out(
+    start_server: Start, connect_redis: Connect, key: str, commands: str
+) -> None:
     server = start_server(*REDIS_PORT)
     redis, worker, popping = (connect_redis(server) for _ in range(3))
     assert worker.pipeline([("RPUSH", "due", "first", "second"), ("LPOP", "due")]) == [2, b"first"]
     with slow_syncs(server, 60_000) as has_begun:
         redis.send(encode("SET", "stalls", 1))
         until(has_begun, 20, "the disk stalls")
-        worker.send(encode("MULTI") + encode("SADD", "queues", "q") + encode("LPUSH", "q", "first") + encode("EXEC"))
+        worker.send(b"".join(encode(*command.split()) for command in f"MULTI, {commands}, EXEC".split(",")))
         popping.send(encode("LPOP", "due"))
-        assert not select.select([popping.socket], [], [], 1.5)[0]
+        assert not select.select([popping.socket], [], [], 2)[0]
         worker.close()
         popping.close()
-        assert not select.select([redis.socket], [], [], 1)[0]
-    assert [redis.read(), redis("LPOP", "q"), redis("LPOP", "due")] == ["OK", b"first", b"second"]
+        assert not select.select([redis.socket], [], [], 2)[0]
+    assert [redis.read(), redis("DEL", key), redis("LPOP", "due")] == ["OK", 1, b"second"]
 
 
 @pytest.mark.slow

@@ -11,6 +11,7 @@ constexpr std::size_t scripted_job_bytes_min = 64;
 
 constexpr std::string_view before_parent_id = R"("parent_id": ")";
 constexpr std::size_t parent_id_bytes_max = 128;
+constexpr std::string_view dramatiq_message_id = R"("redis_message_id":)";
 
 // An empty member matches everything.
 struct WorkerWrite {
@@ -36,7 +37,7 @@ constexpr std::array worker_writes = {
     // It returns unfinished jobs when it stops. Its producers use LPUSH.
     WorkerWrite{.command = "rpush", .in_key = "queue:", .in_last_argument = R"("jid":")"},
     // Dramatiq acknowledges a failed job even if its retry was refused.
-    WorkerWrite{.command = "evalsha", .in_last_argument = R"("retries":)", .after_last = R"("redis_message_id":)"},
+    WorkerWrite{.command = "evalsha", .in_last_argument = R"("retries":)", .after_last = dramatiq_message_id},
     // A worker of RQ cannot start without this.
     WorkerWrite{.in_key = "rq:worker"},
 };
@@ -109,6 +110,19 @@ std::string_view parent_of_new_task(std::span<const Step> steps) noexcept {
   if (at == std::string_view::npos || !has_part(message, R"("retries": 0)")) return {};
   const std::string_view rest = message.substr(at + before_parent_id.size(), parent_id_bytes_max);
   return rest.substr(0, rest.find('"'));
+}
+
+bool saves_job_of_worker(std::span<const Step> steps) noexcept {
+  // A script that only names a key such as "unacked" may be a pop.
+  const auto saves_job = [](const Step& step) {
+    if (!may_store_job(step) || !is_write_of_worker(step)) return false;
+    return !step.command->has(flags::script) || has_part(step.request.arguments().back(), dramatiq_message_id);
+  };
+  const auto may_hand_out = [&saves_job](const Step& step) {
+    if (!is_writing_step(step)) return false;
+    return has_part(step.command->name, "pop") || (step.command->has(flags::script) && !saves_job(step));
+  };
+  return std::ranges::any_of(steps, saves_job) && std::ranges::none_of(steps, may_hand_out);
 }
 
 // Sidekiq adds the name of the queue to a set before each push.

@@ -18,6 +18,8 @@ void note_taking(std::span<const Step> unit, std::string_view answer, Taking& ta
 [[nodiscard]] std::string_view parent_of_new_task(std::span<const Step> steps) noexcept;
 
 [[nodiscard]] bool may_store_job(const Step& step) noexcept;
+// Returns true if a known library stores a job with these steps, and none of them could hand one out.
+[[nodiscard]] bool saves_job_of_worker(std::span<const Step> steps) noexcept;
 // Returns true if the steps add to a list or a sorted set, and remove nothing.
 [[nodiscard]] bool only_enqueues(std::span<const Step> steps) noexcept;
 

@@ -38,9 +38,8 @@ std::optional<MonotonicTime> JobMoves::after_refusal(Run& run, MonotonicTime now
 }
 
 bool JobMoves::only_puts_back(const Run& run) const noexcept {
-  const bool has_job =
-      held_bytes_ > 0 || run.puts_back == PutsBack::yes || std::ranges::any_of(run.steps, is_write_of_worker);
-  return has_job && only_enqueues(run.steps);
+  const bool has_job = held_bytes_ > 0 || run.puts_back == PutsBack::yes;
+  return saves_job_of_worker(run.steps) || (has_job && only_enqueues(run.steps));
 }
 
 PutsBack JobMoves::judge(const Run& run, MonotonicTime now) {

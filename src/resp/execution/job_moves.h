@@ -30,7 +30,7 @@ class JobMoves {
   // Sets `run.puts_back`, which must be `no` in the first attempt. Returns the time of the next attempt, or nullopt if
   // the refusal stands.
   [[nodiscard]] std::optional<MonotonicTime> after_refusal(Run& run, MonotonicTime now);
-  // Returns true if the run seems to put a job back, and does nothing but add to queues.
+  // Returns true if the run seems to put a job back, and takes none.
   [[nodiscard]] bool only_puts_back(const Run& run) const noexcept;
 
  private:

@@ -125,6 +125,12 @@ std::size_t Run::keys_of(std::size_t first_step, std::size_t end_step) const noe
 
 bool Run::writes() const noexcept { return !only_looks() && std::ranges::any_of(steps, is_write); }
 
+// Redis asks scripts to name their keys, too. A flush in MULTI runs as a script without any.
+bool Run::names_its_keys() const noexcept {
+  return std::ranges::none_of(steps,
+                              [](const Step& step) { return step.script && step.key_count == 0 && is_write(step); });
+}
+
 std::shared_ptr<Run> Run::split_off(std::size_t step) {
   auto rest = std::make_shared<Run>();
   const auto first_key = keys.begin() + static_cast<std::ptrdiff_t>(keys_of(0, step));

@@ -66,6 +66,7 @@ class Run final : public JobTransaction {
   std::atomic<bool> is_withdrawn{false};
 
   void run(TransactionView& view) override;
+  [[nodiscard]] bool names_its_keys() const noexcept override;
 
   [[nodiscard]] bool writes() const noexcept;
   // Where the command, or the EXEC with its commands, ends that begins at this step.

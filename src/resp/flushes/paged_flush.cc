@@ -49,6 +49,8 @@ struct PagedFlush::NoticeWrite final : Transaction {
   RunningFlushes::Flush after;  // It has no ranges if there is nothing to go on with.
   std::uint64_t now_ms = 0;
 
+  [[nodiscard]] bool names_its_keys() const noexcept override { return notice != Notice::hold; }
+
   void run(TransactionView& view) override {
     now_ms = view.now_ms();
     RunningFlushes flushes(view.get(0).bytes, now_ms);
