@@ -1,7 +1,9 @@
 # The producer or the worker of ledger.py. Sidekiq's own program loads this file, too.
 require_relative "setup"
 
-Sidekiq.options.merge!(poll_interval_average: 0.5, timeout: 1) # By default, these are 5 s and 25 s.
+# The timeout must outlast a BRPOP, which takes 2 s. Otherwise a thread that is being ended pops the job that has just been
+# returned and loses it, on Valkey too.
+Sidekiq.options.merge!(poll_interval_average: 0.5, timeout: 8) # By default, these are 5 s and 25 s.
 Redis.silence_deprecations = true
 
 class Note
@@ -18,7 +20,7 @@ class Note
     raise "on purpose" if plan == "retry" && first_try?(number)
     return Note.perform_async(number, "plain", padding) if plan == "chain"
 
-    sleep(plan == "slow" ? 3 : 0.01)
+    sleep(plan == "slow" && first_try?(number) ? 10 : 0.01)
     File.write(ENV.fetch("DONE_FILE"), "#{number}\n", mode: "a")
   end
 end
