@@ -392,6 +392,7 @@ Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end) {
     reload(keys->get(), "API keys", force);
   });
   node.stop();
+  if (node.tiers.archiver) node.tiers.archiver->note_clean_stop();
   return {};
 }
 

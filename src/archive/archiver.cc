@@ -111,12 +111,16 @@ Archiver::~Archiver() {
   stop_.request_stop();
   parts_.bucket->cancel();
   changed_.notify_all();
+  // A file call cannot be cancelled. If both copies have all writes, nothing depends on it.
+  const bool is_safe = has_all && has_stopped_cleanly_;
+  const MonotonicTime give_up = is_safe ? MonotonicClock::now() + last_steps_time : end + cancel_time;
   while (threads_ended_ < threads_.size()) {
-    if (MonotonicClock::now() >= end + cancel_time) {
-      log::error("a call to the archive or the disk hangs, so the process ends without waiting for it");
-      std::_Exit(EXIT_FAILURE);
+    if (MonotonicClock::now() >= give_up) {
+      log::error("a call to the archive or the disk hangs, so the process ends without waiting for it",
+                 {{"all_writes_archived", has_all}});
+      std::_Exit(is_safe ? EXIT_SUCCESS : EXIT_FAILURE);
     }
-    changed_.wait_until(mutex_, end + cancel_time);
+    changed_.wait_until(mutex_, give_up);
   }
   lock.unlock();
   threads_.clear();

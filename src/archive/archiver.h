@@ -47,6 +47,7 @@ class Archiver final : public SecondCopy {
 
   [[nodiscard]] std::optional<std::string> trouble() const override;
   [[nodiscard]] std::optional<std::uint64_t> mark() override;
+  void note_clean_stop() noexcept override { has_stopped_cleanly_ = true; }
   [[nodiscard]] std::chrono::milliseconds keep() const noexcept { return packer_.keep(); }
 
  private:
@@ -93,6 +94,7 @@ class Archiver final : public SecondCopy {
   std::atomic<bool> is_sending_{true};
   std::atomic<bool> is_closing_{false};
   std::size_t threads_ended_ GUARDED_BY(mutex_) = 0;
+  bool has_stopped_cleanly_ = false;
   std::stop_source stop_;
   std::vector<std::jthread> threads_;
 

@@ -21,6 +21,8 @@ class SecondCopy {
   [[nodiscard]] virtual std::optional<std::string> trouble() const = 0;
   // Keeps exactly the present state. Returns the time that restores it, or nullopt if none will.
   [[nodiscard]] virtual std::optional<std::uint64_t> mark() = 0;
+  // Says that the server has stopped without an error, in case the destructor has to end the process.
+  virtual void note_clean_stop() noexcept {}
 };
 
 }  // namespace armazem::archive

@@ -42,7 +42,9 @@ Result<bool> Sender::check_and_send() {
   const Result<SealedObject> object = outbox_.next();
   if (!object) return fail(object.error());
   const bool has_new_base = object->head.restore_from != outbox_.state().sent.restore_from;
-  if (auto checked = has_new_base ? check() : Result<void>(); !checked) return fail(checked.error());
+  const bool must_check = has_new_base || may_be_elsewhere();
+  if (auto checked = must_check ? check() : Result<void>(); !checked) return fail(checked.error());
+  if (!is_owner_) return false;
   // The packer must first mark the gap, or a restart could forget the loss.
   if (const Outbox::State state = outbox_.state(); state.newest.needs(state.lost)) return false;
 
@@ -52,11 +54,21 @@ Result<bool> Sender::check_and_send() {
   if (done && !has_probed_) done = probe(bucket_, *object);
   if (done) done = outbox_.note_sent(object->head);
   if (!done) return fail(std::move(done.error()));
+  claimed_end_.clear();
   has_probed_ = true;
   identity_.is_confirmed = false;
   objects_.add();
   bytes_.add(object->bytes.size());
   return true;
+}
+
+// Ownership holds only for the storage on which it was won. Elsewhere, a number beyond the end would collide with nothing.
+bool Sender::may_be_elsewhere() {
+  if (!bucket_.can_be_swapped() && !has_found_it_emptied_) return false;
+  const ObjectHead sent = outbox_.state().sent;
+  if (sent.number == 0) return false;
+  const FoundHead head = find_head(bucket_, sent.number);
+  return !head || !*head || (*head)->hash != sent.hash;
 }
 
 Result<void> Sender::pursue_claim() {
@@ -114,7 +126,10 @@ Result<std::uint64_t> Sender::find_lost(const ObjectHead& sent) {
 Result<void> Sender::check_end(const Outbox::State& state, std::uint64_t from) {
   const FoundHead found = find_end(bucket_, from, state.sent.number + 1);
   if (!found) return fail(found.error());
-  if (!*found) return {};
+  if (!*found) {
+    has_found_it_emptied_ = state.sent.number != 0;
+    return {};
+  }
   const ObjectHead& end = **found;
   const Result<bool> holds_end = outbox_.holds(end);
   if (!holds_end) return fail(holds_end.error());
@@ -129,7 +144,9 @@ Result<void> Sender::check_end(const Outbox::State& state, std::uint64_t from) {
           "production, create the empty file outbox/CONTINUE in it, and start the server again");
     case Standing::replaced: return replaced_at(end.number);
     case Standing::must_claim:
-      if (!is_owner_ && !claim_) claim_.emplace(bucket_, time_, end, identity_.random, Claim::By::candidate);
+      if (claim_ || end.hash == claimed_end_) break;
+      claimed_end_ = end.hash;
+      claim_.emplace(bucket_, time_, end, identity_.random, Claim::By::candidate);
       break;
     case Standing::owner: break;
   }

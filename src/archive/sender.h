@@ -2,7 +2,7 @@
 //
 // It sends nothing until it owns the archive (ownership.h). After that, the loser of a number knows that it was replaced.
 // But pruning frees old numbers again. So the sender also checks that the objects on which it builds still exist: at the
-// start, after a failure, each minute, and before it builds on others.
+// start, after a failure, each minute, and before it builds on others. In a directory, it looks before each upload.
 //
 // Thread rule: one thread at a time; the const methods on any.
 #pragma once
@@ -10,6 +10,7 @@
 #include <atomic>
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "archive/claim.h"
 #include "archive/outbox.h"
@@ -36,6 +37,7 @@ class Sender {
  private:
   [[nodiscard]] Result<bool> check_and_send();
   [[nodiscard]] Result<void> check();
+  [[nodiscard]] bool may_be_elsewhere();
   [[nodiscard]] Result<void> pursue_claim();
   // Returns the newest of the objects on which it builds that is lost, or 0.
   [[nodiscard]] Result<std::uint64_t> find_lost(const ObjectHead& sent);
@@ -47,6 +49,8 @@ class Sender {
   Identity identity_;
   MonotonicTime next_check_ = MonotonicTime::min();
   std::optional<Claim> claim_;
+  std::string claimed_end_;  // Until the next upload, the object with this hash needs no second claim.
+  bool has_found_it_emptied_ = false;
   std::atomic<bool> is_owner_{false};
   std::atomic<bool> has_reached_{false};
   std::atomic<bool> has_claimed_{false};

@@ -49,6 +49,8 @@ class Bucket {
   virtual Result<void> write_note(std::string_view name, std::string_view text) = 0;
   // Returns whether an earlier call has shown that the storage keeps versions of objects.
   [[nodiscard]] virtual bool keeps_versions() const noexcept { return false; }
+  // Returns whether a mount can put other content in its place, without any call failing.
+  [[nodiscard]] virtual bool can_be_swapped() const noexcept { return false; }
   // Makes running and later calls fail soon, where they can be interrupted.
   virtual void cancel() noexcept {}
 

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import shutil
 import subprocess
 import time
 from collections.abc import Callable
@@ -78,8 +79,27 @@ def test_a_mount_that_was_away_is_repaired_before_the_stop(directory: DirectoryA
     assert directory.content() == {(0, b"count"): (b"6", False)}
 
 
+def test_a_copy_steps_back_when_the_mount_of_production_appears(directory: DirectoryArchive) -> None:
+    mount_point, away, copied = (directory.new_path() for _ in range(3))
+    production = directory.serve()
+    production.stop()
+    shutil.copytree(production.data, copied)
+    mount_point.mkdir()
+    copy = directory.start_server("--redis-port", 0, "--archive", mount_point, *QUICK, data=copied)
+    add_objects(copy, 12)
+    add_objects(production.restart(), 1)
+    mount_point.rename(away)
+    mount_point.symlink_to(directory.folder)
+    ask(copy, "SET", "count", 1000)
+    until(lambda: not copy.running() or "may be a copy" in copy.log(), 60, "the copy steps back")
+    add_objects(production, 20)
+    production.stop()
+    copy.kill()
+    assert directory.content() == {(0, b"count"): (b"21", False)}
+
+
 @pytest.mark.slow
-def test_a_mount_that_hangs_does_not_block_the_start(directory: DirectoryArchive) -> None:
+def test_a_mount_that_hangs_blocks_neither_the_start_nor_an_idle_stop(directory: DirectoryArchive) -> None:
     if os.geteuid() != 0 or not os.path.exists("/dev/fuse"):
         pytest.skip("a mount that hangs needs root and /dev/fuse")
     # Nobody answers for this file system, and it ends with the server.
@@ -91,6 +111,8 @@ def test_a_mount_that_hangs_does_not_block_the_start(directory: DirectoryArchive
     server = directory.start_server("--redis-port", 0, "--archive", below)
     server.stop()
     server.prefix = prefix
+    server.restart().stop()
+    assert logged(server, "a call to the archive or the disk hangs")
     assert ask(server.restart(), "INCR", "count") == 1
     logged(server, "the archive has not answered yet")
     server.kill()

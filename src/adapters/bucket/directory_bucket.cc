@@ -87,6 +87,8 @@ class DirectoryBucket final : public Bucket {
  public:
   explicit DirectoryBucket(std::string path) : root_(std::move(path)) {}
 
+  [[nodiscard]] bool can_be_swapped() const noexcept override { return true; }
+
   Result<bool> create(std::uint64_t number, std::string_view bytes) override {
     const fs::path path = root_ / object_name(number);
     if (Result<void> made = make_folder(path.parent_path()); !made) return fail(std::move(made.error()));
