@@ -149,9 +149,15 @@ Task<void> GroupCommit::commit(Calls& calls) {
 
 Task<void> GroupCommit::commit_beside_small_ones(Calls& large, PassingRule rule) {
   Calls small(*this);
-  // The calls of the other line have only come along, and need not wait.
-  if (!exceeds_a_batch(large.writes.sizes)) small.writes.swap(large.writes);
-  if (!exceeds_a_batch(large.transactions.sizes)) small.transactions.swap(large.transactions);
+  // The calls of one line may only have come along. They go first, unless they share a key with the huge item.
+  const auto may_pass = [&rule](const auto& item) { return rule.may_pass(item); };
+  if (exceeds_a_batch(large.writes.sizes)) {
+    rule.note_ahead(large.writes.items.front());
+    if (std::ranges::all_of(large.transactions.items, may_pass)) small.transactions.swap(large.transactions);
+  } else {
+    rule.note_ahead(*large.transactions.items.front());
+    if (std::ranges::all_of(large.writes.items, may_pass)) small.writes.swap(large.writes);
+  }
   if (!small.writes.items.empty() || !small.transactions.items.empty()) co_await commit(small);
 
   for (const Mutation& mutation : large.writes.items) rule.note_ahead(mutation);

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 
 #include "service/service_fixture.h"
+#include "support/scripted_transaction.h"
 
 namespace armazem::test {
 namespace {
@@ -74,6 +75,25 @@ TEST_F(BatcherTest, SmallWritesOfOtherKeysGoOnBesideALargeOne) {
   writes_->finish();
   EXPECT_EQ(stored_bytes("second"), "newer");
   EXPECT_EQ(stored_bytes("small"), "v");
+}
+
+Task<void> submit_to(GroupCommit& batcher, Script transaction) {
+  const Result<Ending> ending = co_await batcher.submit(std::move(transaction), soon());
+  EXPECT_EQ(ending, Ending::done);
+}
+
+TEST_F(BatcherTest, ATransactionDoesNotPassALargeWriteOfItsKeyInTheSameBatch) {
+  GroupCommit& batcher = start({.batch_bytes_max = 100'000, .store_takes_two_batches = true});
+  const Script length = script({"k"}, [](TransactionView& view) { return std::to_string(view.get(0).bytes.size()); });
+  TaskScope scope(executor_);
+  {
+    const Pause together(batch_thread_);
+    writes_->submit(put("k", std::string(200'000, 'x'), 1));
+    scope.spawn(submit_to(batcher, length));
+  }
+  executor_.run_until([&scope] { return scope.running() == 0; });
+  writes_->finish();
+  EXPECT_EQ(length->answer, "200000");
 }
 
 TEST_F(BatcherTest, EveryWaiterGetsItsOwnOutcome) {
