@@ -6,6 +6,7 @@ from unittest import mock
 
 import pytest
 
+from cluster.guard.damaged_pages import DamagedPages
 from cluster.guard.hanging_disk import HANGING_LOOKS, DiskHistory, HangingDisk
 
 
@@ -53,3 +54,14 @@ def test_a_new_primary_has_more_time() -> None:
     assert not sync(history, seconds=20) and sync(history, seconds=25)
     sync(history, times=600)
     assert sync(history, seconds=10)
+
+
+@pytest.mark.parametrize(("connected", "switches"), [(["sound", "frozen"], False), (["sound"], True)])
+def test_a_damaged_primary_does_not_stop_beside_a_frozen_standby(connected: list[str], switches: bool) -> None:
+    members = [{"name": name, "host": name, "port": 1} for name in ("sound", "frozen")]
+    rows = {"": [(name,) for name in connected], "sound:1": [(1,)], "frozen:1": []}
+    node = mock.Mock(session=lambda address="": mock.Mock(rows=lambda *_: rows[address]))
+    node.successor.return_value = members[0]
+    node.patroni.get.return_value = {"members": members}
+    DamagedPages(node).switch_over()
+    assert node.patroni.change.called == switches

@@ -9,7 +9,7 @@ from __future__ import annotations
 import contextlib
 import time
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from .duty import Duty, say
 from .hanging_disk import SAYS, SOUND
@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
 DAMAGED, WHOLE = "armazem pages damaged", "armazem pages whole"
 HAS_FAILURES = "EXISTS (SELECT FROM pg_stat_database WHERE checksum_failures > 0)"
+CONNECTED = "SELECT application_name FROM pg_stat_replication"
 BETWEEN_SWITCHOVERS_SECONDS = 60
 
 
@@ -47,12 +48,18 @@ class DamagedPages(Duty):
 
     def switch_over(self) -> None:
         standby = self.node.successor()
-        if standby is None:
+        if standby is None or not self.says(standby, WHOLE):
             return
-        with contextlib.closing(self.node.session(f"{standby['host']}:{standby['port']}")) as successor:
-            if not successor.rows(SAYS, WHOLE) or not successor.rows(SAYS, SOUND):
-                return
+        # The primary's shutdown waits for every connected standby, and no write succeeds meanwhile.
+        connected = {standby["name"], *(name for (name,) in self.session.rows(CONNECTED))}
+        members = self.node.patroni.get("/cluster")["members"]
+        if not all(self.says(member, SOUND) for member in members if member["name"] in connected):
+            return
         self.next_switchover = time.monotonic() + BETWEEN_SWITCHOVERS_SECONDS
         say(f"{self.node.name} has damaged pages; asking {standby['name']} to take over")
         with contextlib.suppress(TimeoutError):  # Patroni answers only when it is done.
             self.node.patroni.change("POST", "/switchover", {"leader": self.node.name, "candidate": standby["name"]})
+
+    def says(self, member: dict[str, Any], words: str) -> bool:
+        with contextlib.closing(self.node.session(f"{member['host']}:{member['port']}")) as session:
+            return bool(session.rows(SAYS, words))
