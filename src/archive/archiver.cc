@@ -183,7 +183,7 @@ void Archiver::send() {
 void Archiver::answer_claims() {
   for (MonotonicTime turn = next_answer_; wait(turn); turn = next_answer_) {
     if (!next_answer_.compare_exchange_strong(turn, MonotonicClock::now() + answer_interval)) continue;
-    note(answering, error_of(answerer_.step(sender_.is_owner())));
+    note(answering, error_of(answerer_.step([this] { return sender_.role(); })));
   }
 }
 

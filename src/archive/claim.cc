@@ -46,9 +46,12 @@ Result<void> Claim::observe() {
   return {};
 }
 
-Result<void> ClaimAnswerer::step(bool is_owner) {
+Result<void> ClaimAnswerer::step(const std::function<Role()>& current_role) {
   Result<std::string> claim = bucket_.read_note(claim_note);
   if (!claim) return fail(std::move(claim.error()));
+  const Role role = current_role();
+  if (role == Role::stranger) return {};
+  const bool is_owner = role == Role::owner;
   MutexLock reading(mutex_);
   const bool is_open = !claim->empty() && (*claim != answered_ || is_owner != was_owner_);
   reading.unlock();

@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "archive/ownership.h"
@@ -50,11 +51,13 @@ class Claim {
 
 class ClaimAnswerer {
  public:
+  enum class Role : std::uint8_t { owner, candidate, stranger };
+
   // `bucket` must outlive it.
   explicit ClaimAnswerer(Bucket& bucket) noexcept : bucket_(bucket) {}
 
-  // A running server calls it every `answer_interval`.
-  [[nodiscard]] Result<void> step(bool is_owner);
+  // A running server calls it every `answer_interval`. The role is asked after the claim was read, which may be its own.
+  [[nodiscard]] Result<void> step(const std::function<Role()>& current_role);
 
  private:
   Bucket& bucket_;

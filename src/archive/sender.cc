@@ -35,15 +35,20 @@ Result<bool> Sender::step() {
   return sent;
 }
 
+ClaimAnswerer::Role Sender::role() const noexcept {
+  if (is_stranger_) return ClaimAnswerer::Role::stranger;
+  return is_owner_ ? ClaimAnswerer::Role::owner : ClaimAnswerer::Role::candidate;
+}
+
 Result<bool> Sender::check_and_send() {
-  if (auto checked = time_.now() >= next_check_ ? check() : Result<void>(); !checked) return fail(checked.error());
+  const bool must_check = time_.now() >= next_check_ || (is_owner_ && may_be_elsewhere());
+  if (auto checked = must_check ? check() : Result<void>(); !checked) return fail(checked.error());
   if (auto pursued = claim_ ? pursue_claim() : Result<void>(); !pursued) return fail(pursued.error());
   if (!is_owner_ || outbox_.state().waiting() == 0) return false;
   const Result<SealedObject> object = outbox_.next();
   if (!object) return fail(object.error());
   const bool has_new_base = object->head.restore_from != outbox_.state().sent.restore_from;
-  const bool must_check = has_new_base || may_be_elsewhere();
-  if (auto checked = must_check ? check() : Result<void>(); !checked) return fail(checked.error());
+  if (auto checked = has_new_base ? check() : Result<void>(); !checked) return fail(checked.error());
   if (!is_owner_) return false;
   // The packer must first mark the gap, or a restart could forget the loss.
   if (const Outbox::State state = outbox_.state(); state.newest.needs(state.lost)) return false;
@@ -54,7 +59,7 @@ Result<bool> Sender::check_and_send() {
   if (done && !has_probed_) done = probe(bucket_, *object);
   if (done) done = outbox_.note_sent(object->head);
   if (!done) return fail(std::move(done.error()));
-  claimed_end_.clear();
+  claimed_end_ = {};
   has_probed_ = true;
   identity_.is_confirmed = false;
   objects_.add();
@@ -76,6 +81,14 @@ Result<void> Sender::pursue_claim() {
   if (!state) return fail(state.error());
   has_claimed_ = true;
   if (*state == Ownership::State::refused) {
+    const FoundHead end = find_head(bucket_, claimed_end_.number);
+    if (!end) return fail(end.error());
+    // If the mount has gone, what looks like a rival may be this server's own objects below it.
+    if (!*end || (*end)->hash != claimed_end_.hash) {
+      claim_.reset();
+      claimed_end_ = {};
+      return check();
+    }
     return fail(ErrorCode::precondition,
                 "another server still writes to the archive, so this data directory is a copy");
   }
@@ -96,6 +109,7 @@ Result<void> Sender::check() {
   }
   outbox_.note_lost(*lost);
   is_owner_ = !claim_;
+  is_stranger_ = false;
   next_check_ = time_.now() + check_interval;
   return {};
 }
@@ -135,7 +149,9 @@ Result<void> Sender::check_end(const Outbox::State& state, std::uint64_t from) {
   if (!holds_end) return fail(holds_end.error());
   // Only a successor stops an owner. With a wrong mount, it serves on and waits for its archive.
   const ErrorCode code = is_owner_ ? ErrorCode::unavailable : ErrorCode::precondition;
-  switch (standing_of(end, state.sent.number != 0 ? state.sent : state.newest, *holds_end, identity_)) {
+  const Standing standing = standing_of(end, state.sent.number != 0 ? state.sent : state.newest, *holds_end, identity_);
+  if (standing == Standing::other_store || standing == Standing::branched) is_stranger_ = true;
+  switch (standing) {
     case Standing::other_store: return fail(code, "the archive belongs to another store");
     case Standing::branched:
       return fail(
@@ -144,8 +160,8 @@ Result<void> Sender::check_end(const Outbox::State& state, std::uint64_t from) {
           "production, create the empty file outbox/CONTINUE in it, and start the server again");
     case Standing::replaced: return replaced_at(end.number);
     case Standing::must_claim:
-      if (claim_ || end.hash == claimed_end_) break;
-      claimed_end_ = end.hash;
+      if (claim_ || end.hash == claimed_end_.hash) break;
+      claimed_end_ = end;
       claim_.emplace(bucket_, time_, end, identity_.random, Claim::By::candidate);
       break;
     case Standing::owner: break;

@@ -2,7 +2,7 @@
 //
 // It sends nothing until it owns the archive (ownership.h). After that, the loser of a number knows that it was replaced.
 // But pruning frees old numbers again. So the sender also checks that the objects on which it builds still exist: at the
-// start, after a failure, each minute, and before it builds on others. In a directory, it looks before each upload.
+// start, after a failure, each minute, and before it builds on others. In a directory, it looks at each step.
 //
 // Thread rule: one thread at a time; the const methods on any.
 #pragma once
@@ -10,7 +10,6 @@
 #include <atomic>
 #include <cstdint>
 #include <optional>
-#include <string>
 
 #include "archive/claim.h"
 #include "archive/outbox.h"
@@ -30,6 +29,7 @@ class Sender {
   // Makes the check if it is due, and sends at most one object. Returns whether it has sent one.
   [[nodiscard]] Result<bool> step();
   [[nodiscard]] bool is_owner() const noexcept { return is_owner_; }
+  [[nodiscard]] ClaimAnswerer::Role role() const noexcept;
   // These say whether the archive has ever answered a call, and whether it has ever taken a claim.
   [[nodiscard]] bool has_reached() const noexcept { return has_reached_; }
   [[nodiscard]] bool has_claimed() const noexcept { return has_claimed_; }
@@ -49,9 +49,10 @@ class Sender {
   Identity identity_;
   MonotonicTime next_check_ = MonotonicTime::min();
   std::optional<Claim> claim_;
-  std::string claimed_end_;  // Until the next upload, the object with this hash needs no second claim.
+  ObjectHead claimed_end_;  // Until the next upload, this object needs no second claim.
   bool has_found_it_emptied_ = false;
   std::atomic<bool> is_owner_{false};
+  std::atomic<bool> is_stranger_{false};  // Another archive is in the place of its own.
   std::atomic<bool> has_reached_{false};
   std::atomic<bool> has_claimed_{false};
   std::optional<MonotonicTime> unreadable_since_;

@@ -1,7 +1,7 @@
 // Decides which small writes may pass the large ones that wait before them.
 //
-// A client that has timed out writes again, and its earlier write should not overwrite that. So writes that declare
-// the same key do not pass each other.
+// A client that has timed out writes again, and its earlier write should not overwrite that. So this rule lets no
+// write pass one that declares the same key.
 //
 // Thread rule: one thread at a time.
 #pragma once

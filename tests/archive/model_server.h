@@ -46,7 +46,9 @@ struct ModelServer {
     while (send()) {
     }
   }
-  void answer() { std::ignore = answerer->step(sender->is_owner()); }
+  void answer() {
+    std::ignore = answerer->step([this] { return sender->role(); });
+  }
   void audit() {
     if (sender->is_owner()) std::ignore = auditor->step();
   }

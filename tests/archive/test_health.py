@@ -93,7 +93,9 @@ def test_a_copy_steps_back_when_the_mount_of_production_appears(directory: Direc
     ask(copy, "SET", "count", 1000)
     until(lambda: not copy.running() or "may be a copy" in copy.log(), 60, "the copy steps back")
     add_objects(production, 20)
-    production.stop()
+    production.kill()
+    rebooted = shutil.copytree(production.data, directory.new_path())
+    directory.start_server("--redis-port", 0, "--archive", directory.folder, data=rebooted).stop()
     copy.kill()
     assert directory.content() == {(0, b"count"): (b"21", False)}
 
