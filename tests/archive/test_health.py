@@ -92,10 +92,11 @@ def test_a_copy_steps_back_when_the_mount_of_production_appears(directory: Direc
     mount_point.symlink_to(directory.folder)
     ask(copy, "SET", "count", 1000)
     until(lambda: not copy.running() or "may be a copy" in copy.log(), 60, "the copy steps back")
-    add_objects(production, 20)
     production.kill()
     rebooted = shutil.copytree(production.data, directory.new_path())
-    directory.start_server("--redis-port", 0, "--archive", directory.folder, data=rebooted).stop()
+    production = directory.start_server("--redis-port", 0, "--archive", directory.folder, *QUICK, data=rebooted)
+    add_objects(production, 20)
+    production.stop()
     copy.kill()
     assert directory.content() == {(0, b"count"): (b"21", False)}
 
