@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "archive/claim.h"
 #include "archive/pruner.h"
 #include "archive/restore.h"
 #include "archive/search.h"
@@ -208,6 +209,19 @@ TEST_F(Chain, PruningKeepsTheLastCopyBeforeAHole) {
 TEST_F(Chain, PruningGoesOnWithoutTheNewestObject) {
   add_each({1, 1, 3, 3, 5});
   EXPECT_THAT(left_by_pruning(std::chrono::seconds(0), 5), ElementsAre(3, 4));
+}
+
+TEST_F(Chain, AnOwnerAlsoAnswersTheSecondClaimOfAServer) {
+  add(1000);
+  test::TestTime time;
+  ClaimAnswerer owner(bucket_);
+  for (int claims = 0; claims < 2; ++claims) {
+    Claim claim(bucket_, time, newest_, 7, Claim::By::candidate);
+    EXPECT_EQ(claim.step(), Ownership::State::listening);
+    ASSERT_TRUE(owner.step([] { return ClaimAnswerer::Role::owner; }));
+    time.pass(Claim::step_interval);
+    EXPECT_EQ(claim.step(), Ownership::State::refused);
+  }
 }
 
 }  // namespace

@@ -17,7 +17,9 @@ constexpr std::string_view candidate_note = "armazem-candidate";
 Result<Ownership::State> Claim::step() {
   Result<void> done = observe();
   if (done && ownership_.state() == Ownership::State::claiming) {
-    done = bucket_.write_note(claim_note, std::to_string(next_text_++));
+    // An owner answers each text once, and a server may make several claims with the same random number.
+    const std::string time = std::to_string(time_.now().time_since_epoch().count());
+    done = bucket_.write_note(claim_note, std::to_string(next_text_++) + "-" + time);
     if (done) ownership_.note_claim(time_.now());
   }
   if (done) return ownership_.state();
