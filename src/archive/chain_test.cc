@@ -214,6 +214,7 @@ TEST_F(Chain, PruningGoesOnWithoutTheNewestObject) {
 TEST_F(Chain, AnOwnerAlsoAnswersTheSecondClaimOfAServer) {
   add(1000);
   test::TestTime time;
+  time.hold_still();
   ClaimAnswerer owner(bucket_);
   for (int claims = 0; claims < 2; ++claims) {
     Claim claim(bucket_, time, newest_, 7, Claim::By::candidate);
