@@ -228,8 +228,13 @@ TEST_F(PostgresStoreTest, AnErrorThatIsNotAboutTheDataIsNoRefusal) {
             "RAISE EXCEPTION 'not now' USING ERRCODE = '" + state + "'; END $$");
     sql.run("CREATE TRIGGER t BEFORE UPDATE ON armazem_records FOR EACH STATEMENT EXECUTE FUNCTION fails()");
     const auto failed = apply(*store, {put("k", "w", ++ms)});
-    ASSERT_FALSE(failed.has_value()) << state;
-    EXPECT_EQ(failed.error().code, ErrorCode::unavailable) << state;
+    const bool is_damaged_page = state == "XX001";  // Only its own write waits, for another primary.
+    ASSERT_EQ(failed.has_value(), is_damaged_page) << state;
+    if (is_damaged_page) {
+      EXPECT_EQ(failed->front().verdict, Verdict::locked);
+    } else {
+      EXPECT_EQ(failed.error().code, ErrorCode::unavailable) << state;
+    }
     sql.run("DROP TRIGGER t ON armazem_records");
     EXPECT_EQ(bytes(*store, "k"), "v") << state;
   }

@@ -139,7 +139,9 @@ def test_it_warns_below_its_minimum(mebibytes: int, warns: bool) -> None:
         assert ("too little memory" in server.log()) == warns
 
 
-@pytest.mark.parametrize(("mebibytes", "budget", "warns"), [(256, "auto", True), (256, "fit", False), (512, "auto", False)])
+@pytest.mark.parametrize(
+    ("mebibytes", "budget", "warns"), [(256, "auto", True), (256, "fit", False), (512, "auto", False)]
+)
 def test_it_warns_of_a_budget_that_does_not_fit(mebibytes: int, budget: str, warns: bool) -> None:
     with contained_server(mebibytes, "--memory-budget", budget) as server:
         assert ("set --memory-budget fit" in server.log()) == warns
