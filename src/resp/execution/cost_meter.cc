@@ -49,12 +49,15 @@ std::size_t lua_bytes_in(std::chrono::milliseconds time) noexcept {
 std::chrono::nanoseconds processor_time() noexcept {
   thread_local MonotonicTime asked_at = MonotonicTime::min();
   thread_local timespec used{};
+  thread_local std::chrono::nanoseconds last{0};
   const MonotonicTime now = MonotonicClock::now();
   if (now >= asked_at + std::chrono::milliseconds(1)) {
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
     asked_at = now;
   }
-  return std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec) + (now - asked_at);
+  // If it was not running, the next answer of the system is below that estimate.
+  last = std::max(last, std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec) + (now - asked_at));
+  return last;
 }
 
 bool CostMeter::begin_attempt(const CostLimits& limits, std::size_t loaded_bytes) noexcept {

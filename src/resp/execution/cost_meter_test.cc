@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <thread>
+
 namespace armazem::resp {
 namespace {
 
@@ -35,6 +37,14 @@ TEST_F(CostMeterTest, EachLimitOfAnOrdinaryAttemptAsksForALargeOne) {
     if (limit == 3) meter_.hold_answer(20'000'000);
     EXPECT_EQ(meter_.exceeded(), Exceeded::ordinary_limit) << limit;
     meter_.end_unit(false);
+  }
+}
+
+TEST(ProcessorTime, NeverGoesBackAfterTheThreadHasPaused) {
+  for (int i = 0; i < 50; ++i) {
+    const std::chrono::nanoseconds before = processor_time();
+    std::this_thread::sleep_for(std::chrono::microseconds(300));
+    ASSERT_GE(processor_time(), before);
   }
 }
 
