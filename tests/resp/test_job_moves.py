@@ -10,6 +10,7 @@ from support.resp import NULL_ARRAY, RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, is_error
 from support.server import Server
 from support.small_disk import SmallDisk, small_disk
+from support.wait import until
 from support.waiting import begin_wait, has_answer
 
 pytestmark = pytest.mark.usefixtures("owns_process")
@@ -85,6 +86,31 @@ def test_it_waits_if_more_has_returned_than_was_taken(full: Server, connect_redi
     assert not has_answer(second)
     first("DEL", "others", "unacked") if end == "room" else full.stop()
     assert second.read() == 10
+
+
+@pytest.mark.parametrize("end", ["kill", "stop", "close", "room"])
+def test_a_job_is_kept_while_its_copy_waits(
+    full: Server, disk: SmallDisk, start_server: Start, connect_redis: Connect, end: str
+) -> None:
+    popping, copying, other = (connect_redis(full) for _ in range(3))
+    for tag in range(28):
+        assert other("HSET", "unacked", tag, os.urandom(MiB)) == 1
+    copy = encode("HSET", "unacked", "tag", os.urandom(40 * MiB))
+    copying.send(copy[:-2])
+    assert popping("BRPOP", "jobs", 1) == [b"jobs", JOB]
+    copying.send(copy[-2:])
+    assert other("BLPOP", "empty", 3) == NULL_ARRAY  # The hand-over's grace passes.
+    assert not has_answer(copying)
+    assert other("LLEN", "jobs") == 9
+    if end == "close":
+        copying.close()
+        until(lambda: other("LLEN", "jobs") == 10, 10, "the job returns")
+    elif end == "room":
+        (disk.seen / "ballast").unlink()
+        assert copying.read() == 1
+    full.kill() if end == "kill" else full.stop()
+    restarted = start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter)
+    assert connect_redis(restarted)("LLEN", "jobs") == (9 if end == "room" else 10)
 
 
 def test_many_jobs_return_together(full: Server, connect_redis: Connect) -> None:

@@ -112,6 +112,10 @@ std::string_view parent_of_new_task(std::span<const Step> steps) noexcept {
   return rest.substr(0, rest.find('"'));
 }
 
+bool copies_popped_job(const Step& step) noexcept {
+  return is_writing_step(step) && step.command->name == "hset" && has_part(step.request.arguments()[1], "unacked");
+}
+
 bool saves_job_of_worker(std::span<const Step> steps) noexcept {
   // A script that only names a key such as "unacked" may be a pop.
   const auto saves_job = [](const Step& step) {

@@ -6,9 +6,11 @@
 
 #include "core/text.h"
 #include "io/log.h"
+#include "resp/execution/job_commands.h"
 #include "resp/introspection/introspection.h"
 #include "resp/pubsub/broker.h"
 #include "server/limit_refusals.h"
+#include "service/hand_over.h"
 
 namespace armazem::resp {
 namespace {
@@ -91,6 +93,23 @@ void append_answers(std::string& out, std::string& answers) {
 }
 
 Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent) {
+  const Services& services = session_.services;
+  // In a cluster, the pop and its copy usually reach different processes.
+  if (services.is_alone && services.hand_over != nullptr && std::ranges::any_of(run->steps, copies_popped_job)) {
+    return advance_copy_of_job(std::move(run), out, unsent);
+  }
+  return attempt_until_answered(std::move(run), out, unsent);
+}
+
+Task<Runner::Progress> Runner::advance_copy_of_job(std::shared_ptr<Run> run, std::string& out, std::size_t unsent) {
+  HandOver& hand_over = *session_.services.hand_over;
+  const HandOver::EntryId copy = hand_over.begin_copy();
+  Progress progress = co_await attempt_until_answered(std::move(run), out, unsent);
+  hand_over.end_copy(copy, progress.failed);
+  co_return progress;
+}
+
+Task<Runner::Progress> Runner::attempt_until_answered(std::shared_ptr<Run> run, std::string& out, std::size_t unsent) {
   Progress progress;
   const auto keep_first = [&](std::size_t steps) {
     if (steps < run->steps.size()) progress.rest = joined(run->split_off(steps), progress.rest);

@@ -55,6 +55,8 @@ class Runner {
   }
 
  private:
+  Task<Progress> advance_copy_of_job(std::shared_ptr<Run> run, std::string& out, std::size_t unsent);
+  Task<Progress> attempt_until_answered(std::shared_ptr<Run> run, std::string& out, std::size_t unsent);
   [[nodiscard]] bool may_withdraw(const Run& run) const noexcept;
   void announce_pushes(const Run& run);
   Task<Result<Transactor::Done>> attempt(const std::shared_ptr<Run>& run, std::size_t unsent, Deadline deadline);
