@@ -33,6 +33,7 @@ OF_APIS = (
     *OF_BOTH,
     *"keys peer-key value-max redis-allow-flush slow-log cors-origins rate-per-address rate-per-key".split(),
     *"bad-keys-per-minute queue-in-flight queue-wait confirm-timeout session-wait script-time".split(),
+    "failover-wait",
     "memory-budget",
     *"inflight-bytes answer-bytes watch-heartbeat connections-per-address store-confirm-reads page-size".split(),
     "redis-pop-at-most-once",

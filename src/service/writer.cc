@@ -230,9 +230,8 @@ bool Writer::skips_queue() {
 // until the client has waited long enough, because one of them is usually back within seconds.
 Task<Writer::Attempt> Writer::send_by_queue(const Mutation& mutation, const WriteRequest& request, DecisionWait wait) {
   using Status = QueuedWrite::Status;
-  // Clients already allow for both times. With the defaults, their sum outlasts the brokers' election (10 s).
-  const auto elections = options_.queue_wait + options_.store_timeout;
-  const MonotonicTime give_up = time_.now() + (request.wait ? *request.wait : elections);
+  const auto usual_wait = std::max(options_.queue_wait, options_.failover_wait);
+  const MonotonicTime give_up = time_.now() + (request.wait ? *request.wait : usual_wait);
   std::optional<MonotonicTime> store_end;  // The store has its time, even if the queue has taken long.
   bool maybe_queued = false;
   std::optional<Error> error;

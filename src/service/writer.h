@@ -75,6 +75,7 @@ struct WriterOptions {
   bool queue_when_slow = false;  // skip the queue while the store is fast
   std::chrono::milliseconds store_slow_after{500};
   std::chrono::milliseconds store_tried_every{1'000};  // while it is slow: by one write
+  std::chrono::milliseconds failover_wait{0};  // Without queue and store, a write waits this or `queue_wait`.
 };
 
 class Writer {

@@ -229,7 +229,7 @@ TEST_F(WriterQueueTest, WithoutQueueALostAnswerStaysUnknown) {
   store_.after = [this] { faulty_.fail_next(1'000, store_down); };
   broker_.refuse_publishes(1'000, no_queue);
   apply(first);
-  pass(31'000);
+  pass(10'000);
   EXPECT_EQ(write.error().code, ErrorCode::outcome_unknown);
 }
 
@@ -406,7 +406,7 @@ TEST_F(WriterQueueTest, MaybeInTheQueueAndNotInTheStoreIsUnknown) {
   broker_.lose_confirms(1'000);
   faulty_.fail_next(1'000, store_down);
   const Write& write = this->write(put_request("k", "v"));
-  pass(24'000);
+  pass(10'000);
   EXPECT_EQ(write.error().code, ErrorCode::outcome_unknown);
   EXPECT_NE(write.error().message.find(store_down.message), std::string::npos);
   EXPECT_EQ(write.ended->operation, deliveries().at(0).mutations.front().version);
@@ -431,23 +431,12 @@ TEST_F(WriterQueueTest, NeitherInTheQueueNorInTheStoreIsNoEffect) {
   broker_.refuse_publishes(1'000, no_queue);
   faulty_.fail_next(1'000, store_down);
   const Write& write = this->write(put_request("k", "v"));
-  pass(14'500);
+  pass(4'500);
   EXPECT_TRUE(write.waits()) << "one of them may come back";
   pass(500);
   EXPECT_EQ(write.error().code, ErrorCode::unavailable);
   EXPECT_TRUE(write.error().retryable());
   EXPECT_EQ(broker_.depth(), 0U);
-}
-
-TEST_F(WriterQueueTest, AWriteOutlastsAFrozenStoreAndTheElectionOfTheQueue) {
-  broker_.refuse_publishes(1'000, no_queue);
-  faulty_.fail_next(1'000, {ErrorCode::deadline_exceeded, "the database did not answer in time"});
-  const Write& write = this->write(put_request("k", "v"));
-  pass(12'000);
-  EXPECT_TRUE(write.waits());
-  broker_.refuse_publishes(0, no_queue);
-  pass(5'000);
-  EXPECT_EQ(write.answer().kind, Kind::accepted);
 }
 
 // The database fails over while servers have not yet noticed that their connections to the broker are dead.
@@ -652,7 +641,7 @@ TEST_F(WriterQueueWhenSlowTest, WithoutAnAnswerAndWithoutTheQueueItIsUnknown) {
   faulty_.lose_answers(1);
   store_.after = [this] { faulty_.fail_next(1'000, store_down); };
   const Write& write = this->write(put_request("k", "v"));
-  pass(31'000);
+  pass(11'000);
   EXPECT_EQ(write.error().code, ErrorCode::outcome_unknown);
   EXPECT_EQ(stored_bytes("k"), "v");
 }
@@ -662,6 +651,32 @@ TEST_F(WriterQueueWhenSlowTest, AnOvertakenWriteIsSentAgain) {
   EXPECT_EQ(write(async(put_request("k", "mine"))).answer().kind, Kind::replaced);
   EXPECT_EQ(stored_bytes("k"), "mine");
   EXPECT_EQ(broker_.depth(), 0U);
+}
+
+class WriterFailoverWaitTest : public WriterQueueTest {
+ protected:
+  WriterFailoverWaitTest() : WriterQueueTest({.failover_wait = std::chrono::seconds(15)}) {
+    broker_.refuse_publishes(1'000, no_queue);
+  }
+};
+
+TEST_F(WriterFailoverWaitTest, AWriteOutlastsAFrozenStoreAndTheElectionOfTheQueue) {
+  faulty_.fail_next(1'000, {ErrorCode::deadline_exceeded, "the database did not answer in time"});
+  const Write& write = this->write(put_request("k", "v"));
+  pass(12'000);
+  EXPECT_TRUE(write.waits());
+  broker_.refuse_publishes(0, no_queue);
+  pass(5'000);
+  EXPECT_EQ(write.answer().kind, Kind::accepted);
+}
+
+TEST_F(WriterFailoverWaitTest, ItIsRefusedAfterThatTime) {
+  faulty_.fail_next(1'000, store_down);
+  const Write& write = this->write(put_request("k", "v"));
+  pass(14'500);
+  EXPECT_TRUE(write.waits());
+  pass(500);
+  EXPECT_EQ(write.error().code, ErrorCode::unavailable);
 }
 
 }  // namespace

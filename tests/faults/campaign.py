@@ -50,7 +50,8 @@ class Campaign:
         self.arguments = arguments
         self.short = arguments.minutes <= 10
         self.random = random.Random(arguments.seed)
-        self.cluster = Cluster.make(directory / "data", free_ports=True, apis=3, workers=3, redis_port=FROM_BASE)
+        self.cluster = Cluster.make(directory / "data", free_ports=True, apis=3, workers=3, redis_port=FROM_BASE,
+                                    options={"failover-wait": "15s"})
         self.view = ClusterView(self.cluster)
         self.histories = directory / "histories"
         self.histories.mkdir()
