@@ -10,6 +10,8 @@ import pytest
 
 from support.server import Server
 
+DETACH_SECONDS = 3
+
 
 def slow_syncs(server: Server, milliseconds: int) -> contextlib.AbstractContextManager[Callable[[], bool]]:
     return _slow_calls(server, "fdatasync", milliseconds)
@@ -36,3 +38,7 @@ def _slow_calls(server: Server, call: str, milliseconds: int) -> Iterator[Callab
             yield lambda: f"{call}(" in trace.read_text()
         finally:
             strace.send_signal(signal.SIGINT)
+            try:
+                strace.wait(DETACH_SECONDS)
+            except subprocess.TimeoutExpired:
+                strace.kill()  # If the server is killed while strace detaches, each waits for the other.
