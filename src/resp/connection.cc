@@ -264,8 +264,9 @@ Task<void> Connection::finish_blocking_run() {
     co_return;
   }
   const std::size_t answer_bytes = finished.answer->size();
+  auto copy = finished.entry ? watch_for_copy(*finished.answer) : nullptr;
   if (!take_silence()) append_answers(out_.buffer(), *finished.answer);
-  if (finished.entry) deliveries_.add(*finished.entry, answer_bytes, out_.end_position(), now);
+  if (finished.entry) deliveries_.add(*finished.entry, answer_bytes, out_.end_position(), now, std::move(copy));
   out_.send();
 }
 
@@ -494,6 +495,7 @@ void Connection::sweep(MonotonicTime now) {
   if (session_.subscriber) session_.subscriber->sweep();
   blocking_runner_.nudge();
   runner_.nudge();
+  deliveries_.note_memory(session_.services.memory.is_short(now));
   if (!deliveries_.empty()) deliveries_.presume(arrived_position(), now - delivery_grace());
   if (is_delivery_overdue(now)) return abort();
   const bool is_late_for_auth =
@@ -509,6 +511,7 @@ void Connection::sweep(MonotonicTime now) {
 
 void Connection::begin_stop() {
   ending_ = true;
+  deliveries_.note_stop();
   blocking_runner_.nudge();
   if (reading_ && !out_.is_waiting()) socket_.cancel();
 }

@@ -10,6 +10,7 @@
 #include <cerrno>
 
 #include "resp/connection.h"
+#include "resp/execution/job_commands.h"
 #include "resp/limits.h"
 
 namespace armazem::resp {
@@ -68,18 +69,25 @@ std::chrono::seconds Connection::delivery_grace() const noexcept {
   return proxy_reports_failures() ? proxy_failure_max : hand_over_grace;
 }
 
-// The system may have taken the whole answer, so the timeout of the output is not enough. After the grace, only answers
-// that have not arrived are open.
+// The system may have taken the whole answer, so the timeout of the output is not enough.
 bool Connection::is_delivery_overdue(MonotonicTime now) const noexcept {
   const MonotonicTime since = now - std::max<std::chrono::milliseconds>(options_.write_timeout, delivery_grace());
-  return std::max(session_.activity.last_input, last_answer_step_) <= since && deliveries_.has_any_since(since);
+  return std::max(session_.activity.last_input, last_answer_step_) <= since && deliveries_.has_any_since(since) &&
+         !deliveries_.have_arrived(arrived_position());
+}
+
+// With a shared store, the copy may go to another process.
+std::unique_ptr<JobCopies::Watch> Connection::watch_for_copy(std::string_view answer) const {
+  const std::string_view tag = session_.services.is_alone ? tag_of_popped_job(answer) : std::string_view();
+  return tag.empty() ? nullptr : std::make_unique<JobCopies::Watch>(*session_.services.job_copies, tag);
 }
 
 // Jedis ends every connection with a reset, which can come before the delayed acknowledgement. So after a reset, all
 // that was sent counts as arrived, unless the acknowledgement was already overdue.
 Task<void> Connection::end_deliveries() {
   const MonotonicTime end = MonotonicClock::now() + linger_timeout;
-  while (!lost_ && !socket_.hung_up() && arrived_position() < out_.written() && MonotonicClock::now() < end) {
+  const auto is_on_its_way = [this] { return !lost_ && !socket_.hung_up() && arrived_position() < out_.written(); };
+  while ((is_on_its_way() || deliveries_.await_copies()) && MonotonicClock::now() < end) {
     co_await sleep_until(MonotonicClock::now() + acknowledgement_poll);
   }
   const int descriptor = socket_.descriptor();

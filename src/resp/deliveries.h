@@ -4,16 +4,23 @@
 // sends more, and presumed when it closes or after `hand_over_grace`. One that has not arrived when the connection ends
 // is given back. Behind a proxy the grace is longer, so that the proxy can report a failure (resp/limits.h).
 //
+// A job of Celery is not presumed while this server may be the reason that its copy is missing (session/job_copies.h).
+//
 // A position counts the bytes of the connection's output from its beginning.
 //
 // Thread rule: the connection's loop.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <utility>
 #include <vector>
 
 #include "core/time.h"
+#include "resp/session/job_copies.h"
+#include "server/clients.h"
 #include "service/hand_over.h"
 
 namespace armazem::resp {
@@ -28,10 +35,20 @@ class Deliveries {
   [[nodiscard]] bool has_any_since(MonotonicTime time) const noexcept {
     return !open_.empty() && open_.front().added <= time;
   }
-  // The answer has `bytes`, and ends at the position `end`.
-  void add(HandOver::EntryId entry, std::size_t bytes, std::uint64_t end, MonotonicTime now) {
-    open_.push_back({entry, bytes, end, now});
+  [[nodiscard]] bool have_arrived(std::uint64_t arrived) const noexcept {
+    return open_.empty() || open_.back().end <= arrived;
   }
+  [[nodiscard]] bool await_copies() const noexcept {
+    return std::ranges::any_of(open_, [this](const Delivery& one) { return awaits_copy(one); });
+  }
+  // The answer has `bytes`, and ends at the position `end`. `copy` may be null.
+  void add(HandOver::EntryId entry, std::size_t bytes, std::uint64_t end, MonotonicTime now,
+           std::unique_ptr<JobCopies::Watch> copy) {
+    open_.push_back({entry, bytes, end, now, std::move(copy)});
+  }
+  // Either can keep the server from reading a copy.
+  void note_memory(bool is_short) noexcept { is_memory_short_ = is_short; }
+  void note_stop() noexcept { server_stops_ = true; }
 
   // Confirms the answers that end at or before the position `arrived`.
   void confirm(std::uint64_t arrived) {
@@ -43,7 +60,7 @@ class Deliveries {
   // Presumes those of them that were added at or before that time.
   void presume(std::uint64_t arrived, MonotonicTime added_until = MonotonicTime::max()) {
     std::erase_if(open_, [&](const Delivery& one) {
-      const bool is_presumed = one.end <= arrived && one.added <= added_until;
+      const bool is_presumed = one.end <= arrived && one.added <= added_until && !awaits_copy(one);
       if (is_presumed) hand_over_->presume(one.entry);
       return is_presumed;
     });
@@ -59,10 +76,20 @@ class Deliveries {
     std::size_t bytes;
     std::uint64_t end;
     MonotonicTime added;
+    std::unique_ptr<JobCopies::Watch> copy;
   };
+
+  [[nodiscard]] bool awaits_copy(const Delivery& one) const noexcept {
+    const JobCopies::State state = one.copy ? one.copy->state() : JobCopies::State::stored;
+    if (state != JobCopies::State::unseen) return state == JobCopies::State::begun;
+    const bool needs_memory = one.bytes > uncounted_bytes_max / 2;
+    return server_stops_ || (is_memory_short_ && needs_memory);
+  }
 
   HandOver* const hand_over_;
   std::vector<Delivery> open_;
+  bool is_memory_short_ = false;
+  bool server_stops_ = false;
 };
 
 }  // namespace armazem::resp

@@ -217,18 +217,7 @@ void HandOver::give_back(EntryId entry) {
 
 void HandOver::presume(EntryId entry) {
   const MutexLock lock(mutex_);
-  presumed_.add(entry, last_id_);
-}
-
-HandOver::EntryId HandOver::begin_copy() {
-  const MutexLock lock(mutex_);
-  presumed_.begin_copy(++last_id_);
-  return last_id_;
-}
-
-void HandOver::end_copy(EntryId copy, bool has_failed) {
-  const MutexLock lock(mutex_);
-  presumed_.end_copy(copy, has_failed);
+  presumed_.push_back(entry);
 }
 
 // ---- in the background
@@ -262,8 +251,8 @@ Task<Result<void>> HandOver::flush(Deadline deadline) {
     confirmed.swap(confirmed_);
     append_ids(confirmed, std::exchange(confirmed_large_, {}));
     append_ids(confirmed, std::exchange(confirmed_again_, {}));
+    presumed.swap(presumed_);
     given_back.swap(given_back_);
-    presumed_.take_decided(presumed, given_back);
   }
   std::ranges::sort(presumed);
   append_ids(confirmed, presumed);

@@ -20,7 +20,6 @@
 #include "core/metrics.h"
 #include "core/mutex.h"
 #include "service/leased_entries.h"
-#include "service/presumed_entries.h"
 
 namespace armazem {
 
@@ -67,9 +66,6 @@ class HandOver {
   // Confirms the entry of a client that has only closed or stayed silent. If the store fails to erase it, it is given
   // back: the client may have failed to write, too, and Celery forgets a job that it cannot copy to another key.
   void presume(EntryId entry);
-  // Call them around such a copy, so that presumed entries outlast it.
-  [[nodiscard]] EntryId begin_copy();
-  void end_copy(EntryId copy, bool has_failed);
 
   // To be called a few times per second.
   void tick(TaskScope& scope, MonotonicTime now);
@@ -102,7 +98,7 @@ class HandOver {
   std::vector<EntryId> confirmed_ GUARDED_BY(mutex_);
   std::vector<EntryId> confirmed_large_ GUARDED_BY(mutex_);  // A pop erases only one of these, because it loads it.
   std::vector<EntryId> confirmed_again_ GUARDED_BY(mutex_);  // Erasing these has failed, so no pop may depend on it.
-  PresumedEntries presumed_ GUARDED_BY(mutex_);
+  std::vector<EntryId> presumed_ GUARDED_BY(mutex_);
   std::vector<EntryId> given_back_ GUARDED_BY(mutex_);
 };
 

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from support.celery_jobs import celery_job
 from support.resp import NULL_ARRAY, RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, is_error
 from support.server import Server
@@ -93,24 +94,27 @@ def test_a_job_is_kept_while_its_copy_waits(
     full: Server, disk: SmallDisk, start_server: Start, connect_redis: Connect, end: str
 ) -> None:
     popping, copying, other = (connect_redis(full) for _ in range(3))
+    assert other("LSET", "jobs", -1, job := celery_job("tag")) == "OK"
     for tag in range(28):
         assert other("HSET", "unacked", tag, os.urandom(MiB)) == 1
-    copy = encode("HSET", "unacked", "tag", os.urandom(40 * MiB))
+    copy = encode("HSET", "unacked", "tag", b"[{" + os.urandom(40 * MiB))
     copying.send(copy[:-2])
-    assert popping("BRPOP", "jobs", 1) == [b"jobs", JOB]
+    assert popping("BRPOP", "jobs", 1) == [b"jobs", job]
+    assert connect_redis(full)("BRPOP", "jobs", 1) == [b"jobs", JOB]  # This one must not return.
     copying.send(copy[-2:])
     assert other("BLPOP", "empty", 3) == NULL_ARRAY  # The hand-over's grace passes.
     assert not has_answer(copying)
-    assert other("LLEN", "jobs") == 9
+    assert other("LLEN", "jobs") == 8
     if end == "close":
         copying.close()
-        until(lambda: other("LLEN", "jobs") == 10, 10, "the job returns")
+        popping.close()
+        until(lambda: other("LLEN", "jobs") == 9, 10, "the job returns")
     elif end == "room":
         (disk.seen / "ballast").unlink()
         assert copying.read() == 1
     full.kill() if end == "kill" else full.stop()
     restarted = start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter)
-    assert connect_redis(restarted)("LLEN", "jobs") == (9 if end == "room" else 10)
+    assert connect_redis(restarted)("LLEN", "jobs") == (8 if end == "room" else 9)
 
 
 def test_many_jobs_return_together(full: Server, connect_redis: Connect) -> None:

@@ -11,6 +11,8 @@ constexpr std::size_t scripted_job_bytes_min = 64;
 
 constexpr std::string_view before_parent_id = R"("parent_id": ")";
 constexpr std::size_t parent_id_bytes_max = 128;
+constexpr std::string_view before_delivery_tag = R"("delivery_tag": ")";
+constexpr std::size_t delivery_tag_from_end_max = 256;  // It is the last property of a message.
 constexpr std::string_view dramatiq_message_id = R"("redis_message_id":)";
 
 // An empty member matches everything.
@@ -112,8 +114,19 @@ std::string_view parent_of_new_task(std::span<const Step> steps) noexcept {
   return rest.substr(0, rest.find('"'));
 }
 
-bool copies_popped_job(const Step& step) noexcept {
-  return is_writing_step(step) && step.command->name == "hset" && has_part(step.request.arguments()[1], "unacked");
+std::string_view tag_of_popped_job(std::string_view answer) noexcept {
+  answer.remove_prefix(answer.size() - std::min(answer.size(), delivery_tag_from_end_max));
+  const std::string_view property = from_last(answer, before_delivery_tag);
+  if (property.empty()) return {};
+  const std::string_view rest = property.substr(before_delivery_tag.size());
+  return rest.substr(0, rest.find('"'));
+}
+
+// The name of the hash is a setting.
+std::string_view tag_of_copied_job(const Step& step) noexcept {
+  if (!is_writing_step(step) || step.command->name != "hset") return {};
+  const Arguments arguments = step.request.arguments();
+  return arguments.size() == 4 && arguments[3].starts_with("[{") ? arguments[2] : std::string_view();
 }
 
 bool saves_job_of_worker(std::span<const Step> steps) noexcept {

@@ -10,7 +10,6 @@
 #include "resp/introspection/introspection.h"
 #include "resp/pubsub/broker.h"
 #include "server/limit_refusals.h"
-#include "service/hand_over.h"
 
 namespace armazem::resp {
 namespace {
@@ -93,23 +92,6 @@ void append_answers(std::string& out, std::string& answers) {
 }
 
 Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent) {
-  const Services& services = session_.services;
-  // In a cluster, the pop and its copy usually reach different processes.
-  if (services.is_alone && services.hand_over != nullptr && std::ranges::any_of(run->steps, copies_popped_job)) {
-    return advance_copy_of_job(std::move(run), out, unsent);
-  }
-  return attempt_until_answered(std::move(run), out, unsent);
-}
-
-Task<Runner::Progress> Runner::advance_copy_of_job(std::shared_ptr<Run> run, std::string& out, std::size_t unsent) {
-  HandOver& hand_over = *session_.services.hand_over;
-  const HandOver::EntryId copy = hand_over.begin_copy();
-  Progress progress = co_await attempt_until_answered(std::move(run), out, unsent);
-  hand_over.end_copy(copy, progress.failed);
-  co_return progress;
-}
-
-Task<Runner::Progress> Runner::attempt_until_answered(std::shared_ptr<Run> run, std::string& out, std::size_t unsent) {
   Progress progress;
   const auto keep_first = [&](std::size_t steps) {
     if (steps < run->steps.size()) progress.rest = joined(run->split_off(steps), progress.rest);
@@ -123,6 +105,7 @@ Task<Runner::Progress> Runner::attempt_until_answered(std::shared_ptr<Run> run, 
     forget_value_sizes();
   run->puts_back = PutsBack::no;
   run->taking = {};
+  note_job_copies(*run, JobCopies::State::begun);
   std::optional<StoreWait> store_wait;
   for (bool repeats = true; repeats;) {
     if (!store_wait) store_wait.emplace(session_);
@@ -332,9 +315,18 @@ void Runner::take_answers(Run& run, std::string& out) {
   append_answers(out, run.answers);
   const bool has_written = run.newest != Tick();
   if (run.taking.bytes > 0 && has_written) job_moves_.note(run.taking, MonotonicClock::now());
+  note_job_copies(run, JobCopies::State::stored);
   for (std::string& error : run.meter.answered_refusals) note_refusal(std::move(error));
   for (Step& step : run.steps) {
     if (step.choices && step.has_succeeded) session_.choose(std::move(*step.choices));
+  }
+}
+
+void Runner::note_job_copies(const Run& run, JobCopies::State state) {
+  if (!run.writes()) return;
+  for (const Step& step : run.steps) {
+    if (const std::string_view tag = tag_of_copied_job(step); !tag.empty())
+      session_.services.job_copies->note(tag, state);
   }
 }
 

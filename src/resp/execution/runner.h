@@ -55,8 +55,6 @@ class Runner {
   }
 
  private:
-  Task<Progress> advance_copy_of_job(std::shared_ptr<Run> run, std::string& out, std::size_t unsent);
-  Task<Progress> attempt_until_answered(std::shared_ptr<Run> run, std::string& out, std::size_t unsent);
   [[nodiscard]] bool may_withdraw(const Run& run) const noexcept;
   void announce_pushes(const Run& run);
   Task<Result<Transactor::Done>> attempt(const std::shared_ptr<Run>& run, std::size_t unsent, Deadline deadline);
@@ -68,6 +66,7 @@ class Runner {
   [[nodiscard]] AttemptResult result_of(const Run& run, Transactor::Done done, std::size_t unsent) const noexcept;
   Task<bool> wait_for_memory(CostMeter::Shortage shortage);
   void take_answers(Run& run, std::string& out);
+  void note_job_copies(const Run& run, JobCopies::State state);
   void audit_scripts(const Run& run);
 
   Session& session_;

@@ -1,0 +1,51 @@
+"""A job that Celery has popped stays in the store while the server holds up its copy."""
+
+import contextlib
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from support.celery_jobs import celery_job, copy_of
+from support.resp import NULL_ARRAY, encode
+from support.resp_checks import REDIS_PORT, Connect, MiB, Start
+
+pytestmark = pytest.mark.usefixtures("owns_process")
+
+
+@pytest.mark.parametrize(("then", "returned"), [("nothing", 1), ("copy", 0), ("command", 0), ("close", 0)])
+def test_a_stop_returns_only_a_job_whose_copy_it_prevents(
+    start_server: Start, connect_redis: Connect, tmp_path: Path, then: str, returned: int
+) -> None:
+    server = start_server(*REDIS_PORT, data=tmp_path / "data")
+    popping, other = connect_redis(server), connect_redis(server)
+    assert other("LPUSH", "celery", job := celery_job("tag")) == 1
+    assert popping("BRPOP", "celery", 1) == [b"celery", job]
+    if then == "copy":
+        other.send(copy_of("tag", job))
+        assert [other.read() for _ in range(4)][-1] == [1, 1]
+    elif then == "command":
+        assert popping("PING") == "PONG"
+    elif then == "close":
+        popping.close()
+        assert other("BRPOP", "celery", 1.5) == NULL_ARRAY
+    server.stop()
+    assert connect_redis(start_server(*REDIS_PORT, data=tmp_path / "data"))("LLEN", "celery") == returned
+
+
+@pytest.mark.slow
+def test_a_job_is_kept_while_its_copy_lacks_memory(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:
+    server = start_server(*REDIS_PORT, "--memory-budget", "256MiB", data=tmp_path / "data")
+    popping, copying, other, *uploaders = (connect_redis(server) for _ in range(43))
+    upload = encode("SET", "upload", bytes(8 * MiB))[:-9]
+    assert other("LPUSH", "celery", job := celery_job("tag", 3 * MiB)) == 1
+    with ThreadPoolExecutor(len(uploaders) + 1) as threads, contextlib.ExitStack() as stack:
+        stack.callback(server.kill)
+        assert popping("BRPOP", "celery", 1) == [b"celery", job]
+        for uploader in uploaders:
+            threads.submit(uploader.send, upload)
+        assert other("BLPOP", "empty", 1) == NULL_ARRAY
+        threads.submit(copying.send, copy_of("tag", job))
+        assert other("BLPOP", "empty", 3) == NULL_ARRAY  # The hand-over's grace passes.
+    restarted = connect_redis(start_server(*REDIS_PORT, data=tmp_path / "data"))
+    assert restarted("EXISTS", "celery", "unacked") != 0
