@@ -66,7 +66,10 @@ class Deliveries {
     });
   }
   void give_back_all() {
-    for (const Delivery& one : open_) hand_over_->give_back(one.entry);
+    for (const Delivery& one : open_) {
+      hand_over_->give_back(one.entry);
+      if (one.copy) one.copy->note_return();
+    }
     open_.clear();
   }
 
@@ -80,8 +83,8 @@ class Deliveries {
   };
 
   [[nodiscard]] bool awaits_copy(const Delivery& one) const noexcept {
-    const JobCopies::State state = one.copy ? one.copy->state() : JobCopies::State::stored;
-    if (state != JobCopies::State::unseen) return state == JobCopies::State::begun;
+    const JobCopies::State state = one.copy ? one.copy->state() : JobCopies::State::not_expected;
+    if (state != JobCopies::State::expected) return state == JobCopies::State::begun;
     const bool needs_memory = one.bytes > uncounted_bytes_max / 2;
     return server_stops_ || (is_memory_short_ && needs_memory);
   }

@@ -7,10 +7,33 @@ from pathlib import Path
 import pytest
 
 from support.celery_jobs import celery_job, copy_of
-from support.resp import NULL_ARRAY, encode
+from support.resp import NULL_ARRAY, RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start
 
 pytestmark = pytest.mark.usefixtures("owns_process")
+
+
+def consume_one(popping: RespConnection, other: RespConnection, queue: str = "celery", copies: bool = True) -> None:
+    assert other("LPUSH", queue, job := celery_job("earlier")) == 1
+    assert popping("BRPOP", queue, 1) == [queue.encode(), job]
+    if copies:
+        other.send(copy_of("earlier", job))
+        assert [other.read() for _ in range(4)][-1] == [1, 1]
+    popping("DEL", "unacked", "unacked_index")
+
+
+@pytest.mark.parametrize("earlier", [[], [("other", True)], [("celery", True), ("celery", False)]])
+def test_a_consumer_without_copies_gets_its_job_once(
+    start_server: Start, connect_redis: Connect, tmp_path: Path, earlier: list[tuple[str, bool]]
+) -> None:
+    server = start_server(*REDIS_PORT, data=tmp_path / "data")
+    redis = connect_redis(server)
+    for queue, copies in earlier:
+        consume_one(redis, connect_redis(server), queue, copies)
+    assert redis("LPUSH", "celery", job := celery_job("tag")) == 1
+    assert redis("BRPOP", "celery", 1) == [b"celery", job]
+    server.stop()
+    assert connect_redis(start_server(*REDIS_PORT, data=tmp_path / "data"))("LLEN", "celery") == 0
 
 
 @pytest.mark.parametrize(("then", "returned"), [("nothing", 1), ("copy", 0), ("command", 0), ("close", 0)])
@@ -19,6 +42,7 @@ def test_a_stop_returns_only_a_job_whose_copy_it_prevents(
 ) -> None:
     server = start_server(*REDIS_PORT, data=tmp_path / "data")
     popping, other = connect_redis(server), connect_redis(server)
+    consume_one(popping, other)
     assert other("LPUSH", "celery", job := celery_job("tag")) == 1
     assert popping("BRPOP", "celery", 1) == [b"celery", job]
     if then == "copy":
@@ -38,6 +62,7 @@ def test_a_job_is_kept_while_its_copy_lacks_memory(start_server: Start, connect_
     server = start_server(*REDIS_PORT, "--memory-budget", "256MiB", data=tmp_path / "data")
     popping, copying, other, *uploaders = (connect_redis(server) for _ in range(43))
     upload = encode("SET", "upload", bytes(8 * MiB))[:-9]
+    consume_one(popping, other)
     assert other("LPUSH", "celery", job := celery_job("tag", 3 * MiB)) == 1
     with ThreadPoolExecutor(len(uploaders) + 1) as threads, contextlib.ExitStack() as stack:
         stack.callback(server.kill)
