@@ -495,7 +495,6 @@ void Connection::sweep(MonotonicTime now) {
   if (session_.subscriber) session_.subscriber->sweep();
   blocking_runner_.nudge();
   runner_.nudge();
-  deliveries_.note_memory(session_.services.memory.is_short(now));
   if (!deliveries_.empty()) deliveries_.presume(arrived_position(), now - delivery_grace());
   if (is_delivery_overdue(now)) return abort();
   const bool is_late_for_auth =

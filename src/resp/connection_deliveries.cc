@@ -79,11 +79,7 @@ bool Connection::is_delivery_overdue(MonotonicTime now) const noexcept {
 // With a shared store, the copy may go to another process.
 std::unique_ptr<JobCopies::Watch> Connection::watch_for_copy(std::string_view answer) const {
   const std::string_view tag = session_.services.is_alone ? tag_of_popped_job(answer) : std::string_view();
-  if (tag.empty()) return nullptr;
-  // The answer has two strings, of which the first is the key.
-  const std::string_view with_key = answer.substr(0, answer.find("\r\n$", answer.find('$')));
-  const JobCopies::Queue queue{session_.database, std::hash<std::string_view>()(with_key)};
-  return std::make_unique<JobCopies::Watch>(*session_.services.job_copies, queue, tag);
+  return tag.empty() ? nullptr : std::make_unique<JobCopies::Watch>(*session_.services.job_copies, tag);
 }
 
 // Jedis ends every connection with a reset, which can come before the delayed acknowledgement. So after a reset, all

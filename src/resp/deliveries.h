@@ -4,7 +4,8 @@
 // sends more, and presumed when it closes or after `hand_over_grace`. One that has not arrived when the connection ends
 // is given back. Behind a proxy the grace is longer, so that the proxy can report a failure (resp/limits.h).
 //
-// A job of Celery is not presumed while this server may be the reason that its copy is missing (session/job_copies.h).
+// A job of Celery is not presumed while its copy has begun but is not stored (session/job_copies.h). A server that stops
+// reads no further copy, so it expects one if the connection's last job had one.
 //
 // A position counts the bytes of the connection's output from its beginning.
 //
@@ -20,7 +21,6 @@
 
 #include "core/time.h"
 #include "resp/session/job_copies.h"
-#include "server/clients.h"
 #include "service/hand_over.h"
 
 namespace armazem::resp {
@@ -46,30 +46,28 @@ class Deliveries {
            std::unique_ptr<JobCopies::Watch> copy) {
     open_.push_back({entry, bytes, end, now, std::move(copy)});
   }
-  // Either can keep the server from reading a copy.
-  void note_memory(bool is_short) noexcept { is_memory_short_ = is_short; }
   void note_stop() noexcept { server_stops_ = true; }
 
   // Confirms the answers that end at or before the position `arrived`.
   void confirm(std::uint64_t arrived) {
     std::erase_if(open_, [&](const Delivery& one) {
-      if (one.end <= arrived) hand_over_->confirm(one.entry, one.bytes);
-      return one.end <= arrived;
+      if (one.end > arrived) return false;
+      hand_over_->confirm(one.entry, one.bytes);
+      remember_copy(one);
+      return true;
     });
   }
   // Presumes those of them that were added at or before that time.
   void presume(std::uint64_t arrived, MonotonicTime added_until = MonotonicTime::max()) {
     std::erase_if(open_, [&](const Delivery& one) {
-      const bool is_presumed = one.end <= arrived && one.added <= added_until && !awaits_copy(one);
-      if (is_presumed) hand_over_->presume(one.entry);
-      return is_presumed;
+      if (one.end > arrived || one.added > added_until || awaits_copy(one)) return false;
+      hand_over_->presume(one.entry);
+      remember_copy(one);
+      return true;
     });
   }
   void give_back_all() {
-    for (const Delivery& one : open_) {
-      hand_over_->give_back(one.entry);
-      if (one.copy) one.copy->note_return();
-    }
+    for (const Delivery& one : open_) hand_over_->give_back(one.entry);
     open_.clear();
   }
 
@@ -83,15 +81,17 @@ class Deliveries {
   };
 
   [[nodiscard]] bool awaits_copy(const Delivery& one) const noexcept {
-    const JobCopies::State state = one.copy ? one.copy->state() : JobCopies::State::not_expected;
-    if (state != JobCopies::State::expected) return state == JobCopies::State::begun;
-    const bool needs_memory = one.bytes > uncounted_bytes_max / 2;
-    return server_stops_ || (is_memory_short_ && needs_memory);
+    if (!one.copy) return false;
+    const JobCopies::State state = one.copy->state();
+    return state == JobCopies::State::begun || (state == JobCopies::State::unseen && server_stops_ && last_was_copied_);
+  }
+  void remember_copy(const Delivery& one) noexcept {
+    last_was_copied_ = one.copy && one.copy->state() != JobCopies::State::unseen;
   }
 
   HandOver* const hand_over_;
   std::vector<Delivery> open_;
-  bool is_memory_short_ = false;
+  bool last_was_copied_ = false;
   bool server_stops_ = false;
 };
 

@@ -13,23 +13,24 @@ from support.resp_checks import REDIS_PORT, Connect, MiB, Start
 pytestmark = pytest.mark.usefixtures("owns_process")
 
 
-def consume_one(popping: RespConnection, other: RespConnection, queue: str = "celery", copies: bool = True) -> None:
-    assert other("LPUSH", queue, job := celery_job("earlier")) == 1
-    assert popping("BRPOP", queue, 1) == [queue.encode(), job]
+def consume_one(popping: RespConnection, other: RespConnection, copies: bool = True) -> None:
+    assert other("LPUSH", "celery", job := celery_job("earlier")) == 1
+    assert popping("BRPOP", "celery", 1) == [b"celery", job]
     if copies:
         other.send(copy_of("earlier", job))
         assert [other.read() for _ in range(4)][-1] == [1, 1]
     popping("DEL", "unacked", "unacked_index")
 
 
-@pytest.mark.parametrize("earlier", [[], [("other", True)], [("celery", True), ("celery", False)]])
+@pytest.mark.parametrize("earlier", [[], [True, False]])
 def test_a_consumer_without_copies_gets_its_job_once(
-    start_server: Start, connect_redis: Connect, tmp_path: Path, earlier: list[tuple[str, bool]]
+    start_server: Start, connect_redis: Connect, tmp_path: Path, earlier: list[bool]
 ) -> None:
     server = start_server(*REDIS_PORT, data=tmp_path / "data")
     redis = connect_redis(server)
-    for queue, copies in earlier:
-        consume_one(redis, connect_redis(server), queue, copies)
+    for copies in earlier:
+        consume_one(redis, connect_redis(server), copies)
+    consume_one(connect_redis(server), connect_redis(server))  # A worker shares the queue.
     assert redis("LPUSH", "celery", job := celery_job("tag")) == 1
     assert redis("BRPOP", "celery", 1) == [b"celery", job]
     server.stop()
@@ -62,15 +63,16 @@ def test_a_job_is_kept_while_its_copy_lacks_memory(start_server: Start, connect_
     server = start_server(*REDIS_PORT, "--memory-budget", "256MiB", data=tmp_path / "data")
     popping, copying, other, *uploaders = (connect_redis(server) for _ in range(43))
     upload = encode("SET", "upload", bytes(8 * MiB))[:-9]
-    consume_one(popping, other)
     assert other("LPUSH", "celery", job := celery_job("tag", 3 * MiB)) == 1
+    copy = copy_of("tag", job)
     with ThreadPoolExecutor(len(uploaders) + 1) as threads, contextlib.ExitStack() as stack:
         stack.callback(server.kill)
         assert popping("BRPOP", "celery", 1) == [b"celery", job]
+        copying.send(copy[:1000])
         for uploader in uploaders:
             threads.submit(uploader.send, upload)
-        assert other("BLPOP", "empty", 1) == NULL_ARRAY
-        threads.submit(copying.send, copy_of("tag", job))
+        assert other("BLPOP", "empty", 0.5) == NULL_ARRAY
+        threads.submit(copying.send, copy[1000:])
         assert other("BLPOP", "empty", 3) == NULL_ARRAY  # The hand-over's grace passes.
     restarted = connect_redis(start_server(*REDIS_PORT, data=tmp_path / "data"))
     assert restarted("EXISTS", "celery", "unacked") != 0

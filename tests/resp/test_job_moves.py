@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from support.celery_jobs import celery_job
+from support.celery_jobs import celery_job, copy_of
 from support.resp import NULL_ARRAY, RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, is_error
 from support.server import Server
@@ -97,13 +97,13 @@ def test_a_job_is_kept_while_its_copy_waits(
     assert other("LSET", "jobs", -1, job := celery_job("tag")) == "OK"
     for tag in range(28):
         assert other("HSET", "unacked", tag, os.urandom(MiB)) == 1
-    copy = encode("HSET", "unacked", "tag", b"[{" + os.urandom(40 * MiB))
-    copying.send(copy[:-2])
+    copy = copy_of("tag", b"{" + os.urandom(40 * MiB))
     assert popping("BRPOP", "jobs", 1) == [b"jobs", job]
+    copying.send(copy)
+    assert [copying.read() for _ in range(2)] == ["OK", "QUEUED"]
     assert connect_redis(full)("BRPOP", "jobs", 1) == [b"jobs", JOB]  # This one must not return.
-    copying.send(copy[-2:])
     assert other("BLPOP", "empty", 3) == NULL_ARRAY  # The hand-over's grace passes.
-    assert not has_answer(copying)
+    assert other("HEXISTS", "unacked", "tag") == 0
     assert other("LLEN", "jobs") == 8
     if end == "close":
         copying.close()
@@ -111,7 +111,7 @@ def test_a_job_is_kept_while_its_copy_waits(
         until(lambda: other("LLEN", "jobs") == 9, 10, "the job returns")
     elif end == "room":
         (disk.seen / "ballast").unlink()
-        assert copying.read() == 1
+        assert [copying.read() for _ in range(2)] == ["QUEUED", [1, 1]]
     full.kill() if end == "kill" else full.stop()
     restarted = start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter)
     assert connect_redis(restarted)("LLEN", "jobs") == (8 if end == "room" else 9)

@@ -51,6 +51,9 @@ bool Planner::plan(Request& request, Run& run) {
   }
   Multi& multi = session_.multi;
   std::optional<std::string> error = refusal(command, arguments);
+  if (!error && multi.is_open() && command->name == "zadd") {
+    session_.services.job_copies->note(arguments.back(), JobCopies::State::begun);
+  }
   if (!error && multi.queues(*command)) error = multi.admit(*command, request, sizeof(Step) + sizeof(CheckedCommand));
   if (error) {
     refuse(command, *error, run);

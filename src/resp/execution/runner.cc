@@ -105,7 +105,6 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     forget_value_sizes();
   run->puts_back = PutsBack::no;
   run->taking = {};
-  note_job_copies(*run, JobCopies::State::begun);
   std::optional<StoreWait> store_wait;
   for (bool repeats = true; repeats;) {
     if (!store_wait) store_wait.emplace(session_);
@@ -315,18 +314,11 @@ void Runner::take_answers(Run& run, std::string& out) {
   append_answers(out, run.answers);
   const bool has_written = run.newest != Tick();
   if (run.taking.bytes > 0 && has_written) job_moves_.note(run.taking, MonotonicClock::now());
-  note_job_copies(run, JobCopies::State::stored);
   for (std::string& error : run.meter.answered_refusals) note_refusal(std::move(error));
   for (Step& step : run.steps) {
     if (step.choices && step.has_succeeded) session_.choose(std::move(*step.choices));
-  }
-}
-
-void Runner::note_job_copies(const Run& run, JobCopies::State state) {
-  if (!run.writes()) return;
-  for (const Step& step : run.steps) {
-    if (const std::string_view tag = tag_of_copied_job(step); !tag.empty())
-      session_.services.job_copies->note(tag, state);
+    const std::string_view tag = tag_of_copied_job(step);
+    if (!tag.empty()) session_.services.job_copies->note(tag, JobCopies::State::stored);
   }
 }
 

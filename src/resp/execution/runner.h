@@ -66,7 +66,6 @@ class Runner {
   [[nodiscard]] AttemptResult result_of(const Run& run, Transactor::Done done, std::size_t unsent) const noexcept;
   Task<bool> wait_for_memory(CostMeter::Shortage shortage);
   void take_answers(Run& run, std::string& out);
-  void note_job_copies(const Run& run, JobCopies::State state);
   void audit_scripts(const Run& run);
 
   Session& session_;

@@ -1,20 +1,18 @@
 // Follows each job that Celery pops until its copy in the hash `unacked` is stored (docs/adr/0047). The copy comes on
-// another connection, and Celery forgets the job if it fails. The job's delivery tag is the name of its field.
+// another connection, and Celery forgets the job if it fails.
 //
-// Consumers without acknowledgements send no copies. So one is expected only if the last job of its queue had one.
+// The copy is a MULTI with a ZADD of the job's delivery tag, and an HSET with the tag as its field. The ZADD is small, so
+// it is read even if the rest must wait for memory.
 //
 // Thread rule: any thread.
 #pragma once
 
-#include <algorithm>
-#include <cstddef>
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <set>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "core/mutex.h"
 
@@ -23,63 +21,47 @@ namespace armazem::resp {
 class JobCopies {
  public:
   enum class State : std::uint8_t {
-    not_expected,
-    expected,
+    unseen,  // Consumers without acknowledgements never send one.
     begun,  // It waits, or it has failed.
     stored,
   };
-  using Queue = std::pair<int, std::size_t>;  // These are its database and the hash of its name.
-  struct Job {
-    Queue queue;
-    State state;
-  };
-  using Jobs = std::multimap<std::string, Job, std::less<>>;
+  using States = std::multimap<std::string, std::atomic<State>, std::less<>>;
 
   class Watch {
    public:
     // `copies` must outlive it.
-    Watch(JobCopies& copies, Queue queue, std::string_view tag) : copies_(copies) {
-      const MutexLock lock(copies_.mutex_);
-      const State first = copies_.copied_queues_.contains(queue) ? State::expected : State::not_expected;
-      job_ = copies_.jobs_.emplace(tag, Job{queue, first});
-    }
+    Watch(JobCopies& copies, std::string_view tag) : copies_(copies), place_(copies.add(tag)) {}
     Watch(const Watch&) = delete;
     Watch& operator=(const Watch&) = delete;
-    ~Watch() {
-      const MutexLock lock(copies_.mutex_);
-      if (job_->second.state == State::expected && !has_returned_) copies_.copied_queues_.erase(job_->second.queue);
-      copies_.jobs_.erase(job_);
-    }
+    ~Watch() { copies_.remove(place_); }
 
-    [[nodiscard]] State state() const {
-      const MutexLock lock(copies_.mutex_);
-      return job_->second.state;
-    }
-    // A job that returns to its queue shows nothing about its consumer.
-    void note_return() noexcept { has_returned_ = true; }
+    [[nodiscard]] State state() const noexcept { return place_->second; }
 
    private:
     JobCopies& copies_;
-    Jobs::iterator job_;
-    bool has_returned_ = false;
+    const States::iterator place_;
   };
 
-  // `state` is `begun` or `stored`. It ignores a tag that nobody watches.
+  // It ignores a tag that nobody watches.
   void note(std::string_view tag, State state) {
     const MutexLock lock(mutex_);
-    for (auto [at, end] = jobs_.equal_range(tag); at != end; ++at) {
-      at->second.state = std::max(at->second.state, state);
-      if (copied_queues_.size() >= queues_max) copied_queues_.clear();
-      copied_queues_.insert(at->second.queue);
+    for (auto [at, end] = states_.equal_range(tag); at != end; ++at) {
+      if (at->second < state) at->second = state;
     }
   }
 
  private:
-  static constexpr std::size_t queues_max = 4096;
+  States::iterator add(std::string_view tag) {
+    const MutexLock lock(mutex_);
+    return states_.emplace(tag, State::unseen);
+  }
+  void remove(States::iterator place) {
+    const MutexLock lock(mutex_);
+    states_.erase(place);
+  }
 
   Mutex mutex_;
-  Jobs jobs_ GUARDED_BY(mutex_);
-  std::set<Queue> copied_queues_ GUARDED_BY(mutex_);
+  States states_ GUARDED_BY(mutex_);
 };
 
 }  // namespace armazem::resp
