@@ -386,7 +386,9 @@ bool Connection::goes_on_after(const io::IoResult& received) {
     return true;
   }
   was_reset_ = received.error == ECONNRESET;
-  if (received.bytes > 0 && !deliveries_.empty()) deliveries_.confirm(arrived_position());
+  if (received.bytes > 0 && !deliveries_.empty()) {
+    deliveries_.confirm(arrived_position(), on_.coarse_now - hand_over_grace);
+  }
   session_.activity.last_input = on_.coarse_now;
   out_.restart_timeout();
   if (request_pace_.advances_by(received.bytes) && !session_.services.memory.is_short(on_.coarse_now)) {

@@ -17,6 +17,8 @@ namespace armazem::resp {
 namespace {
 
 constexpr std::chrono::milliseconds acknowledgement_poll{10};
+// Celery adds the names of the exchange and the queue to its copy.
+constexpr std::size_t added_by_copy_bytes_max = 512;
 
 bool has_unread_reset(int descriptor) noexcept {
   int error = 0;
@@ -78,6 +80,8 @@ bool Connection::is_delivery_overdue(MonotonicTime now) const noexcept {
 
 // With a shared store, the copy may go to another process.
 std::unique_ptr<JobCopies::Watch> Connection::watch_for_copy(std::string_view answer) const {
+  // A job whose copy is always refused would return for ever, and end every worker of its queue.
+  if (answer.size() + added_by_copy_bytes_max > session_.services.value_bytes_max) return nullptr;
   const std::string_view tag = session_.services.is_alone ? tag_of_popped_job(answer) : std::string_view();
   return tag.empty() ? nullptr : std::make_unique<JobCopies::Watch>(*session_.services.job_copies, tag);
 }

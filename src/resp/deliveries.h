@@ -48,10 +48,16 @@ class Deliveries {
   }
   void note_stop() noexcept { server_stops_ = true; }
 
-  // Confirms the answers that end at or before the position `arrived`.
-  void confirm(std::uint64_t arrived) {
+  // Confirms the answers that end at or before the position `arrived`. A client that goes on without its copy has
+  // forgotten the job, so that returns if it was added at or before this time.
+  void confirm(std::uint64_t arrived, MonotonicTime returns_until) {
     std::erase_if(open_, [&](const Delivery& one) {
       if (one.end > arrived) return false;
+      if (one.copy && one.copy->state() == JobCopies::State::begun) {
+        if (one.added > returns_until) return false;
+        hand_over_->give_back(one.entry);
+        return true;
+      }
       hand_over_->confirm(one.entry, one.bytes);
       remember_copy(one);
       return true;

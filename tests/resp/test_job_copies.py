@@ -58,6 +58,27 @@ def test_a_stop_returns_only_a_job_whose_copy_it_prevents(
     assert connect_redis(start_server(*REDIS_PORT, data=tmp_path / "data"))("LLEN", "celery") == returned
 
 
+@pytest.mark.parametrize(
+    ("size", "index", "end", "returns"),
+    [
+        (500, "unacked_index", "DISCARD", True),
+        (500, "unacked_index", "EXEC", False),
+        (500, "seen", "DISCARD", False),
+        pytest.param(MiB - 80, "unacked_index", "DISCARD", False, id="a copy that can never fit"),
+    ],
+)
+def test_a_consumer_that_polls_on_gets_the_job_of_a_failed_copy(
+    start_server: Start, connect_redis: Connect, size: int, index: str, end: str, returns: bool
+) -> None:
+    server = start_server(*REDIS_PORT, "--value-max", "1MiB")
+    popping, other = connect_redis(server), connect_redis(server)
+    assert other("LPUSH", "celery", job := celery_job("tag", size)) == 1
+    assert popping("BRPOP", "celery", 1) == [b"celery", job]
+    other.pipeline([("MULTI",), ("ZADD", index, 1, "tag"), (end,)])
+    assert popping("BRPOP", "empty", 2.5) == NULL_ARRAY  # The hand-over's grace passes.
+    assert popping("BRPOP", "celery", 0 if returns else 1) == ([b"celery", job] if returns else NULL_ARRAY)
+
+
 @pytest.mark.slow
 def test_a_job_is_kept_while_its_copy_lacks_memory(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:
     server = start_server(*REDIS_PORT, "--memory-budget", "256MiB", data=tmp_path / "data")

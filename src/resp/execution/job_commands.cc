@@ -122,11 +122,9 @@ std::string_view tag_of_popped_job(std::string_view answer) noexcept {
   return rest.substr(0, rest.find('"'));
 }
 
-// The name of the hash is a setting.
-std::string_view tag_of_copied_job(const Step& step) noexcept {
-  if (!is_writing_step(step) || step.command->name != "hset") return {};
-  const Arguments arguments = step.request.arguments();
-  return arguments.size() == 4 && arguments[3].starts_with("[{") ? arguments[2] : std::string_view();
+std::string_view tag_of_copied_job(const Command& command, Arguments arguments) noexcept {
+  const bool is_index = command.name == "zadd" && arguments.size() == 4 && has_part(arguments[1], "unacked");
+  return is_index ? arguments.back() : std::string_view();
 }
 
 bool saves_job_of_worker(std::span<const Step> steps) noexcept {

@@ -17,9 +17,10 @@ void note_taking(std::span<const Step> unit, std::string_view answer, Taking& ta
 // Returns the id of the Celery task that sends a new task, or nothing. A retry is no new task.
 [[nodiscard]] std::string_view parent_of_new_task(std::span<const Step> steps) noexcept;
 
-// These return the delivery tag of the Celery job that a pop answers with, or that a step copies. Otherwise it is empty.
+// These return the delivery tag of the Celery job that a pop answers with, or whose copy a command begins.
+// Otherwise it is empty.
 [[nodiscard]] std::string_view tag_of_popped_job(std::string_view answer) noexcept;
-[[nodiscard]] std::string_view tag_of_copied_job(const Step& step) noexcept;
+[[nodiscard]] std::string_view tag_of_copied_job(const Command& command, Arguments arguments) noexcept;
 
 [[nodiscard]] bool may_store_job(const Step& step) noexcept;
 // Returns true if a known library stores a job with these steps, and none of them could hand one out.

@@ -317,7 +317,8 @@ void Runner::take_answers(Run& run, std::string& out) {
   for (std::string& error : run.meter.answered_refusals) note_refusal(std::move(error));
   for (Step& step : run.steps) {
     if (step.choices && step.has_succeeded) session_.choose(std::move(*step.choices));
-    const std::string_view tag = tag_of_copied_job(step);
+    if (step.kind != Step::Kind::command) continue;
+    const std::string_view tag = tag_of_copied_job(*step.command, step.request.arguments());
     if (!tag.empty()) session_.services.job_copies->note(tag, JobCopies::State::stored);
   }
 }
