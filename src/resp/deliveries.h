@@ -4,8 +4,9 @@
 // sends more, and presumed when it closes or after `hand_over_grace`. One that has not arrived when the connection ends
 // is given back. Behind a proxy the grace is longer, so that the proxy can report a failure (resp/limits.h).
 //
-// A job of Celery is not presumed while its copy has begun but is not stored (session/job_copies.h). A server that stops
-// reads no further copy, so it expects one if the connection's last job had one.
+// A job of Celery is not presumed while its copy has begun but is not stored (session/job_copies.h). Before that it has a
+// longer grace, unless the connection's last job had no copy: the worker may be waiting for another command, and not have
+// read the answer. A server that stops reads no further copy, so it returns the job if the last one had a copy.
 //
 // A position counts the bytes of the connection's output from its beginning.
 //
@@ -16,14 +17,18 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "core/time.h"
+#include "resp/limits.h"
 #include "resp/session/job_copies.h"
 #include "service/hand_over.h"
 
 namespace armazem::resp {
+
+inline constexpr std::chrono::seconds job_copy_grace{35};
 
 class Deliveries {
  public:
@@ -66,7 +71,7 @@ class Deliveries {
   // Presumes those of them that were added at or before that time.
   void presume(std::uint64_t arrived, MonotonicTime added_until = MonotonicTime::max()) {
     std::erase_if(open_, [&](const Delivery& one) {
-      if (one.end > arrived || one.added > added_until || awaits_copy(one)) return false;
+      if (one.end > arrived || one.added + added_grace(one) > added_until || awaits_copy(one)) return false;
       hand_over_->presume(one.entry);
       remember_copy(one);
       return true;
@@ -89,7 +94,12 @@ class Deliveries {
   [[nodiscard]] bool awaits_copy(const Delivery& one) const noexcept {
     if (!one.copy) return false;
     const JobCopies::State state = one.copy->state();
-    return state == JobCopies::State::begun || (state == JobCopies::State::unseen && server_stops_ && last_was_copied_);
+    return state == JobCopies::State::begun ||
+           (state == JobCopies::State::unseen && server_stops_ && last_was_copied_.value_or(false));
+  }
+  [[nodiscard]] std::chrono::seconds added_grace(const Delivery& one) const noexcept {
+    const bool may_come = one.copy && one.copy->state() == JobCopies::State::unseen && last_was_copied_.value_or(true);
+    return may_come ? job_copy_grace - hand_over_grace : std::chrono::seconds(0);
   }
   void remember_copy(const Delivery& one) noexcept {
     last_was_copied_ = one.copy && one.copy->state() != JobCopies::State::unseen;
@@ -97,7 +107,7 @@ class Deliveries {
 
   HandOver* const hand_over_;
   std::vector<Delivery> open_;
-  bool last_was_copied_ = false;
+  std::optional<bool> last_was_copied_;
   bool server_stops_ = false;
 };
 

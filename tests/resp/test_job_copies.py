@@ -80,6 +80,23 @@ def test_a_consumer_that_polls_on_gets_the_job_of_a_failed_copy(
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("earlier", "returned"), [([], 1), ([True], 1), ([False], 0)])
+def test_a_job_outlasts_a_worker_that_is_late_with_its_copy(
+    start_server: Start, connect_redis: Connect, tmp_path: Path, earlier: list[bool], returned: int
+) -> None:
+    server = start_server(*REDIS_PORT, data=tmp_path / "data")
+    popping, other = connect_redis(server), connect_redis(server)
+    for copies in earlier:
+        consume_one(popping, other, copies)
+    assert other("LPUSH", "celery", job := celery_job("tag")) == 1
+    assert popping("BRPOP", "celery", 1) == [b"celery", job]
+    assert other("BLPOP", "empty", 5) == NULL_ARRAY  # The usual grace passes.
+    other("SET", "after the erasure", 1)
+    server.kill()
+    assert connect_redis(start_server(*REDIS_PORT, data=tmp_path / "data"))("LLEN", "celery") == returned
+
+
+@pytest.mark.slow
 def test_a_job_is_kept_while_its_copy_lacks_memory(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:
     server = start_server(*REDIS_PORT, "--memory-budget", "256MiB", data=tmp_path / "data")
     popping, copying, other, *uploaders = (connect_redis(server) for _ in range(43))
