@@ -37,7 +37,9 @@ def test_a_consumer_without_copies_gets_its_job_once(
     assert connect_redis(start_server(*REDIS_PORT, data=tmp_path / "data"))("LLEN", "celery") == 0
 
 
-@pytest.mark.parametrize(("then", "returned"), [("nothing", 1), ("copy", 0), ("command", 0), ("close", 0)])
+@pytest.mark.parametrize(
+    ("then", "returned"), [("nothing", 1), ("copy", 0), ("command", 0), ("close", 0), ("pause", 0)]
+)
 def test_a_stop_returns_only_a_job_whose_copy_it_prevents(
     start_server: Start, connect_redis: Connect, tmp_path: Path, then: str, returned: int
 ) -> None:
@@ -51,6 +53,8 @@ def test_a_stop_returns_only_a_job_whose_copy_it_prevents(
         assert [other.read() for _ in range(4)][-1] == [1, 1]
     elif then == "command":
         assert popping("PING") == "PONG"
+    elif then == "pause":
+        assert other("BRPOP", "celery", 2.5) == NULL_ARRAY
     elif then == "close":
         popping.close()
         assert other("BRPOP", "celery", 1.5) == NULL_ARRAY
