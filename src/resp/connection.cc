@@ -512,7 +512,7 @@ void Connection::sweep(MonotonicTime now) {
 
 void Connection::begin_stop() {
   ending_ = true;
-  deliveries_.note_stop(MonotonicClock::now());
+  deliveries_.note_stop();
   blocking_runner_.nudge();
   if (reading_ && !out_.is_waiting()) socket_.cancel();
 }

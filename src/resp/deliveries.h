@@ -6,8 +6,7 @@
 //
 // A job of Celery is not presumed while its copy has begun but is not stored (session/job_copies.h). Before that it has a
 // longer grace, unless the connection's last job had no copy: the worker may be waiting for another command, and not have
-// read the answer. A server that stops reads no further copy, so within the usual grace it returns the job if the last
-// one had a copy. A worker that is later than that usually reads the answer after the restart.
+// read the answer. A server that stops reads no further copy, so it returns the job if the last one had a copy.
 //
 // A position counts the bytes of the connection's output from its beginning.
 //
@@ -52,7 +51,7 @@ class Deliveries {
            std::unique_ptr<JobCopies::Watch> copy) {
     open_.push_back({entry, bytes, end, now, std::move(copy)});
   }
-  void note_stop(MonotonicTime now) noexcept { stop_returns_from_ = now - hand_over_grace; }
+  void note_stop() noexcept { server_stops_ = true; }
 
   // Confirms the answers that end at or before the position `arrived`. A client that goes on without its copy has
   // forgotten the job, so that returns if it was added at or before this time.
@@ -95,8 +94,8 @@ class Deliveries {
   [[nodiscard]] bool awaits_copy(const Delivery& one) const noexcept {
     if (!one.copy) return false;
     const JobCopies::State state = one.copy->state();
-    if (state != JobCopies::State::unseen) return state == JobCopies::State::begun;
-    return one.added >= stop_returns_from_ && last_was_copied_.value_or(false);
+    return state == JobCopies::State::begun ||
+           (state == JobCopies::State::unseen && server_stops_ && last_was_copied_.value_or(false));
   }
   [[nodiscard]] std::chrono::seconds added_grace(const Delivery& one) const noexcept {
     const bool may_come = one.copy && one.copy->state() == JobCopies::State::unseen && last_was_copied_.value_or(true);
@@ -109,7 +108,7 @@ class Deliveries {
   HandOver* const hand_over_;
   std::vector<Delivery> open_;
   std::optional<bool> last_was_copied_;
-  MonotonicTime stop_returns_from_ = MonotonicTime::max();
+  bool server_stops_ = false;
 };
 
 }  // namespace armazem::resp

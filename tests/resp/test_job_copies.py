@@ -38,7 +38,7 @@ def test_a_consumer_without_copies_gets_its_job_once(
 
 
 @pytest.mark.parametrize(
-    ("then", "returned"), [("nothing", 1), ("copy", 0), ("command", 0), ("close", 0), ("pause", 0)]
+    ("then", "returned"), [("nothing", 1), ("copy", 0), ("command", 0), ("close", 0), ("pause", 1)]
 )
 def test_a_stop_returns_only_a_job_whose_copy_it_prevents(
     start_server: Start, connect_redis: Connect, tmp_path: Path, then: str, returned: int
