@@ -39,6 +39,7 @@ armazem_layer(resp
     execution/job_moves.cc
     execution/planner.cc
     execution/run.cc
+    execution/run_keys.cc
     execution/run_recorder.cc
     execution/runner.cc
     flushes/client_flush.cc
@@ -109,6 +110,7 @@ armazem_test(resp_test LABEL unit
     execution/job_moves_test.cc
     execution/next_attempt_test.cc
     execution/planner_test.cc
+    execution/run_keys_test.cc
     execution/run_test.cc
     execution/runner_test.cc
     pubsub/broker_test.cc

@@ -72,6 +72,7 @@ const CommandTable& command_table() {
 KeyUses Command::key_uses(Arguments arguments) const {
   KeyUses uses;
   const int last = keys.last < 0 ? static_cast<int>(arguments.size()) + keys.last : keys.last;
+  if (keys.first > 0 && last > keys.first) uses.reserve(static_cast<std::size_t>((last - keys.first) / keys.step) + 1);
   for (int at = keys.first; at > 0 && at <= last; at += keys.step) {
     uses.push_back({static_cast<std::size_t>(at), at == keys.first ? keys.of_first : keys.of_others});
   }

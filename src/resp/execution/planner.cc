@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "resp/execution/job_commands.h"
+#include "resp/execution/run_keys.h"
 #include "resp/introspection/introspection.h"
 #include "resp/limits.h"
 #include "resp/permissions.h"
@@ -99,7 +100,16 @@ Task<void> Planner::plan_exclusive(Request request, Run& run) {
   }
   run.is_large = is_bulk(command, request);
   if (command.prepare != nullptr) co_await command.prepare(session_, arguments);
-  if (!command.runs_script()) co_return accept({&command, std::move(request)}, run);
+  if (command.runs_script()) {
+    co_await plan_script(command, std::move(request), run);
+  } else {
+    accept({&command, std::move(request)}, run);
+  }
+  if (run.is_large) co_await declare_keys_in_slices(session_, run);
+}
+
+Task<void> Planner::plan_script(const Command& command, Request request, Run& run) {
+  const Arguments arguments = request.arguments();
   ScriptStore& scripts = session_.services.scripts;
   const std::string owner(session_.identity.owner());
   Script given{sha_of(command, arguments), {}};
@@ -196,18 +206,10 @@ void Planner::add_step(CheckedCommand checked, Run& run) {
     uncounted_bytes_ += reply.size();
     return note_if_refused(run.steps.back().answer, arguments);
   }
-  KeyUses uses = command.key_uses(arguments);
-  // Scripts name many keys that they do not use, and only a store with round trips gains from loading them early. The
-  // first one stays, for the slow log.
-  if (checked.script && command.writes() && session_.services.is_alone && uses.size() > 1) uses.resize(1);
-  for (const KeyUse& use : uses) {
-    run.keys.push_back({session_.key_of(arguments[use.argument], use.database), (use.needs & needs::value) != 0,
-                        use.needs == needs::overwrite});
-  }
   run.argument_bytes += checked.request.size_bytes();
-  Step& step =
-      run.steps.emplace_back(Step{Step::Kind::command, &command, session_.dialect, session_.database, uses.size()});
+  Step& step = run.steps.emplace_back(Step{Step::Kind::command, &command, session_.dialect, session_.database});
   step.request = std::move(checked.request);
+  if (!run.is_large) declare_keys(session_, step, run);
   if (!checked.script && command.in_transaction == nullptr) return;
   step.script = std::make_unique<ScriptContext>(ScriptContext{std::move(checked.script),
                                                               session_.identity.shared_api_key(), !command.writes(),

@@ -36,6 +36,7 @@ class Planner {
   [[nodiscard]] bool is_bulk(const Command& command, const Request& request) const noexcept;
   // Returns the error if the command is unknown, has a wrong arity, or is not permitted.
   [[nodiscard]] std::optional<std::string> refusal(const Command* command, Arguments arguments);
+  Task<void> plan_script(const Command& command, Request request, Run& run);
   void refuse(const Command* command, std::string_view error, Run& run);
   void accept(CheckedCommand checked, Run& run);
   void add_step(CheckedCommand checked, Run& run);

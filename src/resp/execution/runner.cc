@@ -7,6 +7,7 @@
 #include "core/text.h"
 #include "io/log.h"
 #include "resp/execution/job_commands.h"
+#include "resp/execution/run_keys.h"
 #include "resp/introspection/introspection.h"
 #include "resp/pubsub/broker.h"
 #include "server/limit_refusals.h"
@@ -63,15 +64,6 @@ const Script* first_script(const Run& run) noexcept {
   return found != run.steps.end() ? found->script->script.get() : nullptr;
 }
 
-// It compares hashes, because a set of the keys would take much memory before any has been granted.
-std::size_t bytes_of_slots(const Run& run) {
-  std::vector<std::size_t> hashes;
-  hashes.reserve(run.keys.size());
-  for (const DeclaredKey& declared : run.keys) hashes.push_back(TextHash()(declared.key.text()));
-  std::ranges::sort(hashes);
-  return (hashes.size() - std::ranges::unique(hashes).size()) * limits::declared_key_bytes;
-}
-
 std::string refusal_of(Run& run) {
   run.meter.refuse(
       "ERR the command needs too many round trips to the database for --script-time; pass its keys in KEYS, or "
@@ -106,9 +98,11 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
   run->puts_back = PutsBack::no;
   run->taking = {};
   std::optional<StoreWait> store_wait;
+  std::size_t slots = 0;
   for (bool repeats = true; repeats;) {
+    if (run->is_large && slots == 0) slots = co_await count_different_keys(*run, session_.shares.turn());
     if (!store_wait) store_wait.emplace(session_);
-    Task<RunDone> attempting = attempt(run, unsent, store_wait->deadline());
+    Task<RunDone> attempting = attempt(run, slots * limits::declared_key_bytes, unsent, store_wait->deadline());
     progress.waited = progress.waited || !attempting.ready();
     submitted_ = run.get();
     RunDone done = co_await std::move(attempting);
@@ -212,7 +206,8 @@ Task<bool> Runner::wait_for_disk(Run& run, StoreWait& store_wait) {
   co_return true;
 }
 
-Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsent, Deadline deadline) {
+Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t slot_bytes, std::size_t unsent,
+                              Deadline deadline) {
   const Services& services = session_.services;
   const ApiKey* const api_key = session_.identity.api_key();
   const bool writes = run->writes();
@@ -233,10 +228,10 @@ Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t unsen
       .unsent_bytes = unsent,
       .may_take_reserve = unsent <= uncounted_answer_bytes || session_.shares.memory.has_reserve()};
   std::size_t loaded_bytes = 0;
-  if (run->is_large && writes) loaded_bytes = bytes_of_slots(*run);
+  if (run->is_large && writes) loaded_bytes = slot_bytes;
   if (!run->is_large && !writes && !run->keys.empty()) loaded_bytes = read_bytes_;
   if (!run->meter.begin_attempt(limits, loaded_bytes)) return Task<RunDone>(Transactor::Done::reads_too_much);
-  if (run->is_large && !writes && !run->meter.hold_data(bytes_of_slots(*run))) {
+  if (run->is_large && !writes && !run->meter.hold_data(slot_bytes)) {
     return Task<RunDone>(Transactor::Done::reads_too_much);
   }
   if (writes) announce_pushes(*run);

@@ -57,7 +57,8 @@ class Runner {
  private:
   [[nodiscard]] bool may_withdraw(const Run& run) const noexcept;
   void announce_pushes(const Run& run);
-  Task<Result<Transactor::Done>> attempt(const std::shared_ptr<Run>& run, std::size_t unsent, Deadline deadline);
+  Task<Result<Transactor::Done>> attempt(const std::shared_ptr<Run>& run, std::size_t slot_bytes, std::size_t unsent,
+                                         Deadline deadline);
   Task<Result<Transactor::Done>> attempt_large(std::shared_ptr<Run> run, Deadline deadline);
   Task<Result<Transactor::Done>> submit(const std::shared_ptr<Run>& run, Deadline deadline);
   // Returns true when the attempt is to be repeated.
