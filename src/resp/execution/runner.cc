@@ -262,6 +262,7 @@ Task<RunDone> Runner::attempt_large(std::shared_ptr<Run> run, Deadline deadline)
     co_await place.emplace(session_.shares.client()->reading_scripts, 1).free();
     deadline = session_.deadline();
   }
+  if (is_interrupted_) co_return fail(ErrorCode::deadline_exceeded, "the connection has ended");
   RunDone done = co_await submit(run, deadline);
   if (!done) run->meter.interrupt();
   if (!done || script == nullptr || !run->writes()) co_return done;

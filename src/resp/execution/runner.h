@@ -40,8 +40,9 @@ class Runner {
 
   // Expects small values again.
   void forget_value_sizes() noexcept { read_bytes_ = uncounted_answer_bytes; }
-  // Stops a large transaction that is under way. Its client must get no answer.
+  // Stops a large transaction that is under way, or is being prepared. Its client must get no answer.
   void interrupt() noexcept {
+    is_interrupted_ = true;
     if (submitted_ != nullptr && submitted_->is_large) submitted_->meter.interrupt();
   }
 
@@ -74,6 +75,7 @@ class Runner {
   std::size_t read_bytes_ = uncounted_answer_bytes;  // An ordinary attempt that only reads may load this much.
   std::optional<WaiterLines::Announcement> announcement_;
   Run* submitted_ = nullptr;
+  bool is_interrupted_ = false;
 };
 
 }  // namespace armazem::resp

@@ -22,6 +22,17 @@ TEST_F(RunnerTest, APipelineIsOneCallOfTheStore) {
   EXPECT_EQ(store_.calls(), 1U);
 }
 
+TEST_F(RunnerTest, ALargeRunDoesNotBeginAfterAnInterruption) {
+  const auto run = client_.plan_all({"SET a 1"});
+  run->is_large = true;
+  client_.ending = true;
+  client_.runner.interrupt();
+  std::string out;
+  EXPECT_TRUE(client_.advance(run, out).closes);
+  EXPECT_EQ(out, "");
+  EXPECT_EQ(store_.calls(), 0U);
+}
+
 TEST_F(RunnerTest, ALargeAnswerGetsItsMemoryBeforeItIsMade) {
   const std::string answer = given_large("a");
   std::string out;

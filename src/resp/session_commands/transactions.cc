@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "resp/commands/command.h"
+#include "resp/execution/run_keys.h"
 #include "resp/permissions.h"
 #include "resp/session/session.h"
 #include "resp/session/store_wait.h"
@@ -32,11 +33,7 @@ void unwatch(Session& session, Arguments /*arguments*/, Reply& reply) {
 }
 
 // Returns the error if the keys cannot be watched.
-Task<std::optional<std::string>> add_watches(Session& session, Arguments names) {
-  if (const std::size_t bytes = session.multi.bytes_with_watches(names); bytes > uncounted_bytes_max) {
-    const bool has_memory = co_await session.shares.wait_for(session.shares.watches, bytes);
-    if (!has_memory) co_return memory_error(session.shares.watches);
-  }
+Task<std::optional<std::string>> watch_slice(Session& session, Arguments names) {
   std::vector<DeclaredKey> keys;
   for (const std::string_view name : names) {
     if (!session.identity.may(needs::sight, name, "watch")) co_return std::string(no_permission_for_key);
@@ -52,6 +49,20 @@ Task<std::optional<std::string>> add_watches(Session& session, Arguments names) 
   }
   session.shares.turn().spend(MonotonicClock::now() - observed);
   co_return std::optional<std::string>();
+}
+
+// A key that changes after its slice makes EXEC fail, so the slices need not be of one moment.
+Task<std::optional<std::string>> add_watches(Session& session, Arguments names) {
+  if (const std::size_t bytes = session.multi.bytes_with_watches(names); bytes > uncounted_bytes_max) {
+    const bool has_memory = co_await session.shares.wait_for(session.shares.watches, bytes);
+    if (!has_memory) co_return memory_error(session.shares.watches);
+  }
+  for (; names.size() > keys_per_slice; names = names.subspan(keys_per_slice)) {
+    std::optional<std::string> error = co_await watch_slice(session, names.first(keys_per_slice));
+    if (error) co_return error;
+    co_await others_first(&session.shares.turn());
+  }
+  co_return co_await watch_slice(session, names);
 }
 
 Task<void> watch(Session& session, Arguments arguments, Reply& reply) {
