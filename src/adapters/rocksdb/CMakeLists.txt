@@ -53,7 +53,7 @@ armazem_test(range_removals_test
 
 armazem_test(block_cache_test
   LABEL unit
-  SOURCES block_cache_test.cc
+  SOURCES block_cache_test.cc loop_time_test.cc
   USES armazem_rocksdb armazem_rocksdb_driver)
 
 armazem_test(hash_memtable_test

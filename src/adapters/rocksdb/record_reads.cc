@@ -156,10 +156,12 @@ Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request, std
 // ---- for transactions
 
 Slot::State EngineSource::load(std::string_view key, std::optional<Record>& record) {
-  has_stopped_ = has_stopped_ || failure_ || (options_.is_on_loop && ++loads_ > loads_on_loop_max);
+  has_stopped_ =
+      has_stopped_ || failure_ || (options_.is_on_loop && (++loads_ > loads_on_loop_max || loop_time_.is_over()));
   if (has_stopped_) return Slot::State::not_loaded;
   const rocksdb::ReadTier tier = options_.is_on_loop ? rocksdb::kBlockCacheTier : rocksdb::kReadAllTier;
   Result<Lookup> lookup = find_record(engine_, key, tier, record, true, options_.snapshot);
+  loop_time_.add_lookup(record ? record->value.bytes.size() : 0);
   if (lookup && *lookup == Lookup::done) return Slot::State::loaded;
   if (!lookup && lookup.error().code == ErrorCode::data_damaged) return Slot::State::damaged;
   if (!lookup) fail_with(std::move(lookup.error()));

@@ -11,6 +11,7 @@
 
 #include "adapters/rocksdb/batch_clock.h"
 #include "adapters/rocksdb/engine.h"
+#include "adapters/rocksdb/loop_time.h"
 #include "adapters/rocksdb/range_removals.h"
 #include "ports/store.h"
 
@@ -61,6 +62,7 @@ class EngineSource : public RecordSource {
   const Engine& engine_;
   const Options options_;
   std::size_t loads_ = 0;
+  LoopTime loop_time_;
   bool has_stopped_ = false;
   bool in_doubt_ = false;
   std::optional<Error> failure_;

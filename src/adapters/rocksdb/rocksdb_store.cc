@@ -53,14 +53,18 @@ std::optional<Result<Snapshot>> find_records_at(const Engine& engine, std::span<
   Snapshot snapshot{now_ms, {}};
   snapshot.records.reserve(keys.size());
   std::size_t bytes = 0;
+  LoopTime loop_time;
   for (const auto& [key, with_value, is_overwritten] : keys) {
+    if (tier == rocksdb::kBlockCacheTier && loop_time.is_over()) return std::nullopt;
     const std::size_t index = snapshot.records.size();
     if (moment == nullptr && index % HotRecords::prefetched_keys_max == 0) prefetch(engine, keys.subspan(index));
     std::optional<Record>& record = snapshot.records.emplace_back();
     Result<Lookup> lookup = find_record(engine, key.text(), tier, record, with_value, moment);
     if (!lookup) return Result<Snapshot>(fail(std::move(lookup.error())));
     if (*lookup == Lookup::needs_disk) return std::nullopt;
-    if (record) bytes += record->value.bytes.size();
+    const std::size_t value_bytes = record ? record->value.bytes.size() : 0;
+    loop_time.add_lookup(value_bytes);
+    bytes += value_bytes;
     if (bytes > bytes_max) return Snapshot{now_ms, {}, true};
   }
   return snapshot;

@@ -16,6 +16,25 @@ constexpr std::size_t steps_kept = 32;
 // Cheap commands count no work, but an EXEC may have a million of them.
 constexpr std::size_t members_between_checks = 256;
 
+// GETs of one large value load it once, but each copies it. In a full container, the kernel must first free each page of
+// these copies, so their time counts as well as their size.
+class AnswerTurn {
+ public:
+  [[nodiscard]] bool is_over(std::size_t answer_bytes) noexcept {
+    if (answer_bytes < timed_bytes_min) return false;
+    const MonotonicTime now = MonotonicClock::now();
+    end_ = std::min(end_, now + time_max);
+    return answer_bytes > bytes_max || now > end_;
+  }
+
+ private:
+  static constexpr std::size_t timed_bytes_min = std::size_t{256} << 10;
+  static constexpr std::size_t bytes_max = std::size_t{4} << 20;
+  static constexpr std::chrono::milliseconds time_max{20};
+
+  MonotonicTime end_ = MonotonicTime::max();
+};
+
 bool is_write(const Step& step) noexcept {
   if (step.kind != Step::Kind::command) return false;
   return (step.key_count > 0 || step.script || step.command->has(flags::publishes)) && step.command->writes();
@@ -34,8 +53,9 @@ void Run::run(TransactionView& view) {
   if (was_skipped) return;
   const std::size_t prefetched = writes() ? std::min(steps.size(), steps_kept) : 0;
   for (std::size_t i = 0; i < prefetched; ++i) steps[i].request.prefetch();
+  AnswerTurn answer_turn;
   for (std::size_t first_key = 0; steps_done < steps.size(); steps_done = end_of_unit(steps_done)) {
-    if (steps_done >= steps_begun && meter.is_turn_over()) return;
+    if (steps_done >= steps_begun && (meter.is_turn_over() || answer_turn.is_over(answers.size()))) return;
     steps_begun = std::max(steps_begun, steps_done + 1);
     Step& step = steps[steps_done];
     const std::size_t answers_before = answers.size();

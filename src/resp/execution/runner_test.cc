@@ -47,6 +47,14 @@ TEST_F(RunnerTest, AWriteWhoseAnswerNeedsMoreMemoryHappensOnce) {
   EXPECT_EQ(client_.ask("EXISTS a"), ":0\r\n");
 }
 
+TEST_F(RunnerTest, ManyCopiesOfOneLargeValueTakeSeveralTurns) {
+  const std::size_t answer_bytes = given_large("a").size();
+  std::string out;
+  const auto rest = client_.advance(client_.plan_all(Lines(20, "GET a")), out).rest;
+  EXPECT_LE(out.size(), 7 * answer_bytes);
+  EXPECT_EQ(out.size() + client_.finish(rest).size(), 20 * answer_bytes);
+}
+
 TEST_F(RunnerTest, ReadsThatDoNotFitTogetherAreDivided) {
   std::string expected;
   Lines lines;
