@@ -58,6 +58,12 @@ def add(number, plan="plain"):
         except (OperationalError, RedisError) as error:
             print(error, flush=True)
             time.sleep(0.2)
+        except AttributeError as error:
+            # If the declaration of its queue is refused once, kombu publishes on the channel that it has just closed.
+            # A full Valkey causes this, too. The job was not sent.
+            if (error.name, error.obj) != ("client", None):
+                raise
+            print(error, flush=True)
 
 
 if __name__ == "__main__":
