@@ -51,11 +51,14 @@ void Run::run(TransactionView& view) {
   meter.begin_pass();
   was_skipped = is_withdrawn && !meter.long_script_begun();
   if (was_skipped) return;
-  const std::size_t prefetched = writes() ? std::min(steps.size(), steps_kept) : 0;
+  const bool only_reads = !writes();
+  const std::size_t prefetched = only_reads ? 0 : std::min(steps.size(), steps_kept);
   for (std::size_t i = 0; i < prefetched; ++i) steps[i].request.prefetch();
   AnswerTurn answer_turn;
   for (std::size_t first_key = 0; steps_done < steps.size(); steps_done = end_of_unit(steps_done)) {
-    if (steps_done >= steps_begun && (meter.is_turn_over() || answer_turn.is_over(answers.size()))) return;
+    // A long write gives the loop to another thread (io/strand.h), and its rest would be lost if its client has closed.
+    const bool keeps_loop = only_reads && answer_turn.is_over(answers.size());
+    if (steps_done >= steps_begun && (meter.is_turn_over() || keeps_loop)) return;
     steps_begun = std::max(steps_begun, steps_done + 1);
     Step& step = steps[steps_done];
     const std::size_t answers_before = answers.size();

@@ -55,6 +55,15 @@ TEST_F(RunnerTest, ManyCopiesOfOneLargeValueTakeSeveralTurns) {
   EXPECT_EQ(out.size() + client_.finish(rest).size(), 20 * answer_bytes);
 }
 
+TEST_F(RunnerTest, AWriteBehindLargeAnswersRunsWithThem) {
+  given_large("a");
+  Lines lines(8, "GET a");
+  lines.emplace_back("INCR n");
+  std::string out;
+  EXPECT_EQ(client_.advance(client_.plan_all(lines), out).rest, nullptr);
+  EXPECT_EQ(other_.ask("GET n"), bulk_of("1"));
+}
+
 TEST_F(RunnerTest, ReadsThatDoNotFitTogetherAreDivided) {
   std::string expected;
   Lines lines;
