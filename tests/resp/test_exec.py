@@ -8,7 +8,7 @@ import pytest
 
 from support.hostile_scripts import REFUSED_AT_ONCE
 from support.introspection import client_info
-from support.resp import NULL, RespConnection, encode
+from support.resp import NULL, NULL_ARRAY, RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error
 
 CHOICES = [("SELECT", 3), ("CLIENT", "SETNAME", "chosen"), ("CLIENT", "SETINFO", "LIB-NAME", "library")]
@@ -89,3 +89,13 @@ def test_a_throttled_server_runs_the_scripts_of_an_exec(start_server: Start, con
         finally:
             os.kill(server.pid, signal.SIGCONT)
     assert redis.read() == [1] * len(scripts)
+
+
+@pytest.mark.parametrize("changed", [None, 0, 32_767, 32_768, 69_999])
+def test_a_watch_of_several_slices_covers_each_key(start_server, connect_redis, changed):
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    assert redis("WATCH", *range(70_000)) == "OK"
+    assert connect_redis(server)("SET", "other" if changed is None else changed, 1) == "OK"
+    answers = redis.pipeline([("MULTI",), ("INCR", "n"), ("EXEC",)])
+    assert answers[-1] == ([1] if changed is None else NULL_ARRAY)
