@@ -47,6 +47,8 @@ def behind_uploads(server: Server, connect_redis: Connect, commands: bytes) -> R
     with slow_syncs(server, 60_000):
         for upload in uploads:
             upload.send(encode("RPUSH", "uploads", bytes(3 << 20)))
+        # If the sync that stalls is the sweep's, nine uploads can wait while the tenth is still being received.
+        until(lambda: small("CLIENT", "LIST").count(b"cmd=rpush") == 10, 30, "the uploads have arrived")
         until(lambda: figure(server, "armazem_batcher_pending") >= 9, 30, "the uploads wait")
         small.send(commands)
         until(lambda: figure(server, "armazem_batcher_pending") >= 10, 30, "the small write waits")
