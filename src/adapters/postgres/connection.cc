@@ -382,7 +382,7 @@ Task<Result<void>> PgConnection::start_session(Deadline deadline) {
     statements.insert(statements.end(),
                       {sql::log_changes, sql::find_change_writers, sql::describe_replication, sql::find_write_obstacle,
                        sql::find_oldest_snapshot, sql::ask_need_for_standby, sql::ask_standing, sql::commit_nothing,
-                       sql::listen, sql::notify, sql::find_hanging_commits});
+                       sql::listen, sql::notify, sql::find_hanging_commits, sql::describe_archive});
   }
   for (const PgStatement& one : statements) {
     if (PQsendPrepare(connection_.get(), one.name, one.text, 0, nullptr) != 1) broken_ = true;

@@ -28,6 +28,7 @@
 #include <string_view>
 #include <vector>
 
+#include "adapters/postgres/archive_metrics.h"
 #include "adapters/common/store_rules.h"
 #include "adapters/postgres/locked_keys.h"
 #include "adapters/postgres/row_hints.h"
@@ -132,7 +133,7 @@ class PostgresStore final : public Store, public ChangeLog {
   Task<Result<Ending>> read_in_passes(PgPool& pool, Transaction& transaction, std::size_t bytes_max, Deadline deadline);
   // In sweep_step.cc.
   Task<Result<ExpireReport>> sweep_step(PgPool& pool, ExpireRequest request, Deadline deadline);
-  Task<void> measure_snapshot_age(PgPool& pool, Deadline deadline);
+  Task<void> measure_database(PgPool& pool, Deadline deadline);
   // In change_log.cc.
   static Task<Result<ChangePage>> read_change_page(PgPool& pool, ChangesRequest request, Deadline deadline);
   static Task<Result<ChangeLogState>> read_change_log_state(PgPool& pool, Deadline deadline);
@@ -145,7 +146,7 @@ class PostgresStore final : public Store, public ChangeLog {
   std::unique_ptr<PostgresFeed> feed_;
   const std::string purger_name_;
   std::atomic<MonotonicTime> disk_full_until_{MonotonicTime::min()};
-  std::atomic<MonotonicTime> snapshot_age_measured_at_{MonotonicClock::now()};
+  std::atomic<MonotonicTime> database_measured_at_{MonotonicClock::now()};
   LockedKeys locked_keys_;
   RowHints row_hints_;
   std::atomic<bool> takes_new_forms_{false};  // See RecordSource. Once it is true, it stays so.
@@ -163,6 +164,7 @@ class PostgresStore final : public Store, public ChangeLog {
   enum class RowChange : std::uint8_t { inserted, updated, purged };
   Counters<3> rows_{"armazem_sql_rows_total", "Rows written.", "how", {"inserted", "updated", "purged"}};
   Gauge snapshot_age_{"armazem_sql_snapshot_age_transactions", "Transactions since PostgreSQL's oldest snapshot."};
+  ArchiveMetrics archive_;
   OutcomeMetrics outcomes_;
   Counter void_passes_{"armazem_sql_void_passes_total", "Round trips for keys and pages that were not declared."};
   Counter batches_halved_{"armazem_sql_batches_halved_total", "Batches that had to be taken apart."};

@@ -309,6 +309,14 @@ SQL(find_oldest_snapshot,
     "UNION ALL SELECT transaction, 0, format('the prepared transaction %L', gid) FROM pg_prepared_xacts"
     ") AS held WHERE x IS NOT NULL ORDER BY 1 DESC, tie LIMIT 1");
 
+// It returns the lag in seconds and the number of gaps, or no row without an archive. The primary's guard writes them
+// (scripts/cluster/guard/archive/progress.py). It is not for CockroachDB.
+SQL(describe_archive,
+    "SELECT greatest(0, extract(epoch FROM now()) - (p->>'until')::float8)::bigint, "
+    "COALESCE((p->>'gap_count')::bigint, 0) "
+    "FROM (SELECT shobj_description(to_regrole('armazem_archive'), 'pg_authid')::json AS p) AS progress "
+    "WHERE p->>'until' IS NOT NULL");
+
 // --- Whether the server is still the primary (primary_check.h); not on CockroachDB ---
 
 // Only if it is true, `ask_standing` follows.
@@ -433,8 +441,8 @@ SQL(move_change_log_begin,
 #undef SQL
 
 // Prepared by every connection, once the tables exist; besides these, `log_changes`, `find_change_writers`,
-// `describe_replication`, `find_write_obstacle`, `find_oldest_snapshot`, `listen`, `notify` and those of
-// primary_check.h, or for CockroachDB `log_counted_changes`.
+// `describe_replication`, `find_write_obstacle`, `find_oldest_snapshot`, `describe_archive`, `listen`, `notify` and
+// those of primary_check.h, or for CockroachDB `log_counted_changes`.
 inline constexpr PgStatement prepared[] = {begin_read_committed,
                                            begin_serializable,
                                            begin_repeatable_read,

@@ -63,14 +63,18 @@ void sweep_rows(const PgResult& rows, SweepTime time, RowWrites& writes, ExpireR
 
 }  // namespace
 
-// The sweep calls it, because that runs in every process, also without clients. A failure keeps the last value.
-Task<void> PostgresStore::measure_snapshot_age(PgPool& pool, Deadline deadline) {
+// The sweep calls it, because that also runs without clients. A failure keeps the last values.
+Task<void> PostgresStore::measure_database(PgPool& pool, Deadline deadline) {
   constexpr std::chrono::seconds interval{10};
   const MonotonicTime now = MonotonicClock::now();
-  if (is_cockroach(pool.server) || now - snapshot_age_measured_at_.load() < interval) co_return;
-  snapshot_age_measured_at_ = now;
+  if (is_cockroach(pool.server) || now - database_measured_at_.load() < interval) co_return;
+  database_measured_at_ = now;
   const Result<PgResult> oldest = co_await pool.read(sql::find_oldest_snapshot, {}, deadline);
   if (oldest && oldest->rows() > 0) snapshot_age_.set(static_cast<std::int64_t>(oldest->integer(0, 0)));
+  const Result<PgResult> archive = co_await pool.read(sql::describe_archive, {}, deadline);
+  if (!archive) co_return;
+  if (archive->rows() == 0) co_return archive_.hide();
+  archive_.show(archive->integer(0, 0), archive->integer(0, 1));
 }
 
 Task<Result<ExpireReport>> PostgresStore::sweep_step(PgPool& pool, ExpireRequest request, Deadline deadline) {
@@ -78,7 +82,7 @@ Task<Result<ExpireReport>> PostgresStore::sweep_step(PgPool& pool, ExpireRequest
                                   pg_bigint(place_in(Lane::release, lane_time_max))};
   const Result<PgResult> look = co_await pool.read(sql::look_for_due_rows, std::move(bounds), deadline);
   if (!look) co_return fail(look.error());
-  co_await measure_snapshot_age(pool, deadline);
+  co_await measure_database(pool, deadline);
   const std::uint64_t noted_ms = look->integer(0, DueColumn::noted);
   ExpireReport report{look->integer(0, DueColumn::clock)};
   report.trusted_ms = trusted_time(report.clock_ms, noted_ms, request.trusted_limit_ms);
