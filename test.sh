@@ -255,7 +255,7 @@ stage_backlogs() {
 stage_weekend() { backlog_tests "the long weekend" -k "long_weekend and armazem and not tenth"; }
 stage_weekend_1gib() { backlog_tests "the long weekend with 1 GiB" -k "long_weekend and 1gib and not tenth"; }
 stage_applications() {
-  local software=(tests/applications --ignore=tests/applications/{backlogs,test_workers_live.py})
+  local software=(tests/applications --ignore=tests/applications/{backlogs,test_workers_live.py,test_one_address.py})
   # Without Java, Maven, PHP, Ruby or Go their tests are skipped, with the reason.
   need_packages load php-cli php-redis php-symfony-cache php-laravel-framework ruby-sidekiq ruby-webrick prometheus-redis-exporter \
     rspamd nginx-light libnginx-mod-nchan || true
@@ -271,7 +271,8 @@ stage_workers() {
   packages ruby-sidekiq; build_release; stop_cluster
   pytests "workers through failovers" release tests/applications/test_workers_live.py
 }
-stage_machines() { need_packages machines; build_release; stop_cluster; pytests "several machines" release tests/machines; }
+on_machines=(tests/machines tests/applications/test_one_address.py)
+stage_machines() { need_packages machines; build_release; stop_cluster; pytests "several machines" release "${on_machines[@]}"; }
 stage_current() {
   local servers status=0
   build_release; stop_cluster

@@ -33,8 +33,8 @@ install_output(armazem-cluster.1.gz "${CMAKE_INSTALL_MANDIR}/man1" "gzip -9nc \"
 install(FILES scripts/arguments.py DESTINATION share/armazem/scripts)
 install(DIRECTORY scripts/cluster scripts/first_start DESTINATION share/armazem/scripts
   FILES_MATCHING PATTERN "*.py" PATTERN __pycache__ EXCLUDE)
-install(DIRECTORY deploy/haproxy deploy/nginx deploy/postgres deploy/rabbitmq deploy/redis DESTINATION share/armazem/deploy
-  FILES_MATCHING PATTERN "*.in")
+install(DIRECTORY deploy/haproxy deploy/keepalived deploy/nginx deploy/postgres deploy/rabbitmq deploy/redis
+  DESTINATION share/armazem/deploy FILES_MATCHING PATTERN "*.in")
 install(PROGRAMS deploy/rabbitmq/start-node.sh DESTINATION share/armazem/deploy/rabbitmq)
 
 # A package fits one release of Debian, whose libraries it uses. That of a newer release counts as newer.
@@ -68,7 +68,8 @@ set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_DEPENDS "adduser, ca-certificates")
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS ca-certificates)
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS
-  "python3, openssl, haproxy, nginx-light, rabbitmq-server, redis-server, postgresql, patroni, python3-psycopg2, etcd-server")
+  "python3, openssl, haproxy, nginx-light, rabbitmq-server, redis-server, postgresql, patroni, python3-psycopg2, etcd-server, \
+pgbackrest, curl, keepalived")
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA

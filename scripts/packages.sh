@@ -22,7 +22,8 @@ package_test_packages="debootstrap lintian ruby-sidekiq"
 runtime_packages="libboost-json1.81.0 librocksdb7.8 libssl3 zlib1g libprometheus-cpp-core1.0 libspdlog1.10 libfmt9 libpq5
   libhiredis0.14 librabbitmq4 libtomlplusplus3 libjemalloc2 libcurl4 libzstd1 ca-certificates"
 # The servers of ./start.sh --cluster, and Python to start them.
-cluster_packages="python3 rabbitmq-server redis-server postgresql patroni python3-psycopg2 etcd-server haproxy nginx-light"
+cluster_packages="python3 rabbitmq-server redis-server postgresql patroni python3-psycopg2 etcd-server haproxy nginx-light
+  pgbackrest curl"
 # For the tests of deploy/: promtool. If the system's Go is too old for the manifests, Go comes from PyPI
 # (tests/deploy/manifests.py).
 deploy_packages="prometheus python3-yaml python3-venv"
@@ -35,7 +36,7 @@ load_packages="python3 maven wrk"
 # The fault campaign drops packets and uses its own namespaces.
 faults_packages="nftables iproute2 util-linux libfaketime e2fsprogs"
 # tests/machines makes machines of namespaces, and captures their packets.
-machines_packages="iproute2 util-linux procps tcpdump"
+machines_packages="iproute2 util-linux procps tcpdump keepalived ruby-sidekiq"
 
 # Debian 12's default Boost is too old, so we name a newer version. Later releases have a new enough default and no
 # boost1.81. Names of shared libraries contain versions; these are Debian 13's.
@@ -109,7 +110,7 @@ services_of() {
   for package in "$@"; do
     case $package in
       rabbitmq-server) echo rabbitmq-server epmd ;;
-      redis-server|postgresql|pgbouncer|patroni|haproxy|prometheus|prometheus-redis-exporter|rspamd) echo "$package" ;;
+      redis-server|postgresql|pgbouncer|pgbackrest|keepalived|patroni|haproxy|prometheus|prometheus-redis-exporter|rspamd) echo "$package" ;;
       etcd-server) echo etcd ;;
       nginx-light) echo nginx ;;
       docker.io) echo docker containerd ;;

@@ -1,11 +1,16 @@
 """The command line behind start.sh --cluster and stop.sh."""
 import argparse
+import contextlib
 import os
 import signal
 import sys
 
 from arguments import Parser, add_spelling, host_names, not_empty, one_server_as, or_none, path
 from cluster import backup, checksums, cockroach, dumps, operator_settings, server_path, upgrade
+from cluster.archive import options as archive_options
+from cluster.archive import restoring, times
+from cluster.archive import state as archive_state
+from cluster.archive.tool import Tool
 from cluster.armazem import binary
 from cluster.cluster import SQL_STORES, Cluster, StartFailed, require_ports
 from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low
@@ -76,6 +81,7 @@ def parse(arguments):
     start.add_argument("--check-options", action="store_true", help=argparse.SUPPRESS)  # for start.sh, before it builds
     upgrade.add_option(start)
     operator_settings.add_options(start)
+    times.add_option(start, "go back to this time of the archive, or with --backup only write its state to the file")
     other = start.add_mutually_exclusive_group()
     other.add_argument("--backup", type=path, metavar="FILE", help="write the data of a running cluster to a new file, and check it")
     other.add_argument("--restore", type=path, metavar="FILE",
@@ -109,6 +115,9 @@ def fail(text):
 def start(options):
     names = options.only.split(",") if options.only else []
     given = operator_settings.given_options(options)
+    at = times.of_options(options)
+    if options.at and options.backup:
+        return back_up_from_archive(options, given, at)
     if given and (options.status or options.rolling_restart or options.backup or options.enable_checksums):
         return fail(f"--{next(iter(given))} would have no effect here; stop the cluster, and start it with this option.")
     if not (options.status or options.backup):
@@ -144,6 +153,8 @@ def start(options):
         server = backup.any_server(cluster)
         if not options.check_options:  # PostgreSQL's programs may not be installed yet
             dumps.check(server, options.restore.absolute())
+    place = cluster.settings.archive()
+    tool = Tool(cluster.settings.data, place) if options.at or place.is_set else None
     if options.check_options:
         return 0
     if cluster.settings.choices.values and any(name.startswith(("api-", "worker-")) for name in wanted):
@@ -152,6 +163,17 @@ def start(options):
     if cluster.settings.ports.base + SPAN > ephemeral_low():
         print(f"warning: ports from {ephemeral_low()} on may be in use by outgoing connections; "
               "choose a lower --port-base", file=sys.stderr)
+    if tool:
+        cluster.refuse_changed_choices()
+        restoring.check_before_start(tool, before.settings.choices.values if before else {}, bool(options.at))
+    with restoring.past_state(tool, at, cluster.patroni_primary()) if options.at else contextlib.nullcontext() as past:
+        if past:
+            dumps.check(backup.any_server(cluster), past.file)
+        return bring_up(cluster, before, names, options, past)
+
+
+def bring_up(cluster, before, names, options, past):
+    wanted = {part.name for part in cluster.select(names)}
     first, whole = FirstStart(cluster.settings.data), wanted == set(cluster.components)
     if before is None:
         first.begin()
@@ -161,8 +183,8 @@ def start(options):
     if whole:
         first.attempt()
     try:
-        if options.restore:
-            backup.restore(cluster, options.restore.absolute(), tell)
+        if options.restore or past:
+            backup.restore(cluster, past.file if past else options.restore.absolute(), tell, past)
             if first.needs_check():
                 first.stores_writes()
         with Progress(progress_rows(cluster, wanted)) as progress:
@@ -179,6 +201,8 @@ def start(options):
         cluster.components["haproxy"].end_predecessors()  # A rolling restart that failed has left them.
         finish_upgrade(cluster, options)
     print_welcome(cluster)
+    if whole:
+        archive_state.print_after_start(cluster.patroni_primary(), cluster.settings.choices.values)
     for risk in outdated(cluster):
         print(risk)
     return 0
@@ -197,6 +221,16 @@ def back_up(options):
     if cluster is None:
         return fail(f"no cluster was ever started in {options.data}")
     backup.back_up(cluster, options.backup.absolute(), tell)
+    return 0
+
+
+def back_up_from_archive(options, given, at):
+    """It needs no cluster, and remembers no option."""
+    if idle := [name for name in given if name not in (archive_options.ARCHIVE, archive_options.CREDENTIALS, "config")]:
+        return fail(f"--{idle[0]} would have no effect here; leave it out.")
+    cluster = Cluster.make(options.data, options=given)
+    tool = Tool(cluster.settings.data, cluster.settings.archive())
+    restoring.write_backup(tool, at, cluster.patroni_primary(), backup.any_server(cluster), options.backup.absolute())
     return 0
 
 

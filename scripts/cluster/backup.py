@@ -13,8 +13,11 @@ import time
 from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 from cluster import dumps, spare_standby
+from cluster.archive.restoring import permission_to_continue
+from cluster.archive.tool import PastState
 from cluster.armazem import MIGRATE_SECONDS, binary
 from cluster.cluster import Cluster
 from cluster.component import base_environment
@@ -25,6 +28,9 @@ from cluster.waiting import TimedOut, until
 Say = Callable[[str], None]
 # Messages in each queue, or None if no broker can tell.
 Queued = Callable[[], "dict[str, int] | None"]
+# It calls the management API with a method and a path, and raises one of BROKER_FAILURES.
+AskBroker = Callable[[str, str], Any]
+BROKER_FAILURES = (OSError, ValueError, KeyError, http.client.HTTPException)
 # Command and environment of `armazem migrate` on the staging database.
 Migration = tuple[list[str], dict[str, str]]
 # It waits for the primary.
@@ -60,18 +66,27 @@ def primary(cluster: Cluster) -> Postgres:
         raise RuntimeError(f"{late}; see the cluster's status.") from None
 
 
-def queued(cluster: Cluster) -> dict[str, int] | None:
-    """Messages in each queue, with those that workers hold. None if no broker can tell."""
+def ask_broker(cluster: Cluster, method: str, path: str) -> Any:
     for node in cluster.tiers["rabbitmq"].components:
         if isinstance(node, RabbitMQ) and node.takes_part():
-            with contextlib.suppress(OSError, ValueError, KeyError, http.client.HTTPException):
-                return {queue["name"]: queue["messages"] for queue in node.api("GET", "/queues/armazem")}
+            with contextlib.suppress(*BROKER_FAILURES):
+                return node.api(method, path)
+    raise OSError("no broker answers")
+
+
+def counts_of(ask: AskBroker) -> dict[str, int] | None:
+    """Messages in each queue, with those that workers hold. None if no broker can tell."""
+    with contextlib.suppress(*BROKER_FAILURES):
+        return {queue["name"]: queue["messages"] for queue in ask("GET", "/queues/armazem")}
     return None
 
 
-def wait_for_empty_queue(count_messages: Queued, say: Say, status_command: str) -> None:
-    """The broker counts every 5 s, so an empty queue must be seen for longer than that."""
-    say("No API runs. Waiting until the workers have emptied the queue …")
+def queued(cluster: Cluster) -> dict[str, int] | None:
+    return counts_of(partial(ask_broker, cluster))
+
+
+def await_no_messages(count_messages: Queued) -> None:
+    """The broker counts every 5 s, so an empty queue must be seen for longer than that. Raises TimedOut."""
     last_seen_busy = time.monotonic()
 
     def stays_empty() -> bool:
@@ -81,8 +96,35 @@ def wait_for_empty_queue(count_messages: Queued, say: Say, status_command: str) 
             last_seen_busy = time.monotonic()
         return time.monotonic() - last_seen_busy > 11
 
+    until(stays_empty, DRAIN_SECONDS, "an empty queue", every=0.5)
+
+
+def discard_queued_writes(ask: AskBroker, say: Say) -> None:
+    """It purges again and again, because the messages of a stopped worker need a moment to return to their queue."""
+
+    def purge() -> dict[str, int] | None:
+        counts = counts_of(ask)
+        try:
+            for name in counts or {}:
+                if name.startswith("store-events") and name != DEAD_LETTERS:
+                    ask("DELETE", f"/queues/armazem/{name}/contents")
+        except BROKER_FAILURES:
+            return None
+        return counts
+
+    say("Discarding the writes that wait in the queue …")
     try:
-        until(stays_empty, DRAIN_SECONDS, "an empty queue", every=0.5)
+        await_no_messages(purge)
+    except TimedOut as late:
+        raise RuntimeError(f"nothing was restored: {late}. Repair RabbitMQ, and repeat the command.") from None
+    if dead := (counts_of(ask) or {}).get(DEAD_LETTERS):
+        say(f"The dead letters ({dead}) stay. Replaying them can bring back writes that are now undone.")
+
+
+def wait_for_empty_queue(count_messages: Queued, say: Say, status_command: str) -> None:
+    say("No API runs. Waiting until the workers have emptied the queue …")
+    try:
+        await_no_messages(count_messages)
     except TimedOut as late:
         raise RuntimeError(f"no backup was written: {late}; see {status_command}.") from None
     say("The queue is empty.")
@@ -172,31 +214,35 @@ def fill_staging(server: dumps.Server, migration: Migration, file: Path) -> None
         raise dumps.BadDump(file, fault)
 
 
-def swap(server: dumps.Server, kept_as: str) -> None:
+def swap(server: dumps.Server, kept_as: str, also: str = "") -> None:
     server.sql(
         f"SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname IN ('{DATABASE}', '{STAGING}');"
-        f"BEGIN; ALTER DATABASE {DATABASE} RENAME TO {kept_as}; ALTER DATABASE {STAGING} RENAME TO {DATABASE}; COMMIT;"
+        f"BEGIN; ALTER DATABASE {DATABASE} RENAME TO {kept_as}; ALTER DATABASE {STAGING} RENAME TO {DATABASE};"
+        f"{also} COMMIT;"
     )
 
 
-def restore(cluster: Cluster, file: Path, say: Say) -> None:
+def restore(cluster: Cluster, file: Path, say: Say, past: PastState | None = None) -> None:
     """The caller has checked the file, and starts the cluster afterwards."""
     with cluster.locked():
-        cluster.start("sql")
-        say(f"Loading {file} into a second database …")
+        cluster.start("sql", *(["rabbitmq"] if past else []))
+        say(f"Loading {past or file} into a second database …")
         server = primary(cluster)
         fill_staging(server, migration_of(cluster, server), file)
         say("It is whole. Stopping the APIs, the workers and the cache …")
         # Redis keeps nothing on disk, so it returns without the values that the store no longer has. Watches end with
         # their API. When they resume, the change log tells whether they have seen changes that are now undone.
         cluster.stop("api", "worker", "redis", say=say)
-        swap_in(primary(cluster), say)
+        if past:
+            discard_queued_writes(partial(ask_broker, cluster), say)
+        swap_in(primary(cluster), say, past)
 
 
-def swap_in(server: dumps.Server, say: Say) -> None:
+def swap_in(server: dumps.Server, say: Say, past: PastState | None = None) -> None:
     kept_as = time.strftime(f"{DATABASE}_before_%Y%m%d_%H%M%S", time.gmtime())
-    swap(server, kept_as)
-    say(f"Restored. Writes that wait in the queue are applied on top. The earlier data is in the database {kept_as}.")
+    swap(server, kept_as, permission_to_continue(past) if past else "")
+    result = f"Restored {past}." if past else "Restored. Writes that wait in the queue are applied on top."
+    say(f"{result} The earlier data is in the database {kept_as}.")
     say(
         "When you no longer need it, run this as 'operator' (docs/reference/cluster-parts.md#users): "
         f"DROP DATABASE {kept_as};"

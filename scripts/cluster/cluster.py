@@ -7,6 +7,8 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster import checksums, log_rotation, redundancy_checks, server_path, spare_standby
+from cluster.archive import options as archive_options
+from cluster.archive import state as archive_state
 from cluster.armazem import ArmazemTier, Migrate, binary
 from cluster.cockroach import CockroachTier
 from cluster.component import ComponentFailed, base_environment
@@ -39,6 +41,8 @@ class StartFailed(Exception):
 
 
 class Cluster:
+    waves_of_processes = PROCESSES
+
     def __init__(self, settings):
         self.settings = settings
         self.tiers = {
@@ -86,12 +90,22 @@ class Cluster:
     def store_url(self):
         return self.tiers["sql"].url()
 
-    def risks(self, is_healthy=lambda name: True):
-        """Returns why the loss of one more node may not be survived."""
+    def healthy_nodes(self, is_healthy):
         sql = self.tiers["sql"]
         # A machine without servers does not have the operator's password.
         nodes = sql.servers if isinstance(sql, PatroniTier) and sql.components else []
-        healthy = {node.name: node for node in nodes if is_healthy(node.name)}
+        return {node.name: node for node in nodes if is_healthy(node.name)}
+
+    def patroni_primary(self):
+        return self.tiers["sql"].primary() if self.healthy_nodes(lambda name: True) else None
+
+    def all_risks(self, is_healthy):
+        """These are for the status. Those of the archive keep no node from being restarted."""
+        return self.risks(is_healthy) + archive_state.risks(self.healthy_nodes(is_healthy), self.settings.choices.values)
+
+    def risks(self, is_healthy=lambda name: True):
+        """Returns why the loss of one more node may not be survived."""
+        healthy = self.healthy_nodes(is_healthy)
         of_nodes = spare_standby.risks(healthy) + checksums.risks(healthy)
         return redundancy_checks.ask_doctor(binary, self.settings, self.store_url()) + of_nodes
 
@@ -108,7 +122,7 @@ class Cluster:
         wanted = self.select(names)
         nginx = self.components["nginx"]
         with self.locked():
-            self._refuse_changed_ports()
+            self.refuse_changed_choices()
             api_returns = nginx.running() and any(not part.running() for part in self.tiers["api"].components if part in wanted)
             stopped = [part for part in wanted if not part.running()]
             for tier in self.tiers.values():
@@ -122,7 +136,7 @@ class Cluster:
                 self._start_wave(wave, wanted, notify)
             if any(part.name.startswith(("api-", "worker-")) and not part.running() for part in wanted):
                 self._run_migrate(notify)
-            for wave in PROCESSES:
+            for wave in self.waves_of_processes:
                 self._start_wave(wave, wanted, notify)
             # A reload also forgets failures. Otherwise a restarted API gets no requests for 20 s.
             if api_returns or nginx.leaves_some_out():
@@ -192,7 +206,7 @@ class Cluster:
             arguments = rotation.log.parent, log_rotation.LOG_BYTES_MAX, rotation.pid_file
             rotation.start([sys.executable, "-I", log_rotation.__file__, *map(str, arguments)], base_environment(), "/")
 
-    def _refuse_changed_ports(self):
+    def refuse_changed_choices(self):
         before = Settings.load(self.settings.data)
         changed = before and before.choices != self.settings.choices
         if changed and any(part.running() for part in Cluster(before).components.values()):
@@ -205,9 +219,16 @@ class Cluster:
             return
         with self.locked():
             for wave in stop_order(wanted):
+                self._archive_last_writes(wave, say)
                 with ThreadPoolExecutor(max_workers=len(wave)) as pool:
                     list(pool.map(lambda part: self._stop_one(part, notify, say), wave))  # raises what one raised
             self._rotate_logs()
+
+    def _archive_last_writes(self, stopping, say):
+        nodes = [part for part in stopping if part.name.startswith("postgres-") and part.running()]
+        if nodes and archive_options.is_set(self.settings.choices.values):
+            if not archive_state.catch_up(self.patroni_primary()):
+                say(archive_state.UNSENT)
 
     def restart_rolling(self, notify=lambda name, state, detail="": None, say=print):
         """Restarts the workers, then the API processes, one at a time, with the new program and without a failed

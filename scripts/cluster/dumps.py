@@ -6,7 +6,8 @@ import os
 import re
 import subprocess
 import tempfile
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from pathlib import Path
 from typing import Protocol
 
@@ -98,14 +99,19 @@ def require_new(file: Path) -> None:
 
 
 def write(server: Server, file: Path, during_dump: AbstractContextManager[None] | None = None) -> None:
+    with new_file(server, file) as descriptor, during_dump or nullcontext():
+        done = run(server, "pg_dump", "--format=custom", f"--dbname={DATABASE}", target=descriptor)
+        if done.returncode:
+            raise RuntimeError(f"no backup was written to {file}: {complaint_of(done)}")
+
+
+@contextmanager
+def new_file(server: Server, file: Path) -> Iterator[int]:
     """The file gets its name when it is complete, checked and synced. Only its owner can read it."""
     descriptor, name = tempfile.mkstemp(dir=file.parent, prefix=f"{file.name}.", suffix=".partial")
     partial = Path(name)
     try:
-        with during_dump or nullcontext():
-            done = run(server, "pg_dump", "--format=custom", f"--dbname={DATABASE}", target=descriptor)
-            if done.returncode:
-                raise RuntimeError(f"no backup was written to {file}: {complaint_of(done)}")
+        yield descriptor
         if fault := fault_of(server, partial):
             raise RuntimeError(f"no backup was written to {file}: {fault}")
         try:

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from arguments import not_empty
 from cluster import settings_file
+from cluster.archive import options as archive
 from cluster.settings_file import Entry
 
 Values = dict[str, str]
@@ -43,7 +44,7 @@ OF_APIS = (
     "length-metrics",
     PASSWORD_FILE,
 )
-ACCEPTED = {*OF_FRONT, *OF_APIS, *OF_WORKERS}
+ACCEPTED = {*OF_FRONT, *OF_APIS, *OF_WORKERS, *archive.NAMES}
 OWN_OPTIONS = ("port", "redis-port", "hosts", "queue-when", "data")
 WITHOUT_EFFECT = {
     name: reason
@@ -51,7 +52,7 @@ WITHOUT_EFFECT = {
         ("store cache queue socket admin-listen peers balancer-stats drain grace", "the cluster sets it itself"),
         ("patroni etcd queue-management queue-management-user", "the cluster sets it itself"),
         ("block-cache write-buffer store-reserve key-filter check-key-filter", "only the embedded store has it"),
-        ("archive archive-credentials archive-every archive-keep restore-if-empty", "only the embedded store has it"),
+        ("archive-every restore-if-empty", "only the embedded store has it"),
         ("header-timeout body-timeout idle-timeout send-timeout", "NGINX has the connections of the clients"),
         ("trusted-proxies", "NGINX has the connections of the clients"),
         ("redis-socket", "HAProxy has the connections of the clients; use redis-port"),
@@ -60,7 +61,7 @@ WITHOUT_EFFECT = {
     for name in names.split()
 }
 KNOWN = {*ACCEPTED, *OWN_OPTIONS, *WITHOUT_EFFECT}
-FILES = ("keys", PASSWORD_FILE, "tls-certificate", "tls-key")
+FILES = ("keys", PASSWORD_FILE, "tls-certificate", "tls-key", archive.CREDENTIALS)
 FLAGS = (
     "without-keys",
     "redis-allow-flush",
@@ -69,7 +70,7 @@ FLAGS = (
     "redis-proxy-hand-over",
     "redis-quick-info",
 )
-OPTIONS = ("listen", "keys", PASSWORD_FILE, "without-keys", "tls-certificate", "tls-key", "value-max")
+OPTIONS = ("listen", "keys", PASSWORD_FILE, "without-keys", "tls-certificate", "tls-key", "value-max", *archive.NAMES)
 # A cluster remembers these at its first start, so those of earlier releases keep their behaviour.
 REDIS_DEFAULTS = {"redis-proxy-hand-over": "true"}
 
@@ -114,8 +115,12 @@ def checked(name: str, value: str, folder: Path) -> str:
         raise ValueError(f"there is no setting '{name}'.{settings_file.suggestion(name, [*ACCEPTED, *OWN_OPTIONS])}")
     if name in FLAGS and value not in ("true", "false"):
         raise ValueError(f"{name}: '{value}' is neither true nor false.")
+    if name == archive.ARCHIVE:
+        return archive.checked_url(value, folder)
     if value == "none" or (name in FLAGS and value == "false"):
         return "none"
+    if name == archive.KEEP:
+        archive.keep_seconds(value)
     if name == "value-max":
         value_bytes({name: value})
     if name == "connections-per-address":
@@ -177,6 +182,9 @@ def add_options(parser: argparse.ArgumentParser) -> None:
         ("--tls-certificate", "FILE", "clients need TLS, also on the Redis port (PEM, with its chain)"),
         ("--tls-key", "FILE", "the private key of the certificate"),
         ("--value-max", "SIZE", "largest value (default 64MiB)"),
+        ("--archive", "URL", "a directory or s3://BUCKET/PREFIX that gets all changes, for --at"),
+        ("--archive-credentials", "FILE", "the bucket's AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"),
+        ("--archive-keep", "DURATION", "how far back --at reaches (default 7d)"),
         ("--config", "FILE", "more settings of APIs and workers, as for 'armazem serve'; read at each start"),
     ):
         group.add_argument(option, type=not_empty, metavar=kind, help=text)

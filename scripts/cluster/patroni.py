@@ -11,13 +11,16 @@ import signal
 from pathlib import Path
 
 from cluster import etcd_members, processes, templates
+from cluster.archive import options as archive_options
 from cluster.component import Component, ComponentFailed, Tier, base_environment, program
 from cluster.daemon import Daemon
 from cluster.guard import calls, etcd_upkeep
 from cluster.guard import settings as shared_settings
+from cluster.guard.archive.repository import SETTINGS_FILE
 from cluster.ports import LOOPBACK
 from cluster.postgres import Postgres, PostgresTier
 from cluster.redundancy import Risk
+from cluster.settings import write_private
 from cluster.waiting import TimedOut, until
 
 NODES = 3
@@ -176,15 +179,24 @@ class PatroniNode(Postgres):
         return [f"--own-etcd={LOOPBACK}:{self.tier.etcd[self.number - 1].port}", *([f"--user={self.user}"] * self.drops_root())]
 
     def guard_command(self):
-        code = hashlib.sha256(b"".join(file.read_bytes() for file in sorted(NODE_PROGRAM.with_name("guard").glob("*.py"))))
+        code = hashlib.sha256(b"".join(file.read_bytes() for file in sorted(NODE_PROGRAM.with_name("guard").rglob("*.py"))))
         return [PYTHON, "-m", "cluster.guard", str(self.home.resolve() / "patroni.yml"), f"--patroni-pid={self.daemon.identity().pid}",
                 f"--code={code.hexdigest()[:16]}", *self.guard_options()]
 
     def needs_new_guard(self):
         return self.running() and processes.command_of(self.guard.running()) != self.guard_command()
 
+    def write_archive_settings(self):
+        """The guard reads them every second. An unchanged file is not written, because the disk may be full."""
+        file, place = self.home / SETTINGS_FILE, self.settings.archive()
+        present, wanted = file.read_text() if file.exists() else None, archive_options.text_of(place)
+        if self.running() and (place.url or present) and present != wanted:
+            home = self.home.stat()
+            write_private(file, wanted, (home.st_uid, home.st_gid))
+
     def launch_guard(self):
         """See guard/__init__.py. Also replaces the guard of an earlier version."""
+        self.write_archive_settings()
         if not self.needs_new_guard():
             return
         self.guard.stop(signal.SIGKILL)

@@ -18,6 +18,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from cluster import operator_settings, ports
+from cluster.archive import options as archive_options
 from cluster.front import Front
 from first_start.state import FirstStart
 
@@ -92,6 +93,9 @@ class Settings(DataDirectory):
     def front(self):
         return Front(self.choices.values)
 
+    def archive(self):
+        return archive_options.place_of(self.choices.values)
+
     @staticmethod
     def file_of(data):
         return Path(data).absolute() / "cluster.json"
@@ -133,6 +137,7 @@ class Settings(DataDirectory):
             made.choices.redis_port = made.ports.of("haproxy-resp")
         made.ports.require_apart(made.choices.redis_port)
         take_settings(made.choices, options or {})
+        archive_options.require_patroni(made.choices.values, made.choices.sql)
         return made
 
     def save(self):
@@ -163,6 +168,7 @@ def take_settings(choices, given):
     choices.config, choices.options = operator_settings.update(choices.config, choices.options, given)
     choices.values = wanted_values(choices)
     Front(choices.values).check(choices.redis_port)
+    archive_options.place_of(choices.values)
 
 
 def text_of(choices):

@@ -47,7 +47,7 @@ def print_status(cluster, names):
         return 0 if healthy else 1
     print_conditions(cluster.settings.choices.sql)
     health = health_in(rows)
-    return redundancy.report(lambda: cluster.risks(health.get), health, outdated(cluster))
+    return redundancy.report(lambda: cluster.all_risks(health.get), health, outdated(cluster))
 
 
 def print_table(rows):

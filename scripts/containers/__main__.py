@@ -14,10 +14,13 @@ from pathlib import Path
 
 from arguments import Parser, add_spelling, host_names, one_server_as, or_none, path
 from cluster import dumps, operator_settings, upgrade
+from cluster.archive import options as archive_options
+from cluster.archive import restoring, times
+from cluster.archive import state as archive_state
 from cluster.progress import Progress
 from cluster.settings import ROOT, write_private
 from cluster.status import print_conditions
-from containers import backup, compose, diagnosis, needs, outdated, render, status, tools
+from containers import archive, backup, compose, diagnosis, needs, outdated, render, status, tools
 from containers.layout import ETCD, ONE_SHOTS, RABBITMQ, REDIS, STORES, Deployment, default_data, free_net
 from first_start import report
 from first_start.check import CheckFailed
@@ -81,6 +84,7 @@ def parse(arguments):
     start.add_argument("--image", metavar="NAME", help="an existing image of Armazém (default: build one)")
     upgrade.add_option(start)
     operator_settings.add_options(start)
+    times.add_option(start, "go back to this time of the archive, or with --backup only write its state to the file")
     other = start.add_mutually_exclusive_group()
     other.add_argument("--backup", type=path, metavar="FILE", help="write the data of a running system to a new file, and check it")
     other.add_argument("--restore", type=path, metavar="FILE",
@@ -158,7 +162,10 @@ def build(deployment, what, variable, *arguments):
 
 def build_store_image(deployment):
     # Only once, because a new image would make Compose restart all nodes of the store together.
-    if deployment.choices.store == "patroni" and not compose.has_image(deployment.variables()["PATRONI_IMAGE"]):
+    if deployment.choices.store != "patroni":
+        return
+    is_missing = not compose.has_image(deployment.variables()["PATRONI_IMAGE"])
+    if is_missing or (archive_options.is_set(deployment.choices.values) and archive.image_lacks_pgbackrest(deployment)):
         build(deployment, "PostgreSQL with Patroni", "PATRONI_IMAGE", ROOT / "deploy/postgres")
 
 
@@ -345,7 +352,7 @@ def take_down(deployment):
 
 def existing(options):
     """The deployment, for an action that starts nothing."""
-    given = [name for name, value in vars(options).items() if value is not None and name not in ("action", "data", "backup", "status")]
+    given = [name for name, value in vars(options).items() if value is not None and name not in ("action", "data", "backup", "status", "at")]
     if given:
         name = "api" if given[0] == "apis" else given[0].replace("_", "-")
         raise compose.Unusable(f"--{name} would have no effect here; leave it out.")
@@ -356,19 +363,31 @@ def existing(options):
     return deployment
 
 
-def restore(deployment, composer, file):
-    """Starts only the store, because the data that is replaced may keep the other parts from starting."""
+def restore(deployment, composer, file, past=None):
+    """Starts only what it needs, because the data that is replaced may keep the other parts from starting."""
     services = [*STORES[deployment.choices.store], "haproxy"]
+    if past:
+        start_before_the_others(deployment, composer)
+        services += RABBITMQ
     bring_up(deployment, composer, services, services)
-    backup.restore(deployment, composer, file)
+    backup.restore(deployment, composer, file, past)
+
+
+def back_up(deployment, options, at):
+    if options.at:
+        restoring.write_backup(archive.Tool(deployment), at, archive.running_store(deployment), backup.Store(deployment),
+                               options.backup.absolute())
+    else:
+        backup.back_up(deployment, options.backup.absolute())
+    return 0
 
 
 def start(options):
+    at = times.of_options(options)
     if options.status:
         return status.print_status(existing(options))
     if options.backup:
-        backup.back_up(existing(options), options.backup.absolute())
-        return 0
+        return back_up(existing(options), options, at)
     cpus, memory_bytes = compose.engine()
     before = Deployment.load(options.data)
     operator_settings.refuse_variables("use an option of ./start.sh --docker, or its --config FILE", before and before.variables())
@@ -389,6 +408,16 @@ def start(options):
     check_ports(deployment, containers)
     check_changes(before, deployment, containers)
     check_brokers(deployment, containers)
+    if options.at or archive_options.is_set(deployment.choices.values):
+        tool = archive.Tool(deployment)
+        build_store_image(deployment)
+        restoring.check_before_start(tool, before.choices.values if before else {}, bool(options.at))
+    with restoring.past_state(tool, at, archive.running_store(deployment)) if options.at else contextlib.nullcontext() as past:
+        return start_checked(deployment, before, composer, options, past)
+
+
+def start_checked(deployment, before, composer, options, past):
+    dump = past.file if past else options.restore and options.restore.absolute()
     if before and not before.is_new() and before.choices.store != deployment.choices.store:
         print(report.store_changed(before.choices.store, deployment.data), flush=True)
         take_down(before)
@@ -400,15 +429,15 @@ def start(options):
     try:
         get_images(deployment)
         build_store_image(deployment)
-        if options.restore:
-            dumps.check(backup.Store(deployment), options.restore.absolute())
+        if dump:
+            dumps.check(backup.Store(deployment), dump)
         build_server_image(deployment, options.image)
         has_checks = status.has_checks(deployment)
         outdated.note(deployment, composer.containers(), has_checks)
         render.render(deployment, has_checks)
         write_private(deployment.data / "compose.env", "".join(f"{name}={value}\n" for name, value in sorted(deployment.variables().items())))
-        if options.restore:
-            restore(deployment, composer, options.restore.absolute())
+        if dump:
+            restore(deployment, composer, dump, past)
         start_before_the_others(deployment, composer)
         start_all(deployment, composer)
         render.render_brokers(deployment)
@@ -417,6 +446,7 @@ def start(options):
         return explain(failed, deployment, options)
     finish_upgrade(deployment, options)
     welcome(deployment)
+    archive_state.print_after_start(archive.running_store(deployment), deployment.choices.values)
     for risk in outdated.risks(deployment, composer.containers(), has_checks):
         print(risk)
     return 0
@@ -428,6 +458,7 @@ def stop(options):
         print(f"nothing was ever started in {options.data}")
         return 0
     compose.engine()
+    archive.send_last_writes(deployment)
     take_down(deployment)
     if options.wipe:
         shutil.rmtree(deployment.data)

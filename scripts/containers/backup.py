@@ -12,8 +12,10 @@ import subprocess
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 from cluster import backup, dumps
+from cluster.archive.tool import PastState
 from cluster.armazem import write_config
 from cluster.ports import LOOPBACK
 from cluster.waiting import TimedOut, until_well
@@ -80,16 +82,20 @@ def require_postgres(deployment: Deployment) -> None:
         raise ValueError(for_new if deployment.is_new() else backup.ONLY_POSTGRES)
 
 
-def queued(deployment: Deployment) -> dict[str, int] | None:
-    """A backup.Queued. It asks at the published port of RabbitMQ's console."""
+def ask_broker(deployment: Deployment, method: str, path: str) -> Any:
+    """A backup.AskBroker. It asks at the published port of RabbitMQ's console."""
     login = base64.b64encode(f"operator:{deployment.secret('rabbitmq-operator')}".encode()).decode()
     connection = http.client.HTTPConnection(LOOPBACK, deployment.choices.rabbitmq_console, timeout=10)
-    with contextlib.closing(connection), contextlib.suppress(OSError, ValueError, KeyError, http.client.HTTPException):
-        connection.request("GET", "/api/queues/armazem", headers={"Authorization": f"Basic {login}"})
+    with contextlib.closing(connection):
+        connection.request(method, f"/api{path}", headers={"Authorization": f"Basic {login}"})
         response = connection.getresponse()
-        if response.status == 200:
-            return {queue["name"]: queue["messages"] for queue in json.load(response)}
-    return None
+        if response.status >= 300:
+            raise OSError(f"management API: {response.status}")
+        return json.loads(response.read() or "null")
+
+
+def queued(deployment: Deployment) -> dict[str, int] | None:
+    return backup.counts_of(partial(ask_broker, deployment))
 
 
 def back_up(deployment: Deployment, file: Path) -> None:
@@ -126,16 +132,18 @@ def only_restore(deployment: Deployment) -> Iterator[None]:
         yield
 
 
-def restore(deployment: Deployment, composer: Compose, file: Path) -> None:
+def restore(deployment: Deployment, composer: Compose, file: Path, past: PastState | None = None) -> None:
     """The caller has checked the file and started the store and HAProxy. It starts the whole system afterwards."""
     store, first = Store(deployment), FirstStart(deployment.data)
     with only_restore(deployment):
         store.wait_for_primary()
-        say(f"Loading {file} into a second database …")
+        say(f"Loading {past or file} into a second database …")
         backup.fill_staging(store, migration_of(deployment), file)
         say("It is whole. Stopping the APIs, the workers and the cache …")
         composer.run("stop", "api", "worker", quiet=True)
         composer.run("stop", *REDIS, quiet=True)  # It keeps nothing on disk, and returns empty.
         if first.needs_check():
             first.stores_writes()
-        backup.swap_in(store, say)
+        if past:
+            backup.discard_queued_writes(partial(ask_broker, deployment), say)
+        backup.swap_in(store, say, past)

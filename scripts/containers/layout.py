@@ -15,6 +15,7 @@ import subprocess
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
+from cluster.archive import options as archive_options
 from cluster.broker_disks import BrokerDisks, Disk
 from cluster.front import Front, bracketed
 from cluster.operator_settings import REDIS_DEFAULTS
@@ -87,6 +88,7 @@ class Deployment(DataDirectory):
             raise ValueError(f"{data} holds a {before.choices.store} store; use another --data for {given['store']}")
         choices = Choices(**{**asdict(before.choices if before else Choices(redis_defaults=REDIS_DEFAULTS)), **given})
         take_settings(choices, options or {})
+        archive_options.require_patroni(choices.values, choices.store)
         return cls(data, choices)
 
     def is_new(self):
@@ -130,6 +132,12 @@ class Deployment(DataDirectory):
         if choices.redis_port:
             files.append(ROOT / "deploy/compose.redis-port.yaml")
             optional["REDIS_PROTOCOL_PORT"] = str(choices.redis_port)
+        archive = choices.values.get(archive_options.ARCHIVE, "")
+        if archive.startswith("s3://"):
+            files.append(ROOT / "deploy/compose.archive-bucket.yaml")
+        elif archive_options.is_set(choices.values):
+            files.append(ROOT / "deploy/compose.archive-directory.yaml")
+            optional["ARCHIVE_DIRECTORY"] = archive
         return {
             **self.images(), "ARMAZEM_IMAGE": f"{self.project}-server", "PATRONI_IMAGE": f"{self.project}-patroni",
             "ARMAZEM_USER": f"{user}:{group}", "ARMAZEM_DATA": str(self.data),

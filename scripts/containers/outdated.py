@@ -20,8 +20,9 @@ from containers.diagnosis import Container
 from containers.layout import ONE_SHOTS, Deployment
 
 NOTES = "outdated.json"
-# Running APIs load new keys, and the others are for the steps of a start.
-NOT_COMPARED = (render.KEYS, "peers", "roles.sql")
+# Running APIs load new keys, and guards the settings of the archive.
+# The others are for the steps of a start.
+NOT_COMPARED = (render.KEYS, render.SETTINGS_FILE, "peers", "roles.sql")
 
 
 class Draft(Deployment):

@@ -1,11 +1,14 @@
 """Configuration and secrets of every service, as files that Compose mounts."""
 import contextlib
 import os
+from dataclasses import replace
 from pathlib import Path
 
 from cluster import operator_settings, patroni, templates
+from cluster.archive import options as archive_options
 from cluster.armazem import write_config
 from cluster.cockroach import roles
+from cluster.guard.archive.repository import SETTINGS_FILE
 from cluster.nginx import SHUTDOWN_SECONDS
 from cluster.rabbitmq import VHOST, password_hash
 from cluster.redis import sha256
@@ -30,6 +33,7 @@ DRAIN, API_KEEPALIVE = "6s", "    keepalive_timeout 2s;\n    keepalive_time 10s;
 PRIVATE_NETWORKS = "\n".join(f"      allow {net};" for net in ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"))
 PEM, KEYS = "front.pem", "keys.jsonl"  # in a service's folder /etc/armazem
 GUARD = ROOT / "scripts/cluster/guard"
+ARCHIVE_MOUNT = "/archive"  # It is that of compose.archive-directory.yaml.
 LOCKS = "postgres-locks"  # see guard/ended_container.py
 # With TLS, NGINX's health check still needs plain HTTP. No other container reaches this address.
 PLAIN_HEALTH = """  server {
@@ -239,18 +243,35 @@ def _postgres(deployment):
     templates.render("postgres/roles.sql.in", config / "roles.sql", PASSWORD=deployment.secret("postgres-armazem"))
 
 
+def write_passwd(deployment, folder):
+    """PostgreSQL's programs need a name for their user."""
+    write_private(folder / "passwd", "postgres:x:{}:{}::/tmp:/bin/false\n".format(*deployment.user()))
+
+
+def write_guard(folder):
+    for module in GUARD.rglob("*.py"):
+        target = folder / module.relative_to(GUARD.parent)
+        target.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        write_private(target, module.read_bytes())
+
+
+def archive_in_container(deployment):
+    place = archive_options.place_of(deployment.choices.values)
+    return place if place.bucket else replace(place, path=ARCHIVE_MOUNT)
+
+
 def _patroni(deployment):
     common = _config(deployment, "postgres")
     templates.render("postgres/roles.sql.in", common / "roles.sql", PASSWORD=deployment.secret("postgres-armazem"))
-    write_private(common / "passwd", "postgres:x:{}:{}::/tmp:/bin/false\n".format(*deployment.user()))  # initdb needs a name
+    write_passwd(deployment, common)
     for name in (*ETCD, LOCKS):
         deployment.directory(name)
     for at, name in enumerate(PATRONI):
         config = _config(deployment, name)
         write_private(config / "patroni_node.py", patroni.NODE_PROGRAM.read_text("utf-8"))
         write_private(config / "start-node.sh", (ROOT / "deploy/postgres/start-node.sh").read_bytes())
-        for module in GUARD.glob("*.py"):
-            write_private(_config(deployment, f"{name}/guard") / module.name, module.read_bytes())
+        write_guard(config)
+        write_private(config / SETTINGS_FILE, archive_options.text_of(archive_in_container(deployment)), deployment.user())
         templates.render("postgres/postgresql.conf.in", deployment.directory(name) / "postgresql.conf", LISTEN="*", PORT=SQL_PORT,
                          SHARED_BUFFERS=SHARED_BUFFERS)
         templates.render(

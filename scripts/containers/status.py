@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 
 from cluster import checksums, redundancy, redundancy_checks, spare_standby
+from cluster.archive import state as archive_state
 from cluster.status import print_conditions
 from containers import backup, outdated, tools
 from containers.compose import Compose
@@ -69,6 +70,9 @@ def print_status(deployment: Deployment) -> int:
     health = {name: not problem for name, problem in problems.items()}
     nodes = {name: node for name, node in backup.nodes_of(deployment).items() if health.get(name)}
     of_configuration = outdated.risks(deployment, containers, has_checks(deployment))
-    return redundancy.report(
-        lambda: ask_doctor(deployment) + spare_standby.risks(nodes) + checksums.risks(nodes), health, of_configuration
-    )
+
+    def risks() -> list[redundancy.Risk]:
+        of_archive = archive_state.risks(nodes, deployment.choices.values)
+        return ask_doctor(deployment) + spare_standby.risks(nodes) + checksums.risks(nodes) + of_archive
+
+    return redundancy.report(risks, health, of_configuration)

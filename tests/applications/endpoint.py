@@ -1,12 +1,14 @@
 """A Redis port, as the programs in programs/ get it."""
 
 import os
+import ssl
 import subprocess
 import uuid
 from dataclasses import dataclass, field
 from pathlib import Path
 from urllib.parse import quote
 
+from support.resp import RespConnection
 from support.wait import SCALE
 
 
@@ -18,6 +20,7 @@ class Endpoint:
     prefix: str = field(default_factory=lambda: f"t-{uuid.uuid4().hex}:")  # of this test's keys
     worker_port: int | None = None  # of another API process, for workers and subscribers
     database: int = 0  # Only the URLs name it.
+    authority: Path | None = None  # With it, clients use TLS.
 
     @property
     def url(self) -> str:
@@ -25,7 +28,8 @@ class Endpoint:
 
     def _url_of(self, port: int) -> str:
         credentials = f":{quote(self.password, safe='')}@" if self.password else ""
-        return f"redis://{credentials}{self.host}:{port}" + (f"/{self.database}" if self.database else "")
+        scheme = "rediss" if self.authority else "redis"
+        return f"{scheme}://{credentials}{self.host}:{port}" + (f"/{self.database}" if self.database else "")
 
     @property
     def environment(self) -> dict[str, str]:
@@ -39,7 +43,16 @@ class Endpoint:
             "REDIS_WORKER_URL": self._url_of(self.worker_port or self.port),
             "KEY_PREFIX": self.prefix,
             **({"REDIS_PASSWORD": self.password, "REDISCLI_AUTH": self.password} if self.password else {}),
+            **{name: str(self.authority) for name in ("SSL_CERT_FILE", "NODE_EXTRA_CA_CERTS") if self.authority},
         }
+
+    def connect(self) -> RespConnection:
+        def wrap(plain):
+            return ssl.create_default_context(cafile=self.authority).wrap_socket(plain, server_hostname=self.host)
+
+        redis = RespConnection((self.host, self.port), wrap if self.authority else None)
+        assert not self.password or redis("AUTH", self.password) == "OK"
+        return redis
 
     def run(self, *command: str | Path, stdin: bytes = b"") -> str:
         done = subprocess.run(

@@ -77,8 +77,8 @@ earlier_releases() {
 rest_of_the_archive() { archive_tests "the rest of the archive" -m slow; }
 machines_and_workers() {
   packages machines ruby-sidekiq; build_release; stop_cluster
-  pytests "several machines, and workers through failovers" release tests/machines tests/applications/test_workers_live.py \
-    -n 2 --dist loadfile
+  pytests "several machines, and workers through failovers" release "${on_machines[@]}" \
+    tests/applications/test_workers_live.py -n 2 --dist loadfile
 }
 backlogs_and_weekends() { stop_cluster; backlog_tests "large calls and the long weekend"; }
 

@@ -2,12 +2,14 @@
 
 import contextlib
 import os
+import time
 import uuid
 
 import pytest
 
 from docker_stack import run_script
 from support.client import Client
+from support.scratch import scratch_directory
 
 STRONG = {"Cache-Control": "no-cache"}
 
@@ -60,3 +62,28 @@ def test_a_backup_is_restored_and_a_damaged_one_changes_nothing(stack, tmp_path)
     earlier = stack.sql(f"SELECT encode(value, 'escape') FROM armazem_records WHERE key = '{key}'", kept_as)
     assert earlier == "later\n"
     stack.sql(f"DROP DATABASE {kept_as}")
+
+
+def test_a_time_of_the_archive_is_restored_also_into_a_new_system(stack, tmp_path):
+    if stack.store != "patroni":
+        pytest.skip("not run: only the store patroni has an archive")
+    key = uuid.uuid4().hex
+    with scratch_directory() as archive:
+        stack.stop()
+        assert "archive: it restores the times" in stack.start("--archive", archive)
+        put(stack, key, b"wanted")
+        at = time.time()
+        put(stack, key, b"undone")
+        assert "Wrote and checked" in stack.script("start.sh", "--at", "now", "--backup", tmp_path / "drill.dump")
+        assert "outside the archive" in refused(stack, "--at", "1 day ago")
+        stack.start("--at", at)
+        assert get(stack, key, {}) == get(stack, key, STRONG) == b"wanted"
+        assert "archive: it restores the times" in stack.script("start.sh", "--status")
+
+        put(stack, key, b"last")
+        stack.stop("--wipe")
+        assert "belongs to another cluster" in refused(stack, *stack.options(), "--archive", archive)
+        stack.start("--archive", archive, "--at", "now")
+        assert get(stack, key, STRONG) == b"last"
+        stack.stop()
+    stack.start("--archive", "none")

@@ -22,7 +22,9 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent), str(HERE.parents[1] / "scripts")]
 
 from arguments import Parser  # noqa: E402 (the path comes first)
-from cluster import Cluster, StartFailed  # noqa: E402
+from cluster import Cluster, StartFailed, dumps  # noqa: E402
+from cluster.archive import state as archive_state  # noqa: E402
+from cluster.archive.tool import Tool  # noqa: E402
 from cluster.ports import FROM_BASE  # noqa: E402
 from faults.clients import Clients  # noqa: E402
 from faults import clock_kinds, disk_kinds, operator_kinds, order_kinds, postgres_kinds  # noqa: E402, F401 (add their kinds)
@@ -50,8 +52,10 @@ class Campaign:
         self.arguments = arguments
         self.short = arguments.minutes <= 10
         self.random = random.Random(arguments.seed)
+        (archive := directory / "archive").mkdir()
+        archive.chmod(0o777)
         self.cluster = Cluster.make(directory / "data", free_ports=True, apis=3, workers=3, redis_port=FROM_BASE,
-                                    options={"failover-wait": "15s"})
+                                    options={"failover-wait": "15s", "archive": str(archive)})
         self.view = ClusterView(self.cluster)
         self.histories = directory / "histories"
         self.histories.mkdir()
@@ -268,6 +272,19 @@ class Campaign:
         self.pause(CACHE_TTL_SECONDS)  # the longest that an entry of the cache may be wrong
         self.clients.command("finals", 600)
         self.ledger.finish(self.histories / "ledger.json")
+        self._judge_archive(record)
+
+    def _judge_archive(self, record):
+        """The replay crosses every failover since the last full copy."""
+        settings, primary = self.cluster.settings, self.cluster.patroni_primary()
+        asked = time.time()
+        try:
+            assert archive_state.catch_up(primary, archive_state.START_SECONDS), "the archive does not catch up"
+            with Tool(settings.data, settings.archive()).past_state(asked, will_write=False) as past:
+                dumps.check(primary, past.file)
+        except (AssertionError, RuntimeError) as error:
+            self.report.fail(record, error)
+        print(*archive_state.risks({primary.name: primary}, settings.choices.values), sep="\n", flush=True)
 
 
 class Measured:

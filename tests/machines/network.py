@@ -1,4 +1,4 @@
-"""Machines made of namespaces: each has its own addresses, processes, /var/lib and /usr/local.
+"""Machines made of namespaces: each has its own addresses, processes, /var/lib and /usr/local. They share /mnt.
 
 Two bridges in a further namespace connect them, so the computer's own network is never touched. Clients use `outside`.
 The machines reach each other through `between`, which can be cut, delayed and captured.
@@ -21,6 +21,7 @@ PATH = "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 # The shell stays as process 1, and reaps the daemons that end.
 BOOT = """set -e
 mount --bind "$0/lib" /var/lib; mount --bind "$0/local" /usr/local; mount -t tmpfs -o mode=755 tmpfs /run
+mkdir -p "$0/../shared"; mount --bind "$0/../shared" /mnt
 mount --bind "$0/passwd" /etc/passwd; mount --bind "$0/group" /etc/group
 ip link set lo up; echo booted
 while :; do sleep 86400 & wait; done"""

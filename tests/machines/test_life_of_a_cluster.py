@@ -327,4 +327,5 @@ def test_the_packets_between_the_machines_have_no_value_and_no_password(operator
 
 
 def test_every_command_of_the_guide_has_run(operator):
-    assert set(blocks("sh")) == operator.typed
+    """test_archive_of_machines.py has those with --at."""
+    assert {one for one in blocks("sh") if "--at" not in one} == operator.typed

@@ -29,7 +29,7 @@ def test_every_setting_of_the_program_is_passed_on_or_refused():
     assert sorted(judged) == sorted(settings_of("serve") | settings_of("worker"))
     passed_on = lists.ACCEPTED - set(lists.OF_FRONT)
     for command, names in ("serve", lists.OF_APIS), ("worker", lists.OF_WORKERS):
-        assert settings_of(command) & passed_on == set(names) - set(lists.OF_FRONT)
+        assert settings_of(command) & passed_on - set(lists.archive.NAMES) == set(names) - set(lists.OF_FRONT)
 
 
 @pytest.fixture(params=["cluster", "containers"])

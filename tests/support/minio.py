@@ -38,9 +38,9 @@ def program() -> str:
 class Minio:
     """It has one bucket. The port stays the same when it starts again."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, names: str = "IP:127.0.0.1") -> None:
         self.folder = folder
-        self.certificate = Certificate(folder).make(names="IP:127.0.0.1")
+        self.certificate = Certificate(folder).make(names=names)
         shutil.copy(self.certificate.file, folder / "public.crt")
         shutil.copy(self.certificate.key_file, folder / "private.key")
         with socket.create_server(("127.0.0.1", 0)) as probe:

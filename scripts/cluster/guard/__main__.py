@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import argparse
 import os
-import pwd
 import threading
+import traceback
 from pathlib import Path
 
 from . import failover
+from .archive.sender import Sender
 from .damaged_pages import DamagedPages
 from .duty import Duty
 from .ended_container import EndedContainer
@@ -22,8 +23,9 @@ from .read_lease import ReadLease
 from .rebuild import Rebuild
 from .settings import NewSettings
 from .stalled_standby import StalledStandby
+from .users import become
 
-DUTIES: list[type[Duty]] = [DamagedPages, FullDisk, HeldReplay, ReadLease, Rebuild, StalledStandby, EtcdUpkeep]
+DUTIES: list[type[Duty]] = [DamagedPages, FullDisk, HeldReplay, ReadLease, Rebuild, StalledStandby, EtcdUpkeep, Sender]
 
 
 def arguments() -> argparse.Namespace:
@@ -36,13 +38,6 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--user", help="run as this user, who need not be able to read the guard's code")
     parser.add_argument("--code", metavar="DIGEST", help="shows a later start which version of the guard runs")
     return parser.parse_args()
-
-
-def become(user: str) -> None:
-    account = pwd.getpwnam(user)
-    os.setgroups([])
-    os.setgid(account.pw_gid)
-    os.setuid(account.pw_uid)
 
 
 def main() -> None:
@@ -61,7 +56,11 @@ def main() -> None:
         threading.Thread(target=duty.repeat, args=(ended,), daemon=True).start()
     failover.wait_for_end(given.patroni_pid)
     ended.set()
-    failover.hand_over(node, given.patroni_pid)
+    try:
+        failover.hand_over(node, given.patroni_pid)
+    except Exception:
+        traceback.print_exc()
+    os._exit(0)  # A normal exit would wait for the threads that send to the archive.
 
 
 if __name__ == "__main__":

@@ -16,6 +16,7 @@ LEADER_KEY = "/service/armazem/leader"
 
 class Node:
     def __init__(self, config_file: Path, own_etcd: str) -> None:
+        self.config_file = config_file
         self.config_text = config_file.read_text("utf-8")
         # This loader keeps all values as text. A hexadecimal password may look like a number.
         config = yaml.load(self.config_text, yaml.BaseLoader)

@@ -15,9 +15,13 @@ from pathlib import Path
 from arguments import Parser, path
 from cluster import checksums, operator_settings, rabbitmq, resp, upgrade
 from cluster.__main__ import fail, progress_rows, tell, tell_stopped
+from cluster.archive import state as archive_state
+from cluster.archive import times
+from cluster.archive.options import ARCHIVE
 from cluster.cluster import StartFailed, require_ports
 from cluster.component import ComponentFailed, program
 from cluster.machines import bundles, day_two, service
+from cluster.machines.hosts import FLOATING_ADDRESS
 from cluster.machines.machine import Machine
 from cluster.machines.serving import USER
 from cluster.machines.settings import DATA, MachineSettings
@@ -63,8 +67,12 @@ def parse(arguments: list[str]) -> argparse.Namespace:
         "stop", "stop this machine's part until the next start or boot, or some components until the next start"
     )
     stop.add_argument("components", nargs="*", metavar="component")
-    action("backup", "write the data to a new file, and check it").add_argument("file", type=path)
-    action("restore", "replace the data with a backup; the earlier data is kept").add_argument("file", type=path)
+    backup = action("backup", "write the data to a new file, and check it")
+    backup.add_argument("file", type=path)
+    times.add_option(backup, "the data of this time, from the archive")
+    restore = action("restore", "replace the data with a backup or a time of the archive; the earlier data is kept")
+    restore.add_argument("file", type=path, nargs="?")
+    times.add_option(restore, "in place of a file")
     action("enable-checksums", "give this machine's PostgreSQL its data checksums, if an earlier release made it")
     actions.add_parser("service")
     actions.add_parser("compare")
@@ -76,7 +84,10 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     for waits in start, restart, job:
         text = "how long to wait for the other machines (default %(default)s)"
         waits.add_argument("--wait", type=int, default=WAIT_SECONDS, metavar="SECONDS", help=text)
-    return parser.parse_args(["status", *arguments[1:]] if arguments[:1] == ["--status"] else arguments)
+    options = parser.parse_args(["status", *arguments[1:]] if arguments[:1] == ["--status"] else arguments)
+    if options.action == "restore" and bool(options.file) == bool(options.at):
+        restore.error("give either a file or --at")
+    return options
 
 
 def make_bundles(options: argparse.Namespace) -> int:
@@ -99,6 +110,20 @@ def require_programs(machine: Machine) -> None:
         rabbitmq.program_folders()
         for part in *machine.cache.components, *machine.store.components:
             part.command()
+    if machine.settings.archive().is_set:
+        for name in "pgbackrest", "curl":
+            program(name, package=name)
+    if machine.settings.floating_address:
+        program("keepalived", package="keepalived")
+
+
+def check_new_settings(machine: Machine) -> None:
+    """A new machine checks its archive later, when it knows its cluster."""
+    settings, earlier = machine.settings, machine.settings.earlier_values()
+    if settings.floating_address not in ("", earlier.get(FLOATING_ADDRESS)):
+        machine.address.require_free()
+    if (DATA / "pids").exists() and settings.is_complete() and settings.archive().url != earlier.get(ARCHIVE):
+        machine.check_archive()
 
 
 def start(options: argparse.Namespace) -> int:
@@ -107,6 +132,7 @@ def start(options: argparse.Namespace) -> int:
     settings.require_own_machine()
     machine = Machine(settings)
     require_programs(machine)
+    check_new_settings(machine)
     if not (DATA / "pids").exists():
         require_ports(machine.select([]))
     settings.make_directories()
@@ -121,6 +147,8 @@ def start(options: argparse.Namespace) -> int:
         code = service.request("--wait", str(options.wait), "--for-operator", *also)
     if code == 0:
         day_two.finish_upgrade(machine, upgrade.postponed_by(options))
+        if settings.host.has_servers and machine.store.own.is_primary():
+            archive_state.print_after_start(machine.store.own, settings.choices.values)
     return code
 
 
@@ -145,9 +173,11 @@ def run_job(options: argparse.Namespace) -> int:
     except (ComponentFailed, CheckFailed, RuntimeError) as failure:
         return explain([failure])
     if options.for_operator:
-        print(f"\n  {settings.host.name} is ready\n    API          {settings.front.url(choices.port)}/store")
+        front = settings.front
+        front.host = settings.floating_address or front.host
+        print(f"\n  {settings.host.name} is ready\n    API          {front.url(choices.port)}/store")
         if choices.redis_port:
-            print(f"    Redis port   {settings.front.url(choices.redis_port, 'redis')}")
+            print(f"    Redis port   {front.url(choices.redis_port, 'redis')}")
         print(f"    Data, logs   {DATA}")
         for risk in machine.outdated():
             print(risk)
@@ -203,6 +233,12 @@ def on_this_machine(options: argparse.Namespace) -> int:
         service.run()
     elif options.action == "compare":
         print(json.dumps({"risks": [asdict(risk) for risk in machine.outdated()]}))
+    elif options.action == "backup" and options.at:
+        day_two.back_up_from_archive(machine, Path(options.file).absolute(), times.parse(options.at))
+    elif options.at:
+        at = times.parse(options.at)
+        with service.turn():
+            day_two.restore_from_archive(machine, at)
     elif options.action == "backup":
         day_two.back_up(machine, Path(options.file).absolute())
     else:

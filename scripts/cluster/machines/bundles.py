@@ -4,6 +4,7 @@ The operator's folder keeps what must stay the same when bundles are made again:
 
     NAME.bundle      for each machine
     ca.pem           the authority that clients trust
+    haproxy.cfg      one address for the clients of a computer that runs HAProxy with it
     keys.jsonl       the API keys, unless the operator has another file; api-key is the first of them
     numbers.json     the number of each machine
     defaults.json    the defaults for the Redis port that the cluster began with
@@ -19,12 +20,15 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from cluster import operator_settings, settings_file
+from cluster.archive import options as archive
 from cluster.armazem import binary
 from cluster.component import base_environment
 from cluster.front import Front
+from cluster.guard.archive.repository import SETTINGS_FILE
+from cluster.machines import client_proxy
 from cluster.machines import plan as plans
 from cluster.machines.certificates import Authority
-from cluster.machines.hosts import Host
+from cluster.machines.hosts import FLOATING_ADDRESS, Host
 from cluster.settings import DataDirectory, write_private
 from first_start.check import PREFIX
 
@@ -117,6 +121,7 @@ def make(file: Path, out: Path) -> list[tuple[Host, Path]]:
     folder = DataDirectory(out)
     authority = Authority(folder.directory("secrets"))
     write_private(out / AUTHORITY, authority.certificate())
+    write_private(out / "haproxy.cfg", client_proxy.configuration(plan))
     shared = {AUTHORITY: authority.certificate(), KEYS: api_keys(folder, plan)}
     if password_file := plan.values.get(operator_settings.PASSWORD_FILE):
         shared[PASSWORD] = operator_settings.password_in(Path(password_file))
@@ -127,7 +132,10 @@ def make(file: Path, out: Path) -> list[tuple[Host, Path]]:
         if "tls-certificate" in plan.values:
             files[FRONT] = Front(plan.values).pem()
         elif plan.tls:
-            files[FRONT] = authority.for_clients(host, list(filter(None, plan.host_names.split(","))))
+            known_as = list(filter(None, plan.host_names.split(",")))
+            files[FRONT] = authority.for_clients(host, known_as, values.get(FLOATING_ADDRESS, ""))
+        if host.has_servers and archive.ARCHIVE in values:
+            files[SETTINGS_FILE] = archive.text_of(archive.place_of(plan.values))
         names = (OWN_KEY, *OF_PROCESSES, *OF_SERVERS * host.has_servers)
         secrets = {name: folder.secret(name).strip() for name in names}
         bundle = Bundle(

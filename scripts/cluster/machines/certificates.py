@@ -46,9 +46,9 @@ class Authority:
     def for_link(self, host: Host) -> str:
         return self._issue(f"{host.name}-link", LINK_DAYS, "serverAuth,clientAuth", [f"DNS:*.{host.domain}"])
 
-    def for_clients(self, host: Host, names: list[str]) -> str:
+    def for_clients(self, host: Host, names: list[str], floating_address: str = "") -> str:
         """It does not open the link."""
-        addresses = [f"IP:{address}" for address in (host.address, "127.0.0.1", "::1")]
+        addresses = [f"IP:{address}" for address in (host.address, "127.0.0.1", "::1", floating_address) if address]
         known_as = [*addresses, *(f"DNS:{name}" for name in ("localhost", *names))]
         return self._issue(f"{host.name}-front", FRONT_DAYS, "serverAuth", known_as)
 

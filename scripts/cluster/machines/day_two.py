@@ -7,6 +7,10 @@ from functools import partial
 from pathlib import Path
 
 from cluster import backup, dumps, redundancy, status, upgrade
+from cluster.archive import restoring
+from cluster.archive import state as archive_state
+from cluster.archive.tool import PastState, Tool
+from cluster.machines import floating_address
 from cluster.machines.hosts import Host
 from cluster.machines.link import why_not
 from cluster.machines.machine import Machine
@@ -46,6 +50,7 @@ def print_status(machine: Machine) -> int:
 
     hosts, unwell = settings.bundle.hosts, []
     health: dict[str, bool] = {}
+    tables = {}
     with ThreadPoolExecutor(len(hosts)) as pool:
         for host, table in zip(hosts, pool.map(table_of, hosts), strict=True):
             facts = None if isinstance(table, str) else facts_of(machine, host)
@@ -56,6 +61,7 @@ def print_status(machine: Machine) -> int:
                 health |= {f"api-{host.number}": False, f"worker-{host.number}": False}
             else:
                 health |= status.health_in(table)
+                tables[host.name] = table
             if isinstance(table, str) or not status.print_table(table):
                 unwell.append(host.name)
             print()
@@ -64,7 +70,7 @@ def print_status(machine: Machine) -> int:
     names = f"; not: {', '.join(unwell)}" * bool(unwell)
     print(f"{len(hosts) - len(unwell)} of {len(hosts)} machines are healthy{names}")
     health["machines"] = not unwell  # Each machine has its own "haproxy", "nginx" and "link".
-    return redundancy.report(lambda: machine.risks(health.get), health, outdated)
+    return redundancy.report(lambda: machine.all_risks(health.get), health, outdated + floating_address.risks(tables))
 
 
 def why_not_all_run(machine: Machine) -> str | None:
@@ -113,14 +119,34 @@ def require_no_processes(machine: Machine) -> None:
             )
 
 
-def restore(machine: Machine, file: Path) -> None:
+def archive_of(machine: Machine) -> Tool:
+    require_servers(machine)
+    return Tool(machine.settings.data, machine.settings.archive())
+
+
+def back_up_from_archive(machine: Machine, file: Path, at: float | None) -> None:
+    restoring.write_backup(archive_of(machine), at, machine.store.primary(), machine.store.own, file)
+
+
+def restore_from_archive(machine: Machine, at: float | None) -> None:
+    tool = archive_of(machine)
+    require_no_processes(machine)
+    primary = machine.store.require_primary()
+    with restoring.past_state(tool, at, primary if machine.settings.is_complete() else None) as past:
+        restore(machine, past.file, past)
+
+
+def restore(machine: Machine, file: Path, past: PastState | None = None) -> None:
     require_servers(machine)
     dumps.check(machine.store.own, file)
     require_no_processes(machine)
-    print(f"Loading {file} into a second database …", flush=True)
+    print(f"Loading {past or file} into a second database …", flush=True)
     server = machine.store.require_primary()
     backup.fill_staging(server, backup.migration_of(machine, server), file)
     require_no_processes(machine)
     machine.cache.empty()
-    backup.swap_in(machine.store.require_primary(), print)
+    if past:
+        backup.discard_queued_writes(partial(backup.ask_broker, machine), print)
+    backup.swap_in(machine.store.require_primary(), print, past)
+    archive_state.print_after_start(machine.store.primary(), machine.settings.choices.values)
     print("Now run on every machine: armazem-cluster start")

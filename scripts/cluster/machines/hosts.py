@@ -13,6 +13,7 @@ MACHINES_MAX = 9
 PORTS = Ports(DEFAULT_BASE)
 DEFAULT_LINK_PORT = DEFAULT_BASE + 900
 REPORT_PORTS = DEFAULT_BASE + 910
+FLOATING_ADDRESS = "floating-address"
 
 OF_EVERY_MACHINE = ("api", "api-resp", "worker")
 OF_SERVERS = ("postgres", "patroni", "etcd", "etcd-peer", "rabbitmq", "rabbitmq-distribution", "rabbitmq-management")

@@ -10,11 +10,13 @@ from functools import partial
 from pathlib import Path
 
 from cluster import redundancy
+from cluster.archive.tool import Tool
 from cluster.armazem import Process
-from cluster.cluster import Cluster, StartFailed
-from cluster.component import ComponentFailed
+from cluster.cluster import PROCESSES, Cluster, StartFailed
+from cluster.component import ComponentFailed, Tier
 from cluster.machines.brokers import Brokers
 from cluster.machines.cache import Cache
+from cluster.machines.floating_address import FloatingAddress
 from cluster.machines.link import Link
 from cluster.machines.peers import Facts, Peers
 from cluster.machines.serving import Balancer, Entrance, MigrateOnce, OwnProcess, stand_ins, tier_of
@@ -24,9 +26,10 @@ from cluster.machines.store import Store
 Notify = Callable[..., None]
 SERVER_TIERS = ("rabbitmq", "redis", "sql")
 # An API serves without one of the tiers, but a worker is only ready with broker and store. So it comes last.
-AFTER_THE_SERVERS = (("haproxy", "api", "nginx"), ("worker",))
+AFTER_THE_SERVERS = (("haproxy", "api", "nginx"), ("address",), ("worker",))
 # After this time, the others start even if a server is not healthy yet. A standby may need minutes to catch up.
 HEAD_START_SECONDS = 20
+CONTINUE = "If that cluster is lost, start three empty machines, and run on one: armazem-cluster restore --at now"
 
 
 def failures_of(step: Callable[[], None]) -> list[Exception]:
@@ -39,6 +42,7 @@ def failures_of(step: Callable[[], None]) -> list[Exception]:
 
 class Machine(Cluster):
     settings: MachineSettings
+    waves_of_processes = [*PROCESSES, ["address"]]
 
     def __init__(self, settings: MachineSettings) -> None:
         self.settings = settings
@@ -57,6 +61,8 @@ class Machine(Cluster):
             "sql": self.store,
         }
         self.tiers |= {name: tier_of(part, name) for name, part in single.items()}
+        self.address = FloatingAddress(settings)
+        self.tiers["address"] = tier_of(self.address, "address") if settings.floating_address else Tier(settings, [])
         self.migrate: MigrateOnce = MigrateOnce(settings, self.store, self.brokers)
         self._lock_holder = None
         self.components = {part.name: part for tier in self.tiers.values() for part in tier.components}
@@ -104,6 +110,8 @@ class Machine(Cluster):
         steps: list[Callable[[], None]] = [renew, *(partial(start, tiers) for tiers in AFTER_THE_SERVERS)]
         if not self.settings.is_complete():
             start(SERVER_TIERS)
+            if not self.peers.any_complete():
+                self.check_archive()  # Clients must not write to an empty cluster that waits for its restore.
             for step in steps:
                 step()
             return
@@ -116,6 +124,10 @@ class Machine(Cluster):
             failures += failures_of(step)
         if failures:
             raise StartFailed(failures)
+
+    def check_archive(self) -> None:
+        if (place := self.settings.archive()).is_set:
+            Tool(self.settings.data, place).require_own_or_empty(CONTINUE)
 
     @contextlib.contextmanager
     def locked(self) -> Iterator[None]:
@@ -130,6 +142,10 @@ class Machine(Cluster):
         """Gives running components the settings of a new bundle, and the installed program."""
         if self.api.running():
             self.api.write_keys()
+        if not self.settings.floating_address or self.address.differences():
+            self.address.stop()
+        if self.settings.host.has_servers:
+            self.store.own.write_archive_settings()
         try:
             # An old worker of HAProxy checks no servers, so its connections must end.
             if reconnect := self.balancer.differences():

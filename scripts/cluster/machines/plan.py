@@ -10,16 +10,19 @@ from pathlib import Path
 
 from arguments import host_names
 from cluster import operator_settings, settings_file
+from cluster.archive import options as archive
 from cluster.armazem import binary
 from cluster.front import Front
-from cluster.machines.hosts import DEFAULT_LINK_PORT, MACHINES_MAX, SERVERS, Host
+from cluster.machines.hosts import DEFAULT_LINK_PORT, FLOATING_ADDRESS, MACHINES_MAX, SERVERS, Host
 from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, SPAN
 from cluster.settings_file import Entry
 
 SECTIONS = ("machines", "api-machines", "settings")
 NAME = re.compile(r"[a-z]([a-z0-9-]{0,30}[a-z0-9])?")
 DEFAULT_PORTS = {"port": DEFAULT_NGINX, "redis-port": 0, "link-port": DEFAULT_LINK_PORT}
-OWN_SETTINGS = (*DEFAULT_PORTS, "hosts", "queue-when")
+OWN_SETTINGS = (*DEFAULT_PORTS, "hosts", "queue-when", FLOATING_ADDRESS)
+# armazem-cluster.service hides these folders, or makes them read-only.
+CLOSED_TO_THE_SERVICE = ("/home/", "/root/", "/tmp/", "/var/tmp/", "/usr/", "/etc/", "/boot/")
 REFUSED = {
     "without-keys": "a cluster on several machines always has API keys",
     **dict.fromkeys(
@@ -135,6 +138,32 @@ def checked_ports(settings: dict[str, Entry]) -> dict[str, int]:
     return ports
 
 
+def checked_floating_address(entry: Entry, hosts: list[Host], listen: str | None) -> str:
+    try:
+        address = ipaddress.ip_address(entry.value)
+    except ValueError:
+        raise entry.refused(f'{entry.name} needs an IP address without a port or a mask: "10.0.0.50".') from None
+    if "%" in entry.value or address.version != ipaddress.ip_address(hosts[0].address).version:
+        raise entry.refused(f"{entry.name}: {entry.value} is not in the network of the machines.")
+    if owners := [host.name for host in hosts if host.address == str(address)]:
+        raise entry.refused(f"{entry.name}: {address} is taken by {owners[0]}; choose a free address.")
+    every = "0.0.0.0" if address.version == 4 else "::"
+    if listen not in (every, "::"):
+        raise entry.refused(f'{entry.name} needs listen = "{every}", so that each machine can serve on it.')
+    return str(address)
+
+
+def check_archive(settings: dict[str, Entry], values: dict[str, str]) -> None:
+    try:
+        place = archive.place_of(values)
+    except ValueError as error:
+        raise next(settings[name] for name in archive.NAMES if name in values).refused(str(error)) from None
+    if place.is_set and not place.bucket:
+        entry = settings[archive.ARCHIVE]
+        if not entry.value.startswith("/") or f"{place.path}/".startswith(CLOSED_TO_THE_SERVICE):
+            raise entry.refused("archive: name the whole path of a shared directory, such as /mnt/backup/shop.")
+
+
 def with_settings(hosts: list[Host], settings: dict[str, Entry], redis_defaults: dict[str, str]) -> Plan:
     # The other ways to start a cluster choose their store in these words.
     settings = {name: one for name, one in settings.items() if name not in ("sql", "store") or one.value != "patroni"}
@@ -166,4 +195,7 @@ def with_settings(hosts: list[Host], settings: dict[str, Entry], redis_defaults:
             raise settings[name].refused(complaint)
     if ports["redis-port"]:
         values = operator_settings.in_force(redis_defaults | given)
+    check_archive(settings, values)
+    if FLOATING_ADDRESS in settings and settings[FLOATING_ADDRESS].value != "none":
+        values[FLOATING_ADDRESS] = checked_floating_address(settings[FLOATING_ADDRESS], hosts, values.get("listen"))
     return Plan(hosts, ports, names, queue_when, values, tls=given.get("tls-certificate") != "none")

@@ -8,11 +8,13 @@ renewal          exists until running components have the last bundle, or the in
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 from cluster.front import is_own_address
+from cluster.guard.archive.repository import SETTINGS_FILE, Place
 from cluster.machines.bundles import AUTHORITY, FRONT, KEYS, OWN_KEY, Bundle
-from cluster.machines.hosts import PORTS, SERVERS, Host
+from cluster.machines.hosts import FLOATING_ADDRESS, PORTS, SERVERS, Host
 from cluster.settings import BUNDLE, Choices, Settings, write_private
 from first_start.state import FirstStart
 
@@ -25,6 +27,7 @@ class MachineSettings(Settings):
         self.host = bundle.host
         self.others = [host for host in bundle.hosts if host != self.host]
         self.link_port = bundle.ports["link-port"]
+        self.floating_address = bundle.values.get(FLOATING_ADDRESS, "") if self.host.has_servers else ""
         self.files = data / "bundle"
         own = {"listen": self.host.address, "keys": str(self.files / KEYS), "peer-key": bundle.secrets[OWN_KEY]}
         if FRONT in bundle.files:
@@ -45,6 +48,13 @@ class MachineSettings(Settings):
 
     def secret(self, name: str) -> str:
         return self.bundle.secrets[name]
+
+    def archive(self) -> Place:
+        return Place(**json.loads(self.bundle.files.get(SETTINGS_FILE, "{}")))
+
+    def earlier_values(self) -> dict[str, str]:
+        """Returns the settings of the bundle that is installed."""
+        return Bundle.read(self.data / BUNDLE).values if (self.data / BUNDLE).exists() else {}
 
     def save(self) -> None:
         """A start changes no choice. `install` does."""

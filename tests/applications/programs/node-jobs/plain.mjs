@@ -6,7 +6,8 @@ import { Queue, Worker } from "bullmq";
 
 import { producerAddress } from "./connect.mjs";
 
-const connection = { ...producerAddress, db: Number(new URL(process.env.REDIS_URL).pathname.slice(1)) };
+const { protocol, pathname } = new URL(process.env.REDIS_URL);
+const connection = { ...producerAddress, db: Number(pathname.slice(1)), tls: protocol === "rediss:" ? {} : undefined };
 
 async function work(job) {
   appendFileSync(process.env.DONE_FILE, `${job.data.number}\n`);

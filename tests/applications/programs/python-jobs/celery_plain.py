@@ -8,6 +8,7 @@ from common import URL, note_number
 
 given = urlsplit(URL)
 url = given._replace(path=f"/{int(given.path[1:] or 0) + 1}").geturl()
+url += "?ssl_cert_reqs=required" * (given.scheme == "rediss")
 app = Celery(broker=url, backend=url)
 note = app.task(name="note")(note_number)
 

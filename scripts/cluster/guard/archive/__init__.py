@@ -1,0 +1,10 @@
+"""The archive of a cluster: full copies and PostgreSQL's log, which pgBackRest stores (docs/adr/0055).
+
+repository.py    the calls of pgBackRest
+records.py       what the archive says of each cluster that has written to it
+progress.py      what the database says of its archive
+log_files.py     the names of the log's files across failovers
+sender.py        the guard's duty
+upkeep.py        the search for gaps, and the retention; keeper.py says when
+extraction.py    the dump of a past state, which __main__.py offers to the start scripts
+"""

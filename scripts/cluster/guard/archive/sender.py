@@ -1,0 +1,194 @@
+"""Sends the primary's log to the archive, in rounds.
+
+Order of effects in a round: read the record and check that this database has written it, close the log's file, commit
+on two nodes, send the files, and write the record. So the archive only gets a log that every later primary has, too.
+Nothing waits for the archive. If PostgreSQL has reused a file that was not sent, a new full copy follows.
+"""
+
+from __future__ import annotations
+
+import json
+import secrets
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from .. import wal
+from ..duty import Duty, say
+from ..node import Node
+from . import records, upkeep
+from .keeper import AFTER_FAILURE_SECONDS, Keeper
+from .log_files import LogFiles
+from .progress import NOW, PREDECESSORS, ROLE, TEXT, UNSEEN, WANTED, Progress
+from .records import ROUND_SECONDS, Record
+from .repository import OFF, SETTINGS_FILE, Place, Repository
+
+IS_WANTED = f"SELECT pg_is_in_recovery(), EXISTS (SELECT FROM pg_stat_activity WHERE application_name = '{WANTED}')"
+POSITION = """SELECT pg_walfile_name(pg_current_wal_lsn()), pg_current_wal_lsn()::text, bytes_per_wal_segment
+              FROM pg_control_init()"""
+UPLOADS_AT_ONCE = 4
+FILES_PER_RECORD = 64
+GAPS_SHOWN = 10
+
+
+class Sender(Duty):
+    def __init__(self, node: Node) -> None:
+        super().__init__(node)
+        self.session = node.session()
+        self.run = secrets.token_hex(8)
+        self.keeper = Keeper(node)
+        self.place, self.is_standby = Place(), True
+        self.next_round = 0.0
+
+    def look(self) -> None:
+        file = self.node.config_file.with_name(SETTINGS_FILE)
+        place = Place(**json.loads(file.read_text())) if file.exists() else Place()
+        if not place.url:
+            return
+        ((is_standby, is_wanted),) = self.session.rows(IS_WANTED)
+        if (place, is_standby) != (self.place, self.is_standby):
+            self.place, self.is_standby, self.keeper, self.next_round = place, is_standby, Keeper(self.node), 0.0
+            self.session.close()  # That ends its name UNSEEN.
+        if not (is_wanted or self.keeper.has_news() or time.monotonic() >= self.next_round):
+            return
+        begun = time.monotonic()
+        self.next_round = begun + AFTER_FAILURE_SECONDS
+        ((text, now),) = self.session.rows(f"SELECT {TEXT}, {NOW}")
+        if is_standby:
+            self.check_from_standby(Progress.parse(text))
+        else:
+            self.work_as_primary(Progress.parse(text), now)
+        self.next_round = begun + ROUND_SECONDS
+
+    def repository(self) -> Repository:
+        ((system,),) = self.session.rows("SELECT system_identifier::text FROM pg_control_system()")
+        login, scratch = self.session.login, self.node.database.with_name("archive")
+        scratch.mkdir(mode=0o700, exist_ok=True)
+        server = {"PGHOST": login["host"], "PGPASSWORD": login["password"], "PGBACKREST_PG1_PORT": login["port"]}
+        server |= {"PGBACKREST_PG1_USER": login["user"], "PGBACKREST_PG1_PATH": str(self.node.database)}
+        repository = Repository(self.place, scratch, system, server)
+        repository.require_directory()
+        return repository
+
+    def check_from_standby(self, progress: Progress) -> None:
+        """After a failover, this node must find the same archive. A local directory of the same name is another one."""
+        name = UNSEEN
+        try:
+            if self.place.is_set and progress.is_restorable:
+                record = records.read(self.repository())
+                if record is None or record.until < (progress.until or 0):
+                    raise OSError(f"{self.node.name} does not see the primary's files in {self.place.url}")
+            name = "armazem-guard"
+        finally:
+            self.session.rows("SELECT set_config('application_name', %s, false)", name)
+
+    def commit(self, progress: Progress) -> None:
+        """Returns when a standby has it, too."""
+        ((is_new,),) = self.session.rows("SELECT to_regrole(%s) IS NULL", ROLE)
+        change = f"CREATE ROLE {ROLE}; " * is_new + f"COMMENT ON ROLE {ROLE} IS %s"
+        # Otherwise each attempt behind a hanging commit would keep a connection of the server.
+        self.session.rows(f"SET LOCAL lock_timeout = '3s'; {change}", progress.text())
+
+    def work_as_primary(self, progress: Progress, now: float) -> None:
+        url = self.place.url
+        if progress.url != url:
+            progress = Progress(url, None if url == OFF else now, gap_count=progress.gap_count, runs=progress.runs)
+            self.commit(progress)
+        if url == OFF:
+            return
+        try:
+            self.make_round(progress, self.keeper.take_survey())
+            progress.problem = self.keeper.copy_problem or self.keeper.problem
+        except OSError as error:
+            progress.problem = str(error)
+            if self.session.connection is not None:  # Otherwise the database itself has failed.
+                self.commit(progress)
+            raise
+        self.commit(progress)
+
+    def make_round(self, progress: Progress, found: upkeep.Survey | None) -> None:
+        repository = self.repository()
+        log, segment = self.position()
+        record = records.read(repository)
+        if record is None:
+            record, found = self.claim(repository, progress, segment), None
+        if not progress.has_made(record.run, record.round):
+            progress.is_restorable = False
+            raise OSError("it has gone on without this cluster, which is a copy or was rolled back")
+        record.keep_seconds = self.place.keep_seconds or max(record.keep_seconds, records.KEEP_SECONDS)
+        if found:
+            self.apply(found, record, progress)
+        has_sent = False
+        try:
+            self.send(repository, log, record, progress)
+            has_sent = True
+        finally:
+            self.keeper.begin(repository, log, record, may_copy=has_sent)  # Pruning may make room in a full archive.
+
+    def position(self) -> tuple[LogFiles, int]:
+        """Returns the log, and its first segment that is not complete."""
+        ((name, position, size),) = self.session.rows(POSITION)
+        return LogFiles(self.node.database / "pg_wal", int(name[:8], 16), size), wal.position(position) // size
+
+    def claim(self, repository: Repository, progress: Progress, segment: int) -> Record:
+        """Begins this cluster's part of the archive, or begins it again after its record was lost."""
+        self.note_gap(progress)
+        self.keeper.forget()
+        ((may_continue,),) = self.session.rows("SELECT to_regclass(%s) IS NOT NULL", PREDECESSORS)
+        earlier = self.session.rows(f"SELECT clusters FROM {PREDECESSORS}")[0][0] if may_continue else {}
+        clusters = records.of_all(repository)
+        if repository.system not in clusters and (strangers := [name for name in clusters if name not in earlier]):
+            raise OSError(f"it belongs to another cluster: {records.describe(clusters, strangers)}")
+        repository.call("stanza-create")
+        last = max(clusters.values(), key=lambda record: record.seen_at, default=Record())
+        return Record(next_segment=segment, keep_seconds=last.keep_seconds, continues=earlier)
+
+    def note_gap(self, progress: Progress) -> None:
+        if progress.is_restorable:
+            say("the archive has a gap; newer writes can be restored only after a new full copy")
+            progress.gap_count += 1
+        progress.is_restorable = False
+
+    def apply(self, found: upkeep.Survey, record: Record, progress: Progress) -> None:
+        record.base, gaps = found.base.label if found.base else "", found.gaps[-GAPS_SHOWN:]
+        if found.base is None:
+            self.note_gap(progress)
+        elif progress.is_restorable and any(gap not in progress.gaps for gap in gaps):
+            progress.gap_count += 1
+        progress.gaps, progress.oldest = gaps, found.oldest
+
+    def send(self, repository: Repository, log: LogFiles, record: Record, progress: Progress) -> None:
+        # A restore to `seen_at` ends at the first later commit, so the files must have this one.
+        ((record.seen_at,),) = self.session.rows(f"SELECT {NOW}")
+        progress.begin_round(self.run)
+        self.commit(progress)
+        record.run, record.round = self.run, progress.runs[self.run]
+        if log.history:
+            repository.call("archive-push", str(log.history))
+        record.timeline = log.timeline
+        # An archive that refuses this write costs no new file of the log.
+        records.write(repository, record, self.node.name)
+        self.session.rows("SELECT pg_switch_wal()")
+        _, end = self.position()
+        self.commit(progress)
+        while record.next_segment < end:
+            segments = range(record.next_segment, min(end, record.next_segment + FILES_PER_RECORD))
+            if push(repository, [log.path(segment) for segment in segments]):
+                record.next_segment = segments.stop
+            else:
+                record.next_segment, record.base = end, ""
+                self.note_gap(progress)
+                self.keeper.forget()
+            if record.base and record.next_segment == end:
+                record.until = record.seen_at
+            records.write(repository, record, self.node.name)
+        if record.base:
+            progress.until, progress.is_restorable = record.until, True
+
+
+def push(repository: Repository, files: list[Path]) -> bool:
+    """Returns false if PostgreSQL has reused one of them. It renames a file before it overwrites it."""
+    if all(map(Path.exists, files)):
+        with ThreadPoolExecutor(UPLOADS_AT_ONCE) as pool:
+            list(pool.map(lambda file: repository.call("archive-push", str(file)), files))
+    return all(map(Path.exists, files))
