@@ -102,6 +102,8 @@ def test_workers_outlive_each_machine(operator, tmp_path, fault, turn):
             made = (Worker(library, state, endpoint, folder) for library, state in itertools.product(QUEUES, DATABASES))
             groups[endpoint] = [stack.enter_context(contextlib.closing(worker)) for worker in made]
         workers, pool = sum(groups.values(), []), stack.enter_context(ThreadPoolExecutor(3))
+        listener = stack.enter_context(endpoints[0].connect())
+        listener("SUBSCRIBE", "silence")
         list(pool.map(Worker.do_new_job, workers))
         make_busy([worker for worker in workers if worker.state == "busy"], pool)
         assert holders(operator) == [victim]
@@ -109,6 +111,8 @@ def test_workers_outlive_each_machine(operator, tmp_path, fault, turn):
             begun = time.monotonic()
             until(lambda: len(now := holders(operator)) == 1 and victim not in now, 60, "the move", every=0.5)
             print(f"{fault.__name__} {victim.name}: the address has moved after {time.monotonic() - begun:.0f} s")
+            with pytest.raises(ConnectionError):
+                listener.read()
             until(lambda: all(map(takes_writes, endpoints)), 180, "writes through both addresses", every=1)
             list(pool.map(Worker.do_new_job, workers))
             for endpoint in endpoints:

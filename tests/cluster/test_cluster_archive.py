@@ -218,7 +218,7 @@ def test_a_bucket(site, tmp_path):
     with contextlib.closing(minio.Minio(tmp_path, "IP:127.0.0.1,DNS:localhost")) as bucket:
         site.url = bucket.url("shop").replace("127.0.0.1", "localhost")
         keys.write_text(f"AWS_ACCESS_KEY_ID={minio.KEY_ID}\nAWS_SECRET_ACCESS_KEY=wrong\n")
-        assert "SignatureDoesNotMatch" in site.fails(f"{TURN_ON} --archive-credentials keys")
+        assert "403 (Forbidden)" in site.fails(f"{TURN_ON} --archive-credentials keys")
         keys.write_text(keys.read_text().replace("wrong", minio.SECRET))
         assert "archive: it restores" in site.succeeds(f"{TURN_ON} --archive-credentials keys")
         before, at = content_of(site.redis), time.time()

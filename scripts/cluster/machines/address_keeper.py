@@ -8,13 +8,14 @@ import signal
 import socket
 import subprocess
 import sys
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from cluster.component import program
 from cluster.front import Access
-from cluster.machines import interfaces
+from cluster.machines import interfaces, stranded_clients
 from cluster.machines.floating_address import FloatingAddress
 from cluster.machines.hosts import Host
 from cluster.machines.service import say
@@ -123,6 +124,7 @@ def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     part = FloatingAddress(MachineSettings.installed(DATA))
     keepalived = Keepalived(part)
+    threading.Thread(target=stranded_clients.keep_waking, args=(part.address, part.peers), daemon=True).start()
     try:
         keep(part, keepalived, ThreadPoolExecutor(6))
     finally:

@@ -27,6 +27,7 @@ from cluster.component import base_environment
 from cluster.daemon import Daemon
 from cluster.machines.machine import Machine
 from cluster.machines.settings import DATA
+from cluster.machines.stranded_clients import connections_to
 from cluster.ports import LOOPBACK
 from cluster.settings import write_private
 from cluster.waiting import TimedOut, until
@@ -125,6 +126,9 @@ class Reports(http.server.BaseHTTPRequestHandler):
         if self.path == "/configuration":
             # Only a new process has the code of the installed package.
             report = json.loads(subprocess.check_output([*COMMAND, "compare"], timeout=COMPARE_SECONDS))
+        elif self.path == "/connections":
+            address = machine.settings.floating_address
+            report = {"connections": connections_to(address) if address else []}
         else:
             report = machine.facts() if self.path == "/facts" else status.table_of(machine.select([]))
         with contextlib.suppress(OSError):
