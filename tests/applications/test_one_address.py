@@ -81,14 +81,16 @@ def give_address_to(operator, host):
         operator.type_in(other, "armazem-cluster start")
 
 
-@pytest.mark.parametrize("turn", [0, *(pytest.param(turn, marks=pytest.mark.repeats) for turn in (1, 2))])
-@pytest.mark.parametrize("fault", [cut_off, lost])
-def test_workers_outlive_each_machine(operator, tmp_path, fault, turn):
-    """In the first turn, the machine has the primary. It always has the floating address."""
-    status = operator.wait_until_healthy()
-    if turn == 0:
-        operator.first = int(re.search(r"postgres-(\d) .*ok, primary", status)[1]) - 1
-    victim = operator.hosts[(operator.first + turn) % 3]
+@pytest.fixture(scope="module")
+def spared(operator):
+    return list(operator.hosts)
+
+
+@pytest.mark.parametrize("fault", [cut_off, lost, pytest.param(cut_off, marks=pytest.mark.repeats)])
+def test_workers_outlive_each_machine(operator, spared, tmp_path, fault):
+    """The primary's machine is preferred, and is given the floating address."""
+    primary = int(re.search(r"postgres-(\d) .*ok, primary", operator.wait_until_healthy())[1])
+    spared.remove(victim := max(spared, key=lambda host: host.number == primary))
     give_address_to(operator, victim)
     endpoints = [
         Endpoint(host, 6379, operator.api_key(), authority=operator.bundles / "ca.pem", database=first_database)

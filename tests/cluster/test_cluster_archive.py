@@ -13,6 +13,7 @@ import pytest
 
 from cluster import Cluster, ports
 from cluster.archive import state
+from cluster.archive.tool import system_of
 from cluster.guard.archive.progress import TEXT, Progress
 from support import minio
 from support.client import Client
@@ -150,6 +151,8 @@ def test_a_new_cluster_continues_after_the_loss_of_all_disks(site, capsys):
     def is_just_before_a_round():
         return 17 < write() - site.progress().until < 19
 
+    write()
+    site.catch_up()
     until(is_just_before_a_round, 180, "the worst moment")
     last = write()
     site.close()
@@ -182,7 +185,7 @@ def test_an_absent_archive_is_reported_and_keeps_no_log(site, archive):
     site.catch_up()
     assert "it has a gap between" in site.succeeds("--status")
     until(lambda: site.metric("armazem_archive_gaps_total") == 1, 60, "the count of gaps", every=1)
-    assert "the last time before that is" in site.fails(GO_BACK, in_gap)
+    assert "target was reached); the last time before that is" in site.fails(GO_BACK, in_gap)
     assert "Wrote and checked" in site.succeeds("--at now --backup after-gap.dump")
 
 
@@ -191,6 +194,30 @@ def test_a_lost_file_is_found_and_mended(site, archive):
     until(lambda: site.progress().gap_count == 2, 240, "the gap", every=1)
     site.catch_up()
     assert "Wrote and checked" in site.succeeds("--at now --backup mended.dump")
+
+
+def test_lost_lists_are_written_again_and_damaged_ones_raise_the_alert(site, archive):
+    site.catch_up()
+    earlier, lists = site.progress().until, sorted(archive.glob(f"*/{system_of(site.data)}/*.info*"))
+    for file in lists[2:]:
+        file.write_text("damaged")
+    site.await_problem("cannot be checked")
+    assert not state.catch_up(site.primary(), 5)
+    for file in lists:
+        file.unlink()
+    site.catch_up()
+    assert "Wrote and checked" in site.succeeds(f"{GO_BACK} --backup relisted.dump", earlier)
+
+
+def test_moved_files_need_a_confirmation(site):
+    site.cluster.stop()
+    site.data.rename(site.folder / "original")
+    subprocess.run(["cp", "-a", site.folder / "original", site.data], check=True, timeout=600)
+    shutil.rmtree(site.folder / "original")
+    site.succeeds("--only sql")
+    site.await_problem("were copied or moved")
+    (site.data / site.progress().problem.split()[-1]).unlink()
+    site.catch_up()
 
 
 def test_a_shorter_retention_prunes_and_a_copy_of_the_disks_writes_nothing(site, archive):
@@ -209,6 +236,9 @@ def test_a_shorter_retention_prunes_and_a_copy_of_the_disks_writes_nothing(site,
     site.succeeds("--only sql")
     site.await_problem("a copy or was rolled back")
     assert {file: file.stat().st_mtime for file in archive.rglob("*")} == before
+    for file in record, *site.data.glob("postgres-?/archive/site"):
+        file.unlink()
+    assert not state.catch_up(site.primary(), 5) and not record.exists()
 
 
 @pytest.mark.skipif(bool(minio.MISSING), reason=str(minio.MISSING))

@@ -29,7 +29,8 @@ def past_state(
     tool: Tool, at: float | None, primary: dumps.Server | None, will_write: bool = True
 ) -> contextlib.AbstractContextManager[PastState]:
     """A running primary first sends its last writes."""
-    state.catch_up(primary)
+    if primary is not None and not state.catch_up(primary):
+        print("warning: the archive lacks the last writes of this cluster; its status says why.", flush=True)
     return tool.past_state(at, will_write)
 
 

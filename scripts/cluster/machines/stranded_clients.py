@@ -53,7 +53,9 @@ def acknowledgement(address: str, connection: Connection) -> bytes:
 def wake(address: str, connections: list[Connection]) -> None:
     if not connections:
         return
-    with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_TCP) as raw:
+    with socket.socket(
+        socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_TCP
+    ) as raw:
         raw.settimeout(ASK_SECONDS)
         if ":" in address:
             raw.setsockopt(socket.IPPROTO_IPV6, IPV6_TRANSPARENT, 1)

@@ -3,6 +3,7 @@
 repository.py    the calls of pgBackRest
 records.py       what the archive says of each cluster that has written to it
 progress.py      what the database says of its archive
+site.py          whether this node's files are a copy
 log_files.py     the names of the log's files across failovers
 sender.py        the guard's duty
 upkeep.py        the search for gaps, and the retention; keeper.py says when

@@ -67,7 +67,7 @@ def require_room(folder: Path, needed_bytes: int) -> None:
 
 
 def failure_in(log: str) -> str:
-    causes = re.findall(r"(?:ERROR: \[\d+\]:|FATAL:|PANIC:) +(?!the database system is)(.*)", log)
+    causes = re.findall(r"(?:ERROR: \[\d+\]:|FATAL:|PANIC:) +(?!the database system is)(\S.*)", log)
     reached = re.findall(r"last completed transaction was at log time (\S+) ([\d:]+)", log)
     cause = causes[0] if causes else "PostgreSQL has ended"
     if not reached:

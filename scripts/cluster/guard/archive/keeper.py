@@ -31,6 +31,7 @@ class Keeper:
         self.copies_in_vain = 0
         self.wants_copy = self.is_outdated = False
         self.problem = self.copy_problem = ""
+        self.doubts = False  # A new cluster might not be able to restore it, so the lag grows and raises its alert.
 
     def has_news(self) -> bool:
         return self.job is not None and self.job.done()
@@ -45,12 +46,13 @@ class Keeper:
         job, self.job = self.job, None
         if error := job.exception():
             self.problem, self.next_survey = f"it cannot be checked: {error}", time.monotonic() + AFTER_FAILURE_SECONDS
+            self.doubts = True
             return None
         found = job.result()
         if found is None or self.is_outdated:
             self.next_survey = 0.0
             return None
-        self.wants_copy, self.problem = found.wants_copy, found.problem
+        self.wants_copy, self.problem, self.doubts = found.wants_copy, found.problem, found.is_shared
         if found.base and not found.wants_copy:
             self.copies_in_vain, self.next_copy, self.copy_problem = 0, 0.0, ""
         return found
@@ -67,6 +69,7 @@ class Keeper:
 
     def survey(self, repository: Repository, log: LogFiles, record: Record) -> upkeep.Survey:
         begun = time.monotonic()
+        repository.write_missing_lists(self.node.name)
         found = upkeep.survey(repository, log, record)
         pause = max(BETWEEN_SURVEYS_SECONDS_MIN, (time.monotonic() - begun) / SURVEY_SHARE_OF_TIME)
         self.next_survey = time.monotonic() + (pause if found.base else ROUND_SECONDS)

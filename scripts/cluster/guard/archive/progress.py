@@ -25,6 +25,7 @@ class Progress:
     until: float | None = None  # Later writes may be missing. It is None when the operator has turned the archive off.
     oldest: float = 0
     is_restorable: bool = False
+    is_outdone: bool = False  # The archive has gone on without this cluster, which must never claim it again.
     problem: str = ""
     gaps: list[list[float]] = field(default_factory=list)
     gap_count: int = 0

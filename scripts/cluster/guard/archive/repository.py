@@ -11,6 +11,7 @@ import json
 import os
 import re
 import subprocess
+import tempfile
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -22,7 +23,7 @@ CALL_SECONDS = 120
 SILENCE_SECONDS = 20
 LONG_CALL_SECONDS = 48 * 3600
 OFF = "off"
-REPLACE_FILE = 'dd of="$1.$2" conv=fsync status=none && mv "$1.$2" "$1"'
+REPLACE_FILE = 'cd "$3" && umask 027 && mkdir -p "${1%/*}" && dd of="$1.$2" conv=fsync status=none && mv "$1.$2" "$1"'
 
 
 @dataclass
@@ -71,7 +72,8 @@ def run(command: list[str], environment: Mapping[str, str], given: str = "", sec
         raise TimeoutError(f"the archive has not answered within {seconds} s") from None
     if done.returncode:
         # The further lines of an error list the headers of the request.
-        first = done.stderr.strip().partition("\n")[0].rpartition("]: ")[2].rstrip(":.")
+        lines = re.findall(r"repo1: \[\w+\] (.*)", done.stderr) or done.stderr.strip().split("\n")
+        first = lines[0].rpartition("]: ")[2].rstrip(":.")
         codes = re.findall(r"<Code>(\w+)</Code>", done.stderr + done.stdout)[:1]
         raise OSError(" ".join([first or f"{command[0]} ended with code {done.returncode}", *codes]))
     return done.stdout
@@ -130,7 +132,7 @@ class Repository:
         """Replaces a file as a whole. pgBackRest has no public command for that."""
         path, bucket = f"{self.place.path.rstrip('/')}/{name}", self.place.bucket
         if not bucket:
-            run(["sh", "-c", REPLACE_FILE, "sh", path, writer], {}, text)
+            run(["sh", "-c", REPLACE_FILE, "sh", name, writer, self.place.path], {}, text)
             return
         base = ("{bucket}.{endpoint}" if bucket["uri-style"] == "host" else "{endpoint}/{bucket}").format(**bucket)
         options = [
@@ -149,6 +151,23 @@ class Repository:
         command = ["curl", "-q", "-sS", "--fail-with-body", "-X", "PUT", "-w", "%{http_code}", "--config", "-"]
         if (status := run(command, {}, config, SILENCE_SECONDS)[-3:]) != "200":
             raise OSError(f"the bucket answers a write with {status}")
+
+    def write_missing_lists(self, writer: str) -> None:
+        """pgBackRest creates a stanza's two lists only in an empty repository. It fills that of the copies anew."""
+
+        def is_missing(name: str) -> bool:
+            folder, _, file = name.rpartition("/")
+            return not any(size for each, size in self.sizes(folder).items() if each in (file, f"{file}.copy"))
+
+        missing = list(filter(is_missing, (f"{kind}/{self.system}/{kind}.info" for kind in ("archive", "backup"))))
+        if not missing:
+            return
+        with tempfile.TemporaryDirectory(dir=self.scratch) as empty:
+            Repository(Place(empty, empty), Path(empty), self.system, self.server).call("stanza-create")
+            for name in missing:
+                for target in f"{name}.copy", name:
+                    self.write(target, Path(empty, name).read_text(), writer)
+        self.call("expire", seconds=LONG_CALL_SECONDS)  # Without a retention, it removes no complete copy.
 
     def copies(self) -> list[Copy]:
         """The oldest comes first."""

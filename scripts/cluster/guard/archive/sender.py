@@ -22,6 +22,7 @@ from .log_files import LogFiles
 from .progress import NOW, PREDECESSORS, ROLE, TEXT, UNSEEN, WANTED, Progress
 from .records import ROUND_SECONDS, Record
 from .repository import OFF, SETTINGS_FILE, Place, Repository
+from .site import Site
 
 IS_WANTED = f"SELECT pg_is_in_recovery(), EXISTS (SELECT FROM pg_stat_activity WHERE application_name = '{WANTED}')"
 POSITION = """SELECT pg_walfile_name(pg_current_wal_lsn()), pg_current_wal_lsn()::text, bytes_per_wal_segment
@@ -37,6 +38,8 @@ class Sender(Duty):
         self.session = node.session()
         self.run = secrets.token_hex(8)
         self.keeper = Keeper(node)
+        self.scratch = node.database.with_name("archive")
+        self.first_seen: float | None = None
         self.place, self.is_standby = Place(), True
         self.next_round = 0.0
 
@@ -54,19 +57,26 @@ class Sender(Duty):
         begun = time.monotonic()
         self.next_round = begun + AFTER_FAILURE_SECONDS
         ((text, now),) = self.session.rows(f"SELECT {TEXT}, {NOW}")
+        progress, self.first_seen = Progress.parse(text), self.first_seen or now
+        self.scratch.mkdir(mode=0o700, exist_ok=True)
+        site = Site(self.scratch, place.url)
+        # A node whose files were moved belongs to the owner if its primary has made a round since.
+        if place.is_set and (
+            not site.is_copy() or (progress.is_restorable and (progress.until or 0) > self.first_seen)
+        ):
+            site.settle()
         if is_standby:
-            self.check_from_standby(Progress.parse(text))
+            self.check_from_standby(progress)
         else:
-            self.work_as_primary(Progress.parse(text), now)
+            self.work_as_primary(progress, now)
         self.next_round = begun + ROUND_SECONDS
 
     def repository(self) -> Repository:
         ((system,),) = self.session.rows("SELECT system_identifier::text FROM pg_control_system()")
-        login, scratch = self.session.login, self.node.database.with_name("archive")
-        scratch.mkdir(mode=0o700, exist_ok=True)
+        login = self.session.login
         server = {"PGHOST": login["host"], "PGPASSWORD": login["password"], "PGBACKREST_PG1_PORT": login["port"]}
         server |= {"PGBACKREST_PG1_USER": login["user"], "PGBACKREST_PG1_PATH": str(self.node.database)}
-        repository = Repository(self.place, scratch, system, server)
+        repository = Repository(self.place, self.scratch, system, server)
         repository.require_directory()
         return repository
 
@@ -110,11 +120,9 @@ class Sender(Duty):
         repository = self.repository()
         log, segment = self.position()
         record = records.read(repository)
+        self.require_ownership(record, progress)
         if record is None:
             record, found = self.claim(repository, progress, segment), None
-        if not progress.has_made(record.run, record.round):
-            progress.is_restorable = False
-            raise OSError("it has gone on without this cluster, which is a copy or was rolled back")
         record.keep_seconds = self.place.keep_seconds or max(record.keep_seconds, records.KEEP_SECONDS)
         if found:
             self.apply(found, record, progress)
@@ -124,6 +132,18 @@ class Sender(Duty):
             has_sent = True
         finally:
             self.keeper.begin(repository, log, record, may_copy=has_sent)  # Pruning may make room in a full archive.
+
+    def require_ownership(self, record: Record | None, progress: Progress) -> None:
+        if record is not None:
+            progress.is_outdone = not progress.has_made(record.run, record.round)
+        if progress.is_outdone:
+            reason = "it has gone on without this cluster, which is a copy or was rolled back"
+        elif Site(self.scratch, self.place.url).is_copy():
+            reason = f"these files were copied or moved. If this is production, remove {self.node.name}/archive/site"
+        else:
+            return
+        progress.is_restorable = False
+        raise OSError(reason)
 
     def position(self) -> tuple[LogFiles, int]:
         """Returns the log, and its first segment that is not complete."""
@@ -139,7 +159,7 @@ class Sender(Duty):
         clusters = records.of_all(repository)
         if repository.system not in clusters and (strangers := [name for name in clusters if name not in earlier]):
             raise OSError(f"it belongs to another cluster: {records.describe(clusters, strangers)}")
-        repository.call("stanza-create")
+        repository.write_missing_lists(self.node.name)
         last = max(clusters.values(), key=lambda record: record.seen_at, default=Record())
         return Record(next_segment=segment, keep_seconds=last.keep_seconds, continues=earlier)
 
@@ -166,9 +186,18 @@ class Sender(Duty):
         if log.history:
             repository.call("archive-push", str(log.history))
         record.timeline = log.timeline
-        # An archive that refuses this write costs no new file of the log.
         records.write(repository, record, self.node.name)
+        # The waiting files come first, so that an archive which refuses them costs no further file.
+        self.send_complete_files(repository, log, record, progress)
         self.session.rows("SELECT pg_switch_wal()")
+        self.send_complete_files(repository, log, record, progress)
+        if record.base:
+            record.until = record.seen_at
+            records.write(repository, record, self.node.name)
+        if record.base and not self.keeper.doubts:
+            progress.until, progress.is_restorable = record.until, True
+
+    def send_complete_files(self, repository: Repository, log: LogFiles, record: Record, progress: Progress) -> None:
         _, end = self.position()
         self.commit(progress)
         while record.next_segment < end:
@@ -179,11 +208,7 @@ class Sender(Duty):
                 record.next_segment, record.base = end, ""
                 self.note_gap(progress)
                 self.keeper.forget()
-            if record.base and record.next_segment == end:
-                record.until = record.seen_at
             records.write(repository, record, self.node.name)
-        if record.base:
-            progress.until, progress.is_restorable = record.until, True
 
 
 def push(repository: Repository, files: list[Path]) -> bool:

@@ -22,6 +22,7 @@ class Survey:
     base: Copy | None = None  # The newest state can be restored from it.
     gaps: list[list[float]] = field(default_factory=list)  # Some times between each pair cannot be restored.
     wants_copy: bool = False
+    is_shared: bool = False
     oldest: float = 0
     problem: str = ""
 
@@ -95,6 +96,7 @@ def survey(repository: Repository, log: LogFiles, record: Record) -> Survey:
     whole = [copy for copy in sound if is_whole(repository, copy)]
     found = judge(whole, ArchivedLog(repository, log), log, record)
     if strangers := [system for system in records.owners(clusters) if system != repository.system]:
+        found.is_shared = True
         found.problem = f"another cluster uses it, too: {records.describe(clusters, strangers)}"
     if not found.usable:
         return found
