@@ -15,6 +15,7 @@ from cluster import Cluster, ports
 from cluster.archive import state
 from cluster.archive.tool import system_of
 from cluster.guard.archive.progress import TEXT, Progress
+from cluster.guard.archive.site import Site as NodeSite
 from support import minio
 from support.client import Client
 from support.cluster_view import ClusterView
@@ -218,6 +219,8 @@ def test_moved_files_need_a_confirmation(site):
     site.await_problem("were copied or moved")
     (site.data / site.progress().problem.split()[-1]).unlink()
     site.catch_up()
+    nodes = [NodeSite(folder, site.url) for folder in site.data.glob("postgres-?/archive")]
+    until(lambda: not any(node.is_copy() for node in nodes), 10, "the standbys to follow")
 
 
 def test_a_shorter_retention_prunes_and_a_copy_of_the_disks_writes_nothing(site, archive):

@@ -61,10 +61,12 @@ class Sender(Duty):
         self.scratch.mkdir(mode=0o700, exist_ok=True)
         site = Site(self.scratch, place.url)
         # A node whose files were moved belongs to the owner if its primary has made a round since.
-        if place.is_set and (
-            not site.is_copy() or (progress.is_restorable and (progress.until or 0) > self.first_seen)
-        ):
+        has_owner = progress.is_restorable and (progress.until or 0) > self.first_seen
+        if place.is_set and (has_owner or not site.is_copy()):
             site.settle()
+        if is_standby and site.is_copy():
+            self.next_round = 0.0  # It must not miss the confirmation before a failover.
+            return
         if is_standby:
             self.check_from_standby(progress)
         else:
