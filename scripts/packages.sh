@@ -36,7 +36,7 @@ load_packages="python3 maven wrk"
 # The fault campaign drops packets and uses its own namespaces.
 faults_packages="nftables iproute2 util-linux libfaketime e2fsprogs"
 # tests/machines makes machines of namespaces, and captures their packets.
-machines_packages="iproute2 util-linux procps tcpdump keepalived ruby-sidekiq"
+machines_packages="iproute2 util-linux procps tcpdump nftables keepalived ruby-sidekiq"
 
 # Debian 12's default Boost is too old, so we name a newer version. Later releases have a new enough default and no
 # boost1.81. Names of shared libraries contain versions; these are Debian 13's.

@@ -210,12 +210,13 @@ def test_lost_lists_are_written_again_and_damaged_ones_raise_the_alert(site, arc
     assert "Wrote and checked" in site.succeeds(f"{GO_BACK} --backup relisted.dump", earlier)
 
 
-def test_moved_files_need_a_confirmation(site):
+def test_moved_files_need_a_confirmation_under_any_name_of_the_archive(site, archive):
     site.cluster.stop()
     site.data.rename(site.folder / "original")
     subprocess.run(["cp", "-a", site.folder / "original", site.data], check=True, timeout=600)
     shutil.rmtree(site.folder / "original")
-    site.succeeds("--only sql")
+    (site.folder / "alias").symlink_to(archive)
+    site.succeeds("--only sql --archive alias")
     site.await_problem("were copied or moved")
     (site.data / site.progress().problem.split()[-1]).unlink()
     site.catch_up()

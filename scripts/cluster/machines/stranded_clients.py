@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import ipaddress
+import itertools
 import socket
 import struct
 import subprocess
@@ -26,7 +27,9 @@ ASK_SECONDS = 2
 # A client may need some seconds to learn where the address is now.
 ROUNDS_AFTER_A_MOVE = 15
 IPV6_TRANSPARENT = 75
-HEADER_WORDS, ACK, WINDOW = 5, 0x10, 1024
+HEADER_WORDS, WINDOW = 5, 1024
+# NAT and firewalls drop most plain ones with wrong numbers. Linux passes one with SYN for a known connection.
+ACK, SYN_ACK = 0x10, 0x12
 
 
 def connections_to(address: str) -> list[Connection]:
@@ -39,11 +42,11 @@ def connections_to(address: str) -> list[Connection]:
     return found
 
 
-def acknowledgement(address: str, connection: Connection) -> bytes:
+def acknowledgement(address: str, connection: Connection, flags: int) -> bytes:
     port, client, client_port = connection
 
     def header(checksum: int) -> bytes:
-        return struct.pack("!HHIIBBHHH", port, client_port, 0, 0, HEADER_WORDS << 4, ACK, WINDOW, checksum, 0)
+        return struct.pack("!HHIIBBHHH", port, client_port, 0, 0, HEADER_WORDS << 4, flags, WINDOW, checksum, 0)
 
     ends = b"".join(ipaddress.ip_address(each).packed for each in (address, client))
     covered = ends + struct.pack("!HH", socket.IPPROTO_TCP, 4 * HEADER_WORDS) + header(0)
@@ -62,9 +65,9 @@ def wake(address: str, connections: list[Connection]) -> None:
         else:
             raw.setsockopt(socket.SOL_IP, socket.IP_TRANSPARENT, 1)  # The earlier holder no longer has the address.
         raw.bind((address, 0))
-        for connection in connections:
+        for flags, connection in itertools.product((SYN_ACK, ACK), connections):
             with contextlib.suppress(OSError, ValueError):
-                raw.sendto(acknowledgement(address, connection), (connection[1], 0))
+                raw.sendto(acknowledgement(address, connection, flags), (connection[1], 0))
 
 
 def keep_waking(address: str, peers: list[Host]) -> None:

@@ -64,7 +64,7 @@ class Sender(Duty):
         has_owner = progress.is_restorable and (progress.until or 0) > self.first_seen
         if place.is_set and (has_owner or not site.is_copy()):
             site.settle()
-        if is_standby and site.is_copy():
+        if is_standby and place.is_set and site.is_copy():
             self.next_round = 0.0  # It must not miss the confirmation before a failover.
             return
         if is_standby:
@@ -122,7 +122,7 @@ class Sender(Duty):
         repository = self.repository()
         log, segment = self.position()
         record = records.read(repository)
-        self.require_ownership(record, progress)
+        self.require_ownership(repository, record, progress)
         if record is None:
             record, found = self.claim(repository, progress, segment), None
         record.keep_seconds = self.place.keep_seconds or max(record.keep_seconds, records.KEEP_SECONDS)
@@ -135,17 +135,23 @@ class Sender(Duty):
         finally:
             self.keeper.begin(repository, log, record, may_copy=has_sent)  # Pruning may make room in a full archive.
 
-    def require_ownership(self, record: Record | None, progress: Progress) -> None:
+    def require_ownership(self, repository: Repository, record: Record | None, progress: Progress) -> None:
+        site = Site(self.scratch, self.place.url)
         if record is not None:
             progress.is_outdone = not progress.has_made(record.run, record.round)
         if progress.is_outdone:
-            reason = "it has gone on without this cluster, which is a copy or was rolled back"
-        elif Site(self.scratch, self.place.url).is_copy():
-            reason = f"these files were copied or moved. If this is production, remove {self.node.name}/archive/site"
-        else:
+            progress.is_restorable = False
+            raise OSError("it has gone on without this cluster, which is a copy or was rolled back")
+        if not site.is_copy():
             return
-        progress.is_restorable = False
-        raise OSError(reason)
+        if site.has_same_url() or repository.sizes("backup"):
+            progress.is_restorable = False
+            remedy = f"If this is production, remove {self.node.name}/archive/site"
+            raise OSError(f"these files were copied or moved. {remedy}")
+        # A copy may begin an empty archive. It gives up its right to all earlier ones.
+        progress.runs = {}
+        self.commit(progress)
+        site.settle()
 
     def position(self) -> tuple[LogFiles, int]:
         """Returns the log, and its first segment that is not complete."""

@@ -12,10 +12,17 @@ class Site:
     def __init__(self, scratch: Path, url: str) -> None:
         self.file, self.url = scratch / "site", url
 
+    def noted(self) -> tuple[str, str]:
+        """Returns the inode and the archive that the file names."""
+        inode, _, url = (self.file.read_text() if self.file.exists() else "").partition(" ")
+        return inode, url
+
     def is_copy(self) -> bool:
-        """A copy may begin another archive."""
-        inode, _, url = self.file.read_text().partition(" ") if self.file.exists() else ("", "", "")
-        return url == self.url and inode != str(self.file.stat().st_ino)
+        inode, _ = self.noted()
+        return bool(inode) and inode != str(self.file.stat().st_ino)
+
+    def has_same_url(self) -> bool:
+        return self.noted()[1] == self.url
 
     def settle(self) -> None:
         if not self.file.exists():
