@@ -116,7 +116,7 @@ def discard_queued_writes(ask: AskBroker, say: Say) -> None:
     try:
         await_no_messages(purge)
     except TimedOut as late:
-        raise RuntimeError(f"nothing was restored, and queued writes may be gone: {late}. Repeat the command.") from None
+        raise RuntimeError(f"nothing was restored, and queued writes may be gone: {late}. Try again.") from None
     if dead := (counts_of(ask) or {}).get(DEAD_LETTERS):
         say(f"The dead letters ({dead}) stay. Replaying them can bring back writes that are now undone.")
 
