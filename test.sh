@@ -156,7 +156,7 @@ stage_unit() { build_release; start_cluster; tests_without_servers; contract_tes
 stage_http() { build_release; pytests "HTTP contract" release tests/http "${side_by_side[@]}"; }
 beside_redis_7_2() {
   ARMAZEM_REDIS_PEER=7.2 pytests "beside Redis 7.2" release \
-    tests/resp/test_{differential*,pubsub_differential,rare_commands,script_codecs}.py "${side_by_side[@]}"
+    tests/resp/test_{differential*,*_differential,rare_commands,script_codecs}.py "${side_by_side[@]}"
 }
 stage_resp() { build_release; pytests "Redis protocol" release tests/resp "${side_by_side[@]}"; beside_redis_7_2; }
 stage_web() { build_release; pytests "documents and pages" release tests/web "${side_by_side[@]}"; }

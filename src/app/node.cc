@@ -29,6 +29,7 @@
 #include "resp/introspection/introspection.h"
 #include "resp/pubsub/broker.h"
 #include "resp/server.h"
+#include "resp/tracking/tracking_hub.h"
 #include "service/hand_over.h"
 #include "service/lister.h"
 #include "service/waiter_counts.h"
@@ -158,6 +159,7 @@ struct ServerNode {
   HandOver hand_over{transactor, runtime.time, hand_over_options(settings)};
   resp::FlushRelay flush_relay{transactor, lister};
   resp::Introspection introspection{runtime.loops, lister, runtime.time, redis_metrics, introspection_options()};
+  resp::TrackingHub tracking{runtime.loops, *tiers.feed, transactor, introspection.connections};
   resp::Server redis{redis_services(), redis_options(), redis_metrics};
   std::unique_ptr<Ticker> ticker = nullptr;
   std::unique_ptr<Listener> redis_listener = nullptr;
@@ -182,6 +184,7 @@ struct ServerNode {
     if (broker) broker->tick(scope, now);
     if (settings.speaks_redis()) hand_over.tick(scope, now);
     if (settings.speaks_redis()) introspection.tick(scope, now);
+    if (settings.speaks_redis()) tracking.tick(scope, now);
     if (settings.speaks_redis()) waiter_counts.tick(scope, now);
     if (settings.store == StoreKind::sql) running_scripts->tick(scope, transactor);
     if (settings.store == StoreKind::sql && settings.speaks_redis()) flush_relay.tick(scope, now);
@@ -222,6 +225,7 @@ struct ServerNode {
     services.flush_relay = services.is_alone ? nullptr : &flush_relay;
     services.broker = broker.get();
     services.introspection = &introspection;
+    services.tracking = &tracking;
     services.waiters = &waiters;
     services.hand_over = settings.redis_pop_at_most_once ? nullptr : &hand_over;
     services.running_scripts = running_scripts;

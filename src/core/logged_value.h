@@ -12,6 +12,12 @@
 
 namespace armazem {
 
+// A queue is changed many times in one batch, and watches need only its last state.
+[[nodiscard]] inline bool is_logged_once(const Value& value) noexcept {
+  return value.form == ValueForm::paged || value.content_type == list_content_type ||
+         value.content_type == sorted_set_content_type || value.content_type == stream_content_type;
+}
+
 // Returns the flat form of a hash or set if the change log takes that whole. It stops reading as soon as the count or the
 // leaves so far show that the form is too large, so a collection of thousands of members costs no read.
 //

@@ -79,6 +79,12 @@ std::string redis_name_of_key(int database, std::string_view key) {
   return name;
 }
 
+std::optional<std::string_view> kept_part_of_long_name(std::string_view key) noexcept {
+  constexpr std::size_t mark_and_digest = 1 + 64;
+  if (key.size() <= kept_of_long_name || key[key.size() - mark_and_digest] != '#') return std::nullopt;
+  return key.substr(0, key.size() - mark_and_digest);
+}
+
 std::string redis_database_prefix(int database) {
   return database == 0 ? std::string() : redis_databases_prefix() + std::to_string(database) + "/";
 }

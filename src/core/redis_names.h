@@ -24,6 +24,8 @@ using NameDigest = std::array<char, 32> (*)(std::string_view name);
 [[nodiscard]] Key key_of_redis_name(int database, std::string_view name, NameDigest digest);
 // Of a key of that database. For a name that was too long: a shorter one, which finds the same key.
 [[nodiscard]] std::string redis_name_of_key(int database, std::string_view key);
+// Returns the key without its digest, if it looks like that of a name that was too long.
+[[nodiscard]] std::optional<std::string_view> kept_part_of_long_name(std::string_view key) noexcept;
 
 // Empty for database 0.
 [[nodiscard]] std::string redis_database_prefix(int database);

@@ -19,12 +19,6 @@ namespace {
 
 constexpr std::size_t written_slot_work = 32;  // See Workspace::work.
 
-// A queue is changed many times in one batch, and watches need only its last state.
-bool is_logged_once(const Value& value) noexcept {
-  return value.form == ValueForm::paged || value.content_type == list_content_type ||
-         value.content_type == sorted_set_content_type || value.content_type == stream_content_type;
-}
-
 }  // namespace
 
 std::size_t Transaction::size_bytes() const noexcept {

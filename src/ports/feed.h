@@ -21,6 +21,7 @@
 #include "core/message.h"
 #include "core/result.h"
 #include "core/time.h"
+#include "core/version.h"
 
 namespace armazem {
 
@@ -34,6 +35,7 @@ struct FeedEvent {
   ChannelKind channel_kind = ChannelKind::plain;  // Only a message has it.
   std::string_view name = {};  // It is the text of the Key, or the channel of a message.
   std::string_view payload = {};
+  Version version = {};  // It is that of the write or delete. An early hint has none.
 
   [[nodiscard]] ChannelMessage message() const noexcept { return {channel_kind, name, payload}; }
 };
@@ -67,6 +69,8 @@ class Feed {
   // Call it while you hold a demand. After it has succeeded, only FeedGap::loss can follow. A subscriber waits for it;
   // a waiter need not. The task is ready unless the feed has to ask the store for its position. Errors: unavailable.
   virtual Task<Result<void>> ready(Deadline deadline) = 0;
+  // Whether the feed has not advanced for seconds, although others may have committed. Call it after `ready`.
+  [[nodiscard]] virtual bool is_stalled() const noexcept { return false; }
 
  private:
   friend class FeedDemand;

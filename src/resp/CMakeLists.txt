@@ -8,6 +8,7 @@ armazem_layer(resp
     commands/command.cc
     commands/hashes.cc
     commands/hyperloglogs.cc
+    commands/key_log.cc
     commands/keys.cc
     commands/keyspace_events.cc
     commands/lists.cc
@@ -98,6 +99,13 @@ armazem_layer(resp
     session_commands/transactions.cc
     socket_ends.cc
     store_calls.cc
+    tracking/client_commands.cc
+    tracking/inbox.cc
+    tracking/redirects.cc
+    tracking/session_tracking.cc
+    tracking/tracker.cc
+    tracking/tracking_hub.cc
+    tracking/tracking_loop.cc
   USES armazem_service armazem_server armazem_monitoring Boost::headers
   PRIVATE_USES armazem_algorithms armazem_lua OpenSSL::Crypto)
 
@@ -117,4 +125,5 @@ armazem_test(resp_test LABEL unit
     pubsub/subscriber_counts_test.cc
     session/multi_test.cc
     session/store_wait_test.cc
+    tracking/tracker_test.cc
   USES armazem_resp armazem_test_doubles armazem_io)

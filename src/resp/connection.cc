@@ -15,6 +15,7 @@
 #include "resp/limits.h"
 #include "resp/pubsub/subscriber.h"
 #include "resp/socket_ends.h"
+#include "resp/tracking/session_tracking.h"
 #include "server/handshake.h"
 #include "server/limit_refusals.h"
 
@@ -101,6 +102,7 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
   session_.services.introspection->connections.remove(session_);
   session_.subscriber.reset();
   session_.monitor.reset();
+  end_tracking(session_);
   session_.multi.discard();
   session_.multi.settle_memory();
   out_.send();
@@ -233,6 +235,7 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
     } else {
       progress = co_await runner_.advance(next, answers, out_.unsent());
     }
+    if (session_.inbox) session_.inbox->deliver();
     account_for(*next, begun, progress);
     if (progress.failed && next == run_) run_ = std::make_shared<Run>();  // The store may still have the old one.
     next = std::move(progress.rest);
@@ -267,6 +270,7 @@ Task<void> Connection::finish_blocking_run() {
   auto copy = finished.entry ? watch_for_copy(*finished.answer) : nullptr;
   if (!take_silence()) append_answers(out_.buffer(), *finished.answer);
   if (finished.entry) deliveries_.add(*finished.entry, answer_bytes, out_.end_position(), now, std::move(copy));
+  if (session_.inbox) session_.inbox->deliver();
   out_.send();
 }
 
@@ -495,6 +499,7 @@ void Connection::sweep(MonotonicTime now) {
   sweep_memory(now);
   if (check_for_stale_writes(now)) runner_.withdraw_write();
   if (session_.subscriber) session_.subscriber->sweep();
+  sweep_tracking(session_, now);
   blocking_runner_.nudge();
   runner_.nudge();
   if (!deliveries_.empty()) deliveries_.presume(arrived_position(), now - delivery_grace());

@@ -102,6 +102,18 @@ inline constexpr std::size_t undelivered_bytes_pause = std::size_t{1} << 20;
 inline constexpr std::size_t undelivered_bytes_max = std::size_t{64} << 20;
 static_assert(undelivered_bytes_pause < undelivered_bytes_max);
 
+// ---- CLIENT TRACKING
+
+// A tracked key or prefix takes this much besides its bytes.
+inline constexpr std::size_t tracked_key_bytes = 128;
+// This is for one connection, whose loop frees them in one go. Beyond it, the oldest key is invalidated.
+inline constexpr std::size_t tracked_keys_max = 100'000;
+inline constexpr std::size_t tracked_prefixes_bytes_max = std::size_t{64} << 10;
+// Beyond these three, everything is invalidated. They are for one run, one loop and one connection.
+inline constexpr std::size_t tracked_script_keys_bytes_max = std::size_t{256} << 10;
+inline constexpr std::size_t queued_changes_bytes_max = std::size_t{4} << 20;
+inline constexpr std::size_t waiting_invalidations_bytes_max = std::size_t{1} << 20;
+
 // ---- SLOWLOG and MONITOR
 
 // An entry of SLOWLOG shows this many arguments, and this much of each. Redis has the same three limits.

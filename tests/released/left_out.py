@@ -452,6 +452,11 @@ FROM_A593AB0_TO_0028973 = [
 
 FROM_F91DFDF_TO_0028973 = [
     LeftOut(
+        "resp/test_bad_input.py::test_a_command_that_is_left_out_says_so",
+        Reason.LIFTED_LIMIT,
+        "the refusal of CLIENT TRACKING",
+    ),
+    LeftOut(
         "resp/test_stream_commands.py::test_an_empty_poll_writes_nothing",
         Reason.WRONG_RESULT,
         "that an empty poll never resets the idle time of its consumer",

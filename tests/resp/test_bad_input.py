@@ -42,7 +42,6 @@ def test_a_command_that_is_left_out_says_so(redis: RespConnection) -> None:
         assert_error(redis(name, "a"), f"ERR unknown command '{name}'", "no DUMP or RESTORE", "armazem export")
     for name in ("FUNCTION", "FCALL", "fcall_ro"):
         assert_error(redis(name, "list"), f"ERR unknown command '{name}'", "no functions; use EVAL")
-    assert_error(redis("CLIENT", "TRACKING", "ON"), "ERR Armazem has no CLIENT TRACKING", "client-side caching")
 
 
 @pytest.mark.parametrize("wire", MALFORMED.values(), ids=MALFORMED.keys())

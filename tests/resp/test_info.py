@@ -58,6 +58,16 @@ def test_it_describes_its_own_process(sides: Sides, redis: RespConnection) -> No
     assert ("expired_keys" in figures) == ("aof_last_write_status" in figures) == sides.is_one
 
 
+def test_the_rates_of_bytes_follow_the_traffic(redis: RespConnection) -> None:
+    def is_mostly(direction: str, other: str, *command: object) -> bool:
+        redis(*command)
+        figures = info(redis, "stats")
+        return float(figures[f"instantaneous_{direction}_kbps"]) > 2 * float(figures[f"instantaneous_{other}_kbps"])
+
+    until(lambda: is_mostly("input", "output", "SET", "a", "v" * 20_000), 20, "the input dominates")
+    until(lambda: is_mostly("output", "input", "MGET", *"a" * 10), 20, "the output dominates")
+
+
 def test_each_database_has_its_keys_at_once(sides: Sides, redis: RespConnection, connect_redis: Connect) -> None:
     assert redis("INFO", "keyspace") == b"# Keyspace\r\n"
     writer = connect_redis(sides.sending)

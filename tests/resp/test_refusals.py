@@ -34,7 +34,6 @@ EVERYWHERE = [
 ]
 ONLY = {
     "alone": [
-        ("CLIENT TRACKING ON", "client|tracking", "unsupported", "client-side caching"),
         (f"CONFIG SET requirepass {SECRET}", "config|set", "unsupported", "settings"),
         (f"AUTH a b {SECRET}", "auth", "syntax", "Redis 7.2"),
     ],

@@ -20,7 +20,8 @@ namespace armazem {
 [[nodiscard]] inline FeedEvent event_of_write(std::string_view key, const Version& version, bool is_deleted) noexcept {
   return {.kind = is_deleted ? FeedEvent::Kind::deleted : FeedEvent::Kind::written,
           .is_http_write = !stamps::is_anonymous(version.op()),
-          .name = key};
+          .name = key,
+          .version = version};
 }
 
 [[nodiscard]] inline FeedEvent event_of_message(const ChannelMessage& message) noexcept {
@@ -34,7 +35,8 @@ class FeedEvents {
  public:
   void add(const FeedEvent& event) {
     texts_.append(event.name).append(event.payload);
-    entries_.push_back({event.kind, event.is_http_write, event.channel_kind, event.name.size(), event.payload.size()});
+    entries_.push_back(
+        {event.kind, event.is_http_write, event.channel_kind, event.name.size(), event.payload.size(), event.version});
   }
   [[nodiscard]] bool empty() const noexcept { return entries_.empty(); }
 
@@ -44,7 +46,7 @@ class FeedEvents {
     std::string_view rest = texts_;
     for (const Entry& entry : entries_) {
       events_.push_back({entry.kind, entry.is_http_write, entry.channel_kind, rest.substr(0, entry.name_bytes),
-                         rest.substr(entry.name_bytes, entry.payload_bytes)});
+                         rest.substr(entry.name_bytes, entry.payload_bytes), entry.version});
       rest.remove_prefix(entry.name_bytes + entry.payload_bytes);
     }
     return events_;
@@ -69,6 +71,7 @@ class FeedEvents {
     ChannelKind channel_kind;
     std::size_t name_bytes;
     std::size_t payload_bytes;
+    Version version;
   };
 
   std::string texts_;

@@ -17,6 +17,7 @@ constexpr std::chrono::seconds notification_timeout{1};
 constexpr std::chrono::seconds kept_without_demand{10};
 constexpr std::chrono::seconds primary_check_interval{2};
 constexpr std::chrono::milliseconds feed_pause_max{1'000};
+constexpr std::chrono::seconds feed_stalled_after{3};
 
 }  // namespace
 
@@ -66,6 +67,10 @@ void PostgresFeed::add_demand() noexcept {
 
 Task<Result<void>> PostgresFeed::ready(Deadline deadline) {
   return has_position_ ? Task<Result<void>>(Result<void>()) : wait_for_position(deadline);
+}
+
+bool PostgresFeed::is_stalled() const noexcept {
+  return MonotonicClock::now() - advanced_at_.load() > poll_interval_ + feed_stalled_after;
 }
 
 Task<Result<void>> PostgresFeed::wait_for_position(Deadline deadline) {
@@ -140,6 +145,7 @@ Task<Result<void>> PostgresFeed::find_position() {
   const Result<ChangeLogState> state = co_await log_.change_log_state(deadline);
   if (!state) co_return fail(state.error());
   cursor_.emplace(state->newest);
+  advanced_at_ = MonotonicClock::now();
   report_gap(std::exchange(next_gap_, FeedGap::loss));
   has_position_ = true;
   co_return Result<void>();
@@ -158,12 +164,14 @@ Task<Result<void>> PostgresFeed::read_and_wait(FeedCursor& cursor) {
     cursor_.reset();
     co_return fail(ErrorCode::unavailable, "the change log does not continue where it was read");
   }
+  if (!was_empty) advanced_at_ = MonotonicClock::now();
   if (*progress == FeedCursor::Progress::more) co_return Result<void>();
   if (was_empty) {
     if (Result<void> checked = co_await check_primary(); !checked) co_return checked;
   }
   const MonotonicTime now = MonotonicClock::now();
   if (!was_empty) last_event_at_ = now;
+  if (*progress == FeedCursor::Progress::at_end) advanced_at_ = now;
   const bool polls_fast = !connection_.can_listen() && now - last_event_at_ < fast_poll_lasts;
   MonotonicClock::duration span = polls_fast ? fast_poll : poll_interval_;
   // The transaction that fills a gap may send no NOTIFY.

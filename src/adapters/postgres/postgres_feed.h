@@ -32,6 +32,7 @@ class PostgresFeed final : public FeedWithListeners {
 
   void begin_close();
   Task<Result<void>> ready(Deadline deadline) override;
+  [[nodiscard]] bool is_stalled() const noexcept override;
   // Call it when these rows are committed.
   void after_commit(RowWrites& writes, bool can_notify);
 
@@ -62,6 +63,7 @@ class PostgresFeed final : public FeedWithListeners {
   std::atomic<bool> had_demand_{false};  // The reader clears it, so that it also notices a short demand.
   std::atomic<bool> has_position_{false};
   std::atomic<bool> closing_{false};
+  std::atomic<MonotonicTime> advanced_at_{MonotonicTime()};  // The reader last found events or the end of the log then.
   Event demanded_;
   Event must_notify_;
 

@@ -23,6 +23,7 @@
 namespace armazem::resp {
 
 class Broker;
+class KeyLog;
 struct Blocking;
 struct Command;
 struct RefusedCommand;
@@ -56,6 +57,7 @@ class Call {
   const Broker* broker = nullptr;  // PUBLISH counts its receivers there.
   EventClasses notified = 0;  // It is 0 while keyspace notifications are off.
   std::vector<RefusedCommand>* refusals = nullptr;  // If it is set, a script adds those of its commands.
+  KeyLog* key_log = nullptr;  // If it is set, a script notes the keys of its commands there.
   std::string unexpected_error;  // It is set by `fail_unlike_redis`.
 
   // An exception stops the command like a limit, so nothing of it is committed, and Lua never sees one.

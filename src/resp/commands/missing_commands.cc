@@ -36,7 +36,6 @@ constexpr auto missing_groups = std::to_array<MissingGroup>({
     {"", "shutdown", "stop the server with SIGTERM"},
     {"", "swapdb", "use RENAME or MOVE inside MULTI"},
     {"", "waitaof", "leave it out: every write is on disk before its answer"},
-    {"client", "caching getredir trackinginfo", "turn off client-side caching"},
     {"client", "capa maint_notifications", ""},
     {"client", "import-source no-evict no-touch", "leave it out: nothing is evicted"},
     {"client", "pause unpause", "stop the clients instead; 'armazem backup' needs no pause"},

@@ -44,7 +44,6 @@ constexpr auto refusal_rules = std::to_array<RefusalRule>({
     {"-ERR Command not allowed inside a transaction", "in_multi", "send it outside MULTI"},
     {"-ERR This Redis command is not allowed from script", "in_script", "send it outside the script"},
     {"-ERR Write commands are not allowed from", "read_only", "use EVAL or EVALSHA, without the flag no-writes"},
-    {"-ERR Armazem has no CLIENT TRACKING", "unsupported", "turn off client-side caching"},
     {"-ERR CONFIG SET", "unsupported",
      "use the server's settings; CONFIG SET takes only notify-keyspace-events, without the classes m and n"},
     {"-ERR Armazem does not record reads", "unsupported", "reads are not recorded; let unused keys expire instead"},

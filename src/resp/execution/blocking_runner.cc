@@ -33,6 +33,7 @@ std::shared_ptr<Run> copy_of_command(const Run& run) {
   copy->argument_bytes = run.argument_bytes;
   copy->steps.push_back({Step::Kind::command, step.command, step.dialect, step.database, step.key_count});
   copy->steps.front().request = Request(step.request.arguments());
+  copy->steps.front().tracks_reads = step.tracks_reads;
   return copy;
 }
 

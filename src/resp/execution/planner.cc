@@ -11,6 +11,7 @@
 #include "resp/protocol/words.h"
 #include "resp/scripts/interpreter.h"
 #include "resp/session/store_wait.h"
+#include "resp/tracking/tracker.h"
 #include "server/limit_refusals.h"
 
 namespace armazem::resp {
@@ -45,6 +46,7 @@ bool Planner::plan(Request& request, Run& run) {
   const Arguments arguments = request.arguments();
   const Command* const command = find_command(arguments.front());
   session_.activity.note(command, arguments);
+  if (session_.tracker) session_.tracker->begin_request(command);
   if (command != nullptr && arguments.size() > 1 && command->has(flags::runs_queue) &&
       session_.identity.is_authenticated()) {
     session_.multi.discard();
@@ -133,6 +135,7 @@ Task<void> Planner::plan_script(const Command& command, Request request, Run& ru
 
 void Planner::refuse_dropped(std::string_view name, std::string_view error, Run& run) {
   const Command* const command = find_command(name);
+  if (session_.tracker) session_.tracker->begin_request(command);
   refuse(command, note_refusal(std::string(error)), run);
   // This is WATCH. A client that overlooks the error must not get its EXEC.
   if (command != nullptr && command->has(flags::not_queued) && command->has_keys()) session_.multi.fail_watch();
@@ -209,6 +212,7 @@ void Planner::add_step(CheckedCommand checked, Run& run) {
   run.argument_bytes += checked.request.size_bytes();
   Step& step = run.steps.emplace_back(Step{Step::Kind::command, &command, session_.dialect, session_.database});
   step.request = std::move(checked.request);
+  step.tracks_reads = session_.tracker && session_.tracker->tracks_reads();
   if (!run.is_large) declare_keys(session_, step, run);
   if (!checked.script && command.in_transaction == nullptr) return;
   step.script = std::make_unique<ScriptContext>(ScriptContext{std::move(checked.script),

@@ -49,6 +49,7 @@ void Run::run(TransactionView& view) {
   taking = {};
   steps_done = 0;
   meter.begin_pass();
+  if (key_log) key_log->begin_pass();
   was_skipped = is_withdrawn && !meter.long_script_begun();
   if (was_skipped) return;
   const bool only_reads = !writes();
@@ -80,6 +81,7 @@ void Run::run(TransactionView& view) {
       return;
     }
     only_looks() ? view.roll_back() : view.commit();
+    if (key_log && !only_looks()) key_log->note_commit(view);
     note_taking({&step, 1 + step.members}, std::string_view(answers).substr(answers_before), taking);
     first_key += keys_of(steps_done, end_of_unit(steps_done));
   }
@@ -107,8 +109,11 @@ std::string Run::perform(TransactionView& view, const Step& step, std::size_t fi
   call.blocking = blocking.get();
   if (blocking) blocking->outcome = {};
   call.refusals = &refusals;
+  call.key_log = key_log.get();
+  if (key_log) key_log->begin_step(step.tracks_reads);
   const std::size_t answer_start = answers.size();
   call.execute(*step.command, step.command->on_view());
+  if (key_log && !step.script) key_log->note(call);
   // The error of a script is its own, or that of a command whose refusal it has kept already.
   if (!step.command->runs_script())
     keep_refusal(std::string_view(answers).substr(answer_start), call.arguments, refusals);
@@ -181,6 +186,7 @@ void Run::clear() {
   keys.clear();
   steps.clear();
   blocking.reset();
+  key_log.reset();
   lookups = {};
   refusals = std::vector<RefusedCommand>();
   argument_bytes = 0;

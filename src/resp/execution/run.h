@@ -16,6 +16,7 @@
 #include "resp/commands/blocking.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
+#include "resp/commands/key_log.h"
 #include "resp/commands/refusals.h"
 #include "resp/scripts/script.h"
 #include "resp/session/choices.h"
@@ -44,6 +45,7 @@ struct Step {
   std::unique_ptr<ConnectionChoices> choices = {};  // Of an EXEC: the connection gets them if it succeeds.
   bool has_succeeded = false;  // Of an EXEC, after `Run::run`.
   bool is_counted = true;  // in the metrics. A queued command counts when it runs
+  bool tracks_reads = false;  // Its client may cache the answer.
 };
 
 class Run final : public JobTransaction {
@@ -56,6 +58,7 @@ class Run final : public JobTransaction {
   EventClasses notified = 0;
   std::vector<Step> steps;
   std::shared_ptr<Blocking> blocking;  // It is set if the only step is a try of a command that may wait.
+  std::unique_ptr<KeyLog> key_log;  // It is set while CLIENT TRACKING is on.
   // It takes no more commands: they depend on whether its last EXEC succeeds, or it has enough scripts.
   bool is_closed = false;
   // Earlier passes of this attempt have begun these steps, so the end of the turn does not stop them.

@@ -10,6 +10,7 @@
 #include "resp/execution/run_keys.h"
 #include "resp/introspection/introspection.h"
 #include "resp/pubsub/broker.h"
+#include "resp/tracking/tracker.h"
 #include "server/limit_refusals.h"
 
 namespace armazem::resp {
@@ -234,6 +235,10 @@ Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t slot_
   if (run->is_large && !writes && !run->meter.hold_data(slot_bytes)) {
     return Task<RunDone>(Transactor::Done::reads_too_much);
   }
+  if (session_.tracker) {
+    run->key_log = std::make_unique<KeyLog>(*run);
+    session_.tracker->begin_run(writes);
+  }
   if (writes) announce_pushes(*run);
   return run->is_large ? attempt_large(run, deadline) : submit(run, deadline);
 }
@@ -308,6 +313,7 @@ Task<bool> Runner::wait_for_memory(CostMeter::Shortage shortage) {
 
 void Runner::take_answers(Run& run, std::string& out) {
   append_answers(out, run.answers);
+  if (session_.tracker) session_.tracker->end_run(*run.key_log);
   const bool has_written = run.newest != Tick();
   if (run.taking.bytes > 0 && has_written) job_moves_.note(run.taking, MonotonicClock::now());
   for (std::string& error : run.meter.answered_refusals) note_refusal(std::move(error));

@@ -44,9 +44,9 @@ void Introspection::tick(TaskScope& scope, MonotonicTime now) {
   census.tick(scope, now);
   const std::chrono::duration<double> passed = now - sampled_at_;
   if (passed < command_rate_interval) return;
-  const std::uint64_t commands = command_count_of(metrics);
-  commands_per_second_ = static_cast<std::uint64_t>(static_cast<double>(commands - sampled_commands_) / passed.count());
-  sampled_commands_ = commands;
+  command_rate.sample(command_count_of(metrics), passed);
+  input_rate.sample(sum_of(metrics, &LoopMetrics::input_bytes), passed);
+  output_rate.sample(sum_of(metrics, &LoopMetrics::output_bytes), passed);
   sampled_at_ = now;
 }
 

@@ -25,6 +25,20 @@ struct IntrospectionOptions {
   std::function<bool()> accepts_writes = nullptr;  // It is null if the store cannot tell at once.
 };
 
+// How fast a counter grew between its last two samples. One thread samples, and any may read.
+class SampledRate {
+ public:
+  void sample(std::uint64_t total, std::chrono::duration<double> passed) noexcept {
+    per_second_ = static_cast<double>(total - last_total_) / passed.count();
+    last_total_ = total;
+  }
+  [[nodiscard]] double per_second() const noexcept { return per_second_; }
+
+ private:
+  std::atomic<double> per_second_{0};
+  std::uint64_t last_total_ = 0;
+};
+
 class Introspection {
  public:
   // The references must outlive it, and it must outlive all sessions.
@@ -38,6 +52,9 @@ class Introspection {
   Monitors monitors;
   SlowCommands slow_commands;
   KeyCensus census;
+  SampledRate command_rate;
+  SampledRate input_rate;  // These two count bytes.
+  SampledRate output_rate;
 
   // Call it a few times per second, on one executor.
   void tick(TaskScope& scope, MonotonicTime now);
@@ -45,13 +62,10 @@ class Introspection {
   // ---- from any thread
 
   [[nodiscard]] std::uint64_t next_connection_id() noexcept { return ++last_connection_id_; }
-  [[nodiscard]] std::uint64_t commands_per_second() const noexcept { return commands_per_second_.load(); }
 
  private:
   std::atomic<std::uint64_t> last_connection_id_;
-  std::atomic<std::uint64_t> commands_per_second_{0};
   MonotonicTime sampled_at_;
-  std::uint64_t sampled_commands_ = 0;
 };
 
 }  // namespace armazem::resp

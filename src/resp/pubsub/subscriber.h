@@ -46,6 +46,8 @@ class Subscriber : public std::enable_shared_from_this<Subscriber> {
   // Returns the number in a confirmation. Channels and patterns count together.
   [[nodiscard]] std::size_t count_for(SubscriptionKind kind) const noexcept;
   [[nodiscard]] bool empty() const noexcept { return name_bytes_ == 0; }
+  // Whether it has subscriptions, and holds back no confirmation.
+  [[nodiscard]] bool is_confirmed() const noexcept { return !empty() && held_.empty(); }
 
   // ---- for the broker. None of these changes a subscription or destroys the subscriber.
 

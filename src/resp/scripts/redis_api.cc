@@ -7,6 +7,7 @@
 #include "core/redis_names.h"
 #include "core/text.h"
 #include "resp/commands/command.h"
+#include "resp/commands/key_log.h"
 #include "resp/commands/refusals.h"
 #include "resp/commands/subcommands.h"
 #include "resp/name_digest.h"
@@ -166,6 +167,7 @@ void run_command(lua_State* lua, std::string& answer) {
   call.notified = script.notified;
   if (call.spend()) call.execute(*command, function_for_script(*command, arguments));
   keep_if_refused();
+  if (script.key_log != nullptr) script.key_log->note(call);
   usage.database = call.database;
   script.view.close_opened();
   if (!call.unexpected_error.empty()) usage.unexpected_error = std::move(call.unexpected_error);

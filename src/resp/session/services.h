@@ -30,6 +30,7 @@ namespace armazem::resp {
 class Broker;
 class FlushRelay;
 class Introspection;
+class TrackingHub;
 
 struct Services {
   Transactor& transactor;
@@ -50,6 +51,7 @@ struct Services {
   const FlushRelay* flush_relay = nullptr;  // Only a SQL store has one.
   Broker* broker = nullptr;  // It must be set before the first command.
   Introspection* introspection = nullptr;  // It must be set before the first connection.
+  TrackingHub* tracking = nullptr;  // CLIENT TRACKING needs it.
   bool is_alone = true;  // No other process uses the store.
   WaiterLines* waiters = nullptr;  // Connections need it.
   HandOver* hand_over = nullptr;  // It is null if the hand-over is turned off.

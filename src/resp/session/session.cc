@@ -30,6 +30,7 @@ void Session::reset() {
   multi.discard();
   subscriber.reset();
   monitor.reset();
+  tracker.reset();
   identity.sign_out();
 }
 

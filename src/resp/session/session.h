@@ -20,8 +20,10 @@
 
 namespace armazem::resp {
 
+class Inbox;
 class Monitor;
 class Subscriber;
+class Tracker;
 
 // CLIENT REPLY SKIP drops its own answer and the next.
 enum class Replies : std::uint8_t { on, off, skip_one, skip_two };
@@ -50,6 +52,9 @@ class Session {
   Outlet* outlet = nullptr;  // The connection sets it.
   std::shared_ptr<Subscriber> subscriber;  // It is null while the connection has no subscription.
   std::shared_ptr<Monitor> monitor;  // It is null unless the connection has sent MONITOR.
+  std::shared_ptr<Inbox> inbox;  // It is null until the connection tracks, or is the target of a REDIRECT.
+  std::shared_ptr<Tracker> tracker;  // It is null while CLIENT TRACKING is off.
+  std::shared_ptr<Tracker> tracker_for_others;  // It serves the REDIRECTs that come from other processes.
   Activity activity;
 
   // RESP2 cannot tell messages from answers, so such a connection takes only a few commands.

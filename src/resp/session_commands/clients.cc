@@ -14,6 +14,7 @@
 #include "resp/introspection/shown_commands.h"
 #include "resp/permissions.h"
 #include "resp/pubsub/subscriber.h"
+#include "resp/tracking/tracker.h"
 
 namespace armazem::resp {
 namespace {
@@ -30,6 +31,9 @@ std::string client_flags(const Session& session) {
   if (session.subscriber) letters += 'P';
   if (session.multi.is_open()) letters += 'x';
   if (session.activity.is_blocked) letters += 'b';
+  if (session.tracker) letters += 't';
+  if (session.tracker && session.tracker->has_lost_target()) letters += 'R';
+  if (session.tracker && session.tracker->options().is_broadcast) letters += 'B';
   return letters.empty() ? "N" : letters;
 }
 

@@ -13,6 +13,7 @@
 #include "resp/session/session.h"
 #include "resp/session_commands/clients.h"
 #include "resp/session_commands/stateless.h"
+#include "resp/tracking/client_commands.h"
 
 namespace armazem::resp {
 namespace {
@@ -120,12 +121,10 @@ Task<void> client_reply(Session& session, Arguments arguments, Reply& reply) {
   reply.ok();
 }
 
-void client_tracking(Session& /*session*/, Arguments /*arguments*/, Reply& reply) {
-  reply.error("ERR Armazem has no CLIENT TRACKING; turn off client-side caching");
-}
-
 constexpr auto client_rows = std::to_array<Subcommand>({
+    {"caching", 3, "CACHING YES|NO", client_caching},
     {"getname", 2, "GETNAME", client_getname},
+    {"getredir", 2, "GETREDIR", client_getredir},
     {"id", 2, "ID", client_id},
     {"info", 2, "INFO", client_info},
     {"kill", -3, "KILL <ip:port> | [ID <id>] [TYPE <type>] [USER <api-key>] [ADDR|LADDR <ip:port>] [SKIPME YES|NO]",
@@ -134,7 +133,9 @@ constexpr auto client_rows = std::to_array<Subcommand>({
     {"reply", 3, "REPLY ON|OFF|SKIP", nullptr, client_reply},
     {"setinfo", 4, "SETINFO LIB-NAME|LIB-VER <value>", client_setinfo, nullptr, flags::changes_connection},
     {"setname", 3, "SETNAME <name>", client_setname, nullptr, flags::changes_connection},
-    {"tracking", -2, "", client_tracking},
+    {"tracking", -3, "TRACKING ON|OFF [REDIRECT <id>] [BCAST] [PREFIX <prefix> ...] [OPTIN|OPTOUT] [NOLOOP]", nullptr,
+     client_tracking},
+    {"trackinginfo", 2, "TRACKINGINFO", client_trackinginfo},
     {"unblock", -3, "UNBLOCK <id> [TIMEOUT|ERROR]", nullptr, client_unblock},
 });
 

@@ -18,6 +18,7 @@
 #include "resp/session/store_wait.h"
 #include "resp/session_commands/key_pages.h"
 #include "resp/store_calls.h"
+#include "resp/tracking/tracking_hub.h"
 #include "service/deletion.h"
 
 namespace armazem::resp {
@@ -57,6 +58,11 @@ FlushedKeys flushed_keys(const Flush& flush, const ApiKey* api_key) {
   return keys;
 }
 
+void hide_ranges(TransactionView& view, const std::vector<KeyRange>& ranges) {
+  for (const KeyRange& range : ranges) view.remove_range(range);
+  view.publish(flush_announcement);
+}
+
 // ---- in MULTI and scripts
 
 void flush_in_transaction(Call& call, Flush flush) {
@@ -77,7 +83,7 @@ void flush_in_transaction(Call& call, Flush flush) {
     script.flushed_databases.set(static_cast<std::size_t>(database));
   }
   if (const FlushedKeys keys = flushed_keys(flush, api_key); keys.are_all && call.view.workspace().removes_ranges()) {
-    for (const KeyRange& range : keys.ranges) call.view.remove_range(range);
+    hide_ranges(call.view, keys.ranges);
   } else {
     remove_key_by_key(call, flush.first_database, flush.last_database);
   }
@@ -90,7 +96,7 @@ struct RangeFlush final : Transaction {
   std::vector<KeyRange> ranges;
 
   void run(TransactionView& view) override {
-    for (const KeyRange& range : ranges) view.remove_range(range);
+    hide_ranges(view, ranges);
     view.commit();
   }
 };
@@ -171,6 +177,8 @@ Task<void> flush_alone(Session& session, Flush flush, Arguments arguments, Reply
   session.identity.log_operation(flush.name);
   log_restore_hint(flush.name, session.services.mark_restore_point);
   co_await empty_databases(session, flush, reply);
+  // The feed of a SQL store would tell this client only after its answer.
+  if (session.tracker && !session.services.is_alone) session.tracker->invalidate_everything();
 }
 
 }  // namespace

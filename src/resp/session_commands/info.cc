@@ -17,6 +17,7 @@
 #include "resp/protocol/redis_version.h"
 #include "resp/protocol/words.h"
 #include "resp/pubsub/broker.h"
+#include "resp/tracking/tracking_hub.h"
 #include "service/waiter_lines.h"
 
 namespace armazem::resp {
@@ -98,6 +99,8 @@ void clients_section(const InfoReader& reader, InfoLines& lines) {
   lines.add("maxclients", process.options.connections_max);
   if (reader.services.waiters != nullptr) lines.add("blocked_clients", reader.services.waiters->size());
   lines.add("pubsub_clients", whole_metric("armazem_resp_subscribers"));
+  if (const TrackingHub* const hub = reader.services.tracking)
+    lines.add("tracking_clients", hub->totals.trackers.load());
 }
 
 void memory_section(const InfoReader& reader, InfoLines& lines) {
@@ -119,6 +122,7 @@ void memory_section(const InfoReader& reader, InfoLines& lines) {
 
 void persistence_section(const InfoReader& reader, InfoLines& lines) {
   lines.add("loading", 0);
+  lines.add("rdb_bgsave_in_progress", 0);
   lines.add("aof_enabled", 1);
   const std::function<bool()>& accepts_writes = reader.services.introspection->options.accepts_writes;
   if (accepts_writes) lines.add("aof_last_write_status", accepts_writes() ? "ok" : "err");
@@ -142,9 +146,11 @@ void stats_section(const InfoReader& reader, InfoLines& lines) {
   const SubscriberCounts& subscriptions = reader.services.broker->counts();
   lines.add("total_connections_received", sum_of(process.metrics, &LoopMetrics::accepted));
   lines.add("total_commands_processed", command_count_of(process.metrics));
-  lines.add("instantaneous_ops_per_sec", process.commands_per_second());
+  lines.add("instantaneous_ops_per_sec", static_cast<std::uint64_t>(process.command_rate.per_second()));
   lines.add("total_net_input_bytes", sum_of(process.metrics, &LoopMetrics::input_bytes));
   lines.add("total_net_output_bytes", sum_of(process.metrics, &LoopMetrics::output_bytes));
+  lines.add("instantaneous_input_kbps", with_decimals(process.input_rate.per_second() / 1024, 2));
+  lines.add("instantaneous_output_kbps", with_decimals(process.output_rate.per_second() / 1024, 2));
   lines.add("rejected_connections", sum_of(process.metrics, &LoopMetrics::refused));
   // On a shared store, any process may be the one that sweeps.
   if (reader.services.is_alone) lines.add("expired_keys", whole_metric("armazem_expired_total"));
@@ -154,6 +160,8 @@ void stats_section(const InfoReader& reader, InfoLines& lines) {
   lines.add("pubsub_channels", subscriptions.names_here(SubscriptionKind::channel));
   lines.add("pubsub_patterns", subscriptions.names_here(SubscriptionKind::pattern));
   lines.add("pubsubshard_channels", subscriptions.names_here(SubscriptionKind::shard));
+  if (const TrackingHub* const hub = reader.services.tracking)
+    lines.add("tracking_total_items", hub->totals.keys.load());
   add_state_of_counts(process.census.counts(), lines);
 }
 

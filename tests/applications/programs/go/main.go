@@ -104,6 +104,6 @@ func checkRedsync() {
 }
 
 func main() {
-	map[string]func(){"go-redis": checkClient, "redsync": checkRedsync}[os.Args[1]]()
+	map[string]func(){"go-redis": checkClient, "redsync": checkRedsync, "rueidis": checkRueidis}[os.Args[1]]()
 	fmt.Println("passed", os.Args[1])
 }

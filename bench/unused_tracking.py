@@ -1,0 +1,72 @@
+"""Counts the server's instructions per command while no client tracks, relative to a program without CLIENT TRACKING.
+
+python3 bench/unused_tracking.py OLDER_PROGRAM build/release/bin/armazem
+
+It needs Valgrind. The exit code is 3 if a command costs more than 2% more. Pipelines are the worst case, because they
+share all other costs.
+"""
+
+import argparse
+import json
+import re
+import sys
+import tempfile
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "tests"))
+
+from lib.armazem import clean_environment, serve_command
+from lib.processes import Processes
+from support.resp import Error, RespConnection
+
+RATIO_MAX = 1.02
+PIPELINE = 16
+ROUNDS = 2000
+LOADS = {
+    "GET": "GET {}",
+    "SET": "SET {} " + "v" * 100,
+    "EVAL": "EVAL return(redis.call('get',KEYS[1])) 1 {}",
+}
+
+
+def repeat(redis: RespConnection, load: str, rounds: int) -> None:
+    commands = [load.format(f"key:{number}").split() for number in range(PIPELINE)]
+    for _ in range(rounds):
+        answers = redis.pipeline(commands)
+        if any(isinstance(answer, Error) for answer in answers):
+            sys.exit(f"bench: {answers}")
+
+
+def instructions_per_command(program: Path) -> dict[str, float]:
+    counts = {}
+    with tempfile.TemporaryDirectory() as folder, Processes(Path(folder)) as processes:
+        counter = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={folder}/counts"]
+        serve = serve_command(program, f"{folder}/data", ("--redis-port", "0", "--threads", "1"))
+        server = processes.start("armazem", [*counter, *serve], env=clean_environment())
+        server.wait_ready(lambda: '"listening"' in server.log() and '"Redis protocol"' in server.log(), 300)
+        port = next(json.loads(line)["port"] for line in server.log().splitlines() if '"Redis protocol"' in line)
+        with RespConnection(("127.0.0.1", port)) as redis:
+            for load in LOADS.values():
+                repeat(redis, load, 10)
+            for number, (name, load) in enumerate(LOADS.items(), 1):
+                processes.run("zero", ["callgrind_control", "--zero", server.pid], 60)
+                repeat(redis, load, ROUNDS)
+                processes.run("dump", ["callgrind_control", "--dump", server.pid], 60)
+                (total,) = re.findall(r"^totals: (\d+)", Path(folder, f"counts.{number}").read_text(), re.MULTILINE)
+                counts[name] = int(total) / ROUNDS / PIPELINE
+    return counts
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("programs", nargs=2, type=Path, metavar="PROGRAM")
+    before, after = (instructions_per_command(program.resolve()) for program in parser.parse_args().programs)
+    for name in LOADS:
+        print(
+            f"{name}: {before[name]:,.0f} and {after[name]:,.0f} instructions, ratio {after[name] / before[name]:.3f}"
+        )
+    sys.exit(3 if any(after[name] > RATIO_MAX * before[name] for name in LOADS) else 0)
+
+
+if __name__ == "__main__":
+    main()
