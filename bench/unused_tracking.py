@@ -21,7 +21,7 @@ from support.resp import Error, RespConnection
 
 RATIO_MAX = 1.02
 PIPELINE = 16
-ROUNDS = 2000
+ROUNDS = 500
 LOADS = {
     "GET": "GET {}",
     "SET": "SET {} " + "v" * 100,
@@ -46,8 +46,8 @@ def instructions_per_command(program: Path) -> dict[str, float]:
         server.wait_ready(lambda: '"listening"' in server.log() and '"Redis protocol"' in server.log(), 300)
         port = next(json.loads(line)["port"] for line in server.log().splitlines() if '"Redis protocol"' in line)
         with RespConnection(("127.0.0.1", port)) as redis:
-            for load in LOADS.values():
-                repeat(redis, load, 10)
+            # Valgrind translates code at its first use, so these may exceed a limit of time.
+            redis.pipeline([load.format(f"key:{key}").split() for load in LOADS.values() for key in range(PIPELINE)])
             for number, (name, load) in enumerate(LOADS.items(), 1):
                 processes.run("zero", ["callgrind_control", "--zero", server.pid], 60)
                 repeat(redis, load, ROUNDS)
