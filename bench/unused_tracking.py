@@ -3,7 +3,7 @@
 python3 bench/unused_tracking.py OLDER_PROGRAM build/release/bin/armazem
 
 It needs Valgrind. The exit code is 3 if a command costs more than 2% more. Pipelines are the worst case, because they
-share all other costs.
+share all other costs. Use a quiet machine: on a busy one, two runs of the same program have differed by 10%.
 """
 
 import argparse
@@ -20,8 +20,9 @@ from lib.processes import Processes
 from support.resp import Error, RespConnection
 
 RATIO_MAX = 1.02
-PIPELINE = 16
-ROUNDS = 500
+PIPELINE = 8
+ROUNDS = 10
+SAMPLES = 15  # The lowest counts, because timers and background threads only add instructions.
 LOADS = {
     "GET": "GET {}",
     "SET": "SET {} " + "v" * 100,
@@ -38,7 +39,7 @@ def repeat(redis: RespConnection, load: str, rounds: int) -> None:
 
 
 def instructions_per_command(program: Path) -> dict[str, float]:
-    counts = {}
+    counts: dict[str, list[float]] = {name: [] for name in LOADS}
     with tempfile.TemporaryDirectory() as folder, Processes(Path(folder)) as processes:
         counter = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={folder}/counts"]
         serve = serve_command(program, f"{folder}/data", ("--redis-port", "0", "--threads", "1"))
@@ -48,13 +49,13 @@ def instructions_per_command(program: Path) -> dict[str, float]:
         with RespConnection(("127.0.0.1", port)) as redis:
             # Valgrind translates code at its first use, so these may exceed a limit of time.
             redis.pipeline([load.format(f"key:{key}").split() for load in LOADS.values() for key in range(PIPELINE)])
-            for number, (name, load) in enumerate(LOADS.items(), 1):
-                processes.run("zero", ["callgrind_control", "--zero", server.pid], 60)
+            for number, (name, load) in enumerate([*LOADS.items()] * SAMPLES, 1):
+                processes.run("zero", ["vgdb", f"--pid={server.pid}", "zero"], 60)
                 repeat(redis, load, ROUNDS)
-                processes.run("dump", ["callgrind_control", "--dump", server.pid], 60)
+                processes.run("dump", ["vgdb", f"--pid={server.pid}", "dump"], 60)
                 (total,) = re.findall(r"^totals: (\d+)", Path(folder, f"counts.{number}").read_text(), re.MULTILINE)
-                counts[name] = int(total) / ROUNDS / PIPELINE
-    return counts
+                counts[name].append(int(total) / ROUNDS / PIPELINE)
+    return {name: min(samples) for name, samples in counts.items()}
 
 
 def main() -> None:
