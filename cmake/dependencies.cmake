@@ -22,6 +22,13 @@ add_library(armazem_rocksdb_driver INTERFACE)
 target_include_directories(armazem_rocksdb_driver SYSTEM INTERFACE "${ARMAZEM_ROCKSDB_INCLUDE}")
 target_link_libraries(armazem_rocksdb_driver INTERFACE "${ARMAZEM_ROCKSDB_LIBRARY}")
 
+# The dumps of Redis have strings in this compression.
+find_path(ARMAZEM_LZF_INCLUDE lzf.h PATH_SUFFIXES liblzf REQUIRED)
+find_library(ARMAZEM_LZF_LIBRARY lzf REQUIRED)
+add_library(armazem_lzf INTERFACE)
+target_include_directories(armazem_lzf SYSTEM INTERFACE "${ARMAZEM_LZF_INCLUDE}")
+target_link_libraries(armazem_lzf INTERFACE "${ARMAZEM_LZF_LIBRARY}")
+
 add_library(armazem_allocator INTERFACE)
 if(NOT ARMAZEM_SANITIZE)
   find_library(ARMAZEM_JEMALLOC_LIBRARY jemalloc REQUIRED)

@@ -5,7 +5,7 @@
 build_packages="g++ cmake ninja-build pkg-config git ca-certificates gzip
   libboost1.81-dev libboost-json1.81-dev librocksdb-dev libssl-dev zlib1g-dev
   prometheus-cpp-dev libspdlog-dev libfmt-dev libcli11-dev libexpected-dev libtomlplusplus-dev
-  libpq-dev libhiredis-dev librabbitmq-dev liblua5.1-0-dev libjemalloc-dev libcurl4-openssl-dev libzstd-dev"
+  libpq-dev libhiredis-dev librabbitmq-dev liblua5.1-0-dev libjemalloc-dev libcurl4-openssl-dev libzstd-dev liblzf-dev"
 fast_build_packages="ccache mold"
 # For ./test.sh without a stage. Its cluster has a single PostgreSQL server, so it needs neither Patroni nor etcd.
 quick_test_packages="libgtest-dev libgmock-dev python3 python3-pytest python3-pytest-xdist curl openssl strace patch libfaketime
@@ -20,7 +20,7 @@ package_packages="dpkg-dev file patchelf python3"
 package_test_packages="debootstrap lintian ruby-sidekiq"
 # Shared libraries that the program needs at run time (of build_packages).
 runtime_packages="libboost-json1.81.0 librocksdb7.8 libssl3 zlib1g libprometheus-cpp-core1.0 libspdlog1.10 libfmt9 libpq5
-  libhiredis0.14 librabbitmq4 libtomlplusplus3 libjemalloc2 libcurl4 libzstd1 ca-certificates"
+  libhiredis0.14 librabbitmq4 libtomlplusplus3 libjemalloc2 libcurl4 libzstd1 liblzf1 ca-certificates"
 # The servers of ./start.sh --cluster, and Python to start them.
 cluster_packages="python3 rabbitmq-server redis-server postgresql patroni python3-psycopg2 etcd-server haproxy nginx-light
   pgbackrest curl"
@@ -43,7 +43,7 @@ machines_packages="iproute2 util-linux procps tcpdump nftables keepalived ruby-s
 if [ "$(. /etc/os-release 2>/dev/null; echo "${VERSION_CODENAME:-}")" != bookworm ]; then
   build_packages=${build_packages//1.81-dev/-dev}
   runtime_packages="libboost-json1.83.0 librocksdb9.10 libssl3t64 zlib1g libprometheus-cpp-core1.0 libspdlog1.15 libfmt10 libpq5
-    libhiredis1.1.0 librabbitmq4 libtomlplusplus3 libjemalloc2 libcurl4t64 libzstd1 ca-certificates"
+    libhiredis1.1.0 librabbitmq4 libtomlplusplus3 libjemalloc2 libcurl4t64 libzstd1 liblzf1 ca-certificates"
 fi
 
 is_installed() { [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }

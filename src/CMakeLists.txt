@@ -3,6 +3,7 @@
 add_subdirectory(core)
 add_subdirectory(collections)
 add_subdirectory(algorithms)
+add_subdirectory(redis_files)
 add_subdirectory(async)
 add_subdirectory(io)
 add_subdirectory(ports)

@@ -15,6 +15,7 @@ armazem_layer(cli_formats
     import/armazem_export.cc
     import/collection_json.cc
     import/consul.cc
+    import/dump_file.cc
     import/entry_fields.cc
     import/env_file.cc
     import/etcd.cc
@@ -31,7 +32,7 @@ armazem_layer(cli_formats
     import/text_input.cc
     spool.cc
   USES armazem_http_protocol armazem_saved_text
-  PRIVATE_USES Boost::json ZLIB::ZLIB)
+  PRIVATE_USES armazem_redis_files Boost::json OpenSSL::Crypto ZLIB::ZLIB)
 
 armazem_layer(cli
   SOURCES

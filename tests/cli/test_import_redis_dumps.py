@@ -1,4 +1,4 @@
-"""A file that Redis or one of its tools has written is refused or gets a warning. Both say how to bring it in."""
+"""An RDB file is imported. Other files of Redis and its tools are refused or get a warning, which says how to do it."""
 
 import contextlib
 import gzip
@@ -13,6 +13,7 @@ from support.imports import Folder
 from support.redis_server import RedisServer
 from support.resp import RespConnection, encode
 from support.server import Server
+from support.streams import fill_stream
 from support.wait import SCALE
 
 FROM_SERVER = "armazem import --from redis://"
@@ -129,26 +130,39 @@ def test_a_word_of_redis_alone_makes_no_dump(folder: Folder, case: str) -> None:
     assert folder.values() == expected
 
 
-def test_an_rdb_file_comes_in_the_way_that_its_error_names(
-    folder: Folder, start_server: Callable[..., Server], tmp_path: Path
-) -> None:
+@pytest.fixture
+def saved(tmp_path: Path) -> bytes:
+    """It is an RDB file. Its list and its stream are read in several parts."""
     with contextlib.closing(RedisServer(tmp_path)) as redis, redis.connect() as theirs:
+        theirs.pipeline([("SET", "s", b"ol\xe1\r\n", "EX", 9999), ("RPUSH", "l", *[b"x" * 1000] * 600)])
+        fill_stream(theirs, "x", 3000)
         assert theirs.pipeline([("SELECT", 1), ("HSET", "h", "a", "1"), ("SAVE",)]) == ["OK", 1, "OK"]
-    saved = (tmp_path / "dump.rdb").read_bytes()
-    for done in (
-        folder.take(saved),
-        folder.take(gzip.compress(saved), name="file.csv.gz"),
-        folder.take(saved, "--format", "env"),
-        folder.take(b"VALKEY080" + saved[9:]),
-    ):
-        assert done.code == 6 and "an RDB file" in done.err and FROM_SERVER in done.err, done
-        assert "--appendonly yes" in done.err
+    return (tmp_path / "dump.rdb").read_bytes()
 
+
+def test_an_rdb_file_keeps_types_and_databases(saved: bytes, start_server: Callable[..., Server], tmp_path: Path) -> None:
     target = start_server("--redis-port", "0")
-    with contextlib.closing(RedisServer(tmp_path, "--dbfilename", "dump.rdb")) as redis:
-        assert Folder(target, "old:", tmp_path).run("import", "--from", redis.url).code == 0
-    with RespConnection(target.redis_address) as ours:
+    done = Folder(target, "old:", tmp_path).take(gzip.compress(saved), name="dump.gz")
+    assert done.code == 0, done
+    with contextlib.closing(RedisServer(tmp_path, "--dbfilename", "dump.rdb")) as redis, redis.connect() as theirs, RespConnection(target.redis_address) as ours:
+        for name, key, *rest in map(str.split, ["GET s", "PEXPIRETIME s", "LRANGE l 0 -1", "XRANGE x - +", "XPENDING x workers"]):
+            assert ours(name, f"old:{key}", *rest) == theirs(name, key, *rest)
         assert ours.pipeline([("SELECT", 1), ("HGET", "old:h", "a")]) == ["OK", b"1"]
+
+
+def test_nothing_comes_of_an_rdb_file_that_is_not_whole(folder: Folder, saved: bytes) -> None:
+    with_function = saved[:-9] + b"\xf5\x01f\xff" + bytes(8)
+    for done, words in (
+        (folder.take(saved[:-1], "--allow-incomplete"), "ends too early"),
+        (folder.take(saved + encode("DEL", "s")), "append-only"),
+        (folder.take(saved, name="appendonly.aof.1.base.rdb"), "append-only"),
+        (folder.take(saved, "--format", "env"), "an RDB file"),
+        (folder.take(with_function), "functions"),
+    ):
+        assert done.code == 6 and words in done.err, done
+    assert not folder.values()
+    done = folder.take(with_function, "--allow-incomplete")
+    assert done.code == 0 and "functions" in done.err and "imported 4 keys" in done.err, done
 
 
 @pytest.mark.slow

@@ -21,6 +21,7 @@ PACKAGES = (
     "fmt",
     "jemalloc",
     "libcurl",
+    "liblzf",
     "zstd",
     "openssl",
     "prometheus-cpp",
@@ -52,13 +53,14 @@ def install() -> Path:
     """Returns the prefix. After a week it starts anew, with what is the newest then."""
     prefix = FOLDER / "prefix"
     complete = prefix / ".complete"
-    if complete.exists() and time.time() - complete.stat().st_mtime < KEPT_SECONDS:
+    has_all = complete.exists() and complete.read_text() == " ".join(PACKAGES)
+    if has_all and time.time() - complete.stat().st_mtime < KEPT_SECONDS:
         return prefix
     shutil.rmtree(FOLDER, ignore_errors=True)
     channel = ("--override-channels", "--channel", "conda-forge")
     _run("micromamba", "create", "--yes", "--quiet", "--prefix", prefix, *channel, *PACKAGES)
     _add_lua(prefix)
-    complete.touch()
+    complete.write_text(" ".join(PACKAGES))
     return prefix
 
 

@@ -67,6 +67,8 @@ class EntrySource {
 
   // nullopt at the end. After an error nothing more can be read.
   virtual NextEntry next() = 0;
+  // Returns true if the source adds the prefix itself, because it belongs after the mark of a key's database.
+  virtual bool take_prefix(std::string_view /*prefix*/) { return false; }
 
   // After the end: what shows that entries are missing; empty: nothing does.
   [[nodiscard]] const std::string& cut_off() const noexcept { return cut_off_; }

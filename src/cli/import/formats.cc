@@ -26,6 +26,7 @@ constexpr ImportFormat import_formats[] = {
     {"jsonl", "JSON Lines", open_records},
     {"csv", "a table (CSV)", open_table},
     {"env", "a .env file", open_env_file},
+    {"rdb", "a dump of Redis", open_dump},
 };
 
 bool has_member(const JsonBeginning& first, std::string_view name) {

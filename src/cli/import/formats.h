@@ -19,7 +19,11 @@ struct ImportFormat {
   OpenedSource (*open)(TextInput& input);
 };
 
-inline constexpr std::string_view import_format_names = "armazem|consul|etcd|wrangler|json|jsonl|csv|env";
+inline constexpr std::string_view import_format_names = "armazem|consul|etcd|wrangler|json|jsonl|csv|env|rdb";
+
+inline constexpr std::string_view append_only_advice =
+    "so it belongs to an append-only file, and lacks the newest writes. Start 'armazem redis-server --appendonly yes' "
+    "in the folder of Redis, and send it SAVE to get a whole dump";
 // nullptr: there is none of this name.
 [[nodiscard]] const ImportFormat* find_import_format(std::string_view name) noexcept;
 // By the content. The ending of `path` only decides between a table and variables.
@@ -32,6 +36,7 @@ OpenedSource open_consul_export(TextInput& input);
 OpenedSource open_etcd_answer(TextInput& input);
 OpenedSource open_records(TextInput& input);  // wrangler's, JSON Lines, and what `export --format json` writes
 OpenedSource open_json_object(TextInput& input);
+OpenedSource open_dump(TextInput& input);
 OpenedSource open_table(TextInput& input);
 OpenedSource open_env_file(TextInput& input);
 

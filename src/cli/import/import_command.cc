@@ -67,7 +67,7 @@ NextEntry next_of(EntrySource& source) {
 }
 
 Failure incomplete(const ClientOptions& options, const EntrySource& source) {
-  return {client_exit::local_data, source_name(options) + " " + source.cut_off() +
+  return {client_exit::local_data, source_name(options) + " " + printable(source.cut_off()) +
                                        ". Use --allow-incomplete to import the entries that are there"};
 }
 
@@ -142,16 +142,19 @@ class Import {
     if (options_.json) print_counts();
     if (cut_off) return report(incomplete(options_, plan_.source), options_.json);
     if (!options_.allow_incomplete && plan_.source.may_be_cut_off()) warn_of_missing_end_line(options_);
+    if (!has_lines_ && !plan_.source.cut_off().empty()) {
+      print_line("armazem: warning: " + source_name(options_) + " " + printable(plan_.source.cut_off()));
+    }
     print_left_out();
     if (errors_ == 0) return plan_.source.left_out().empty() ? client_exit::done : client_exit::refused;
     const bool all_shown = shows_all_errors() || errors_ <= errors_shown_max;
-    print_line("armazem: " + std::to_string(errors_) + (plan_.redis != nullptr ? " keys" : " lines") +
-               " could not be imported" + (all_shown ? "" : "; --dry-run lists them all"));
+    print_line("armazem: " + std::to_string(errors_) + (has_lines_ ? " lines" : " keys") + " could not be imported" +
+               (all_shown ? "" : "; --dry-run lists them all"));
     return client_exit::refused;
   }
 
   // The keys of a Redis server are named all, because there is no file in which the user could find them.
-  [[nodiscard]] bool shows_all_errors() const noexcept { return options_.dry_run || plan_.redis != nullptr; }
+  [[nodiscard]] bool shows_all_errors() const noexcept { return options_.dry_run || !has_lines_; }
 
   void print_left_out() const {
     std::string reasons;
@@ -337,7 +340,7 @@ class Import {
       ended_ = !next || !*next;
       if (ended_ || (*next)->line <= options_.skip) continue;
       ImportEntry& entry = **next;
-      if (!entry.key.empty() && plan_.redis == nullptr) entry.key.insert(0, options_.prefix);
+      if (!entry.key.empty() && adds_prefix_) entry.key.insert(0, options_.prefix);
       if (!plan_.keeps_versions) entry.version.clear();
       if (may_need_upload(entry)) {
         collection_ = std::move(entry);
@@ -460,7 +463,7 @@ class Import {
     if (++errors_ > errors_shown_max && !shows_all_errors()) return;
     progress_.clear();
     const std::string which = key.empty() ? "" : " (key " + quoted_start(key) + ")";
-    const std::string where = plan_.redis != nullptr ? "" : "line " + std::to_string(number) + ": ";
+    const std::string where = has_lines_ ? "line " + std::to_string(number) + ": " : "";
     print_line("armazem: " + where + printable(why + which));
   }
 
@@ -472,6 +475,8 @@ class Import {
   ClientSession& session_;
   const ClientOptions& options_ = session_.options;
   const ImportPlan plan_;
+  const bool adds_prefix_ = plan_.redis == nullptr && !plan_.source.take_prefix(options_.prefix);
+  const bool has_lines_ = plan_.redis == nullptr && plan_.format != "rdb";
   TransferProgress progress_;
   DryRun server_{session_};
   bool has_asked_server_ = false;
@@ -506,13 +511,22 @@ std::optional<Failure> check_whole(const ClientOptions& options, const ImportFor
   }
   progress.clear();
   if (!entry) return unreadable(options, entry.error());
-  if (!(*source)->cut_off().empty()) return incomplete(options, **source);
+  if (!options.allow_incomplete && !(*source)->cut_off().empty()) return incomplete(options, **source);
   if (const Result<void> rewound = input.rewind(); !rewound) return unreadable(options, rewound.error());
   return std::nullopt;
 }
 
 Result<const ImportFormat*> format_of(const ClientOptions& options, const TextInput& input) {
-  if (const Result<void> other = refuse_file_of_redis(input.head()); !other) return fail(other.error());
+  if (input.is_dump()) {
+    if (!options.format.empty() && options.format != "rdb") {
+      return fail(ErrorCode::invalid_argument, "it is an RDB file of Redis; leave out --format");
+    }
+    if (options.path.find(".base.rdb") != std::string::npos && !options.allow_incomplete) {
+      return fail(ErrorCode::invalid_argument, "its name has '.base.rdb', " + std::string(append_only_advice));
+    }
+    return find_import_format("rdb");
+  }
+  if (const Result<void> other = refuse_logged_commands(input.head()); !other) return fail(other.error());
   if (options.format.empty()) return recognise_format(input.head(), options.path);
   return find_import_format(options.format);
 }
@@ -565,7 +579,8 @@ Task<int> import_entries(ClientSession& session) {
   if (input.head().empty() && (format.name == "csv" || format.name == "env")) {
     print_line("armazem: warning: " + source_name(options) + " is empty");
   }
-  if (input.can_rewind() && !options.allow_incomplete && !options.dry_run) {
+  // Damage in a dump shows only at its end, and can have changed any value.
+  if (input.can_rewind() && (!options.allow_incomplete || input.is_dump()) && !options.dry_run) {
     if (const auto failure = check_whole(options, format, input)) co_return report(*failure, options.json);
   }
   const OpenedSource source = format.open(input);

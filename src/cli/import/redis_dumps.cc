@@ -22,15 +22,6 @@ std::string dump_with_types() {
 
 bool is_whole_number(std::string_view text) { return parse_digits<std::uint64_t>(text).has_value(); }
 
-// An RDB file begins with a name and a version, which have nine bytes together. So does an append-only file of old.
-bool is_rdb_file(std::string_view head) {
-  constexpr std::size_t signature_bytes = 9;
-  const auto has_signature = [head](std::string_view name) {
-    return head.starts_with(name) && is_whole_number(head.substr(name.size(), signature_bytes - name.size()));
-  };
-  return (has_signature("REDIS") || has_signature("VALKEY")) && head.find('\0') != std::string_view::npos;
-}
-
 std::vector<std::string_view> lines_without_comments(std::string_view head) {
   std::vector<std::string_view> lines = first_lines(head);
   std::erase_if(lines, [](std::string_view line) { return line.empty() || line.starts_with('#'); });
@@ -106,15 +97,7 @@ bool is_type_of_redis(std::string_view name) {
   return is_type_of_redis_alone(name) || std::ranges::find(types, io::lower_case(name)) != types.end();
 }
 
-Result<void> refuse_file_of_redis(std::string_view head) {
-  if (is_rdb_file(head)) {
-    return fail(ErrorCode::invalid_argument,
-                "it is an RDB file of Redis. Load it into a server with 'redis-server --port PORT --dir FOLDER "
-                "--dbfilename FILE', " +
-                    std::string(import_from_server) +
-                    ". If it is of an append-only file or folder, that would lose the newest writes: use "
-                    "'--appendonly yes' instead of --dbfilename, and the FOLDER that holds appendonlydir");
-  }
+Result<void> refuse_logged_commands(std::string_view head) {
   return has_commands_of_protocol(head) ? refuse_commands() : Result<void>();
 }
 

@@ -1,4 +1,4 @@
-// Files that Redis or its tools have written. None is a format of import, so each is refused with the way to bring it in.
+// Text that Redis or its tools have written. None is a format of import, so each is refused with the way to bring it in.
 // Read as another format, a hash would become a string, and all databases would become one.
 //
 // Files of settings also have types such as "list" and "hash", so such a word alone gets only a warning. A file is
@@ -14,8 +14,8 @@
 
 namespace armazem::cli {
 
-// Fails if the head is that of an RDB file, or of a file with commands in the protocol's form.
-[[nodiscard]] Result<void> refuse_file_of_redis(std::string_view head);
+// Fails if the head is that of a file with commands in the protocol's form.
+[[nodiscard]] Result<void> refuse_logged_commands(std::string_view head);
 // Fails if most lines begin like commands that people type. The keys of a table can do that, too.
 [[nodiscard]] Result<void> refuse_typed_commands(std::string_view head);
 // Fails if a member of this object is certainly a key of a dump, such as {"z": {"type": "zset", "value": …}}.

@@ -1,7 +1,5 @@
 #include "cli/import/redis_source.h"
 
-#include <openssl/sha.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -11,6 +9,7 @@
 #include "core/redis_names.h"
 #include "core/text.h"
 #include "http/handlers/collection_json.h"
+#include "io/sha256.h"
 
 namespace armazem::cli {
 namespace {
@@ -21,13 +20,6 @@ constexpr std::uint64_t value_group_bytes = std::uint64_t{4} << 20;
 constexpr std::uint64_t guessed_member_bytes = 1024;       // without MEMORY USAGE
 constexpr std::uint64_t member_overhead_bytes_max = 256;   // in the memory of Redis
 constexpr std::uint64_t expiry_ms_max = 253'402'300'799'999;  // the end of the year 9999
-
-std::array<char, 32> sha256_of(std::string_view name) {
-  std::array<char, SHA256_DIGEST_LENGTH> digest{};
-  SHA256(reinterpret_cast<const unsigned char*>(name.data()), name.size(),
-         reinterpret_cast<unsigned char*>(digest.data()));
-  return digest;
-}
 
 std::uint64_t count_in(const RedisAnswer& answer) noexcept {
   return static_cast<std::uint64_t>(std::max<std::int64_t>(answer.number.value_or(0), 0));
@@ -259,7 +251,7 @@ bool RedisSource::add_entry(const RedisKey& key, std::vector<std::string> string
   }
   ImportEntry& entry = entries_.emplace_back();
   entry.line = ++made_;
-  entry.key = key_of_redis_name(survey_.selected, session_.options.prefix + key.name, sha256_of).text();
+  entry.key = key_of_redis_name(survey_.selected, session_.options.prefix + key.name, io::sha256).text();
   entry.form = ImportEntry::Form::base64;
   append_base64(entry.value, stored->bytes);
   entry.content_type = stored->content_type;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "core/text.h"
+#include "redis_files/dump_format.h"
 
 namespace armazem::cli {
 namespace {
@@ -84,8 +85,10 @@ Result<void> TextInput::begin() {
   if (auto read = read_bytes(); !read) return read;
   const io::TextEncoding found = io::encoding_of(bytes_);
   bytes_.erase(0, found.mark_bytes);
-  const bool is_told = found.mark_bytes == 0 && !encoding_.empty();
-  may_be_western_ = found.mark_bytes == 0 && !is_told;
+  // A text may begin like a dump, but UTF-8 never has the bytes of a dump's first record.
+  is_dump_ = redis_files::has_dump_signature(bytes_) && bytes_.compare(redis_files::signature_bytes, 1, "\xF5") >= 0;
+  const bool is_told = !is_dump_ && found.mark_bytes == 0 && !encoding_.empty();
+  may_be_western_ = !is_dump_ && found.mark_bytes == 0 && !is_told;
   if (is_told || found.name != "UTF-8") {
     Result<io::TextDecoder> decoder = io::TextDecoder::open(is_told ? encoding_ : found.name);
     if (!decoder) return fail(decoder.error());
@@ -144,6 +147,13 @@ Result<void> TextInput::fill() {
   buffer_.erase(0, std::exchange(taken_, 0));
   if (auto read = read_bytes(); !read) return read;
   return decode_bytes();
+}
+
+Result<std::string_view> TextInput::next_bytes() {
+  while (!ended_ && taken_ == buffer_.size()) {
+    if (auto filled = fill(); !filled) return fail(filled.error());
+  }
+  return std::string_view(buffer_).substr(std::exchange(taken_, buffer_.size()));
 }
 
 Result<std::string_view> TextInput::next_piece() {

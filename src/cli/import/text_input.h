@@ -32,6 +32,10 @@ class TextInput {
   // The beginning, to recognise the format by. Valid until the first piece or line is taken.
   [[nodiscard]] std::string_view head() const noexcept { return buffer_; }
 
+  // A dump of Redis is no text, so its bytes stay as they are.
+  [[nodiscard]] bool is_dump() const noexcept { return is_dump_; }
+  // Returns some bytes without regard to lines, and none at the end. They are valid until the next call.
+  Result<std::string_view> next_bytes();
   // Up to and with the next line end, or less; empty at the end. Valid until the next call.
   Result<std::string_view> next_piece();
   // Without its line end; nullopt at the end. Valid until the next call.
@@ -58,6 +62,7 @@ class TextInput {
   GzipFile file_;
   std::uint64_t size_ = 0;  // as stored; 0: unknown, or not a regular file
   bool ended_ = false;
+  bool is_dump_ = false;
   std::string bytes_;  // read, but not decoded yet
   std::optional<io::TextDecoder> decoder_;
   std::optional<io::TextDecoder> western_;
