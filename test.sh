@@ -158,7 +158,7 @@ beside_redis_7_2() {
   ARMAZEM_REDIS_PEER=7.2 pytests "beside Redis 7.2" release \
     tests/resp/test_{differential*,*_differential,rare_commands,script_codecs}.py "${side_by_side[@]}"
 }
-stage_resp() { build_release; pytests "Redis protocol" release tests/resp "${side_by_side[@]}"; beside_redis_7_2; }
+stage_resp() { build_release; pytests "Redis protocol" release tests/{resp,drop_in} "${side_by_side[@]}"; beside_redis_7_2; }
 stage_web() { build_release; pytests "documents and pages" release tests/web "${side_by_side[@]}"; }
 stage_cli() { build_release; pytests "client commands" release tests/cli "${side_by_side[@]}"; }
 stage_clients() { build_release; pytests "client libraries" release tests/clients "${side_by_side[@]}"; }
@@ -186,7 +186,7 @@ stage_hygiene() { stage_linters; }
 both_protocols_in_short() {
   through_nginx "$1" tests/http/test_{store_basics,conditional_writes,read_levels,async_writes}.py tests/resp/test_{both_protocols,exec}.py
 }
-quick_folders=(tests/{cli,http,resp,crash})
+quick_folders=(tests/{cli,http,resp,drop_in,crash})
 # stage_quick [CMAKE OPTION…]: it leaves ARMAZEM_WERROR as it is, so the program that ./start.sh built is not built again.
 stage_quick() {
   cat <<'EOT'

@@ -1,6 +1,11 @@
 #!/bin/sh
 # The image's entry point. Arguments go to the program. Without any, it starts one server with both protocols.
 set -eu
+# This image has neither the volume nor the user of Redis, so such a server would not find its data.
+if [ "${1:-}" = redis-server ]; then
+  echo "armazem: this image needs no command. To keep the arguments and the data of Redis, use the image armazem-redis." >&2
+  exit 2
+fi
 [ $# -eq 0 ] || exec armazem "$@"
 
 # A container that has its own place for the data gets exactly its own settings.

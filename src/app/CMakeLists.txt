@@ -3,10 +3,10 @@ armazem_layer(app
           ../cli/server_commands.cc budgets.cc command_line.cc credentials.cc doctor.cc doctor_report.cc drivers.cc
           environment.cc housekeeping.cc node.cc program.cc settings.cc clock_check.cc ticker.cc tiers.cc worker_node.cc
           allocator.cc cgroup_limits.cc
-          failover_checks.cc length_metrics.cc machine_sizes.cc redis_habits.cc redundancy.cc redundancy_watch.cc
-          settings_rules.cc
+          failover_checks.cc length_metrics.cc machine_sizes.cc redundancy.cc redundancy_watch.cc
+          redis_server.cc redis_server_settings.cc settings_rules.cc
   USES armazem_http armazem_resp armazem_worker armazem_cli armazem_rocksdb armazem_memory armazem_archive
-       armazem_bucket armazem_io
+       armazem_bucket armazem_drop_in armazem_io
   PRIVATE_USES Boost::json)
 target_compile_definitions(armazem_app PRIVATE ARMAZEM_CLUSTER_DRIVERS=$<BOOL:${ARMAZEM_CLUSTER_DRIVERS}>)
 

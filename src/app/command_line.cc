@@ -12,11 +12,12 @@
 
 #include "app/drivers.h"
 #include "app/environment.h"
-#include "app/redis_habits.h"
+#include "app/redis_server_settings.h"
 #include "app/restore_point.h"
 #include "cli/command.h"
 #include "cli/config_file.h"
 #include "cli/help_pages.h"
+#include "drop_in/directives.h"
 #include "io/build_info.h"
 #include "io/passwords.h"
 #include "io/saved_text.h"
@@ -227,6 +228,7 @@ CommandSpec describe_program(Invocation& invocation, Texts& given, std::string& 
   add("Keys and values", cli::client_commands(invocation.client));
   add("Servers",
       {command(Command::serve, "serve", "Serve the REST API until SIGTERM or SIGINT."),
+       {"redis-server", "Serve in place of Redis, with its flags, its redis.conf and its data files."},
        command(Command::worker, "worker", "Apply the writes in the queue until SIGTERM or SIGINT."),
        command(Command::migrate, "migrate", "Create or upgrade the tables of --store and the queues of --queue.",
                {{"--finish", "",
@@ -237,7 +239,9 @@ CommandSpec describe_program(Invocation& invocation, Texts& given, std::string& 
                "Ask the server or worker at --listen and --port if it is ready; exit code 0 or 1."),
        command(Command::backup, "backup", "Copy the data directory of the embedded store. The server may be running.",
                {backup_to}),
-       restore, dead_letters, keys,
+       restore,
+       dead_letters,
+       keys,
        command(
            Command::print_settings, "settings",
            "List all settings with default and meaning. With --config: check the file, and show the values in force.",
@@ -291,7 +295,7 @@ Result<Texts> read_file(const std::string& path) {
                                                    .append(": unknown setting '")
                                                    .append(name)
                                                    .append("'; 'armazem settings' lists the known ones")
-                                                   .append(advice_for_redis_setting(name)));
+                                                   .append(drop_in::advice_for_redis_setting(name)));
     }
     Result<std::string> text = flag_text(*setting, value);
     if (!text) return fail(std::move(text.error()).with_context(path));
@@ -301,7 +305,8 @@ Result<Texts> read_file(const std::string& path) {
 }
 
 // From flags, environment, configuration file and defaults: the first that has a setting wins.
-Result<void> read_settings(Invocation& invocation, Texts texts, char** environment) {
+Result<void> read_settings(Invocation& invocation, Texts texts, char** environment,
+                           std::optional<std::span<char*>> redis_arguments = {}) {
   const Command command = invocation.command;
   Result<Texts> variables = read_environment(environment, command, invocation.warnings);
   if (!variables) return fail(std::move(variables.error()));
@@ -321,6 +326,11 @@ Result<void> read_settings(Invocation& invocation, Texts texts, char** environme
   }
   if (command == Command::worker) texts.emplace("port", worker_port);
   Settings& settings = invocation.settings;
+  if (redis_arguments) {
+    if (auto added = add_redis_server_settings(*redis_arguments, environment, texts, settings); !added) return added;
+  } else if (command != Command::serve) {
+    texts.merge(settings_of_local_redis_server(environment));
+  }
   for (const Setting& setting : all_settings()) {
     const auto given = texts.find(setting.name);
     const std::string_view value = given == texts.end() ? setting.default_value : given->second;
@@ -339,6 +349,16 @@ Result<void> read_settings(Invocation& invocation, Texts texts, char** environme
                 "'restore' needs --archive. A backup needs no restore: it is a data directory");
   }
   return command == Command::serve ? check_access_settings(settings) : Result<void>();
+}
+
+// ---- armazem redis-server
+
+// The program is also called through links with the names of those servers.
+std::optional<std::span<char*>> arguments_of_redis_server(std::span<char*> all) {
+  const std::string program = all.empty() ? "" : std::filesystem::path(all[0]).filename();
+  if (program == "redis-server" || program == "valkey-server") return all.subspan(1);
+  if (all.size() > 1 && std::string_view(all[1]) == "redis-server") return all.subspan(2);
+  return std::nullopt;
 }
 
 // ---- armazem bench
@@ -374,16 +394,24 @@ std::variant<Invocation, ExitRequest> parse_command_line(int argc, char** argv, 
     invocation.command = Command::bench;
     return invocation;
   }
-  if (first == "bench") {
+  const std::string version = "armazem " + std::string(build::version) + " (" + std::string(build::commit) + ")";
+  const auto redis_arguments = arguments_of_redis_server({argv, argv + argc});
+  if (redis_arguments) {
+    const std::string_view asked = redis_arguments->empty() ? "" : redis_arguments->front();
+    if (asked == "--version" || asked == "-v") return ExitRequest{0, version + "\n", ""};
+    if (asked == "--help" || asked == "-h") return ExitRequest{0, std::string(redis_server_usage), ""};
+  } else if (first == "bench") {
     invocation.command = Command::bench;
   } else {
+    if (const Texts local = settings_of_local_redis_server(environment); local.contains("port")) {
+      invocation.client.url = "http://127.0.0.1:" + local.at("port");
+    }
     cli::read_client_variables(environment, invocation.client);  // flags win over them
     std::string script;
     bool manual = false;
     const CommandSpec program = describe_program(invocation, flags, script, manual);
-    const std::string version = "armazem " + std::string(build::version) + " (" + std::string(build::commit) + ")";
     if (auto exit = cli::parse(program, version, argc, argv)) {
-      std::string advice = advice_for_redis_arguments({argv + 1, argv + argc});
+      std::string advice = drop_in::advice_for_redis_arguments({argv + 1, argv + argc});
       if (exit->code != 0 && !advice.empty()) exit->err = std::move(advice);
       return *std::move(exit);
     }
@@ -394,7 +422,7 @@ std::variant<Invocation, ExitRequest> parse_command_line(int argc, char** argv, 
     const bool only_lists = invocation.command == Command::print_settings && !invocation.memory;
     if (only_lists && !flags.contains("config")) return invocation;
   }
-  if (const Result<void> read = read_settings(invocation, std::move(flags), environment); !read) {
+  if (const Result<void> read = read_settings(invocation, std::move(flags), environment, redis_arguments); !read) {
     return ExitRequest{exit_usage, "", "armazem: " + read.error().message + "\n"};
   }
   return invocation;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "app/redis_server_settings.h"
 #include "cli/client.h"
 #include "cli/command.h"
 
@@ -84,6 +85,7 @@ Result<SettingTexts> read_environment(char** environment, Command command, std::
     }
     // Images and installers keep the version of a program in such a variable.
     if (!name.starts_with(variable_prefix) || name == "ARMAZEM_VERSION" || describes_a_service(name, value)) continue;
+    if (std::ranges::count(redis_server_variables, name) > 0) continue;
     const auto setting = std::ranges::find(settings, name, [](const Setting& s) { return environment_name(s.name); });
     if (setting != settings.end() || name == "ARMAZEM_CONFIG") {
       values[std::string(setting != settings.end() ? setting->name : "config")] = value;

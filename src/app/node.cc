@@ -15,10 +15,13 @@
 #include "app/housekeeping.h"
 #include "app/length_metrics.h"
 #include "app/machine_sizes.h"
+#include "app/redis_server.h"
+#include "app/redis_server_settings.h"
 #include "app/redundancy_watch.h"
 #include "app/ticker.h"
 #include "app/tiers.h"
 #include "async/scope.h"
+#include "drop_in/dump_saver.h"
 #include "http/server/api.h"
 #include "http/server/metrics.h"
 #include "http/server/server.h"
@@ -62,8 +65,25 @@ HandOverOptions hand_over_options(const Settings& settings) {
   return options;
 }
 
-Task<void> warn_if_failed(Task<Result<void>> work, std::string_view message) {
-  const Result<void> done = co_await std::move(work);
+// The first one also has the Unix socket.
+std::vector<ListenerOptions> redis_listener_options(const Settings& settings) {
+  ListenerOptions options{settings.server.address, settings.redis_port.value_or(0), settings.redis_socket,
+                          settings.leaves_core_to_local_clients, settings.redis_port.has_value()};
+  if (!settings.as_redis) return {options};
+  options.only_its_family = true;
+  options.socket_mode = settings.as_redis->socket_mode;
+  std::vector<ListenerOptions> all;
+  for (const drop_in::BindAddress& one : settings.as_redis->addresses) {
+    options.address = one.address;
+    all.push_back(options);
+    options.socket_path.clear();
+  }
+  return all;
+}
+
+template <class T>
+Task<void> warn_if_failed(Task<Result<T>> work, std::string_view message) {
+  const Result<T> done = co_await std::move(work);
   if (!done) log::warn(message, {{"error", done.error().message}});
 }
 
@@ -157,14 +177,15 @@ struct ServerNode {
                                                                settings.store == StoreKind::sql)
                               : nullptr;
   HandOver hand_over{transactor, runtime.time, hand_over_options(settings)};
+  const std::unique_ptr<resp::Saver> saver = settings.as_redis ? make_saver() : nullptr;
   resp::FlushRelay flush_relay{transactor, lister};
   resp::Introspection introspection{runtime.loops, lister, runtime.time, redis_metrics, introspection_options()};
   resp::TrackingHub tracking{runtime.loops, *tiers.feed, transactor, introspection.connections};
   resp::Server redis{redis_services(), redis_options(), redis_metrics};
   std::unique_ptr<Ticker> ticker = nullptr;
-  std::unique_ptr<Listener> redis_listener = nullptr;
+  std::vector<std::unique_ptr<Listener>> redis_listeners = {};
   std::unique_ptr<http::Server> admin_server = nullptr;
-  std::unique_ptr<http::Server> server = nullptr;
+  std::unique_ptr<http::Server> server = nullptr;  // See RedisServerSettings::serves_http.
 
   // Finishes waiting writes. The enqueuer first, because group commit takes the writes that the queue does not.
   ~ServerNode() {
@@ -190,6 +211,16 @@ struct ServerNode {
     if (settings.store == StoreKind::sql && settings.speaks_redis()) flush_relay.tick(scope, now);
     length_metrics.tick(scope, now);
     if (!enqueuer) housekeeping.tick(scope, now);  // with a queue, the workers do it
+  }
+
+  std::unique_ptr<resp::Saver> make_saver() {
+    const auto settle = [this] {
+      return run_at(runtime.loops[0],
+                    hand_over.flush(Deadline::after(runtime.time.now(), settings.redis_store_timeout)));
+    };
+    return std::make_unique<drop_in::DumpSaver>(
+        *tiers.store, *tiers.changes,
+        drop_in::SaverOptions{settings.as_redis->files, settings.rocksdb.path, settings.rocksdb.reserve_bytes, settle});
   }
 
   MarkRestorePoint restore_marker() {
@@ -226,6 +257,7 @@ struct ServerNode {
     services.broker = broker.get();
     services.introspection = &introspection;
     services.tracking = &tracking;
+    services.saver = saver.get();
     services.waiters = &waiters;
     services.hand_over = settings.redis_pop_at_most_once ? nullptr : &hand_over;
     services.running_scripts = running_scripts;
@@ -257,15 +289,27 @@ struct ServerNode {
     if (settings.store != StoreKind::sql) {
       io::run_to_end(runtime.loops[0], warn_if_failed(hand_over.recover(), "blocking pops could not be undone yet"));
     }
-    const ListenerOptions options{settings.server.address, settings.redis_port.value_or(0), settings.redis_socket,
-                                  settings.leaves_core_to_local_clients, settings.redis_port.has_value()};
+    if (const auto classes = settings.as_redis ? settings.as_redis->keyspace_events : std::nullopt) {
+      const Deadline deadline = Deadline::after(runtime.time.now(), settings.store_timeout);
+      io::run_to_end(runtime.loops[0], warn_if_failed(broker->notifications().change(*classes, deadline),
+                                                      "notify-keyspace-events could not be set"));
+    }
+    for (const ListenerOptions& options : redis_listener_options(settings)) {
+      if (auto added = add_redis_listener(options); !added) return added;
+    }
+    return {};
+  }
+
+  Result<void> add_redis_listener(ListenerOptions options) {
+    if (!redis_listeners.empty()) options.port = redis_listeners.front()->port();
     auto started = Listener::start(options, runtime.loops, connections, redis);
     const char* const flags = settings.redis_socket.empty() ? "--redis-port" : "--redis-port, --redis-socket";
-    if (!started) return fail(std::move(started.error()).with_context(flags));
-    redis_listener = std::move(*started);
+    if (!started)
+      return fail(std::move(started.error()).with_context(settings.as_redis ? "port, bind, unixsocket" : flags));
+    redis_listeners.push_back(std::move(*started));
     if (!options.socket_path.empty()) log::info("Redis socket", {{"path", options.socket_path}});
     if (!options.has_port) return {};
-    log::info("Redis protocol", {{"address", settings.server.address}, {"port", redis_listener->port()}});
+    log::info("Redis protocol", {{"address", options.address}, {"port", redis_listeners.back()->port()}});
     return {};
   }
 
@@ -297,10 +341,13 @@ struct ServerNode {
       return listening;
     }
     if (settings.slow_log.count() > 0) options.slow_requests = &slow_requests;
-    auto started = http::Server::start(options, runtime.loops, api, connections, memory, metrics);
-    if (!started) return fail(std::move(started.error()));
-    server = std::move(*started);
-    main_port = server->listener().port();
+    if (!settings.as_redis || settings.as_redis->serves_http) {
+      auto started = http::Server::start(options, runtime.loops, api, connections, memory, metrics);
+      if (!started) return fail(std::move(started.error()));
+      server = std::move(*started);
+      main_port = server->listener().port();
+    }
+    note_http_port(settings, main_port);
     ticker = std::make_unique<Ticker>(runtime.loops[0], runtime.time,
                                       [this](TaskScope& scope, MonotonicTime now) { tick(scope, now); });
     return {};
@@ -310,16 +357,16 @@ struct ServerNode {
   // Then accepts no more connections and lets running requests end within --grace.
   void stop() {
     health.set_stopping();
-    if (settings.drain.count() > 0) {
+    if (server && settings.drain.count() > 0) {
       server->listener().drain();
       std::this_thread::sleep_for(settings.drain);
     }
     if (enqueuer) enqueuer->stop_waiting();
     ticker->hurry();
     flush_relay.stop(MonotonicClock::now() + settings.grace);
-    if (redis_listener) redis_listener->begin_stop(settings.grace);
-    std::size_t cut = server->listener().stop(settings.grace);
-    if (redis_listener) cut += redis_listener->join();
+    for (const auto& listener : redis_listeners) listener->begin_stop(settings.grace);
+    std::size_t cut = server ? server->listener().stop(settings.grace) : 0;
+    for (const auto& listener : redis_listeners) cut += listener->join();
     const Deadline deadline = Deadline::after(runtime.time.now(), lease_release_timeout);
     io::run_to_end(runtime.loops[0], warn_if_failed(hand_over.close(deadline), "the last blocking pops may repeat"));
     if (broker) {
@@ -390,7 +437,7 @@ Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end) {
   node.check_clock();
   if (Result<void> listening = node.listen(); !listening) return listening;
   warn_about_open_data(settings);
-  log_start(settings, node.server->listener().port());
+  if (node.server) log_start(settings, node.server->listener().port());
   wait_for_end([&](bool force) {
     reload(certificate->get(), "certificate and key", force);
     reload(keys->get(), "API keys", force);

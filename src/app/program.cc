@@ -25,6 +25,7 @@
 #include "app/command_line.h"
 #include "app/doctor.h"
 #include "app/node.h"
+#include "app/redis_server.h"
 #include "app/restoring.h"
 #include "app/settings.h"
 #include "app/tiers.h"
@@ -207,7 +208,7 @@ int run_command(int argc, char** argv) {
   prepare(settings);
   for (const std::string& text : invocation.warnings) log::warn("a variable is ignored", {{"reason", text}});
   switch (invocation.command) {
-    case Command::serve: return run(settings, serve);
+    case Command::serve: return run(settings, settings.as_redis ? serve_as_redis : serve);
     case Command::worker: return run(settings, work);
     case Command::migrate: return exit_code_of(migrate(settings, invocation.finish));
     case Command::doctor: return run_doctor(settings, invocation.doctor, std::cout);

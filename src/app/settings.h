@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -44,7 +45,10 @@ struct FailoverSettings {
   std::string queue_management_user;  // empty: that of the queue's URL
 };
 
+struct RedisServerSettings;
+
 struct Settings {
+  std::shared_ptr<const RedisServerSettings> as_redis;  // It is set for `armazem redis-server`.
   http::ServerOptions server;
   AccessOptions access;
   GroupCommitOptions group_commit;

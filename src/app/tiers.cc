@@ -16,6 +16,7 @@
 #include "adapters/rabbitmq/rabbitmq_queue.h"
 #include "adapters/redis/redis_cache.h"
 #include "adapters/rocksdb/rocksdb_store.h"
+#include "adapters/rocksdb/sorted_database.h"
 #include "app/archiving.h"
 #include "app/drivers.h"
 #include "io/log.h"
@@ -182,6 +183,19 @@ Result<Tiers> open_for_worker(const Settings& settings, Runtime& runtime) {
   if (!consumer) return fail(std::move(consumer.error()).with_context("--queue"));
   tiers->consumer = std::move(*consumer);
   return tiers;
+}
+
+StoreMaker embedded_store_maker(const Settings& settings) {
+  const auto open = [&settings](const std::string& folder, const TimeSource& time) -> Result<OpenedStore> {
+    RocksdbOptions options = settings.rocksdb;
+    options.path = folder;
+    options.keeps_logs = options.keeps_logs && has_outbox(folder);
+    Result<std::unique_ptr<RocksdbStore>> store = RocksdbStore::open(options, time);
+    if (!store) return fail(std::move(store.error()));
+    ChangeLog* const changes = store->get();
+    return OpenedStore{std::move(*store), changes};
+  };
+  return {std::bind_front(write_sorted_database, settings.rocksdb), open};
 }
 
 Result<std::unique_ptr<Bucket>> open_archive(const Settings& settings, bool retries) {

@@ -22,6 +22,7 @@
 #include "ports/feed.h"
 #include "ports/queue.h"
 #include "ports/store.h"
+#include "ports/store_maker.h"
 
 namespace armazem {
 
@@ -81,6 +82,9 @@ struct Tiers {
 [[nodiscard]] Result<Tiers> open_for_worker(const Settings& settings, Runtime& runtime);
 // The checks behind /health/ready.
 [[nodiscard]] std::vector<HealthCheck> health_checks(const Tiers& tiers);
+
+// For `armazem redis-server`, before it serves. `settings` must outlive the result.
+[[nodiscard]] StoreMaker embedded_store_maker(const Settings& settings);
 
 // Opens --archive. With `retries`, its calls wait through a short outage, so that a long restore survives one.
 [[nodiscard]] Result<std::unique_ptr<Bucket>> open_archive(const Settings& settings, bool retries);

@@ -22,6 +22,9 @@ armazem_layer(io
 add_dependencies(armazem_io armazem_commit)
 set_source_files_properties("${CMAKE_BINARY_DIR}/build_info.cc" PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
+armazem_layer(files SOURCES file.cc sorter.cc USES armazem_io)
+armazem_test(sorter_test LABEL unit SOURCES sorter_test.cc USES armazem_files)
+
 armazem_layer(saved_text SOURCES password_file.cc saved_text.cc USES armazem_core)
 
 armazem_test(io_test

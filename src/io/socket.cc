@@ -43,10 +43,12 @@ Result<std::vector<SocketAddress>> look_up(const HostPort& target, int flags) {
 }
 
 // errno tells what went wrong when the result is closed.
-FileDescriptor open_listening(const SocketAddress& address, bool share_port) {
+FileDescriptor open_listening(const SocketAddress& address, bool share_port, bool only_its_family = false) {
   FileDescriptor socket(::socket(address.bytes.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   const int on = 1;
+  const bool only_six = only_its_family && address.bytes.ss_family == AF_INET6;
   const bool listening = socket.is_open() &&
+                         (!only_six || ::setsockopt(socket.get(), IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on) == 0) &&
                          ::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
                          (!share_port || ::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEPORT, &on, sizeof on) == 0) &&
                          ::bind(socket.get(), reinterpret_cast<const sockaddr*>(&address.bytes), address.size) == 0 &&
@@ -194,14 +196,14 @@ Result<FileDescriptor> begin_connect(const SocketAddress& address) {
   return socket;
 }
 
-Result<ListenSocket> listen_on(const std::string& address, std::uint16_t port, bool first) {
+Result<ListenSocket> listen_on(const std::string& address, std::uint16_t port, bool first, bool only_its_family) {
   if (!is_ip_address(address)) return fail(ErrorCode::precondition, "'" + address + "' is not an IP address");
   const auto parsed = look_up({address, port}, AI_NUMERICHOST);
   if (!parsed) return fail(ErrorCode::precondition, parsed.error().message);
   bool usable = true;
-  if (first && port != 0) usable = open_listening(parsed->front(), false).is_open();
+  if (first && port != 0) usable = open_listening(parsed->front(), false, only_its_family).is_open();
   FileDescriptor socket;
-  if (usable) socket = open_listening(parsed->front(), true);
+  if (usable) socket = open_listening(parsed->front(), true, only_its_family);
   if (!socket.is_open()) {
     return fail(ErrorCode::precondition,
                 "cannot listen on " + address + " port " + std::to_string(port) + ": " + std::strerror(errno));
@@ -210,7 +212,7 @@ Result<ListenSocket> listen_on(const std::string& address, std::uint16_t port, b
   return ListenSocket{std::move(socket), bound};
 }
 
-Result<FileDescriptor> listen_at(const std::string& path) {
+Result<FileDescriptor> listen_at(const std::string& path, unsigned mode) {
   const auto refused = [&path](const std::string& why) {
     return fail(ErrorCode::precondition, "cannot listen on " + path + ": " + why);
   };
@@ -233,10 +235,10 @@ Result<FileDescriptor> listen_at(const std::string& path) {
     if (why.empty()) socket = open_listening(address, false);
   }
   // A link could be there by now, if other users may write to the directory.
-  const bool open_to_all = socket.is_open() && ::fchmodat(AT_FDCWD, path.c_str(), 0666, AT_SYMLINK_NOFOLLOW) == 0;
-  if (!open_to_all && why.empty()) why = std::strerror(errno);
+  const bool has_mode = socket.is_open() && ::fchmodat(AT_FDCWD, path.c_str(), mode, AT_SYMLINK_NOFOLLOW) == 0;
+  if (!has_mode && why.empty()) why = std::strerror(errno);
   ::unlink(lock_path.c_str());  // the next server may run as another user
-  if (!open_to_all) return refused(why);
+  if (!has_mode) return refused(why);
   return socket;
 }
 

@@ -110,10 +110,12 @@ struct ListenSocket {
 
 // A listening TCP socket that shares its port with others of this process (SO_REUSEPORT). `first`: also make sure
 // that no other process has the port, which SO_REUSEPORT would not report. precondition: the message says why.
-[[nodiscard]] Result<ListenSocket> listen_on(const std::string& address, std::uint16_t port, bool first);
+// Without `only_its_family`, the address :: may also take the connections of IPv4.
+[[nodiscard]] Result<ListenSocket> listen_on(const std::string& address, std::uint16_t port, bool first,
+                                             bool only_its_family = false);
 
-// A listening Unix socket, open to every user who can reach its directory. Replaces one that a dead process has left.
+// A listening Unix socket with the permissions `mode`. Replaces one that a dead process has left.
 // precondition: the message says why.
-[[nodiscard]] Result<FileDescriptor> listen_at(const std::string& path);
+[[nodiscard]] Result<FileDescriptor> listen_at(const std::string& path, unsigned mode = 0666);
 
 }  // namespace armazem::io

@@ -94,6 +94,7 @@ armazem_layer(resp
     session_commands/key_pages.cc
     session_commands/keyspace.cc
     session_commands/pubsub.cc
+    session_commands/saving.cc
     session_commands/scripts.cc
     session_commands/server.cc
     session_commands/transactions.cc

@@ -29,16 +29,16 @@ class Listener::OnLoop {
       : owner_(owner), context_{loop, index, owner.draining_}, scope_(loop) {}
 
   // The port that is listened on: the given one, or the one that was free when 0 was given.
-  Result<std::uint16_t> listen(const std::string& address, std::uint16_t port, bool first) {
-    Result<io::ListenSocket> socket = io::listen_on(address, port, first);
+  Result<std::uint16_t> listen(const ListenerOptions& options, std::uint16_t port, bool first) {
+    Result<io::ListenSocket> socket = io::listen_on(options.address, port, first, options.only_its_family);
     if (!socket) return fail(std::move(socket.error()));
     listener_ = std::make_unique<io::IoHandle>(std::move(socket->descriptor), context_.loop);
     return socket->port;
   }
 
   // For all loops, which take its connections in turn.
-  Result<void> listen_at(const std::string& path) {
-    Result<io::FileDescriptor> socket = io::listen_at(path);
+  Result<void> listen_at(const std::string& path, unsigned mode) {
+    Result<io::FileDescriptor> socket = io::listen_at(path, mode);
     if (!socket) return fail(std::move(socket.error()));
     shared_listener_ = std::make_unique<io::IoHandle>(std::move(*socket), context_.loop);
     return {};
@@ -170,14 +170,14 @@ Result<std::unique_ptr<Listener>> Listener::start(const ListenerOptions& options
     const auto& one = listener->on_loops_.emplace_back(std::make_unique<OnLoop>(*listener, loops[i], i));
     if (!options.has_port) continue;
     // The first decides the port when any will do.
-    const Result<std::uint16_t> listening = one->listen(options.address, port, i == 0);
+    const Result<std::uint16_t> listening = one->listen(options, port, i == 0);
     if (!listening) return fail(listening.error());
     port = *listening;
   }
   listener->port_ = port;
   listener->leaves_core_to_local_clients_ = options.leaves_core_to_local_clients;
   if (const std::string& path = options.socket_path; !path.empty()) {
-    if (const Result<void> listening = listener->on_loops_.front()->listen_at(path); !listening) {
+    if (const Result<void> listening = listener->on_loops_.front()->listen_at(path, options.socket_mode); !listening) {
       return fail(listening.error());
     }
   }

@@ -33,6 +33,8 @@ struct ListenerOptions {
   // too. When it has to share one with a loop, batches get smaller and each of them wakes more threads.
   bool leaves_core_to_local_clients = false;
   bool has_port = true;  // Without it, there is only the Unix socket.
+  bool only_its_family = false;  // See io::listen_on.
+  unsigned socket_mode = 0666;
 };
 
 // What a listener tells its connections on one loop. Outlives them.

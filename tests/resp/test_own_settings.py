@@ -105,7 +105,7 @@ def test_a_unix_socket_also_after_a_crash(start_server, tmp_path_factory, port: 
         ("serve --redis-password=s3cret", "ARMAZEM_REDIS_PASSWORD"),
         ("--appendonly yes", "on disk"),
         ("serve --maxmemory 1gb --bind ::1", "--listen"),
-        ("redis-server --requirepass s3cret --unixsocket a", "--redis-socket"),
+        ("--requirepass s3cret --unixsocket a", "--redis-socket"),
         ("valkey-server valkey.conf", "--redis-port"),
     ],
 )

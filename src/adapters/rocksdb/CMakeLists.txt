@@ -35,11 +35,12 @@ armazem_layer(rocksdb
     reserve_writes.cc
     restore.cc
     rocksdb_store.cc
+    sorted_database.cc
     stored_keys.cc
     synced_mark.cc
     writer_pages.cc
   USES armazem_ports armazem_io
-  PRIVATE_USES armazem_collections armazem_message_codec armazem_rocksdb_driver)
+  PRIVATE_USES armazem_collections armazem_files armazem_message_codec armazem_rocksdb_driver)
 
 armazem_test(reserve_rules_test
   LABEL unit

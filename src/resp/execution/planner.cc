@@ -12,6 +12,7 @@
 #include "resp/scripts/interpreter.h"
 #include "resp/session/store_wait.h"
 #include "resp/tracking/tracker.h"
+#include "resp/session_commands/saving.h"
 #include "server/limit_refusals.h"
 
 namespace armazem::resp {
@@ -44,7 +45,7 @@ void note_if_refused(std::string_view answer, Arguments arguments) {
 
 bool Planner::plan(Request& request, Run& run) {
   const Arguments arguments = request.arguments();
-  const Command* const command = find_command(arguments.front());
+  const Command* const command = find_served_command(session_.services, arguments.front());
   session_.activity.note(command, arguments);
   if (session_.tracker) session_.tracker->begin_request(command);
   if (command != nullptr && arguments.size() > 1 && command->has(flags::runs_queue) &&
@@ -88,7 +89,7 @@ bool Planner::is_bulk(const Command& command, const Request& request) const noex
 
 Task<void> Planner::plan_exclusive(Request request, Run& run) {
   const Arguments arguments = request.arguments();
-  const Command& command = *find_command(arguments.front());
+  const Command& command = *find_served_command(session_.services, arguments.front());
   if (const auto exclusive = command.exclusive_for(arguments)) {
     session_.services.introspection->monitors.show(session_, command, arguments);
     const bool is_queued = session_.multi.queues(command);

@@ -31,6 +31,7 @@ class Broker;
 class FlushRelay;
 class Introspection;
 class TrackingHub;
+class Saver;
 
 struct Services {
   Transactor& transactor;
@@ -52,6 +53,7 @@ struct Services {
   Broker* broker = nullptr;  // It must be set before the first command.
   Introspection* introspection = nullptr;  // It must be set before the first connection.
   TrackingHub* tracking = nullptr;  // CLIENT TRACKING needs it.
+  Saver* saver = nullptr;  // Only `armazem redis-server` has one.
   bool is_alone = true;  // No other process uses the store.
   WaiterLines* waiters = nullptr;  // Connections need it.
   HandOver* hand_over = nullptr;  // It is null if the hand-over is turned off.

@@ -15,6 +15,7 @@
 #include "resp/permissions.h"
 #include "resp/protocol/words.h"
 #include "resp/pubsub/broker.h"
+#include "resp/session/saver.h"
 #include "resp/session/session.h"
 #include "resp/session/store_wait.h"
 #include "resp/session_commands/stateless.h"
@@ -49,6 +50,10 @@ void config_get(Session& session, Arguments arguments, Reply& reply) {
       {"slowlog-max-len", std::to_string(slow_commands_max)},
       {"timeout", "0"},
   };
+  if (const Saver* const saver = session.services.saver) {
+    settings.emplace_back("dbfilename", saver->state().file_name);
+    settings.emplace_back("dir", saver->state().folder);
+  }
   std::erase_if(settings, [&](const auto& setting) {
     return std::ranges::none_of(patterns, [&](std::string_view pattern) {
       return matches_pattern(in_lower_case(excerpt(pattern)), setting.first);

@@ -1,0 +1,89 @@
+#include "app/redis_server.h"
+
+#include <csignal>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <thread>
+
+#include "app/archiving.h"
+#include "app/redis_server_settings.h"
+#include "app/tiers.h"
+#include "core/metrics.h"
+#include "drop_in/data_folder.h"
+#include "io/log.h"
+
+namespace armazem {
+namespace {
+
+// A load can end at any moment, and begins again at the next start. All threads have these signals blocked.
+void end_at_signal(const std::stop_token& is_ready) {
+  sigset_t signals;
+  sigemptyset(&signals);
+  for (const int signal : {SIGTERM, SIGINT}) sigaddset(&signals, signal);
+  constexpr timespec period{0, 10'000'000};
+  while (!is_ready.stop_requested()) {
+    if (sigtimedwait(&signals, nullptr, &period) <= 0) continue;
+    log::warn("stopped before the store was ready");
+    std::_Exit(0);
+  }
+}
+
+Result<io::File> prepare_redis_folder(const Settings& settings) {
+  const RedisServerSettings& redis = *settings.as_redis;
+  const auto restore = [&settings]() -> Result<void> {
+    Result<void> prepared = prepare_for_archive(settings, SystemTime());
+    return prepared ? prepared : fail(std::move(prepared.error()).with_context("ARMAZEM_ARCHIVE"));
+  };
+  drop_in::FolderOptions options{
+      .files = redis.files,
+      .store = (std::filesystem::weakly_canonical(std::filesystem::absolute(settings.rocksdb.path)) / "").parent_path(),
+      .maker = embedded_store_maker(settings),
+      .restore = restore,
+      .replay = {settings.value_bytes_max, settings.group_commit.page_bytes, redis.files.may_be_torn},
+      .accepts_losses = redis.accepts_losses,
+      .keep = redis.keep,
+      .usual_folders = {}};
+  if (redis.is_in_image)
+    options.usual_folders = {"/data", "/bitnami", "/var/lib/redis", "/var/lib/valkey", "/var/lib/armazem"};
+  const std::jthread watcher(end_at_signal);
+  return drop_in::prepare_store(options);
+}
+
+void warn_about_size(std::uint64_t bytes_max, MonotonicTime& next_warning) {
+  if (bytes_max == 0 || MonotonicClock::now() < next_warning) return;
+  const auto bytes = static_cast<std::uint64_t>(metric_value("armazem_store_live_data_bytes"));
+  if (bytes <= bytes_max) return;
+  log::warn("the data exceeds maxmemory, but nothing is evicted", {{"bytes", bytes}, {"maxmemory", bytes_max}});
+  next_warning = MonotonicClock::now() + std::chrono::hours(1);
+}
+
+}  // namespace
+
+Result<void> serve_as_redis(const Settings& settings, const WaitForEnd& wait_for_end) {
+  const RedisServerSettings& redis = *settings.as_redis;
+  if (!redis.ignored.empty()) log::info("these directives have no effect here", {{"directives", redis.ignored}});
+  for (const std::string& warning : redis.warnings) log::warn(warning);
+  const Result<io::File> lock = prepare_redis_folder(settings);
+  if (!lock) return fail(lock.error());
+  log::warn(
+      "only SAVE and BGSAVE update the files of Redis. Send one before a backup copies them, and before you go "
+      "back to Redis, which would otherwise get old data and repeat jobs");
+  MonotonicTime next_warning;
+  return serve(settings, [&](const auto& look_after) {
+    log::info("Ready to accept connections");  // Scripts and test libraries wait for these words.
+    wait_for_end([&](bool force) {
+      look_after(force);
+      warn_about_size(redis.memory_bytes_max, next_warning);
+    });
+  });
+}
+
+void note_http_port(const Settings& settings, std::uint16_t port) {
+  if (settings.store != StoreKind::rocksdb) return;
+  const std::filesystem::path path = std::filesystem::path(settings.rocksdb.path) / http_port_file;
+  ::unlink(path.c_str());
+  if (settings.as_redis && port != 0) std::ofstream(path) << port << '\n';
+}
+
+}  // namespace armazem

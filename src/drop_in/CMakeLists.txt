@@ -1,0 +1,16 @@
+armazem_layer(drop_in
+  SOURCES
+    command_replay.cc
+    config_reader.cc
+    data_files.cc
+    data_folder.cc
+    directives.cc
+    dump_saver.cc
+    loader.cc
+    newer_commands.cc
+    record_maker.cc
+    redis_options.cc
+    store_dump.cc
+    store_note.cc
+  USES armazem_files armazem_redis_files armazem_resp
+  PRIVATE_USES armazem_algorithms armazem_saved_text OpenSSL::Crypto)

@@ -1,0 +1,202 @@
+#include "drop_in/dump_saver.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "drop_in/store_dump.h"
+#include "drop_in/store_note.h"
+#include "io/file.h"
+#include "io/log.h"
+
+namespace armazem::drop_in {
+namespace {
+
+namespace fs = std::filesystem;
+
+fs::path unfinished_path(const FileOptions& options, const std::string& name) {
+  return options.folder / ("temp-armazem-" + name);
+}
+
+// The files of one SAVE. The log is a copy and no link, because Redis appends to it.
+class NewFiles {
+ public:
+  explicit NewFiles(const SaverOptions& options) noexcept : options_(options) {}
+
+  // A log that is there is replaced whatever the settings say, so that no stale one is left.
+  Result<void> open() {
+    const Result<DataFiles> old = find_data_files(options_.files);
+    if (!old) return fail(old.error());
+    const bool has_log = options_.files.is_append_only || (!old->empty() && old->front().kind != FileKind::dump);
+    if (has_log) names_.push_back(options_.files.log);
+    names_.push_back(options_.files.dump);
+    for (const std::string& name : names_) {
+      Result<io::File> file = io::File::open(unfinished_path(options_.files, name), O_WRONLY | O_CREAT | O_EXCL);
+      if (!file) return fail(file.error());
+      // Redis, and the user of a backup script, must still be able to read it.
+      if (struct stat like{}; !old->empty() && ::stat((folder_ / old->back().name).c_str(), &like) == 0) {
+        ::fchmod(file->descriptor(), (like.st_mode & 0666U) | 0600U);
+        std::ignore = ::fchown(file->descriptor(), like.st_uid, like.st_gid);
+      }
+      files_.push_back(std::move(*file));
+    }
+    return {};
+  }
+
+  Result<void> write(std::string_view bytes) {
+    std::error_code unknown;
+    if (std::exchange(has_written_, true) &&
+        fs::space(folder_, unknown).available < options_.reserve_bytes + 4 * bytes.size()) {
+      return fail(ErrorCode::storage_full,
+                  "there is no room for the dump in " + folder_.string() + " beside --store-reserve");
+    }
+    for (const io::File& file : files_) {
+      if (auto written = file.write(bytes); !written) return written;
+    }
+    return {};
+  }
+
+  Result<void> publish(const StoreMark& mark) {
+    for (const io::File& file : files_) {
+      if (auto synced = file.sync(); !synced) return synced;
+    }
+    const Result<std::string> digest = digest_of_file(unfinished_path(options_.files, names_.back()));
+    if (!digest) return fail(digest.error());
+    StoreNote during = StoreNote::read(options_.store);
+    const Result<DataFiles> originals = find_originals(during);
+    if (!originals) return fail(originals.error());
+    StoreNote after{mark, {}};
+    for (const std::string& name : names_) {
+      after.files.push_back({.name = name, .digest = *digest, .origin = DataFile::Origin::saved});
+      during.files.push_back(after.files.back());
+    }
+    if (auto noted = during.write(options_.store); !noted) return noted;
+    if (auto replaced = replace(*originals); !replaced) return replaced;
+    for (DataFile& file : after.files)
+      file.stamp = stamp_of(folder_ / file.name).value_or(std::nullopt).value_or(FileStamp());
+    return after.write(options_.store);
+  }
+
+ private:
+  // Returns the files whose bytes no SAVE has written.
+  [[nodiscard]] Result<DataFiles> find_originals(StoreNote note) const {
+    Result<DataFiles> files = find_data_files(options_.files);
+    note.volume_ns = 0;  // Only the bytes count, or a script that touches each dump would make us keep them all.
+    if (auto compared = files ? note.find_changed(*files, options_.files, options_.store) : files; !compared)
+      return compared;
+    std::erase_if(*files, [](const DataFile& file) { return file.origin == DataFile::Origin::saved; });
+    return files;
+  }
+
+  // Redis prefers its folder of logs, so that goes last, in one step. No name is ever without a file.
+  Result<void> replace(const DataFiles& originals) const {
+    fs::path kept = folder_ / "before-armazem";
+    std::error_code error;
+    for (int number = 2; !originals.empty() && !fs::create_directory(kept, error) && !error; ++number) {
+      kept.replace_extension(std::to_string(number));
+    }
+    Result<void> done = io::file_result(error, "create", kept);
+    for (const DataFile& file : originals) {
+      if (done && file.kind != FileKind::log_folder) done = keep_copy(folder_ / file.name, kept / file.name);
+    }
+    for (const std::string& name : names_) {
+      if (done) done = io::rename_durably(unfinished_path(options_.files, name), folder_ / name);
+      if (!done && &name == &names_.front() && !originals.empty() &&
+          fs::exists(unfinished_path(options_.files, name), error)) {
+        fs::remove_all(kept, error);  // Nothing was replaced, and each new try would add another copy.
+      }
+    }
+    if (!done || originals.empty() || originals.front().kind != FileKind::log_folder) return done;
+    return io::rename_durably(folder_ / options_.files.log_folder, kept / options_.files.log_folder);
+  }
+
+  static Result<void> keep_copy(const fs::path& file, const fs::path& copy) {
+    std::error_code error;
+    fs::create_hard_link(file, copy, error);
+    if (error) fs::copy_file(file, copy, error);
+    Result<void> done = io::file_result(error, "create", copy);
+    if (done && !fs::is_symlink(copy, error)) done = io::sync_path(copy);
+    return done ? io::sync_path(copy.parent_path()) : done;
+  }
+
+  const SaverOptions& options_;
+  const fs::path& folder_ = options_.files.folder;
+  std::vector<std::string> names_;
+  std::vector<io::File> files_;
+  bool has_written_ = false;
+};
+
+}  // namespace
+
+DumpSaver::DumpSaver(Store& store, ChangeLog& changes, SaverOptions options)
+    : store_(store),
+      changes_(changes),
+      options_(std::move(options)),
+      state_{options_.files.folder, options_.files.dump} {
+  const std::optional<FileStamp> dump = stamp_of(options_.files.folder / options_.files.dump).value_or(std::nullopt);
+  state_.saved_at_seconds = dump ? dump->written_ns / 1'000'000'000 : SystemTime().wall_ms() / 1000;
+  remove_unfinished();
+}
+
+DumpSaver::~DumpSaver() {
+  is_closing_ = true;
+  running_.wait();
+}
+
+bool DumpSaver::begin() {
+  if (const MutexLock lock(mutex_); std::exchange(state_.is_saving, true)) return false;
+  running_.start(loops_[0], run());
+  return true;
+}
+
+DumpSaver::State DumpSaver::state() const {
+  const MutexLock lock(mutex_);
+  return state_;
+}
+
+Task<void> DumpSaver::run() {
+  const MonotonicTime begun = MonotonicClock::now();
+  const Result<void> saved = co_await save();
+  remove_unfinished();
+  if (saved) log::info("saved", {{"file", (options_.files.folder / options_.files.dump).string()}});
+  else log::error("the dump was not saved", {{"reason", saved.error().message}});
+  const MutexLock lock(mutex_);
+  state_.is_saving = false;
+  state_.last_duration_seconds = (MonotonicClock::now() - begun) / std::chrono::seconds(1);
+  state_.last_error = saved ? std::string() : saved.error().message;
+  if (!saved) co_return;
+  ++state_.saves;
+  state_.saved_at_seconds = SystemTime().wall_ms() / 1000;
+}
+
+// The mark comes before the moment, so a write between them counts as not saved.
+Task<Result<void>> DumpSaver::save() {
+  const Result<void> settled = co_await options_.settle();
+  if (!settled) co_return settled;
+  const Deadline deadline = Deadline::after(MonotonicClock::now(), std::chrono::minutes(1));
+  const Result<ChangeLogState> changes = co_await changes_.change_log_state(deadline);
+  if (!changes) co_return fail(changes.error());
+  const Result<std::unique_ptr<StoreMoment>> moment = co_await store_.hold_moment(deadline);
+  if (!moment) co_return fail(moment.error());
+
+  NewFiles files(options_);
+  if (auto opened = files.open(); !opened) co_return opened;
+  const WriteBytes write = [&](std::string_view bytes) {
+    return is_closing_ ? fail(ErrorCode::unavailable, "the server stops") : files.write(bytes);
+  };
+  const Result<void> dumped = co_await dump_store(**moment, write);
+  if (!dumped) co_return dumped;
+  const StoreMark mark{changes->id, changes->newest.position};
+  co_return files.publish(mark);
+}
+
+void DumpSaver::remove_unfinished() const {
+  for (const std::string& name : {options_.files.dump, options_.files.log}) {
+    ::unlink(unfinished_path(options_.files, name).c_str());
+  }
+}
+
+}  // namespace armazem::drop_in

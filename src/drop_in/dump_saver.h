@@ -1,0 +1,55 @@
+// Writes one moment of the store as the files that Redis would load. Clients are served meanwhile.
+//
+// Order of effects: the new files are written and synced under other names. The store's note learns their digests. Files
+// that no SAVE has written are kept in before-armazem/. The new files get their names, and only then does the note say
+// that they equal the store. So after a crash Redis finds its old data or the new, and we serve the store.
+#pragma once
+
+#include <atomic>
+#include <filesystem>
+#include <functional>
+
+#include "async/scope.h"
+#include "core/mutex.h"
+#include "drop_in/redis_options.h"
+#include "io/io_loop.h"
+#include "ports/changes.h"
+#include "ports/store.h"
+#include "resp/session/saver.h"
+
+namespace armazem::drop_in {
+
+struct SaverOptions {
+  FileOptions files;
+  std::filesystem::path store;
+  std::uint64_t reserve_bytes = 0;  // A dump fails before it takes the room that the store needs.
+  // It is awaited first, and returns the elements of failed blocking pops to their keys.
+  std::function<Task<Result<void>>()> settle;
+};
+
+class DumpSaver final : public resp::Saver {
+ public:
+  // `store` and `changes` must outlive the saver.
+  DumpSaver(Store& store, ChangeLog& changes, SaverOptions options);
+  // It gives up a dump that is being written.
+  ~DumpSaver() override;
+
+  bool begin() override;
+  [[nodiscard]] State state() const override;
+
+ private:
+  Task<void> run();
+  Task<Result<void>> save();
+  void remove_unfinished() const;
+
+  Store& store_;
+  ChangeLog& changes_;
+  const SaverOptions options_;
+  std::atomic<bool> is_closing_{false};
+  mutable Mutex mutex_;
+  State state_ GUARDED_BY(mutex_);
+  io::LoopGroup loops_{"save", 1};  // It serves no client, so it may block.
+  BackgroundTasks running_;
+};
+
+}  // namespace armazem::drop_in

@@ -1,0 +1,202 @@
+#include "drop_in/redis_options.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <utility>
+
+#include "core/counter_text.h"
+#include "core/redis_names.h"
+#include "core/text.h"
+#include "drop_in/directives.h"
+#include "io/saved_text.h"
+#include "resp/commands/keyspace_events.h"
+
+namespace armazem::drop_in {
+namespace {
+
+// It has the last directive of each name, and gathers what is wrong with them.
+class GivenDirectives {
+ public:
+  explicit GivenDirectives(const Directives& all) {
+    for (const Directive& one : all) last_[one.name] = &one;
+    for (const Directive& one : all) check(one);
+  }
+
+  [[nodiscard]] const std::string& problems() const noexcept { return problems_; }
+  void refuse(std::string_view name, std::string_view why) { refuse(*last_.at(name), why); }
+
+  [[nodiscard]] std::string ignored_names() const {
+    std::string names;
+    for (const auto& [name, directive] : last_) {
+      if (find_rule(name)->treatment != Treatment::mapped) names.append(names.empty() ? "" : " ").append(name);
+    }
+    return names;
+  }
+
+  // Blanks separate several values.
+  [[nodiscard]] std::optional<std::string> text(std::string_view name) const {
+    const auto found = last_.find(name);
+    return found == last_.end() ? std::nullopt : std::optional(joined(*found->second));
+  }
+
+  std::optional<std::int64_t> number(std::string_view name, std::int64_t least, std::int64_t most) {
+    const std::optional<std::string> given = text(name);
+    const std::optional<std::int64_t> parsed = parse_counter(given.value_or(""));
+    if (parsed && *parsed >= least && *parsed <= most) return parsed;
+    if (given) refuse(name, "use a number from " + std::to_string(least) + " to " + std::to_string(most));
+    return std::nullopt;
+  }
+
+  template <class Meaning>
+  std::optional<Meaning> choice(std::string_view name, std::initializer_list<std::pair<const char*, Meaning>> words) {
+    const std::optional<std::string> given = text(name);
+    std::string known;
+    for (const auto& [word, meaning] : words) {
+      if (given && io::lower_case(*given) == word) return meaning;
+      known.append(" ").append(word);
+    }
+    if (given) refuse(name, "use one of:" + known);
+    return std::nullopt;
+  }
+
+  std::optional<bool> flag(std::string_view name) { return choice<bool>(name, {{"yes", true}, {"no", false}}); }
+
+ private:
+  static std::string joined(const Directive& one) {
+    std::string all;
+    for (const std::string& value : one.values) all.append(" ").append(value);
+    return all.erase(0, 1);
+  }
+
+  // Even a harmless one must not swallow another, as in `--save 60 1 requirepass x`.
+  void check(const Directive& one) {
+    const DirectiveRule* const rule = find_rule(one.name);
+    if (rule == nullptr)
+      return refuse(one, "it is unknown. Check its spelling and the blank after it, or leave it out");
+    if (rule->treatment == Treatment::stops) {
+      const bool is_off = one.values.size() == 1 && io::lower_case(joined(*last_.at(one.name))) == rule->harmless_value;
+      if (!is_off) refuse(one, rule->advice);
+    } else if (one.name == "save") {
+      if (joined(one).find_first_not_of("0123456789 \"'") != std::string::npos) refuse(one, "it takes only numbers");
+    } else if (rule->takes_several) {
+      const auto is_directive = [](const std::string& value) { return value.ends_with("requirepass"); };
+      if (one.values.empty() || std::ranges::any_of(one.values, is_directive)) refuse(one, "its values are wrong");
+    } else if (one.values.size() != 1 || one.name == "include") {
+      refuse(one, "it needs exactly one value. Check for an empty variable or missing quotes");
+    }
+  }
+
+  void refuse(const Directive& one, std::string_view why) {
+    const std::string name = one.name.substr(0, one.name.find_first_not_of("abcdefghijklmnopqrstuvwxyz-_"));
+    problems_.append("\n  " + one.place + ": " + name + ": ").append(why);
+  }
+
+  std::map<std::string_view, const Directive*> last_;
+  std::string problems_;
+};
+
+std::optional<std::uint64_t> parse_memory(const std::string& text) {
+  const std::map<std::string, std::uint64_t> units{
+      {"", 1},          {"b", 1},        {"k", 1000},          {"kb", 1 << 10},
+      {"m", 1'000'000}, {"mb", 1 << 20}, {"g", 1'000'000'000}, {"gb", 1 << 30}};
+  const std::size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
+  const auto number = parse_digits<std::uint64_t>(text.substr(0, digits));
+  const auto unit = units.find(io::lower_case(text.substr(digits)));
+  return number && unit != units.end() ? std::optional(*number * unit->second) : std::nullopt;
+}
+
+void read_file_options(GivenDirectives& given, FileOptions& files) {
+  files.folder = given.text("dir").value_or(std::filesystem::current_path());
+  if (files.folder.empty()) given.refuse("dir", "it must not be empty");
+  files.folder = (files.folder / "").lexically_normal().parent_path();
+  for (const auto& [directive, name] : {std::pair("dbfilename", &files.dump), std::pair("appendfilename", &files.log),
+                                        std::pair("appenddirname", &files.log_folder)}) {
+    *name = given.text(directive).value_or(*name);
+    const bool is_name = name->find_first_not_of('.') != std::string::npos && name->find('/') == std::string::npos;
+    if (!is_name || *name == "armazem") given.refuse(directive, "use a name of its own, without a folder");
+  }
+  files.is_append_only = given.flag("appendonly").value_or(false);
+  files.may_be_torn = given.flag("aof-load-truncated").value_or(true);
+}
+
+std::vector<BindAddress> parse_addresses(std::string_view text) {
+  std::vector<BindAddress> addresses;
+  for (std::string_view address : split(text, ' ')) {
+    const bool is_optional = address.starts_with('-');
+    if (is_optional) address.remove_prefix(1);
+    if (address == "*") address = "0.0.0.0";
+    if (address == "::*") address = "::";
+    if (!address.empty()) addresses.push_back({std::string(address), is_optional});
+  }
+  return addresses;
+}
+
+void read_access(GivenDirectives& given, RedisOptions& options) {
+  options.password = given.text("requirepass").value_or("");
+  options.is_protected = given.flag("protected-mode");
+  if (const auto bind = given.text("bind")) options.addresses = parse_addresses(*bind);
+  const std::int64_t port = given.number("port", 0, 65535).value_or(6379);
+  if (port != 0 && !options.addresses.empty()) options.settings["redis-port"] = std::to_string(port);
+  if (const std::string path = given.text("unixsocket").value_or(""); !path.empty()) {
+    options.settings["redis-socket"] = options.files.folder / path;
+  }
+  const auto mode = parse_digits<unsigned>(given.text("unixsocketperm").value_or("0"), 8);
+  if (!mode || *mode > 0777) given.refuse("unixsocketperm", "use an octal number such as 770");
+  if (mode && *mode != 0) options.socket_mode = *mode;
+  if (const auto clients = given.number("maxclients", 1, UINT32_MAX)) {
+    options.settings["max-connections"] = std::to_string(std::min<std::int64_t>(*clients, 1'000'000));
+  }
+}
+
+void read_reporting(GivenDirectives& given, RedisOptions& options) {
+  // Even with `nothing`, a start that fails must say why.
+  const auto level = given.choice<const char*>(
+      "loglevel",
+      {{"debug", "debug"}, {"verbose", "info"}, {"notice", "info"}, {"warning", "warn"}, {"nothing", "error"}});
+  if (level) options.settings["log-level"] = *level;
+  for (const char* const name : {"slowlog-log-slower-than", "commandlog-execution-slower-than"}) {
+    const std::optional<std::int64_t> microseconds = given.number(name, -1, INT64_MAX);
+    if (!microseconds) continue;
+    const std::int64_t ms = *microseconds < 0 ? 0 : std::clamp<std::int64_t>(*microseconds / 1000, 1, 3'600'000);
+    options.settings["slow-log"] = std::to_string(ms) + "ms";
+  }
+  if (const auto letters = given.text("notify-keyspace-events")) {
+    options.keyspace_events = resp::parse_event_classes(*letters);
+    if (!options.keyspace_events) given.refuse("notify-keyspace-events", "use only letters of Ag$lshzxeKEtd");
+  }
+}
+
+void read_expectations(GivenDirectives& given, RedisOptions& options) {
+  given.number("databases", 1, redis_databases);
+  const std::optional<std::uint64_t> bytes = parse_memory(given.text("maxmemory").value_or("0"));
+  if (!bytes) given.refuse("maxmemory", "use a size such as 512mb");
+  options.memory_bytes_max = bytes.value_or(0);
+  if (options.memory_bytes_max > 0) {
+    options.warnings.emplace_back(
+        "maxmemory has no effect: nothing is evicted, so keys without an expiry fill the disk");
+  }
+  if (given.text("save").value_or("1").find_first_of("0123456789") == std::string::npos &&
+      !options.files.is_append_only) {
+    options.warnings.emplace_back("an empty 'save' no longer empties the server at a restart; use FLUSHALL for that");
+  }
+}
+
+}  // namespace
+
+Result<RedisOptions> options_of(const Directives& directives) {
+  GivenDirectives given(directives);
+  RedisOptions options;
+  read_file_options(given, options.files);
+  read_access(given, options);
+  read_reporting(given, options);
+  read_expectations(given, options);
+  if (!given.problems().empty()) {
+    return fail(ErrorCode::invalid_argument,
+                "these directives stop the start, and no file was changed:" + given.problems() +
+                    "\nHere, Armazém's own flags are variables: --keys is ARMAZEM_KEYS.");
+  }
+  options.ignored = given.ignored_names();
+  return options;
+}
+
+}  // namespace armazem::drop_in

@@ -1,0 +1,46 @@
+// What the directives of Redis ask of this server.
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "drop_in/config_reader.h"
+#include "resp/commands/event_classes.h"
+
+namespace armazem::drop_in {
+
+struct FileOptions {
+  std::filesystem::path folder;  // It is absolute.
+  std::string dump = "dump.rdb";
+  std::string log = "appendonly.aof";
+  std::string log_folder = "appendonlydir";
+  bool is_append_only = false;
+  bool may_be_torn = true;
+};
+
+struct BindAddress {
+  std::string address;
+  bool is_optional = false;  // It is left out if the machine lacks it.
+};
+
+struct RedisOptions {
+  std::map<std::string, std::string, std::less<>> settings;  // These have the names and values of our own flags.
+  std::string password;  // If it is empty, there is none.
+  std::vector<BindAddress> addresses{{"0.0.0.0"}, {"::", true}};
+  std::optional<bool> is_protected;
+  unsigned socket_mode = 0700;
+  std::optional<resp::EventClasses> keyspace_events;
+  std::uint64_t memory_bytes_max = 0;
+  FileOptions files;
+  std::string ignored;  // It names the harmless directives.
+  std::vector<std::string> warnings;
+};
+
+// The error has a line for each directive that stops the start.
+[[nodiscard]] Result<RedisOptions> options_of(const Directives& directives);
+
+}  // namespace armazem::drop_in

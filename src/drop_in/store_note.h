@@ -1,0 +1,37 @@
+// What a store knows about the files of Redis. It is the text file REDIS-FILES in the store's folder.
+//
+// A backup or a restored archive has no note. All files are new to it, and it counts as written, so the start asks.
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <string>
+
+#include "drop_in/data_files.h"
+
+namespace armazem::drop_in {
+
+// It is a place in one change log.
+struct StoreMark {
+  std::string log_id;
+  std::uint64_t position = 0;
+};
+
+struct StoreNote {
+  StoreMark equal_at;  // Here the store had the data of the files. The id is empty if it never had.
+  DataFiles files;  // The store has their data or newer data. During a SAVE, a name comes twice.
+  // This is FileStamp::touched_ns of a file that nothing writes. It changes if the whole volume is copied or relabelled.
+  std::uint64_t volume_ns = 0;
+
+  // A missing or damaged note is an empty one.
+  [[nodiscard]] static StoreNote read(const std::filesystem::path& store);
+  // It sets `volume_ns`, and is durable.
+  Result<void> write(const std::filesystem::path& store);
+  [[nodiscard]] std::string text() const;
+
+  // Sets digest and origin of each file in `present`. Returns those that are new, changed, or put back from a backup.
+  [[nodiscard]] Result<DataFiles> find_changed(DataFiles& present, const FileOptions& options,
+                                               const std::filesystem::path& store) const;
+};
+
+}  // namespace armazem::drop_in

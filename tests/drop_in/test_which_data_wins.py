@@ -1,0 +1,122 @@
+"""Whatever happens to the volume between two starts, the server is never silently empty or stale."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from support.redis_volume import Volume, send
+from support.wait import until
+
+AOF = ("--appendonly", "yes")
+both_kinds = pytest.mark.parametrize("kind", [(), AOF], ids=["dump", "aof"])
+
+
+def visit(volume: Volume, expected: str, commands: str = "PING", *arguments: str, **variables: str) -> None:
+    with volume.ours(*arguments, **variables) as redis:
+        assert redis("GET", "a") == expected.encode()
+        send(redis, commands)
+
+
+@both_kinds
+def test_there_and_back_and_there_again(volume: Volume, kind: tuple[str, ...]) -> None:
+    volume.fill("SET a 1", *kind)
+    originals = volume.files_of_redis()
+    visit(volume, "1", "APPEND a 2", *kind)
+    assert volume.files_of_redis() == originals
+    visit(volume, "12", "SAVE; APPEND a 3; SAVE", *kind)
+    [kept] = volume.path.glob("before-armazem*")
+    assert {path: (kept / path.relative_to(volume.path)).read_bytes() for path in originals} == originals
+    volume.fill("APPEND a 4", *kind)
+    visit(volume, "1234", "PING", *kind)
+    assert (volume.path / "armazem.previous/CURRENT").exists()
+
+
+@both_kinds
+@pytest.mark.parametrize("side", ["redis", "armazem"])
+def test_a_choice_decides_only_its_conflict(volume: Volume, kind: tuple[str, ...], side: str) -> None:
+    volume.fill("SET a 1", *kind)
+    visit(volume, "1", "SET a armazem", *kind)
+    volume.fill("SET a redis", *kind)
+    choice = volume.choice(side, *kind)
+    visit(volume, side, "PING", *kind, ARMAZEM_KEEP=choice)
+    visit(volume, side, "FLUSHALL" if side == "redis" else "PING", *kind, ARMAZEM_KEEP=choice)
+    volume.fill("SET a again", *kind)
+    assert volume.choice(side, *kind, ARMAZEM_KEEP=choice) != choice
+
+
+def test_an_expiry_is_no_write(volume: Volume) -> None:
+    with volume.ours() as redis:
+        send(redis, "SET brief 1 PX 300; SAVE")
+        until(lambda: b"expired_keys:1" in redis("INFO", "stats"), 30, "the expiry")
+    volume.fill("SET a 1")
+    visit(volume, "1")
+
+
+@both_kinds
+def test_the_newest_backup_is_put_back(volume: Volume, tmp_path: Path, kind: tuple[str, ...]) -> None:
+    with volume.ours(*kind) as redis:
+        send(redis, "SET a saved; SAVE; FLUSHALL")
+    shutil.copy2(shutil.copy2(volume.dump, tmp_path), volume.dump)
+    visit(volume, "saved", "PING", *kind, ARMAZEM_KEEP=volume.choice("redis", *kind))
+
+
+def test_what_does_not_change_the_data(volume: Volume, tmp_path: Path) -> None:
+    volume.fill("SET a 1")
+    visit(volume, "1", "SET a 2")
+    volume.dump.chmod(0o604)
+    visit(volume, "2")
+    shutil.copytree(volume.path.rename(tmp_path / "old"), volume.path, copy_function=shutil.copy)
+    visit(volume, "2", "PING", *AOF)
+    volume.dump.unlink()
+    visit(volume, "2")
+
+
+def test_settings_that_miss_the_data(volume: Volume) -> None:
+    volume.fill("SET a 1")
+    assert "--appendonly no" in volume.refusal(*AOF)
+    assert "dump.rdb" in volume.refusal("--dbfilename", "other")
+    volume.fill("SET a 2", *AOF)
+    volume.dump.unlink()
+    assert "--appendonly yes" in volume.refusal()
+
+
+def test_appendonly_was_forgotten(volume: Volume) -> None:
+    volume.fill("SET a old")
+    volume.fill("SET a new", *AOF, "--dbfilename", "other")
+    visit(volume, "old")
+    assert "newer than the dump" in volume.log()
+    visit(volume, "new", "PING", *AOF)
+
+
+def test_the_store_is_elsewhere(volume: Volume, tmp_path: Path) -> None:
+    elsewhere = str(tmp_path / "store")
+    volume.fill("SET a 1")
+    visit(volume, "1", "SET a 2")
+    assert "was served from" in volume.refusal(ARMAZEM_DATA=elsewhere)
+    (volume.path / "armazem").rename(elsewhere)
+    visit(volume, "2", ARMAZEM_DATA=elsewhere)
+    assert elsewhere in volume.refusal()
+
+
+def test_a_crash_between_the_renames(volume: Volume) -> None:
+    volume.fill("SET a 1")
+    visit(volume, "1", "SET a 2")
+    (volume.path / "armazem").rename(volume.path / "armazem.loaded")
+    visit(volume, "2")
+
+
+def test_a_second_server(volume: Volume, tmp_path_factory: pytest.TempPathFactory) -> None:
+    with volume.ours():
+        assert "another server" in Volume(tmp_path_factory.mktemp("second")).refusal("--dir", str(volume.path))
+
+
+@pytest.mark.slow
+def test_an_old_dump_does_not_replace_the_archive(volume: Volume, tmp_path_factory: pytest.TempPathFactory) -> None:
+    variables = {"ARMAZEM_ARCHIVE": str(tmp_path_factory.mktemp("archive"))}
+    volume.fill("SET a 1; SET loaded 1")
+    visit(volume, "1", "SET a 2", **variables)
+    shutil.rmtree(volume.path / "armazem")
+    assert "restore-if-empty" in volume.refusal(**variables)
+    variables["ARMAZEM_RESTORE_IF_EMPTY"] = "true"
+    visit(volume, "2", "RENAME loaded b", ARMAZEM_KEEP=volume.choice("armazem", **variables), **variables)

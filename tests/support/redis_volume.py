@@ -1,0 +1,116 @@
+"""A folder that real servers and `armazem redis-server` use in turns, as they would a volume."""
+
+import contextlib
+import re
+import shutil
+import subprocess
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+import pytest
+
+from support import conda_forge
+from support.cache import CACHE
+from support.real_redis import unused_port
+from support.resp import Error, RespConnection
+from support.server import STOP_SECONDS, assert_no_sanitizer_report, binary, child_environment
+from support.wait import until
+
+
+def real_server(name: str = "debian") -> str:
+    """Any other name is one of conda-forge, such as redis-7.2 or valkey-9.1."""
+    if name == "debian":
+        return shutil.which("redis-server") or pytest.skip("redis-server is not installed")
+    if not shutil.which("micromamba"):
+        pytest.skip(f"micromamba is not installed; it gets {name} from conda-forge")
+    family, version = name.split("-")
+    conda_forge.install(CACHE / name, f"{family}-server={version}")
+    return str(CACHE / name / f"bin/{family}-server")
+
+
+def send(redis: RespConnection, commands: str) -> None:
+    """Semicolons separate the commands, and none may fail."""
+    answers = redis.pipeline([command.split() for command in commands.split(";")])
+    assert not any(isinstance(answer, Error) for answer in answers), answers
+
+
+class Volume:
+    """The keyword arguments of its methods are variables for the server."""
+
+    def __init__(self, scratch: Path) -> None:
+        self.path = scratch / "volume"
+        self.path.mkdir()
+        self.dump = self.path / "dump.rdb"
+        self.prefix: Sequence[str] = ()
+        self.address = ("127.0.0.1", 0)
+        self._log = scratch / "server.log"
+
+    def log(self) -> str:
+        return self._log.read_text(errors="replace")
+
+    def files_of_redis(self) -> dict[Path, bytes]:
+        found = [*self.path.glob("*.rdb"), *self.path.glob("*.aof"), *self.path.glob("appendonlydir/*")]
+        return {path: path.read_bytes() for path in found}
+
+    @contextlib.contextmanager
+    def _started(self, command: Sequence[str], variables: dict[str, str]) -> Iterator["subprocess.Popen[bytes]"]:
+        self.address = ("127.0.0.1", unused_port())
+        port = [] if "--port" in command else ["--port", str(self.address[1])]
+        with self._log.open("w") as log:
+            self.process = subprocess.Popen(
+                [*command, *port], cwd=self.path, env=child_environment(variables), stdout=log, stderr=log
+            )
+        try:
+            yield self.process
+        finally:
+            self.process.kill()
+            self.process.wait()
+        assert_no_sanitizer_report(self.log())
+
+    def wait_until_ready(self) -> None:
+        until(lambda: "Ready to accept" in self.log() or self.process.poll() is not None, 300, "the start", 0.005)
+        assert self.process.poll() is None, self.log()
+
+    @contextlib.contextmanager
+    def _connected(self) -> Iterator[RespConnection]:
+        self.wait_until_ready()
+        with RespConnection(self.address) as redis:
+            yield redis
+        self.process.terminate()
+        assert self.process.wait(STOP_SECONDS) == 0, self.log()
+
+    def starting(self, *arguments: str, **variables: str) -> contextlib.AbstractContextManager["subprocess.Popen[bytes]"]:
+        """Our server is killed at the end of the block."""
+        bind = [] if "--bind" in arguments else ["--bind", "127.0.0.1"]
+        return self._started([*self.prefix, binary(), "redis-server", *arguments, *bind], variables)
+
+    @contextlib.contextmanager
+    def ours(self, *arguments: str, **variables: str) -> Iterator[RespConnection]:
+        with self.starting(*arguments, **variables), self._connected() as redis:
+            yield redis
+
+    @contextlib.contextmanager
+    def theirs(self, *arguments: str, server: str = "debian") -> Iterator[RespConnection]:
+        """It writes a dump when it stops."""
+        options = ["--bind", "127.0.0.1", "--maxmemory", "512mb", "--save", "3600 1", "--sanitize-dump-payload", "yes"]
+        with self._started([real_server(server), *options, *arguments], {"LC_ALL": "C"}), self._connected() as redis:
+            yield redis
+
+    def fill(self, commands: str, *arguments: str, server: str = "debian") -> None:
+        with self.theirs(*arguments, server=server) as redis:
+            send(redis, commands)
+
+    def refusal(self, *arguments: str, **variables: str) -> str:
+        """Returns the log of a start that must stop, and leave the files of Redis as they are."""
+        before = self.files_of_redis()
+        with self.starting(*arguments, **variables) as process:
+            until(lambda: "Ready to accept" in self.log() or process.poll() is not None, 120, "the refusal", 0.005)
+            assert process.poll() in (1, 2), self.log()
+        assert self.files_of_redis() == before and not (self.path / "armazem.loading").exists()
+        return self.log()
+
+    def choice(self, side: str, *arguments: str, **variables: str) -> str:
+        """Returns the value of ARMAZEM_KEEP that the refused start offers for this side."""
+        offered = re.search(rf"ARMAZEM_KEEP=({side}-\d+)", self.refusal(*arguments, **variables))
+        assert offered, self.log()
+        return offered[1]
