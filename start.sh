@@ -114,7 +114,7 @@ while [ $# -gt 0 ]; do
     --rebuild) rebuild=1; shift; continue ;;
     --requirepass|--appendonly|--appendfsync|--save|--maxmemory|--maxmemory-policy|--bind|--dir|--unixsocket|--databases)
       [ ! -x "$binary" ] || exec "$binary" serve "$option"  # It names the equivalent.
-      echo "start.sh: $option belongs to redis-server; docs/use/replace-redis.md has the equivalent." >&2
+      echo "start.sh: $option belongs to redis-server; docs/use/copy-from-redis.md has the equivalent." >&2
       exit 2 ;;
   esac
   if [[ $with_value == *" $option "* ]]; then

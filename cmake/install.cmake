@@ -19,7 +19,7 @@ install_output(_armazem share/zsh/vendor-completions "${program} completion zsh"
 install_output(armazem.fish share/fish/vendor_completions.d "${program} completion fish")
 install_output(armazem-bench.1.gz "${CMAKE_INSTALL_MANDIR}/man1" "echo .so man1/armazem.1 COMMAND gzip -9n")
 install(FILES "${package}/armazem.service" "${package}/armazem-worker.service" "${package}/armazem-cluster.service"
-  DESTINATION lib/systemd/system)
+  "${package}/armazem-redis.service" DESTINATION lib/systemd/system)
 install(FILES "${package}/etc/armazem/armazem.toml" "${package}/etc/armazem/worker.toml"
   DESTINATION "${CMAKE_INSTALL_DOCDIR}/examples")
 install(FILES LICENSE DESTINATION "${CMAKE_INSTALL_DOCDIR}" RENAME copyright)

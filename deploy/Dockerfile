@@ -1,15 +1,18 @@
 # The image of Armazém, for all its commands: docker build -f deploy/Dockerfile -t armazem . (./start.sh --docker does
 # this.) The classic builder works, too. The stage 'runtime' has everything except the program.
+# With --target redis, it builds armazem-redis, which stands in for the image of Redis (docs/use/replace-redis.md).
 ARG BASE=debian:bookworm-slim
 # The program is compiled in this stage or image. One that adds a filled ccache to the stage 'tools' saves most of the time.
 ARG TOOLS=tools
-FROM ${BASE} AS runtime
+FROM ${BASE} AS libraries
 SHELL ["/bin/bash", "-o", "pipefail", "-c"]
 COPY scripts/packages.sh /tmp/packages.sh
-# A new volume at /var/lib/armazem takes over the owner of this directory.
 RUN . /tmp/packages.sh && apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $runtime_packages \
- && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/apt/archives/*.deb /var/cache/debconf/*-old /var/log/*.log /tmp/packages.sh \
- && useradd --system --uid 10001 --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin armazem \
+ && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/apt/archives/*.deb /var/cache/debconf/*-old /var/log/*.log /tmp/packages.sh
+
+FROM libraries AS runtime
+# A new volume at /var/lib/armazem takes over the owner of this directory.
+RUN useradd --system --uid 10001 --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin armazem \
  && install -d -o 10001 -g 10001 -m 700 /var/lib/armazem
 ARG VERSION=unknown
 ARG COMMIT=unknown
@@ -42,6 +45,32 @@ ARG COMMIT=unknown
 RUN cmake --preset package -DARMAZEM_SWAGGER_UI=ON -DARMAZEM_COMMIT=$COMMIT \
  && cmake --build build/package --target armazem && strip build/package/bin/armazem build/package/bin/armazem-bench
 
+FROM libraries AS redis
+# Services run `sh -c 'redis-server …'`, where dash would keep SIGTERM from the server.
+RUN for name in redis valkey; do \
+      groupadd --system --non-unique --gid 999 $name && useradd --system --non-unique --uid 999 --gid $name --home-dir /data $name \
+   && ln -s armazem /usr/local/bin/$name-server && ln -s /usr/bin/redis-cli /usr/local/bin/$name-cli \
+   && mkdir -p /opt/bitnami/scripts/$name && ln -s ../advice.sh /opt/bitnami/scripts/$name/entrypoint.sh \
+   && ln -s ../advice.sh /opt/bitnami/scripts/$name/run.sh || exit; done \
+ && apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends redis-tools \
+ && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/apt/archives/*.deb /var/lib/redis \
+ && install -d -o redis -g redis -m 1777 /data && ln -sf bash /bin/sh
+COPY --from=build /source/build/package/bin/armazem /usr/local/bin/
+COPY deploy/redis-image/docker-entrypoint.sh /usr/local/bin/
+COPY deploy/redis-image/bitnami.sh /opt/bitnami/scripts/advice.sh
+RUN ["redis-server", "--version"]
+ARG VERSION=unknown
+ARG COMMIT=unknown
+LABEL org.opencontainers.image.title=armazem-redis org.opencontainers.image.version=$VERSION org.opencontainers.image.revision=$COMMIT
+ENV ARMAZEM_REDIS_IMAGE=true
+# Without this, Compose would drop the anonymous volume of Redis when the image changes.
+VOLUME /data
+WORKDIR /data
+EXPOSE 6379
+ENTRYPOINT ["docker-entrypoint.sh"]
+CMD ["redis-server"]
+
+# The last stage is the default.
 FROM runtime
 COPY --from=build /source/build/package/bin/armazem /source/build/package/bin/armazem-bench /usr/local/bin/
 COPY deploy/single-server.sh /usr/local/bin/armazem-single

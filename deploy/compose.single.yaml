@@ -1,4 +1,4 @@
-# One server in the place of Redis (docs/use/replace-redis.md). Other services reach it at redis:6379.
+# One server in the place of Redis (docs/use/copy-from-redis.md). Other services reach it at redis:6379.
 # Build the image first: docker build -f deploy/Dockerfile -t armazem .
 services:
   redis:

@@ -9,7 +9,7 @@ usage() {
 Usage: scripts/release.sh [--dry-run]
 
 Builds the release that CMakeLists.txt names, in build/release/VERSION: the Debian package for this system, an archive
-for other Linux systems, the container image if Docker is running, a list of libraries (SBOM), release notes from
+for other Linux systems, the container images if Docker is running, a list of libraries (SBOM), release notes from
 CHANGELOG.md, and checksums. Then it creates the tag vVERSION, unless this commit has it. Nothing is published.
 
   --dry-run  also work with uncommitted changes or without a date in CHANGELOG.md, and create no tag
@@ -52,6 +52,8 @@ awk -v heading="## [$version]" '/^## / { wanted = index($0, heading) == 1; next 
 if docker info >/dev/null 2>&1; then
   docker build -f deploy/Dockerfile -t "armazem:$version" --build-arg "VERSION=$version" --build-arg "COMMIT=$(git rev-parse --short=12 HEAD)" .
   docker save "armazem:$version" | gzip >"$into/armazem-$version-image.tar.gz"
+  docker build -f deploy/Dockerfile --target redis -t "armazem-redis:$version" --build-arg "VERSION=$version" --build-arg "COMMIT=$(git rev-parse --short=12 HEAD)" .
+  docker save "armazem-redis:$version" | gzip >"$into/armazem-redis-$version-image.tar.gz"
 else
   echo "No container image: Docker is not running."
 fi

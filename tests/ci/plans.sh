@@ -4,7 +4,7 @@
 artifacts=tests/shipped/test_artifacts.py
 
 image_and_compose() {
-  stop_cluster; docker_tests "the image, and the cluster of Compose" tests/docker/test_shipped_containers.py
+  stop_cluster; docker_tests "the image, and the cluster of Compose" tests/docker/test_{shipped_containers,one_line}.py -m "not slow"
 }
 package_and_tarball() {
   fresh_system_tests "the package under systemd, and the tarball" "$artifacts::test_the_package_under_systemd[bookworm]" \

@@ -164,6 +164,23 @@ def test_replace_redis_and_go_back(system, package, tmp_path):
     system.run("apt-get", "purge", "-y", "armazem", "redis-server")
 
 
+def test_the_service_in_place_of_redis(system, package):
+    """The commands are those of the manual, and redis.conf is Debian's."""
+    install(system, package, "systemd", "sudo", "redis-server")
+    with (system.root / "etc/redis/redis.conf").open("a") as settings:
+        settings.write(f"requirepass {PASSWORD}\nmaxmemory 64mb\n")
+    redis = ("env", f"REDISCLI_AUTH={PASSWORD}", "redis-cli", "-p", "6379")
+    with system.booted():
+        for count, words in enumerate(["enable --now", "unmask", "enable --now"]):
+            assert system.run(*redis, "incr", "visits") + system.run(*redis, "save") == f"{count + 1}\nOK\n"
+            system.run("sh", "-ec", block_of("use/replace-redis.md", words))
+            assert ("armazem_version" in system.run(*redis, "info")) == (words != "unmask")
+            assert "NOAUTH" in system.run("redis-cli", "-p", "6379", "get", "visits")
+        assert system.run(*redis, "get", "visits") == "3\n"
+        system.run("sh", "-ec", block_of("use/replace-redis.md", "unmask"))
+    system.run("apt-get", "purge", "-y", "armazem", "redis-server")
+
+
 def test_the_settings_for_other_machines_work_as_they_say(system, package):
     install(system, package, "systemd", "sudo", "redis-tools")
     settings = system.root / SETTINGS
@@ -184,7 +201,7 @@ def test_the_worker_waits_for_its_settings_which_other_users_cannot_read(system,
     assert not list((system.root / "etc/systemd/system").glob("*/armazem-worker.service"))
 
 
-@pytest.mark.parametrize("unit", ["armazem.service", "armazem-worker.service"])
+@pytest.mark.parametrize("unit", ["armazem.service", "armazem-worker.service", "armazem-redis.service"])
 def test_systemd_has_no_complaints_about_the_unit(system, package, unit):
     install(system, package, "systemd", "man-db")
     assert system.run("systemd-analyze", "verify", unit) == ""

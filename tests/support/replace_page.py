@@ -1,17 +1,17 @@
-"""The commands and the Compose file of the page "Replace Redis"."""
+"""The commands and the Compose file of the page "Copy from a running Redis"."""
 
 import re
 
 from support.manual import block_of
 from support.server import ROOT
 
-PAGE = ROOT / "docs/use/replace-redis.md"
+PAGE = ROOT / "docs/use/copy-from-redis.md"
 PASSWORD = "kept-from-Redis"
 
 
 def block(words: str) -> str:
     """The only block of code with these words."""
-    return block_of("use/replace-redis.md", words)
+    return block_of("use/copy-from-redis.md", words)
 
 
 def span(beginning: str) -> str:
