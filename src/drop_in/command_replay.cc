@@ -39,7 +39,7 @@ void correct_stream_times(TransactionView& view, std::size_t key, const Words& w
   if (is_delivery) {
     const std::uint64_t time_ms = std::min(parse_digits<std::uint64_t>(words[7]).value_or(now_ms), now_ms);
     stream.put_consumer({words[2], words[3], time_ms, time_ms});
-    if (auto pending = stream.find_pending(words[2], StreamId::of_text(words[5]).value_or(StreamId()))) {
+    if (auto pending = stream.find_pending(words[2], resp::parse_stream_id(words[5]).value_or(StreamId()))) {
       pending->delivered_ms = time_ms;
       stream.put_pending(*pending);
     }

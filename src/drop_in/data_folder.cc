@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <fstream>
 
 #include "core/calendar.h"
 #include "drop_in/loader.h"
@@ -175,7 +176,9 @@ class Preparation {
     return files;
   }
 
-  Result<void> keep_store(const StoreMark& equal_at) { return StoreNote{equal_at, present_}.write(store_); }
+  Result<void> keep_store(const StoreMark& equal_at) {
+    return StoreNote{equal_at, present_, 0, note_.item_sizes}.write(store_);
+  }
 
   [[nodiscard]] Result<StoreHistory> history_of(const fs::path& folder, const StoreMark& mark) const {
     const SystemTime time;
@@ -204,7 +207,16 @@ class Preparation {
     const Result<StoreHistory> history = history_of(into, {});
     if (!history) return fail(history.error());
     // If Redis would load other files, a change of those says nothing about the data that is loaded here.
-    return StoreNote{kind == configured_kind() ? history->end : StoreMark(), present_}.write(into);
+    return StoreNote{kind == configured_kind() ? history->end : StoreMark(), present_, 0, item_sizes_of(*files)}.write(
+        into);
+  }
+
+  // A dump that SAVE has written names no server.
+  [[nodiscard]] redis_files::ItemSizes item_sizes_of(const std::vector<fs::path>& files) const {
+    constexpr std::streamsize head_bytes = 64;
+    std::string head(head_bytes, '\0');
+    if (!files.empty()) std::ifstream(files.front()).read(head.data(), head_bytes);
+    return head.find("-ver") == std::string::npos ? note_.item_sizes : redis_files::item_sizes_of_dump(head);
   }
 
   void note_newer_logs() {

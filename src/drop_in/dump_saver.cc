@@ -68,7 +68,7 @@ class NewFiles {
     StoreNote during = StoreNote::read(options_.store);
     const Result<DataFiles> originals = find_originals(during);
     if (!originals) return fail(originals.error());
-    StoreNote after{mark, {}};
+    StoreNote after{mark, {}, 0, during.item_sizes};
     for (const std::string& name : names_) {
       after.files.push_back({.name = name, .digest = *digest, .origin = DataFile::Origin::saved});
       during.files.push_back(after.files.back());
@@ -187,7 +187,8 @@ Task<Result<void>> DumpSaver::save() {
   const WriteBytes write = [&](std::string_view bytes) {
     return is_closing_ ? fail(ErrorCode::unavailable, "the server stops") : files.write(bytes);
   };
-  const Result<void> dumped = co_await dump_store(**moment, write);
+  const redis_files::ItemSizes sizes = StoreNote::read(options_.store).item_sizes;
+  const Result<void> dumped = co_await dump_store(**moment, sizes, write);
   if (!dumped) co_return dumped;
   const StoreMark mark{changes->id, changes->newest.position};
   co_return files.publish(mark);

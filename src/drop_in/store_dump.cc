@@ -24,7 +24,8 @@ bool is_shortened_name(std::string_view key) noexcept {
 
 class StoreDump {
  public:
-  StoreDump(StoreMoment& moment, const WriteBytes& write) noexcept : moment_(moment), write_(write) {}
+  StoreDump(StoreMoment& moment, redis_files::ItemSizes sizes, const WriteBytes& write)
+      : moment_(moment), write_(write), writer_(sizes) {}
 
   Task<Result<void>> run() {
     ScanRequest request;
@@ -102,8 +103,8 @@ class StoreDump {
 
 }  // namespace
 
-Task<Result<void>> dump_store(StoreMoment& moment, const WriteBytes& write) {
-  StoreDump dump(moment, write);
+Task<Result<void>> dump_store(StoreMoment& moment, redis_files::ItemSizes sizes, const WriteBytes& write) {
+  StoreDump dump(moment, sizes, write);
   co_return co_await dump.run();
 }
 

@@ -30,8 +30,11 @@ StoreNote StoreNote::read(const std::filesystem::path& store) {
   std::ifstream in(store / note_name);
   StoreNote note;
   int format = 0;
+  bool has_shortest_sizes = false;
   std::size_t count = 0;
-  in >> format >> std::quoted(note.equal_at.log_id) >> note.equal_at.position >> note.volume_ns >> count;
+  in >> format >> std::quoted(note.equal_at.log_id) >> note.equal_at.position >> note.volume_ns >> has_shortest_sizes >>
+      count;
+  if (has_shortest_sizes) note.item_sizes = redis_files::ItemSizes::shortest;
   while (in && note.files.size() < count) {
     DataFile& file = note.files.emplace_back();
     FileStamp& stamp = file.stamp;
@@ -46,7 +49,7 @@ StoreNote StoreNote::read(const std::filesystem::path& store) {
 std::string StoreNote::text() const {
   std::ostringstream out;
   out << note_format << ' ' << std::quoted(equal_at.log_id) << ' ' << equal_at.position << ' ' << volume_ns << ' '
-      << files.size() << '\n';
+      << (item_sizes == redis_files::ItemSizes::shortest) << ' ' << files.size() << '\n';
   for (const DataFile& file : files) {
     const FileStamp& stamp = file.stamp;
     out << std::quoted(file.name) << ' ' << static_cast<char>(file.origin) << ' ' << file.digest << ' ' << stamp.size

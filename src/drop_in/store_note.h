@@ -8,6 +8,7 @@
 #include <string>
 
 #include "drop_in/data_files.h"
+#include "redis_files/packed_items.h"
 
 namespace armazem::drop_in {
 
@@ -22,6 +23,8 @@ struct StoreNote {
   DataFiles files;  // The store has their data or newer data. During a SAVE, a name comes twice.
   // This is FileStamp::touched_ns of a file that nothing writes. It changes if the whole volume is copied or relabelled.
   std::uint64_t volume_ns = 0;
+  // SAVE writes the form of the server that the data came from.
+  redis_files::ItemSizes item_sizes = redis_files::ItemSizes::padded;
 
   // A missing or damaged note is an empty one.
   [[nodiscard]] static StoreNote read(const std::filesystem::path& store);

@@ -26,6 +26,8 @@ struct DumpedKey {
 
 class DumpWriter {
  public:
+  explicit DumpWriter(ItemSizes sizes = ItemSizes::padded) : node_(sizes) {}
+
   void add_string(const DumpedKey& key, std::string_view value);
 
   // `count` members follow, or that many entries and the rest of a stream, in their order. They have about `bytes`.

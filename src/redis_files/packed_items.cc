@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/counter_text.h"
+#include "core/text.h"
 #include "redis_files/dump_format.h"
 
 namespace armazem::redis_files {
@@ -12,15 +13,27 @@ namespace {
 constexpr std::uint64_t uncounted_items = 0xFFFF;
 constexpr char end_of_items = '\xFF';
 
-// The size at the end of a listpack's item has seven bits in each byte. From two bytes on, the highest number is not used.
-std::size_t bytes_of_item_size(std::size_t size) noexcept {
+// The size at the end of a listpack's item has seven bits in each byte.
+std::size_t bytes_of_item_size(std::size_t size, ItemSizes form) noexcept {
   if (size < 128) return 1;
+  if (form == ItemSizes::padded) ++size;
   std::size_t bytes = 2;
-  while ((size + 1) >> 7 * bytes != 0) ++bytes;
+  while (size >> 7 * bytes != 0) ++bytes;
   return bytes;
 }
 
 }  // namespace
+
+ItemSizes item_sizes_of_dump(std::string_view head) noexcept {
+  constexpr unsigned first_redis_with_shortest = 8;
+  ByteReader in(head);
+  if (in.take(signature_bytes).starts_with("VALKEY")) return ItemSizes::shortest;
+  const bool names_version =
+      static_cast<DumpRecord>(in.byte()) == DumpRecord::property && in.take(in.byte()) == "redis-ver";
+  const std::string_view version = in.take(in.byte());
+  const unsigned major = parse_digits<unsigned>(version.substr(0, version.find('.'))).value_or(0);
+  return names_version && major >= first_redis_with_shortest ? ItemSizes::shortest : ItemSizes::padded;
+}
 
 PackedItems::PackedItems(std::string_view bytes, Packing packing) noexcept : in_(bytes), packing_(packing) {
   if (packing == Packing::integers) {
@@ -44,12 +57,8 @@ std::string_view PackedItems::next() {
   if (packing_ == Packing::ziplist) return ziplist_item();
   const std::size_t before = in_.rest().size();
   const std::string_view item = listpack_item();
-  // Servers differ in the bytes that they use for a size such as 16,383. The longer form begins with a zero.
-  if (in_.rest().starts_with('\0')) {
-    in_.take(bytes_of_item_size(before - in_.rest().size()));
-  } else {
-    for (std::size_t size = before - in_.rest().size(); size > 0; size >>= 7U) in_.take(1);
-  }
+  const ItemSizes form = in_.rest().starts_with('\0') ? ItemSizes::padded : ItemSizes::shortest;
+  in_.take(bytes_of_item_size(before - in_.rest().size(), form));
   return item;
 }
 
@@ -124,7 +133,7 @@ void ListpackWriter::add_number(std::uint64_t number) {
 
 void ListpackWriter::end_item(std::size_t start) {
   const std::size_t size = items_.size() - start;
-  const std::size_t bytes = bytes_of_item_size(size);
+  const std::size_t bytes = bytes_of_item_size(size, sizes_);
   for (std::size_t i = 1; i <= bytes; ++i) {
     items_.push_back(static_cast<char>((size >> 7 * (bytes - i) & 0x7FU) | (i > 1 ? 0x80U : 0U)));
   }

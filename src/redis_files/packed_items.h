@@ -17,6 +17,11 @@ namespace armazem::redis_files {
 
 enum class Packing : std::uint8_t { none, listpack, ziplist, integers };
 
+// Servers disagree on how an item of 16,383 or 2,097,151 bytes ends, and each refuses a dump with the other form.
+enum class ItemSizes : std::uint8_t { padded, shortest };
+// Returns the form of the server that has written the dump with this beginning.
+[[nodiscard]] ItemSizes item_sizes_of_dump(std::string_view head) noexcept;
+
 class PackedItems {
  public:
   // The bytes must outlive the object.
@@ -49,6 +54,8 @@ class PackedItems {
 
 class ListpackWriter {
  public:
+  explicit ListpackWriter(ItemSizes sizes) noexcept : sizes_(sizes) {}
+
   void add_text(std::string_view text);
   void add_number(std::uint64_t number);
   // Returns the listpack, and begins a new one.
@@ -57,6 +64,7 @@ class ListpackWriter {
  private:
   void end_item(std::size_t start);
 
+  ItemSizes sizes_;
   std::string items_;
   std::uint64_t count_ = 0;
 };

@@ -110,7 +110,9 @@ def test_random_commands(volume: Volume, seeded: random.Random, server: str) -> 
     with volume.theirs(*AOF, server=server) as redis:
         for turn in range(20):
             send(redis, "SELECT 0")
-            redis.pipeline([commands.of(forms_of(DATA_FORMS)) for _ in range(200)])
+            drawn = [commands.of(forms_of(DATA_FORMS)) for _ in range(200)]
+            # Redis 6 lets DECRBY overflow with this number. Later versions refuse it, as we do.
+            redis.pipeline([one for one in drawn if one[0] != "decrby" or str(-(2**63)) not in str(one)])
             redis.pipeline([*streams.setup(), *(streams.next() for _ in range(100))])
             for name in redis("KEYS", "*"):
                 redis.pipeline([("PERSIST", name), ("COPY", name, b"%d:%b" % (turn, name), "DB", 1)])

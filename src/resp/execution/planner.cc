@@ -11,8 +11,8 @@
 #include "resp/protocol/words.h"
 #include "resp/scripts/interpreter.h"
 #include "resp/session/store_wait.h"
-#include "resp/tracking/tracker.h"
 #include "resp/session_commands/saving.h"
+#include "resp/tracking/tracker.h"
 #include "server/limit_refusals.h"
 
 namespace armazem::resp {
