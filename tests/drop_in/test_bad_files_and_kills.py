@@ -80,7 +80,7 @@ def test_a_save_that_fails_keeps_the_last_dump(volume: Volume, tmp_path: Path) -
         with volume.ours("--dir", str(volume.path), ARMAZEM_DATA=str(tmp_path / "store")) as redis:
             send(redis, "SET a 1; SAVE; SETRANGE large 500000 x")
             before = {path: path.read_bytes() for path in disk.seen.iterdir()}
-            assert "No space left" in redis("SAVE").text
+            assert "No space left" in redis("SAVE").text and b"rdb_last_bgsave_status:err" in redis("INFO")
             assert {path: path.read_bytes() for path in disk.seen.iterdir()} == before
             send(redis, "DEL large; SAVE")
 
@@ -91,6 +91,7 @@ def test_a_backup_script(volume: Volume) -> None:
     with volume.ours() as redis:
         assert redis.pipeline([["LASTSAVE"], ["INCR", "a"], ["BGSAVE"]]) == [1000, 2, "Background saving started"]
         until(lambda: redis("LASTSAVE") > 1000, 60, "the dump")
+        assert {b"rdb_saves:1", b"rdb_bgsave_in_progress:0", b"rdb_last_bgsave_status:ok"} < set(redis("INFO").split())
     with volume.theirs() as redis:
         assert redis("GET", "a") == b"2"
 

@@ -452,6 +452,11 @@ FROM_A593AB0_TO_0028973 = [
 
 FROM_F91DFDF_TO_0028973 = [
     LeftOut(
+        "cli/test_import_redis_dumps.py::test_an_rdb_file_comes_in_the_way_that_its_error_names",
+        Reason.LIFTED_LIMIT,
+        "the refusal of an RDB file",
+    ),
+    LeftOut(
         "resp/test_bad_input.py::test_a_command_that_is_left_out_says_so",
         Reason.LIFTED_LIMIT,
         "the refusal of CLIENT TRACKING",
@@ -478,9 +483,18 @@ FROM_F91DFDF_TO_0028973 = [
     ),
 ]
 
+OF_0028973 = [
+    LeftOut(
+        "resp/test_own_settings.py::test_flags_of_redis_name_our_equivalent",
+        Reason.LIFTED_LIMIT,
+        "the refusal of `armazem redis-server`",
+        cases=["redis-server --requirepass s3cret --unixsocket a---redis-socket"],
+    ),
+]
+
 LEFT_OUT = {
     "8fe25fe": OF_8FE25FE,
     "a593ab0": OF_A593AB0 + OF_A593AB0_AND_F91DFDF + FROM_A593AB0_TO_0028973,
     "f91dfdf": OF_F91DFDF + OF_A593AB0_AND_F91DFDF + FROM_A593AB0_TO_0028973 + FROM_F91DFDF_TO_0028973,
-    "0028973": FROM_A593AB0_TO_0028973 + FROM_F91DFDF_TO_0028973,
+    "0028973": OF_0028973 + FROM_A593AB0_TO_0028973 + FROM_F91DFDF_TO_0028973,
 }

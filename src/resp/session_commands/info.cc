@@ -17,6 +17,7 @@
 #include "resp/protocol/redis_version.h"
 #include "resp/protocol/words.h"
 #include "resp/pubsub/broker.h"
+#include "resp/session/saver.h"
 #include "resp/tracking/tracking_hub.h"
 #include "service/waiter_lines.h"
 
@@ -122,7 +123,14 @@ void memory_section(const InfoReader& reader, InfoLines& lines) {
 
 void persistence_section(const InfoReader& reader, InfoLines& lines) {
   lines.add("loading", 0);
-  lines.add("rdb_bgsave_in_progress", 0);
+  const Saver::State dump = reader.services.saver != nullptr ? reader.services.saver->state() : Saver::State();
+  lines.add("rdb_bgsave_in_progress", dump.is_saving ? 1 : 0);
+  if (reader.services.saver != nullptr) {
+    lines.add("rdb_last_save_time", dump.saved_at_seconds);
+    lines.add("rdb_last_bgsave_status", dump.last_error.empty() ? "ok" : "err");
+    lines.add("rdb_last_bgsave_time_sec", dump.last_duration_seconds);
+    lines.add("rdb_saves", dump.saves);
+  }
   lines.add("aof_enabled", 1);
   const std::function<bool()>& accepts_writes = reader.services.introspection->options.accepts_writes;
   if (accepts_writes) lines.add("aof_last_write_status", accepts_writes() ? "ok" : "err");
