@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Measures the first start of the image armazem-redis on a dump, in 512 MiB, beside Valkey's start on the same dump.
 
-Valkey writes the dumps, and runs outside a container, with the memory that it needs. Each figure is the best of the rounds.
+Valkey writes the dumps, and runs outside a container, with the memory that it needs.
+Each figure is the best of the rounds.
 Exit code 3: a ratio of processor times has missed its target.
 """
 
@@ -40,7 +41,9 @@ class Start(NamedTuple):
 def start_of(pid: int, begun: float) -> Start:
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     peak_kib = int(Path(f"/proc/{pid}/status").read_text().partition("VmHWM:")[2].split()[0])
-    return Start((int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK"), time.monotonic() - begun, peak_kib >> 10)
+    return Start(
+        (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK"), time.monotonic() - begun, peak_kib >> 10
+    )
 
 
 def docker(*arguments: str) -> str:
@@ -83,17 +86,26 @@ def main() -> int:
     parser.add_argument("--image", default="armazem-redis")
     parser.add_argument("--rounds", type=int, default=3)
     asked = parser.parse_args()
-    print("| data | processor seconds | Valkey's | ratio | seconds | Valkey's | peak MiB | Valkey's |\n" + "| --- " * 8 + "|")
+    print(
+        "| data | processor seconds | Valkey's | ratio | seconds | Valkey's | peak MiB | Valkey's |\n"
+        + "| --- " * 8
+        + "|"
+    )
     has_missed = False
     for name, (full, arguments, counting) in CASES.items():
         costs = []
         for count in full // 10, full:
             with volume_with(count, arguments) as volume:
-                pairs = [(start_ours(volume, asked.image, count, counting), start_peer(volume)) for _ in range(asked.rounds)]
+                pairs = [
+                    (start_ours(volume, asked.image, count, counting), start_peer(volume)) for _ in range(asked.rounds)
+                ]
             ours, peer = map(min, zip(*pairs, strict=True))
             costs.append(ours.processor_seconds)
             ratio = ours.processor_seconds / peer.processor_seconds
-            print(f"| {count:,} {name} | {ours.processor_seconds:.2f} | {peer.processor_seconds:.2f} | {ratio:.1f} ", end="")
+            print(
+                f"| {count:,} {name} | {ours.processor_seconds:.2f} | {peer.processor_seconds:.2f} | {ratio:.1f} ",
+                end="",
+            )
             print(f"| {ours.seconds:.1f} | {peer.seconds:.1f} | {ours.peak_mib} | {peer.peak_mib} |", flush=True)
         has_missed |= ratio > PEER_RATIO_MAX or costs[1] > TENFOLD_RATIO_MAX * costs[0]
     return 3 if has_missed else 0

@@ -32,8 +32,10 @@ void end_at_signal(const std::stop_token& is_ready) {
 Result<io::File> prepare_redis_folder(const Settings& settings) {
   const RedisServerSettings& redis = *settings.as_redis;
   const auto restore = [&settings]() -> Result<void> {
-    Result<void> prepared = prepare_for_archive(settings, SystemTime());
-    return prepared ? prepared : fail(std::move(prepared.error()).with_context("ARMAZEM_ARCHIVE"));
+    const Result<void> prepared = prepare_for_archive(settings, SystemTime());
+    if (prepared) return {};
+    return fail(prepared.error().code, "ARMAZEM_ARCHIVE: " + prepared.error().message +
+                                           ". Here, flags are variables, such as ARMAZEM_RESTORE_IF_EMPTY=true");
   };
   drop_in::FolderOptions options{
       .files = redis.files,

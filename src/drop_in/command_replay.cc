@@ -31,17 +31,19 @@ struct LoggedCommand {
 };
 
 // The store's clock has made these times, so every consumer and pending entry would look idle since 1970. A delivery is
-// logged as XCLAIM key group consumer 0 id TIME ms.
-void correct_stream_times(TransactionView& view, std::size_t key, const Words& words, std::uint64_t now_ms) {
-  const bool is_delivery = words[0] == "xclaim" && words.size() > 7;
+// logged as XCLAIM key group consumer 0 id TIME ms RETRYCOUNT count.
+void correct_stream_times(TransactionView& view, std::size_t key, const Words& words, std::uint64_t now_ms,
+                          bool claims_deleted) {
+  const bool is_delivery = words[0] == "xclaim" && words.size() > 9;
   if (!is_delivery && (words[0] != "xgroup" || !resp::is_word(words[1], "createconsumer"))) return;
   Stream stream(view, key);
   if (is_delivery) {
     const std::uint64_t time_ms = std::min(parse_digits<std::uint64_t>(words[7]).value_or(now_ms), now_ms);
     stream.put_consumer({words[2], words[3], time_ms, time_ms});
-    if (auto pending = stream.find_pending(words[2], resp::parse_stream_id(words[5]).value_or(StreamId()))) {
-      pending->delivered_ms = time_ms;
-      stream.put_pending(*pending);
+    const StreamId id = resp::parse_stream_id(words[5]).value_or(StreamId());
+    if (claims_deleted || stream.find_pending(words[2], id)) {
+      stream.put_pending({words[2], id, words[3], time_ms,
+                          std::min(parse_digits<std::uint64_t>(words[9]).value_or(1), stream_number_max)});
     }
   } else {
     stream.put_consumer({words[3], words[4], now_ms, std::nullopt});
@@ -74,11 +76,13 @@ bool delete_stream_entries(TransactionView& view, std::size_t key, const Words& 
 // Runs the first commands.
 class ReplayStep final : public Transaction {
  public:
-  ReplayStep(const std::deque<LoggedCommand>& commands, std::size_t value_bytes_max) : commands_(commands) {
+  ReplayStep(const std::deque<LoggedCommand>& commands, const ReplayOptions& options)
+      : commands_(commands), claims_deleted_(options.is_before_redis_7) {
     is_large = true;
     large_bytes_max = SIZE_MAX / 8;
     not_before = Tick::from_ms(SystemTime().wall_ms());
-    meter_.begin_attempt({.is_large = true, .value_bytes_max = value_bytes_max, .time = {std::chrono::hours(24)}});
+    meter_.begin_attempt(
+        {.is_large = true, .value_bytes_max = options.value_bytes_max, .time = {std::chrono::hours(24)}});
   }
 
   void run(TransactionView& view) override {
@@ -121,7 +125,7 @@ class ReplayStep final : public Transaction {
     std::string failure = execute(view, *command, logged.database);
     if (!failure.empty() || opened_.empty()) return failure;
     if (is_first_use) value_bytes += view.get(opened_[0]).bytes.size();
-    correct_stream_times(view, opened_[0], words, not_before.ms());
+    correct_stream_times(view, opened_[0], words, not_before.ms(), claims_deleted_);
     return {};
   }
 
@@ -136,6 +140,7 @@ class ReplayStep final : public Transaction {
   }
 
   const std::deque<LoggedCommand>& commands_;
+  bool claims_deleted_;
   resp::CostMeter meter_;
   std::vector<std::string_view> arguments_;
   std::vector<std::size_t> opened_;
@@ -144,7 +149,7 @@ class ReplayStep final : public Transaction {
 Result<void> run_all(std::deque<LoggedCommand>& commands, Store& store, io::IoLoop& loop,
                      const ReplayOptions& options) {
   while (!commands.empty()) {
-    const auto step = std::make_shared<ReplayStep>(commands, options.value_bytes_max);
+    const auto step = std::make_shared<ReplayStep>(commands, options);
     Batch batch{.mutations = {}, .transactions = {step}, .page_bytes = options.page_bytes};
     const Deadline deadline = Deadline::after(MonotonicClock::now(), std::chrono::minutes(10));
     const Result<BatchResult> result =

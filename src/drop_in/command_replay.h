@@ -25,6 +25,7 @@ struct ReplayOptions {
   std::size_t value_bytes_max = 0;
   std::size_t page_bytes = 0;
   bool may_be_torn = false;
+  bool is_before_redis_7 = false;  // Then a deleted entry of a stream stays pending when it is claimed.
 };
 
 // Returns the offset from which it has dropped a torn command or an open MULTI, if it has. A command that fails is the

@@ -71,6 +71,7 @@ class Preparation {
     Result<void> done = remove_folder(beside(".loading"));
     if (done && fs::exists(beside(".loaded"))) done = adopt_loaded();
     if (done && !fs::exists(store_ / "CURRENT")) done = options_.restore();
+    if (done) done = check_no_other_store();
     if (done) done = compare_files();
     if (done) done = fs::exists(store_) && !fs::is_empty(store_) ? start_again() : start_first();
     if (done) note_location();
@@ -102,7 +103,6 @@ class Preparation {
   // ---- without a store
 
   Result<void> start_first() {
-    if (auto only = check_no_other_store(); !only) return only;
     if (const std::optional<FileKind> kind = configured_kind()) return load(kind);
     if (!present_.empty()) {
       return stop_start("there is only " + path_of(newest_of(present_)) +
@@ -122,15 +122,17 @@ class Preparation {
     return load(std::nullopt);
   }
 
-  // The files of Redis are older than any store that was made of them.
+  // The files of Redis are older than any store that was made of them, and so is the store that a move has left behind.
   [[nodiscard]] Result<void> check_no_other_store() const {
-    const fs::path location = folder_ / location_name;
-    const fs::path sign = fs::exists(location) ? location : folder_ / "armazem";
-    if (sign != location && !fs::exists(sign / "CURRENT")) return {};
-    const std::string other = sign == location ? io::read_plain_text(location, PATH_MAX).value_or("?") : sign.string();
-    return stop_start("there is no store in " + store_.string() + ", but this folder was served from " + other +
-                      ". Mount that, and name it in ARMAZEM_DATA. To begin again from the files of Redis, move " +
-                      sign.string() + " away");
+    const bool has_store = fs::exists(store_ / "CURRENT");
+    const bool is_noted = fs::exists(folder_ / location_name);
+    const fs::path sign = folder_ / (is_noted ? location_name : "armazem");
+    const std::string last = is_noted ? io::read_plain_text(sign, PATH_MAX).value_or("?") : sign.string();
+    if (is_noted ? has_store && last == store_.string() : has_store || !fs::exists(sign / "CURRENT")) return {};
+    return stop_start(folder_.string() + " was served from the store " + last +
+                      ". Mount that, and name it in ARMAZEM_DATA. To go on with " +
+                      (has_store ? store_.string() : "the files of Redis") + " instead, move " + sign.string() +
+                      " away");
   }
 
   void note_location() const {
@@ -147,7 +149,10 @@ class Preparation {
     if (!fs::exists(store_ / "CURRENT")) {
       return stop_start(store_.string() + " has files, but no store. Restore it, or name a new folder in ARMAZEM_DATA");
     }
-    if (changed_.empty()) return keep_store(note_.equal_at);
+    if (changed_.empty()) {
+      warn_of_touched_files();
+      return keep_store(note_.equal_at);
+    }
     const Result<StoreHistory> history = history_of(store_, note_.equal_at);
     if (!history) return fail(history.error());
     const std::optional<FileKind> configured = configured_kind();
@@ -170,6 +175,17 @@ class Preparation {
                       ", set ARMAZEM_KEEP=redis-" + id);
   }
 
+  // A copy of the whole volume, or a change of its owner, can hide that a backup was put back.
+  void warn_of_touched_files() const {
+    for (const DataFile& file : present_) {
+      if (std::ranges::count(note_.files, file.stamp, &DataFile::stamp) > 0) continue;
+      log::warn(
+          "a file of Redis was touched, but has known bytes, so it is not loaded. If it is a restored backup, stop "
+          "the server, run 'touch' on the file, and start again",
+          {{"file", path_of(file)}});
+    }
+  }
+
   // The name of a conflict must outlast a new mount, which may touch all files.
   static DataFiles unstamped(DataFiles files) {
     for (DataFile& file : files) file.stamp = {.written_ns = file.stamp.written_ns};
@@ -177,7 +193,7 @@ class Preparation {
   }
 
   Result<void> keep_store(const StoreMark& equal_at) {
-    return StoreNote{equal_at, present_, 0, note_.item_sizes}.write(store_);
+    return StoreNote{equal_at, present_, {}, note_.item_sizes}.write(store_);
   }
 
   [[nodiscard]] Result<StoreHistory> history_of(const fs::path& folder, const StoreMark& mark) const {
@@ -201,13 +217,14 @@ class Preparation {
   Result<void> make_store(std::optional<FileKind> kind, const fs::path& into) {
     const auto files = kind ? files_to_load(options_.files, *kind) : std::vector<fs::path>();
     if (!files) return fail(files.error());
-    const LoadRequest request{*files, kind != FileKind::dump, into, options_.replay, options_.accepts_losses};
+    LoadRequest request{*files, kind != FileKind::dump, into, options_.replay, options_.accepts_losses};
+    request.options.is_before_redis_7 = kind == FileKind::single_log;
     if (auto loaded = load_store(request, options_.maker); !loaded) return loaded;
     if (kind == FileKind::dump && !options_.files.is_append_only) note_newer_logs();
     const Result<StoreHistory> history = history_of(into, {});
     if (!history) return fail(history.error());
     // If Redis would load other files, a change of those says nothing about the data that is loaded here.
-    return StoreNote{kind == configured_kind() ? history->end : StoreMark(), present_, 0, item_sizes_of(*files)}.write(
+    return StoreNote{kind == configured_kind() ? history->end : StoreMark(), present_, {}, item_sizes_of(*files)}.write(
         into);
   }
 

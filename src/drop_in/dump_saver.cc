@@ -68,7 +68,7 @@ class NewFiles {
     StoreNote during = StoreNote::read(options_.store);
     const Result<DataFiles> originals = find_originals(during);
     if (!originals) return fail(originals.error());
-    StoreNote after{mark, {}, 0, during.item_sizes};
+    StoreNote after{mark, {}, {}, during.item_sizes};
     for (const std::string& name : names_) {
       after.files.push_back({.name = name, .digest = *digest, .origin = DataFile::Origin::saved});
       during.files.push_back(after.files.back());
@@ -84,7 +84,7 @@ class NewFiles {
   // Returns the files whose bytes no SAVE has written.
   [[nodiscard]] Result<DataFiles> find_originals(StoreNote note) const {
     Result<DataFiles> files = find_data_files(options_.files);
-    note.volume_ns = 0;  // Only the bytes count, or a script that touches each dump would make us keep them all.
+    note.volume = {};  // Only the bytes count, or a script that touches each dump would make us keep them all.
     if (auto compared = files ? note.find_changed(*files, options_.files, options_.store) : files; !compared)
       return compared;
     std::erase_if(*files, [](const DataFile& file) { return file.origin == DataFile::Origin::saved; });
@@ -144,6 +144,9 @@ DumpSaver::DumpSaver(Store& store, ChangeLog& changes, SaverOptions options)
 DumpSaver::~DumpSaver() {
   is_closing_ = true;
   running_.wait();
+  StoreNote note = StoreNote::read(options_.store);
+  note.excuse_touches(options_.files.folder);
+  if (!note.files.empty()) std::ignore = note.write(options_.store);  // After a failure, the next start asks.
 }
 
 bool DumpSaver::begin() {

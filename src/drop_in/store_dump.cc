@@ -41,7 +41,8 @@ class StoreDump {
       }
       request.after = page->next_after;
     }
-    if (shortened_ > 0) log::warn("names of more than 1,024 bytes are shortened in the dump", {{"keys", shortened_}});
+    if (shortened_ > 0)
+      log::warn("long names are shortened in the dump, so Redis will not find these keys", {{"keys", shortened_}});
     writer_.finish();
     co_return write_(writer_.take());
   }

@@ -14,14 +14,28 @@ constexpr std::string_view note_name = "REDIS-FILES";
 constexpr std::string_view volume_mark_name = "VOLUME-MARK";
 constexpr int note_format = 1;
 
-std::uint64_t volume_time(const std::filesystem::path& store) {
-  return stamp_of(store / volume_mark_name).value_or(std::nullopt).value_or(FileStamp()).touched_ns;
+FileStamp stamp_or_none(const std::filesystem::path& path) {
+  return stamp_of(path).value_or(std::nullopt).value_or(FileStamp());
 }
 
-// The newest backup has the same bytes as the file that it replaces, and its owner expects it to be loaded.
-bool was_put_back(const FileStamp& noted, const FileStamp& now) noexcept {
-  if (noted == FileStamp() || noted.touched_ns == now.touched_ns) return false;
-  return noted.inode != now.inode || noted.written_ns != now.written_ns || noted.attributes == now.attributes;
+bool was_written(const FileStamp& noted, const FileStamp& now) noexcept {
+  return noted.inode != now.inode || noted.written_ns != now.written_ns || noted.size != now.size;
+}
+
+// The newest backup has the same bytes as the file that it replaces, and its owner expects it to be loaded. `cp -p`
+// changes only the time of the last touch, so that counts unless something else explains it.
+bool was_put_back(const FileStamp& noted, const FileStamp& now, bool was_volume_touched) noexcept {
+  if (noted == FileStamp() || noted == now) return false;
+  return was_written(noted, now) || (noted.attributes == now.attributes && !was_volume_touched);
+}
+
+std::istream& operator>>(std::istream& in, FileStamp& stamp) {
+  return in >> stamp.size >> stamp.inode >> stamp.written_ns >> stamp.touched_ns >> stamp.attributes;
+}
+
+std::ostream& operator<<(std::ostream& out, const FileStamp& stamp) {
+  return out << stamp.size << ' ' << stamp.inode << ' ' << stamp.written_ns << ' ' << stamp.touched_ns << ' '
+             << stamp.attributes;
 }
 
 }  // namespace
@@ -32,15 +46,13 @@ StoreNote StoreNote::read(const std::filesystem::path& store) {
   int format = 0;
   bool has_shortest_sizes = false;
   std::size_t count = 0;
-  in >> format >> std::quoted(note.equal_at.log_id) >> note.equal_at.position >> note.volume_ns >> has_shortest_sizes >>
+  in >> format >> std::quoted(note.equal_at.log_id) >> note.equal_at.position >> note.volume >> has_shortest_sizes >>
       count;
   if (has_shortest_sizes) note.item_sizes = redis_files::ItemSizes::shortest;
   while (in && note.files.size() < count) {
     DataFile& file = note.files.emplace_back();
-    FileStamp& stamp = file.stamp;
     char origin = 0;
-    in >> std::quoted(file.name) >> origin >> file.digest;
-    in >> stamp.size >> stamp.inode >> stamp.written_ns >> stamp.touched_ns >> stamp.attributes;
+    in >> std::quoted(file.name) >> origin >> file.digest >> file.stamp;
     file.origin = static_cast<DataFile::Origin>(origin);
   }
   return in && format == note_format ? note : StoreNote();
@@ -48,27 +60,34 @@ StoreNote StoreNote::read(const std::filesystem::path& store) {
 
 std::string StoreNote::text() const {
   std::ostringstream out;
-  out << note_format << ' ' << std::quoted(equal_at.log_id) << ' ' << equal_at.position << ' ' << volume_ns << ' '
+  out << note_format << ' ' << std::quoted(equal_at.log_id) << ' ' << equal_at.position << ' ' << volume << ' '
       << (item_sizes == redis_files::ItemSizes::shortest) << ' ' << files.size() << '\n';
   for (const DataFile& file : files) {
-    const FileStamp& stamp = file.stamp;
-    out << std::quoted(file.name) << ' ' << static_cast<char>(file.origin) << ' ' << file.digest << ' ' << stamp.size
-        << ' ' << stamp.inode << ' ' << stamp.written_ns << ' ' << stamp.touched_ns << ' ' << stamp.attributes << '\n';
+    out << std::quoted(file.name) << ' ' << static_cast<char>(file.origin) << ' ' << file.digest << ' ' << file.stamp
+        << '\n';
   }
   return out.str();
 }
 
 Result<void> StoreNote::write(const std::filesystem::path& store) {
-  if (volume_time(store) == 0) {
+  if (stamp_or_none(store / volume_mark_name) == FileStamp()) {
     if (auto made = io::replace_file(store / volume_mark_name, ""); !made) return made;
   }
-  volume_ns = volume_time(store);
+  volume = stamp_or_none(store / volume_mark_name);
   return read(store).text() == text() ? Result<void>() : io::replace_file(store / note_name, text());
+}
+
+void StoreNote::excuse_touches(const std::filesystem::path& folder) {
+  for (DataFile& file : files) {
+    const FileStamp now = stamp_or_none(folder / file.name);
+    if (!was_written(file.stamp, now)) file.stamp = now;
+  }
 }
 
 Result<DataFiles> StoreNote::find_changed(DataFiles& present, const FileOptions& options,
                                           const std::filesystem::path& store) const {
-  const bool is_same_volume = volume_time(store) == volume_ns;
+  const FileStamp volume_now = stamp_or_none(store / volume_mark_name);
+  const bool is_same_volume = !was_written(volume, volume_now);
   DataFiles changed;
   for (DataFile& file : present) {
     const auto untouched = std::ranges::find(files, file.stamp, &DataFile::stamp);
@@ -78,7 +97,7 @@ Result<DataFiles> StoreNote::find_changed(DataFiles& present, const FileOptions&
     file.digest = std::move(*digest);
     const auto known = std::ranges::find_if(files, [&](const DataFile& noted) {
       if (noted.origin == DataFile::Origin::passed_over && options.is_append_only) return false;
-      if (is_same_volume && was_put_back(noted.stamp, file.stamp)) return false;
+      if (is_same_volume && was_put_back(noted.stamp, file.stamp, volume != volume_now)) return false;
       return noted.name == file.name && noted.digest == file.digest;
     });
     if (known == files.end()) changed.push_back(file);

@@ -21,16 +21,18 @@ struct StoreMark {
 struct StoreNote {
   StoreMark equal_at;  // Here the store had the data of the files. The id is empty if it never had.
   DataFiles files;  // The store has their data or newer data. During a SAVE, a name comes twice.
-  // This is FileStamp::touched_ns of a file that nothing writes. It changes if the whole volume is copied or relabelled.
-  std::uint64_t volume_ns = 0;
+  FileStamp volume = {};  // It is of a file that nothing writes, and shows what was done to the whole volume.
   // SAVE writes the form of the server that the data came from.
   redis_files::ItemSizes item_sizes = redis_files::ItemSizes::padded;
 
   // A missing or damaged note is an empty one.
   [[nodiscard]] static StoreNote read(const std::filesystem::path& store);
-  // It sets `volume_ns`, and is durable.
+  // It sets `volume`, and is durable.
   Result<void> write(const std::filesystem::path& store);
   [[nodiscard]] std::string text() const;
+
+  // Accepts the files that were touched, but not written. Backup scripts do that while the server runs.
+  void excuse_touches(const std::filesystem::path& folder);
 
   // Sets digest and origin of each file in `present`. Returns those that are new, changed, or put back from a backup.
   [[nodiscard]] Result<DataFiles> find_changed(DataFiles& present, const FileOptions& options,

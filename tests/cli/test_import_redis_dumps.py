@@ -140,12 +140,20 @@ def saved(tmp_path: Path) -> bytes:
     return (tmp_path / "dump.rdb").read_bytes()
 
 
-def test_an_rdb_file_keeps_types_and_databases(saved: bytes, start_server: Callable[..., Server], tmp_path: Path) -> None:
+def test_an_rdb_file_keeps_types_and_databases(
+    saved: bytes, start_server: Callable[..., Server], tmp_path: Path
+) -> None:
     target = start_server("--redis-port", "0")
     done = Folder(target, "old:", tmp_path).take(gzip.compress(saved), name="dump.gz")
     assert done.code == 0, done
-    with contextlib.closing(RedisServer(tmp_path, "--dbfilename", "dump.rdb")) as redis, redis.connect() as theirs, RespConnection(target.redis_address) as ours:
-        for name, key, *rest in map(str.split, ["GET s", "PEXPIRETIME s", "LRANGE l 0 -1", "XRANGE x - +", "XPENDING x workers"]):
+    with (
+        contextlib.closing(RedisServer(tmp_path, "--dbfilename", "dump.rdb")) as redis,
+        redis.connect() as theirs,
+        RespConnection(target.redis_address) as ours,
+    ):
+        for name, key, *rest in map(
+            str.split, ["GET s", "PEXPIRETIME s", "LRANGE l 0 -1", "XRANGE x - +", "XPENDING x workers"]
+        ):
             assert ours(name, f"old:{key}", *rest) == theirs(name, key, *rest)
         assert ours.pipeline([("SELECT", 1), ("HGET", "old:h", "a")]) == ["OK", b"1"]
 

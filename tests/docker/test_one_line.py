@@ -21,7 +21,13 @@ from support.wait import until
 from test_replace_redis import Project
 
 PAGE = "use/replace-redis.md"
-IN_CI = ("ansible/awx", "coze-dev/coze-studio", "getsentry/self-hosted", "netbox-community/netbox-docker", "zedeus/nitter")
+IN_CI = (
+    "ansible/awx",
+    "coze-dev/coze-studio",
+    "getsentry/self-hosted",
+    "netbox-community/netbox-docker",
+    "zedeus/nitter",
+)
 SERVICES = [
     pytest.param(one, id=one["project"], marks=() if one["project"] in IN_CI else pytest.mark.slow)
     for one in json.loads(Path(__file__).with_name("redis-services.json").read_text())["services"]
@@ -82,11 +88,25 @@ def test_a_public_service(service: dict[str, Any], image: str, name: str, tmp_pa
     command = [*service.get("entrypoint", [])[1:], *service.get("command", [])]
     docker("run", "--detach", "--network=none", "--memory=100m", *options, image, *command)
 
-    client = ["exec", name, "redis-cli", *(["-s", expected["socket"]] if "socket" in expected else ["-h", "127.0.0.2", "-p", "6379"])]
-    until(lambda: docker(*client, "ping", check=False).stdout.startswith(("PONG", "NOAUTH")) or not state_of(name)["Running"], 120, "the start", 0.2)
+    client = [
+        "exec",
+        name,
+        "redis-cli",
+        *(["-s", expected["socket"]] if "socket" in expected else ["-h", "127.0.0.2", "-p", "6379"]),
+    ]
+    until(
+        lambda: (
+            docker(*client, "ping", check=False).stdout.startswith(("PONG", "NOAUTH")) or not state_of(name)["Running"]
+        ),
+        120,
+        "the start",
+        0.2,
+    )
     if not state_of(name)["Running"]:
         said = docker("logs", name).stderr
-        assert "may_refuse" in expected and state_of(name)["ExitCode"] in (1, 2) and re.search("--dir|--keys", said), said
+        assert "may_refuse" in expected and state_of(name)["ExitCode"] in (1, 2) and re.search("--dir|--keys", said), (
+            said
+        )
         return
     if check := service.get("healthcheck"):
         docker("exec", name, *(["sh", "-c"] if check[0] == "CMD-SHELL" else []), *check[1:])
@@ -100,7 +120,11 @@ def test_a_public_service(service: dict[str, Any], image: str, name: str, tmp_pa
 
 @pytest.mark.slow
 def test_the_archive_and_the_console(image: str, name: str) -> None:
-    variables = ["--env=ARMAZEM_ARCHIVE=/archive", "--env=ARMAZEM_PORT=8000", f"--env=ARMAZEM_REDIS_PASSWORD={PASSWORD}"]
+    variables = [
+        "--env=ARMAZEM_ARCHIVE=/archive",
+        "--env=ARMAZEM_PORT=8000",
+        f"--env=ARMAZEM_REDIS_PASSWORD={PASSWORD}",
+    ]
     docker("run", "--detach", "--network=none", f"--name={name}", f"-v={name}:/archive", *variables, image)
     until(lambda: docker("exec", name, "armazem", "health", check=False).returncode == 0, 120, "health", 0.2)
     page = r"exec 3<>/dev/tcp/127.0.0.2/8000; printf 'GET / HTTP/1.0\r\nAccept: text/html\r\n\r\n' >&3; cat <&3"

@@ -1,4 +1,4 @@
-"""A reader follows "Copy from a running Redis" with Compose. Only the names of the images and a published port are the test's."""
+"""A reader follows "Copy from a running Redis" with Compose. Only the images and a port are the test's."""
 
 import json
 import os

@@ -123,7 +123,9 @@ def test_kills_at_random_moments(volume: Volume, seeded: random.Random, kind: tu
                 assert count_rounds(redis) == done
                 send(redis, "RPUSH jobs one; BGSAVE")
                 let_run(1.2 * save_seconds)
-        copy = shutil.copytree(volume.path, volume.path.parent / f"copy-{done}", ignore=shutil.ignore_patterns("*armazem*"))
+        copy = shutil.copytree(
+            volume.path, volume.path.parent / f"copy-{done}", ignore=shutil.ignore_patterns("*armazem*")
+        )
         with volume.theirs(*kind, "--dir", str(copy)) as redis:
             assert count_rounds(redis) in (done, done + 1)
         with volume.ours(*kind) as redis:

@@ -144,6 +144,13 @@ def test_items_at_the_limit_of_a_size(volume: Volume, server: str) -> None:
     prove(volume, server)
 
 
+@pytest.mark.parametrize("server", OTHERS[:2])
+def test_a_claim_of_a_deleted_entry(volume: Volume, server: str) -> None:
+    commands = "XADD x 1 a 1; XGROUP CREATE x g 0; XREADGROUP GROUP g c STREAMS x >; XDEL x 1; XCLAIM x g d 0 1"
+    volume.fill(commands, *AOF, server=server)
+    prove(volume, server, *AOF)
+
+
 def test_nothing_expires_while_the_log_is_replayed(volume: Volume) -> None:
     with volume.theirs(*AOF, "--enable-debug-command", "yes") as redis:
         send(redis, "DEBUG SET-ACTIVE-EXPIRE 0; MULTI; SET renewed 1 PX 200; PEXPIREAT renewed 4102444800000; EXEC")

@@ -1,6 +1,8 @@
 """Whatever happens to the volume between two starts, the server is never silently empty or stale."""
 
+import os
 import shutil
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -61,11 +63,28 @@ def test_the_newest_backup_is_put_back(volume: Volume, tmp_path: Path, kind: tup
     visit(volume, "saved", "PING", *kind, ARMAZEM_KEEP=volume.choice("redis", *kind))
 
 
+def test_a_backup_is_put_back_and_the_volume_given_to_its_owner(volume: Volume, tmp_path: Path) -> None:
+    with volume.ours() as redis:
+        send(redis, "SET a saved; SAVE; FLUSHALL")
+    shutil.copy(shutil.copy(volume.dump, tmp_path), volume.dump)
+    subprocess.run(["chown", "-R", str(os.getuid()), volume.path], check=True)
+    visit(volume, "saved", ARMAZEM_KEEP=volume.choice("redis"))
+
+
+def test_a_backup_by_a_hard_link_is_no_restore(volume: Volume, tmp_path: Path) -> None:
+    with volume.ours() as redis:
+        send(redis, "SAVE; SET a 1")
+        (tmp_path / "link").hardlink_to(volume.dump)
+        (tmp_path / "link").unlink()
+    visit(volume, "1")
+
+
 def test_what_does_not_change_the_data(volume: Volume, tmp_path: Path) -> None:
     volume.fill("SET a 1")
     visit(volume, "1", "SET a 2")
     volume.dump.chmod(0o604)
     visit(volume, "2")
+    assert "If it is a restored backup" in volume.log()
     shutil.copytree(volume.path.rename(tmp_path / "old"), volume.path, copy_function=shutil.copy)
     visit(volume, "2", "PING", *AOF)
     volume.dump.unlink()
@@ -94,8 +113,10 @@ def test_the_store_is_elsewhere(volume: Volume, tmp_path: Path) -> None:
     volume.fill("SET a 1")
     visit(volume, "1", "SET a 2")
     assert "was served from" in volume.refusal(ARMAZEM_DATA=elsewhere)
-    (volume.path / "armazem").rename(elsewhere)
+    shutil.copytree(volume.path / "armazem", elsewhere)
     visit(volume, "2", ARMAZEM_DATA=elsewhere)
+    assert elsewhere in volume.refusal()
+    shutil.rmtree(volume.path / "armazem")
     assert elsewhere in volume.refusal()
 
 
@@ -117,6 +138,6 @@ def test_an_old_dump_does_not_replace_the_archive(volume: Volume, tmp_path_facto
     volume.fill("SET a 1; SET loaded 1")
     visit(volume, "1", "SET a 2", **variables)
     shutil.rmtree(volume.path / "armazem")
-    assert "restore-if-empty" in volume.refusal(**variables)
+    assert "ARMAZEM_RESTORE_IF_EMPTY" in volume.refusal(**variables)
     variables["ARMAZEM_RESTORE_IF_EMPTY"] = "true"
     visit(volume, "2", "RENAME loaded b", ARMAZEM_KEEP=volume.choice("armazem", **variables), **variables)

@@ -79,7 +79,9 @@ class Volume:
         self.process.terminate()
         assert self.process.wait(STOP_SECONDS) == 0, self.log()
 
-    def starting(self, *arguments: str, **variables: str) -> contextlib.AbstractContextManager["subprocess.Popen[bytes]"]:
+    def starting(
+        self, *arguments: str, **variables: str
+    ) -> contextlib.AbstractContextManager["subprocess.Popen[bytes]"]:
         """Our server is killed at the end of the block."""
         bind = [] if "--bind" in arguments else ["--bind", "127.0.0.1"]
         return self._started([*self.prefix, binary(), "redis-server", *arguments, *bind], variables)
