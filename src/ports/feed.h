@@ -71,6 +71,9 @@ class Feed {
   virtual Task<Result<void>> ready(Deadline deadline) = 0;
   // Whether the feed has not advanced for seconds, although others may have committed. Call it after `ready`.
   [[nodiscard]] virtual bool is_stalled() const noexcept { return false; }
+  // Call it after a commit, with a demand. It makes all processes read now, and ends when the listeners of this one
+  // have the commit, or after a short time. It does nothing if they get each commit before its answer.
+  virtual Task<void> catch_up() { co_return; }
 
  private:
   friend class FeedDemand;

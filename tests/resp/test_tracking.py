@@ -153,3 +153,18 @@ def test_a_target_in_another_process(start_server: Start, connect_redis: Connect
         # The process is now cut off from the store, where others may write.
         assert names_in(target.read()) == [EVERYTHING]
         listening.kill()
+
+
+def test_a_pool_on_sql_hears_of_its_write_before_the_answer(start_server: Start, connect_redis: Connect) -> None:
+    with own_database() as database:
+        server = start_server(*REDIS_PORT, "--store", database.url, "--redis-allow-flush", "--threads", "1")
+        reader, writer = Tracking(connect_redis(server)), Tracking(connect_redis(server))
+        late = 0
+        for commands in [[("SET", "a", 1)], [("MULTI",), ("FLUSHDB",), ("EXEC",)]] * 20:
+            reader("GET", "a")
+            writer.pipeline(commands)
+            reader("PING")
+            late += not reader.heard
+            reader.until(b"a", EVERYTHING)
+        assert late < 10  # The wait has a limit, which a busy machine can reach.
+        server.kill()

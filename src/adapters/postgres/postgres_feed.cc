@@ -18,6 +18,7 @@ constexpr std::chrono::seconds kept_without_demand{10};
 constexpr std::chrono::seconds primary_check_interval{2};
 constexpr std::chrono::milliseconds feed_pause_max{1'000};
 constexpr std::chrono::seconds feed_stalled_after{3};
+constexpr std::chrono::milliseconds catching_up_max{250};
 
 }  // namespace
 
@@ -41,8 +42,19 @@ void PostgresFeed::begin_close() {
 // ---- the writing side
 
 void PostgresFeed::after_commit(RowWrites& writes, bool can_notify) {
+  can_notify_.store(can_notify, std::memory_order_relaxed);
   if (can_notify && writes.is_urgent()) must_notify_.signal();
   if (demands_ > 0) tell_listeners(writes.awaitable_keys().all());
+}
+
+Task<void> PostgresFeed::catch_up() {
+  const MonotonicTime asked = MonotonicClock::now();
+  if (can_notify_) must_notify_.signal();
+  while (told_until_.load() < asked && MonotonicClock::now() < asked + catching_up_max) {
+    co_await sleep_until(MonotonicClock::now() + feed_wait_min);
+  }
+  // Listeners pass the events on through their loops, and other processes read at about the same time.
+  co_await sleep_until(MonotonicClock::now() + 2 * feed_wait_min);
 }
 
 // One that fails is not repeated, because the poll covers it.
@@ -154,6 +166,7 @@ Task<Result<void>> PostgresFeed::find_position() {
 Task<Result<void>> PostgresFeed::read_and_wait(FeedCursor& cursor) {
   connection_.forget_notifications();
   reads_.add();
+  const MonotonicTime begun = MonotonicClock::now();
   const Result<FeedCursor::Progress> progress = co_await cursor.read(connection_, events_);
   const bool was_empty = events_.empty();
   tell_listeners(events_.all());
@@ -164,6 +177,7 @@ Task<Result<void>> PostgresFeed::read_and_wait(FeedCursor& cursor) {
     cursor_.reset();
     co_return fail(ErrorCode::unavailable, "the change log does not continue where it was read");
   }
+  if (*progress == FeedCursor::Progress::at_end) told_until_ = begun;
   if (!was_empty) advanced_at_ = MonotonicClock::now();
   if (*progress == FeedCursor::Progress::more) co_return Result<void>();
   if (was_empty) {

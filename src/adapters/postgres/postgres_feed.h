@@ -33,6 +33,7 @@ class PostgresFeed final : public FeedWithListeners {
   void begin_close();
   Task<Result<void>> ready(Deadline deadline) override;
   [[nodiscard]] bool is_stalled() const noexcept override;
+  Task<void> catch_up() override;
   // Call it when these rows are committed.
   void after_commit(RowWrites& writes, bool can_notify);
 
@@ -64,6 +65,8 @@ class PostgresFeed final : public FeedWithListeners {
   std::atomic<bool> has_position_{false};
   std::atomic<bool> closing_{false};
   std::atomic<MonotonicTime> advanced_at_{MonotonicTime()};  // The reader last found events or the end of the log then.
+  std::atomic<MonotonicTime> told_until_{MonotonicTime()};  // The listeners have all commits from before this time.
+  std::atomic<bool> can_notify_{false};
   Event demanded_;
   Event must_notify_;
 

@@ -135,6 +135,8 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     switch (next_attempt(result)) {
       case NextAttempt::none:
         keep_first(run->steps_done);
+        // The client's cache may depend on other connections of its pool.
+        if (session_.tracker && run->newest != Tick()) co_await session_.services.feed.catch_up();
         take_answers(*run, out);
         repeats = false;
         break;
