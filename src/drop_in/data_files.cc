@@ -8,7 +8,6 @@
 #include <cerrno>
 #include <fstream>
 
-#include "core/key.h"
 #include "core/text.h"
 #include "io/file.h"
 #include "io/saved_text.h"
@@ -78,10 +77,8 @@ Result<std::optional<FileStamp>> stamp_of(const fs::path& path) {
     if (errno == ENOENT && ::lstat(path.c_str(), &found) != 0) return std::nullopt;
     return fail(io::file_result(error, "look at", path).error());
   }
-  const std::string attributes = std::to_string(found.st_mode) + " " + std::to_string(found.st_uid) + " " +
-                                 std::to_string(found.st_gid) + " " + std::to_string(found.st_nlink);
   return FileStamp{static_cast<std::uint64_t>(found.st_size), found.st_ino, in_nanoseconds(found.st_mtim),
-                   in_nanoseconds(found.st_ctim), key_hash(attributes)};
+                   in_nanoseconds(found.st_ctim)};
 }
 
 Result<DataFiles> find_data_files(const FileOptions& options) {

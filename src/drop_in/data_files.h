@@ -19,7 +19,6 @@ struct FileStamp {
   std::uint64_t inode = 0;
   std::uint64_t written_ns = 0;
   std::uint64_t touched_ns = 0;  // Any change sets it, also one of the attributes, and no program can set it back.
-  std::uint64_t attributes = 0;  // It changes with mode, owner, group and the number of links.
 
   friend bool operator==(const FileStamp&, const FileStamp&) = default;
 };

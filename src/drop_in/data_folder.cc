@@ -122,13 +122,14 @@ class Preparation {
     return load(std::nullopt);
   }
 
-  // The files of Redis are older than any store that was made of them, and so is the store that a move has left behind.
+  // The files of Redis are older than any store that was made of them, and a copy of the store may be older, too.
   [[nodiscard]] Result<void> check_no_other_store() const {
     const bool has_store = fs::exists(store_ / "CURRENT");
     const bool is_noted = fs::exists(folder_ / location_name);
     const fs::path sign = folder_ / (is_noted ? location_name : "armazem");
     const std::string last = is_noted ? io::read_plain_text(sign, PATH_MAX).value_or("?") : sign.string();
-    if (is_noted ? has_store && last == store_.string() : has_store || !fs::exists(sign / "CURRENT")) return {};
+    if (!is_noted && !fs::exists(sign / "CURRENT")) return {};
+    if (std::error_code missing; has_store && fs::equivalent(last, store_, missing)) return {};
     return stop_start(folder_.string() + " was served from the store " + last +
                       ". Mount that, and name it in ARMAZEM_DATA. To go on with " +
                       (has_store ? store_.string() : "the files of Redis") + " instead, move " + sign.string() +
@@ -150,7 +151,7 @@ class Preparation {
       return stop_start(store_.string() + " has files, but no store. Restore it, or name a new folder in ARMAZEM_DATA");
     }
     if (changed_.empty()) {
-      warn_of_touched_files();
+      warn_that_files_are_not_loaded();
       return keep_store(note_.equal_at);
     }
     const Result<StoreHistory> history = history_of(store_, note_.equal_at);
@@ -175,15 +176,14 @@ class Preparation {
                       ", set ARMAZEM_KEEP=redis-" + id);
   }
 
-  // A copy of the whole volume, or a change of its owner, can hide that a backup was put back.
-  void warn_of_touched_files() const {
-    for (const DataFile& file : present_) {
-      if (std::ranges::count(note_.files, file.stamp, &DataFile::stamp) > 0) continue;
-      log::warn(
-          "a file of Redis was touched, but has known bytes, so it is not loaded. If it is a restored backup, stop "
-          "the server, run 'touch' on the file, and start again",
-          {{"file", path_of(file)}});
-    }
+  // A backup with the same bytes can be put back without any trace.
+  void warn_that_files_are_not_loaded() const {
+    if (present_.empty()) return;
+    const DataFile& file = newest_of(present_);
+    log::warn(
+        "the store is served, because it has the data of Redis's files or newer data. To restore such a file as a "
+        "backup, stop the server, run 'touch' on the file, and start again",
+        {{"file", path_of(file)}, {"of", date_of(file)}});
   }
 
   // The name of a conflict must outlast a new mount, which may touch all files.

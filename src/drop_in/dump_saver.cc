@@ -145,8 +145,9 @@ DumpSaver::~DumpSaver() {
   is_closing_ = true;
   running_.wait();
   StoreNote note = StoreNote::read(options_.store);
-  note.excuse_touches(options_.files.folder);
-  if (!note.files.empty()) std::ignore = note.write(options_.store);  // After a failure, the next start asks.
+  if (auto marked = note.backdate_saved_files(options_.files.folder, options_.store); !marked) {
+    log::warn("the next start may not notice a backup that is put back", {{"reason", marked.error().message}});
+  }
 }
 
 bool DumpSaver::begin() {

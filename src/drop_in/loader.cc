@@ -56,7 +56,7 @@ class Load {
       done = maker_.create(request_.into, std::bind_front(&Load::read_dump, this, std::ref(in)));
     if (done) done = in.is_at_end() ? in.status() : replay(in, path);
     if (!done)
-      return fail(done.error().code, path.string() + ": " + done.error().message + remedy_for(done.error().code));
+      return fail(done.error().code, path.string() + ": " + done.error().message + remedy_for(done.error()));
     return judge_losses(path);
   }
 
@@ -101,7 +101,9 @@ class Load {
     return {};
   }
 
-  [[nodiscard]] std::string remedy_for(ErrorCode code) const {
+  [[nodiscard]] std::string remedy_for(const Error& error) const {
+    const ErrorCode code = error.code;
+    if (error.message.ends_with("start again")) return {};  // The store has given the remedy.
     if (code == ErrorCode::storage_full) return ". Make room on that disk, and start again";
     if (code == ErrorCode::data_damaged) {
       return std::string(". Restore it from a backup, or examine it with redis-check-") +

@@ -1,9 +1,11 @@
 #include "drop_in/store_note.h"
 
 #include <algorithm>
+#include <chrono>
 #include <fstream>
 #include <iomanip>
 #include <sstream>
+#include <vector>
 
 #include "io/file.h"
 
@@ -22,20 +24,25 @@ bool was_written(const FileStamp& noted, const FileStamp& now) noexcept {
   return noted.inode != now.inode || noted.written_ns != now.written_ns || noted.size != now.size;
 }
 
-// The newest backup has the same bytes as the file that it replaces, and its owner expects it to be loaded. `cp -p`
-// changes only the time of the last touch, so that counts unless something else explains it.
-bool was_put_back(const FileStamp& noted, const FileStamp& now, bool was_volume_touched) noexcept {
-  if (noted == FileStamp() || noted == now) return false;
-  return was_written(noted, now) || (noted.attributes == now.attributes && !was_volume_touched);
+// The newest backup has the same bytes as the file that it replaces, and its owner expects it to be loaded.
+bool was_put_back(const FileStamp& noted, const FileStamp& now) noexcept {
+  return noted != FileStamp() && was_written(noted, now);
+}
+
+// Programs such as rsync compare whole seconds.
+Result<void> backdate(const std::filesystem::path& path) {
+  std::error_code error;
+  const auto written = std::filesystem::last_write_time(path, error);
+  if (!error) std::filesystem::last_write_time(path, written - std::chrono::seconds(1), error);
+  return error ? io::file_result(error, "set the time of", path) : io::sync_path(path);
 }
 
 std::istream& operator>>(std::istream& in, FileStamp& stamp) {
-  return in >> stamp.size >> stamp.inode >> stamp.written_ns >> stamp.touched_ns >> stamp.attributes;
+  return in >> stamp.size >> stamp.inode >> stamp.written_ns >> stamp.touched_ns;
 }
 
 std::ostream& operator<<(std::ostream& out, const FileStamp& stamp) {
-  return out << stamp.size << ' ' << stamp.inode << ' ' << stamp.written_ns << ' ' << stamp.touched_ns << ' '
-             << stamp.attributes;
+  return out << stamp.size << ' ' << stamp.inode << ' ' << stamp.written_ns << ' ' << stamp.touched_ns;
 }
 
 }  // namespace
@@ -77,17 +84,27 @@ Result<void> StoreNote::write(const std::filesystem::path& store) {
   return read(store).text() == text() ? Result<void>() : io::replace_file(store / note_name, text());
 }
 
-void StoreNote::excuse_touches(const std::filesystem::path& folder) {
+Result<void> StoreNote::backdate_saved_files(const std::filesystem::path& folder, const std::filesystem::path& store) {
+  std::vector<DataFile*> saved;
   for (DataFile& file : files) {
-    const FileStamp now = stamp_or_none(folder / file.name);
-    if (!was_written(file.stamp, now)) file.stamp = now;
+    if (file.origin != DataFile::Origin::saved || was_written(file.stamp, stamp_or_none(folder / file.name))) continue;
+    file.stamp = {};  // After a crash in between, only the bytes count.
+    saved.push_back(&file);
   }
+  if (saved.empty()) return {};
+  if (auto noted = write(store); !noted) return noted;
+  Result<void> backdated;
+  for (DataFile* file : saved) {
+    if (backdated) backdated = backdate(folder / file->name);
+    file->stamp = stamp_or_none(folder / file->name);
+  }
+  const Result<void> noted = write(store);
+  return noted ? backdated : noted;
 }
 
 Result<DataFiles> StoreNote::find_changed(DataFiles& present, const FileOptions& options,
                                           const std::filesystem::path& store) const {
-  const FileStamp volume_now = stamp_or_none(store / volume_mark_name);
-  const bool is_same_volume = !was_written(volume, volume_now);
+  const bool is_same_volume = !was_written(volume, stamp_or_none(store / volume_mark_name));
   DataFiles changed;
   for (DataFile& file : present) {
     const auto untouched = std::ranges::find(files, file.stamp, &DataFile::stamp);
@@ -97,7 +114,7 @@ Result<DataFiles> StoreNote::find_changed(DataFiles& present, const FileOptions&
     file.digest = std::move(*digest);
     const auto known = std::ranges::find_if(files, [&](const DataFile& noted) {
       if (noted.origin == DataFile::Origin::passed_over && options.is_append_only) return false;
-      if (is_same_volume && was_put_back(noted.stamp, file.stamp, volume != volume_now)) return false;
+      if (is_same_volume && was_put_back(noted.stamp, file.stamp)) return false;
       return noted.name == file.name && noted.digest == file.digest;
     });
     if (known == files.end()) changed.push_back(file);

@@ -21,7 +21,7 @@ struct StoreMark {
 struct StoreNote {
   StoreMark equal_at;  // Here the store had the data of the files. The id is empty if it never had.
   DataFiles files;  // The store has their data or newer data. During a SAVE, a name comes twice.
-  FileStamp volume = {};  // It is of a file that nothing writes, and shows what was done to the whole volume.
+  FileStamp volume = {};  // It is of a file that nothing writes, and shows that the whole volume was copied.
   // SAVE writes the form of the server that the data came from.
   redis_files::ItemSizes item_sizes = redis_files::ItemSizes::padded;
 
@@ -31,8 +31,9 @@ struct StoreNote {
   Result<void> write(const std::filesystem::path& store);
   [[nodiscard]] std::string text() const;
 
-  // Accepts the files that were touched, but not written. Backup scripts do that while the server runs.
-  void excuse_touches(const std::filesystem::path& folder);
+  // Makes the files that SAVE wrote a second older, and notes that. Call it when the server stops. A backup that is put
+  // back afterwards then shows, even if it has the same bytes and keeps its time.
+  Result<void> backdate_saved_files(const std::filesystem::path& folder, const std::filesystem::path& store);
 
   // Sets digest and origin of each file in `present`. Returns those that are new, changed, or put back from a backup.
   [[nodiscard]] Result<DataFiles> find_changed(DataFiles& present, const FileOptions& options,

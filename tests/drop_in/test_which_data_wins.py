@@ -1,6 +1,5 @@
 """Whatever happens to the volume between two starts, the server is never silently empty or stale."""
 
-import os
 import shutil
 import subprocess
 from pathlib import Path
@@ -8,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from support.redis_volume import Volume, send
+from support.resp import RespConnection
 from support.wait import until
 
 AOF = ("--appendonly", "yes")
@@ -56,27 +56,42 @@ def test_an_expiry_is_no_write(volume: Volume) -> None:
 
 
 @both_kinds
-def test_the_newest_backup_is_put_back(volume: Volume, tmp_path: Path, kind: tuple[str, ...]) -> None:
+@pytest.mark.parametrize("restore", ["cp ../dump.rdb .", "cp -p ../dump.rdb .; chown -R $(id -u) ."])
+def test_the_newest_backup_is_put_back(volume: Volume, kind: tuple[str, ...], restore: str) -> None:
     with volume.ours(*kind) as redis:
         send(redis, "SET a saved; SAVE; FLUSHALL")
-    shutil.copy2(shutil.copy2(volume.dump, tmp_path), volume.dump)
+        shutil.copy2(volume.dump, volume.path.parent)
+    subprocess.run(["sh", "-ec", restore], cwd=volume.path, check=True)
     visit(volume, "saved", "PING", *kind, ARMAZEM_KEEP=volume.choice("redis", *kind))
 
 
-def test_a_backup_is_put_back_and_the_volume_given_to_its_owner(volume: Volume, tmp_path: Path) -> None:
+def test_a_backup_is_put_back_before_the_stop(volume: Volume, tmp_path: Path) -> None:
     with volume.ours() as redis:
         send(redis, "SET a saved; SAVE; FLUSHALL")
-    shutil.copy(shutil.copy(volume.dump, tmp_path), volume.dump)
-    subprocess.run(["chown", "-R", str(os.getuid()), volume.path], check=True)
+        shutil.copy(shutil.copy(volume.dump, tmp_path), tmp_path / "copy")
+        (tmp_path / "copy").rename(volume.dump)
+    visit(volume, "saved", ARMAZEM_KEEP=volume.choice("redis"))
+
+
+def test_a_restore_that_leaves_no_trace_gets_advice(volume: Volume, tmp_path: Path) -> None:
+    with volume.ours() as redis:
+        send(redis, "SET a saved; SAVE; SET a later")
+        shutil.copy2(shutil.copy2(volume.dump, tmp_path), volume.dump)
+    visit(volume, "later")
+    assert "run 'touch'" in volume.log()
+    volume.dump.touch()
     visit(volume, "saved", ARMAZEM_KEEP=volume.choice("redis"))
 
 
 def test_a_backup_by_a_hard_link_is_no_restore(volume: Volume, tmp_path: Path) -> None:
-    with volume.ours() as redis:
-        send(redis, "SAVE; SET a 1")
+    with volume.starting():
+        volume.wait_until_ready()
+        with RespConnection(volume.address) as redis:
+            send(redis, "SAVE; SET a 1")
+    for _ in "after a crash", "after a stop":
         (tmp_path / "link").hardlink_to(volume.dump)
         (tmp_path / "link").unlink()
-    visit(volume, "1")
+        visit(volume, "1")
 
 
 def test_what_does_not_change_the_data(volume: Volume, tmp_path: Path) -> None:
@@ -84,7 +99,6 @@ def test_what_does_not_change_the_data(volume: Volume, tmp_path: Path) -> None:
     visit(volume, "1", "SET a 2")
     volume.dump.chmod(0o604)
     visit(volume, "2")
-    assert "If it is a restored backup" in volume.log()
     shutil.copytree(volume.path.rename(tmp_path / "old"), volume.path, copy_function=shutil.copy)
     visit(volume, "2", "PING", *AOF)
     volume.dump.unlink()
@@ -114,9 +128,11 @@ def test_the_store_is_elsewhere(volume: Volume, tmp_path: Path) -> None:
     visit(volume, "1", "SET a 2")
     assert "was served from" in volume.refusal(ARMAZEM_DATA=elsewhere)
     shutil.copytree(volume.path / "armazem", elsewhere)
+    assert "was served from" in volume.refusal(ARMAZEM_DATA=elsewhere)
+    old = (volume.path / "armazem").rename(tmp_path / "old")
     visit(volume, "2", ARMAZEM_DATA=elsewhere)
     assert elsewhere in volume.refusal()
-    shutil.rmtree(volume.path / "armazem")
+    old.rename(volume.path / "armazem")
     assert elsewhere in volume.refusal()
 
 
