@@ -51,6 +51,16 @@ void correct_stream_times(TransactionView& view, std::size_t key, const Words& w
   stream.save();
 }
 
+// Before Redis 7, a stream did not know its last deleted entry, so XSETID could go below that.
+void forget_deleted_entries(TransactionView& view, std::size_t key) {
+  Stream stream(view, key);
+  if (!stream.exists()) return;
+  StreamState state = stream.state();
+  state.max_deleted_id = {};
+  stream.set_state(state);
+  stream.save();
+}
+
 // The forms are XACKDEL key group [mode] IDS count id… and XDELEX without the group. Returns false for any other.
 bool delete_stream_entries(TransactionView& view, std::size_t key, const Words& words) {
   const bool acknowledges = words[0] == "xackdel";
@@ -77,7 +87,7 @@ bool delete_stream_entries(TransactionView& view, std::size_t key, const Words& 
 class ReplayStep final : public Transaction {
  public:
   ReplayStep(const std::deque<LoggedCommand>& commands, const ReplayOptions& options)
-      : commands_(commands), claims_deleted_(options.is_before_redis_7) {
+      : commands_(commands), is_before_redis_7_(options.is_before_redis_7) {
     is_large = true;
     large_bytes_max = SIZE_MAX / 8;
     not_before = Tick::from_ms(SystemTime().wall_ms());
@@ -122,10 +132,11 @@ class ReplayStep final : public Transaction {
     opened_.clear();
     for (const resp::KeyUse& use : command->key_uses(arguments_)) opened_.push_back(open(use.argument, use.database));
     const bool is_first_use = !opened_.empty() && !view.is_uncommitted(opened_[0]);
+    if (is_before_redis_7_ && words[0] == "xsetid") forget_deleted_entries(view, opened_[0]);
     std::string failure = execute(view, *command, logged.database);
     if (!failure.empty() || opened_.empty()) return failure;
     if (is_first_use) value_bytes += view.get(opened_[0]).bytes.size();
-    correct_stream_times(view, opened_[0], words, not_before.ms(), claims_deleted_);
+    correct_stream_times(view, opened_[0], words, not_before.ms(), is_before_redis_7_);
     return {};
   }
 
@@ -140,7 +151,7 @@ class ReplayStep final : public Transaction {
   }
 
   const std::deque<LoggedCommand>& commands_;
-  bool claims_deleted_;
+  bool is_before_redis_7_;
   resp::CostMeter meter_;
   std::vector<std::string_view> arguments_;
   std::vector<std::size_t> opened_;

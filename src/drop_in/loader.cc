@@ -55,8 +55,7 @@ class Load {
     if (&path == &request_.files.front())
       done = maker_.create(request_.into, std::bind_front(&Load::read_dump, this, std::ref(in)));
     if (done) done = in.is_at_end() ? in.status() : replay(in, path);
-    if (!done)
-      return fail(done.error().code, path.string() + ": " + done.error().message + remedy_for(done.error()));
+    if (!done) return fail(done.error().code, path.string() + ": " + done.error().message + remedy_for(done.error()));
     return judge_losses(path);
   }
 

@@ -151,6 +151,12 @@ def test_a_claim_of_a_deleted_entry(volume: Volume, server: str) -> None:
     prove(volume, server, *AOF)
 
 
+@pytest.mark.parametrize("server", OTHERS[:1])
+def test_a_last_id_below_a_deleted_entry(volume: Volume, server: str) -> None:
+    volume.fill("XADD x 1 a 1; XADD x 5 a 1; XDEL x 5; XSETID x 2; XADD x 3 a 1", *AOF, server=server)
+    prove(volume, server, *AOF)
+
+
 def test_nothing_expires_while_the_log_is_replayed(volume: Volume) -> None:
     with volume.theirs(*AOF, "--enable-debug-command", "yes") as redis:
         send(redis, "DEBUG SET-ACTIVE-EXPIRE 0; MULTI; SET renewed 1 PX 200; PEXPIREAT renewed 4102444800000; EXEC")
