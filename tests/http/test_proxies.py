@@ -8,7 +8,7 @@ import re
 import shutil
 import socket
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import quote, urljoin, urlsplit
@@ -142,3 +142,11 @@ def test_the_health_check_passes(proxy: Proxy) -> None:
     """HAProxy checks a server as soon as it starts, and one failure is then enough."""
     assert proxy.ask("GET", "/health/ready").status == 200
     assert "DOWN" not in proxy.log.read_text()
+
+
+def test_the_health_checks_pass_on_a_full_disk(start_server: Callable[..., Server]) -> None:
+    """Otherwise the proxy would refuse reads, and the deletes that make room."""
+    paths = [path for _, recipe in RECIPES.values() for path in re.findall(r"httpchk GET (\S+)", recipe)]
+    with contextlib.closing(Client(start_server("--store-reserve", "1024GiB").address)) as client:
+        until(lambda: client.request("GET", "/health/ready").status == 503, 20, "the disk counts as full")
+        assert [client.request("GET", path).status for path in paths] == [200, 200]
