@@ -198,7 +198,8 @@ def main() -> None:
             lines += [f"| {label} | {figure} |" for label, figure in measure(PARTS[name], options).items()]
     except (Failed, OSError) as failure:
         sys.exit(f"bench: {failure}")
-    text = page.section("The archive", page.command_line("bench/archive_cost.py", sys.argv[1:]), "\n".join(lines))
+    command = page.command_line("bench/archive_cost.py", sys.argv[1:])
+    text = page.section("The archive", command, "\n".join(lines), options.program)
     print(text)
     if options.document:
         page.write(text)

@@ -71,7 +71,8 @@ def main() -> None:
             body = measure(Armazem(processes, options.program, Path(scratch, "data"), flags), storage, options.speedup)
     except (Failed, OSError) as failure:
         sys.exit(f"bench: {failure}")
-    text = page.section("An outage of the archive", page.command_line("bench/archive_outage.py", sys.argv[1:]), body)
+    command = page.command_line("bench/archive_outage.py", sys.argv[1:])
+    text = page.section("An outage of the archive", command, body, options.program)
     print(text)
     if options.document:
         page.write(text)

@@ -106,9 +106,9 @@ def main() -> None:
         "NGINX answers with `return 200` and the same body. One thread per server, wrk with\n"
         f"{CONNECTIONS} connections, values of 100 bytes; medians of {options.rounds} rounds of {options.seconds} s."
     )
-    text = page.section(
-        "Builds of one server", page.command_line("bench/builds.py", sys.argv[1:]), f"{method}\n\n{tables}"
-    )
+    command = page.command_line("bench/builds.py", sys.argv[1:])
+    _, first_program = options.programs[0]
+    text = page.section("Builds of one server", command, f"{method}\n\n{tables}", first_program)
     print(text)
     if options.document:
         page.write(text)

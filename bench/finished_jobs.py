@@ -78,7 +78,8 @@ def main() -> None:
             figures = measure(processes, options.program, options.jobs)
     except (Failed, OSError, subprocess.SubprocessError) as failure:
         sys.exit(f"bench: {failure}")
-    text = page.section("Keys after finished jobs", page.command_line("bench/finished_jobs.py", sys.argv[1:]), figures)
+    command = page.command_line("bench/finished_jobs.py", sys.argv[1:])
+    text = page.section("Keys after finished jobs", command, figures, options.program)
     print(text)
     if options.document:
         page.write(text)

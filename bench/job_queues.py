@@ -69,7 +69,7 @@ def main() -> None:
     command = page.command_line("bench/job_queues.py", sys.argv[1:])
     for title, part in (PARTS[name] for name in PARTS if name in options.only):
         try:
-            text = page.section(title, command, measure(part, options))
+            text = page.section(title, command, measure(part, options), options.program)
         except (Failed, OSError) as failure:
             sys.exit(f"bench: {failure}")
         print(text, flush=True)

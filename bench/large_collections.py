@@ -77,7 +77,8 @@ def main() -> None:
     except (Failed, OSError) as failure:
         sys.exit(f"bench: {failure}")
     title = "One hot list on PostgreSQL" if options.hot_key else "Lists, sorted sets and large collections"
-    text = page.section(title, page.command_line("bench/large_collections.py", sys.argv[1:]), figures)
+    command = page.command_line("bench/large_collections.py", sys.argv[1:])
+    text = page.section(title, command, figures, options.program)
     print(text)
     if options.document:
         page.write(text)

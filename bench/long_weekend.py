@@ -117,6 +117,7 @@ def main() -> int:
             f"The long weekend of {LIBRARIES[library]}",
             f"bench/long_weekend.py --only {library} --jobs {options.jobs} --document",
             f"One run. Two figures in a cell are Armazém / Valkey.\n\n{weekend_report.table(small, large)}",
+            options.program,
         )
         print(text, flush=True)
         if options.document:

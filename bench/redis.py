@@ -200,7 +200,8 @@ def main() -> None:
             figures = measure(processes, start_servers(processes, options), options)
     except (Failed, OSError) as failure:
         sys.exit(f"bench: {failure}")
-    text = page.section(title, page.command_line("bench/redis.py", sys.argv[1:]), f"{method(options)}\n{figures}")
+    command = page.command_line("bench/redis.py", sys.argv[1:])
+    text = page.section(title, command, f"{method(options)}\n{figures}", options.program)
     print(text)
     if options.document:
         page.write(text)

@@ -139,7 +139,7 @@ def check_programs(bench):
 def run_facts(bench, options, arguments, used, threads):
     facts = {
         "date": datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%d %H:%M UTC"),
-        "command": page.command_line("bench/run.sh", arguments), "quick": options.quick,
+        "command": page.command_line("bench/run.sh", arguments), "quick": options.quick, "program": str(bench.binary),
         "rounds": bench.rounds, "seconds": bench.seconds, "connections": bench.wrk.connections, "threads": threads,
         "peers": used, "machine": machine.describe(bench.scratch), "in_memory": machine.in_memory_file_system(bench.scratch),
         "versions": machine.versions(PACKAGES), "serve": "armazem serve --port 0 --data DIR --log-format json",

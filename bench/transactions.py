@@ -206,7 +206,8 @@ def section(options: argparse.Namespace, rows: list[Row]) -> str:
         method = f"{options.disk_rate:,} new keys a second, with 10 KB and a time to live of 5 s."
     lines = [("", "measured"), ("---", "---"), *(row[:2] for row in rows)]
     table = "\n".join(f"| {' | '.join(line)} |" for line in lines)
-    return page.section(title, page.command_line("bench/transactions.py", arguments), f"{method}\n\n{table}")
+    command = page.command_line("bench/transactions.py", arguments)
+    return page.section(title, command, f"{method}\n\n{table}", options.program)
 
 
 def main() -> None:

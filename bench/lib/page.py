@@ -2,9 +2,13 @@
 
 import os
 import re
+import subprocess
 from pathlib import Path
 
-PAGE = Path(__file__).resolve().parents[2] / "bench/RESULTS.md"
+ROOT = Path(__file__).resolve().parents[2]
+PAGE = ROOT / "bench/RESULTS.md"
+# The test servers and the clusters run this program.
+PROGRAM = Path(os.environ.get("ARMAZEM_BIN", ROOT / "build/release/bin/armazem"))
 
 
 def hardware() -> str:
@@ -16,14 +20,23 @@ def hardware() -> str:
     return f"{processor}, {memory:.0f} GiB of memory, Linux {kernel}"
 
 
+def version_of(program: Path | str) -> str:
+    """Returns, say, 'Armazém 0.5.0'. A run of only the peers needs no program, so a missing one is no error."""
+    try:
+        done = subprocess.run([Path(program).absolute(), "--version"], capture_output=True, check=True, timeout=60)
+    except FileNotFoundError:
+        return "an unknown version"
+    return f"Armazém {done.stdout.decode().split()[1]}"
+
+
 def command_line(script: str, arguments: list[str]) -> str:
     """Shortens absolute paths to their last part, because the page is committed."""
     return " ".join([script, *(re.sub(r"(^|=)/(?:.*/)?", r"\1…/", argument) for argument in arguments)])
 
 
-def section(title: str, command: str, body: str) -> str:
-    """Puts the heading, the command and the hardware above the figures. Headings in `body` begin with ###."""
-    return f"## {title}\n\nMeasured by `{command}` on {hardware()}.\n\n{body.strip()}\n"
+def section(title: str, command: str, body: str, program: Path | str = PROGRAM) -> str:
+    """Puts heading, command, version and hardware above the figures. Headings in `body` begin with ###."""
+    return f"## {title}\n\nMeasured by `{command}` with {version_of(program)} on {hardware()}.\n\n{body.strip()}\n"
 
 
 def write(text: str, path: Path = PAGE) -> None:

@@ -13,7 +13,8 @@ def write(path, results):
         path.with_suffix(".svg").write_text(chart.draw(groups), "utf-8")
         parts.append(f"![Requests per second]({path.with_suffix('.svg').name})")
     parts += [section(results) for section in (_ratios, _get, _put, _memory, _idle, _keys, _how, _caveats)]
-    page.write(page.section("One server", results["run"]["command"], "\n\n".join(part for part in parts if part)), path)
+    body = "\n\n".join(part for part in parts if part)
+    page.write(page.section("One server", results["run"]["command"], body, results["run"]["program"]), path)
 
 
 def _ratios(results):

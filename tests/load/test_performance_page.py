@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from faults.report import Report
-from support.server import ROOT
+from support.server import ROOT, binary
 from support.wait import SCALE
 
 BEFORE = "# Performance\n\nBy hand.\n\n## Lists\n\nOld.\n\n### A part\n\nOld, too.\n\n## Other\n\nStays.\n"
@@ -29,6 +29,8 @@ def test_a_script_replaces_only_its_section(tmp_path):
     assert text.startswith("# Performance\n\nBy hand.\n\n## Lists\n\nMeasured by `bench/list.py --keys 1000 --out …/")
     assert text.endswith("\n\n## Other\n\nStays.\n")
     assert "| keys only |" in text
+    version = subprocess.check_output([binary(), "--version"], text=True, timeout=60 * SCALE).split()[1]
+    assert f"` with Armazém {version} on " in text
     assert not re.search(r"Old|\d{4}-\d\d-\d\d|commit|[Tt]arget", text)
 
 
