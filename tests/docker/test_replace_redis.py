@@ -77,9 +77,8 @@ def project(tmp_path: Path, image: str, images: dict[str, str]) -> Iterator[Proj
     made.type("docker compose down --volumes --remove-orphans")
 
 
-@pytest.mark.parametrize("file", ["README.md", "README.pt.md", "deploy/compose.single.yaml"])
-def test_the_service_is_the_same_everywhere(file: str) -> None:
-    assert block("services:") in (ROOT / file).read_text("utf-8")
+def test_the_service_is_the_same_everywhere() -> None:
+    assert block("services:") in (ROOT / "deploy/compose.single.yaml").read_text("utf-8")
 
 
 def test_in_across_a_restart_and_back(project: Project, tmp_path: Path) -> None:

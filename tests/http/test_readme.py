@@ -5,6 +5,7 @@ import subprocess
 import pytest
 
 from support.commands import url_of
+from support.manual import block_of
 from support.server import ROOT, binary, child_environment
 from support.wait import SCALE
 
@@ -76,3 +77,10 @@ def test_commands_give_what_is_shown(reader, readme):
     for step in re.split(r"^\$ ", session, flags=re.MULTILINE)[1:]:
         command, _, shown = step.partition("\n")
         assert re.sub(VERSION, "VERSION", reader.run(command)).strip() == re.sub(VERSION, "VERSION", shown).strip(), command
+
+
+@pytest.mark.parametrize("readme", READMES)
+def test_the_line_that_replaces_redis_is_that_of_the_manual(readme):
+    """tests/docker follows the manual's page."""
+    for words in ("image: armazem-redis", "docker build"):
+        assert block_of("use/replace-redis.md", words).strip() in (ROOT / readme).read_text("utf-8")
