@@ -16,7 +16,7 @@ from support.commands import url_of
 from support.manual import block_of
 from support.minio import CREDENTIALS
 from support.resp import RespConnection
-from support.server import Server, binary, child_environment, run_to_exit
+from support.server import ROOT, Server, binary, child_environment, run_to_exit
 from support.wait import until
 
 
@@ -56,13 +56,16 @@ def test_a_drill(archive: Archive, tmp_path: Path) -> None:
 @pytest.mark.skipif(not shutil.which("redis-server"), reason="redis-server is not installed")
 def test_an_append_only_folder_is_imported_whole(start_server: Callable[..., Server], tmp_path: Path) -> None:
     port = free_port()
-    line = block_of("use/moving-in.md", "--appendonly yes").replace("6390", str(port)).replace("/var/backups", ".")
-    line = line.replace("redis-server", "redis-server --maxmemory 64mb")
+    line = f"redis-server --port {port} --bind 127.0.0.1 --appendonly yes --save '' --maxmemory 64mb"
     with typed(line, tmp_path, "Ready to accept"), RespConnection(("127.0.0.1", port)) as redis:
         redis.pipeline([["SET", key, "base"] for key in range(100)] + [["BGREWRITEAOF"]])
         until(lambda: b"aof_rewrite_in_progress:0" in redis("INFO", "persistence"), 60, "the base file")
         redis.pipeline([["SET", key, "later"] for key in range(100, 150)])
+    ours = "armazem redis-server --appendonly yes"
+    assert f"`{ours}`" in (ROOT / "docs/use/moving-in.md").read_text("utf-8")
+    port = free_port()
+    with typed(f"{ours} --port {port}", tmp_path, "listening"), RespConnection(("127.0.0.1", port)) as loaded:
+        loaded("SAVE")
     server = start_server("--redis-port", 0)
-    with typed(line, tmp_path, "Ready to accept"):
-        assert run_to_exit("import", "--url", url_of(server), "--from", f"redis://127.0.0.1:{port}")[0] == 0
+    assert run_to_exit("import", "--url", url_of(server), str(tmp_path / "dump.rdb"))[0] == 0
     assert ask(server, "DBSIZE") == 150
