@@ -282,8 +282,8 @@ constexpr Setting table[] = {
      "When the store stays down beyond --store-timeout, act like a Redis that restarts: answer LOADING instead of "
      "TRYAGAIN, and close the connection if an outcome is unknown. Celery's workers then outlive an outage of any length."},
     {"script-time", "auto", "duration", for_serve, put_script_time,
-     "Processor time for one Lua script, or for all scripts of one EXEC; from 10ms to 1h. auto: 60s, but only 2s without "
-     "a command. Other writes wait while a script runs."},
+     "Processor time for one Lua script, or for all scripts of one EXEC; from 10ms to 1h. auto: 60s, but only 2s between "
+     "two of its commands. Other writes wait while a script runs."},
     {"socket", "none", "path", for_serve, PUT { return put_text(s.server.socket_path, v); },
      "Also listen on this Unix socket, such as /run/armazem/api.sock: it costs a proxy on the same machine less than a "
      "port. Connections count as ones from 127.0.0.1, and need https if the port does. Every user who can reach the "
@@ -415,7 +415,7 @@ constexpr Setting table[] = {
      "Memory for writes that are in the log but not yet in a table file. 0: a quarter of `--block-cache`, from 32MiB to "
      "128MiB, and less in a small container."},
     {"store-reserve", "128MiB", "size", for_serve, PUT { return put_size(s.rocksdb.reserve_bytes, v, 0, TiB); },
-     "With less free disk space than this, writes get 503 store-full."},
+     "With less free disk space than this, writes that add data get 503 store-full."},
     {"max-connections", "16384", "number", for_both,
      PUT { return put_number(s.server.connections_max, v, 1, 1'000'000); },
      "Client connections at the same time. Further ones get 503."},
