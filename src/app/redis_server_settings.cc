@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "access/password.h"
 #include "io/socket.h"
 #include "resp/protocol/request_parser.h"
 
@@ -121,7 +122,12 @@ Result<void> add_redis_server_settings(std::span<char*> arguments, char** enviro
 
   const bool has_own_password = settings.password || is_given(texts, "redis-password-file");
   if (!redis->password.empty()) {
-    if (!has_own_password) settings.password = redis->password;
+    if (!has_own_password) {
+      if (auto usable = Password::validate(redis->password); !usable) {
+        return fail(std::move(usable.error()).with_context("requirepass"));
+      }
+      settings.password = redis->password;
+    }
     for (char* const word : arguments) {
       if (std::string_view(word).find(redis->password) != std::string_view::npos)
         std::memset(word, '*', std::strlen(word));

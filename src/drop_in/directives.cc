@@ -34,10 +34,12 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
     {"include", mapped, "use --config FILE, which is TOML"},
 
     {"aclfile user", stops,
-     "there are no ACL users. Keep only a password, or use --keys FILE; see 'armazem keys --help'"},
+     "there are no ACL users. Keep only a password, or use --keys FILE; see 'armazem keys --help'. A line "
+     "'user default' that CONFIG REWRITE has added can go, if requirepass has its password"},
     {"redis-password", stops, "use --redis-password-file FILE, or the variable ARMAZEM_REDIS_PASSWORD"},
     {"rename-command", stops, "commands cannot be renamed or hidden. Leave it out if clients may use that command"},
-    {"replicaof slaveof sentinel", stops, no_replication},
+    {"replicaof slaveof", stops, no_replication, "no one"},
+    {"sentinel", stops, no_replication},
     {"cluster-enabled", stops, no_replication, "no"},
     {"min-replicas-to-write min-slaves-to-write", stops, no_replication, "0"},
     {"loadmodule", stops, "there are no modules. Leave it out if your application uses none, or else keep Redis"},

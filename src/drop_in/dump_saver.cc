@@ -82,9 +82,8 @@ class NewFiles {
 
  private:
   // Returns the files whose bytes no SAVE has written.
-  [[nodiscard]] Result<DataFiles> find_originals(StoreNote note) const {
+  [[nodiscard]] Result<DataFiles> find_originals(const StoreNote& note) const {
     Result<DataFiles> files = find_data_files(options_.files);
-    note.volume = {};  // Only the bytes count, or a script that touches each dump would make us keep them all.
     if (auto compared = files ? note.find_changed(*files, options_.files, options_.store) : files; !compared)
       return compared;
     std::erase_if(*files, [](const DataFile& file) { return file.origin == DataFile::Origin::saved; });
@@ -150,10 +149,11 @@ DumpSaver::~DumpSaver() {
   }
 }
 
-bool DumpSaver::begin() {
-  if (const MutexLock lock(mutex_); std::exchange(state_.is_saving, true)) return false;
-  running_.start(loops_[0], run());
-  return true;
+std::shared_ptr<const DumpSaver::Progress> DumpSaver::begin() {
+  if (const MutexLock lock(mutex_); std::exchange(state_.is_saving, true)) return nullptr;
+  const auto progress = std::make_shared<Progress>();
+  running_.start(loops_[0], run(progress));
+  return progress;
 }
 
 DumpSaver::State DumpSaver::state() const {
@@ -161,23 +161,27 @@ DumpSaver::State DumpSaver::state() const {
   return state_;
 }
 
-Task<void> DumpSaver::run() {
+Task<void> DumpSaver::run(std::shared_ptr<Progress> progress) {
   const MonotonicTime begun = MonotonicClock::now();
-  const Result<void> saved = co_await save();
+  const Result<void> saved = co_await save(*progress);
   remove_unfinished();
   if (saved) log::info("saved", {{"file", (options_.files.folder / options_.files.dump).string()}});
   else log::error("the dump was not saved", {{"reason", saved.error().message}});
   const MutexLock lock(mutex_);
   state_.is_saving = false;
   state_.last_duration_seconds = (MonotonicClock::now() - begun) / std::chrono::seconds(1);
-  state_.last_error = saved ? std::string() : saved.error().message;
-  if (!saved) co_return;
-  ++state_.saves;
-  state_.saved_at_seconds = SystemTime().wall_ms() / 1000;
+  state_.has_last_failed = !saved;
+  if (saved) {
+    ++state_.saves;
+    state_.saved_at_seconds = SystemTime().wall_ms() / 1000;
+  } else {
+    progress->error = saved.error().message;
+  }
+  progress->stage = saved ? Stage::saved : Stage::failed;
 }
 
 // The mark comes before the moment, so a write between them counts as not saved.
-Task<Result<void>> DumpSaver::save() {
+Task<Result<void>> DumpSaver::save(Progress& progress) {
   const Result<void> settled = co_await options_.settle();
   if (!settled) co_return settled;
   const Deadline deadline = Deadline::after(MonotonicClock::now(), std::chrono::minutes(1));
@@ -185,6 +189,7 @@ Task<Result<void>> DumpSaver::save() {
   if (!changes) co_return fail(changes.error());
   const Result<std::unique_ptr<StoreMoment>> moment = co_await store_.hold_moment(deadline);
   if (!moment) co_return fail(moment.error());
+  progress.stage = Stage::writing;
 
   NewFiles files(options_);
   if (auto opened = files.open(); !opened) co_return opened;

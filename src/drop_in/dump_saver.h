@@ -34,12 +34,12 @@ class DumpSaver final : public resp::Saver {
   // It gives up a dump that is being written.
   ~DumpSaver() override;
 
-  bool begin() override;
+  std::shared_ptr<const Progress> begin() override;
   [[nodiscard]] State state() const override;
 
  private:
-  Task<void> run();
-  Task<Result<void>> save();
+  Task<void> run(std::shared_ptr<Progress> progress);
+  Task<Result<void>> save(Progress& progress);
   void remove_unfinished() const;
 
   Store& store_;

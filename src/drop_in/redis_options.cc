@@ -74,7 +74,9 @@ class GivenDirectives {
     if (rule == nullptr)
       return refuse(one, "it is unknown. Check its spelling and the blank after it, or leave it out");
     if (rule->treatment == Treatment::stops) {
-      const bool is_off = one.values.size() == 1 && io::lower_case(joined(*last_.at(one.name))) == rule->harmless_value;
+      const Directive& last = *last_.at(one.name);
+      const bool is_off = !rule->harmless_value.empty() && one.values.size() == last.values.size() &&
+                          io::lower_case(joined(last)) == rule->harmless_value;
       if (!is_off) refuse(one, rule->advice);
     } else if (one.name == "save") {
       if (joined(one).find_first_not_of("0123456789 \"'") != std::string::npos) refuse(one, "it takes only numbers");

@@ -24,9 +24,11 @@ bool was_written(const FileStamp& noted, const FileStamp& now) noexcept {
   return noted.inode != now.inode || noted.written_ns != now.written_ns || noted.size != now.size;
 }
 
-// The newest backup has the same bytes as the file that it replaces, and its owner expects it to be loaded.
-bool was_put_back(const FileStamp& noted, const FileStamp& now) noexcept {
-  return noted != FileStamp() && was_written(noted, now);
+// Some archives keep only whole seconds.
+bool has_same_time(const FileStamp& noted, const FileStamp& now) noexcept {
+  constexpr std::uint64_t second_ns = 1'000'000'000;
+  const auto [earlier, later] = std::minmax(noted.written_ns, now.written_ns);
+  return earlier == later || (now.written_ns % second_ns == 0 && later - earlier < second_ns);
 }
 
 // Programs such as rsync compare whole seconds.
@@ -104,7 +106,14 @@ Result<void> StoreNote::backdate_saved_files(const std::filesystem::path& folder
 
 Result<DataFiles> StoreNote::find_changed(DataFiles& present, const FileOptions& options,
                                           const std::filesystem::path& store) const {
-  const bool is_same_volume = !was_written(volume, stamp_or_none(store / volume_mark_name));
+  const FileStamp volume_now = stamp_or_none(store / volume_mark_name);
+  // The newest backup has the same bytes as the file that it replaces, and its owner expects it to be loaded. A copy of
+  // the whole volume explains new inodes, and also new times if it has not kept those.
+  const auto was_put_back = [&](const FileStamp& noted, const FileStamp& now) {
+    if (noted == FileStamp()) return false;
+    if (!was_written(volume, volume_now)) return was_written(noted, now);
+    return has_same_time(volume, volume_now) && !has_same_time(noted, now);
+  };
   DataFiles changed;
   for (DataFile& file : present) {
     const auto untouched = std::ranges::find(files, file.stamp, &DataFile::stamp);
@@ -112,13 +121,14 @@ Result<DataFiles> StoreNote::find_changed(DataFiles& present, const FileOptions&
         untouched != files.end() ? untouched->digest : digest_of_file(options.folder / file.name);
     if (!digest) return fail(digest.error());
     file.digest = std::move(*digest);
-    const auto known = std::ranges::find_if(files, [&](const DataFile& noted) {
-      if (noted.origin == DataFile::Origin::passed_over && options.is_append_only) return false;
-      if (is_same_volume && was_put_back(noted.stamp, file.stamp)) return false;
-      return noted.name == file.name && noted.digest == file.digest;
-    });
-    if (known == files.end()) changed.push_back(file);
-    else file.origin = known->origin;
+    bool is_known = false;
+    for (const DataFile& noted : files) {
+      if (noted.name != file.name || noted.digest != file.digest) continue;
+      if (noted.origin == DataFile::Origin::passed_over && options.is_append_only) continue;
+      file.origin = noted.origin;
+      is_known = is_known || !was_put_back(noted.stamp, file.stamp);
+    }
+    if (!is_known) changed.push_back(file);
   }
   return changed;
 }

@@ -85,6 +85,14 @@ def test_a_save_that_fails_keeps_the_last_dump(volume: Volume, tmp_path: Path) -
             send(redis, "DEL large; SAVE")
 
 
+def test_the_dump_lacks_what_follows_the_answer_of_bgsave(volume: Volume) -> None:
+    with volume.ours() as redis:
+        for _ in range(50):
+            send(redis, "SET precious 1; BGSAVE; DEL precious")
+            until(lambda: b"rdb_bgsave_in_progress:0" in redis("INFO", "persistence"), 60, "the dump", 0.005)
+            assert b"precious" in volume.dump.read_bytes()
+
+
 def test_a_backup_script(volume: Volume) -> None:
     volume.fill("SET a 1")
     subprocess.run(["touch", "-d", "@1000", volume.dump], check=True)

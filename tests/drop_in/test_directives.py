@@ -24,11 +24,11 @@ def assert_password(redis: RespConnection, password: str = SECRET) -> None:
 def test_a_file_as_editors_save_it(volume: Volume, encoding: str) -> None:
     text = 'RequirePass\t"a \\x62#"\r\n\r\n  # it\'s a comment\r\nDAEMONIZE Yes\r\nmaxmemory 1GB\r\ninclude more*.conf'
     (volume.path / "redis.conf").write_bytes(text.encode(encoding))
-    (volume.path / "more.conf").write_text("maxclients 7\nnotify-keyspace-events Ex\n")
+    (volume.path / "more.conf").write_text("maxclients 7\nreplicaof NO ONE\nnotify-keyspace-events Ex\n")
     with volume.ours("redis.conf", "--daemonize no", "--save", "60", "1", "--maxclients", "77") as redis:
         assert_password(redis, "a b#")
         assert redis("CONFIG", "GET", "maxclients", "notify-*", "dir")[1::2] == [b"77", b"xE", bytes(volume.path)]
-    assert "nothing is evicted" in volume.log() and "daemonize maxmemory save" in volume.log()
+    assert "nothing is evicted" in volume.log() and "daemonize maxmemory replicaof save" in volume.log()
 
 
 @pytest.mark.parametrize(
@@ -59,6 +59,7 @@ def test_the_password_holds_and_is_not_shown(volume: Volume, arguments: list[str
         ("--requirepass --appendonly yes", "exactly one value"),
         (f"--save 60 1 requirepass {SECRET}", "only numbers"),
         (f"--user default on >{SECRET} --loadmodule x", "(?s)no ACL users.*no modules"),
+        pytest.param(f"--requirepass {SECRET * 1000}", "requirepass: ", id="long-password"),
         ("--appendonly maybe", "yes no"),
         ("--databases 257", "1 to 256"),
         ("--cluster-enabled yes", "no replication"),

@@ -61,8 +61,23 @@ def test_the_newest_backup_is_put_back(volume: Volume, kind: tuple[str, ...], re
     with volume.ours(*kind) as redis:
         send(redis, "SET a saved; SAVE; FLUSHALL")
         shutil.copy2(volume.dump, volume.path.parent)
-    subprocess.run(["sh", "-ec", restore], cwd=volume.path, check=True)
-    visit(volume, "saved", "PING", *kind, ARMAZEM_KEEP=volume.choice("redis", *kind))
+    for _ in range(2):
+        subprocess.run(["sh", "-ec", restore], cwd=volume.path, check=True)
+        visit(volume, "saved", "FLUSHALL", *kind, ARMAZEM_KEEP=volume.choice("redis", *kind))
+
+
+@pytest.mark.parametrize("copy", ["cp -a volume new", "mkdir new; tar -cC volume . | tar -xC new"])
+def test_a_restore_on_a_copy_of_the_volume(volume: Volume, copy: str) -> None:
+    def copy_volume() -> None:
+        subprocess.run(["sh", "-ec", f"{copy}; rm -r volume; mv new volume"], cwd=volume.path.parent, check=True)
+
+    with volume.ours() as redis:
+        send(redis, "SET a saved; SAVE; SET a later")
+    copy_volume()
+    visit(volume, "later")
+    copy_volume()
+    volume.dump.touch()
+    visit(volume, "saved", ARMAZEM_KEEP=volume.choice("redis"))
 
 
 def test_a_backup_is_put_back_before_the_stop(volume: Volume, tmp_path: Path) -> None:

@@ -127,7 +127,7 @@ void persistence_section(const InfoReader& reader, InfoLines& lines) {
   lines.add("rdb_bgsave_in_progress", dump.is_saving ? 1 : 0);
   if (reader.services.saver != nullptr) {
     lines.add("rdb_last_save_time", dump.saved_at_seconds);
-    lines.add("rdb_last_bgsave_status", dump.last_error.empty() ? "ok" : "err");
+    lines.add("rdb_last_bgsave_status", dump.has_last_failed ? "err" : "ok");
     lines.add("rdb_last_bgsave_time_sec", dump.last_duration_seconds);
     lines.add("rdb_saves", dump.saves);
   }

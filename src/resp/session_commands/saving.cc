@@ -14,33 +14,30 @@ namespace {
 
 constexpr std::chrono::milliseconds save_poll_interval{5};
 
-// Returns false if it has answered with an error.
-bool begin_save(Session& session, std::string_view command, Reply& reply) {
+Task<void> save_until(Saver::Stage goal, Session& session, std::string_view command, Reply& reply) {
   if (!session.identity.may_somewhere(Right::admin, command)) {
-    reply.error(no_permission_for_command(command, "'admin'"));
-    return false;
+    co_return reply.error(no_permission_for_command(command, "'admin'"));
   }
-  const bool has_begun = session.services.saver->begin();
-  has_begun ? session.identity.log_operation(command) : reply.error("ERR Background save already in progress");
-  return has_begun;
+  const std::shared_ptr<const Saver::Progress> progress = session.services.saver->begin();
+  if (!progress) co_return reply.error("ERR Background save already in progress");
+  session.identity.log_operation(command);
+  while (progress->stage < goal) {
+    if (session.ending) co_return reply.error("ERR the connection ends before the dump is complete; check LASTSAVE");
+    co_await sleep_until(MonotonicClock::now() + save_poll_interval);
+  }
+  if (progress->stage == Saver::Stage::failed) co_return reply.error("ERR " + progress->error);
+  reply.status(goal == Saver::Stage::saved ? "OK" : "Background saving started");
 }
 
 Task<void> save_and_wait(Session& session, Arguments /*arguments*/, Reply& reply) {
-  if (!begin_save(session, "save", reply)) co_return;
-  Saver::State state = session.services.saver->state();
-  for (const std::uint64_t before = state.saves; state.is_saving && state.saves == before;) {
-    if (session.ending) co_return reply.error("ERR the connection ends before the dump is complete; check LASTSAVE");
-    co_await sleep_until(MonotonicClock::now() + save_poll_interval);
-    state = session.services.saver->state();
-  }
-  state.last_error.empty() ? reply.ok() : reply.error("ERR " + state.last_error);
+  return save_until(Saver::Stage::saved, session, "save", reply);
 }
 
-// It is exclusive, so that the dump has the earlier writes of its pipeline.
+// It is exclusive, so that the dump has the earlier writes of its pipeline, and none of the later ones.
 Task<void> save_in_background(Session& session, Arguments arguments, Reply& reply) {
   const bool is_scheduled = arguments.size() == 2 && is_word(arguments[1], "schedule");
   if (arguments.size() > 1 && !is_scheduled) co_return reply.error(syntax_error);
-  if (begin_save(session, "bgsave", reply)) reply.status("Background saving started");
+  co_await save_until(Saver::Stage::writing, session, "bgsave", reply);
 }
 
 void lastsave(Session& session, Arguments /*arguments*/, Reply& reply) {
