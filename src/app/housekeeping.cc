@@ -12,9 +12,13 @@ Housekeeping::Housekeeping(Store& store, const TimeSource& time, const Settings&
       purger_(store, time, settings.purger, &expirer_.guard()) {}
 
 void Housekeeping::tick(TaskScope& scope, MonotonicTime now) {
+  sweep(scope, now);
+  if (purger_.due(now)) scope.spawn(purger_.run());
+}
+
+void Housekeeping::sweep(TaskScope& scope, MonotonicTime now) {
   expirer_.extend_turn(now);
   if (expirer_.due(now)) scope.spawn(expirer_.run());
-  if (purger_.due(now)) scope.spawn(purger_.run());
 }
 
 void Housekeeping::log_clock(const ClockGuard::Finding& finding) const {

@@ -17,6 +17,8 @@ class Housekeeping {
 
   // To be called a few times per second. The work goes into the scope.
   void tick(TaskScope& scope, MonotonicTime now);
+  // It is `tick` without the purge.
+  void sweep(TaskScope& scope, MonotonicTime now);
 
  private:
   void log_clock(const ClockGuard::Finding& finding) const;

@@ -210,7 +210,9 @@ struct ServerNode {
     if (settings.store == StoreKind::sql) running_scripts->tick(scope, transactor);
     if (settings.store == StoreKind::sql && settings.speaks_redis()) flush_relay.tick(scope, now);
     length_metrics.tick(scope, now);
-    if (!enqueuer) housekeeping.tick(scope, now);  // with a queue, the workers do it
+    // With a queue, the workers do this. But a client's cache must hear of an expiry even if no worker runs.
+    if (!enqueuer) housekeeping.tick(scope, now);
+    else if (tracking.totals.trackers > 0) housekeeping.sweep(scope, now);
   }
 
   std::unique_ptr<resp::Saver> make_saver() {

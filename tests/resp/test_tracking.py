@@ -14,6 +14,7 @@ from support.cutting_proxy import CuttingProxy
 from support.introspection import info
 from support.own_servers import own_database
 from support.pubsub import Sides, own_sides, read_to_the_end, subscribed
+from support.real_redis import unused_port
 from support.resp import RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, fill, held_bytes, signed_in
 from support.server import Server
@@ -167,4 +168,35 @@ def test_a_pool_on_sql_hears_of_its_write_before_the_answer(start_server: Start,
             late += not reader.heard
             reader.until(b"a", EVERYTHING)
         assert late < 10  # The wait has a limit, which a busy machine can reach.
+        server.kill()
+
+
+@pytest.mark.slow
+def test_a_target_that_has_connected_again(start_server: Start, connect_redis: Connect) -> None:
+    """Frappe's reader stays connected, and goes on naming the old id."""
+    with own_database() as database:
+        lost, other = (start_server(*REDIS_PORT, "--store", database.url) for _ in range(2))
+        reader, writer, target = (connect_redis(other) for _ in range(3))
+        assert reader("CLIENT", "TRACKING", "ON", "REDIRECT", listen(connect_redis(lost))) == "OK"
+        lost.kill()
+        new_id = listen(target)
+        assert names_in(target.read()) == [EVERYTHING]
+        fill(writer, ["a"])
+        assert names_in(target.read()) == [b"a"]
+
+        assert reader.pipeline([("CLIENT", "TRACKING", "ON", "REDIRECT", new_id), ("EXISTS", "read")]) == ["OK", 0]
+        fill(writer, ["other", "read"])
+        assert names_in(target.read()) == [EVERYTHING]
+        assert names_in(target.read()) == [b"read"]
+        other.kill()
+
+
+@pytest.mark.slow
+def test_an_expiry_while_no_worker_runs(start_server: Start, connect_redis: Connect) -> None:
+    with own_database() as database:
+        queue = f"amqp://guest:guest@127.0.0.1:{unused_port()}"
+        server = start_server(*REDIS_PORT, "--store", database.url, "--queue", queue)
+        client = Tracking(connect_redis(server), "BCAST", "NOLOOP")
+        assert client("SET", "a", 1, "PX", 500) == "OK"
+        assert client.until(b"a") == [b"a"]
         server.kill()

@@ -73,7 +73,7 @@ void Inbox::render(std::optional<std::string_view> name) {
   } else if (session_.only_listens()) {
     reply.push(3);
     reply.bulk("message");
-    reply.bulk("__redis__:invalidate");
+    reply.bulk(invalidation_channel);
   } else {
     return;
   }

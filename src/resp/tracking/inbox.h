@@ -20,6 +20,8 @@ namespace armazem::resp {
 
 class TrackingLoop;
 
+inline constexpr std::string_view invalidation_channel = "__redis__:invalidate";
+
 class Inbox : public std::enable_shared_from_this<Inbox> {
  public:
   // The session must live until `close`.
@@ -32,6 +34,10 @@ class Inbox : public std::enable_shared_from_this<Inbox> {
   // Appends what waits to the connection's output, and sends it.
   void deliver();
   void close();
+
+  // These belong to the connection's loop.
+  bool is_named = false;  // A REDIRECT has named the connection.
+  std::optional<MonotonicTime> unnamed_since;  // It listens for invalidations that nobody has directed to it.
 
  private:
   void render_waiting();

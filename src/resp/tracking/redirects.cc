@@ -48,7 +48,7 @@ Task<std::shared_ptr<Inbox>> Redirects::find_here(const Session& session, std::u
   const std::string owner(session.identity.owner());
   std::shared_ptr<Inbox> found;
   const ConnectionDirectory::Visitor look = [&](Session& one) {
-    if (one.id == id && one.identity.owner() == owner) found = inbox_of(one);
+    if (one.id == id && one.identity.owner() == owner) found = name_as_target(one);
   };
   co_await connections_.visit(look);
   co_return found;
@@ -124,7 +124,7 @@ Task<void> Redirects::serve(std::string request) {
   bool is_served = false;
   const ConnectionDirectory::Visitor begin_broadcast = [&](Session& one) {
     if (one.id != options.redirect || one.identity.owner() != owner) return;
-    is_served = !start_tracker(one, one.tracker_for_others, options, inbox_of(one));
+    is_served = !start_tracker(one, one.tracker_for_others, options, name_as_target(one));
   };
   co_await connections_.visit(begin_broadcast);
   if (!is_served) co_return;

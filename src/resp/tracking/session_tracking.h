@@ -13,6 +13,8 @@ namespace armazem::resp {
 
 // It is made at the first call.
 const std::shared_ptr<Inbox>& inbox_of(Session& session);
+// Returns the inbox of a connection that REDIRECT has named.
+const std::shared_ptr<Inbox>& name_as_target(Session& session);
 // Makes or changes one of the session's trackers. Returns the error of `Tracker::configure`.
 [[nodiscard]] std::optional<std::string> start_tracker(Session& session, std::shared_ptr<Tracker>& tracker,
                                                        TrackingOptions options, std::shared_ptr<Inbox> target);
