@@ -75,7 +75,7 @@ class GivenDirectives {
       return refuse(one, "it is unknown. Check its spelling and the blank after it, or leave it out");
     if (rule->treatment == Treatment::stops) {
       const Directive& last = *last_.at(one.name);
-      const bool is_off = !rule->harmless_value.empty() && one.values.size() == last.values.size() &&
+      const bool is_off = !one.values.empty() && one.values.size() == last.values.size() &&
                           io::lower_case(joined(last)) == rule->harmless_value;
       if (!is_off) refuse(one, rule->advice);
     } else if (one.name == "save") {

@@ -24,11 +24,11 @@ bool was_written(const FileStamp& noted, const FileStamp& now) noexcept {
   return noted.inode != now.inode || noted.written_ns != now.written_ns || noted.size != now.size;
 }
 
-// Some archives keep only whole seconds.
+// Archives and other file systems round times, some to whole seconds.
 bool has_same_time(const FileStamp& noted, const FileStamp& now) noexcept {
   constexpr std::uint64_t second_ns = 1'000'000'000;
   const auto [earlier, later] = std::minmax(noted.written_ns, now.written_ns);
-  return earlier == later || (now.written_ns % second_ns == 0 && later - earlier < second_ns);
+  return later - earlier < (now.written_ns % second_ns == 0 ? second_ns : second_ns / 1000);
 }
 
 // Programs such as rsync compare whole seconds.

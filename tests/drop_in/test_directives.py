@@ -24,7 +24,7 @@ def assert_password(redis: RespConnection, password: str = SECRET) -> None:
 def test_a_file_as_editors_save_it(volume: Volume, encoding: str) -> None:
     text = 'RequirePass\t"a \\x62#"\r\n\r\n  # it\'s a comment\r\nDAEMONIZE Yes\r\nmaxmemory 1GB\r\ninclude more*.conf'
     (volume.path / "redis.conf").write_bytes(text.encode(encoding))
-    (volume.path / "more.conf").write_text("maxclients 7\nreplicaof NO ONE\nnotify-keyspace-events Ex\n")
+    (volume.path / "more.conf").write_text("maxclients 7\nreplicaof NO ONE\naclfile ''\nnotify-keyspace-events Ex\n")
     with volume.ours("redis.conf", "--daemonize no", "--save", "60", "1", "--maxclients", "77") as redis:
         assert_password(redis, "a b#")
         assert redis("CONFIG", "GET", "maxclients", "notify-*", "dir")[1::2] == [b"77", b"xE", bytes(volume.path)]

@@ -66,18 +66,24 @@ def test_the_newest_backup_is_put_back(volume: Volume, kind: tuple[str, ...], re
         visit(volume, "saved", "FLUSHALL", *kind, ARMAZEM_KEEP=volume.choice("redis", *kind))
 
 
-@pytest.mark.parametrize("copy", ["cp -a volume new", "mkdir new; tar -cC volume . | tar -xC new"])
-def test_a_restore_on_a_copy_of_the_volume(volume: Volume, copy: str) -> None:
-    def copy_volume() -> None:
-        subprocess.run(["sh", "-ec", f"{copy}; rm -r volume; mv new volume"], cwd=volume.path.parent, check=True)
-
+@pytest.mark.parametrize(
+    "copy",
+    [
+        "cp -a volume new",
+        "mkdir new; tar -cC volume . | tar -xC new",
+        "python3 -m tarfile -c t.tar volume; python3 -m tarfile -e t.tar t; mv t/volume new",
+    ],
+)
+@pytest.mark.parametrize("restores", [False, True])
+def test_a_restore_on_a_copy_of_the_volume(volume: Volume, copy: str, restores: bool) -> None:
     with volume.ours() as redis:
         send(redis, "SET a saved; SAVE; SET a later")
-    copy_volume()
-    visit(volume, "later")
-    copy_volume()
-    volume.dump.touch()
-    visit(volume, "saved", ARMAZEM_KEEP=volume.choice("redis"))
+    subprocess.run(["sh", "-ec", f"{copy}; rm -r volume; mv new volume"], cwd=volume.path.parent, check=True)
+    if restores:
+        volume.dump.touch()
+        visit(volume, "saved", ARMAZEM_KEEP=volume.choice("redis"))
+    else:
+        visit(volume, "later")
 
 
 def test_a_backup_is_put_back_before_the_stop(volume: Volume, tmp_path: Path) -> None:
