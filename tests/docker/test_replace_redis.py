@@ -103,10 +103,9 @@ def test_in_across_a_restart_and_back(project: Project, tmp_path: Path) -> None:
 def test_a_secret(project: Project, tmp_path: Path) -> None:
     (tmp_path / "password").write_text(f"{PASSWORD}\n")
     (tmp_path / "password").chmod(0o644)
-    lines = span("ARMAZEM_REDIS_PASSWORD_FILE:") + "\n    secrets: [redis-password]"
-    project.write(
-        re.sub(r"ARMAZEM_REDIS_PASSWORD:.*", lines, project.ours) + "secrets: {redis-password: {file: password}}"
-    )
+    text = re.sub(r"ARMAZEM_REDIS_PASSWORD:.*", span("ARMAZEM_REDIS_PASSWORD_FILE:"), project.ours)
+    text = text.replace("    environment:\n", "    secrets: [redis-password]\n    environment:\n")
+    project.write(text + "secrets: {redis-password: {file: password}}")
     project.until_healthy(span("docker compose up"))
     project.type("docker compose exec redis armazem put a b")
     with RespConnection(("127.0.0.1", project.ports["redis"])) as redis:
