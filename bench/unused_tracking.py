@@ -3,7 +3,7 @@
 python3 bench/unused_tracking.py OLDER_PROGRAM build/release/bin/armazem
 
 It needs Valgrind. The exit code is 3 if a command costs more than 2% more. Pipelines are the worst case, because they
-share all other costs. Use a quiet machine: on a busy one, two runs of the same program have differed by 10%.
+share all other costs. Use an idle machine, because timers add instructions while the server waits for a processor.
 """
 
 import argparse
