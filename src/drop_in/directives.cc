@@ -33,7 +33,9 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
     {"notify-keyspace-events", mapped, "send CONFIG SET notify-keyspace-events once; the store keeps it"},
     {"include", mapped, "use --config FILE, which is TOML"},
 
-    {"aclfile user", stops,
+    {"aclfile", stops, "there are no ACL users. Keep only a password, or use --keys FILE; see 'armazem keys --help'",
+     ""},
+    {"user", stops,
      "there are no ACL users. Keep only a password, or use --keys FILE; see 'armazem keys --help'. A line "
      "'user default' that CONFIG REWRITE has added can go, if requirepass has its password"},
     {"redis-password", stops, "use --redis-password-file FILE, or the variable ARMAZEM_REDIS_PASSWORD"},
@@ -45,7 +47,7 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
     {"loadmodule", stops, "there are no modules. Leave it out if your application uses none, or else keep Redis"},
     {"tls-port", stops, own_tls, "0"},
     {"daemonize", stops, in_foreground, "no"},
-    {"unixsocketgroup", stops, "leave it out; give the socket's directory that group and the setgid bit"},
+    {"unixsocketgroup", stops, "leave it out; give the socket's directory that group and the setgid bit", ""},
 
     {"save", harmless, always_on_disk, {}, true},
     {"appendfsync stop-writes-on-bgsave-error", harmless, always_on_disk},

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,7 +15,7 @@ struct DirectiveRule {
   std::string_view names;  // Spaces separate them, and each may be a pattern.
   Treatment treatment = Treatment::stops;
   std::string_view advice = {};  // It says what `armazem serve` has instead, and what to do about one that stops.
-  std::string_view harmless_value = {};  // With this value it does not stop the start.
+  std::optional<std::string_view> harmless_value = {};  // With this value it does not stop the start.
   bool takes_several = false;
 };
 

@@ -15,13 +15,6 @@ constexpr std::size_t dump_step_members = 16'384;
 
 Deadline dump_step_deadline() { return Deadline::after(MonotonicClock::now(), std::chrono::minutes(10)); }
 
-// The store has only the beginning of a long name, '#' and a digest (core/redis_names.h).
-bool is_shortened_name(std::string_view key) noexcept {
-  constexpr std::size_t shortened_bytes_min = 1000;
-  constexpr std::size_t digest_digits = 64;
-  return key.size() >= shortened_bytes_min && key[key.size() - digest_digits - 1] == '#';
-}
-
 class StoreDump {
  public:
   StoreDump(StoreMoment& moment, redis_files::ItemSizes sizes, const WriteBytes& write)
@@ -51,7 +44,7 @@ class StoreDump {
   // A key that HTTP has stored outside of all databases goes to the first.
   DumpedKey key_of(const ScanEntry& entry) {
     const std::string& key = entry.key.text();
-    if (is_shortened_name(key)) ++shortened_;
+    if (kept_part_of_long_name(key)) ++shortened_;
     const int database = redis_database_of_key(key).value_or(0);
     return {database, redis_name_of_key(database, key), entry.record.expires_at_ms};
   }

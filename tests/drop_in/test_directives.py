@@ -74,6 +74,11 @@ def test_what_stops_the_start(volume: Volume, line: str, advice: str) -> None:
     assert not list(volume.path.iterdir())
 
 
+@pytest.mark.parametrize("name", ["redis-password", "user", "loadmodule"])
+def test_an_empty_variable_does_not_hide_a_directive(volume: Volume, name: str) -> None:
+    assert f"{name}: " in volume.refusal(f"--{name}", "")
+
+
 def test_a_password_that_would_be_ignored(volume: Volume) -> None:
     assert "ARMAZEM_WITHOUT_KEYS" in volume.refusal("--requirepass", "", REDIS_PASSWORD=SECRET)
     with volume.ours(REDIS_PASSWORD=SECRET, ARMAZEM_WITHOUT_KEYS="true") as redis:
