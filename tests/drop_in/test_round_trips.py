@@ -104,6 +104,12 @@ def test_random_data(volume: Volume, seeded: random.Random, server: str, kind: t
     prove(volume, server, *kind)
 
 
+def meets_a_bug_of_redis_6(command: Any) -> bool:
+    """There, DECRBY overflows, and a refused HINCRBYFLOAT leaves an empty hash that its log lacks."""
+    word = {"decrby": str(-(2**63)), "hincrbyfloat": "inf"}.get(command[0])
+    return word is not None and word in str(command).lower()
+
+
 @pytest.mark.parametrize("server", OTHERS)
 def test_random_commands(volume: Volume, seeded: random.Random, server: str) -> None:
     commands, streams = RandomCommands(seeded, DATABASES), StreamCommands(seeded)
@@ -111,8 +117,7 @@ def test_random_commands(volume: Volume, seeded: random.Random, server: str) -> 
         for turn in range(20):
             send(redis, "SELECT 0")
             drawn = [commands.of(forms_of(DATA_FORMS)) for _ in range(200)]
-            # Redis 6 lets DECRBY overflow with this number. Later versions refuse it, as we do.
-            redis.pipeline([one for one in drawn if one[0] != "decrby" or str(-(2**63)) not in str(one)])
+            redis.pipeline([one for one in drawn if not meets_a_bug_of_redis_6(one)])
             redis.pipeline([*streams.setup(), *(streams.next() for _ in range(100))])
             for name in redis("KEYS", "*"):
                 redis.pipeline([("PERSIST", name), ("COPY", name, b"%d:%b" % (turn, name), "DB", 1)])
