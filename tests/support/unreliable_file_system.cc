@@ -5,6 +5,7 @@
 
 #include <fstream>
 #include <stdexcept>
+#include <thread>
 
 namespace armazem::test {
 namespace {
@@ -34,6 +35,16 @@ std::uint64_t surviving(std::uint64_t unsynced, std::mt19937_64& random) {
     case 0: return 0;
     case 1: return unsynced;
     default: return random() % (unsynced + 1);
+  }
+}
+
+void lose_sectors(std::string& bytes, std::size_t from, std::mt19937_64& random) {
+  constexpr std::size_t sector_bytes = 512;
+  const std::uint64_t lost_of_eight = random() % 9;
+  while (from < bytes.size()) {
+    const std::size_t count = std::min(sector_bytes - from % sector_bytes, bytes.size() - from);
+    if (random() % 8 < lost_of_eight) bytes.replace(from, count, count, '\0');
+    from += count;
   }
 }
 
@@ -77,9 +88,20 @@ class UnreliableFileSystem::File final : public rocksdb::FSWritableFileOwnerWrap
     return FSWritableFileOwnerWrapper::Truncate(size, options, debug);
   }
   rocksdb::IOStatus Sync(const rocksdb::IOOptions&, rocksdb::IODebugContext*) override {
-    const std::lock_guard lock(system_.mutex_);
+    std::unique_lock lock(system_.mutex_);
+    if (name_.ends_with(".log")) {
+      ++system_.held_syncs_;
+      system_.released_.wait(lock, [this] { return system_.passing_syncs_ > 0; });
+      --system_.held_syncs_;
+      --system_.passing_syncs_;
+      // A real sync takes long, so most power cuts meet one.
+      lock.unlock();
+      std::this_thread::yield();
+      lock.lock();
+    }
     if (strikes(system_.sync_fault_, name_)) return rocksdb::IOStatus::IOError("the test broke the disk", name_);
     inode_->synced = inode_->written;
+    inode_->synced_size = static_cast<std::uint64_t>(::lseek(inode_->fd, 0, SEEK_END));
     return rocksdb::IOStatus::OK();
   }
   rocksdb::IOStatus Fsync(const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
@@ -144,7 +166,11 @@ void UnreliableFileSystem::copy_as_after_power_loss(const fs::path& into, std::m
   fs::create_directories(into);
   for (const auto& [path, inode] : random() % 2 == 0 ? durable_ : now_) {
     const std::uint64_t size = inode->synced + surviving(inode->written - inode->synced, random);
-    std::ofstream(into / fs::path(path).filename(), std::ios::binary) << read_front(inode->fd, size);
+    const bool is_log = path.ends_with(".log");
+    std::string bytes = read_front(inode->fd, inode->written);
+    if (is_log) lose_sectors(bytes, inode->synced, random);
+    bytes.resize(is_log ? std::max(size, inode->synced_size) : size);
+    std::ofstream(into / fs::path(path).filename(), std::ios::binary) << bytes;
   }
 }
 
@@ -156,6 +182,19 @@ void UnreliableFileSystem::fail_appends(const std::string& suffix, int times) {
 void UnreliableFileSystem::fail_syncs(const std::string& suffix, int times) {
   const std::lock_guard lock(mutex_);
   sync_fault_ = {suffix, times};
+}
+
+void UnreliableFileSystem::hold_syncs() { release_syncs(0); }
+
+void UnreliableFileSystem::release_syncs(int count) {
+  const std::lock_guard lock(mutex_);
+  passing_syncs_ = count;
+  released_.notify_all();
+}
+
+int UnreliableFileSystem::held_syncs() const {
+  const std::lock_guard lock(mutex_);
+  return passing_syncs_ > 0 ? 0 : held_syncs_;
 }
 
 void UnreliableFileSystem::hold_reads(const std::string& suffix) {

@@ -2,13 +2,15 @@
 // fault_injection_test), and that fails on command.
 //
 // Model: a file keeps what was written before its last sync, and perhaps a part of what came later. A directory keeps
-// the entries of its last sync, or all. Syncs are only noted, never made: the files die with the test.
+// the entries of its last sync, or all. A log is written over zeros, so it may lose any sector since its last sync.
+// Syncs are only noted, never made: the files die with the test.
 #pragma once
 
 #include <rocksdb/file_system.h>
 
 #include <condition_variable>
 #include <filesystem>
+#include <limits>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -29,6 +31,11 @@ class UnreliableFileSystem final : public rocksdb::FileSystemWrapper {
   void fail_appends(const std::string& suffix, int times);
   // The next `times` syncs of such files fail as a disk does that is broken.
   void fail_syncs(const std::string& suffix, int times);
+
+  // Syncs of logs wait from now on, until they are released. One that waits can still be made to fail.
+  void hold_syncs();
+  void release_syncs(int count = std::numeric_limits<int>::max());
+  [[nodiscard]] int held_syncs() const;
 
   // Reads of files whose name ends with `suffix` wait from now on, until they are released.
   void hold_reads(const std::string& suffix);
@@ -64,6 +71,7 @@ class UnreliableFileSystem final : public rocksdb::FileSystemWrapper {
     const int fd;
     std::uint64_t written = 0;
     std::uint64_t synced = 0;
+    std::uint64_t synced_size = 0;  // It includes the zeros after the content of a log.
   };
   struct Fault {
     std::string suffix;
@@ -81,6 +89,8 @@ class UnreliableFileSystem final : public rocksdb::FileSystemWrapper {
   Fault sync_fault_;
   std::string held_suffix_;  // empty: no read waits
   int held_reads_ = 0;
+  int passing_syncs_ = std::numeric_limits<int>::max();
+  int held_syncs_ = 0;
   std::condition_variable released_;
 };
 

@@ -76,7 +76,8 @@ class TableFiles final : public rocksdb::FileSystemWrapper {
 };
 
 std::shared_ptr<rocksdb::FileSystem> file_system_for(const RocksdbOptions& options) {
-  const auto files = options.test_file_system ? options.test_file_system : std::make_shared<TableFiles>();
+  const auto files =
+      options.test_file_system ? with_padded_logs(options.test_file_system) : std::make_shared<TableFiles>();
   return options.keeps_logs ? with_kept_logs(files) : files;
 }
 
