@@ -1,7 +1,7 @@
 armazem_layer(rocksdb
   SOURCES
     backup.cc
-    batch_clock.cc
+    commit/batch_clock.cc
     block_cache.cc
     change_log.cc
     collections_check.cc
@@ -13,7 +13,7 @@ armazem_layer(rocksdb
     engine.cc
     entry_index.cc
     examination.cc
-    footprint_meter.cc
+    write/footprint_meter.cc
     hash_memtable.cc
     held_files.cc
     hot_records.cc
@@ -27,24 +27,24 @@ armazem_layer(rocksdb
     reclaimer.cc
     record_codec.cc
     record_reads.cc
-    record_sweep.cc
-    record_writer.cc
-    removed_records.cc
-    reserve_pass.cc
-    reserve_rules.cc
-    reserve_writes.cc
+    sweep/record_sweep.cc
+    write/record_writer.cc
+    sweep/burial.cc
+    write/reserve_pass.cc
+    write/reserve_rules.cc
+    write/reserve_writes.cc
     restore.cc
     rocksdb_store.cc
     sorted_database.cc
-    stored_keys.cc
+    write/stored_keys.cc
     synced_mark.cc
-    writer_pages.cc
+    write/writer_pages.cc
   USES armazem_ports armazem_io
   PRIVATE_USES armazem_collections armazem_files armazem_message_codec armazem_rocksdb_driver)
 
 armazem_test(reserve_rules_test
   LABEL unit
-  SOURCES disk_space_test.cc reserve_rules_test.cc
+  SOURCES disk_space_test.cc write/reserve_rules_test.cc
   USES armazem_rocksdb)
 
 armazem_test(range_removals_test

@@ -2,7 +2,7 @@
 //
 // Each removal has the next number. A record that is written into such a range notes the newest number. So the rule is:
 // a range hides a value whose number is lower than its own. Everybody sees a tombstone in its place, and the writer
-// stores that same tombstone later (removed_records.cc).
+// stores that same tombstone later (burial.cc).
 //
 // All this is the value of one internal record, so snapshots, backups and the archive have it with the records.
 #pragma once

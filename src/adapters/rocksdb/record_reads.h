@@ -9,7 +9,7 @@
 #include <optional>
 #include <string_view>
 
-#include "adapters/rocksdb/batch_clock.h"
+#include "adapters/rocksdb/commit/batch_clock.h"
 #include "adapters/rocksdb/engine.h"
 #include "adapters/rocksdb/loop_time.h"
 #include "adapters/rocksdb/range_removals.h"

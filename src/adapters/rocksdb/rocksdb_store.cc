@@ -8,12 +8,12 @@
 #include <optional>
 
 #include "adapters/common/store_rules.h"
-#include "adapters/rocksdb/batch_clock.h"
+#include "adapters/rocksdb/commit/batch_clock.h"
 #include "adapters/rocksdb/database.h"
 #include "adapters/rocksdb/database_source.h"
 #include "adapters/rocksdb/record_codec.h"
 #include "adapters/rocksdb/record_reads.h"
-#include "adapters/rocksdb/record_writer.h"
+#include "adapters/rocksdb/write/record_writer.h"
 #include "async/scope.h"
 #include "io/strand.h"
 #include "io/thread_pool.h"

@@ -1,4 +1,4 @@
-#include "adapters/rocksdb/reserve_rules.h"
+#include "adapters/rocksdb/write/reserve_rules.h"
 
 #include <algorithm>
 

@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "adapters/rocksdb/record_writer.h"
+#include "adapters/rocksdb/write/record_writer.h"
 #include "core/stamps.h"
 #include "io/log.h"
 

@@ -1,4 +1,4 @@
-#include "adapters/rocksdb/reserve_pass.h"
+#include "adapters/rocksdb/write/reserve_pass.h"
 
 #include <algorithm>
 

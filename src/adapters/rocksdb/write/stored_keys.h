@@ -27,7 +27,7 @@
 #include <thread>
 
 #include "adapters/rocksdb/database.h"
-#include "adapters/rocksdb/key_filter.h"
+#include "adapters/rocksdb/write/key_filter.h"
 #include "core/record.h"
 #include "core/seeded_hash.h"
 

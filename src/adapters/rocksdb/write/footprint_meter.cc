@@ -1,4 +1,4 @@
-#include "adapters/rocksdb/footprint_meter.h"
+#include "adapters/rocksdb/write/footprint_meter.h"
 
 #include <utility>
 

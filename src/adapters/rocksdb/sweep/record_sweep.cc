@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "adapters/rocksdb/record_codec.h"
-#include "adapters/rocksdb/record_writer.h"
+#include "adapters/rocksdb/write/record_writer.h"
 #include "core/clock_guard.h"
 #include "core/text.h"
 

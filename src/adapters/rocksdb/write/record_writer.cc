@@ -1,4 +1,4 @@
-#include "adapters/rocksdb/record_writer.h"
+#include "adapters/rocksdb/write/record_writer.h"
 
 #include <boost/container/static_vector.hpp>
 

@@ -1,4 +1,4 @@
-#include "adapters/rocksdb/batch_clock.h"
+#include "adapters/rocksdb/commit/batch_clock.h"
 
 #include <algorithm>
 #include <chrono>

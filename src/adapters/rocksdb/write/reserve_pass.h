@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "adapters/rocksdb/database.h"
-#include "adapters/rocksdb/footprint_meter.h"
+#include "adapters/rocksdb/write/footprint_meter.h"
 #include "core/write_step.h"
 
 namespace armazem::rocks {

@@ -1,4 +1,4 @@
-#include "adapters/rocksdb/writer_pages.h"
+#include "adapters/rocksdb/write/writer_pages.h"
 
 #include <utility>
 

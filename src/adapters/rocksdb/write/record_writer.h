@@ -11,14 +11,14 @@
 
 #include "adapters/common/local_feed.h"
 #include "adapters/common/store_rules.h"
-#include "adapters/rocksdb/batch_clock.h"
+#include "adapters/rocksdb/commit/batch_clock.h"
 #include "adapters/rocksdb/database.h"
 #include "adapters/rocksdb/record_codec.h"
 #include "adapters/rocksdb/record_reads.h"
-#include "adapters/rocksdb/reserve_pass.h"
-#include "adapters/rocksdb/stored_keys.h"
-#include "adapters/rocksdb/sweep_debt.h"
-#include "adapters/rocksdb/writer_pages.h"
+#include "adapters/rocksdb/write/reserve_pass.h"
+#include "adapters/rocksdb/write/stored_keys.h"
+#include "adapters/rocksdb/sweep/sweep_debt.h"
+#include "adapters/rocksdb/write/writer_pages.h"
 
 namespace armazem::rocks {
 
@@ -86,7 +86,7 @@ class RecordWriter final : private ChangeSink {
   [[nodiscard]] Result<bool> write_admitted(StepRequest request, BatchResult& result);
   [[nodiscard]] bool claim_room();
 
-  // These are in removed_records.cc.
+  // These are in burial.cc.
   void stage_removals();
   void bury(std::string_view key, const StoredRecord& hidden, const Record& tombstone);
   // Returns true if it should be called again at once.

@@ -1,4 +1,4 @@
-#include "adapters/rocksdb/stored_keys.h"
+#include "adapters/rocksdb/write/stored_keys.h"
 
 #include <pthread.h>
 

@@ -3,7 +3,7 @@
 #include <thread>
 #include <utility>
 
-#include "adapters/rocksdb/record_writer.h"
+#include "adapters/rocksdb/write/record_writer.h"
 
 namespace armazem::rocks {
 namespace {
