@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "core/apply.h"
+#include "core/commit_ticket.h"
 #include "core/result.h"
 #include "core/seeded_hash.h"
 #include "core/time.h"
@@ -35,6 +36,7 @@ struct Batch {
   const TimeSource* time = nullptr;
   std::chrono::nanoseconds time_max{0};
   std::size_t page_bytes = limits::page_bytes_default;
+  bool takes_ticket = false;  // The store may answer before the sync, with BatchResult::ticket.
 };
 
 struct BatchResult {
@@ -48,6 +50,8 @@ struct BatchResult {
   std::vector<std::chrono::nanoseconds> run_times;  // Each transaction has run for this long.
   std::chrono::nanoseconds load_time{0};  // A store that reads on the caller's thread has read for this long.
   std::optional<Error> refusal;  // If it is set, the items that are `refused` have met this error, and may pass later.
+  CommitTicket ticket;
+  std::chrono::nanoseconds sync_time{0};  // A store that syncs its own disk has needed this long lately.
 
   [[nodiscard]] Result<Outcome> outcome_of(std::size_t mutation) const {
     if (refusal && outcomes[mutation].verdict == Verdict::refused) return fail(*refusal);

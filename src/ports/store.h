@@ -124,6 +124,7 @@ class Store {
   // when a batch is too large for the store's memory, the batch may become several atomic steps. Mutations of one key
   // stay in version order, and no transaction is split or takes effect twice. After an error, the code says whether
   // anything may have been applied. At most limits::batch_mutations_max mutations.
+  // With Batch::takes_ticket, the task may end at the decision. Until the ticket ends, only later batches see its changes.
   virtual Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline) = 0;
   // `write` for mutations alone. outcomes[i] belongs to mutations[i].
   Task<Result<std::vector<Outcome>>> apply(std::vector<Mutation> mutations, ApplyGuard guard, Deadline deadline);

@@ -39,6 +39,7 @@ class FeedEvents {
         {event.kind, event.is_http_write, event.channel_kind, event.name.size(), event.payload.size(), event.version});
   }
   [[nodiscard]] bool empty() const noexcept { return entries_.empty(); }
+  [[nodiscard]] std::size_t text_bytes() const noexcept { return texts_.size(); }
 
   // The events are valid until the next call of any method.
   [[nodiscard]] std::span<const FeedEvent> all() {

@@ -1,10 +1,13 @@
 armazem_layer(rocksdb
   SOURCES
     backup.cc
-    commit/batch_clock.cc
     block_cache.cc
     change_log.cc
     collections_check.cc
+    commit/batch_clock.cc
+    commit/commit_group.cc
+    commit/committer.cc
+    commit/staged_batch.cc
     damaged_files.cc
     data_directory.cc
     database.cc
@@ -13,7 +16,6 @@ armazem_layer(rocksdb
     engine.cc
     entry_index.cc
     examination.cc
-    write/footprint_meter.cc
     hash_memtable.cc
     held_files.cc
     hot_records.cc
@@ -27,17 +29,19 @@ armazem_layer(rocksdb
     reclaimer.cc
     record_codec.cc
     record_reads.cc
-    sweep/record_sweep.cc
-    write/record_writer.cc
-    sweep/burial.cc
-    write/reserve_pass.cc
-    write/reserve_rules.cc
-    write/reserve_writes.cc
     restore.cc
     rocksdb_store.cc
     sorted_database.cc
-    write/stored_keys.cc
+    sweep/burial.cc
+    sweep/record_sweep.cc
     synced_mark.cc
+    write/footprint_meter.cc
+    write/record_writer.cc
+    write/reserve_pass.cc
+    write/reserve_rules.cc
+    write/reserve_writes.cc
+    write/stager.cc
+    write/stored_keys.cc
     write/writer_pages.cc
   USES armazem_ports armazem_io
   PRIVATE_USES armazem_collections armazem_files armazem_message_codec armazem_rocksdb_driver)

@@ -1,4 +1,4 @@
-// The change log, in column family `changes`: created with the database, written by RecordWriter, read here.
+// The change log, in column family `changes`: created with the database, filled by StagedBatch, read here.
 //
 // The family drops its oldest tables (FIFO compaction), so the first entry says where the log begins. Its identity
 // stands in `meta`. If the log is found empty, a new one begins, because the same positions would be used twice.

@@ -103,15 +103,8 @@ bool Database::wait_for_room(std::uint64_t bytes, Deadline deadline) {
   }
 }
 
-Result<void> Database::admit_purge() {
-  if (auto admitted = admit_write(); !admitted) return admitted;
-  if (!disk_.has_room_for(0)) return fail(disk_.full_error());
-  return {};
-}
-
 Result<void> Database::admit_write() {
   if (engine_) disk_.measure(*engine_);
-  if (recovery_due()) reopen();
   std::optional<Error> why = fault();
   if (!why) return {};
   // Whatever stopped the database, this write has not begun.
@@ -158,6 +151,7 @@ void Database::reopen() {
   // A pause also after success: if every write failed, readers should not be stopped for each of them.
   next_recovery_ =
       time_.now() + std::min(recovery_pause_max, recovery_pause_min * (1 << std::min(recoveries_tried_++, 6)));
+  if (engine_) disk_.measure(*engine_);
   if (!disk_.has_room_for(0)) return;  // readers would be stopped for nothing
 
   reclaimer_.reset();

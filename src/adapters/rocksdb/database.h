@@ -7,7 +7,7 @@
 // (tests/contract/rocksdb_disk_full_test.cc, a few runs in a hundred).
 //
 // Thread rule: what readers, health and metrics use, from any thread; the rest on the writer's strand. Only
-// that replaces the engine, so it may use it without asking.
+// that replaces the engine, so it may use it without asking. The committer's thread may call `write` meanwhile.
 #pragma once
 
 #include <array>
@@ -18,21 +18,14 @@
 #include "adapters/rocksdb/disk_space.h"
 #include "adapters/rocksdb/engine.h"
 #include "adapters/rocksdb/reclaimer.h"
+#include "adapters/rocksdb/write_space.h"
 #include "core/metrics.h"
 #include "core/mutex.h"
 
 namespace armazem::rocks {
 
-enum class Room : std::uint8_t {
-  granted,
-  coming,  // RocksDB holds space that it will soon free.
-  refused,
-};
-
-class Database {
+class Database final : public WriteSpace {
  public:
-  static constexpr std::chrono::milliseconds room_poll{10};
-
   Database(const RocksdbOptions& options, const TimeSource& time) : options_(options), time_(time) {}
   Database(const Database&) = delete;
   Database& operator=(const Database&) = delete;
@@ -54,34 +47,31 @@ class Database {
   [[nodiscard]] ReadAccess try_read() noexcept;
   // Waits for that.
   [[nodiscard]] ReadAccess read() noexcept;
-  // For readers that have access, and for the writer after `admit_…`. Null: the database could not be opened
+  // For readers that have access, and for the writer after `admit_write`. Null: the database could not be opened
   // again, not even for reading.
   [[nodiscard]] const Engine* engine() const noexcept { return engine_.get(); }
 
   // Why writes are refused now; nullopt: they are not.
   [[nodiscard]] std::optional<Error> trouble() const;
-  // True when `admit_write` would try to open the database again.
+  // True when it is time for `reopen`.
   [[nodiscard]] bool recovery_due() const;
-  [[nodiscard]] const DiskSpace& disk() const noexcept { return disk_; }
+  [[nodiscard]] const DiskSpace& disk() const noexcept override { return disk_; }
 
-  // ---- the writer
+  // ---- the committer
 
-  // Before a write. Opens the database again when that is due. An error means that nothing was done.
+  // Tries to open the database again. No write may be in progress.
+  void reopen();
+  // Before a write. An error means that nothing was done.
   // It does not guard the reserve: that depends on what the write does (reserve_rules.h).
   [[nodiscard]] Result<void> admit_write();
-  // The same before a purge, which needs only room for a flush.
-  [[nodiscard]] Result<void> admit_purge();
-  // Close to the reserve, it waits for the end of a flush. Until then, the data takes room both in a log and in a table.
-  // All calls together wait only briefly for one flush, because a worker that times out loses the job that it is moving.
-  void wait_for_flush();
-  [[nodiscard]] Room room_for(std::uint64_t bytes);
-  // Waits while the room is coming, and returns whether it is granted.
-  [[nodiscard]] bool wait_for_room(std::uint64_t bytes, Deadline deadline);
-  // After `admit_…`. If RocksDB cannot finish it, the error is outcome_unknown.
+  void wait_for_flush() override;
+  [[nodiscard]] Room room_for(std::uint64_t bytes) override;
+  [[nodiscard]] bool wait_for_room(std::uint64_t bytes, Deadline deadline) override;
+  // After `admit_write`. If RocksDB cannot finish it, the error is outcome_unknown.
   [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch);
   // Something that every write needs has failed: the store is not ready until it was opened again. Returns `error`.
   [[nodiscard]] Error cannot_write(Error error);
-  // After `admit_…`.
+  // After `admit_write`.
   [[nodiscard]] Reclaimer& reclaimer() noexcept { return *reclaimer_; }
 
  private:
@@ -89,7 +79,6 @@ class Database {
   void set_fault(std::optional<Error> fault);
   [[nodiscard]] std::optional<Error> fault() const;
   [[nodiscard]] bool is_flushing() const { return !fault() && reclaimer_->is_flushing(); }
-  void reopen();
 
   const RocksdbOptions options_;
   const TimeSource& time_;

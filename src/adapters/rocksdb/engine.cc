@@ -13,6 +13,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "adapters/rocksdb/commit/batch_operations.h"
 #include "adapters/rocksdb/hash_memtable.h"
 #include "adapters/rocksdb/info_log.h"
 #include "adapters/rocksdb/log_files.h"
@@ -162,37 +163,21 @@ std::size_t hot_bytes(const RocksdbOptions& options) noexcept {
 }
 
 // The records and tombstones of a batch, in its order. They point into it.
-class WrittenRecords final : public rocksdb::WriteBatch::Handler {
- public:
-  WrittenRecords(const Engine& engine, const rocksdb::WriteBatch& batch)
-      : records_(engine.records()->GetID()), tombstones_(engine.tombstones()->GetID()) {
+struct WrittenRecords {
+  WrittenRecords(const Engine& engine, const rocksdb::WriteBatch& batch) {
+    const std::uint32_t records = engine.records()->GetID();
+    const std::uint32_t tombstones = engine.tombstones()->GetID();
     keys.reserve(batch.Count());
     stored.reserve(batch.Count());
-    const rocksdb::Status status = batch.Iterate(this);
-    ARMAZEM_ASSERT(status.ok());  // it has only puts and deletes
-  }
-
-  rocksdb::Status PutCF(std::uint32_t family, const rocksdb::Slice& key, const rocksdb::Slice& value) override {
-    return add(family, key, value.ToStringView());
-  }
-  rocksdb::Status DeleteCF(std::uint32_t family, const rocksdb::Slice& key) override {
-    return add(family, key, std::nullopt);
+    for_each_operation(batch, [&](const BatchOperation& one) {
+      if (one.family_id != records && one.family_id != tombstones) return;
+      keys.push_back(one.key);
+      stored.push_back(one.value);
+    });
   }
 
   std::vector<std::string_view> keys;
   std::vector<std::optional<std::string_view>> stored;  // It is nullopt for a record that is deleted.
-
- private:
-  rocksdb::Status add(std::uint32_t family, const rocksdb::Slice& key, std::optional<std::string_view> value) {
-    if (family == records_ || family == tombstones_) {
-      keys.push_back(key.ToStringView());
-      stored.push_back(value);
-    }
-    return rocksdb::Status::OK();
-  }
-
-  std::uint32_t records_;
-  std::uint32_t tombstones_;
 };
 
 ErrorCode code_of(const rocksdb::Status& status) noexcept {

@@ -13,6 +13,7 @@
 #include "adapters/rocksdb/database_source.h"
 #include "adapters/rocksdb/record_codec.h"
 #include "adapters/rocksdb/record_reads.h"
+#include "adapters/rocksdb/sweep/record_sweep.h"
 #include "adapters/rocksdb/write/record_writer.h"
 #include "async/scope.h"
 #include "io/strand.h"
@@ -118,11 +119,11 @@ class EmbeddedStore final : public RocksdbStore {
 
   [[nodiscard]] Result<void> open() {
     if (Result<void> opened = database_.open(); !opened) return opened;
-    std::ignore = writer_.load_removals();  // After a failure, each read and each write reports it.
+    std::ignore = stager_.load_removals();  // After a failure, each read and each write reports it.
     return {};
   }
   [[nodiscard]] Executor& write_executor() noexcept override { return strand_; }
-  [[nodiscard]] Feed& feed() noexcept override { return writer_.feed(); }
+  [[nodiscard]] Feed& feed() noexcept override { return committer_.feed(); }
   [[nodiscard]] ArchiveSource& archive_source() noexcept override { return archive_source_; }
 
   Task<Found> get(const Key& key, Deadline deadline) override {
@@ -192,10 +193,10 @@ class EmbeddedStore final : public RocksdbStore {
     return run_at(strand_, writer_.write(std::move(batch), guard, deadline));
   }
   Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline) override {
-    return run_at(strand_, writer_.expire(request, deadline));
+    return run_at(strand_, sweep_.expire(request, deadline));
   }
   Task<Result<PurgeReport>> purge(PurgeRequest request, Deadline deadline) override {
-    return run_at(strand_, writer_.purge(request, deadline));
+    return run_at(strand_, sweep_.purge(request, deadline));
   }
 
   // Also opens the database again. A server that is not ready gets no writes, which would do it.
@@ -247,7 +248,7 @@ class EmbeddedStore final : public RocksdbStore {
     const std::uint64_t now_ms_;
   };
 
-  Task<Result<void>> recover() { co_return database_.admit_write(); }
+  Task<Result<void>> recover() { co_return committer_.admit(); }
 
   Task<Result<Snapshot>> read_snapshot(std::span<const DeclaredKey> keys, std::size_t bytes_max, std::uint64_t now_ms,
                                        Deadline deadline) {
@@ -332,7 +333,11 @@ class EmbeddedStore final : public RocksdbStore {
   const RocksdbOptions options_;
   Database database_{options_, time_};
   BatchClock batch_clock_{time_};
-  RecordWriter writer_{database_, batch_clock_, time_, options_};
+  Committer committer_{database_, time_};
+  Stager stager_{committer_, time_, options_};
+  Burial burial_{committer_, stager_, time_};
+  RecordSweep sweep_{committer_, stager_, burial_, time_};
+  RecordWriter writer_{committer_, stager_, burial_, batch_clock_, time_, options_};
   DatabaseSource archive_source_{database_, options_, time_};
 
   using Property = rocksdb::DB::Properties;

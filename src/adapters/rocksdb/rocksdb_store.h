@@ -59,7 +59,7 @@ class RocksdbStore : public Store, public ChangeLog {
 
   // The one executor that writes. A batcher that runs its loop here saves a hop per batch.
   [[nodiscard]] virtual Executor& write_executor() noexcept = 0;
-  // Its listeners are called on that executor, after the sync. Messages are never stored.
+  // Its listeners are called after the sync. Messages are never stored.
   [[nodiscard]] virtual Feed& feed() noexcept = 0;
   [[nodiscard]] virtual ArchiveSource& archive_source() noexcept = 0;
 };

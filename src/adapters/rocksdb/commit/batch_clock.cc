@@ -13,15 +13,28 @@ constexpr std::chrono::milliseconds batch_poll_max{32};
 
 }  // namespace
 
-BatchClock::InProgress BatchClock::begin() noexcept {
-  batch_ms_ = 0;  // A reader that comes while the clock is being read must assume the worst.
-  batch_ms_ = time_.wall_ms();
-  return InProgress(this);
+BatchClock::InProgress BatchClock::begin() {
+  const MutexLock lock(mutex_);
+  Begun& batch = in_progress_.emplace_back(*this, ++batches_begun_, 0);
+  // A reader that comes while the clock is being read must assume the worst.
+  const std::uint64_t earliest_ms = batch_ms_.exchange(0);
+  batch.ms = time_.wall_ms();
+  batch_ms_ = std::min(earliest_ms, batch.ms);
+  return InProgress(&batch);
 }
 
-void BatchClock::EndBatch::operator()(BatchClock* clock) const noexcept {
-  clock->batch_ms_ = no_batch;
-  ++clock->batches_ended_;
+void BatchClock::EndBatch::operator()(const Begun* batch) const noexcept {
+  BatchClock& clock = batch->clock;
+  const MutexLock lock(clock.mutex_);
+  std::list<Begun>& all = clock.in_progress_;
+  all.erase(std::ranges::find(all, batch->number, &Begun::number));
+  clock.batch_ms_ = all.empty() ? no_batch : std::ranges::min_element(all, {}, &Begun::ms)->ms;
+}
+
+bool BatchClock::has_batch_before(std::uint64_t now_ms, std::uint64_t number_max) const {
+  const MutexLock lock(mutex_);
+  return std::ranges::any_of(in_progress_,
+                             [=](const Begun& one) { return one.ms < now_ms && one.number <= number_max; });
 }
 
 std::uint64_t BatchClock::settled_ms() const noexcept {
@@ -33,9 +46,9 @@ std::uint64_t BatchClock::settled_ms() const noexcept {
 
 Task<Result<void>> BatchClock::wait_for_batch_before(std::uint64_t now_ms, Deadline deadline) const {
   // The count ends the wait even if the clock was set back, and all further batches have earlier times.
-  const std::uint64_t ended = batches_ended_;
+  const std::uint64_t begun = batches_begun_;
   std::chrono::milliseconds pause = batch_poll_min;
-  while (batch_ms_ < now_ms && batches_ended_ == ended) {
+  while (has_batch_before(now_ms, begun)) {
     if (deadline.expired(time_.now())) {
       co_return fail(ErrorCode::deadline_exceeded, "the read waited too long for a write that may renew a key");
     }

@@ -1,19 +1,21 @@
-// The time of the batch in progress, for readers.
+// The time of the oldest batch in progress, for readers. A batch is in progress until it is durable or has failed.
 //
 // A batch takes its time before its sync, and readers see its writes only afterwards. Example: a batch at 999 renews a
 // key that expires at 1000, and its sync ends at 1005. A read at 1002 must not say that the key is gone. So a reader
 // takes its own time, then `batch_ms`, then the records. If one of them expires between the two times, it waits for the
 // batch and reads again. Later batches cannot renew that record, because their time is not before the reader's.
 //
-// Thread rule: `begin` on the writer, the rest on any thread.
+// Thread rule: any thread.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <limits>
+#include <list>
 #include <memory>
 
 #include "async/task.h"
+#include "core/mutex.h"
 #include "core/record.h"
 #include "core/result.h"
 #include "core/time.h"
@@ -37,14 +39,19 @@ class BatchClock {
   // `time` must outlive it.
   explicit BatchClock(const TimeSource& time) noexcept : time_(time) {}
 
+  struct Begun {
+    BatchClock& clock;
+    std::uint64_t number;
+    std::uint64_t ms;
+  };
   struct EndBatch {
-    void operator()(BatchClock* clock) const noexcept;
+    void operator()(const Begun* batch) const noexcept;
   };
   // The batch is in progress while this lives.
-  using InProgress = std::unique_ptr<BatchClock, EndBatch>;
-  [[nodiscard]] InProgress begin() noexcept;
+  using InProgress = std::unique_ptr<const Begun, EndBatch>;
+  [[nodiscard]] InProgress begin();
 
-  // The time of the batch in progress. Without one, it is later than every other time.
+  // The earliest time of a batch in progress. Without one, it is later than every other time.
   [[nodiscard]] std::uint64_t batch_ms() const noexcept { return batch_ms_; }
   // Returns the latest time for which no batch can renew what has expired. It does not wait for the batch.
   [[nodiscard]] std::uint64_t settled_ms() const noexcept;
@@ -54,9 +61,13 @@ class BatchClock {
  private:
   static constexpr std::uint64_t no_batch = std::numeric_limits<std::uint64_t>::max();
 
+  [[nodiscard]] bool has_batch_before(std::uint64_t now_ms, std::uint64_t number_max) const;
+
   const TimeSource& time_;
   std::atomic<std::uint64_t> batch_ms_{no_batch};
-  std::atomic<std::uint64_t> batches_ended_{0};
+  std::atomic<std::uint64_t> batches_begun_{0};
+  mutable Mutex mutex_;
+  std::list<Begun> in_progress_ GUARDED_BY(mutex_);
 };
 
 }  // namespace armazem::rocks

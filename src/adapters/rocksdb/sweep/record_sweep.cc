@@ -1,11 +1,12 @@
-// The sweep and the purge of RecordWriter: they follow the index of what is due (record_codec.h).
+#include "adapters/rocksdb/sweep/record_sweep.h"
+
 #include <algorithm>
 #include <array>
 #include <memory>
 #include <utility>
 
+#include "adapters/common/store_rules.h"
 #include "adapters/rocksdb/record_codec.h"
-#include "adapters/rocksdb/write/record_writer.h"
 #include "core/clock_guard.h"
 #include "core/text.h"
 
@@ -46,15 +47,15 @@ std::uint64_t stored_bytes_of(const Engine& engine, const std::vector<Key>& leav
 
 // ---- the sweep
 
-Task<Result<ExpireReport>> RecordWriter::expire(ExpireRequest request, Deadline deadline) {
+Task<Result<ExpireReport>> RecordSweep::expire(ExpireRequest request, Deadline deadline) {
   if (deadline.expired(time_.now())) co_return too_late("the write");
   ExpireReport total;
   for (std::size_t left = request.limit;;) {
-    request.limit = sweep_debt_.take_slice(left);
+    request.limit = stager_.sweep_debt.take_slice(left);
     left -= request.limit;
     const Result<ExpireReport> slice = sweep_slice(request);
     if (!slice) co_return slice;
-    const bool has_more_to_bury = bury_some();
+    const bool has_more_to_bury = burial_.bury_some();
     total = {slice->clock_ms,
              slice->trusted_ms,
              total.announced + slice->announced,
@@ -66,9 +67,8 @@ Task<Result<ExpireReport>> RecordWriter::expire(ExpireRequest request, Deadline 
   }
 }
 
-Result<ExpireReport> RecordWriter::sweep_slice(const ExpireRequest& request) {
-  if (auto admitted = database_.admit_purge(); !admitted) return fail(std::move(admitted.error()));
-  if (auto begun = begin(); !begun) return fail(std::move(begun.error()));
+Result<ExpireReport> RecordSweep::sweep_slice(const ExpireRequest& request) {
+  if (auto begun = stager_.begin_clean_up(); !begun) return fail(std::move(begun.error()));
   const Result<std::uint64_t> noted_ms = noted_time();
   if (!noted_ms) return fail(noted_ms.error());
   const std::uint64_t clock_ms = time_.wall_ms();
@@ -77,9 +77,9 @@ Result<ExpireReport> RecordWriter::sweep_slice(const ExpireRequest& request) {
   Sweeping sweeping{{clock_ms, trusted_ms, request.has_queue}, request.limit, 0, {clock_ms, trusted_ms}};
   // All lanes advance before the first is swept, and `stage_place` may lower them again. An expiry adds pages to the
   // release lane that are due at once, but an iterator sees them only after the commit.
-  const auto starts = sweep_from_;
+  const auto starts = stager_.sweep_from;
   for (const Lane lane : swept_lanes) {
-    std::string& from = sweep_from_[static_cast<std::size_t>(lane)];
+    std::string& from = stager_.sweep_from[static_cast<std::size_t>(lane)];
     from = std::max(from, numbered_key(due_in(lane, sweeping.time).last + 1));
   }
   Result<void> done;
@@ -88,22 +88,22 @@ Result<ExpireReport> RecordWriter::sweep_slice(const ExpireRequest& request) {
   }
   if (swept_record_.capacity() > swept_record_bytes_kept) free_buffer(swept_record_);
   const bool notes = note_is_due(trusted_ms, *noted_ms);
-  if (notes) batch_.Put(engine().meta(), clock_key, std::to_string(trusted_ms));
-  if (done) done = commit();
+  if (notes) batch().put(meta_at, clock_key, std::to_string(trusted_ms));
+  if (done) done = stager_.commit_clean_up(sweeping.freed_bytes);
   if (!done) {
-    sweep_from_ = {};
+    stager_.sweep_from = {};
+    noted_ms_.reset();
     return fail(std::move(done.error()));
   }
-  if (uses_reserve_) reserve_.credit(sweeping.freed_bytes);
   if (notes) noted_ms_ = trusted_ms;
-  if (!sweeping.report.more) sweep_debt_.settle();
-  database_.reclaimer().tick();
+  if (!sweeping.report.more) stager_.sweep_debt.settle();
+  committer_.drained().reclaimer().tick();
   return sweeping.report;
 }
 
-Result<void> RecordWriter::sweep_lane(Lane lane, const std::string& start, Sweeping& sweeping) {
+Result<void> RecordSweep::sweep_lane(Lane lane, const std::string& start, Sweeping& sweeping) {
   const PlaceRange due = due_in(lane, sweeping.time);
-  std::string& from = sweep_from_[static_cast<std::size_t>(lane)];
+  std::string& from = stager_.sweep_from[static_cast<std::size_t>(lane)];
   const std::string first = std::max(start, numbered_key(due.first));
   const std::string end = numbered_key(due.last + 1);
   if (first >= end) return {};
@@ -127,7 +127,7 @@ Result<void> RecordWriter::sweep_lane(Lane lane, const std::string& start, Sweep
   return {};
 }
 
-Result<void> RecordWriter::sweep_entry(std::string_view entry, Sweeping& sweeping) {
+Result<void> RecordSweep::sweep_entry(std::string_view entry, Sweeping& sweeping) {
   const Result<IndexEntry> parsed = parse_index_entry(entry);
   if (!parsed) return fail(parsed.error());
   const auto [place, key] = *parsed;
@@ -138,39 +138,40 @@ Result<void> RecordWriter::sweep_entry(std::string_view entry, Sweeping& sweepin
   }
   sweeping.bytes_read += stored.size();
   auto head = decode_head(stored);
-  if (head && removals_.hides(key, *head)) {  // It was deleted, so it does not expire.
-    batch_.Delete(engine().purge_entries(), entry);
+  if (head && stager_.removals.hides(key, *head)) {  // It was deleted, so it does not expire.
+    batch().remove(purge_at, entry);
     return {};
   }
   const bool had_value = head && !head->record.tombstone;
   // A damaged record stays as it is, and must not hold up those behind it.
   const Swept swept = status.ok() && head ? sweep(key, head->record, place, sweeping.time) : Swept();
   if (swept.place == place) return {};
-  batch_.Delete(engine().purge_entries(), entry);
-  if (swept.place) stage_place(key, *swept.place);
+  batch().remove(purge_at, entry);
+  if (swept.place) stager_.stage_place(key, *swept.place);
   if (status.ok() && head && !swept.place && swept.action == Swept::Action::keep) return move_on(key, *head, place);
   if (swept.announced_at_ms) {
-    add_expiry(key, head->record.version, *swept.announced_at_ms);
+    batch().add_expiry(key, head->record.version, *swept.announced_at_ms);
     ++sweeping.report.announced;
   }
   if (swept.action == Swept::Action::keep) return {};
-  garbage_bytes_ += head->value.size();
+  batch().garbage_bytes += head->value.size();
   if (had_value) sweeping.freed_bytes += key.size() + head->value.size();
   sweep_pages(swept, sweeping);
   if (swept.action == Swept::Action::release) {
-    stage_record(key, head->record, {});
+    stager_.stage_record(key, head->record, {});
   } else {
-    stage_removal(key);
+    stager_.stage_removal(key);
     ++sweeping.report.removed;
   }
   return {};
 }
 
-void RecordWriter::sweep_pages(const Swept& swept, Sweeping& sweeping) {
-  for (const Key& page : swept.dropped_pages) stage_place(page.text(), place_of_dropped_page(sweeping.time.trusted_ms));
-  for (const Key& page : swept.removed_pages) stage_deletion(page.text());
+void RecordSweep::sweep_pages(const Swept& swept, Sweeping& sweeping) {
+  for (const Key& page : swept.dropped_pages)
+    stager_.stage_place(page.text(), place_of_dropped_page(sweeping.time.trusted_ms));
+  for (const Key& page : swept.removed_pages) stager_.stage_deletion(page.text());
   const std::uint64_t page_bytes = stored_bytes_of(engine(), swept.removed_pages);
-  garbage_bytes_ += page_bytes;
+  batch().garbage_bytes += page_bytes;
   sweeping.freed_bytes += page_bytes;
   // The entry itself is counted by the caller.
   const std::size_t written = swept.dropped_pages.size() + swept.removed_pages.size();
@@ -179,7 +180,7 @@ void RecordWriter::sweep_pages(const Swept& swept, Sweeping& sweeping) {
 }
 
 // `stored` is empty unless the record was found.
-rocksdb::Status RecordWriter::read_record(std::string_view key, std::string& stored) const {
+rocksdb::Status RecordSweep::read_record(std::string_view key, std::string& stored) const {
   stored.clear();
   if (!engine().hot->find(key, [&stored](std::string_view hot) { stored = hot; })) return rocksdb::Status::OK();
   rocksdb::ReadOptions read;
@@ -191,7 +192,7 @@ rocksdb::Status RecordWriter::read_record(std::string_view key, std::string& sto
 }
 
 // The entry that was deleted at `place` may have been the only one of a value whose entry has a lead.
-Result<void> RecordWriter::move_on(std::string_view key, const StoredRecord& stored, std::uint64_t place) {
+Result<void> RecordSweep::move_on(std::string_view key, const StoredRecord& stored, std::uint64_t place) {
   const Record& record = stored.record;
   if (stored.lead_ms == 0 || !record.expires_at_ms) return {};
   const std::uint64_t next = place_in(Lane::expiry, *record.expires_at_ms);
@@ -207,12 +208,12 @@ Result<void> RecordWriter::move_on(std::string_view key, const StoredRecord& sto
       if (!status.IsNotFound()) return fail(to_error(status, "looking for the entry of an expiry"));
     }
   }
-  stage_place(key, next);
+  stager_.stage_place(key, next);
   return {};
 }
 
 // 0: none.
-Result<std::uint64_t> RecordWriter::noted_time() {
+Result<std::uint64_t> RecordSweep::noted_time() {
   if (noted_ms_) return *noted_ms_;
   std::string text;
   const rocksdb::Status status = engine().db->Get(rocksdb::ReadOptions(), engine().meta(), clock_key, &text);
@@ -222,10 +223,9 @@ Result<std::uint64_t> RecordWriter::noted_time() {
 
 // ---- the purge
 
-Task<Result<PurgeReport>> RecordWriter::purge(PurgeRequest request, Deadline deadline) {
+Task<Result<PurgeReport>> RecordSweep::purge(PurgeRequest request, Deadline deadline) {
   if (deadline.expired(time_.now())) co_return too_late("the write");
-  if (auto admitted = database_.admit_purge(); !admitted) co_return fail(std::move(admitted.error()));
-  if (auto begun = begin(); !begun) co_return fail(std::move(begun.error()));
+  if (auto begun = stager_.begin_clean_up(); !begun) co_return fail(std::move(begun.error()));
   const std::uint64_t before_ms = request.before_at(time_.wall_ms());
   const std::string end = numbered_key(place_in(Lane::retention, before_ms));
   const rocksdb::Slice end_slice(end);
@@ -236,7 +236,7 @@ Task<Result<PurgeReport>> RecordWriter::purge(PurgeRequest request, Deadline dea
   std::size_t scanned = 0;
   const std::unique_ptr<rocksdb::Iterator> at(engine().db->NewIterator(read, engine().purge_entries()));
   for (at->Seek(purge_from_); at->Valid() && scanned < request.limit; at->Next(), ++scanned) {
-    batch_.Delete(engine().purge_entries(), at->key());
+    batch().remove(purge_at, at->key().ToStringView());
     const Result<IndexEntry> entry = parse_index_entry(at->key().ToStringView());
     if (!entry) co_return fail(entry.error());
     std::string stored;
@@ -249,17 +249,17 @@ Task<Result<PurgeReport>> RecordWriter::purge(PurgeRequest request, Deadline dea
       if (auto moved = move_on(entry->key, *head, entry->place); !moved) co_return fail(moved.error());
       continue;
     }
-    stage_removal(entry->key);
-    garbage_bytes_ += head->value.size();
+    stager_.stage_removal(entry->key);
+    batch().garbage_bytes += head->value.size();
     ++report.removed;
   }
   if (!at->status().ok()) co_return fail(to_error(at->status(), "looking for records to purge"));
   report.more = at->Valid();
   std::string next = report.more ? at->key().ToString() : std::string();
 
-  if (auto committed = commit(); !committed) co_return fail(std::move(committed.error()));
+  if (auto committed = committer_.commit(); !committed) co_return fail(std::move(committed.error()));
   purge_from_ = std::move(next);
-  if (!report.more) database_.reclaimer().purge_tombstones(before_ms, request.retention_ms);
+  if (!report.more) committer_.drained().reclaimer().purge_tombstones(before_ms, request.retention_ms);
   co_return report;
 }
 

@@ -14,10 +14,10 @@ constexpr std::int64_t lock_or_claim_bytes_max = 8192;
 
 }  // namespace
 
-ReservePass::ReservePass(Database& database, ReserveRules rules, const Batch& batch, BatchResult& result,
+ReservePass::ReservePass(WriteSpace& space, ReserveRules rules, const Batch& batch, BatchResult& result,
                          Deadline deadline)
-    : database_(database), rules_(rules), batch_(batch), result_(result), deadline_(deadline) {
-  rules_.limit_growth(database.disk().used_reserve_bytes());
+    : space_(space), rules_(rules), batch_(batch), result_(result), deadline_(deadline) {
+  rules_.limit_growth(space.disk().used_reserve_bytes());
 }
 
 Transaction* ReservePass::transaction_at(std::uint32_t item) const noexcept {
@@ -76,8 +76,8 @@ Room ReservePass::claim_room(std::uint32_t item, const Footprint& footprint) {
 // All writes would wait with this one. So it makes way for them if it is cheap to decide again.
 Room ReservePass::find_room(std::uint32_t item, std::uint64_t bytes) {
   const Transaction* const transaction = transaction_at(item);
-  if (transaction != nullptr && !transaction->is_large) return database_.room_for(bytes);
-  return database_.wait_for_room(bytes, deadline_) ? Room::granted : Room::refused;
+  if (transaction != nullptr && !transaction->is_large) return space_.room_for(bytes);
+  return space_.wait_for_room(bytes, deadline_) ? Room::granted : Room::refused;
 }
 
 void ReservePass::turn_away(std::uint32_t item, Room room) {

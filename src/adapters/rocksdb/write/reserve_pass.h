@@ -10,21 +10,18 @@
 #include <span>
 #include <vector>
 
-#include "adapters/rocksdb/database.h"
 #include "adapters/rocksdb/write/footprint_meter.h"
+#include "adapters/rocksdb/write_space.h"
 #include "core/write_step.h"
 
 namespace armazem::rocks {
-
-// A batch is written to the log, and later to a table.
-inline constexpr std::uint64_t copies_on_disk = 2;
 
 [[nodiscard]] inline Outcome refused_outcome() { return {Verdict::refused, {}, {}, {}, false}; }
 
 class ReservePass {
  public:
   // The references must outlive it. It notes in `result` what it refuses or postpones.
-  ReservePass(Database& database, ReserveRules rules, const Batch& batch, BatchResult& result, Deadline deadline);
+  ReservePass(WriteSpace& space, ReserveRules rules, const Batch& batch, BatchResult& result, Deadline deadline);
 
   [[nodiscard]] FootprintMeter& meter() noexcept { return meter_; }
   // Call the first after each transaction, or the second once for a step that has only deletes.
@@ -46,7 +43,7 @@ class ReservePass {
   [[nodiscard]] Room find_room(std::uint32_t item, std::uint64_t bytes);
   void turn_away(std::uint32_t item, Room room);
 
-  Database& database_;
+  WriteSpace& space_;
   ReserveRules rules_;
   const Batch& batch_;
   BatchResult& result_;

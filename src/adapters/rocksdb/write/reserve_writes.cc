@@ -15,6 +15,8 @@ constexpr std::uint64_t overdraft_bytes_max = std::uint64_t{2} << 20;
 
 // A put never gets the reserve. The deletes have their own step, because they cannot be postponed.
 Result<BatchResult> RecordWriter::write_in_reserve(const Batch& batch, ApplyGuard guard, Deadline deadline) {
+  // A refusal, too, must rest on durable data and on the real free space.
+  if (auto admitted = committer_.drained().admit_write(); !admitted) return fail(std::move(admitted.error()));
   BatchResult result(batch);
   std::ranges::fill(result.outcomes, refused_outcome());
   std::vector<std::uint32_t> deletes;
@@ -32,20 +34,20 @@ Result<BatchResult> RecordWriter::write_in_reserve(const Batch& batch, ApplyGuar
   if (!has_written && *has_deleted) has_written.error().code = ErrorCode::outcome_unknown;
   if (!has_written) return fail(std::move(has_written.error()));
 
-  result.refusal = database_.disk().full_error();
+  result.refusal = committer_.space().disk().full_error();
   if (*has_deleted || *has_written) return result;
   const auto all_are = [&result](Ending ending) {
     return std::ranges::count(result.endings, ending) == std::ssize(result.endings);
   };
   if (all_are(Ending::refused)) return fail(*result.refusal);
-  if (all_are(Ending::postponed)) std::this_thread::sleep_for(Database::room_poll);  // They return at once.
+  if (all_are(Ending::postponed)) std::this_thread::sleep_for(WriteSpace::room_poll);  // They return at once.
   return result;
 }
 
 Result<bool> RecordWriter::write_admitted(StepRequest request, BatchResult& result) {
   std::vector<std::uint32_t> admitted;
   while (!request.items.empty()) {
-    ReservePass pass(database_, reserve_, request.batch, result, request.deadline);
+    ReservePass pass(committer_.space(), stager_.reserve, request.batch, result, request.deadline);
     reserve_pass_ = &pass;
     Result<bool> written = write_step(request, result);
     reserve_pass_ = nullptr;
@@ -57,12 +59,13 @@ Result<bool> RecordWriter::write_admitted(StepRequest request, BatchResult& resu
 }
 
 bool RecordWriter::claim_room() {
+  const rocksdb::WriteBatch& staged = committer_.batch().operations;
   if (reserve_pass_ == nullptr) {
-    const std::uint64_t bytes = copies_on_disk * batch_.GetDataSize();
-    return bytes <= overdraft_bytes_max || database_.disk().has_spare(bytes);
+    const std::uint64_t bytes = copies_on_disk * (staged.GetDataSize() + committer_.deferred_bytes());
+    return bytes <= overdraft_bytes_max || committer_.space().disk().has_spare(bytes);
   }
-  if (batch_.Count() > 0) reserve_pass_->judge_size(batch_.GetDataSize());
-  if (!reserve_pass_->is_dropped()) reserve_ = reserve_pass_->rules();
+  if (staged.Count() > 0) reserve_pass_->judge_size(staged.GetDataSize());
+  if (!reserve_pass_->is_dropped()) stager_.reserve = reserve_pass_->rules();
   return !reserve_pass_->is_dropped();
 }
 

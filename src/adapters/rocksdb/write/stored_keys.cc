@@ -61,18 +61,20 @@ bool StoredKeys::is_survey_due() const noexcept {
 }
 
 void StoredKeys::begin_survey() {
+  Database& database = committer_.drained();
+  if (!database.admit_write()) return;  // The keys of a write that has just failed may appear later.
   std::uint64_t keys = 0;
   for (const FamilyIndex family : {records_at, tombstones_at}) {
-    keys += database_.engine()->property(family, rocksdb::DB::Properties::kEstimateNumKeys);
+    keys += database.engine()->property(family, rocksdb::DB::Properties::kEstimateNumKeys);
   }
   keys = std::max(keys, surveyed_.keys);
   next_ = std::make_unique<Filters>(std::min(bytes_max_, std::max(filter_bytes_min, keys * filter_bytes_of_key)));
   surveyed_ = {};
   has_survey_ended_ = false;
-  thread_ = std::jthread([this](const std::stop_token& stop) {
+  thread_ = std::jthread([this, &database](const std::stop_token& stop) {
     pthread_setname_np(pthread_self(), "armazem-survey");
     const MonotonicTime begun = MonotonicClock::now();
-    surveyed_.is_complete = survey(stop);
+    surveyed_.is_complete = survey(database, stop);
     const MonotonicTime now = MonotonicClock::now();
     surveyed_.rests_until = now + rest_after_survey * (now - begun);
     has_survey_ended_ = true;
@@ -94,23 +96,23 @@ void StoredKeys::end_survey() {
 }
 
 // It works half of the time, so that requests get the disk, too.
-bool StoredKeys::survey(const std::stop_token& stop) {
+bool StoredKeys::survey(Database& database, const std::stop_token& stop) {
   for (const FamilyIndex family : {records_at, tombstones_at}) {
-    std::optional<std::string> next = survey_from(family, "");
+    std::optional<std::string> next = survey_from(database, family, "");
     while (next && !next->empty()) {
       if (stop.stop_requested()) return false;
       std::this_thread::sleep_for(survey_piece_time);
-      next = survey_from(family, *next);
+      next = survey_from(database, family, *next);
     }
     if (!next) return false;
   }
   return true;
 }
 
-std::optional<std::string> StoredKeys::survey_from(FamilyIndex family, const std::string& first) {
+std::optional<std::string> StoredKeys::survey_from(Database& database, FamilyIndex family, const std::string& first) {
   constexpr std::size_t records_per_clock_reading = 16;
-  const Database::ReadAccess access = database_.read();
-  const Engine* const engine = database_.engine();
+  const Database::ReadAccess access = database.read();
+  const Engine* const engine = database.engine();
   if (engine == nullptr) return std::nullopt;
   stop_counting();
   rocksdb::ReadOptions read;

@@ -11,8 +11,8 @@
 //   clock, every write reads, because blind writes would spread it to all keys.
 //
 // A filter that lacks a key loses data. So nothing is stored, and new filters are used only after a survey has read all
-// records. A survey begins between two batches, and from then on the writer adds each key before it writes it. Filters
-// never forget, so full ones are replaced by a further survey.
+// records. A survey begins when all batches are durable, and from then on the writer adds each key before it writes it.
+// Filters never forget, so full ones are replaced by a further survey.
 //
 // Thread rule: the writer's executor.
 #pragma once
@@ -26,7 +26,7 @@
 #include <string_view>
 #include <thread>
 
-#include "adapters/rocksdb/database.h"
+#include "adapters/rocksdb/commit/committer.h"
 #include "adapters/rocksdb/write/key_filter.h"
 #include "core/record.h"
 #include "core/seeded_hash.h"
@@ -35,10 +35,10 @@ namespace armazem::rocks {
 
 class StoredKeys {
  public:
-  // `database` must outlive this. During a survey, the filters take up to twice `bytes_max`.
-  StoredKeys(Database& database, std::size_t bytes_max) noexcept : database_(database), bytes_max_(bytes_max) {}
+  // `committer` must outlive this. During a survey, the filters take up to twice `bytes_max`.
+  StoredKeys(Committer& committer, std::size_t bytes_max) noexcept : committer_(committer), bytes_max_(bytes_max) {}
 
-  // Begins and ends surveys. The database must be open for writes, and no write may be staged.
+  // Begins and ends surveys. The database must be open for writes, and the current batch must be empty.
   void look_after();
   // To be called before the record is written, because a write that fails may still take effect.
   void note(std::string_view key, const Record& record);
@@ -62,11 +62,12 @@ class StoredKeys {
   void begin_survey();
   void end_survey();
   // These two run on the survey's thread. The first returns false if it has not read all records.
-  [[nodiscard]] bool survey(const std::stop_token& stop);
+  [[nodiscard]] bool survey(Database& database, const std::stop_token& stop);
   // Returns the key at which to go on, an empty one at the end, or nullopt if a record cannot be read.
-  [[nodiscard]] std::optional<std::string> survey_from(FamilyIndex family, const std::string& first);
+  [[nodiscard]] std::optional<std::string> survey_from(Database& database, FamilyIndex family,
+                                                       const std::string& first);
 
-  Database& database_;
+  Committer& committer_;
   const std::size_t bytes_max_;
   const SeededHash hash_;
   std::unique_ptr<Filters> trusted_;

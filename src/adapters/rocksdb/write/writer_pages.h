@@ -2,7 +2,7 @@
 // gives it back, so it neither copies nor checks it again.
 //
 // Only the writer changes pages, and the sweep removes only those that nothing points to. So a page is right for as long
-// as it is given back only after its batch has committed. After a failure, the pages of that batch are missing.
+// as it is given back only after its batch has committed. A deferred batch may still fail, and then all pages must go.
 //
 // Thread rule: the store's strand.
 #pragma once
@@ -23,6 +23,10 @@ class WriterPages {
   [[nodiscard]] bool take(PageSlot& page);
   // Call it for each page of a batch that has committed.
   void give_back(PageSlot& page);
+  void clear() noexcept {
+    pages_.clear();
+    bytes_ = 0;
+  }
 
  private:
   void forget_some();

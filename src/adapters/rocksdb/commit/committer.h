@@ -1,0 +1,129 @@
+// The one owner of durability: it makes every write of a running store, one synced write at a time (docs/adr/0059).
+//
+// A batch is written at once, or it is *deferred*: the committer's thread writes it, and the strand decides the next ones
+// meanwhile. RocksDB shows a write only after its sync, so readers, backups and the archive never see a deferred batch.
+// The strand must see it. So its code has no other way to the data than `find`, which knows the deferred batches, and
+// `drained`, which waits for them.
+//
+// Order of effects: log, sync, visible to readers, events, end of the ticket. If a write fails, so does every batch that
+// is decided before the database has been opened again, because it may depend on that write.
+//
+// Thread rule: the store's strand, except for `feed`.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <thread>
+#include <vector>
+
+#include "adapters/common/local_feed.h"
+#include "adapters/rocksdb/commit/commit_group.h"
+#include "adapters/rocksdb/database.h"
+#include "adapters/rocksdb/range_removals.h"
+
+namespace armazem::rocks {
+
+class Committer {
+ public:
+  // Both must outlive it.
+  Committer(Database& database, const TimeSource& time);
+  Committer(const Committer&) = delete;
+  Committer& operator=(const Committer&) = delete;
+  // Writes what is deferred.
+  ~Committer();
+
+  // ---- one batch
+
+  // Call it first. It opens the database again when that is due. An error means that nothing was done.
+  [[nodiscard]] Result<void> admit();
+  // Begins an empty batch, and drops one that was not committed.
+  [[nodiscard]] Result<void> begin();
+  [[nodiscard]] StagedBatch& batch() noexcept { return *batch_; }
+  // Returns when the batch and all before it are durable.
+  [[nodiscard]] Result<void> commit();
+  // May return before that, with a ticket.
+  [[nodiscard]] Result<CommitTicket> commit_later();
+
+  // ---- the data as all committed batches leave it
+
+  // Calls `use` with the key's record, tombstone or page as it is stored.
+  template <class Use>
+  [[nodiscard]] rocksdb::Status find(std::string_view key, const Use& use) {
+    if (const std::optional<std::string_view> staged = find_deferred(key)) {
+      if (staged->empty()) return rocksdb::Status::NotFound();
+      use(*staged);
+      return rocksdb::Status::OK();
+    }
+    const std::optional<HotRecords::Ticket> miss = engine().hot->find(key, use);
+    if (!miss) return rocksdb::Status::OK();
+    rocksdb::PinnableSlice stored;
+    rocksdb::Status status = find_stored(key, *miss, stored);
+    if (status.ok()) use(stored.ToStringView());
+    return status;
+  }
+  void prefetch(std::span<const std::string_view> keys) const { engine().hot->prefetch(keys); }
+  // Leaves `removals` as it is if the last call has found none, and no batch has staged any since.
+  [[nodiscard]] Result<void> load_removals(RangeRemovals& removals);
+  // Waits until nothing is deferred, as iterators and snapshots require. That holds until the next `commit_later`.
+  [[nodiscard]] Database& drained();
+
+  // ---- the state
+
+  [[nodiscard]] WriteSpace& space() noexcept { return database_; }
+  [[nodiscard]] std::size_t deferred_bytes() const noexcept;
+  // What the strand has kept of earlier batches may be wrong when this number has changed.
+  [[nodiscard]] std::uint64_t recoveries() const noexcept { return recoveries_; }
+  // It follows the fastest of the recent writes.
+  [[nodiscard]] std::chrono::nanoseconds sync_time() const noexcept { return sync_time_; }
+  [[nodiscard]] Feed& feed() noexcept { return feed_; }
+
+ private:
+  [[nodiscard]] const Engine& engine() const noexcept { return *database_.engine(); }
+  [[nodiscard]] std::optional<std::string_view> find_deferred(std::string_view key);
+  [[nodiscard]] rocksdb::Status find_stored(std::string_view key, HotRecords::Ticket miss,
+                                            rocksdb::PinnableSlice& stored) const;
+  [[nodiscard]] bool may_defer() const;
+  void drain();
+  void forget_ended();
+
+  // These run on the committer's thread, or on the strand while nothing is deferred.
+  [[nodiscard]] Result<void> write(const CommitGroup& group);
+  [[nodiscard]] Result<void> log_and_sync(rocksdb::WriteBatch& operations);
+  void run_thread();
+
+  Database& database_;
+  const TimeSource& time_;
+  LocalFeed feed_;
+
+  // These belong to the strand.
+  std::unique_ptr<StagedBatch> batch_;
+  std::vector<std::unique_ptr<StagedBatch>> spare_;  // They are kept for their memory.
+  std::deque<CommitGroup> deferred_;  // The oldest is first.
+  std::optional<std::uint64_t> newest_change_;  // It is looked up after each opening of the database.
+  std::uint64_t recoveries_ = 0;
+
+  // These belong to the caller of `write`.
+  rocksdb::WriteBatch merged_;
+  std::optional<std::uint64_t> unannounced_change_;  // It is the last one of a failed write that had events.
+  std::atomic<bool> has_failed_{false};
+  std::atomic<std::chrono::nanoseconds> sync_time_{std::chrono::nanoseconds(0)};
+
+  Mutex mutex_;
+  ConditionVariable work_came_;
+  ConditionVariable group_ended_;
+  CommitGroup* open_ GUARDED_BY(mutex_) = nullptr;  // The thread has not taken this group yet.
+  bool stops_ GUARDED_BY(mutex_) = false;
+
+  Counter writes_{"armazem_store_batches_total", "Batches written, one sync each."};
+  Counter deferrals_{"armazem_store_deferred_batches_total", "Batches whose sync did not hold up the next batch."};
+  static constexpr std::array<double, 12> sync_bounds_seconds = {0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005,
+                                                                 0.01,   0.025,   0.05,   0.1,   0.25,   1.0};
+  DurationHistogram sync_times_{"armazem_store_sync_seconds", "Time to write and sync one batch.", sync_bounds_seconds};
+  std::jthread thread_;  // It is joined first.
+};
+
+}  // namespace armazem::rocks
