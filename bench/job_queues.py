@@ -1,6 +1,6 @@
 """Measures job queues and pub/sub beside Valkey and Kvrocks. All three sync before they answer a write.
 
-    python3 bench/job_queues.py --document               everything, in about ten minutes
+    python3 bench/job_queues.py --document               everything, in about an hour
     python3 bench/job_queues.py --quick                  only checks that it works; ignore its figures
     python3 bench/job_queues.py --only rates wake-up --peers valkey
     python3 bench/job_queues.py --only cluster           through one and two API processes on its own PostgreSQL
@@ -18,6 +18,7 @@ from pathlib import Path
 
 from lib import job_figures, page
 from lib.job_figures import Setup
+from lib.job_libraries import LIBRARIES
 from lib.processes import Failed, Processes
 from lib.redis_servers import PEERS
 
@@ -40,7 +41,7 @@ def measure(part: Callable[[Setup], str], options: argparse.Namespace) -> str:
     place.mkdir(parents=True, exist_ok=True)
     sizes = (options.rounds, options.seconds, options.jobs, options.cluster_jobs, options.backlog)
     with tempfile.TemporaryDirectory(prefix="jobs-", dir=place) as scratch, Processes(Path(scratch)) as processes:
-        return part(Setup(processes, options.program, options.before, options.peers, *sizes))
+        return part(Setup(processes, options.program, options.before, options.peers, *sizes, options.libraries))
 
 
 def parse_options() -> argparse.Namespace:
@@ -49,6 +50,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--before", type=Path, nargs="+", default=[], help="other builds, named by their folders")
     parser.add_argument("--only", nargs="+", choices=PARTS, default=list(PARTS))
     parser.add_argument("--peers", nargs="*", choices=PEERS, default=list(PEERS))
+    parser.add_argument("--libraries", nargs="+", choices=LIBRARIES, default=list(LIBRARIES))
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=3, help="of each measurement without a job library")
     parser.add_argument("--jobs", type=int, default=10_000, help="of each measurement with a job library")

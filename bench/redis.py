@@ -3,6 +3,8 @@
     python3 bench/redis.py --document                    strings, hashes and a script
     python3 bench/redis.py --only set-16 get --peers valkey
     python3 bench/redis.py --before OTHER/armazem        another build of Armazém as a further peer
+    python3 bench/redis.py --slow-disk --only set-8      each sync takes 1.5 ms more
+    python3 bench/redis.py --slow-disk --arrivals        what the wait for returning clients costs those that do not
     python3 bench/redis.py --memory 10000000             memory, GET and a minute of SET with that many keys
     python3 bench/redis.py --costs                       readers, lists, other clients and a restart beside writes
     python3 bench/redis.py --sweep 10                    the sweep and the disk during 10 minutes of expiring keys
@@ -14,22 +16,24 @@ It needs redis-benchmark (Debian's redis-tools). Peers that are not in PATH are 
 
 import argparse
 import hashlib
+import statistics
 import sys
 import tempfile
 from collections.abc import Callable
 from concurrent.futures import ProcessPoolExecutor
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
 
-from lib import page, redis_costs, redis_loads, redis_servers, rounds
+from lib import page, redis_costs, redis_loads, redis_servers, rounds, waiting_clients
 from lib.processes import Failed, Processes
 from lib.redis_loads import CONNECTIONS, GET, KEYS, LOADS, SET_VARIED, Load, Sample
 from lib.redis_servers import PEERS, RedisServer
-from lib.redis_table import Results, table
+from lib.redis_table import Results, markdown, table
 from lib.rounds import Contestant
+from lib.slow_disk import SLOW_DISK_METHOD, slow_syncs
 
 ROOT = Path(__file__).resolve().parents[1]
 WARM_UP_REQUESTS_PER_CONNECTION = 200
@@ -117,6 +121,19 @@ def measure_costs(processes: Processes, servers: list[RedisServer], options: arg
     return "\n" + "\n".join(f"- {line}" for line in lines)
 
 
+def measure_arrivals(processes: Processes, servers: list[RedisServer], options: argparse.Namespace) -> str:
+    off = redis_servers.start_armazem(processes, options.program, processes.scratch / "off", "--commit-pipeline", "off")
+    rows = []
+    for rate in (300, 1000, 3000):
+        pairs = [
+            [waiting_clients.random_arrivals(one.port, rate, options.seconds, seed) for one in (servers[0], off)]
+            for seed in range(options.rounds)
+        ]
+        ratio = "{median:.2f} ({min:.2f} to {max:.2f})".format(**rounds.spread([ours / other for ours, other in pairs]))
+        rows.append([f"{rate:,}", f"{1000 * statistics.median(ours for ours, _ in pairs):.2f} ms", ratio])
+    return "\n" + markdown(["SETs per second", "mean latency", "relative to `--commit-pipeline off` (range)"], rows)
+
+
 def measure_sweep(processes: Processes, _: list[RedisServer], options: argparse.Namespace) -> str:
     return redis_costs.sweep_under_load(processes, options.program, options.sweep)
 
@@ -153,6 +170,8 @@ def method(options: argparse.Namespace) -> str:
     if options.sweep:
         return "One run."
     said = redis_servers.settings_of_peers([] if options.cluster_port else options.peers)
+    if options.slow_disk:
+        said += f"{SLOW_DISK_METHOD} "
     return f"{said}Medians of {options.rounds} rounds of about {options.seconds:g} s."
 
 
@@ -162,9 +181,11 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--only", nargs="+", choices=LOADS, default=list(LOADS))
     parser.add_argument("--peers", nargs="*", choices=PEERS, default=list(PEERS))
     parser.add_argument("--before", type=Path, metavar="PROGRAM", help="another build, named by its folder")
+    parser.add_argument("--slow-disk", action="store_true")
     subject = parser.add_mutually_exclusive_group()
     subject.add_argument("--memory", type=int, metavar="KEYS")
     subject.add_argument("--costs", action="store_true")
+    subject.add_argument("--arrivals", action="store_true")
     subject.add_argument("--sweep", type=float, metavar="MINUTES")
     subject.add_argument("--ycsb", metavar="PROGRAM")
     subject.add_argument("--cluster-port", type=int, metavar="PORT")
@@ -187,16 +208,23 @@ def main() -> None:
         title, measure = "Memory beside Valkey", measure_memory
     elif options.costs:
         title, measure = "Beside full write load", measure_costs
+    elif options.arrivals:
+        title, measure = "Random arrivals", measure_arrivals
     elif options.sweep:
         title, measure = "The sweep at full speed", measure_sweep
     elif options.ycsb:
         title, measure = "YCSB", measure_ycsb
     elif options.cluster_port:
         title = "The Redis protocol on a cluster"
+    title += " on a slow disk" * options.slow_disk
     place = ROOT / "build/bench"  # a real disk; the temporary directory may be in memory
     place.mkdir(parents=True, exist_ok=True)
     try:
-        with tempfile.TemporaryDirectory(prefix="redis-", dir=place) as scratch, Processes(Path(scratch)) as processes:
+        with (
+            tempfile.TemporaryDirectory(prefix="redis-", dir=place) as scratch,
+            Processes(Path(scratch)) as processes,
+            slow_syncs(processes) if options.slow_disk else nullcontext(),
+        ):
             figures = measure(processes, start_servers(processes, options), options)
     except (Failed, OSError) as failure:
         sys.exit(f"bench: {failure}")

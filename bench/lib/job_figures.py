@@ -1,25 +1,25 @@
 """The measurements of job queues. Each starts its own servers, and returns its part of the page."""
 
 import itertools
-import os
+import statistics
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from unittest import mock
 
 from lib import cpu, job_libraries, job_replay, redis_servers, rounds, waiting_clients
 from lib.armazem import Armazem
 from lib.collection_figures import processor_seconds
 from lib.hot_key import own_postgres
-from lib.job_libraries import LIBRARIES, VERBS
+from lib.job_libraries import LIBRARIES, SPARE_JOBS, VERBS, WARM_BULLMQ
 from lib.processes import Processes
 from lib.redis_loads import VALUE, Sample
 from lib.redis_servers import PEERS, RedisServer
 from lib.redis_table import Results, markdown, ratio_cell, table
 from lib.rounds import Contestant
+from lib.slow_disk import SLOW_DISK_METHOD, slow_syncs
 
 IDLE_WORKERS = 1000
 SUBSCRIBERS = 100
@@ -27,6 +27,7 @@ REPLAY_TURNS = 10  # in each round
 BLOCK_CACHE = "128MiB"
 BACKLOG_QUEUE = "backlog"
 BACKLOG_MEMORY_BYTES_MAX = 16 << 30  # of Valkey
+DRAIN_SLICES = 20
 SETTLE_SECONDS = 120
 
 
@@ -41,6 +42,7 @@ class Setup:
     jobs: int
     cluster_jobs: int
     backlog: int
+    libraries: list[str]
 
     def method(self) -> str:
         return f"{redis_servers.settings_of_peers(self.peers)}Medians of {self.rounds} rounds."
@@ -72,19 +74,23 @@ def replay(setup: Setup) -> str:
     return job_replay.compare(setup.processes, servers, REPLAY_TURNS * setup.rounds)
 
 
-def rates(setup: Setup, libraries: tuple[str, ...] = LIBRARIES) -> str:
+def rates(setup: Setup) -> str:
     servers, tables = setup.servers(), []
-    for library in libraries:
-        able = [server for server in servers if (server.name, library) != ("Kvrocks", "BullMQ")]
+    for library in setup.libraries:
+        able = [server for server in servers if server.name != "Kvrocks" or "BullMQ" not in library]
+        jobs = max(2, int(setup.jobs * LIBRARIES[library]))
         rows = {}
         for verb, participle in VERBS.items():
             entrants = [
-                job_libraries.contestant(setup.processes, server.name, [server], library, verb, setup.jobs)
+                job_libraries.contestant(setup.processes, server.name, [server], library, verb, jobs)
                 for server in able
             ]
             rows[f"{library}, jobs {participle}"] = rounds.run(entrants, setup.rounds)
         tables.append(table(rows))
-    method = f"{setup.jobs:,} jobs of 200 bytes, 50 at once (Sidekiq: 10), from one process. BullMQ refuses Kvrocks."
+    method = (
+        f"{setup.jobs:,} jobs of 200 bytes (asynq and Sidekiq: a quarter, Celery: a twentieth), 50 at once (Sidekiq: "
+        "10, Celery: 1).\nEach turn starts a new client process, except for warm BullMQ. BullMQ refuses Kvrocks."
+    )
     return "\n\n".join([f"{setup.method()}\n{method}", *tables])
 
 
@@ -101,10 +107,27 @@ def wake_up(setup: Setup) -> str:
 
 
 def slow_disk(setup: Setup) -> str:
-    source, library = Path(__file__).parents[1] / "slow_disk.cc", setup.processes.scratch / "slow_disk.so"
-    setup.processes.run("build", ["c++", "-shared", "-fPIC", "-o", library, source], job_libraries.BUILD_SECONDS_MAX)
-    with mock.patch.dict(os.environ, LD_PRELOAD=str(library)):
-        return "\n\n".join(["Each sync of each server takes 1.5 ms more.", rates(setup, ("BullMQ",)), wake_up(setup)])
+    with slow_syncs(setup.processes):
+        return "\n\n".join([SLOW_DISK_METHOD, rates(setup), wake_up(setup)])
+
+
+def drain(setup: Setup, full: RedisServer, empty: RedisServer) -> list[str]:
+    """Job numbers sort as text, so the first jobs lie far apart, and the later ones are neighbours."""
+
+    def rate(server: RedisServer, verb: str, jobs: int) -> float:
+        return job_libraries.run_warm(setup.processes, server.port, BACKLOG_QUEUE, verb, jobs)["per_second"]
+
+    def usual_rate() -> float:
+        rate(empty, "add", setup.jobs)
+        return rate(empty, "finish", setup.jobs)
+
+    rate(full, "add", DRAIN_SLICES * SPARE_JOBS // 5)  # A worker takes some jobs beyond each slice.
+    usual_rate()
+    first = max(1, setup.backlog // 100)
+    sizes = [first, *[max(1, (setup.backlog - first) // DRAIN_SLICES)] * DRAIN_SLICES]
+    ours, usual = zip(*((rate(full, "finish", size), usual_rate()) for size in sizes), strict=True)
+    whole, usual_whole = (statistics.harmonic_mean(each, sizes) for each in (ours, usual))
+    return [f"{ours[0]:,.0f}", f"{ours[0] / usual[0]:.2f}", f"{whole:,.0f}", f"{whole / usual_whole:.2f}"]
 
 
 def backlog_row(setup: Setup, start: Callable[[], RedisServer]) -> list[str]:
@@ -112,15 +135,13 @@ def backlog_row(setup: Setup, start: Callable[[], RedisServer]) -> list[str]:
     full, empty = start(), start()
     job_libraries.run(setup.processes, "BullMQ", [full.port], BACKLOG_QUEUE, "fill", setup.backlog)
     cpu.settle(full.groups, SETTLE_SECONDS)
-    cells = []
-    for verb in VERBS:
-        entrants = [
-            job_libraries.contestant(setup.processes, "backlog", [full], "BullMQ", verb, setup.jobs, BACKLOG_QUEUE),
-            job_libraries.contestant(setup.processes, "empty", [empty], "BullMQ", verb, setup.jobs),
-        ]
-        results = rounds.run(entrants, setup.rounds)
-        cells += [f"{results['backlog']['per_second']['median']:,.0f}", ratio_cell(results, "backlog", "empty")]
-    row = [full.name, f"{full.resident_bytes() / 2**20:,.0f} MiB", *cells]
+    entrants = [
+        job_libraries.contestant(setup.processes, "backlog", [full], WARM_BULLMQ, "add", setup.jobs, BACKLOG_QUEUE),
+        job_libraries.contestant(setup.processes, "empty", [empty], WARM_BULLMQ, "add", setup.jobs),
+    ]
+    added = rounds.run(entrants, setup.rounds)
+    row = [full.name, f"{full.resident_bytes() / 2**20:,.0f} MiB", f"{added['backlog']['per_second']['median']:,.0f}"]
+    row += [ratio_cell(added, "backlog", "empty"), *drain(setup, full, empty)]
     for process in filter(None, (full.process, empty.process)):
         setup.processes.stop(process)
     return row
@@ -131,13 +152,13 @@ def backlog(setup: Setup) -> str:
     if "valkey" in setup.peers:
         starts.append(lambda: redis_servers.start_valkey(setup.processes, setup.folder(), BACKLOG_MEMORY_BYTES_MAX))
     head = [f"{setup.backlog:,} waiting BullMQ jobs", "resident memory"]
-    for participle in VERBS.values():
-        head += [f"{participle} per second", "relative (range)"]
+    for column in ("added per second", "finished, first 1 %", "finished, all"):
+        head += [column, "relative"]
     method = (
         f"Armazém has `--block-cache {BLOCK_CACHE}`, and Valkey `appendfsync always`. A script fills the backlog with "
-        f"copies of a job, each with other data.\nBullMQ then adds and finishes {setup.jobs:,} jobs, in turns with a "
-        f"server of the same kind that has no backlog. The ratios are relative to that one. Medians of {setup.rounds} "
-        "rounds."
+        f"copies of a job, each with other data.\nA warm BullMQ adds {setup.jobs:,} jobs in each of "
+        f"{setup.rounds} rounds, and then drains the backlog in {1 + DRAIN_SLICES} slices. It takes turns with a server "
+        "of the same kind that has no backlog. The ratios are relative to that one."
     )
     return f"{method}\n\n{markdown(head, [backlog_row(setup, start) for start in starts])}"
 

@@ -1,11 +1,13 @@
 """Runs job libraries against a server. The programs are those of tests/applications."""
 
+import json
 import os
+import socket
 import sys
 from functools import cache
 from pathlib import Path
 
-from lib.processes import Processes, last_json_object
+from lib.processes import Failed, Processes, last_json_object
 from lib.redis_loads import Sample
 from lib.redis_servers import RedisServer
 from lib.rounds import Contestant
@@ -13,7 +15,9 @@ from lib.rounds import Contestant
 LOAD_COMMAND = Path(__file__).resolve().parents[2] / "tests/applications/load_command.py"
 BUILD_SECONDS_MAX = 1200
 RUN_SECONDS_MAX = 7200
-LIBRARIES = ("BullMQ", "asynq", "Sidekiq")
+WARM_BULLMQ = "warm BullMQ"
+# The slower libraries get this part of the jobs.
+LIBRARIES = {WARM_BULLMQ: 1.0, "BullMQ": 1.0, "asynq": 0.25, "Sidekiq": 0.25, "Celery": 0.05}
 # Of two workers, the faster takes some jobs beyond its share. Without spare ones, the other would wait for these.
 SPARE_JOBS = 1000
 VERBS = {"add": "added", "finish": "finished"}
@@ -30,8 +34,26 @@ def environment_of(port: int, queue: str) -> dict[str, str]:
     return {**os.environ, **address, "REDIS_PASSWORD": "", "KEY_PREFIX": queue}
 
 
+@cache
+def warm_client(processes: Processes) -> int:
+    client = processes.start("BullMQ", [*command_of(processes, "BullMQ"), "serve"], environment_of(0, "unused"))
+    client.wait_ready(lambda: '"port"' in client.log())
+    return last_json_object(client.log())["port"]
+
+
+def run_warm(processes: Processes, port: int, queue: str, verb: str, jobs: int) -> Sample:
+    with socket.create_connection(("127.0.0.1", warm_client(processes)), RUN_SECONDS_MAX) as client:
+        client.sendall(json.dumps({"verb": verb, "count": jobs, "name": queue, "address": {"port": port}}).encode())
+        seconds = client.recv(100)
+    if not seconds:
+        raise Failed("BullMQ has ended")
+    return {"per_second": jobs / float(seconds), "p99_us": 0, "requests": jobs, "invalid": None}
+
+
 def run(processes: Processes, library: str, ports: list[int], queue: str, verb: str, jobs: int) -> Sample:
     """One client process for each port, each with its share of the jobs, all on the same queue."""
+    if library == WARM_BULLMQ:
+        return run_warm(processes, ports[0], queue, verb, jobs)
     command, share = command_of(processes, library), jobs // len(ports)
     clients = [processes.start(library, [*command, verb, share], environment_of(port, queue)) for port in ports]
     seconds = 0.0
@@ -54,4 +76,5 @@ def contestant(
         spare = SPARE_JOBS if verb == "add" and len(ports) > 1 else 0
         return run(processes, library, ports, queue or f"{library}-{len(ports)}-{number}", verb, jobs + spare)
 
-    return Contestant(name, name, [group for server in servers for group in server.groups], measure)
+    warm_up = (lambda: measure(-1)) if library == WARM_BULLMQ else None
+    return Contestant(name, name, [group for server in servers for group in server.groups], measure, warm_up)

@@ -1,6 +1,8 @@
 """Loads of clients that wait: for an element of a list, or for messages."""
 
+import random
 import resource
+import select
 import selectors
 import socket
 import statistics
@@ -58,6 +60,29 @@ def wake_ups(pusher_port: int, waiter_port: int, seconds: float) -> Sample:
         "requests": len(waits),
         "invalid": None,
     }
+
+
+def random_arrivals(port: int, rate: int, seconds: float, seed: int) -> float:
+    """Returns the mean latency of SETs that arrive independently of their answers, in seconds."""
+    draw, waits = random.Random(seed), []
+    busy: dict[socket.socket, float] = {}
+    with connections(port, 64) as idle:
+        due = time.perf_counter()
+        end = due + seconds
+        while due < end or busy:
+            while idle and due < min(end, time.perf_counter()):
+                idle[-1].sendall(encode(("SET", f"key:{len(idle)}", VALUE)))
+                busy[idle.pop()] = due
+                due += draw.expovariate(rate)
+            pause = max(0, due - time.perf_counter()) if idle and due < end else ANSWER_SECONDS
+            answered = select.select(list(busy), [], [], pause)[0]
+            if not answered and pause == ANSWER_SECONDS:
+                raise Failed("the server does not answer")
+            for connection in answered:
+                expect(connection, b"+OK\r\n")
+                waits.append(time.perf_counter() - busy.pop(connection))
+                idle.append(connection)
+    return statistics.mean(waits)
 
 
 def poll_idly(workers: list[socket.socket], seconds: float) -> None:

@@ -10,6 +10,7 @@ import toolchains
 
 PROGRAMS = {"bullmq": lambda: toolchains.node_jobs("load.mjs"), "asynq": toolchains.asynq}
 PROGRAMS["sidekiq"] = lambda: toolchains.sidekiq("load.rb")
+PROGRAMS["celery"] = lambda: toolchains.python_jobs("celery_load.py")
 PROGRAMS |= {f"{library}-weekend": build for library, build in toolchains.LONG_WEEKENDS.items()}
 
 if __name__ == "__main__":

@@ -1,6 +1,8 @@
 // For bench/job_queues.py: `add COUNT` or `finish COUNT`, 50 jobs at once, or `fill COUNT` in bulk. Prints its seconds.
+// `serve` prints a port and takes such orders there, so that Node.js compiles its code only once.
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
+import { createServer } from "node:net";
 
 import { Queue, Worker } from "bullmq";
 import Redis from "ioredis";
@@ -27,16 +29,18 @@ function data() {
   return random.slice(0, 200);
 }
 
-async function add() {
-  const queue = new Queue(name, { connection: producerAddress }).on("error", fail);
+async function add(order) {
+  const queue = new Queue(order.name, { connection: { ...producerAddress, ...order.address } }).on("error", fail);
   await queue.waitUntilReady();
-  let left = count;
+  let left = order.count;
   const addAll = async () => {
     while (left-- > 0) await queue.add("job", data(), { removeOnComplete: true });
   };
   const begun = performance.now();
   await Promise.all(Array.from({ length: AT_ONCE }, addAll));
-  return performance.now() - begun;
+  const took = performance.now() - begun;
+  await queue.close();
+  return took;
 }
 
 // BullMQ adds the first job. The others are copies of its hash with other data, which is several times faster.
@@ -58,15 +62,28 @@ async function fill() {
   return performance.now() - begun;
 }
 
-// It does not wait for the jobs that it has taken beyond the count. Only a backlog has such jobs.
-async function finish() {
-  const options = { connection: workerAddress, concurrency: AT_ONCE, autorun: false };
-  const worker = new Worker(name, async () => {}, options).on("error", fail);
+// It does not time the jobs that it has taken beyond the count. Only a backlog has such jobs.
+async function finish(order) {
+  const options = { connection: { ...workerAddress, ...order.address }, concurrency: AT_ONCE, autorun: false };
+  const worker = new Worker(order.name, async () => {}, options).on("error", fail);
   await worker.waitUntilReady();
-  let left = count;
+  let left = order.count;
   const begun = performance.now();
   await new Promise((resolve) => worker.on("completed", () => --left === 0 && resolve()).run());
-  return performance.now() - begun;
+  const took = performance.now() - begun;
+  await worker.close();
+  return took;
+}
+
+function serve() {
+  const server = createServer((socket) =>
+    socket.once("data", async (line) => {
+      const order = JSON.parse(line);
+      socket.end(`${(await { add, finish }[order.verb](order)) / 1000}\n`);
+    }),
+  );
+  server.listen(0, "127.0.0.1", () => console.log(JSON.stringify({ port: server.address().port })));
+  return new Promise(() => {});
 }
 
 // It prints the commands that add, take and finish the job with the id COUNT, with their arguments in base64.
@@ -86,5 +103,5 @@ async function record() {
   return 0;
 }
 
-const milliseconds = await { add, fill, finish, record }[process.argv[2]]();
+const milliseconds = await { add, fill, finish, record, serve }[process.argv[2]]({ name, count });
 process.stdout.write(`${JSON.stringify({ seconds: milliseconds / 1000 })}\n`, () => process.exit());

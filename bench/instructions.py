@@ -1,13 +1,11 @@
-"""Counts the server's instructions per command while no client tracks, relative to a program without CLIENT TRACKING.
+"""Counts the instructions per command in pipelines, for one or more programs and for Valkey.
 
-python3 bench/unused_tracking.py OLDER_PROGRAM build/release/bin/armazem
+python3 bench/instructions.py build/release/bin/armazem [OTHER_PROGRAM ...]
 
-It needs Valgrind. The exit code is 3 if a command costs more than 2% more. Pipelines are the worst case, because they
-share all other costs. Use an idle machine, because timers add instructions while the server waits for a processor.
+It needs Valgrind. Use an idle machine, because timers add instructions while the server waits for a processor.
 """
 
 import argparse
-import json
 import re
 import sys
 import tempfile
@@ -16,11 +14,12 @@ from pathlib import Path
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests"))
 
 from lib.armazem import clean_environment, serve_command
-from lib.processes import Processes
+from lib.processes import Processes, free_port
+from lib.redis_servers import answers_ping, find_program
+from lib.redis_table import markdown
 from support.resp import Error, RespConnection
 
-RATIO_MAX = 1.02
-PIPELINE = 8
+PIPELINE = 16
 ROUNDS = 10
 SAMPLES = 15  # The lowest counts, because timers and background threads only add instructions.
 LOADS = {
@@ -38,14 +37,20 @@ def repeat(redis: RespConnection, load: str, rounds: int) -> None:
             sys.exit(f"bench: {answers}")
 
 
-def instructions_per_command(program: Path) -> dict[str, float]:
+def command_of(program: Path | None, folder: str, port: int) -> list[str]:
+    if program:
+        return serve_command(program.resolve(), f"{folder}/data", ("--redis-port", str(port), "--threads", "1"))
+    settings = ["--bind", "127.0.0.1", "--port", str(port), "--dir", folder, "--maxmemory", "1gb"]
+    return [find_program("valkey-server"), *settings, "--appendonly", "yes", "--appendfsync", "always"]
+
+
+def instructions_per_command(program: Path | None) -> dict[str, float]:
     counts: dict[str, list[float]] = {name: [] for name in LOADS}
     with tempfile.TemporaryDirectory() as folder, Processes(Path(folder)) as processes:
         counter = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={folder}/counts"]
-        serve = serve_command(program, f"{folder}/data", ("--redis-port", "0", "--threads", "1"))
-        server = processes.start("armazem", [*counter, *serve], env=clean_environment())
-        server.wait_ready(lambda: '"listening"' in server.log() and '"Redis protocol"' in server.log(), 300)
-        port = next(json.loads(line)["port"] for line in server.log().splitlines() if '"Redis protocol"' in line)
+        port = free_port()
+        server = processes.start("server", [*counter, *command_of(program, folder, port)], env=clean_environment())
+        server.wait_ready(lambda: answers_ping(port), 300)
         with RespConnection(("127.0.0.1", port)) as redis:
             # Valgrind translates code at its first use, so these may exceed a limit of time.
             redis.pipeline([load.format(f"key:{key}").split() for load in LOADS.values() for key in range(PIPELINE)])
@@ -60,13 +65,13 @@ def instructions_per_command(program: Path) -> dict[str, float]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("programs", nargs=2, type=Path, metavar="PROGRAM")
-    before, after = (instructions_per_command(program.resolve()) for program in parser.parse_args().programs)
-    for name in LOADS:
-        print(
-            f"{name}: {before[name]:,.0f} and {after[name]:,.0f} instructions, ratio {after[name] / before[name]:.3f}"
-        )
-    sys.exit(3 if any(after[name] > RATIO_MAX * before[name] for name in LOADS) else 0)
+    parser.add_argument("programs", nargs="+", type=Path, metavar="PROGRAM")
+    counts = {str(one or "Valkey"): instructions_per_command(one) for one in [*parser.parse_args().programs, None]}
+    rows = [
+        [name, *(f"{each[load]:,.0f} ({each[load] / counts['Valkey'][load]:.2f})" for load in LOADS)]
+        for name, each in counts.items()
+    ]
+    print(markdown(["instructions (relative to Valkey)", *LOADS], rows))
 
 
 if __name__ == "__main__":
