@@ -30,11 +30,11 @@ Single stages:
   clients       client libraries
   scripts       the start scripts, the files that the image is built from, and the tools of these tests
   compatibility data of released versions opens whole, and none of their flags, routes and names is missing
-  crash         kill -9 and power loss
+  crash         kill -9 and power loss, and the differential test with --commit-pipeline always
 
   archive       the second copy of one server, in a directory and on MinIO: lost disks, outages, kills and restores
   asan          unit tests and parts of http, built by Clang with AddressSanitizer and UndefinedBehaviorSanitizer
-  tsan          the same with ThreadSanitizer
+  tsan          the same with ThreadSanitizer, and parts of resp, crash and archive with --commit-pipeline always
   simulation    our code with simulated servers, time and crashes, and planted bugs that it must find.
                 --seeds N (default 100000)
   cluster       the servers of a cluster, the HTTP contract through NGINX, and the Redis protocol through HAProxy
@@ -169,7 +169,11 @@ released_data() {  # released_data PYTEST_OPTION…
 }
 stage_compatibility() { build_release; released_data; }
 stage_released() { build_release; wait_for_cluster; pytests "tests of earlier releases" release tests/released; }
-stage_crash() { build_release; ctests release -L crash; pytests "kill -9" release tests/crash; }
+with_the_pipeline_forced() {
+  ARMAZEM_TEST_COMMIT_PIPELINE=always ARMAZEM_CRASH_ROUNDS=5 pytests "with --commit-pipeline always" release \
+    tests/crash tests/resp/test_differential.py "${side_by_side[@]}" -m "not slow"
+}
+stage_crash() { build_release; ctests release -L crash; pytests "kill -9" release tests/crash; with_the_pipeline_forced; }
 archive_tests() { build_release; pytests "$1" release tests/archive -n 4 "${@:2}"; }  # archive_tests NAME PYTEST_OPTION…
 stage_archive() { archive_tests "the archive"; }
 
@@ -222,7 +226,13 @@ stage_asan() {
   run "simulation of 2000 seeds (asan)" step env ASAN_OPTIONS=alloc_dealloc_mismatch=0:detect_leaks=0 build/asan/bin/simulation --seeds 2000 --no-progress
 }
 # The distribution's RocksDB is not instrumented, and property tests have one thread.
-stage_tsan() { sanitized tsan -L unit; }
+stage_tsan() { sanitized tsan -L unit; threads_of_one_server; }
+threads_of_one_server() {
+  ARMAZEM_SEEDS=10 ctests tsan -L crash
+  ARMAZEM_SLOW=1 ARMAZEM_TEST_COMMIT_PIPELINE=always pytests "the Redis port and the archive (tsan)" tsan -n 3 -m "not slow" \
+    tests/resp/test_{commit_pipeline,plain_gets,blocking,push_serves_waiter,pubsub,exec,key_filter,tracking}.py \
+    tests/archive/test_restore.py
+}
 
 stage_simulation() {
   local seeds=100000

@@ -405,6 +405,14 @@ constexpr Setting table[] = {
     {"block-cache", "0", "size", for_serve, PUT { return put_block_cache(s.rocksdb.block_cache_bytes, v); },
      "Memory for the store's data, index and filter blocks, including write buffers. 0: an eighth of the memory of the "
      "machine or container, but 256MiB from 1 to 2 GiB, and up to a quarter below that."},
+    {"commit-pipeline", "auto", "choice", for_serve,
+     PUT {
+       using enum CommitPipeline;
+       return put_choice(s.group_commit.pipeline, v, {{"auto", automatic}, {"off", off}, {"always", always}});
+     },
+     "Whether the embedded store decides further writes during a sync. `auto`: while clients send pipelines; on a slow "
+     "disk, it also lets a few returning clients share a sync. `off`: neither. `always`: for every small batch. Each "
+     "answer waits for its sync in any case."},
     {"key-filter", "auto", "size", for_serve,
      PUT { return put_size(s.rocksdb.key_filter_bytes, v, 64, std::size_t{16} << 30); },
      "Most memory for the filter that saves writes from reading absent keys. It works well with two bytes for each key that "

@@ -171,6 +171,16 @@ class Gatherer {
         if (calls[i] != nullptr) calls[i]->answer.deliver(answer_of(i), woken);
       }
     }
+    // Answers the calls for which `answer_of(i)` is not nullopt. It is asked under a lock.
+    template <class AnswerOf>
+    void answer_some(AnswerOf answer_of) {
+      Wakeups woken;
+      const MutexLock lock(gatherer_.mutex_);
+      for (std::size_t i = 0; i < calls_.size(); ++i) {
+        std::optional<Answer> given = calls_[i] != nullptr ? answer_of(i) : std::nullopt;
+        if (given) std::exchange(calls_[i], nullptr)->answer.deliver(std::move(*given), woken);
+      }
+    }
     // Both must be of the same gatherer.
     void swap(Batch& other) noexcept {
       const MutexLock lock(gatherer_.mutex_);

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "core/client_tag.h"
+#include "core/commit_ticket.h"
 #include "core/key.h"
 #include "core/key_range.h"
 #include "core/memory_meter.h"
@@ -50,6 +51,8 @@ class Transaction {
 
   // Returns false if `keys` does not tell what it is about, as with a flush. Then it keeps its order with all others.
   [[nodiscard]] virtual bool names_its_keys() const noexcept { return !keys.empty(); }
+  // It is asked after the decision. If it returns true, the caller may be resumed before the sync, with `ticket`.
+  [[nodiscard]] virtual bool takes_ticket() const noexcept { return false; }
 
   // Bytes that count against batch limits.
   [[nodiscard]] std::size_t size_bytes() const noexcept;
@@ -67,6 +70,8 @@ class Transaction {
   // The SQL store sets this if it postpones the transaction for its many passes. Only the first of a batch gets more.
   bool goes_first = false;
   bool goes_last = false;  // It wants to see what the others of its batch write.
+  bool is_pipelined = false;  // Its client seems to send more without waiting for the answer.
+  CommitTicket ticket;
   std::uint64_t seed = 0;  // All its passes draw the same random numbers from this. If it is 0, the first draw sets it.
 };
 

@@ -100,6 +100,17 @@ class StoreMoment {
   virtual Task<Result<Ending>> read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) = 0;
 };
 
+// See Store::show_values. It may be called under a lock, and its arguments are valid only during the call.
+class ValueSink {
+ public:
+  // Returns false to give up.
+  virtual bool take(std::string_view content_type, std::string_view bytes) = 0;
+  virtual void take_absent() = 0;
+
+ protected:
+  ~ValueSink() = default;
+};
+
 class Store {
  public:
   virtual ~Store() = default;
@@ -112,6 +123,12 @@ class Store {
   // not empty. A record that is expired at the snapshot's time is not being renewed: the call waits for such a write.
   virtual Task<Result<Snapshot>> get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max,
                                           Deadline deadline) = 0;
+
+  // A shortcut for `get_many` that neither waits nor copies: it shows the live values of a few keys, in their order.
+  // It may give up for any reason and return false. What it has shown then means nothing.
+  [[nodiscard]] virtual bool show_values(std::span<const std::string_view> /*keys*/, ValueSink& /*sink*/) {
+    return false;
+  }
 
   // Runs a transaction that commits nothing, on one moment, with all keys and pages that it asks for. It may run several
   // times, and on any thread. `bytes_max` limits what it loads. The ending is `done`, `reads_too_much` or `damaged`.

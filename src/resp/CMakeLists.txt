@@ -33,11 +33,13 @@ armazem_layer(resp
     commands/subcommands.cc
     commands/subsequences.cc
     connection.cc
-    connection_deliveries.cc connection_pipeline.cc
+    connection_deliveries.cc connection_pipeline.cc connection_runs.cc
     execution/blocking_runner.cc
     execution/cost_meter.cc
+    execution/held_runs.cc
     execution/job_commands.cc
     execution/job_moves.cc
+    execution/plain_gets.cc
     execution/planner.cc
     execution/run.cc
     execution/run_keys.cc

@@ -2,7 +2,6 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -34,9 +33,6 @@ constexpr std::size_t share_bytes_per_argument = 256;
 constexpr std::size_t uncounted_arguments_max = std::size_t{1} << 17;
 constexpr std::size_t argument_bytes_min = std::string_view("$0\r\n\r\n").size();
 
-// A run that waits for the store costs the loop about this much. Measuring it would cost as much again.
-constexpr std::chrono::microseconds waiting_run_cost{10};
-constexpr std::chrono::microseconds waiting_command_cost{1};
 // Receiving and dropping a request that is too large costs about this much for each byte.
 constexpr std::chrono::nanoseconds dropped_byte_cost{1};
 constexpr std::chrono::seconds client_timeout_min{1};  // This is the default of redis-rb.
@@ -53,6 +49,10 @@ void tune_socket(int descriptor) noexcept {
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   ::setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, &idle_seconds, sizeof idle_seconds);
+}
+
+bool has_several_scripts(const Run& run) noexcept {
+  return std::ranges::count_if(run.steps, [](const Step& step) { return step.script != nullptr; }) > 1;
 }
 
 bool may_wait(const Run& run) noexcept {
@@ -99,6 +99,7 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
   if (refusal && out_.buffer().empty()) Reply(out_.buffer(), Dialect::resp2).error(too_many_clients);
   session_.services.introspection->connections.add(session_);
   if (out_.buffer().empty() && !lost_) co_await serve();
+  co_await held_.drain();
   session_.services.introspection->connections.remove(session_);
   session_.subscriber.reset();
   session_.monitor.reset();
@@ -135,13 +136,16 @@ Task<void> Connection::serve() {
     }
     if (session_.shares.turn().over()) co_await others_first(&session_.shares.turn());
     const MonotonicTime begun = MonotonicClock::now();
-    last_progress_ = begun;
-    gathered = gather();
+    if (held_.empty()) last_progress_ = begun;
+    gathered = gather(begun);
+    run_->is_pipelined =
+        !run_->steps.empty() && (gathered == Gathered::enough || !held_.empty() || has_several_scripts(*run_));
     session_.shares.find_client();
     // The share now covers the copy of a large request.
     const bool has_parsed = gathered == Gathered::exclusive || !run_->steps.empty();
     if (has_parsed && (in_.capacity() > 2 * bulk_bytes_min || session_.shares.input.is_beyond_pool())) shrink_input();
     if (!run_->steps.empty()) co_await finish_run(begun);
+    if (gathered == Gathered::exclusive && !held_.empty()) co_await held_.drain();
     if (gathered == Gathered::exclusive && !ending_) {
       out_.send();
       const MonotonicTime exclusive_begun = MonotonicClock::now();
@@ -175,9 +179,20 @@ RequestLimits Connection::request_limits() const noexcept {
           std::clamp(bytes, request_bytes_min, request_bytes_max), false, share.setting()};
 }
 
-Connection::Gathered Connection::gather() {
+bool Connection::answer_plain_gets(MonotonicTime begun) {
+  if (!held_.empty() || parser_.is_dropping()) return false;
+  const std::size_t used = plain_gets_.answer(in_.unread(), begun, out_.buffer());
+  if (used == 0) return false;
+  in_.consume(used);
+  parser_.restart();
+  read_due_ = MonotonicTime::max();
+  return true;
+}
+
+Connection::Gathered Connection::gather(MonotonicTime begun) {
   using Kind = RequestParser::Step::Kind;
   session_.renew_api_key();
+  if (answer_plain_gets(begun)) return in_.unread().empty() ? Gathered::all : Gathered::enough;
   planner_.begin_run();
   const std::size_t steps_max = std::clamp(in_.capacity() / input_bytes_per_step, run_steps_min, run_steps_max);
   while (!in_.unread().empty()) {
@@ -216,116 +231,6 @@ Connection::Gathered Connection::gather() {
   return Gathered::all;
 }
 
-Task<void> Connection::finish_run(MonotonicTime begun) {
-  const auto commands = static_cast<std::size_t>(std::ranges::count(run_->steps, true, &Step::is_counted));
-  if (!session_.shares.counts(commands, begun)) {
-    const bool has_paid = co_await pay_for_run(commands);
-    if (!has_paid) co_return;
-    begun = MonotonicClock::now();
-  }
-  const bool is_silent = take_silence();
-  for (std::shared_ptr<Run> next = run_; next && !lost_;) {
-    std::string dropped;
-    std::string& answers = is_silent ? dropped : out_.buffer();
-    Runner::Progress progress;
-    if (next->steps.size() == 1 && next->steps.front().kind == Step::Kind::answered) {
-      answers.append(next->steps.front().answer);  // It may be large, so it is not copied twice.
-      const Command* const command = next->steps.front().command;
-      progress.waited = command != nullptr && (command->exclusive != nullptr || command->prepare != nullptr);
-    } else {
-      progress = co_await runner_.advance(next, answers, out_.unsent());
-    }
-    if (session_.inbox) session_.inbox->deliver();
-    account_for(*next, begun, progress);
-    if (progress.failed && next == run_) run_ = std::make_shared<Run>();  // The store may still have the old one.
-    next = std::move(progress.rest);
-    ending_ = ending_ || progress.closes;
-    if (!next || progress.closes) break;
-    out_.send();
-    if (progress.awaits_client || !session_.shares.hold_unsent(out_.unsent())) {
-      co_await wait_for_client(progress.awaits_client);
-    }
-    if (session_.shares.turn().over()) co_await others_first(&session_.shares.turn());
-    begun = MonotonicClock::now();
-  }
-  run_->clear();
-}
-
-Task<void> Connection::finish_blocking_run() {
-  if (!session_.shares.counts(1, MonotonicClock::now())) {
-    const bool has_paid = co_await pay_for_run(1);
-    if (!has_paid) co_return;
-  }
-  session_.activity.is_blocked = true;
-  BlockingRunner::Finished finished = co_await blocking_runner_.finish(run_);
-  session_.activity.is_blocked = false;
-  const MonotonicTime now = MonotonicClock::now();
-  account_for(*run_, now - finished.busy, finished.progress);
-  run_->clear();
-  if (!finished.answer) {
-    ending_ = true;
-    co_return;
-  }
-  const std::size_t answer_bytes = finished.answer->size();
-  auto copy = finished.entry ? watch_for_copy(*finished.answer) : nullptr;
-  if (!take_silence()) append_answers(out_.buffer(), *finished.answer);
-  if (finished.entry) deliveries_.add(*finished.entry, answer_bytes, out_.end_position(), now, std::move(copy));
-  if (session_.inbox) session_.inbox->deliver();
-  out_.send();
-}
-
-Task<bool> Connection::pay_for_run(std::size_t commands) {
-  out_.send();
-  co_await session_.shares.pay_for(commands);
-  if (ending_) run_->refuse("TRYAGAIN the server is shutting down", out_.buffer());
-  co_return !ending_;
-}
-
-// As in Redis, a waiting client counts as gone when it closes its sending side. A proxy shows no more than that.
-BlockingRunner::Interruption Connection::interruption() const noexcept {
-  if (lost_ || socket_.hung_up()) return BlockingRunner::Interruption::client_is_gone;
-  return ending_ ? BlockingRunner::Interruption::server_stops : BlockingRunner::Interruption::none;
-}
-
-// The loop does not look at its sockets while it runs a short sync itself. A proxy whose client has closed meanwhile
-// would still acknowledge the answer.
-bool Connection::is_client_gone_now() const noexcept {
-  pollfd state{.fd = socket_.descriptor(), .events = POLLRDHUP, .revents = 0};
-  return lost_ || ::poll(&state, 1, 0) > 0;
-}
-
-// A wait can last for days, so it must not keep what earlier commands needed.
-void Connection::on_empty_try(const BlockingRunner::Finished& empty) {
-  spend_turn(*run_, empty.busy, empty.progress);
-  session_.shares.hold_unsent(out_.unsent());
-  session_.multi.settle_memory();
-  shrink_input();
-  session_.shares.input.shrink_to(memory_of_input(in_.capacity()));
-}
-
-Task<void> Connection::await_turn() {
-  if (session_.shares.turn().over()) co_await others_first(&session_.shares.turn());
-}
-
-bool Connection::take_silence() noexcept {
-  const Replies before = session_.replies;
-  if (before == Replies::skip_two) session_.replies = Replies::skip_one;
-  if (before == Replies::skip_one) session_.replies = Replies::on;
-  return before != Replies::on;
-}
-
-void Connection::account_for(const Run& done, MonotonicTime begun, const Runner::Progress& progress) {
-  const MonotonicTime now = MonotonicClock::now();
-  last_progress_ = now;
-  spend_turn(done, now - begun, progress);
-  recorder_.record(done, progress, begun, now);
-}
-
-void Connection::spend_turn(const Run& done, std::chrono::nanoseconds spent, const Runner::Progress& progress) {
-  const auto steps = static_cast<std::int64_t>(done.steps.size());
-  session_.shares.turn().spend(progress.waited ? waiting_run_cost + steps * waiting_command_cost : spent);
-}
-
 void Connection::shrink_input() {
   const std::size_t capacity = std::max(Input::first_capacity, std::bit_ceil(in_.unread().size() + 1));
   if (capacity < in_.capacity()) (void)in_.prepare(capacity);
@@ -360,6 +265,7 @@ std::span<char> Connection::space_to_read() {
 Task<std::span<char>> Connection::wait_for_space() {
   MemoryShare& share = session_.shares.input;
   read_due_ = MonotonicTime::max();
+  co_await held_.drain();
   const std::size_t bytes = memory_of_input(in_.wanted_capacity(request_limits().bytes_max));
   const bool has_memory = co_await session_.shares.wait_for(share, bytes);
   session_.activity.last_input = on_.coarse_now;
@@ -427,8 +333,9 @@ void Connection::note_answer_progress(MonotonicTime now) noexcept {
 
 // A client that does not read its answers is a reason for CLIENT KILL, so it gets no time for them.
 void Connection::end_after_answers() {
-  if (reading_ || session_.activity.is_blocked || out_.is_waiting()) return abort();
+  if ((reading_ && held_.empty()) || session_.activity.is_blocked || out_.is_waiting()) return abort();
   ending_ = true;
+  if (reading_) socket_.cancel();
 }
 
 void Connection::on_drained() {
@@ -485,7 +392,7 @@ bool Connection::check_for_stale_writes(MonotonicTime now) noexcept {
     return false;
   }
   const bool has_just_closed = !std::exchange(has_seen_close_, true);
-  const bool waits_for_store = !reading_ && !out_.is_waiting();
+  const bool waits_for_store = (!reading_ || !held_.empty()) && !out_.is_waiting();
   if (!waits_for_store || session_.replies == Replies::off || now - last_progress_ < client_timeout_min) return false;
   if (has_just_closed) ending_ = session_.has_given_up = true;
   const bool may_still_wait =
@@ -502,12 +409,13 @@ void Connection::sweep(MonotonicTime now) {
   sweep_tracking(session_, now);
   blocking_runner_.nudge();
   runner_.nudge();
+  held_.nudge();
   if (!deliveries_.empty()) deliveries_.presume(arrived_position(), now - delivery_grace());
   if (is_delivery_overdue(now)) return abort();
   const bool is_late_for_auth =
       !session_.identity.is_authenticated() && now >= session_.activity.accepted + options_.unauthenticated_timeout;
   if (out_.is_overdue(now) || (reading_ && is_late_for_auth) || now >= read_due_) return abort();
-  const bool is_idle = reading_ && !out_.is_waiting() && in_.unread().empty() &&
+  const bool is_idle = reading_ && held_.empty() && !out_.is_waiting() && in_.unread().empty() &&
                        now >= session_.activity.last_input + idle_before_shrinking;
   if (is_idle && in_.capacity() > Input::first_capacity) {
     wakes_to_shrink_ = true;

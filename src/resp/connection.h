@@ -17,6 +17,7 @@
 #include "io/io_handle.h"
 #include "resp/deliveries.h"
 #include "resp/execution/blocking_runner.h"
+#include "resp/execution/plain_gets.h"
 #include "resp/execution/planner.h"
 #include "resp/execution/run_recorder.h"
 #include "resp/execution/runner.h"
@@ -27,7 +28,11 @@
 
 namespace armazem::resp {
 
-class Connection final : public ClientConnection, private Output::Owner, private BlockingRunner::Owner, private Outlet {
+class Connection final : public ClientConnection,
+                         private Output::Owner,
+                         private BlockingRunner::Owner,
+                         private HeldRuns::Owner,
+                         private Outlet {
  public:
   // The references must outlive the connection.
   Connection(io::FileDescriptor socket, const PeerAddress& peer, const ListenerLoop& on, const Services& services,
@@ -46,9 +51,11 @@ class Connection final : public ClientConnection, private Output::Owner, private
     last,  // The connection ends after the run.
   };
   Task<void> serve();
-  [[nodiscard]] Gathered gather();
+  [[nodiscard]] Gathered gather(MonotonicTime begun);
+  // Returns false if the next requests need a run.
+  [[nodiscard]] bool answer_plain_gets(MonotonicTime begun);
   [[nodiscard]] RequestLimits request_limits() const noexcept;
-  // Runs all steps of `run_`, and appends their answers to the output.
+  // Runs all steps of `run_`, and appends their answers to the output or holds them.
   Task<void> finish_run(MonotonicTime begun);
   // The same for a run whose only step may wait for its keys.
   Task<void> finish_blocking_run();
@@ -94,6 +101,9 @@ class Connection final : public ClientConnection, private Output::Owner, private
   void on_write_error() override { ending_ = lost_ = true; }
   void on_drained() override;
 
+  void answer_held(const HeldRuns::Held& held, const Result<void>& committed) override;
+  void on_held_answered() override;
+
   [[nodiscard]] BlockingRunner::Interruption interruption() const noexcept override;
   [[nodiscard]] bool is_client_gone_now() const noexcept override;
   void on_empty_try(const BlockingRunner::Finished& empty) override;
@@ -117,6 +127,8 @@ class Connection final : public ClientConnection, private Output::Owner, private
   Session session_;
   Planner planner_{session_};
   Runner runner_{session_};
+  HeldRuns held_{on_.loop, *this};
+  PlainGets plain_gets_{session_, metrics_};
   BlockingRunner blocking_runner_{session_, runner_, on_.loop, *this};
   Deliveries deliveries_{session_.services.hand_over};
   RunRecorder recorder_{metrics_, options_.slow_requests, session_};
@@ -139,7 +151,7 @@ class Connection final : public ClientConnection, private Output::Owner, private
   std::uint64_t written_before_sweep_ = 0;  // It is that of the sweep before the last one.
   std::uint64_t received_bytes_ = 0;
   bool was_reset_ = false;  // A read has met ECONNRESET.
-  MonotonicTime last_progress_;  // Commands were last read or answered then.
+  MonotonicTime last_progress_;  // Commands were last answered then, or read while none was held.
   MonotonicTime last_seen_open_;
   bool has_seen_close_ = false;
   bool wakes_to_shrink_ = false;

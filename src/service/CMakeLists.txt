@@ -51,7 +51,7 @@ armazem_test(service_test
 armazem_test(service_transaction_test
   LABEL unit
   SOURCES commit_wait_test.cc expirer_test.cc group_commit_fairness_test.cc operation_list_test.cc passing_rule_test.cc
-          queued_writes_test.cc receipt_test.cc waiter_lines_test.cc
+          queued_writes_test.cc commit_pacing_test.cc receipt_test.cc waiter_lines_test.cc
   USES armazem_service armazem_test_doubles armazem_io)
 
 armazem_test(leased_entries_test

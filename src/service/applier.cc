@@ -58,6 +58,7 @@ Task<Result<BatchResult>> Applier::write_and_cache(Batch batch, ApplyGuard guard
   }
   const bool has_restores = std::ranges::any_of(batch.mutations, &Mutation::restores);
   batch.returns_records = true;
+  batch.takes_ticket = false;  // The cache must not show a write before its sync.
   Result<BatchResult> result = co_await store_.write(std::move(batch), guard, deadline);
   if (!result) co_return result;
   std::vector<CacheWrite> writes = cache_writes(std::move(states), result->outcomes, has_restores);

@@ -12,6 +12,8 @@ constexpr double byte_write_time_ns = 1;
 // These are fractions of `batch_bytes_max`.
 constexpr std::size_t full_batch_divisor = 2;
 constexpr std::size_t small_item_divisor = 32;
+// When a sync takes this long, further writes wait in their line. There, one whose client gives up has no effect.
+constexpr std::chrono::milliseconds stalled_sync_time{50};
 
 }  // namespace
 
@@ -78,25 +80,42 @@ Task<void> GroupCommit::run() {
   Calls calls(*this);
   while (true) {
     const bool closing = closing_;  // asked first: nothing is submitted after it was set
-    if (!take_in_order(calls)) {
-      if (closing) break;
+    const bool is_held_up = waits_for_sync(closing);
+    if (is_held_up || !take_in_order(calls)) {
+      if (closing && !is_held_up) break;
       co_await work_.wait();
       continue;
     }
+    const bool is_full = calls.bytes() >= options_.batch_bytes_max / full_batch_divisor;
     const bool has_huge_item = exceeds_a_batch(calls.writes.sizes) || exceeds_a_batch(calls.transactions.sizes);
     if (has_huge_item && options_.store_takes_two_batches) {
       co_await commit_beside_small_ones(calls, nothing_ahead);
     } else {
       co_await commit(calls);
     }
-    const bool was_full = calls.bytes() >= options_.batch_bytes_max / full_batch_divisor;
-    if (was_full && take_passing(calls, nothing_ahead)) co_await commit(calls);
+    if (is_full && take_passing(calls, nothing_ahead)) co_await commit(calls);
   }
 }
 
 std::size_t GroupCommit::Calls::bytes() const noexcept {
   return std::reduce(writes.sizes.begin(), writes.sizes.end()) +
          std::reduce(transactions.sizes.begin(), transactions.sizes.end());
+}
+
+// The pop that a push has woken does not return by itself.
+BatchOutline GroupCommit::Calls::outline() const noexcept {
+  BatchOutline all{.callers = writes.items.size(), .keys = writes.items.size()};
+  for (const auto& transaction : transactions.items) {
+    if (!transaction->goes_last) ++all.callers;
+    all.keys += transaction->keys.size();
+    all.has_pipeline = all.has_pipeline || transaction->is_pipelined;
+  }
+  return all;
+}
+
+void GroupCommit::Calls::answer(const Result<BatchResult>& decided) {
+  writes.answer([&](std::size_t i) { return decided ? decided->outcome_of(i) : fail(decided.error()); });
+  transactions.answer([&](std::size_t i) { return decided ? decided->ending_of(i) : fail(decided.error()); });
 }
 
 bool GroupCommit::exceeds_a_batch(const std::vector<std::size_t>& sizes) const noexcept {
@@ -132,19 +151,83 @@ Task<void> GroupCommit::commit(Calls& calls) {
   // No purge horizon: stamps are made just before they come here, so none is older than the retention. Only a restore
   // brings older ones, on purpose.
   constexpr ApplyGuard guard{.retention_ms = ApplyGuard::for_ever};
+  const BatchOutline outline = calls.outline();
   Batch batch{std::move(writes.items), std::move(transactions.items), options_.transaction_bytes_max};
   batch.time = &time_;
   batch.time_max = work_time_;
   batch.page_bytes = options_.page_bytes;
-  const Result<BatchResult> decided = co_await applier_.write(std::move(batch), guard, deadline);
+  batch.takes_ticket = pipeline_rule_.defers(outline) && !is_large;
+  if (batch.takes_ticket) transactions.items = batch.transactions;
+  Result<BatchResult> decided = co_await applier_.write(std::move(batch), guard, deadline);
   if (is_large) pause_until(now);
   if (decided) {
-    const std::chrono::nanoseconds waited = time_.now() - now - charge(calls, *decided);
+    const auto waited = std::max(time_.now() - now - charge(calls, *decided), decided->sync_time);
     work_time_ = std::clamp<std::chrono::nanoseconds>(waited, options_.work_time_min, options_.work_time_max);
   }
-  writes.answer([&](std::size_t i) { return decided ? decided->outcome_of(i) : fail(decided.error()); });
-  transactions.answer([&](std::size_t i) { return decided ? decided->ending_of(i) : fail(decided.error()); });
+  if (decided && decided->ticket) {
+    answer_after_sync(calls, std::move(*decided));
+  } else {
+    const std::size_t callers = outline.callers + waiting();
+    transactions.items.clear();
+    calls.answer(decided);
+    const bool has_synced = decided && time_.now() - now >= decided->sync_time / 2;
+    if (has_synced && options_.pipeline != CommitPipeline::off) wait_for_callers(callers, decided->sync_time);
+  }
   co_await yield_now();
+}
+
+// The thread that ends the ticket answers, because our executor may be busy with a long script by then.
+void GroupCommit::answer_after_sync(Calls& calls, BatchResult decided) {
+  const CommitTicket ticket = decided.ticket;
+  calls.transactions.answer_some([&](std::size_t i) -> std::optional<Ending> {
+    const std::shared_ptr<Transaction> transaction = std::move(calls.transactions.items[i]);
+    if (decided.endings[i] == Ending::postponed) return Ending::postponed;
+    if (decided.endings[i] != Ending::done || !transaction->takes_ticket()) return std::nullopt;
+    transaction->ticket = ticket;
+    return Ending::done;
+  });
+  calls.transactions.items.clear();
+  MutexLock lock(unsynced_mutex_);
+  unsynced_bytes_ += calls.bytes();
+  const auto batch = unsynced_.emplace(unsynced_.end(), *this, std::move(decided));
+  batch->calls.writes.swap(calls.writes);
+  batch->calls.transactions.swap(calls.transactions);
+  lock.unlock();
+  ticket->on_end([this, batch, &commit = *ticket] {
+    if (!commit.result()) batch->decided = fail(commit.result().error());
+    batch->calls.answer(batch->decided);
+    const MutexLock again(unsynced_mutex_);
+    unsynced_bytes_ -= batch->calls.bytes();
+    unsynced_.erase(batch);
+    if (std::exchange(waits_for_sync_, false)) work_.signal();
+  });
+}
+
+bool GroupCommit::waits_for_sync(bool closing) {
+  const MutexLock lock(unsynced_mutex_);
+  waits_for_sync_ = !unsynced_.empty() && (closing || unsynced_bytes_ > options_.batch_bytes_max ||
+                                           time_.now() > unsynced_.front().since + stalled_sync_time);
+  return waits_for_sync_;
+}
+
+// Only a store whose executor may block reports the time of its syncs.
+void GroupCommit::wait_for_callers(std::size_t count, std::chrono::nanoseconds sync_time) {
+  const std::chrono::nanoseconds time = return_rule_.wait_for(count, sync_time);
+  if (time.count() == 0) return;
+  const MonotonicTime end = MonotonicClock::now() + time;
+  const MutexLock lock(return_mutex_);
+  awaited_callers_ = count;
+  while (waiting() < count && MonotonicClock::now() < end) callers_returned_.wait_until(return_mutex_, end);
+  awaited_callers_ = 0;
+  return_rule_.note(waiting() >= count);
+}
+
+void GroupCommit::on_submission() {
+  if (const std::size_t awaited = awaited_callers_; awaited > 0 && waiting() >= awaited) {
+    const MutexLock lock(return_mutex_);
+    callers_returned_.notify_one();
+  }
+  work_.signal();
 }
 
 Task<void> GroupCommit::commit_beside_small_ones(Calls& large, PassingRule rule) {

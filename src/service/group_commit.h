@@ -1,6 +1,6 @@
 // Group commit: writes of many requests share one store transaction.
 //
-// No artificial delay: while one batch is with the store, the next one gathers, and a single write is sent at once when
+// While one batch is with the store, the next one gathers, and a single write is sent at once when
 // nothing is in progress. A batch is only an envelope: every mutation and transaction is decided and answered on its
 // own. The two wait in separate lines, so that heavy transactions never keep a mutation out of the next batch.
 //
@@ -14,18 +14,24 @@
 // Small writes do not wait for a whole line of uploads. After each batch with many bytes, they get one of their own
 // (passing_rule.h). If the store takes two batches at once, they also go on while a very large item is written.
 //
+// The embedded store can decide further batches during a sync, and a slow disk may be worth a short wait for returning
+// clients. commit_pacing.h has both rules.
+//
 // Thread rule: `submit` and `expire` from any thread. The loop that feeds the store runs on the executor given at
 // construction (for a blocking store the store's own executor, which saves a hand-over per batch).
 //
-// Order of effects: the applier has returned, so the change is durable and the cache knows it, before any caller of its
-// batch resumes.
+// Order of effects: the change is durable and the cache knows it, before any caller of its batch resumes. Only a
+// transaction that takes a ticket resumes earlier.
 #pragma once
+
+#include <list>
 
 #include "async/gatherer.h"
 #include "async/scope.h"
 #include "core/limits.h"
 #include "core/time.h"
 #include "service/applier.h"
+#include "service/commit_pacing.h"
 #include "service/passing_rule.h"
 
 namespace armazem {
@@ -44,6 +50,7 @@ struct GroupCommitOptions {
   std::chrono::milliseconds store_timeout{10'000};
   std::chrono::milliseconds large_extra_time{0};  // A batch with a large transaction may take this much longer.
   bool store_takes_two_batches = false;
+  CommitPipeline pipeline = CommitPipeline::automatic;
 };
 
 class GroupCommit {
@@ -80,9 +87,20 @@ class GroupCommit {
   struct Calls {
     explicit Calls(GroupCommit& owner) : writes(owner.writes_), transactions(owner.transactions_) {}
     [[nodiscard]] std::size_t bytes() const noexcept;
+    [[nodiscard]] BatchOutline outline() const noexcept;
+    void answer(const Result<BatchResult>& decided);
 
     Writes::Batch writes;
     Transactions::Batch transactions;
+  };
+  // A batch whose calls wait for its ticket. They keep their deadlines.
+  struct Unsynced {
+    Unsynced(GroupCommit& owner, BatchResult result)
+        : calls(owner), decided(std::move(result)), since(owner.time_.now()) {}
+
+    Calls calls;
+    Result<BatchResult> decided;
+    MonotonicTime since;
   };
 
   Task<void> run();
@@ -93,6 +111,12 @@ class GroupCommit {
   Task<void> commit(Calls& calls);
   Task<void> commit_beside_small_ones(Calls& large, PassingRule rule);
   Task<void> commit_and_signal(Calls& large);
+  void answer_after_sync(Calls& calls, BatchResult decided);
+  // Returns true if no batch may begin now. The end of a sync then signals `work_`.
+  [[nodiscard]] bool waits_for_sync(bool closing);
+  void wait_for_callers(std::size_t count, std::chrono::nanoseconds sync_time);
+  void on_submission();
+  [[nodiscard]] std::size_t waiting() const { return writes_.waiting() + transactions_.waiting(); }
   // Returns the time that the batch has worked.
   static std::chrono::nanoseconds charge(Calls& calls, const BatchResult& result);
   [[nodiscard]] GathererOptions waiting_calls();
@@ -104,18 +128,27 @@ class GroupCommit {
   Executor& executor_;
   const TimeSource& time_;
   const GroupCommitOptions options_;
-  // These two belong to the executor.
+  // These belong to the executor.
   std::chrono::nanoseconds work_time_ = options_.work_time_min;
   bool is_writing_large_ = false;
+  PipelineRule pipeline_rule_{options_.pipeline};
+  ReturnRule return_rule_;
 
   Counter batches_{"armazem_batcher_batches_total", "Batches handed to the store."};
   Counter mutations_{"armazem_batcher_mutations_total", "Mutations handed to the store."};
   Counter refused_{"armazem_batcher_refused_total", "Writes refused because too many were waiting."};
   Event work_;  // or `closing_`
-  Writes writes_{waiting_calls(), [this] { work_.signal(); }};
-  Transactions transactions_{waiting_calls(), [this] { work_.signal(); }};
+  Writes writes_{waiting_calls(), [this] { on_submission(); }};
+  Transactions transactions_{waiting_calls(), [this] { on_submission(); }};
   Reading pending_{"armazem_batcher_pending", "Writes waiting for a batch.",
-                   [this] { return static_cast<double>(writes_.waiting() + transactions_.waiting()); }};
+                   [this] { return static_cast<double>(waiting()); }};
+  Mutex unsynced_mutex_;
+  std::list<Unsynced> unsynced_ GUARDED_BY(unsynced_mutex_);
+  std::size_t unsynced_bytes_ GUARDED_BY(unsynced_mutex_) = 0;
+  bool waits_for_sync_ GUARDED_BY(unsynced_mutex_) = false;
+  Mutex return_mutex_;
+  ConditionVariable callers_returned_;
+  std::atomic<std::size_t> awaited_callers_{0};
   Mutex pause_mutex_;
   MonotonicTime pause_counted_to_ GUARDED_BY(pause_mutex_);
   MonotonicTime pause_end_ GUARDED_BY(pause_mutex_);

@@ -19,7 +19,7 @@ class Transactor {
       : store_(store), group_commit_(group_commit), clock_(clock), time_(time) {}
 
   enum class Done : std::uint8_t {
-    yes,  // the transaction has its answer, and what it committed is durable
+    yes,  // the transaction has its answer, and what it committed is durable unless it has taken a ticket
     reads_too_much,  // its values and pages have more than `bytes_max`; it has had no effect
   };
   // Errors as in GroupCommit::submit. After outcome_unknown the store may still use the transaction: do not look at it.
@@ -29,6 +29,9 @@ class Transactor {
   // For one that commits nothing; it must stay alive until the task has ended. Linearizable. Ready without a coroutine
   // when the store has the records in memory. It runs again if it opens keys or pages. `bytes_max`: of what it loads.
   Task<Result<Done>> read(Transaction& transaction, std::size_t bytes_max, Deadline deadline);
+  [[nodiscard]] bool show_values(std::span<const std::string_view> keys, ValueSink& sink) {
+    return store_.show_values(keys, sink);
+  }
 
   // Returns a tick above all that this process has stamped.
   [[nodiscard]] Tick next_tick() noexcept { return clock_.stamp(OpId()).tick(); }

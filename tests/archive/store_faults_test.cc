@@ -147,6 +147,24 @@ TEST_P(ArchivedStore, APowerLossNeverGivesAWrongState) {
   expect_restores();
 }
 
+TEST_P(ArchivedStore, MergedWritesAreArchivedOnlyAfterTheirSync) {
+  work();
+  const auto before = content_of(*store_);
+  files_->hold_syncs();
+  for (int i = 0; i < 200; ++i) {
+    const std::string name = std::to_string(random_() % 10);
+    Batch batch{{random_() % 3 == 0 ? remove(name, ++ms_) : put(name, std::to_string(i), ++ms_)}};
+    batch.takes_ticket = true;
+    EXPECT_TRUE(executor_.run(store_->write(std::move(batch), {}, Deadline::none())));
+  }
+  EXPECT_EQ(content_of(*store_), before);
+  files_->release_syncs();
+  ASSERT_TRUE(write());
+  while (step() != archive::Packer::Next::after_interval) {
+  }
+  expect_restore(archive::choose_state(bucket_, {}).value());
+}
+
 TEST_P(ArchivedStore, EachMarkRestoresItsOwnMoment) {
   expect_restores();
   std::map<std::uint64_t, std::uint64_t> positions;

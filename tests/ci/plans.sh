@@ -42,6 +42,7 @@ rest_of_one_server() {
   tests_without_servers unit
   ARMAZEM_CRASH_ROUNDS=5 pytests "cases that wait or repeat" release "${quick_folders[@]}" tests/compatibility \
     "${side_by_side[@]}" -m "slow and not installs"
+  with_the_pipeline_forced
   run "micromamba, which installs Redis 7.2" step micromamba --version && beside_redis_7_2
   pytests "web pages and client libraries" release tests/{web,clients} "${side_by_side[@]}" -m "not installs"
   archive_tests "the archive, in short" -m "not slow"

@@ -179,5 +179,5 @@ PROBES: dict[Probe, set[str]] = {
     worker_port: {"port"},
     timeouts: {"body-timeout", "send-timeout", "store-timeout"},
 }
-# Nothing outside the server shows the bound of this filter.
-WITHOUT_PROBE = {"key-filter"}
+# Nothing outside the server shows the bound of this filter. The pipeline changes only the speed.
+WITHOUT_PROBE = {"commit-pipeline", "key-filter"}

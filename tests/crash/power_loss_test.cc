@@ -17,6 +17,7 @@
 
 #include "adapters/common/store_rules.h"
 #include "adapters/rocksdb/rocksdb_store.h"
+#include "support/deferred_writes.h"
 #include "support/mutations.h"
 #include "support/run_task.h"
 #include "support/temp_dir.h"
@@ -35,14 +36,16 @@ using Batch = std::vector<Mutation>;
 // Writes batches to keys of its own, one after the other, and remembers them all.
 class Client {
  public:
-  Client(std::size_t id, std::uint64_t seed) : id_(id), random_(seed * clients + id) {}
+  Client(std::size_t id, std::uint64_t seed)
+      : id_(id), defers_(id < seed % (clients + 1)), random_(seed * clients + id) {}
 
   void run(Store& store, const std::atomic<bool>& stop, std::atomic<std::size_t>& acknowledged_in_all) {
     TestExecutor executor;
     while (!stop) {
       batches_.push_back(next_batch());
       Batch copy = batches_.back();
-      const auto outcomes = executor.run(store.apply(std::move(copy), {}, Deadline::none()));
+      const auto outcomes = defers_ ? write_deferred(store, {std::move(copy)})
+                                    : executor.run(store.write({std::move(copy)}, {}, Deadline::none()));
       ASSERT_TRUE(outcomes.has_value()) << outcomes.error().message;
       acknowledged_ = batches_.size();
       ++acknowledged_in_all;
@@ -119,6 +122,7 @@ class Client {
   }
 
   const std::size_t id_;
+  const bool defers_;  // By the seed, none, some or all clients use the commit pipeline.
   std::mt19937_64 random_;
   std::vector<Batch> batches_;
   std::atomic<std::size_t> acknowledged_{0};

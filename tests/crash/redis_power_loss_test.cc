@@ -10,6 +10,7 @@
 #include "adapters/rocksdb/rocksdb_store.h"
 #include "core/counter_text.h"
 #include "resp/execution/run.h"
+#include "support/deferred_writes.h"
 #include "support/mutations.h"
 #include "support/run_task.h"
 #include "support/temp_dir.h"
@@ -33,7 +34,7 @@ std::string run_pipeline(Store& store, const std::vector<std::string>& lines) {
     step.request = resp::Request(std::vector<std::string_view>(words.begin(), words.end()));
     run->keys.push_back({key(words.at(1))});
   }
-  const auto written = TestExecutor().run(store.write({{}, {run}}, {}, Deadline::none()));
+  const auto written = write_deferred(store, {{}, {run}});
   EXPECT_TRUE(written && written->endings.front() == Ending::done);
   return run->answers;
 }

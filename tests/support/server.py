@@ -46,6 +46,8 @@ def child_environment(extra=None):
     clean = {name: value for name, value in os.environ.items() if not name.startswith("ARMAZEM_")}
     if size := os.environ.get("ARMAZEM_TEST_KEY_FILTER"):
         clean |= {"ARMAZEM_KEY_FILTER": size, "ARMAZEM_CHECK_KEY_FILTER": "true"}
+    if setting := os.environ.get("ARMAZEM_TEST_COMMIT_PIPELINE"):
+        clean["ARMAZEM_COMMIT_PIPELINE"] = setting
     return {**clean, **(extra or {})}
 
 

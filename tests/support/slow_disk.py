@@ -1,4 +1,4 @@
-"""Makes the syncs or reads of a running server slow, on all of its threads."""
+"""Makes the syncs or reads of a running server slow, or fail, on all of its threads."""
 
 import contextlib
 import shutil
@@ -14,21 +14,25 @@ DETACH_SECONDS = 3
 
 
 def slow_syncs(server: Server, milliseconds: int) -> contextlib.AbstractContextManager[Callable[[], bool]]:
-    return _slow_calls(server, "fdatasync", milliseconds)
+    return _injected(server, "fdatasync", f"delay_enter={milliseconds}ms")
+
+
+def failing_syncs(server: Server) -> contextlib.AbstractContextManager[Callable[[], bool]]:
+    return _injected(server, "fdatasync", "error=EIO")
 
 
 def slow_reads(server: Server, milliseconds: int) -> contextlib.AbstractContextManager[Callable[[], bool]]:
-    return _slow_calls(server, "preadv2", milliseconds)
+    return _injected(server, "preadv2", f"delay_enter={milliseconds}ms")
 
 
 @contextlib.contextmanager
-def _slow_calls(server: Server, call: str, milliseconds: int) -> Iterator[Callable[[], bool]]:
+def _injected(server: Server, call: str, fault: str) -> Iterator[Callable[[], bool]]:
     """A call that is still delayed at the end of the block goes on at once. The function says if one has begun."""
     if not shutil.which("strace"):
         pytest.skip("strace is not installed")
-    delay = f"inject={call}:delay_enter={milliseconds}ms"
+    inject = f"inject={call}:{fault}"
     trace = server.scratch / call
-    command = ["strace", "-f", "-o", str(trace), "-e", f"trace={call}", "-e", delay, "-p", str(server.pid)]
+    command = ["strace", "-f", "-o", str(trace), "-e", f"trace={call}", "-e", inject, "-p", str(server.pid)]
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as strace:
         try:
             assert strace.stderr is not None

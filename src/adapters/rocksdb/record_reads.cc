@@ -108,6 +108,27 @@ Result<Lookup> find_record(const Engine& engine, std::string_view key, rocksdb::
   });
 }
 
+bool show_live_values(const Engine& engine, std::span<const std::string_view> keys, ReadTime time, ValueSink& sink) {
+  const rocksdb::SequenceNumber before = engine.db->GetLatestSequenceNumber();
+  if (may_hide_records(engine, nullptr)) return false;
+  LoopTime loop_time;
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    if (i % HotRecords::prefetched_keys_max == 0) engine.hot->prefetch(keys.subspan(i));
+    bool is_live = false;
+    bool goes_on = true;
+    const auto show = [&](const StoredRecord& stored) {
+      const Record& record = stored.record;
+      is_live = record.live_at(time.now_ms);
+      goes_on = is_live ? sink.take(record.value.content_type, stored.value) : !time.may_be_renewed(record);
+    };
+    const Result<Lookup> lookup = find_stored(engine, keys[i], rocksdb::kBlockCacheTier, nullptr, show);
+    loop_time.add_lookup(0);
+    if (!lookup || *lookup != Lookup::done || !goes_on || loop_time.is_over()) return false;
+    if (!is_live) sink.take_absent();
+  }
+  return keys.size() == 1 || engine.db->GetLatestSequenceNumber() == before;
+}
+
 Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request, std::uint64_t batch_ms, bool& in_doubt,
                            const rocksdb::Snapshot* snapshot) {
   if (auto checked = check_page(request.limit, limits::scan_entries_max); !checked) return fail(checked.error());

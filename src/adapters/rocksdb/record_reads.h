@@ -26,6 +26,10 @@ enum class Lookup : std::uint8_t { done, needs_disk };
                                          std::optional<Record>& into, bool with_value = true,
                                          const rocksdb::Snapshot* snapshot = nullptr);
 
+// See Store::show_values.
+[[nodiscard]] bool show_live_values(const Engine& engine, std::span<const std::string_view> keys, ReadTime time,
+                                    ValueSink& sink);
+
 [[nodiscard]] Result<Lookup> find_removals(const Engine& engine, rocksdb::ReadTier tier,
                                            const rocksdb::Snapshot* snapshot, RangeRemovals& into);
 

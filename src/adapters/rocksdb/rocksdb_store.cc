@@ -155,6 +155,15 @@ class EmbeddedStore final : public RocksdbStore {
     return confirm(Task<Result<Snapshot>>(std::move(found)), keys, bytes_max, time, deadline);
   }
 
+  bool show_values(std::span<const std::string_view> keys, ValueSink& sink) override {
+    const ReadTime time{time_.wall_ms(), batch_clock_.batch_ms()};
+    const auto access = database_.try_read();
+    if (!access || database_.engine() == nullptr || !show_live_values(*database_.engine(), keys, time, sink))
+      return false;
+    gets_.add(keys.size());
+    return true;
+  }
+
   Task<Result<Ending>> read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) override {
     if (deadline.expired(time_.now())) return Task<Result<Ending>>(too_late("the read"));
     const ReadTime time{time_.wall_ms(), batch_clock_.batch_ms()};

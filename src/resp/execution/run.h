@@ -63,6 +63,7 @@ class Run final : public JobTransaction {
   bool is_closed = false;
   // Earlier passes of this attempt have begun these steps, so the end of the turn does not stop them.
   std::size_t steps_begun = 0;
+  std::size_t held_bytes_max = 0;  // With answers of up to this size, its connection goes on before the sync.
 
   // The connection sets this while the store has the run. No further pass begins then, except of a long script:
   // that would never finish for a client with a short timeout.
@@ -70,6 +71,9 @@ class Run final : public JobTransaction {
 
   void run(TransactionView& view) override;
   [[nodiscard]] bool names_its_keys() const noexcept override;
+  [[nodiscard]] bool takes_ticket() const noexcept override {
+    return steps_done > 0 && held_bytes_max > 0 && answers.size() <= held_bytes_max;
+  }
 
   [[nodiscard]] bool writes() const noexcept;
   // Where the command, or the EXEC with its commands, ends that begins at this step.

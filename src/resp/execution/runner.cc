@@ -84,11 +84,12 @@ void append_answers(std::string& out, std::string& answers) {
   }
 }
 
-Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent) {
+Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent, HeldRuns* held) {
   Progress progress;
   const auto keep_first = [&](std::size_t steps) {
     if (steps < run->steps.size()) progress.rest = joined(run->split_off(steps), progress.rest);
   };
+  const auto has_held = [held] { return held != nullptr && !held->empty(); };
   if (session_.services.broker->is_behind() && std::ranges::any_of(run->steps, is_publication)) {
     co_await session_.services.broker->pause_publisher();
     progress.waited = true;
@@ -101,6 +102,11 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
   std::optional<StoreWait> store_wait;
   std::size_t slots = 0;
   for (bool repeats = true; repeats;) {
+    run->held_bytes_max = held != nullptr && may_be_held(*run) ? held->room(unsent) : 0;
+    if (has_held() && run->held_bytes_max == 0) {
+      progress.waited = true;
+      co_await held->drain();
+    }
     if (run->is_large && slots == 0) slots = co_await count_different_keys(*run, session_.shares.turn());
     if (!store_wait) store_wait.emplace(session_);
     Task<RunDone> attempting = attempt(run, slots * limits::declared_key_bytes, unsent, store_wait->deadline());
@@ -108,6 +114,7 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     submitted_ = run.get();
     RunDone done = co_await std::move(attempting);
     submitted_ = nullptr;
+    if (has_held() && !run->ticket) co_await held->drain();
     if (announcement_ && session_.shares.memory.has_reserve()) announcement_.reset();  // The pops may need the reserve.
     if (announcement_ && done) co_await announcement_->served(Deadline::after(MonotonicClock::now(), serving_time_max));
     announcement_.reset();
@@ -137,7 +144,8 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
         keep_first(run->steps_done);
         // The client's cache may depend on other connections of its pool.
         if (session_.tracker && run->newest != Tick()) co_await session_.services.feed.catch_up();
-        take_answers(*run, out);
+        note_decision(*run);
+        if (!run->ticket) take_answers(*run, out);
         repeats = false;
         break;
       case NextAttempt::read_more: read_bytes_ *= read_growth; break;
@@ -167,6 +175,14 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
   audit_scripts(*run);
   run->shares->command.release();
   co_return progress;
+}
+
+// The next commands must not depend on whether the run succeeds. They do after a SELECT in an EXEC, and if a failure
+// closes the connection.
+bool Runner::may_be_held(const Run& run) const noexcept {
+  return run.writes() && !run.is_large && session_.only_gets_answers() && session_.outlet->stays_open() &&
+         !closes_at(session_, ErrorCode::outcome_unknown) &&
+         std::ranges::none_of(run.steps, [](const Step& step) { return step.choices != nullptr; });
 }
 
 // A worker that times out forgets the job that it is putting back. Redis would still store it.
@@ -242,6 +258,7 @@ Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t slot_
     session_.tracker->begin_run(writes);
   }
   if (writes) announce_pushes(*run);
+  if (announcement_) run->held_bytes_max = 0;
   return run->is_large ? attempt_large(run, deadline) : submit(run, deadline);
 }
 
@@ -313,12 +330,15 @@ Task<bool> Runner::wait_for_memory(CostMeter::Shortage shortage) {
   return session_.shares.wait_for(*shortage.share, bytes);
 }
 
-void Runner::take_answers(Run& run, std::string& out) {
-  append_answers(out, run.answers);
-  if (session_.tracker) session_.tracker->end_run(*run.key_log);
+void Runner::note_decision(Run& run) {
   const bool has_written = run.newest != Tick();
   if (run.taking.bytes > 0 && has_written) job_moves_.note(run.taking, MonotonicClock::now());
   for (std::string& error : run.meter.answered_refusals) note_refusal(std::move(error));
+}
+
+void Runner::take_answers(Run& run, std::string& out) {
+  append_answers(out, run.answers);
+  if (session_.tracker && run.key_log) session_.tracker->end_run(*run.key_log);
   for (Step& step : run.steps) {
     if (step.choices && step.has_succeeded) session_.choose(std::move(*step.choices));
     if (step.kind != Step::Kind::command) continue;

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "resp/execution/held_runs.h"
 #include "resp/execution/job_moves.h"
 #include "resp/execution/next_attempt.h"
 #include "resp/execution/run.h"
@@ -36,7 +37,12 @@ class Runner {
   };
   // Answers the first steps, usually all, into `out`, and leaves only these in `run`. After `failed`, the store may
   // still have `run`. `unsent`: bytes of earlier answers that the connection still holds.
-  Task<Progress> advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent);
+  //
+  // With `held`, a write may end at its decision. Then `run` has a ticket and keeps its answers, and the caller must add
+  // it there. In any other case, the held runs have been answered first.
+  Task<Progress> advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent, HeldRuns* held = nullptr);
+  // Call it for a run with a ticket when that has ended well.
+  void take_answers(Run& run, std::string& out);
 
   // Expects small values again.
   void forget_value_sizes() noexcept { read_bytes_ = uncounted_answer_bytes; }
@@ -57,6 +63,7 @@ class Runner {
 
  private:
   [[nodiscard]] bool may_withdraw(const Run& run) const noexcept;
+  [[nodiscard]] bool may_be_held(const Run& run) const noexcept;
   void announce_pushes(const Run& run);
   Task<Result<Transactor::Done>> attempt(const std::shared_ptr<Run>& run, std::size_t slot_bytes, std::size_t unsent,
                                          Deadline deadline);
@@ -67,7 +74,7 @@ class Runner {
   Task<bool> wait_for_disk(Run& run, StoreWait& store_wait);
   [[nodiscard]] AttemptResult result_of(const Run& run, Transactor::Done done, std::size_t unsent) const noexcept;
   Task<bool> wait_for_memory(CostMeter::Shortage shortage);
-  void take_answers(Run& run, std::string& out);
+  void note_decision(Run& run);
   void audit_scripts(const Run& run);
 
   Session& session_;

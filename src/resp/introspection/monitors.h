@@ -29,8 +29,9 @@ class Monitors {
   // Returns false if there are `monitors_max` already. The session gets lines until its member `monitor` is reset.
   [[nodiscard]] bool add(Session& session);
 
+  [[nodiscard]] bool any() const noexcept { return count_.load(std::memory_order_relaxed) > 0; }
   void show(const Session& sender, const Command& command, Arguments arguments) {
-    if (count_.load(std::memory_order_relaxed) > 0) queue(sender, command, arguments);
+    if (any()) queue(sender, command, arguments);
   }
 
  private:

@@ -132,11 +132,14 @@ ParserStep RequestParser::next(std::string_view input, RequestLimits limits, Req
   const Step step = is_dropping()          ? next_dropped(input, limits, into)
                     : input.front() == '*' ? next_array(input, limits, into)
                                            : next_inline(input, limits, into);
-  if (step.kind == Step::Kind::incomplete) return step;
+  if (step.kind != Step::Kind::incomplete) restart();
+  return step;
+}
+
+void RequestParser::restart() {
   at_ = announced_ = 0;
   pieces_.clear();
   if (pieces_.capacity() > pieces_kept) pieces_.shrink_to_fit();
-  return step;
 }
 
 std::size_t RequestParser::give_up(std::string_view input, std::string_view error) {

@@ -59,6 +59,10 @@ class Session {
 
   // RESP2 cannot tell messages from answers, so such a connection takes only a few commands.
   [[nodiscard]] bool only_listens() const noexcept { return subscriber && dialect == Dialect::resp2; }
+  // Returns true if each command gets its answer, and nothing else is sent or tracked.
+  [[nodiscard]] bool only_gets_answers() const noexcept {
+    return replies == Replies::on && !subscriber && !monitor && !inbox && !tracker;
+  }
 
   [[nodiscard]] ConnectionChoices choices() const { return {database, name, library_name, library_version}; }
   void choose(ConnectionChoices chosen) noexcept;

@@ -1,0 +1,156 @@
+// The part of a connection that takes its runs to their answers: ordinary, held and blocking ones.
+#include <poll.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "resp/connection.h"
+#include "resp/tracking/inbox.h"
+
+namespace armazem::resp {
+namespace {
+
+// A run that waits for the store costs the loop about this much. Measuring it would cost as much again.
+constexpr std::chrono::microseconds waiting_run_cost{10};
+constexpr std::chrono::microseconds waiting_command_cost{1};
+
+}  // namespace
+
+Task<void> Connection::finish_run(MonotonicTime begun) {
+  const auto commands = static_cast<std::size_t>(std::ranges::count(run_->steps, true, &Step::is_counted));
+  if (!session_.shares.counts(commands, begun)) {
+    const bool has_paid = co_await pay_for_run(commands);
+    if (!has_paid) co_return;
+    begun = MonotonicClock::now();
+  }
+  const bool is_silent = take_silence();
+  if (is_silent) co_await held_.drain();
+  for (std::shared_ptr<Run> next = run_; next && !lost_;) {
+    std::string dropped;
+    std::string& answers = is_silent ? dropped : out_.buffer();
+    Runner::Progress progress;
+    if (next->steps.size() == 1 && next->steps.front().kind == Step::Kind::answered) {
+      progress.waited = !held_.empty();
+      if (progress.waited) co_await held_.drain();
+      answers.append(next->steps.front().answer);  // It may be large, so it is not copied twice.
+      const Command* const command = next->steps.front().command;
+      if (command != nullptr && (command->exclusive != nullptr || command->prepare != nullptr)) progress.waited = true;
+    } else {
+      progress = co_await runner_.advance(next, answers, out_.unsent(), is_silent ? nullptr : &held_);
+    }
+    if (session_.inbox) session_.inbox->deliver();
+    // After a failure, the store may still have the run.
+    if ((progress.failed || next->ticket) && next == run_) run_ = std::make_shared<Run>();
+    if (next->ticket) {
+      spend_turn(*next, {}, progress);
+      held_.add({next, begun, session_.deadline()});
+    } else {
+      account_for(*next, begun, progress);
+    }
+    next = std::move(progress.rest);
+    ending_ = ending_ || progress.closes;
+    if (!next || progress.closes) break;
+    out_.send();
+    if (progress.awaits_client || !session_.shares.hold_unsent(out_.unsent())) {
+      co_await wait_for_client(progress.awaits_client);
+    }
+    if (session_.shares.turn().over()) co_await others_first(&session_.shares.turn());
+    begun = MonotonicClock::now();
+  }
+  run_->clear();
+}
+
+void Connection::answer_held(const HeldRuns::Held& held, const Result<void>& committed) {
+  if (committed) {
+    runner_.take_answers(*held.run, out_.buffer());
+  } else {
+    held.run->refuse(store_error(session_, committed.error()), out_.buffer());
+  }
+  const MonotonicTime now = MonotonicClock::now();
+  if (check_for_stale_writes(now)) runner_.withdraw_write();
+  last_progress_ = now;
+  recorder_.record(*held.run, {.rest = nullptr, .waited = true, .failed = !committed}, held.begun, now);
+}
+
+// Writing to a client that has closed would end the connection, and with it the rest of its pipeline.
+void Connection::on_held_answered() {
+  if (!socket_.hung_up()) out_.send();
+}
+
+Task<void> Connection::finish_blocking_run() {
+  if (!session_.shares.counts(1, MonotonicClock::now())) {
+    const bool has_paid = co_await pay_for_run(1);
+    if (!has_paid) co_return;
+  }
+  session_.activity.is_blocked = true;
+  BlockingRunner::Finished finished = co_await blocking_runner_.finish(run_);
+  session_.activity.is_blocked = false;
+  const MonotonicTime now = MonotonicClock::now();
+  account_for(*run_, now - finished.busy, finished.progress);
+  run_->clear();
+  if (!finished.answer) {
+    ending_ = true;
+    co_return;
+  }
+  const std::size_t answer_bytes = finished.answer->size();
+  auto copy = finished.entry ? watch_for_copy(*finished.answer) : nullptr;
+  if (!take_silence()) append_answers(out_.buffer(), *finished.answer);
+  if (finished.entry) deliveries_.add(*finished.entry, answer_bytes, out_.end_position(), now, std::move(copy));
+  if (session_.inbox) session_.inbox->deliver();
+  out_.send();
+}
+
+Task<bool> Connection::pay_for_run(std::size_t commands) {
+  co_await held_.drain();
+  out_.send();
+  co_await session_.shares.pay_for(commands);
+  if (ending_) run_->refuse("TRYAGAIN the server is shutting down", out_.buffer());
+  co_return !ending_;
+}
+
+// As in Redis, a waiting client counts as gone when it closes its sending side. A proxy shows no more than that.
+BlockingRunner::Interruption Connection::interruption() const noexcept {
+  if (lost_ || socket_.hung_up()) return BlockingRunner::Interruption::client_is_gone;
+  return ending_ ? BlockingRunner::Interruption::server_stops : BlockingRunner::Interruption::none;
+}
+
+// The loop does not look at its sockets while it runs a short sync itself. A proxy whose client has closed meanwhile
+// would still acknowledge the answer.
+bool Connection::is_client_gone_now() const noexcept {
+  pollfd state{.fd = socket_.descriptor(), .events = POLLRDHUP, .revents = 0};
+  return lost_ || ::poll(&state, 1, 0) > 0;
+}
+
+// A wait can last for days, so it must not keep what earlier commands needed.
+void Connection::on_empty_try(const BlockingRunner::Finished& empty) {
+  spend_turn(*run_, empty.busy, empty.progress);
+  session_.shares.hold_unsent(out_.unsent());
+  session_.multi.settle_memory();
+  shrink_input();
+  session_.shares.input.shrink_to(memory_of_input(in_.capacity()));
+}
+
+Task<void> Connection::await_turn() {
+  if (session_.shares.turn().over()) co_await others_first(&session_.shares.turn());
+}
+
+bool Connection::take_silence() noexcept {
+  const Replies before = session_.replies;
+  if (before == Replies::skip_two) session_.replies = Replies::skip_one;
+  if (before == Replies::skip_one) session_.replies = Replies::on;
+  return before != Replies::on;
+}
+
+void Connection::account_for(const Run& done, MonotonicTime begun, const Runner::Progress& progress) {
+  const MonotonicTime now = MonotonicClock::now();
+  last_progress_ = now;
+  spend_turn(done, now - begun, progress);
+  recorder_.record(done, progress, begun, now);
+}
+
+void Connection::spend_turn(const Run& done, std::chrono::nanoseconds spent, const Runner::Progress& progress) {
+  const auto steps = static_cast<std::int64_t>(done.steps.size());
+  session_.shares.turn().spend(progress.waited ? waiting_run_cost + steps * waiting_command_cost : spent);
+}
+
+}  // namespace armazem::resp

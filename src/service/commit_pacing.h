@@ -1,0 +1,77 @@
+// Two rules for a store that syncs its own disk (docs/adr/0059): when the next batch is decided during the sync, and when
+// it waits for more writes.
+//
+// Thread rule: the executor of the group commit.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+namespace armazem {
+
+enum class CommitPipeline : std::uint8_t { off, automatic, always };
+
+// What the rules know of a batch.
+struct BatchOutline {
+  std::size_t callers = 0;
+  std::size_t keys = 0;
+  bool has_pipeline = false;  // See Transaction::is_pipelined.
+};
+
+// Handing a batch to another thread only pays while clients send more without waiting for their answers.
+class PipelineRule {
+ public:
+  explicit PipelineRule(CommitPipeline setting) noexcept : setting_(setting) {}
+
+  // Call it once for each batch.
+  [[nodiscard]] bool defers(const BatchOutline& batch) noexcept {
+    if (setting_ != CommitPipeline::automatic) return setting_ == CommitPipeline::always;
+    const bool is_crowded = batch.has_pipeline || (batch.callers > 1 && batch.keys >= crowded_keys_min);
+    batches_left_ = is_crowded ? batches_after_crowd : std::max(batches_left_ - 1, 0);
+    return batches_left_ > 0;
+  }
+
+ private:
+  static constexpr std::size_t crowded_keys_min = 128;
+  static constexpr int batches_after_crowd = 64;
+
+  const CommitPipeline setting_;
+  int batches_left_ = 0;
+};
+
+// A client that waits for each answer returns just after the next sync has begun, and so gets only every second one. On
+// a slow disk, it pays to wait for such clients. Those that arrive at random would only be delayed, so the rule rests
+// when its waits are in vain.
+class ReturnRule {
+ public:
+  // `callers` counts those that were just answered, and those that wait already. Returns zero for no wait.
+  [[nodiscard]] std::chrono::nanoseconds wait_for(std::size_t callers, std::chrono::nanoseconds sync_time) noexcept {
+    if (callers < 2 || callers > callers_max || sync_time <= slow_sync_time) return {};
+    if (rest_left_ == 0) return std::min<std::chrono::nanoseconds>(sync_time / 2, wait_max);
+    --rest_left_;
+    return {};
+  }
+
+  // Call it after each wait.
+  void note(bool have_all_come) noexcept {
+    credit_ = std::min(credit_max, credit_ + (have_all_come ? 1 : -cost_of_vain_wait));
+    if (credit_ >= 0) return;
+    credit_ = 0;
+    rest_left_ = rested_batches;
+  }
+
+ private:
+  static constexpr std::size_t callers_max = 16;
+  static constexpr std::chrono::milliseconds slow_sync_time{1};
+  static constexpr std::chrono::milliseconds wait_max{2};
+  static constexpr int credit_max = 24;
+  static constexpr int cost_of_vain_wait = 3;
+  static constexpr int rested_batches = 48;
+
+  int credit_ = 0;
+  int rest_left_ = 0;
+};
+
+}  // namespace armazem

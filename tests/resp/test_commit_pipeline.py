@@ -1,0 +1,152 @@
+"""A connection goes on while its writes wait for their sync, but nobody learns of them before it."""
+
+import contextlib
+import select
+import socket
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from support.metrics import fetch_metrics
+from support.resp import NULL, encode
+from support.resp_checks import REDIS_PORT, assert_error, is_error
+from support.slow_disk import failing_syncs, slow_syncs
+from support.wait import until
+from support.watching import wait_for_a_sweep
+
+
+@pytest.fixture
+def serve(start_server, make_client):
+    def start(*flags):
+        server = start_server(*REDIS_PORT, "--commit-pipeline", "always", *flags)
+        wait_for_a_sweep(server, make_client(server))
+        return server
+
+    return start
+
+
+def commands(text):
+    return b"".join(encode(*command.split()) for command in text.split(","))
+
+
+def are_silent(*connections, seconds=0.3):
+    return not select.select([one.socket for one in connections], [], [], seconds)[0]
+
+
+@contextlib.contextmanager
+def held(server, redis, text):
+    with slow_syncs(server, 60_000) as has_begun:
+        redis.send(commands(text))
+        until(has_begun, 20, "the disk holds the sync", every=0.001)
+        yield
+
+
+@pytest.mark.parametrize(
+    ("later", "answers"),
+    [
+        ("GET k", [b"1"]),
+        ("MGET k", [[b"1"]]),
+        ("PING", ["PONG"]),
+        ("SELECT 1", ["OK"]),
+        ("KEYS k", [[b"k"]]),
+        ("SETNX k 2", [0]),
+        ("INCR k, GET k", [2, b"2"]),
+        ("WATCH k, MULTI, INCR k, EXEC", ["OK", "OK", "QUEUED", [2]]),
+        ("CLIENT REPLY SKIP, INCR k, GET k", [b"2"]),
+        ("BLPOP list 0", [[b"list", b"job"]]),
+        ("SUBSCRIBE news", [[b"subscribe", b"news", 1]]),
+        ("QUIT", ["OK"]),
+    ],
+)
+def test_no_command_passes_a_held_write(serve, connect_redis, later, answers):
+    server = serve()
+    redis = connect_redis(server)
+    with held(server, redis, "SET k 1, RPUSH list job"):
+        redis.send(commands(later))
+        assert are_silent(redis)
+    assert [redis.read() for _ in range(2 + len(answers))] == ["OK", 1, *answers]
+
+
+def test_others_learn_nothing_before_the_sync(serve, connect_redis, make_client):
+    server = serve()
+    redis, reader, rival, worker, subscriber = (connect_redis(server) for _ in range(5))
+    subscriber("SUBSCRIBE", "news")
+    with held(server, redis, "SET k 1, RPUSH list job, PUBLISH news text"):
+        rival.send(commands("SETNX k 2"))
+        worker.send(commands("BLPOP list 0"))
+        assert [reader("LLEN", "list"), reader("GET", "k"), make_client(server).get("k").status] == [0, NULL, 404]
+        assert are_silent(redis, rival, worker, subscriber)
+    assert [rival.read(), worker.read()[1], subscriber.read()[2]] == [0, b"job", b"text"]
+
+
+@pytest.mark.parametrize("end", ["CLIENT KILL", "SIGTERM", "half-close"])
+def test_a_connection_that_ends_still_gets_its_answers(serve, connect_redis, end):
+    server = serve()
+    redis = connect_redis(server)
+    number = redis("CLIENT", "ID")
+    with held(server, redis, "INCR k"):
+        if end == "CLIENT KILL":
+            assert connect_redis(server)("CLIENT", "KILL", "ID", number) == 1
+        elif end == "SIGTERM":
+            server.terminate()
+        else:
+            redis.socket.shutdown(socket.SHUT_WR)
+        assert are_silent(redis)
+    assert redis.rest() == b":1\r\n"
+    assert end != "SIGTERM" or server.wait_exit() == 0
+
+
+def test_a_held_answer_has_a_deadline_and_is_logged_as_slow(serve, connect_redis):
+    server = serve("--store-timeout", "2s")
+    redis = connect_redis(server)
+    with held(server, redis, "INCR k, SELECT 0"):
+        assert_error(redis.read(), "ERR the command may or may not take effect")
+        assert redis.read() == "OK"
+    assert [b"incr", b"k"] in [[word.lower() for word in entry[3]] for entry in redis("SLOWLOG", "GET")]
+    assert redis("INCR", "k") == 2
+
+
+def test_no_write_succeeds_while_syncs_fail(serve, connect_redis):
+    server = serve("--store-timeout", "500ms")
+    redis = connect_redis(server)
+    with failing_syncs(server):
+        assert all(map(is_error, redis.pipeline([("INCR", "k")] * 150)))
+    until(lambda: redis("SET", "other", 1) == "OK", 30, "the store recovers")
+
+
+def test_the_write_of_a_client_that_gave_up_does_not_undo_its_newer_one(serve, connect_redis):
+    server = serve()
+    old, new = connect_redis(server), connect_redis(server)
+    with held(server, old, "SET first 1"):
+        assert are_silent(old, seconds=1.2)
+        old.send(commands("GET first"))
+        until(lambda: b"cmd=get" in new("CLIENT", "LIST"), 10, "the read waits")
+        old.send(commands("SET k old"))
+        old.close()
+        new.send(commands("SET k new"))
+        assert are_silent(new)
+    assert new.read() == "OK"
+    until(lambda: new("CLIENT", "LIST").count(b"\n") == 1, 10, "the old connection ends")
+    assert new("GET", "k") == b"new"
+
+
+def test_a_client_that_closes_at_once_keeps_its_pipeline(serve, connect_redis):
+    server = serve()
+    redis, leaving = connect_redis(server), connect_redis(server)
+    with slow_syncs(server, 60_000):
+        leaving.send(commands("INCR k") * 700)
+        leaving.close()
+    until(lambda: redis("GET", "k") == b"700", 10, "all commands have run")
+
+
+@pytest.mark.parametrize("setting", ["auto", "off"])
+def test_pipelines_of_several_clients_count_each_number_once(start_server, connect_redis, setting):
+    server = start_server(*REDIS_PORT, "--commit-pipeline", setting)
+    clients = [connect_redis(server) for _ in range(8)]
+    with ThreadPoolExecutor(len(clients)) as pool:
+        counted = list(pool.map(lambda redis: redis.pipeline([("INCR", "k")] * 2000), clients))
+    assert all(numbers == sorted(numbers) for numbers in counted)
+    assert sorted(number for numbers in counted for number in numbers) == list(range(1, 16_001))
+    assert (fetch_metrics(server.address).value("armazem_store_deferred_batches_total") > 0) == (setting == "auto")
+    server.kill()
+    assert connect_redis(server.start())("GET", "k") == b"16000"
