@@ -187,6 +187,7 @@ void Run::clear() {
   steps.clear();
   blocking.reset();
   key_log.reset();
+  ticket.reset();
   lookups = {};
   refusals = std::vector<RefusedCommand>();
   argument_bytes = 0;
