@@ -75,6 +75,8 @@ OpId Version::op() const noexcept { return OpId(load_big_endian(bytes_.data() + 
 
 void Version::write_text(char* out) const noexcept {
   char* at = out;
+  // Each GET has an ETag. Unrolled, the places of the dashes are constants.
+#pragma GCC unroll 16
   for (const std::uint8_t byte : bytes_) {
     if (is_dash_position(static_cast<std::size_t>(at - out))) *at++ = '-';
     *at++ = hex_digits[byte >> 4];
