@@ -1,6 +1,6 @@
 """Measures job queues and pub/sub beside Valkey and Kvrocks. All three sync before they answer a write.
 
-    python3 bench/job_queues.py --document               everything, in about an hour
+    python3 bench/job_queues.py --document               everything, in about forty minutes
     python3 bench/job_queues.py --quick                  only checks that it works; ignore its figures
     python3 bench/job_queues.py --only rates wake-up --peers valkey
     python3 bench/job_queues.py --only cluster           through one and two API processes on its own PostgreSQL
@@ -32,6 +32,7 @@ PARTS: dict[str, tuple[str, Callable[[Setup], str]]] = {
     "messages": ("Pub/sub", job_figures.messages),
     "cluster": ("Job queues on PostgreSQL", job_figures.cluster),
     "backlog": ("A backlog of jobs", job_figures.backlog),
+    "drain": ("Draining a backlog", job_figures.drain),
 }
 QUICK = {"rounds": 1, "seconds": 0.2, "jobs": 300, "cluster_jobs": 100, "backlog": 2000}
 
@@ -55,7 +56,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--seconds", type=float, default=3, help="of each measurement without a job library")
     parser.add_argument("--jobs", type=int, default=10_000, help="of each measurement with a job library")
     parser.add_argument("--cluster-jobs", type=int, default=3000, help="the same for `cluster`")
-    parser.add_argument("--backlog", type=int, default=5_000_000, help="waiting jobs of `backlog`")
+    parser.add_argument("--backlog", type=int, default=5_000_000, help="waiting jobs of `backlog` and `drain`")
     parser.add_argument("--quick", action="store_true", help="tiny defaults for the last five")
     parser.add_argument("--document", action="store_true", help="write the sections of bench/RESULTS.md")
     if parser.parse_args().quick:

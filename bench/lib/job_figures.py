@@ -13,7 +13,7 @@ from lib import cpu, job_libraries, job_replay, redis_servers, rounds, waiting_c
 from lib.armazem import Armazem
 from lib.collection_figures import processor_seconds
 from lib.hot_key import own_postgres
-from lib.job_libraries import LIBRARIES, SPARE_JOBS, VERBS, WARM_BULLMQ
+from lib.job_libraries import LIBRARIES, VERBS
 from lib.processes import Processes
 from lib.redis_loads import VALUE, Sample
 from lib.redis_servers import PEERS, RedisServer
@@ -27,7 +27,8 @@ REPLAY_TURNS = 10  # in each round
 BLOCK_CACHE = "128MiB"
 BACKLOG_QUEUE = "backlog"
 BACKLOG_MEMORY_BYTES_MAX = 16 << 30  # of Valkey
-DRAIN_SLICES = 20
+DRAIN_SLICES = 10
+DRAIN_SPARE_JOBS = 2000  # A worker takes some jobs beyond each slice.
 SETTLE_SECONDS = 120
 
 
@@ -82,8 +83,7 @@ def rates(setup: Setup) -> str:
         rows = {}
         for verb, participle in VERBS.items():
             entrants = [
-                job_libraries.contestant(setup.processes, server.name, [server], library, verb, jobs)
-                for server in able
+                job_libraries.contestant(setup.processes, server.name, [server], library, verb, jobs) for server in able
             ]
             rows[f"{library}, jobs {participle}"] = rounds.run(entrants, setup.rounds)
         tables.append(table(rows))
@@ -111,8 +111,9 @@ def slow_disk(setup: Setup) -> str:
         return "\n\n".join([SLOW_DISK_METHOD, rates(setup), wake_up(setup)])
 
 
-def drain(setup: Setup, full: RedisServer, empty: RedisServer) -> list[str]:
+def drain(setup: Setup) -> str:
     """Job numbers sort as text, so the first jobs lie far apart, and the later ones are neighbours."""
+    full, empty = (setup.armazem("--block-cache", BLOCK_CACHE) for _ in range(2))
 
     def rate(server: RedisServer, verb: str, jobs: int) -> float:
         return job_libraries.run_warm(setup.processes, server.port, BACKLOG_QUEUE, verb, jobs)["per_second"]
@@ -121,13 +122,21 @@ def drain(setup: Setup, full: RedisServer, empty: RedisServer) -> list[str]:
         rate(empty, "add", setup.jobs)
         return rate(empty, "finish", setup.jobs)
 
-    rate(full, "add", DRAIN_SLICES * SPARE_JOBS // 5)  # A worker takes some jobs beyond each slice.
+    job_libraries.run(setup.processes, "BullMQ", [full.port], BACKLOG_QUEUE, "fill", setup.backlog + DRAIN_SPARE_JOBS)
+    cpu.settle(full.groups, SETTLE_SECONDS)
     usual_rate()
     first = max(1, setup.backlog // 100)
     sizes = [first, *[max(1, (setup.backlog - first) // DRAIN_SLICES)] * DRAIN_SLICES]
     ours, usual = zip(*((rate(full, "finish", size), usual_rate()) for size in sizes), strict=True)
-    whole, usual_whole = (statistics.harmonic_mean(each, sizes) for each in (ours, usual))
-    return [f"{ours[0]:,.0f}", f"{ours[0] / usual[0]:.2f}", f"{whole:,.0f}", f"{whole / usual_whole:.2f}"]
+    rows = []
+    for label, count in (("the first 1 %", 1), ("all", len(sizes))):
+        with_backlog, without = (statistics.harmonic_mean(each[:count], sizes[:count]) for each in (ours, usual))
+        rows.append([label, f"{with_backlog:,.0f}", f"{with_backlog / without:.2f}"])
+    method = (
+        f"A warm BullMQ finishes all jobs in {len(sizes)} slices. After each, it finishes {setup.jobs:,} jobs on a "
+        f"server without a backlog.\nBoth have `--block-cache {BLOCK_CACHE}`."
+    )
+    return f"{method}\n\n{markdown([f'of {setup.backlog:,} waiting jobs', 'per second', 'relative'], rows)}"
 
 
 def backlog_row(setup: Setup, start: Callable[[], RedisServer]) -> list[str]:
@@ -136,12 +145,12 @@ def backlog_row(setup: Setup, start: Callable[[], RedisServer]) -> list[str]:
     job_libraries.run(setup.processes, "BullMQ", [full.port], BACKLOG_QUEUE, "fill", setup.backlog)
     cpu.settle(full.groups, SETTLE_SECONDS)
     entrants = [
-        job_libraries.contestant(setup.processes, "backlog", [full], WARM_BULLMQ, "add", setup.jobs, BACKLOG_QUEUE),
-        job_libraries.contestant(setup.processes, "empty", [empty], WARM_BULLMQ, "add", setup.jobs),
+        job_libraries.contestant(setup.processes, "backlog", [full], "BullMQ", "add", setup.jobs, BACKLOG_QUEUE),
+        job_libraries.contestant(setup.processes, "empty", [empty], "BullMQ", "add", setup.jobs),
     ]
     added = rounds.run(entrants, setup.rounds)
     row = [full.name, f"{full.resident_bytes() / 2**20:,.0f} MiB", f"{added['backlog']['per_second']['median']:,.0f}"]
-    row += [ratio_cell(added, "backlog", "empty"), *drain(setup, full, empty)]
+    row.append(ratio_cell(added, "backlog", "empty"))
     for process in filter(None, (full.process, empty.process)):
         setup.processes.stop(process)
     return row
@@ -151,14 +160,12 @@ def backlog(setup: Setup) -> str:
     starts = [lambda: setup.armazem("--block-cache", BLOCK_CACHE)]
     if "valkey" in setup.peers:
         starts.append(lambda: redis_servers.start_valkey(setup.processes, setup.folder(), BACKLOG_MEMORY_BYTES_MAX))
-    head = [f"{setup.backlog:,} waiting BullMQ jobs", "resident memory"]
-    for column in ("added per second", "finished, first 1 %", "finished, all"):
-        head += [column, "relative"]
+    head = [f"{setup.backlog:,} waiting BullMQ jobs", "resident memory", "added per second", "relative (range)"]
     method = (
         f"Armazém has `--block-cache {BLOCK_CACHE}`, and Valkey `appendfsync always`. A script fills the backlog with "
-        f"copies of a job, each with other data.\nA warm BullMQ adds {setup.jobs:,} jobs in each of "
-        f"{setup.rounds} rounds, and then drains the backlog in {1 + DRAIN_SLICES} slices. It takes turns with a server "
-        "of the same kind that has no backlog. The ratios are relative to that one."
+        f"copies of a job, each with other data.\nBullMQ then adds {setup.jobs:,} jobs, in turns with a "
+        f"server of the same kind that has no backlog. The ratios are relative to that one. Medians of {setup.rounds} "
+        "rounds."
     )
     return f"{method}\n\n{markdown(head, [backlog_row(setup, start) for start in starts])}"
 

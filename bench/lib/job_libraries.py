@@ -76,5 +76,6 @@ def contestant(
         spare = SPARE_JOBS if verb == "add" and len(ports) > 1 else 0
         return run(processes, library, ports, queue or f"{library}-{len(ports)}-{number}", verb, jobs + spare)
 
-    warm_up = (lambda: measure(-1)) if library == WARM_BULLMQ else None
-    return Contestant(name, name, [group for server in servers for group in server.groups], measure, warm_up)
+    if library == WARM_BULLMQ:
+        measure(-1)
+    return Contestant(name, name, [group for server in servers for group in server.groups], measure)
