@@ -51,7 +51,10 @@ WITHOUT_EFFECT = {
     for names, reason in (
         ("store cache queue socket admin-listen peers balancer-stats drain grace", "the cluster sets it itself"),
         ("patroni etcd queue-management queue-management-user", "the cluster sets it itself"),
-        ("block-cache write-buffer store-reserve key-filter check-key-filter commit-pipeline", "only the embedded store has it"),
+        (
+            "block-cache write-buffer store-reserve key-filter check-key-filter commit-pipeline",
+            "only the embedded store has it",
+        ),
         ("archive-every restore-if-empty", "only the embedded store has it"),
         ("header-timeout body-timeout idle-timeout send-timeout", "NGINX has the connections of the clients"),
         ("trusted-proxies", "NGINX has the connections of the clients"),

@@ -98,7 +98,7 @@ class Connection final : public ClientConnection,
   void count_output() noexcept;
   void note_answer_progress(MonotonicTime now) noexcept;
 
-  void on_write_error() override { ending_ = lost_ = true; }
+  void on_write_error() override;
   void on_drained() override;
 
   void answer_held(const HeldRuns::Held& held, const Result<void>& committed) override;
@@ -150,6 +150,8 @@ class Connection final : public ClientConnection,
   std::uint64_t written_at_sweep_ = 0;
   std::uint64_t written_before_sweep_ = 0;  // It is that of the sweep before the last one.
   std::uint64_t received_bytes_ = 0;
+  bool has_sent_held_ = false;
+  std::optional<int> reads_left_;  // It is set when only the rest of a pipeline keeps the connection.
   bool was_reset_ = false;  // A read has met ECONNRESET.
   MonotonicTime last_progress_;  // Commands were last answered then, or read while none was held.
   MonotonicTime last_seen_open_;

@@ -75,9 +75,11 @@ void Connection::answer_held(const HeldRuns::Held& held, const Result<void>& com
   run_->clear();
 }
 
-// Writing to a client that has closed would end the connection, and with it the rest of its pipeline.
+// Writing to a client that has closed would reset the connection. If it still reads, it gets these answers later.
 void Connection::on_held_answered() {
-  if (!socket_.hung_up()) out_.send();
+  if (socket_.hung_up()) return;
+  has_sent_held_ = true;
+  out_.send();
 }
 
 Task<void> Connection::finish_blocking_run() {

@@ -1,4 +1,4 @@
-// Two rules for a store that syncs its own disk (docs/adr/0059): when the next batch is decided during the sync, and when
+// The rules for a store that syncs its own disk (docs/adr/0059): when the next batch is decided during the sync, and when
 // it waits for more writes.
 //
 // Thread rule: the executor of the group commit.
@@ -40,6 +40,13 @@ class PipelineRule {
   const CommitPipeline setting_;
   int batches_left_ = 0;
 };
+
+// No batch begins behind one that has waited this long for its sync. A write that is decided takes effect even if its
+// client gives up, whereas one that waits in line can be withdrawn. Usually a batch waits for two syncs at most.
+[[nodiscard]] constexpr std::chrono::nanoseconds stall_time(std::chrono::nanoseconds usual_sync_time) noexcept {
+  return std::clamp<std::chrono::nanoseconds>(3 * usual_sync_time, std::chrono::milliseconds(2),
+                                              std::chrono::milliseconds(50));
+}
 
 // A client that waits for each answer returns just after the next sync has begun, and so gets only every second one. On
 // a slow disk, it pays to wait for such clients. Those that arrive at random would only be delayed, so the rule rests

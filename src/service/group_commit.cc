@@ -12,8 +12,6 @@ constexpr double byte_write_time_ns = 1;
 // These are fractions of `batch_bytes_max`.
 constexpr std::size_t full_batch_divisor = 2;
 constexpr std::size_t small_item_divisor = 32;
-// When a sync takes this long, further writes wait in their line. There, one whose client gives up has no effect.
-constexpr std::chrono::milliseconds stalled_sync_time{50};
 
 }  // namespace
 
@@ -206,7 +204,7 @@ void GroupCommit::answer_after_sync(Calls& calls, BatchResult decided) {
 bool GroupCommit::waits_for_sync(bool closing) {
   const MutexLock lock(unsynced_mutex_);
   waits_for_sync_ = !unsynced_.empty() && (closing || unsynced_bytes_ > options_.batch_bytes_max ||
-                                           time_.now() > unsynced_.front().since + stalled_sync_time);
+                                           time_.now() > unsynced_.front().stalls_at);
   return waits_for_sync_;
 }
 

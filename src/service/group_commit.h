@@ -96,11 +96,11 @@ class GroupCommit {
   // A batch whose calls wait for its ticket. They keep their deadlines.
   struct Unsynced {
     Unsynced(GroupCommit& owner, BatchResult result)
-        : calls(owner), decided(std::move(result)), since(owner.time_.now()) {}
+        : calls(owner), decided(std::move(result)), stalls_at(owner.time_.now() + stall_time(decided->sync_time)) {}
 
     Calls calls;
     Result<BatchResult> decided;
-    MonotonicTime since;
+    MonotonicTime stalls_at;
   };
 
   Task<void> run();

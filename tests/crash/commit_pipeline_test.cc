@@ -231,7 +231,7 @@ TEST_F(HeldSync, CallersKeepTheirDeadlinesAndAStalledDiskGetsNoMore) {
   EXPECT_TRUE(eventually([&] { return disk_->held_syncs() == 1; }));
   auto decided = submit(2s);
   EXPECT_TRUE(eventually([] { return metric_value("armazem_store_deferred_batches_total") == 2; }));
-  time_.pass(1s);
+  time_.pass(3ms);
   auto late = submit(1s);
   EXPECT_TRUE(eventually([] { return metric_value("armazem_batcher_pending") == 1; }));
   EXPECT_TRUE(is_waiting(patient));

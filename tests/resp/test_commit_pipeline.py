@@ -130,13 +130,16 @@ def test_the_write_of_a_client_that_gave_up_does_not_undo_its_newer_one(serve, c
     assert new("GET", "k") == b"new"
 
 
-def test_a_client_that_closes_at_once_keeps_its_pipeline(serve, connect_redis):
+def test_a_client_that_closes_without_reading_keeps_its_pipeline(serve, connect_redis):
     server = serve()
-    redis, leaving = connect_redis(server), connect_redis(server)
-    with slow_syncs(server, 60_000):
-        leaving.send(commands("INCR k") * 700)
-        leaving.close()
-    until(lambda: redis("GET", "k") == b"700", 10, "all commands have run")
+    redis = connect_redis(server)
+    for trial in range(200):
+        with connect_redis(server) as leaving:
+            leaving("PING")
+            leaving.send(commands("RPUSH k job") * 400)
+            are_silent(leaving, seconds=trial / 100_000)
+        until(lambda: redis("CLIENT", "LIST").count(b"\n") == 1, 10, "the connection ends", every=0.001)
+        assert redis("LLEN", "k") == 400 * (trial + 1)
 
 
 @pytest.mark.parametrize("setting", ["auto", "off"])

@@ -27,7 +27,9 @@ def test_both_ways_agree(start_server, connect_redis, protocol, database):
     until(lambda: redis("GET", "expired") in (NULL, NULL_3), 10, "the key expires")
     for name in [*VALUES, "list", "deleted", "expired", "absent"]:
         for names in [name], ["plain", name] * 150:
-            assert connect().pipeline([("GET", one) for one in names]) == redis.pipeline([("Get", one) for one in names])
+            assert connect().pipeline([("GET", one) for one in names]) == redis.pipeline(
+                [("Get", one) for one in names]
+            )
 
 
 def test_a_request_may_be_cut_anywhere(redis):

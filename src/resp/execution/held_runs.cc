@@ -33,16 +33,15 @@ bool HeldRuns::is_first_due() const noexcept {
   return held_.front().run->ticket->has_ended() || held_.front().deadline.expired(MonotonicClock::now());
 }
 
-// A run that has certainly failed cannot be repeated either, because later ones may be under way.
+// A run that has failed is not repeated, because later ones may be under way.
 void HeldRuns::answer_first() {
   const Held first = std::move(held_.front());
   held_.pop_front();
   answer_bytes_ -= first.run->answers.size();
   steps_ -= first.run->steps.size();
   const PendingCommit& commit = *first.run->ticket;
-  Result<void> committed =
+  const Result<void> committed =
       commit.has_ended() ? commit.result() : fail(ErrorCode::outcome_unknown, "the store did not answer in time");
-  if (!committed) committed.error().code = ErrorCode::outcome_unknown;
   owner_.answer_held(first, committed);
 }
 

@@ -22,7 +22,7 @@ class HeldRuns {
   };
   class Owner {
    public:
-    // The calls come in the order of the runs. Any error is outcome_unknown.
+    // The calls come in the order of the runs.
     virtual void answer_held(const Held& held, const Result<void>& committed) = 0;
     // No further run can be answered now.
     virtual void on_held_answered() = 0;
