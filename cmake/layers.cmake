@@ -6,8 +6,8 @@ function(armazem_layer name)
   target_include_directories(armazem_${name} PUBLIC "${ARMAZEM_SOURCES}")
   target_link_libraries(armazem_${name} PUBLIC ${arg_USES} PRIVATE armazem_flags ${arg_PRIVATE_USES})
   armazem_precompiled(armazem_${name})
-  # Jobs and GETs spend their time in these, so a quick build saves nothing on them.
-  if(name MATCHES "^(core|collections|files|http|redis_files|resp|rocksdb)$")
+  # A job spends its time in these, so a quick build saves nothing on them.
+  if(name MATCHES "^(core|collections|files|redis_files|resp|rocksdb)$")
     target_compile_options(armazem_${name} PRIVATE $<$<CONFIG:Release>:-O2>)
   endif()
 endfunction()
