@@ -100,7 +100,6 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
   session_.services.introspection->connections.add(session_);
   if (out_.buffer().empty() && !lost_) co_await serve();
   co_await held_.drain();
-  if (reads_left_) ending_ = lost_ = true;
   session_.services.introspection->connections.remove(session_);
   session_.subscriber.reset();
   session_.monitor.reset();
@@ -129,7 +128,6 @@ Task<void> Connection::serve() {
       }
       if (space.empty()) space = co_await wait_for_space();
       if (space.empty()) break;
-      if (reads_left_ && --*reads_left_ < 0) break;
       reading_ = true;
       io::ReadSome read(socket_, space);
       const io::IoResult received = co_await read;
@@ -159,7 +157,7 @@ Task<void> Connection::serve() {
     if (!session_.multi.settle_memory()) co_await wait_for_queue_memory();
     if (gathered == Gathered::all && out_.unsent() <= uncounted_bytes_max && on_.loop.has_more_events())
       co_await yield_now();
-    if (gathered == Gathered::all || out_.unsent() > output_kept_bytes) out_.send();
+    if (gathered == Gathered::all || out_.unsent() > output_kept_bytes) send_answers();
     if (!session_.shares.hold_unsent(out_.unsent())) co_await wait_for_client(false);
   }
 }
@@ -338,16 +336,6 @@ void Connection::end_after_answers() {
   if ((reading_ && held_.empty()) || session_.activity.is_blocked || out_.is_waiting()) return abort();
   ending_ = true;
   if (reading_) socket_.cancel();
-}
-
-// Some clients send a pipeline and close without reading. An answer then resets the connection, and the next one fails.
-// Held answers leave in the middle of a pipeline, so what has arrived of it must still run.
-void Connection::on_write_error() {
-  if (has_sent_held_) {
-    reads_left_ = 1;
-  } else {
-    ending_ = lost_ = true;
-  }
 }
 
 void Connection::on_drained() {

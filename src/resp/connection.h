@@ -63,6 +63,8 @@ class Connection final : public ClientConnection,
   Task<bool> pay_for_run(std::size_t commands);
   // Call it once for each run. Returns whether CLIENT REPLY drops its answers.
   [[nodiscard]] bool take_silence() noexcept;
+  // Sends the answers so far, together, as soon as none of them is held.
+  void send_answers();
   void account_for(const Run& done, MonotonicTime begun, const Runner::Progress& progress);
   void spend_turn(const Run& done, std::chrono::nanoseconds spent, const Runner::Progress& progress);
   // Keeps only as much of the input buffer as the unread bytes need.
@@ -98,11 +100,11 @@ class Connection final : public ClientConnection,
   void count_output() noexcept;
   void note_answer_progress(MonotonicTime now) noexcept;
 
-  void on_write_error() override;
+  void on_write_error() override { ending_ = lost_ = true; }
   void on_drained() override;
 
   void answer_held(const HeldRuns::Held& held, const Result<void>& committed) override;
-  void on_held_answered() override;
+  void send_held_answers() override;
 
   [[nodiscard]] BlockingRunner::Interruption interruption() const noexcept override;
   [[nodiscard]] bool is_client_gone_now() const noexcept override;
@@ -150,8 +152,6 @@ class Connection final : public ClientConnection,
   std::uint64_t written_at_sweep_ = 0;
   std::uint64_t written_before_sweep_ = 0;  // It is that of the sweep before the last one.
   std::uint64_t received_bytes_ = 0;
-  bool has_sent_held_ = false;
-  std::optional<int> reads_left_;  // It is set when only the rest of a pipeline keeps the connection.
   bool was_reset_ = false;  // A read has met ECONNRESET.
   MonotonicTime last_progress_;  // Commands were last answered then, or read while none was held.
   MonotonicTime last_seen_open_;

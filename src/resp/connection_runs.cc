@@ -50,7 +50,7 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
     next = std::move(progress.rest);
     ending_ = ending_ || progress.closes;
     if (!next || progress.closes) break;
-    out_.send();
+    send_answers();
     if (progress.awaits_client || !session_.shares.hold_unsent(out_.unsent())) {
       co_await wait_for_client(progress.awaits_client);
     }
@@ -75,11 +75,13 @@ void Connection::answer_held(const HeldRuns::Held& held, const Result<void>& com
   run_->clear();
 }
 
-// Writing to a client that has closed would reset the connection. If it still reads, it gets these answers later.
-void Connection::on_held_answered() {
-  if (socket_.hung_up()) return;
-  has_sent_held_ = true;
-  out_.send();
+// Some clients send a pipeline and close without reading. The first write to them resets the connection, and the second
+// one ends it, with the rest of the pipeline. So holding answers must never add a write.
+void Connection::send_answers() { held_.empty() ? out_.send() : held_.send_after_last(); }
+
+// A client that has only closed its sending side gets them with the next ones, or at the end.
+void Connection::send_held_answers() {
+  if (!socket_.hung_up()) out_.send();
 }
 
 Task<void> Connection::finish_blocking_run() {

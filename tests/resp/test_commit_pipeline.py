@@ -126,20 +126,41 @@ def test_the_write_of_a_client_that_gave_up_does_not_undo_its_newer_one(serve, c
         new.send(commands("SET k new"))
         assert are_silent(new)
     assert new.read() == "OK"
-    until(lambda: new("CLIENT", "LIST").count(b"\n") == 1, 10, "the old connection ends")
+    until_alone(new)
     assert new("GET", "k") == b"new"
 
 
-def test_a_client_that_closes_without_reading_keeps_its_pipeline(serve, connect_redis):
+def until_alone(redis):
+    until(lambda: redis("CLIENT", "LIST").count(b"\n") == 1, 30, "the other connection ends", every=0.001)
+
+
+@pytest.mark.parametrize(
+    "tail",
+    [commands("INCR k") * 200, encode("SET", "large", "v" * 30_000), commands("CLIENT REPLY OFF" + ", INCR k" * 1500)],
+    ids=["small", "large", "silent"],
+)
+def test_a_client_that_closes_without_reading_keeps_its_pipeline(serve, connect_redis, tail):
     server = serve()
     redis = connect_redis(server)
-    for trial in range(200):
+    for trial in range(100):
         with connect_redis(server) as leaving:
             leaving("PING")
-            leaving.send(commands("RPUSH k job") * 400)
-            are_silent(leaving, seconds=trial / 100_000)
-        until(lambda: redis("CLIENT", "LIST").count(b"\n") == 1, 10, "the connection ends", every=0.001)
-        assert redis("LLEN", "k") == 400 * (trial + 1)
+            leaving.send(commands("INCR k") * 150 + tail + encode("SET", "last", trial))
+            are_silent(leaving, seconds=trial / 30_000)
+        until_alone(redis)
+        assert redis("GET", "last") == b"%d" % trial
+
+
+def test_a_client_that_closes_amid_its_answers_runs_nothing_more(serve, connect_redis):
+    server = serve()
+    redis, leaving = connect_redis(server), connect_redis(server)
+    leaving.pipeline([("INCR", "n")] * 600 + [("SET", "large", "v" * 500_000)])
+    leaving.send(commands("GET large") * 2000 + commands("SET k old"))
+    leaving.read()
+    leaving.close()
+    assert redis("SET", "k", "new") == "OK"
+    until_alone(redis)
+    assert redis("GET", "k") == b"new"
 
 
 @pytest.mark.parametrize("setting", ["auto", "off"])

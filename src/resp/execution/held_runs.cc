@@ -24,8 +24,12 @@ Task<void> HeldRuns::answer_all() {
   while (!held_.empty()) {
     held_.front().run->ticket->on_end([event = event_] { event->signal(); });
     while (!is_first_due()) co_await event_->wait();
-    while (!held_.empty() && is_first_due()) answer_first();
-    owner_.on_held_answered();
+    bool sends = false;
+    while (!held_.empty() && is_first_due()) {
+      sends = sends || held_.front().sends;
+      answer_first();
+    }
+    if (sends) owner_.send_held_answers();
   }
 }
 

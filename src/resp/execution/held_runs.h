@@ -19,13 +19,13 @@ class HeldRuns {
     std::shared_ptr<Run> run;
     MonotonicTime begun;
     Deadline deadline;
+    bool sends = false;
   };
   class Owner {
    public:
     // The calls come in the order of the runs.
     virtual void answer_held(const Held& held, const Result<void>& committed) = 0;
-    // No further run can be answered now.
-    virtual void on_held_answered() = 0;
+    virtual void send_held_answers() = 0;
 
    protected:
     ~Owner() = default;
@@ -39,6 +39,8 @@ class HeldRuns {
   [[nodiscard]] std::size_t room(std::size_t unsent) const noexcept;
   // The run must have a ticket.
   void add(Held held);
+  // The owner will be asked to send when all that are held now have been answered. There must be one.
+  void send_after_last() noexcept { held_.back().sends = true; }
   // Waits until all are answered. It must have been called before they are destroyed.
   Task<void> drain() { return answering_.join(); }
   // Makes it check the deadline.
