@@ -44,13 +44,14 @@ TEST_F(RocksdbFault, AnAppendThatFailsHalfwayIsUnknownAndTheNextWriteRecovers) {
   constexpr std::uint64_t times = 5;
   for (std::uint64_t time = 1; time <= times; ++time) {
     const std::string number = std::to_string(time);
+    const std::string torn = number + std::string(2000, 't');
     ASSERT_TRUE(put_works("k", "before " + number));
     file_system_->fail_appends(".log", 1);
-    EXPECT_EQ(error_of_put("k", "failed " + number), ErrorCode::outcome_unknown);
+    EXPECT_EQ(error_of_put("k", torn), ErrorCode::outcome_unknown);
     EXPECT_EQ(bytes(*store_, "k"), "before " + number);
     EXPECT_EQ(metric_value("armazem_store_healthy"), 0);
     const std::string found = bytes(*after_power_loss(), "k");
-    EXPECT_TRUE(found == "before " + number || found == "failed " + number) << found;
+    EXPECT_TRUE(found == "before " + number || found == torn) << found;
 
     ASSERT_TRUE(eventually([&] { return put_works("k", "after " + number); }));
     EXPECT_TRUE(health(*store_).ok);

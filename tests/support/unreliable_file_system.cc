@@ -12,6 +12,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
+constexpr std::size_t sector_bytes = 512;
+
 // RocksDB asks for the same directory with and without a slash at its end.
 std::string clean(const std::string& path) {
   fs::path normal = fs::path(path).lexically_normal();
@@ -39,7 +41,6 @@ std::uint64_t surviving(std::uint64_t unsynced, std::mt19937_64& random) {
 }
 
 void lose_sectors(std::string& bytes, std::size_t from, std::mt19937_64& random) {
-  constexpr std::size_t sector_bytes = 512;
   const std::uint64_t lost_of_eight = random() % 9;
   while (from < bytes.size()) {
     const std::size_t count = std::min(sector_bytes - from % sector_bytes, bytes.size() - from);
@@ -68,7 +69,10 @@ class UnreliableFileSystem::File final : public rocksdb::FSWritableFileOwnerWrap
                            rocksdb::IODebugContext* debug) override {
     const std::lock_guard lock(system_.mutex_);
     const bool fails = strikes(system_.append_fault_, name_);
-    const rocksdb::Slice part(data.data(), fails ? data.size() / 2 : data.size());
+    // A disk has room for a whole sector or for none of it.
+    const std::uint64_t cut =
+        std::max(inode_->written, (inode_->written + data.size() / 2) / sector_bytes * sector_bytes);
+    const rocksdb::Slice part(data.data(), fails ? cut - inode_->written : data.size());
     auto status = FSWritableFileOwnerWrapper::Append(part, options, debug);
     if (status.ok()) inode_->written += part.size();
     if (!fails) return status;

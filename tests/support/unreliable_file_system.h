@@ -27,7 +27,7 @@ class UnreliableFileSystem final : public rocksdb::FileSystemWrapper {
   // Writes what a loss of power at this moment would leave of the files to a new directory `into`.
   void copy_as_after_power_loss(const std::filesystem::path& into, std::mt19937_64& random) const;
 
-  // The next `times` appends to files whose name ends with `suffix` write half and say that the disk is full.
+  // The next `times` appends to files whose name ends with `suffix` write up to half and say that the disk is full.
   void fail_appends(const std::string& suffix, int times);
   // The next `times` syncs of such files fail as a disk does that is broken.
   void fail_syncs(const std::string& suffix, int times);
