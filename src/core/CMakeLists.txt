@@ -7,6 +7,7 @@ armazem_layer(core
 armazem_test(core_test
   LABEL unit
   SOURCES apply_test.cc base64_test.cc deadline_test.cc hybrid_clock_test.cc json_text_test.cc key_test.cc
+          redis_names_test.cc
           list_cursor_test.cc record_test.cc result_test.cc units_test.cc utf8_test.cc version_order_test.cc version_test.cc
           word_scan_test.cc
   USES armazem_core Boost::json)

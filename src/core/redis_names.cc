@@ -81,8 +81,11 @@ std::string redis_name_of_key(int database, std::string_view key) {
 
 std::optional<std::string_view> kept_part_of_long_name(std::string_view key) noexcept {
   constexpr std::size_t mark_and_digest = 1 + 64;
-  if (key.size() <= kept_of_long_name || key[key.size() - mark_and_digest] != '#') return std::nullopt;
-  return key.substr(0, key.size() - mark_and_digest);
+  constexpr std::size_t cut_character_bytes_max = 3;
+  if (key.size() < kept_of_long_name - cut_character_bytes_max + mark_and_digest) return std::nullopt;
+  const std::size_t mark = key.size() - mark_and_digest;
+  if (key[mark] != '#' || key.find_last_not_of("0123456789abcdef") != mark) return std::nullopt;
+  return key.substr(0, mark);
 }
 
 std::string redis_database_prefix(int database) {

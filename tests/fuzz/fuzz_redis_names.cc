@@ -37,6 +37,7 @@ Mapped map_and_check(int database, const std::string& name) {
   ARMAZEM_ASSERT(key_of_redis_name(database, listed, digest_for_fuzzing) == key);
   constexpr std::size_t never_shortened = limits::key_bytes_max / 5;
   ARMAZEM_ASSERT(listed == name || name.size() > never_shortened);
+  ARMAZEM_ASSERT(listed == name || kept_part_of_long_name(key.text()));
   for (const std::size_t length : {std::size_t{1}, name.size() / 3, name.size() / 2, name.size()}) {
     ARMAZEM_ASSERT(key.text().starts_with(key_prefix_of_redis_names(database, name.substr(0, length))));
   }
