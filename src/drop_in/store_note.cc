@@ -24,18 +24,18 @@ bool was_written(const FileStamp& noted, const FileStamp& now) noexcept {
   return noted.inode != now.inode || noted.written_ns != now.written_ns || noted.size != now.size;
 }
 
-// Archives and other file systems round times, some to whole seconds.
+// Archives and other file systems round times, some to steps of two seconds.
 bool has_same_time(const FileStamp& noted, const FileStamp& now) noexcept {
   constexpr std::uint64_t second_ns = 1'000'000'000;
   const auto [earlier, later] = std::minmax(noted.written_ns, now.written_ns);
-  return later - earlier < (now.written_ns % second_ns == 0 ? second_ns : second_ns / 1000);
+  return later - earlier < (now.written_ns % second_ns == 0 ? 2 * second_ns : second_ns / 100);
 }
 
-// Programs such as rsync compare whole seconds.
+// The difference must remain when a backup and a copy of the volume have both rounded the time.
 Result<void> backdate(const std::filesystem::path& path) {
   std::error_code error;
   const auto written = std::filesystem::last_write_time(path, error);
-  if (!error) std::filesystem::last_write_time(path, written - std::chrono::seconds(1), error);
+  if (!error) std::filesystem::last_write_time(path, written - std::chrono::seconds(4), error);
   return error ? io::file_result(error, "set the time of", path) : io::sync_path(path);
 }
 

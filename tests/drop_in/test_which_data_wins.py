@@ -1,5 +1,6 @@
 """Whatever happens to the volume between two starts, the server is never silently empty or stale."""
 
+import os
 import shutil
 import subprocess
 from pathlib import Path
@@ -81,6 +82,24 @@ def test_a_restore_on_a_copy_of_the_volume(volume: Volume, copy: str, restores: 
     subprocess.run(["sh", "-ec", f"{copy}; rm -r volume; mv new volume"], cwd=volume.path.parent, check=True)
     if restores:
         volume.dump.touch()
+        visit(volume, "saved", ARMAZEM_KEEP=volume.choice("redis"))
+    else:
+        visit(volume, "later")
+
+
+@pytest.mark.parametrize("step_ms", [10, 1000, 2000], ids=["exfat", "tar", "zip"])
+@pytest.mark.parametrize("restores", [False, True])
+def test_a_copy_with_rounded_times(volume: Volume, step_ms: int, restores: bool) -> None:
+    def set_rounded(path: Path, time_ns: int) -> None:
+        os.utime(path, ns=(time_ns, time_ns - time_ns % (step_ms * 10**6)))
+
+    with volume.ours() as redis:
+        send(redis, "SET a saved; SAVE; SET a later")
+        saved_ns = volume.dump.stat().st_mtime_ns
+    for path in volume.path.rglob("*"):
+        set_rounded(path, path.stat().st_mtime_ns)
+    if restores:
+        set_rounded(volume.dump, saved_ns)
         visit(volume, "saved", ARMAZEM_KEEP=volume.choice("redis"))
     else:
         visit(volume, "later")
