@@ -43,7 +43,10 @@ void IoHandle::secure(std::unique_ptr<TlsSession> session) {
 void IoHandle::on_events(std::uint32_t events) {
   // To receive, a TLS session may first have to send.
   if (tls_ || (events & ~std::uint32_t{EPOLLOUT}) != 0) readable_ = true;
-  if ((events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) hung_up_ = true;
+  if ((events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0 && !hung_up_) {
+    hung_up_ = true;
+    hung_up_at_ = MonotonicClock::now();
+  }
   IoOperation* const received =
       receiving_ != nullptr && receiving_->attempt() ? std::exchange(receiving_, nullptr) : nullptr;
   IoOperation* const sent = sending_ != nullptr && sending_->attempt() ? std::exchange(sending_, nullptr) : nullptr;

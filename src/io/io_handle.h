@@ -44,6 +44,7 @@ class IoHandle final : public IoWatcher {
   void shutdown_send() noexcept;
   // The other side sends no more, or has disconnected. Data that it sent before may still have to be received.
   [[nodiscard]] bool hung_up() const noexcept { return hung_up_; }
+  [[nodiscard]] MonotonicTime hung_up_at() const noexcept { return hung_up_at_; }
   void close() noexcept { descriptor_.reset(); }
 
  private:
@@ -58,6 +59,7 @@ class IoHandle final : public IoWatcher {
   IoOperation* sending_ = nullptr;
   bool readable_ = true;  // until a receive finds no data
   bool hung_up_ = false;  // the end of the stream must still be received, and no event will announce it
+  MonotonicTime hung_up_at_;
 };
 
 class IoOperation {

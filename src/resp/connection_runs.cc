@@ -66,6 +66,8 @@ void Connection::answer_held(const HeldRuns::Held& held, const Result<void>& com
   } else {
     held.run->refuse(store_error(session_, committed.error()), out_.buffer());
   }
+  // A client that has waited before it closed may have timed out. Only a failed write tells, and ends its pipeline.
+  if (held.sends && socket_.hung_up() && socket_.hung_up_at() > held.begun + half_close_delay_max) out_.send();
   const MonotonicTime now = MonotonicClock::now();
   if (check_for_stale_writes(now)) runner_.withdraw_write();
   last_progress_ = now;
@@ -73,6 +75,22 @@ void Connection::answer_held(const HeldRuns::Held& held, const Result<void>& com
   if (!reading_) return;
   run_ = held.run;  // It has the memory for the next pipeline.
   run_->clear();
+}
+
+// A client that has closed may have written again on another connection, so nothing more of it runs.
+Task<void> Connection::repeat_held(HeldRuns::Held held, Error failure) {
+  for (std::shared_ptr<Run> next = held.run; next;) {
+    Runner::Progress progress{.rest = nullptr, .waited = true, .failed = true, .closes = !stays_open()};
+    const bool repeats = stays_open() && !held.deadline.expired(MonotonicClock::now());
+    if (repeats) progress = co_await runner_.advance(next, out_.buffer(), out_.unsent());
+    const bool lacks_answer = !repeats || (progress.closes && ending_);
+    if (lacks_answer) next->refuse(store_error(session_, failure), out_.buffer());
+    if (progress.closes) ending_ = session_.has_given_up = true;
+    account_for(*next, held.begun, progress);
+    next = std::move(progress.rest);
+    out_.send();
+    if (progress.awaits_client) co_await wait_for_client(true);
+  }
 }
 
 // Some clients send a pipeline and close without reading. The first write to them resets the connection, and the second

@@ -65,6 +65,8 @@ inline constexpr std::size_t client_name_bytes_max = 256;
 inline constexpr std::size_t uncounted_answer_bytes = std::size_t{64} << 10;
 // A connection goes on while at most this many of its runs wait for their sync.
 inline constexpr std::size_t held_runs_max = 64;
+// `nc` closes its sending side within this time after its last command, and then waits for the answers.
+inline constexpr std::chrono::milliseconds half_close_delay_max{50};
 // Answers are sent as soon as they exceed this size, and a larger buffer is freed after use.
 inline constexpr std::size_t output_kept_bytes = std::size_t{64} << 10;
 // A connection that ends drops its client's input for this long, so that the client can read the last answer.

@@ -18,6 +18,7 @@ struct BatchOutline {
   std::size_t callers = 0;
   std::size_t keys = 0;
   bool has_pipeline = false;  // See Transaction::is_pipelined.
+  bool has_pop = false;  // See Transaction::may_pop.
 };
 
 // Handing a batch to another thread only pays while clients send more without waiting for their answers.
@@ -25,8 +26,9 @@ class PipelineRule {
  public:
   explicit PipelineRule(CommitPipeline setting) noexcept : setting_(setting) {}
 
-  // Call it once for each batch.
+  // Call it once for each batch. A pop must stay undecided while an earlier sync stalls, because its client may time out.
   [[nodiscard]] bool defers(const BatchOutline& batch) noexcept {
+    if (batch.has_pop) return false;
     if (setting_ != CommitPipeline::automatic) return setting_ == CommitPipeline::always;
     const bool is_crowded = batch.has_pipeline || (batch.callers > 1 && batch.keys >= crowded_keys_min);
     batches_left_ = is_crowded ? batches_after_crowd : std::max(batches_left_ - 1, 0);

@@ -18,6 +18,10 @@ TEST(PipelineRule, DefersOnlyWhileClientsSendPipelines) {
   EXPECT_TRUE(rule.defers({.callers = 1, .keys = 2, .has_pipeline = true}));
 }
 
+TEST(PipelineRule, NeverDefersAPop) {
+  EXPECT_FALSE(PipelineRule(CommitPipeline::automatic).defers({.has_pipeline = true, .has_pop = true}));
+}
+
 TEST(PipelineRule, ObeysTheSetting) {
   EXPECT_FALSE(PipelineRule(CommitPipeline::off).defers({.has_pipeline = true}));
   EXPECT_TRUE(PipelineRule(CommitPipeline::always).defers({}));

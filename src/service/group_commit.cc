@@ -100,13 +100,14 @@ std::size_t GroupCommit::Calls::bytes() const noexcept {
          std::reduce(transactions.sizes.begin(), transactions.sizes.end());
 }
 
-// The pop that a push has woken does not return by itself.
+// A pop that a push has woken counts as no caller, because its client will not write again before the next push.
 BatchOutline GroupCommit::Calls::outline() const noexcept {
   BatchOutline all{.callers = writes.items.size(), .keys = writes.items.size()};
   for (const auto& transaction : transactions.items) {
     if (!transaction->goes_last) ++all.callers;
     all.keys += transaction->keys.size();
     all.has_pipeline = all.has_pipeline || transaction->is_pipelined;
+    all.has_pop = all.has_pop || transaction->may_pop;
   }
   return all;
 }

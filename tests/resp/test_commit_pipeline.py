@@ -14,6 +14,8 @@ from support.slow_disk import failing_syncs, slow_syncs
 from support.wait import until
 from support.watching import wait_for_a_sweep
 
+POP = "return(redis.call('rpop',KEYS[1]))"
+
 
 @pytest.fixture
 def serve(start_server, make_client):
@@ -34,8 +36,8 @@ def are_silent(*connections, seconds=0.3):
 
 
 @contextlib.contextmanager
-def held(server, redis, text):
-    with slow_syncs(server, 60_000) as has_begun:
+def held(server, redis, text, syncs=slow_syncs):
+    with syncs(server, 60_000) as has_begun:
         redis.send(commands(text))
         until(has_begun, 20, "the disk holds the sync", every=0.001)
         yield
@@ -112,6 +114,68 @@ def test_no_write_succeeds_while_syncs_fail(serve, connect_redis):
     with failing_syncs(server):
         assert all(map(is_error, redis.pipeline([("INCR", "k")] * 150)))
     until(lambda: redis("SET", "other", 1) == "OK", 30, "the store recovers")
+
+
+@pytest.fixture
+def patient(serve, connect_redis, make_client):
+    """This server is used to slow syncs, so it goes on deciding for 50 ms behind one that is held."""
+    server = serve()
+    redis = connect_redis(server)
+    redis("EVAL", POP, 1, "jobs")
+    redis("RPUSH", "jobs", "job")
+    with slow_syncs(server, 20):
+        for _ in range(45):
+            redis("INCR", "syncs")
+        wait_for_a_sweep(server, make_client(server))
+    return server
+
+
+@pytest.mark.parametrize("count", [1, 200, 5000])
+@pytest.mark.parametrize("reads", [False, True])
+def test_writes_behind_a_failed_sync_are_repeated_in_order(patient, connect_redis, count, reads):
+    first, behind = connect_redis(patient), connect_redis(patient)
+    with held(patient, first, "INCR first", failing_syncs):
+        behind.send(commands("INCR k") * count + commands("GET k") * reads)
+        assert are_silent(behind)
+    assert_error(first.read(), "ERR the command may or may not take effect")
+    assert [behind.read() for _ in range(count + reads)] == [*range(1, count + 1), *[b"%d" % count] * reads]
+
+
+def test_the_write_of_a_client_that_is_gone_is_not_repeated(patient, connect_redis):
+    first, old, new = (connect_redis(patient) for _ in range(3))
+    number = old("CLIENT", "ID")
+    with held(patient, first, "INCR first", failing_syncs):
+        old.send(commands("SET k old"))
+        assert are_silent(old)
+        old.close()
+    assert new("SET", "other", 1) == "OK"
+    until(lambda: not new("CLIENT", "LIST", "ID", number), 30, "the connection ends")
+    assert new("GET", "k") == NULL
+
+
+@pytest.mark.parametrize("pop", ["RPOP jobs", f"EVAL {POP} 1 jobs"], ids=["command", "script"])
+def test_a_pop_that_times_out_behind_a_stalled_sync_takes_nothing(patient, connect_redis, pop):
+    first, worker = connect_redis(patient), connect_redis(patient)
+    with held(patient, first, "INCR first"):
+        worker.send(encode(*pop.split()))
+        assert are_silent(worker, seconds=1.2)
+        worker.close()
+        assert are_silent(first, seconds=1)
+    assert [first.read(), first("RPOP", "jobs")] == [1, b"job"]
+
+
+@pytest.mark.parametrize("count", [1500, 5000])
+def test_a_long_pipeline_ends_with_a_client_that_has_a_short_timeout(patient, connect_redis, count):
+    old, new = connect_redis(patient), connect_redis(patient)
+    number = old("CLIENT", "ID")
+    with held(patient, old, "INCR a, " * count + "SET k old"):
+        assert are_silent(old)
+        old.close()
+        new.send(commands("SET k new"))
+        assert are_silent(new, seconds=0.05)
+    assert new.read() == "OK"
+    until(lambda: not new("CLIENT", "LIST", "ID", number), 30, "the connection ends")
+    assert new("GET", "k") == b"new"
 
 
 def test_the_write_of_a_client_that_gave_up_does_not_undo_its_newer_one(serve, connect_redis):

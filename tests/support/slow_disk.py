@@ -17,8 +17,8 @@ def slow_syncs(server: Server, milliseconds: int) -> contextlib.AbstractContextM
     return _injected(server, "fdatasync", f"delay_enter={milliseconds}ms")
 
 
-def failing_syncs(server: Server) -> contextlib.AbstractContextManager[Callable[[], bool]]:
-    return _injected(server, "fdatasync", "error=EIO")
+def failing_syncs(server: Server, milliseconds: int = 0) -> contextlib.AbstractContextManager[Callable[[], bool]]:
+    return _injected(server, "fdatasync", f"error=EIO:delay_enter={milliseconds}ms")
 
 
 def slow_reads(server: Server, milliseconds: int) -> contextlib.AbstractContextManager[Callable[[], bool]]:

@@ -152,6 +152,10 @@ bool only_enqueues(std::span<const Step> steps) noexcept {
   return enqueues;
 }
 
+bool is_pop(const Step& step) noexcept {
+  return is_writing_step(step) && (can_pop(step.command->name) || step.command->name == "getdel");
+}
+
 bool may_store_job(const Step& step) noexcept {
   return is_writing_step(step) &&
          (step.command->has(flags::script) || std::ranges::count(job_storing_commands, step.command->name) > 0);

@@ -107,6 +107,7 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
       progress.waited = true;
       co_await held->drain();
     }
+    run->follows = has_held() ? held->last_ticket() : nullptr;
     if (run->is_large && slots == 0) slots = co_await count_different_keys(*run, session_.shares.turn());
     if (!store_wait) store_wait.emplace(session_);
     Task<RunDone> attempting = attempt(run, slots * limits::declared_key_bytes, unsent, store_wait->deadline());
@@ -118,6 +119,7 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     if (announcement_ && session_.shares.memory.has_reserve()) announcement_.reset();  // The pops may need the reserve.
     if (announcement_ && done) co_await announcement_->served(Deadline::after(MonotonicClock::now(), serving_time_max));
     announcement_.reset();
+    if (done && run->was_skipped && !run->is_withdrawn) continue;
     if (done && run->was_skipped) done = fail(ErrorCode::deadline_exceeded, "the client has closed");
     if (!done) {
       progress.waited = true;
@@ -183,6 +185,15 @@ bool Runner::may_be_held(const Run& run) const noexcept {
   return run.writes() && !run.is_large && session_.only_gets_answers() && session_.outlet->stays_open() &&
          !closes_at(session_, ErrorCode::outcome_unknown) &&
          std::ranges::none_of(run.steps, [](const Step& step) { return step.choices != nullptr; });
+}
+
+// The hand-over keeps what a blocking pop takes. Libraries that send scripts in pipelines, such as BullMQ, keep their
+// active jobs in the store.
+bool Runner::may_pop(const Run& run) noexcept {
+  if (run.blocking) return false;
+  const bool has_script = first_script(run) != nullptr;
+  pipelines_scripts_ = pipelines_scripts_ || (has_script && run.is_pipelined);
+  return (has_script && !pipelines_scripts_) || std::ranges::any_of(run.steps, is_pop);
 }
 
 // A worker that times out forgets the job that it is putting back. Redis would still store it.
@@ -257,6 +268,7 @@ Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t slot_
     run->key_log = std::make_unique<KeyLog>(*run);
     session_.tracker->begin_run(writes);
   }
+  run->may_pop = writes && may_pop(*run);
   if (writes) announce_pushes(*run);
   if (announcement_) run->held_bytes_max = 0;
   return run->is_large ? attempt_large(run, deadline) : submit(run, deadline);

@@ -64,6 +64,7 @@ class Runner {
  private:
   [[nodiscard]] bool may_withdraw(const Run& run) const noexcept;
   [[nodiscard]] bool may_be_held(const Run& run) const noexcept;
+  [[nodiscard]] bool may_pop(const Run& run) noexcept;
   void announce_pushes(const Run& run);
   Task<Result<Transactor::Done>> attempt(const std::shared_ptr<Run>& run, std::size_t slot_bytes, std::size_t unsent,
                                          Deadline deadline);
@@ -83,6 +84,7 @@ class Runner {
   std::optional<WaiterLines::Announcement> announcement_;
   Run* submitted_ = nullptr;
   bool is_interrupted_ = false;
+  bool pipelines_scripts_ = false;
 };
 
 }  // namespace armazem::resp

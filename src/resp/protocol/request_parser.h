@@ -68,7 +68,7 @@ class RequestParser {
   // After `incomplete`: drops that request, which will get this error. Returns the bytes that it has used of `input`. If
   // that is 0, the request cannot be dropped, and nothing has changed.
   [[nodiscard]] std::size_t give_up(std::string_view input, std::string_view error);
-  // Forgets an incomplete request that the caller has read by itself. It must not be dropping one.
+  // Forgets an incomplete request that the caller has parsed. Do not call it while one is being dropped.
   void restart();
   // These two describe an incomplete request. Arguments that have not begun are taken to be like the earlier ones.
   [[nodiscard]] std::size_t announced_arguments() const noexcept { return is_dropping() ? 0 : announced_; }

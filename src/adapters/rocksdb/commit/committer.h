@@ -47,6 +47,8 @@ class Committer {
   [[nodiscard]] Result<void> commit();
   // May return before that, with a ticket.
   [[nodiscard]] Result<CommitTicket> commit_later();
+  // Waits until the tickets of all deferred batches have ended.
+  void drain();
 
   // ---- the data as all committed batches leave it
 
@@ -87,7 +89,6 @@ class Committer {
   [[nodiscard]] rocksdb::Status find_stored(std::string_view key, HotRecords::Ticket miss,
                                             rocksdb::PinnableSlice& stored) const;
   [[nodiscard]] bool may_defer() const;
-  void drain();
   void forget_ended();
 
   // These run on the committer's thread, or on the strand while nothing is deferred.

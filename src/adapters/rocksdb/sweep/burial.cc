@@ -62,7 +62,7 @@ std::optional<std::string> Burial::bury_range(const KeyRange& range, Burying& bu
     rest = at->key().ToStringView();
     if (burying.records++ >= buried_records_max || burying.read_bytes >= buried_bytes_max) return rest;
     burying.read_bytes += at->value().size();
-    // A damaged record stays as it is, and must not hold up those behind it.
+    // A damaged record is skipped, so that the later ones are still handled.
     const Result<StoredRecord> stored = decode_head(at->value().ToStringView());
     const std::optional<Record> tombstone = stored ? stager_.removals.tombstone_for(rest, *stored) : std::nullopt;
     if (!tombstone) continue;

@@ -143,7 +143,7 @@ Result<void> RecordSweep::sweep_entry(std::string_view entry, Sweeping& sweeping
     return {};
   }
   const bool had_value = head && !head->record.tombstone;
-  // A damaged record stays as it is, and must not hold up those behind it.
+  // A damaged record is skipped, so that the later ones are still handled.
   const Swept swept = status.ok() && head ? sweep(key, head->record, place, sweeping.time) : Swept();
   if (swept.place == place) return {};
   batch().remove(purge_at, entry);

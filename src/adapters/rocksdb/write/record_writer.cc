@@ -75,6 +75,7 @@ class RecordWriter::Source final : public RecordSource {
 };
 
 Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Deadline deadline) {
+  if (!batch.takes_ticket) committer_.drain();  // Until its decision, clients can withdraw their writes.
   if (deadline.expired(time_.now())) co_return too_late("the write");
   if (auto checked = check_batch(batch.mutations); !checked) co_return fail(std::move(checked.error()));
   if (auto admitted = committer_.admit(); !admitted) co_return fail(std::move(admitted.error()));
