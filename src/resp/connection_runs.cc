@@ -77,11 +77,12 @@ void Connection::answer_held(const HeldRuns::Held& held, const Result<void>& com
   run_->clear();
 }
 
-// A client that has closed may have written again on another connection, so nothing more of it runs.
+// A client that has closed may have written again on another connection, so only a job that it puts back is stored.
 Task<void> Connection::repeat_held(HeldRuns::Held held, Error failure) {
   for (std::shared_ptr<Run> next = held.run; next;) {
-    Runner::Progress progress{.rest = nullptr, .waited = true, .failed = true, .closes = !stays_open()};
-    const bool repeats = stays_open() && !held.deadline.expired(MonotonicClock::now());
+    if (lost_ || socket_.hung_up()) ending_ = session_.has_given_up = true;
+    Runner::Progress progress{.rest = nullptr, .waited = true, .failed = true};
+    const bool repeats = !held.deadline.expired(MonotonicClock::now());
     if (repeats) progress = co_await runner_.advance(next, out_.buffer(), out_.unsent());
     const bool lacks_answer = !repeats || (progress.closes && ending_);
     if (lacks_answer) next->refuse(store_error(session_, failure), out_.buffer());

@@ -153,7 +153,23 @@ def test_the_write_of_a_client_that_is_gone_is_not_repeated(patient, connect_red
     assert new("GET", "k") == NULL
 
 
-@pytest.mark.parametrize("pop", ["RPOP jobs", f"EVAL {POP} 1 jobs"], ids=["command", "script"])
+@pytest.mark.parametrize("end", ["timeout", "CLIENT KILL"])
+def test_a_job_that_is_put_back_behind_a_failed_sync_stays(patient, connect_redis, end):
+    first, worker, other = (connect_redis(patient) for _ in range(3))
+    number = worker("CLIENT", "ID")
+    with held(patient, first, "INCR first", failing_syncs):
+        worker.send(commands('RPUSH queue:a {"jid":"1"}'))
+        assert are_silent(worker, seconds=1.2)
+        if end == "timeout":
+            worker.close()
+        else:
+            other("CLIENT", "KILL", "ID", number)
+        assert are_silent(first)
+    until(lambda: not other("CLIENT", "LIST", "ID", number), 30, "the connection ends")
+    assert other("LLEN", "queue:a") == 1
+
+
+@pytest.mark.parametrize("pop", ["RPOP jobs", f"EVAL {POP} 1 jobs", "LREM jobs 1 job"])
 def test_a_pop_that_times_out_behind_a_stalled_sync_takes_nothing(patient, connect_redis, pop):
     first, worker = connect_redis(patient), connect_redis(patient)
     with held(patient, first, "INCR first"):

@@ -153,7 +153,9 @@ bool only_enqueues(std::span<const Step> steps) noexcept {
 }
 
 bool is_pop(const Step& step) noexcept {
-  return is_writing_step(step) && (can_pop(step.command->name) || step.command->name == "getdel");
+  if (!is_writing_step(step)) return false;
+  const std::string_view name = step.command->name;
+  return can_pop(name) || name.ends_with("del") || name.ends_with("rem") || name == "unlink" || name == "xreadgroup";
 }
 
 bool may_store_job(const Step& step) noexcept {

@@ -22,6 +22,7 @@ void note_taking(std::span<const Step> unit, std::string_view answer, Taking& ta
 [[nodiscard]] std::string_view tag_of_popped_job(std::string_view answer) noexcept;
 [[nodiscard]] std::string_view tag_of_copied_job(const Command& command, Arguments arguments) noexcept;
 
+// Removals count too, because clients also take a job by reading and removing it.
 [[nodiscard]] bool is_pop(const Step& step) noexcept;
 [[nodiscard]] bool may_store_job(const Step& step) noexcept;
 // Returns true if a known library stores a job with these steps, and none of them could hand one out.

@@ -190,10 +190,10 @@ bool Runner::may_be_held(const Run& run) const noexcept {
 // The hand-over keeps what a blocking pop takes. Libraries that send scripts in pipelines, such as BullMQ, keep their
 // active jobs in the store.
 bool Runner::may_pop(const Run& run) noexcept {
-  if (run.blocking) return false;
-  const bool has_script = first_script(run) != nullptr;
-  pipelines_scripts_ = pipelines_scripts_ || (has_script && run.is_pipelined);
-  return (has_script && !pipelines_scripts_) || std::ranges::any_of(run.steps, is_pop);
+  if (run.blocking) return run.steps.front().command->name == "xreadgroup";
+  const auto scripts = std::ranges::count_if(run.steps, [](const Step& step) { return step.script != nullptr; });
+  pipelines_scripts_ = pipelines_scripts_ || scripts > 1;
+  return (scripts > 0 && !pipelines_scripts_) || std::ranges::any_of(run.steps, is_pop);
 }
 
 // A worker that times out forgets the job that it is putting back. Redis would still store it.
