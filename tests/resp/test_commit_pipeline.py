@@ -165,6 +165,7 @@ def test_a_job_that_is_put_back_behind_a_failed_sync_stays(patient, connect_redi
         else:
             other("CLIENT", "KILL", "ID", number)
         assert are_silent(first)
+    assert end == "timeout" or worker.read() == 1
     until(lambda: not other("CLIENT", "LIST", "ID", number), 30, "the connection ends")
     assert other("LLEN", "queue:a") == 1
 
