@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "resp/connection.h"
+#include "resp/execution/job_commands.h"
 #include "resp/tracking/inbox.h"
 
 namespace armazem::resp {
@@ -77,12 +78,13 @@ void Connection::answer_held(const HeldRuns::Held& held, const Result<void>& com
   run_->clear();
 }
 
-// A client that has closed may have written again on another connection, so only a job that it puts back is stored.
+// The client of a connection that ends may have written again on another one. So only a run that does nothing but put
+// jobs back is repeated for it.
 Task<void> Connection::repeat_held(HeldRuns::Held held, Error failure) {
   for (std::shared_ptr<Run> next = held.run; next;) {
-    if (lost_ || socket_.hung_up()) ending_ = session_.has_given_up = true;
+    if (!stays_open()) ending_ = session_.has_given_up = true;
     Runner::Progress progress{.rest = nullptr, .waited = true, .failed = true};
-    const bool repeats = !held.deadline.expired(MonotonicClock::now());
+    const bool repeats = (stays_open() || only_enqueues(next->steps)) && !held.deadline.expired(MonotonicClock::now());
     if (repeats) progress = co_await runner_.advance(next, out_.buffer(), out_.unsent());
     const bool lacks_answer = !repeats || (progress.closes && ending_);
     if (lacks_answer) next->refuse(store_error(session_, failure), out_.buffer());

@@ -141,16 +141,23 @@ def test_writes_behind_a_failed_sync_are_repeated_in_order(patient, connect_redi
     assert [behind.read() for _ in range(count + reads)] == [*range(1, count + 1), *[b"%d" % count] * reads]
 
 
-def test_the_write_of_a_client_that_is_gone_is_not_repeated(patient, connect_redis):
+@pytest.mark.parametrize("is_killed", [False, True])
+@pytest.mark.parametrize("writes", ["SET k old", 'RPUSH queue:a {"jid":"1"}, SET k old'])
+def test_a_repeat_for_a_client_that_is_gone_undoes_no_newer_write(patient, connect_redis, writes, is_killed):
     first, old, new = (connect_redis(patient) for _ in range(3))
     number = old("CLIENT", "ID")
     with held(patient, first, "INCR first", failing_syncs):
-        old.send(commands("SET k old"))
+        old.send(commands(writes))
         assert are_silent(old)
-        old.close()
-    assert new("SET", "other", 1) == "OK"
-    until(lambda: not new("CLIENT", "LIST", "ID", number), 30, "the connection ends")
-    assert new("GET", "k") == NULL
+        if is_killed:
+            new("CLIENT", "KILL", "ID", number)
+        else:
+            old.socket.shutdown(socket.SHUT_WR)
+        new.send(commands("SET k new"))
+        assert are_silent(new)
+    assert new.read() == "OK"
+    old.rest()
+    assert new("GET", "k") == b"new"
 
 
 @pytest.mark.parametrize("end", ["timeout", "CLIENT KILL"])
