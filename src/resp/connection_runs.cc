@@ -84,7 +84,7 @@ Task<void> Connection::repeat_held(HeldRuns::Held held, Error failure) {
   for (std::shared_ptr<Run> next = held.run; next;) {
     if (!stays_open()) ending_ = session_.has_given_up = true;
     Runner::Progress progress{.rest = nullptr, .waited = true, .failed = true};
-    const bool repeats = (stays_open() || only_enqueues(next->steps)) && !held.deadline.expired(MonotonicClock::now());
+    const bool repeats = (stays_open() || only_adds_jobs(next->steps)) && !held.deadline.expired(MonotonicClock::now());
     if (repeats) progress = co_await runner_.advance(next, out_.buffer(), out_.unsent());
     const bool lacks_answer = !repeats || (progress.closes && ending_);
     if (lacks_answer) next->refuse(store_error(session_, failure), out_.buffer());

@@ -160,6 +160,21 @@ def test_a_repeat_for_a_client_that_is_gone_undoes_no_newer_write(patient, conne
     assert new("GET", "k") == b"new"
 
 
+def test_a_repeat_for_a_worker_that_is_gone_undoes_no_newer_score(patient, connect_redis):
+    first, old, new = (connect_redis(patient) for _ in range(3))
+    with slow_syncs(patient, 20):
+        old("RPOP", "jobs")
+    with held(patient, first, "INCR first", failing_syncs):
+        old.send(commands("ZADD z 1 m"))
+        assert are_silent(old)
+        old.socket.shutdown(socket.SHUT_WR)
+        new.send(commands("ZADD z 2 m"))
+        assert are_silent(new)
+    new.read()
+    old.rest()
+    assert new("ZSCORE", "z", "m") == b"2"
+
+
 @pytest.mark.parametrize("end", ["timeout", "CLIENT KILL"])
 def test_a_job_that_is_put_back_behind_a_failed_sync_stays(patient, connect_redis, end):
     first, worker, other = (connect_redis(patient) for _ in range(3))
