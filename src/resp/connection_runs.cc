@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "resp/connection.h"
-#include "resp/execution/job_commands.h"
 #include "resp/tracking/inbox.h"
 
 namespace armazem::resp {
@@ -76,24 +75,6 @@ void Connection::answer_held(const HeldRuns::Held& held, const Result<void>& com
   if (!reading_) return;
   run_ = held.run;  // It has the memory for the next pipeline.
   run_->clear();
-}
-
-// The client of a connection that ends may have written again on another one. So only a run that does nothing but put
-// jobs back is repeated for it.
-Task<void> Connection::repeat_held(HeldRuns::Held held, Error failure) {
-  for (std::shared_ptr<Run> next = held.run; next;) {
-    if (!stays_open()) ending_ = session_.has_given_up = true;
-    Runner::Progress progress{.rest = nullptr, .waited = true, .failed = true};
-    const bool repeats = (stays_open() || only_adds_jobs(next->steps)) && !held.deadline.expired(MonotonicClock::now());
-    if (repeats) progress = co_await runner_.advance(next, out_.buffer(), out_.unsent());
-    const bool lacks_answer = !repeats || (progress.closes && ending_);
-    if (lacks_answer) next->refuse(store_error(session_, failure), out_.buffer());
-    if (progress.closes) ending_ = session_.has_given_up = true;
-    account_for(*next, held.begun, progress);
-    next = std::move(progress.rest);
-    out_.send();
-    if (progress.awaits_client) co_await wait_for_client(true);
-  }
 }
 
 // Some clients send a pipeline and close without reading. The first write to them resets the connection, and the second

@@ -29,6 +29,10 @@ Script lock_until(std::uint64_t ms) {
   });
 }
 
+Script count_of_keys() {
+  return script({}, [](TransactionView& view) { return std::to_string(view.list_keys("", "").entries.size()); });
+}
+
 // The batch after this one begins a survey of the keys.
 Script needless_reads() {
   std::vector<std::string> names(200);
@@ -76,6 +80,12 @@ class HeldSync : public RocksdbTest {
   void release() {
     disk_->release_syncs();
     ASSERT_TRUE(eventually([&] { return tickets_.back()->has_ended(); }));
+  }
+  // Returns when the store has tried in vain to write the held batch again.
+  void break_disk() {
+    disk_->fail_syncs(".log", 1000);
+    disk_->release_syncs();
+    ASSERT_TRUE(eventually([] { return metric_value("armazem_store_write_failures_total") == 2; }));
   }
   void finish_survey() {
     ASSERT_TRUE(
@@ -166,8 +176,7 @@ TEST_F(HeldSync, ALockThatIsBeingRenewedDoesNotVanish) {
 
 TEST_F(HeldSync, AListOfKeysHasThoseOfDeferredBatches) {
   hold(increment("a"));
-  auto listing =
-      begin(script({}, [](TransactionView& view) { return std::to_string(view.list_keys("", "").entries.size()); }));
+  auto listing = begin(count_of_keys());
   EXPECT_TRUE(is_waiting(listing));
   disk_->release_syncs();
   EXPECT_EQ(listing.get(), "1");
@@ -184,24 +193,93 @@ TEST_F(HeldSync, TheSweepLeavesALockThatIsBeingRenewed) {
   EXPECT_EQ(bytes(*store_, "lock"), "1");
 }
 
-TEST_F(HeldSync, AFailedSyncFailsAllLaterBatchesAndLeavesNothingOfThem) {
+TEST_F(HeldSync, BatchesBehindAFailedSyncAreWrittenAgainInOrder) {
   commit(push_numbers("from", 100));
-  FeedRecorder feed(store_->feed());
   hold(increment("a"));
+  FeedRecorder feed(store_->feed());
   decide(total_of({"a"}));
-  for (int i = 0; i < 10; ++i) decide(move_number("from", "to"));
+  decide(increment("b"));
+  decide(deletion_of("b"));
   decide(increment("a"));
   disk_->fail_syncs(".log", 1);
   release();
-  for (const CommitTicket& ticket : tickets_) ASSERT_FALSE(ticket->result());
+  for (const CommitTicket& ticket : tickets_) EXPECT_TRUE(ticket->result());
+  EXPECT_EQ(metric_value("armazem_store_recoveries_total"), 1);
+  std::mt19937_64 random(1);
+  disk_->copy_as_after_power_loss(dir_.sub("copy"), random);
+
+  EXPECT_EQ(commit(increment("a")), "3");
+  EXPECT_EQ(feed.lines(), FeedLines({"written a", "written b", "deleted b", "written a", "written a"}));
+  EXPECT_EQ(executor_.run(store_->read_changes({}, soon())).value().changes.size(), 6U);
+  EXPECT_EQ(bytes(*open(dir_.sub("copy")), "a"), "2");
+}
+
+TEST_F(HeldSync, ABatchThatIsMissingFromTheLogIsWrittenAgain) {
+  commit(push_numbers("from", 100));
+  hold(increment("a"));
+  for (int i = 0; i < 10; ++i) decide(move_number("from", "to"));
+  disk_->fail_appends(".log", 1);
+  release();
+  EXPECT_TRUE(tickets_.back()->result());
+  EXPECT_EQ(metric_value("armazem_store_recoveries_total"), 1);
+  EXPECT_EQ(commit(move_number("from", "to")), "10");
+  EXPECT_EQ(commit(sum_of_lists({"from", "to"})), "100 4950");
+}
+
+TEST_F(HeldSync, NoNewBatchPassesKeptOnesAndALockThatTheyRenewDoesNotVanish) {
+  commit(lock_until(100));
+  hold(increment("a"));
+  decide(lock_until(900));
+  break_disk();
+  EXPECT_EQ(decide(increment("a")), "failed");
+  time_.set_wall_ms(epoch_ms + 200);
+  const Script look = total_of({"lock"});
+  auto reading = std::async(std::launch::async, [&] { return TestExecutor().run(store_->read(*look, 1000, soon())); });
+  EXPECT_TRUE(is_waiting(reading));
+  for (const CommitTicket& ticket : tickets_) EXPECT_FALSE(ticket->has_ended());
+
+  disk_->fail_syncs(".log", 0);
+  time_.pass(100ms);
+  EXPECT_TRUE(reading.get());
+  EXPECT_EQ(look->answer, "1");
+  EXPECT_EQ(commit(increment("a")), "2");
+}
+
+TEST_F(HeldSync, AListOfKeysThatLacksThoseOfKeptBatchesIsRefused) {
+  hold(increment("a"));
+  auto listing = begin(count_of_keys());
+  EXPECT_TRUE(is_waiting(listing));
+  break_disk();
+  EXPECT_EQ(listing.get(), "failed");
+}
+
+TEST_F(HeldSync, KeptBatchesAreDroppedAtTheirDeadlineAndLeaveNothing) {
+  commit(push_numbers("from", 100));
+  FeedRecorder feed(store_->feed());
+  hold(increment("a"));
+  for (int i = 0; i < 10; ++i) decide(move_number("from", "to"));
+  decide(increment("a"));
+  break_disk();
+  time_.pass(2min);
+  release();
   EXPECT_EQ(tickets_.front()->result().error().code, ErrorCode::outcome_unknown);
   EXPECT_EQ(tickets_.back()->result().error().code, ErrorCode::unavailable);
-  EXPECT_EQ(bytes(*store_, "a"), "(none)");
 
-  EXPECT_EQ(commit(sum_of_lists({"from"})), "100 4950");
-  EXPECT_EQ(commit(increment("a")), "2");
+  disk_->fail_syncs(".log", 0);
+  time_.pass(5s);
+  const std::vector<Script> later = {sum_of_lists({"from"}), increment("a")};
+  ASSERT_TRUE(executor_.run(store_->write(tiny_pages(later), {}, Deadline::none())));
+  EXPECT_EQ(later[0]->answer + ", " + later[1]->answer, "100 4950, 2");
   EXPECT_EQ(feed.lines(), FeedLines({"loss", "written a"}));
-  EXPECT_EQ(executor_.run(store_->read_changes({}, soon())).value().changes.size(), 3U);
+  EXPECT_EQ(executor_.run(store_->read_changes({}, Deadline::none())).value().changes.size(), 3U);
+}
+
+TEST_F(HeldSync, ClosingTheStoreEndsTheTicketsOfKeptBatches) {
+  hold(increment("a"));
+  decide(increment("a"));
+  break_disk();
+  store_.reset();
+  for (const CommitTicket& ticket : tickets_) EXPECT_TRUE(ticket->has_ended() && !ticket->result());
 }
 
 TEST_F(HeldSync, TheBytesThatWaitAreBounded) {

@@ -132,47 +132,46 @@ def patient(serve, connect_redis, make_client):
 
 @pytest.mark.parametrize("count", [1, 200, 5000])
 @pytest.mark.parametrize("reads", [False, True])
-def test_writes_behind_a_failed_sync_are_repeated_in_order(patient, connect_redis, count, reads):
+def test_a_failed_sync_only_delays_held_writes(patient, connect_redis, count, reads):
     first, behind = connect_redis(patient), connect_redis(patient)
     with held(patient, first, "INCR first", failing_syncs):
         behind.send(commands("INCR k") * count + commands("GET k") * reads)
         assert are_silent(behind)
-    assert_error(first.read(), "ERR the command may or may not take effect")
     assert [behind.read() for _ in range(count + reads)] == [*range(1, count + 1), *[b"%d" % count] * reads]
+    assert [first.read(), first("GET", "first")] == [1, b"1"]
+    assert "a write has failed" in patient.log()
+
+
+@pytest.mark.parametrize("stops", [False, True])
+def test_held_writes_get_their_error_if_syncs_go_on_failing(serve, connect_redis, stops):
+    server = serve("--store-timeout", "2s")
+    redis = connect_redis(server)
+    with held(server, redis, "INCR k", lambda server, _: failing_syncs(server)):
+        if stops:
+            server.terminate()
+        assert_error(redis.read(), "ERR the command may or may not take effect")
+        assert not stops or server.wait_exit() == 0
+    redis = connect_redis(server.start() if stops else server)
+    until(lambda: redis("SET", "other", 1) == "OK", 30, "the store recovers")
+    assert redis("GET", "k") in (NULL, b"1")
 
 
 @pytest.mark.parametrize("is_killed", [False, True])
-@pytest.mark.parametrize("writes", ["SET k old", 'RPUSH queue:a {"jid":"1"}, SET k old'])
-def test_a_repeat_for_a_client_that_is_gone_undoes_no_newer_write(patient, connect_redis, writes, is_killed):
+def test_writes_of_a_connection_that_ends_keep_their_place_behind_a_failed_sync(patient, connect_redis, is_killed):
     first, old, new = (connect_redis(patient) for _ in range(3))
     number = old("CLIENT", "ID")
     with held(patient, first, "INCR first", failing_syncs):
-        old.send(commands(writes))
+        old.send(commands('RPUSH queue:a {"jid":"1"}, SET k old, ZADD z 1 m'))
         assert are_silent(old)
         if is_killed:
             new("CLIENT", "KILL", "ID", number)
         else:
             old.socket.shutdown(socket.SHUT_WR)
-        new.send(commands("SET k new"))
+        new.send(commands("SET k new, ZADD z 2 m"))
         assert are_silent(new)
-    assert new.read() == "OK"
-    old.rest()
-    assert new("GET", "k") == b"new"
-
-
-def test_a_repeat_for_a_worker_that_is_gone_undoes_no_newer_score(patient, connect_redis):
-    first, old, new = (connect_redis(patient) for _ in range(3))
-    with slow_syncs(patient, 20):
-        old("RPOP", "jobs")
-    with held(patient, first, "INCR first", failing_syncs):
-        old.send(commands("ZADD z 1 m"))
-        assert are_silent(old)
-        old.socket.shutdown(socket.SHUT_WR)
-        new.send(commands("ZADD z 2 m"))
-        assert are_silent(new)
-    new.read()
-    old.rest()
-    assert new("ZSCORE", "z", "m") == b"2"
+    assert old.rest() == b":1\r\n+OK\r\n:1\r\n"
+    assert [new.read(), new.read()] == ["OK", 0]
+    assert [new("GET", "k"), new("ZSCORE", "z", "m"), new("LLEN", "queue:a")] == [b"new", b"2", 1]
 
 
 @pytest.mark.parametrize("end", ["timeout", "CLIENT KILL"])

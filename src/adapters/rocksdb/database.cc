@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <thread>
 
+#include "io/log.h"
+
 namespace armazem::rocks {
 namespace {
 
@@ -119,6 +121,7 @@ Result<void> Database::write(rocksdb::WriteBatch& batch) {
   if (!status.ok()) {
     write_failures_.add();
     Error error = cannot_write(to_error(status, "writing a batch"));
+    log::error("a write has failed; the database will be opened again", {{"error", error.message}});
     error.code = ErrorCode::outcome_unknown;
     return fail(std::move(error));
   }
@@ -147,12 +150,12 @@ std::optional<Error> Database::trouble() const { return disk_.is_full() ? disk_.
 
 bool Database::recovery_due() const { return fault() && time_.now() >= next_recovery_.load(); }
 
-void Database::reopen() {
+void Database::reopen(std::uint64_t needed_bytes) {
   // A pause also after success: if every write failed, readers should not be stopped for each of them.
   next_recovery_ =
       time_.now() + std::min(recovery_pause_max, recovery_pause_min * (1 << std::min(recoveries_tried_++, 6)));
   if (engine_) disk_.measure(*engine_);
-  if (!disk_.has_room_for(0)) return;  // readers would be stopped for nothing
+  if (!disk_.has_room_for(needed_bytes)) return;  // readers would be stopped for nothing
 
   reclaimer_.reset();
   shut_ = true;
@@ -167,6 +170,7 @@ void Database::reopen() {
   if (engine) {
     reclaimer_ = std::make_unique<Reclaimer>(**engine, disk_, options_, time_);
     recoveries_.add();
+    log::info("the database is open again");
     recoveries_tried_ = 0;
   } else {
     set_fault(std::move(engine.error()));

@@ -59,8 +59,8 @@ class Database final : public WriteSpace {
 
   // ---- the committer
 
-  // Tries to open the database again. No write may be in progress.
-  void reopen();
+  // Tries to open the database again, if the disk has room for a write of that size. No write may be in progress.
+  void reopen(std::uint64_t needed_bytes);
   // Before a write. An error means that nothing was done.
   // It does not guard the reserve: that depends on what the write does (reserve_rules.h).
   [[nodiscard]] Result<void> admit_write();

@@ -115,7 +115,10 @@ Result<ReadOutcome> run_on_loop(const Engine& engine, Transaction& transaction, 
 
 class EmbeddedStore final : public RocksdbStore {
  public:
-  EmbeddedStore(const RocksdbOptions& options, const TimeSource& time) : time_(time), options_(options) {}
+  EmbeddedStore(const RocksdbOptions& options, const TimeSource& time) : time_(time), options_(options) {
+    committer_.recover_on(&strand_);
+  }
+  ~EmbeddedStore() override { committer_.recover_on(nullptr); }
 
   [[nodiscard]] Result<void> open() {
     if (Result<void> opened = database_.open(); !opened) return opened;

@@ -152,16 +152,6 @@ bool only_enqueues(std::span<const Step> steps) noexcept {
   return enqueues;
 }
 
-bool only_adds_jobs(std::span<const Step> steps) noexcept {
-  return std::ranges::all_of(steps, [](const Step& step) {
-    if (!is_writing_step(step)) return true;
-    const std::string_view name = step.command->name;
-    const Arguments arguments = step.request.arguments();
-    if (name == "sadd") return arguments[1] == "queues";  // Sidekiq lists its queues there.
-    return name == "lpush" || name == "rpush" || (name == "zadd" && has_part(arguments.back(), R"("jid":")"));
-  });
-}
-
 bool is_pop(const Step& step) noexcept {
   if (!is_writing_step(step)) return false;
   const std::string_view name = step.command->name;

@@ -29,7 +29,5 @@ void note_taking(std::span<const Step> unit, std::string_view answer, Taking& ta
 [[nodiscard]] bool saves_job_of_worker(std::span<const Step> steps) noexcept;
 // Returns true if the steps add to a list or a sorted set, and remove nothing.
 [[nodiscard]] bool only_enqueues(std::span<const Step> steps) noexcept;
-// Returns true if the steps overwrite nothing, so that they may run after newer writes.
-[[nodiscard]] bool only_adds_jobs(std::span<const Step> steps) noexcept;
 
 }  // namespace armazem::resp

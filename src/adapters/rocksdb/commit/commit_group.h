@@ -28,6 +28,8 @@ class CommitGroup {
   std::vector<std::unique_ptr<StagedBatch>> batches;
   std::size_t bytes = 0;
   CommitTicket ticket;
+  Deadline deadline = Deadline::none();  // It is that of the first batch.
+  std::optional<Error> failure;  // A write of it has failed, so the log may have it.
 
  private:
   // Only `find` fills the index, so blind writes pay nothing for it.

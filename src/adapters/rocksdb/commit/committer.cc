@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <tuple>
 #include <utility>
 
 #include "adapters/rocksdb/record_reads.h"
@@ -18,6 +19,7 @@ constexpr std::size_t large_batch_bytes = std::size_t{4} << 20;  // See `stage_l
 constexpr std::size_t batch_bytes_kept = std::size_t{8} << 20;
 constexpr std::size_t spare_batches_max = 8;
 constexpr std::size_t spare_batch_bytes_max = std::size_t{256} << 10;
+constexpr std::chrono::milliseconds recovery_poll{20};  // The strand has no timers.
 
 tl::unexpected<Error> after_failed_write() {
   return fail(ErrorCode::unavailable, "the database stopped writing, because an earlier write has failed");
@@ -29,26 +31,27 @@ Committer::Committer(Database& database, const TimeSource& time)
     : database_(database), time_(time), thread_([this] { run_thread(); }) {}
 
 Committer::~Committer() {
-  const MutexLock lock(mutex_);
+  MutexLock lock(mutex_);
   stops_ = true;
   work_came_.notify_one();
+  lock.unlock();
+  thread_.join();
+  if (keeps_) drop_kept();
 }
 
 // ---- the write
 
-Result<void> Committer::write(const CommitGroup& group) {
-  const bool is_tried = !has_failed_;
-  Result<void> written = is_tried ? log_and_sync(group.merged(engine(), merged_)) : after_failed_write();
-  if (!written) has_failed_ = true;
+Result<void> Committer::write(CommitGroup& group) {
+  Result<void> written = log_and_sync(group.merged(engine(), merged_));
+  if (!written) {
+    group.failure = written.error();
+    return written;
+  }
   for (const auto& batch : group.batches) {
     batch->in_progress.reset();
-    if (written) {
-      feed_.deliver(batch->events);
-    } else if (is_tried && !batch->events.empty()) {
-      unannounced_change_ = group.batches.back()->newest_change();
-    }
+    feed_.deliver(batch->events);
   }
-  return written;
+  return {};
 }
 
 Result<void> Committer::log_and_sync(rocksdb::WriteBatch& operations) {
@@ -67,35 +70,88 @@ Result<void> Committer::log_and_sync(rocksdb::WriteBatch& operations) {
   return written;
 }
 
+// A write that has failed may appear when the database is opened again, without its events.
+void Committer::abandon(const CommitGroup& group) {
+  for (const auto& batch : group.batches) {
+    batch->in_progress.reset();
+    if (group.failure && !batch->events.empty()) unannounced_change_ = group.batches.back()->newest_change();
+  }
+}
+
 void Committer::run_thread() {
   pthread_setname_np(pthread_self(), "armazem-commit");
   stop_counting();
   MutexLock lock(mutex_);
-  while (open_ != nullptr || !stops_) {
-    if (open_ == nullptr) {
+  while (!stops_ || (open_ != nullptr && !keeps_)) {
+    if (keeps_) {
+      if (strand_ != nullptr && !is_recovery_posted_.exchange(true)) recovering_.start(*strand_, recover_when_due());
+      work_came_.wait_until(mutex_, MonotonicClock::now() + recovery_poll);
+    } else if (open_ == nullptr) {
       work_came_.wait(mutex_);
-      continue;
+    } else {
+      CommitGroup& group = *std::exchange(open_, nullptr);
+      lock.unlock();
+      const CommitTicket ticket = group.ticket;  // The strand may destroy the group as soon as this has ended.
+      const bool is_written = write(group).has_value();
+      if (is_written) ticket->end({});
+      lock.lock();
+      keeps_ = !is_written;
+      group_ended_.notify_one();
     }
-    const CommitGroup& group = *std::exchange(open_, nullptr);
-    lock.unlock();
-    const CommitTicket ticket = group.ticket;  // The strand may destroy the group as soon as this has ended.
-    ticket->end(write(group));
-    lock.lock();
-    group_ended_.notify_one();
   }
+}
+
+// ---- after a failed write
+
+void Committer::recover_on(Executor* strand) {
+  MutexLock lock(mutex_);
+  strand_ = strand;
+  lock.unlock();
+  recovering_.wait();
+}
+
+Task<void> Committer::recover_when_due() {
+  is_recovery_posted_ = false;
+  std::ignore = admit();  // The tickets tell the result.
+  co_return;
+}
+
+void Committer::recover() {
+  drain();
+  newest_change_.reset();
+  ++recoveries_;
+  database_.reopen(copies_on_disk * deferred_bytes());
+  for (; !deferred_.empty(); deferred_.pop_front()) {
+    if (!database_.admit_write() || !write(deferred_.front())) return;
+    deferred_.front().ticket->end({});
+  }
+  end_keeping();
+}
+
+void Committer::drop_kept() {
+  forget_ended();
+  for (; !deferred_.empty(); deferred_.pop_front()) {
+    const CommitGroup& group = deferred_.front();
+    abandon(group);
+    group.ticket->end(group.failure ? fail(*group.failure) : after_failed_write());
+  }
+  end_keeping();
+}
+
+void Committer::end_keeping() {
+  const MutexLock lock(mutex_);
+  open_ = nullptr;
+  keeps_ = false;
 }
 
 // ---- one batch
 
 Result<void> Committer::admit() {
-  if (database_.recovery_due()) {
-    drain();
-    deferred_.clear();
-    has_failed_ = false;  // The database refuses writes until it is open again.
-    newest_change_.reset();
-    ++recoveries_;
-    database_.reopen();
-  }
+  const bool has_kept = keeps_;
+  if (has_kept) forget_ended();
+  const bool is_last_try = has_kept && deferred_.front().deadline.expired(time_.now());
+  if (is_last_try || database_.recovery_due()) recover();
+  if (is_last_try && keeps_) drop_kept();
   return database_.admit_write();
 }
 
@@ -126,7 +182,8 @@ Result<void> Committer::commit() {
   newest_change_ = batch.newest_change();
   CommitGroup alone;
   alone.batches.push_back(std::move(batch_));
-  Result<void> written = write(alone);
+  Result<void> written = keeps_ ? after_failed_write() : write(alone);
+  if (!written) abandon(alone);
   if (written && batch.operations.Count() > 0) {
     database_.reclaimer().note_batch(batch.operations.GetDataSize(), batch.garbage_bytes);
   }
@@ -136,12 +193,12 @@ Result<void> Committer::commit() {
 
 // Removed ranges are read from the database. The free space does not show deferred batches, so all of them must fit.
 bool Committer::may_defer() const {
-  return !batch_->has_removals() && batch_->bytes() <= deferred_batch_bytes_max &&
+  return !keeps_ && !batch_->has_removals() && batch_->bytes() <= deferred_batch_bytes_max &&
          deferred_bytes() + batch_->bytes() <= deferred_bytes_max &&
          database_.disk().has_spare(copies_on_disk * deferred_bytes_max);
 }
 
-Result<CommitTicket> Committer::commit_later() {
+Result<CommitTicket> Committer::commit_later(Deadline deadline) {
   forget_ended();
   StagedBatch& batch = *batch_;
   batch.finish();
@@ -162,6 +219,7 @@ Result<CommitTicket> Committer::commit_later() {
   if (open_ == nullptr) {
     open_ = &deferred_.emplace_back();
     open_->ticket = std::make_shared<PendingCommit>();
+    open_->deadline = deadline;
   }
   open_->bytes += batch.bytes();
   open_->batches.push_back(std::move(batch_));
@@ -175,16 +233,15 @@ Result<CommitTicket> Committer::commit_later() {
 void Committer::drain() {
   if (deferred_.empty()) return;
   MutexLock lock(mutex_);
-  while (!deferred_.back().ticket->has_ended()) group_ended_.wait(mutex_);
+  while (!keeps_ && !deferred_.back().ticket->has_ended()) group_ended_.wait(mutex_);
   lock.unlock();
   forget_ended();
 }
 
-// After a failure, the batch that is being decided must go on seeing what it has seen. The recovery drops the groups.
 void Committer::forget_ended() {
   for (; !deferred_.empty(); deferred_.pop_front()) {
     CommitGroup& group = deferred_.front();
-    if (!group.ticket->has_ended() || !group.ticket->result()) return;
+    if (!group.ticket->has_ended()) return;
     for (auto& batch : group.batches) {
       const bool is_small = batch->operations.Data().capacity() <= spare_batch_bytes_max;
       if (is_small && spare_.size() < spare_batches_max) spare_.push_back(std::move(batch));

@@ -5,10 +5,14 @@
 // The strand must see it. So its code has no other way to the data than `find`, which knows the deferred batches, and
 // `drained`, which waits for them.
 //
-// Order of effects: log, sync, visible to readers, events, end of the ticket. If a write fails, so does every batch that
-// is decided before the database has been opened again, because it may depend on that write.
+// Order of effects: log, sync, visible to readers, events, end of the ticket.
 //
-// Thread rule: the store's strand, except for `feed`.
+// If a deferred write fails, it is *kept* with the batches that were decided after it. They are written again, in their
+// order, as soon as the database has been opened again. The log may already have the first one, but writing the same
+// operations twice changes nothing. So callers only see a slow sync, and no newer write can pass theirs. New batches are
+// refused meanwhile. The kept ones are dropped at the deadline of the first, because reads of expired keys wait for them.
+//
+// Thread rule: the store's strand, except for `feed` and `recover_on`.
 #pragma once
 
 #include <array>
@@ -24,6 +28,7 @@
 #include "adapters/rocksdb/commit/commit_group.h"
 #include "adapters/rocksdb/database.h"
 #include "adapters/rocksdb/range_removals.h"
+#include "async/scope.h"
 
 namespace armazem::rocks {
 
@@ -33,21 +38,24 @@ class Committer {
   Committer(Database& database, const TimeSource& time);
   Committer(const Committer&) = delete;
   Committer& operator=(const Committer&) = delete;
-  // Writes what is deferred.
+  // Writes what is deferred, and drops what is kept.
   ~Committer();
+
+  // Lets kept batches recover without waiting for the next write. Call it with null before the strand is destroyed.
+  void recover_on(Executor* strand);
 
   // ---- one batch
 
-  // Call it first. It opens the database again when that is due. An error means that nothing was done.
+  // Call it first. It recovers from a failed write when that is due. An error means that nothing was done.
   [[nodiscard]] Result<void> admit();
   // Begins an empty batch, and drops one that was not committed.
   [[nodiscard]] Result<void> begin();
   [[nodiscard]] StagedBatch& batch() noexcept { return *batch_; }
   // Returns when the batch and all before it are durable.
   [[nodiscard]] Result<void> commit();
-  // May return before that, with a ticket.
-  [[nodiscard]] Result<CommitTicket> commit_later();
-  // Waits until the tickets of all deferred batches have ended.
+  // May return before that, with a ticket. If its write fails, it is kept until `deadline` at most.
+  [[nodiscard]] Result<CommitTicket> commit_later(Deadline deadline);
+  // Waits until all deferred batches are durable, or kept. In the second case, the current batch cannot be committed.
   void drain();
 
   // ---- the data as all committed batches leave it
@@ -70,7 +78,7 @@ class Committer {
   void prefetch(std::span<const std::string_view> keys) const { engine().hot->prefetch(keys); }
   // Leaves `removals` as it is if the last call has found none, and no batch has staged any since.
   [[nodiscard]] Result<void> load_removals(RangeRemovals& removals);
-  // Waits until nothing is deferred, as iterators and snapshots require. That holds until the next `commit_later`.
+  // Calls `drain`, as iterators and snapshots require. That holds until the next `commit_later`.
   [[nodiscard]] Database& drained();
 
   // ---- the state
@@ -91,9 +99,15 @@ class Committer {
   [[nodiscard]] bool may_defer() const;
   void forget_ended();
 
-  // These run on the committer's thread, or on the strand while nothing is deferred.
-  [[nodiscard]] Result<void> write(const CommitGroup& group);
+  void recover();
+  void drop_kept();
+  void end_keeping();
+  Task<void> recover_when_due();
+
+  // These run on the committer's thread, or on the strand after `drain`.
+  [[nodiscard]] Result<void> write(CommitGroup& group);
   [[nodiscard]] Result<void> log_and_sync(rocksdb::WriteBatch& operations);
+  void abandon(const CommitGroup& group);
   void run_thread();
 
   Database& database_;
@@ -110,14 +124,17 @@ class Committer {
   // These belong to the caller of `write`.
   rocksdb::WriteBatch merged_;
   std::optional<std::uint64_t> unannounced_change_;  // It is the last one of a failed write that had events.
-  std::atomic<bool> has_failed_{false};
   std::atomic<std::chrono::nanoseconds> sync_time_{std::chrono::nanoseconds(0)};
 
   Mutex mutex_;
   ConditionVariable work_came_;
   ConditionVariable group_ended_;
   CommitGroup* open_ GUARDED_BY(mutex_) = nullptr;  // The thread has not taken this group yet.
+  std::atomic<bool> keeps_{false};  // It changes under the mutex. While it is set, the thread writes nothing.
   bool stops_ GUARDED_BY(mutex_) = false;
+  Executor* strand_ GUARDED_BY(mutex_) = nullptr;
+  std::atomic<bool> is_recovery_posted_{false};
+  BackgroundTasks recovering_;
 
   Counter writes_{"armazem_store_batches_total", "Batches written, one sync each."};
   Counter deferrals_{"armazem_store_deferred_batches_total", "Batches whose sync did not hold up the next batch."};
