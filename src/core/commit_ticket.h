@@ -18,6 +18,7 @@ namespace armazem {
 class PendingCommit {
  public:
   [[nodiscard]] bool has_ended() const noexcept { return has_ended_; }
+  [[nodiscard]] bool has_failed() const noexcept { return has_ended_ && !result_; }
   // Call it after the end. As with Store::write, an error says whether the write may have had an effect.
   [[nodiscard]] const Result<void>& result() const noexcept { return result_; }
 

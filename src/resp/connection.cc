@@ -118,6 +118,10 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
 
 Task<void> Connection::serve() {
   for (Gathered gathered = Gathered::all; gathered != Gathered::last && !ending_ && !on_.stopping;) {
+    if (held_.needs_repeat()) {
+      co_await held_.drain();
+      continue;
+    }
     if (!std::exchange(has_read_ahead_, false) && gathered == Gathered::all) {
       std::span<char> space = space_to_read();
       if (space.empty() && can_client_free_memory()) {
@@ -130,6 +134,7 @@ Task<void> Connection::serve() {
       io::ReadSome read(socket_, space);
       const io::IoResult received = co_await read;
       reading_ = false;
+      if (received.error == ECANCELED && held_.needs_repeat()) continue;
       if (!goes_on_after(received)) break;
     }
     if (session_.shares.turn().over()) co_await others_first(&session_.shares.turn());
@@ -413,6 +418,7 @@ void Connection::sweep(MonotonicTime now) {
   const bool is_late_for_auth =
       !session_.identity.is_authenticated() && now >= session_.activity.accepted + options_.unauthenticated_timeout;
   if (out_.is_overdue(now) || (reading_ && is_late_for_auth) || now >= read_due_) return abort();
+  if (reading_ && held_.needs_repeat() && !out_.is_waiting()) return socket_.cancel();
   const bool is_idle = reading_ && held_.empty() && !out_.is_waiting() && in_.unread().empty() &&
                        now >= session_.activity.last_input + idle_before_shrinking;
   if (is_idle && in_.capacity() > Input::first_capacity) {

@@ -104,6 +104,7 @@ class Connection final : public ClientConnection,
   void on_drained() override;
 
   void answer_held(const HeldRuns::Held& held, const Result<void>& committed) override;
+  Task<void> repeat_held(HeldRuns::Held held, Error failure) override;
   void send_held_answers() override;
 
   [[nodiscard]] BlockingRunner::Interruption interruption() const noexcept override;

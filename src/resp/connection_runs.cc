@@ -77,6 +77,24 @@ void Connection::answer_held(const HeldRuns::Held& held, const Result<void>& com
   run_->clear();
 }
 
+// A repeat loses its place in line, as in StoreWait. So there is none for a client that may have written again on another
+// connection.
+Task<void> Connection::repeat_held(HeldRuns::Held held, Error failure) {
+  for (std::shared_ptr<Run> next = held.run; next;) {
+    if (!stays_open()) ending_ = session_.has_given_up = true;
+    Runner::Progress progress{.rest = nullptr, .waited = true, .failed = true};
+    const bool repeats = stays_open() && !held.deadline.expired(MonotonicClock::now());
+    if (repeats) progress = co_await runner_.advance(next, out_.buffer(), out_.unsent());
+    const bool lacks_answer = !repeats || (progress.closes && ending_);
+    if (lacks_answer) next->refuse(store_error(session_, failure), out_.buffer());
+    if (progress.closes) ending_ = session_.has_given_up = true;
+    account_for(*next, held.begun, progress);
+    next = std::move(progress.rest);
+    out_.send();
+    if (progress.awaits_client) co_await wait_for_client(true);
+  }
+}
+
 // Some clients send a pipeline and close without reading. The first write to them resets the connection, and the second
 // one ends it, with the rest of the pipeline. So holding answers must never add a write.
 void Connection::send_answers() { held_.empty() ? out_.send() : held_.send_after_last(); }

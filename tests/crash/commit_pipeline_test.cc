@@ -81,12 +81,6 @@ class HeldSync : public RocksdbTest {
     disk_->release_syncs();
     ASSERT_TRUE(eventually([&] { return tickets_.back()->has_ended(); }));
   }
-  // Returns when the store has tried in vain to write the held batch again.
-  void break_disk() {
-    disk_->fail_syncs(".log", 1000);
-    disk_->release_syncs();
-    ASSERT_TRUE(eventually([] { return metric_value("armazem_store_write_failures_total") == 2; }));
-  }
   void finish_survey() {
     ASSERT_TRUE(
         eventually([&] { return write(total_of({"x"})) && metric_value("armazem_store_key_surveys_total") > 0; }));
@@ -226,60 +220,59 @@ TEST_F(HeldSync, ABatchThatIsMissingFromTheLogIsWrittenAgain) {
   EXPECT_EQ(commit(sum_of_lists({"from", "to"})), "100 4950");
 }
 
-TEST_F(HeldSync, NoNewBatchPassesKeptOnesAndALockThatTheyRenewDoesNotVanish) {
+TEST_F(HeldSync, ALockThatKeptBatchesRenewDoesNotVanish) {
   commit(lock_until(100));
   hold(increment("a"));
   decide(lock_until(900));
-  break_disk();
-  EXPECT_EQ(decide(increment("a")), "failed");
   time_.set_wall_ms(epoch_ms + 200);
   const Script look = total_of({"lock"});
   auto reading = std::async(std::launch::async, [&] { return TestExecutor().run(store_->read(*look, 1000, soon())); });
+  disk_->fail_syncs(".log", 1);
+  disk_->release_syncs(1);
+  ASSERT_TRUE(eventually([&] { return metric_value("armazem_store_recoveries_total") == 1; }));
   EXPECT_TRUE(is_waiting(reading));
-  for (const CommitTicket& ticket : tickets_) EXPECT_FALSE(ticket->has_ended());
-
-  disk_->fail_syncs(".log", 0);
-  time_.pass(100ms);
+  release();
   EXPECT_TRUE(reading.get());
   EXPECT_EQ(look->answer, "1");
-  EXPECT_EQ(commit(increment("a")), "2");
 }
 
 TEST_F(HeldSync, AListOfKeysThatLacksThoseOfKeptBatchesIsRefused) {
   hold(increment("a"));
   auto listing = begin(count_of_keys());
   EXPECT_TRUE(is_waiting(listing));
-  break_disk();
+  disk_->fail_syncs(".log", 1);
+  disk_->release_syncs();
   EXPECT_EQ(listing.get(), "failed");
+  EXPECT_EQ(commit(count_of_keys()), "1");
 }
 
-TEST_F(HeldSync, KeptBatchesAreDroppedAtTheirDeadlineAndLeaveNothing) {
+TEST_F(HeldSync, ASecondFailureFailsAllLaterBatchesAndLeavesNothingOfThem) {
   commit(push_numbers("from", 100));
   FeedRecorder feed(store_->feed());
   hold(increment("a"));
+  decide(total_of({"a"}));
   for (int i = 0; i < 10; ++i) decide(move_number("from", "to"));
   decide(increment("a"));
-  break_disk();
-  time_.pass(2min);
+  disk_->fail_syncs(".log", 2);
   release();
+  for (const CommitTicket& ticket : tickets_) ASSERT_FALSE(ticket->result());
   EXPECT_EQ(tickets_.front()->result().error().code, ErrorCode::outcome_unknown);
   EXPECT_EQ(tickets_.back()->result().error().code, ErrorCode::unavailable);
 
-  disk_->fail_syncs(".log", 0);
-  time_.pass(5s);
-  const std::vector<Script> later = {sum_of_lists({"from"}), increment("a")};
-  ASSERT_TRUE(executor_.run(store_->write(tiny_pages(later), {}, Deadline::none())));
-  EXPECT_EQ(later[0]->answer + ", " + later[1]->answer, "100 4950, 2");
+  time_.pass(1s);
+  EXPECT_EQ(commit(sum_of_lists({"from"})), "100 4950");
+  EXPECT_EQ(commit(increment("a")), "2");
   EXPECT_EQ(feed.lines(), FeedLines({"loss", "written a"}));
-  EXPECT_EQ(executor_.run(store_->read_changes({}, Deadline::none())).value().changes.size(), 3U);
+  EXPECT_EQ(executor_.run(store_->read_changes({}, soon())).value().changes.size(), 3U);
 }
 
-TEST_F(HeldSync, ClosingTheStoreEndsTheTicketsOfKeptBatches) {
+TEST_F(HeldSync, ClosingTheStoreAmidAFailureEndsAllTickets) {
   hold(increment("a"));
   decide(increment("a"));
-  break_disk();
+  disk_->fail_syncs(".log", 2);
+  disk_->release_syncs();
   store_.reset();
-  for (const CommitTicket& ticket : tickets_) EXPECT_TRUE(ticket->has_ended() && !ticket->result());
+  for (const CommitTicket& ticket : tickets_) EXPECT_TRUE(ticket->has_failed());
 }
 
 TEST_F(HeldSync, TheBytesThatWaitAreBounded) {

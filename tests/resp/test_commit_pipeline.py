@@ -142,18 +142,19 @@ def test_a_failed_sync_only_delays_held_writes(patient, connect_redis, count, re
     assert "a write has failed" in patient.log()
 
 
-@pytest.mark.parametrize("stops", [False, True])
-def test_held_writes_get_their_error_if_syncs_go_on_failing(serve, connect_redis, stops):
-    server = serve("--store-timeout", "2s")
-    redis = connect_redis(server)
-    with held(server, redis, "INCR k", lambda server, _: failing_syncs(server)):
-        if stops:
-            server.terminate()
-        assert_error(redis.read(), "ERR the command may or may not take effect")
-        assert not stops or server.wait_exit() == 0
-    redis = connect_redis(server.start() if stops else server)
-    until(lambda: redis("SET", "other", 1) == "OK", 30, "the store recovers")
-    assert redis("GET", "k") in (NULL, b"1")
+def test_a_disk_that_goes_on_failing_delays_only_the_writes_behind_the_failed_one(patient, connect_redis):
+    first, behind, gone, reader = (connect_redis(patient) for _ in range(4))
+    with held(patient, first, "INCR first", lambda server, _: failing_syncs(server, 200)):
+        behind.send(commands("INCR k") * 200)
+        gone.send(commands("SET g old"))
+        assert are_silent(gone, seconds=0.1)
+        gone.socket.shutdown(socket.SHUT_WR)
+        assert_error(first.read(), "ERR the command may or may not take effect")
+        assert b"OK" not in gone.rest()
+        assert reader("GET", "k") == NULL
+        assert are_silent(behind, seconds=1)
+    assert [behind.read() for _ in range(200)] == list(range(1, 201))
+    assert reader("GET", "g") == NULL
 
 
 @pytest.mark.parametrize("is_killed", [False, True])

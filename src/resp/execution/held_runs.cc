@@ -8,7 +8,7 @@
 namespace armazem::resp {
 
 std::size_t HeldRuns::room(std::size_t unsent) const noexcept {
-  if (held_.size() >= held_runs_max || steps_ > run_steps_max) return 0;
+  if (held_.size() >= held_runs_max || steps_ > run_steps_max || needs_repeat()) return 0;
   return uncounted_answer_bytes - std::min(uncounted_answer_bytes, unsent + answer_bytes_);
 }
 
@@ -20,12 +20,28 @@ void HeldRuns::add(Held held) {
   if (answering_.running() == 0) answering_.spawn(answer_all());
 }
 
-Task<void> HeldRuns::answer_all() {
+Task<void> HeldRuns::drain() {
+  co_await answering_.join();
   while (!held_.empty()) {
+    Held first = take_first();
+    const CommitTicket failed = std::move(first.run->ticket);
+    co_await owner_.repeat_held(std::move(first), failed->result().error());
+    co_await answer_all();
+  }
+}
+
+bool HeldRuns::needs_repeat() const noexcept {
+  if (held_.empty()) return false;
+  const PendingCommit& commit = *held_.front().run->ticket;
+  return commit.has_failed() && commit.result().error().code == ErrorCode::unavailable;
+}
+
+Task<void> HeldRuns::answer_all() {
+  while (!held_.empty() && !needs_repeat()) {
     held_.front().run->ticket->on_end([event = event_] { event->signal(); });
     while (!is_first_due()) co_await event_->wait();
     bool sends = false;
-    while (!held_.empty() && is_first_due()) {
+    while (!held_.empty() && is_first_due() && !needs_repeat()) {
       sends = sends || held_.front().sends;
       answer_first();
     }
@@ -37,11 +53,16 @@ bool HeldRuns::is_first_due() const noexcept {
   return held_.front().run->ticket->has_ended() || held_.front().deadline.expired(MonotonicClock::now());
 }
 
-void HeldRuns::answer_first() {
-  const Held first = std::move(held_.front());
+HeldRuns::Held HeldRuns::take_first() noexcept {
+  Held first = std::move(held_.front());
   held_.pop_front();
   answer_bytes_ -= first.run->answers.size();
   steps_ -= first.run->steps.size();
+  return first;
+}
+
+void HeldRuns::answer_first() {
+  const Held first = take_first();
   const PendingCommit& commit = *first.run->ticket;
   const Result<void> committed =
       commit.has_ended() ? commit.result() : fail(ErrorCode::outcome_unknown, "the store did not answer in time");

@@ -25,6 +25,8 @@ class HeldRuns {
    public:
     // The calls come in the order of the runs.
     virtual void answer_held(const Held& held, const Result<void>& committed) = 0;
+    // It takes the place of `answer_held` for a run that has had no effect, because the store has dropped it.
+    virtual Task<void> repeat_held(Held held, Error failure) = 0;
     virtual void send_held_answers() = 0;
 
    protected:
@@ -42,7 +44,10 @@ class HeldRuns {
   // The owner will be asked to send when all that are held now have been answered. There must be one.
   void send_after_last() noexcept { held_.back().sends = true; }
   // Waits until all are answered. It must have been called before they are destroyed.
-  Task<void> drain() { return answering_.join(); }
+  Task<void> drain();
+  // Only `drain` repeats a run, because a connection may have only one in the store at a time.
+  [[nodiscard]] bool needs_repeat() const noexcept;
+  [[nodiscard]] const CommitTicket& last_ticket() const noexcept { return held_.back().run->ticket; }
   // Makes it check the deadline.
   void nudge() {
     if (!empty()) event_->signal();
@@ -51,6 +56,7 @@ class HeldRuns {
  private:
   Task<void> answer_all();
   [[nodiscard]] bool is_first_due() const noexcept;
+  [[nodiscard]] Held take_first() noexcept;
   void answer_first();
 
   Owner& owner_;

@@ -50,7 +50,7 @@ void Run::run(TransactionView& view) {
   steps_done = 0;
   meter.begin_pass();
   if (key_log) key_log->begin_pass();
-  was_skipped = is_withdrawn && !meter.long_script_begun();
+  was_skipped = (is_withdrawn && !meter.long_script_begun()) || (follows && follows->has_failed());
   if (was_skipped) return;
   const bool only_reads = !writes();
   const std::size_t prefetched = only_reads ? 0 : std::min(steps.size(), steps_kept);
@@ -188,6 +188,7 @@ void Run::clear() {
   blocking.reset();
   key_log.reset();
   ticket.reset();
+  follows.reset();
   lookups = {};
   refusals = std::vector<RefusedCommand>();
   argument_bytes = 0;

@@ -64,6 +64,8 @@ class Run final : public JobTransaction {
   // Earlier passes of this attempt have begun these steps, so the end of the turn does not stop them.
   std::size_t steps_begun = 0;
   std::size_t held_bytes_max = 0;  // With answers of up to this size, its connection goes on before the sync.
+  // If this ticket of its connection has failed, the run is skipped. The earlier run must be repeated first.
+  CommitTicket follows;
 
   // The connection sets this while the store has the run. No further pass begins then, except of a long script:
   // that would never finish for a client with a short timeout.
@@ -94,7 +96,7 @@ class Run final : public JobTransaction {
   };
   Lookups lookups;
   std::vector<RefusedCommand> refusals;
-  bool was_skipped = false;  // It was withdrawn in time.
+  bool was_skipped = false;  // It was withdrawn in time, or `follows` has failed.
   std::string answers;
   std::size_t steps_done = 0;  // If it is 0, the meter says why.
 

@@ -107,6 +107,7 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
       progress.waited = true;
       co_await held->drain();
     }
+    run->follows = has_held() ? held->last_ticket() : nullptr;
     if (run->is_large && slots == 0) slots = co_await count_different_keys(*run, session_.shares.turn());
     if (!store_wait) store_wait.emplace(session_);
     Task<RunDone> attempting = attempt(run, slots * limits::declared_key_bytes, unsent, store_wait->deadline());
@@ -118,6 +119,7 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     if (announcement_ && session_.shares.memory.has_reserve()) announcement_.reset();  // The pops may need the reserve.
     if (announcement_ && done) co_await announcement_->served(Deadline::after(MonotonicClock::now(), serving_time_max));
     announcement_.reset();
+    if (done && run->was_skipped && !run->is_withdrawn) continue;
     if (done && run->was_skipped) done = fail(ErrorCode::deadline_exceeded, "the client has closed");
     if (!done) {
       progress.waited = true;

@@ -28,7 +28,6 @@ class CommitGroup {
   std::vector<std::unique_ptr<StagedBatch>> batches;
   std::size_t bytes = 0;
   CommitTicket ticket;
-  Deadline deadline = Deadline::none();  // It is that of the first batch.
   std::optional<Error> failure;  // A write of it has failed, so the log may have it.
 
  private:

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <ranges>
-#include <tuple>
 #include <utility>
 
 #include "adapters/rocksdb/record_reads.h"
@@ -19,7 +18,6 @@ constexpr std::size_t large_batch_bytes = std::size_t{4} << 20;  // See `stage_l
 constexpr std::size_t batch_bytes_kept = std::size_t{8} << 20;
 constexpr std::size_t spare_batches_max = 8;
 constexpr std::size_t spare_batch_bytes_max = std::size_t{256} << 10;
-constexpr std::chrono::milliseconds recovery_poll{20};  // The strand has no timers.
 
 tl::unexpected<Error> after_failed_write() {
   return fail(ErrorCode::unavailable, "the database stopped writing, because an earlier write has failed");
@@ -36,7 +34,7 @@ Committer::~Committer() {
   work_came_.notify_one();
   lock.unlock();
   thread_.join();
-  if (keeps_) drop_kept();
+  drop_kept();
 }
 
 // ---- the write
@@ -82,22 +80,18 @@ void Committer::run_thread() {
   pthread_setname_np(pthread_self(), "armazem-commit");
   stop_counting();
   MutexLock lock(mutex_);
-  while (!stops_ || (open_ != nullptr && !keeps_)) {
-    if (keeps_) {
-      if (strand_ != nullptr && !is_recovery_posted_.exchange(true)) recovering_.start(*strand_, recover_when_due());
-      work_came_.wait_until(mutex_, MonotonicClock::now() + recovery_poll);
-    } else if (open_ == nullptr) {
-      work_came_.wait(mutex_);
-    } else {
-      CommitGroup& group = *std::exchange(open_, nullptr);
-      lock.unlock();
-      const CommitTicket ticket = group.ticket;  // The strand may destroy the group as soon as this has ended.
-      const bool is_written = write(group).has_value();
-      if (is_written) ticket->end({});
-      lock.lock();
-      keeps_ = !is_written;
-      group_ended_.notify_one();
-    }
+  while (true) {
+    while (!stops_ && (open_ == nullptr || keeps_)) work_came_.wait(mutex_);
+    if (open_ == nullptr || keeps_) return;
+    CommitGroup& group = *std::exchange(open_, nullptr);
+    lock.unlock();
+    const CommitTicket ticket = group.ticket;  // The strand may destroy the group as soon as this has ended.
+    const bool is_written = write(group).has_value();
+    if (is_written) ticket->end({});
+    lock.lock();
+    keeps_ = !is_written;
+    if (keeps_ && strand_ != nullptr) recovering_.start(*strand_, recover_kept());
+    group_ended_.notify_one();
   }
 }
 
@@ -110,9 +104,8 @@ void Committer::recover_on(Executor* strand) {
   recovering_.wait();
 }
 
-Task<void> Committer::recover_when_due() {
-  is_recovery_posted_ = false;
-  std::ignore = admit();  // The tickets tell the result.
+Task<void> Committer::recover_kept() {
+  if (keeps_) recover();
   co_return;
 }
 
@@ -121,24 +114,18 @@ void Committer::recover() {
   newest_change_.reset();
   ++recoveries_;
   database_.reopen(copies_on_disk * deferred_bytes());
-  for (; !deferred_.empty(); deferred_.pop_front()) {
-    if (!database_.admit_write() || !write(deferred_.front())) return;
+  for (; !deferred_.empty() && database_.admit_write() && write(deferred_.front()); deferred_.pop_front()) {
     deferred_.front().ticket->end({});
   }
-  end_keeping();
+  drop_kept();
 }
 
 void Committer::drop_kept() {
-  forget_ended();
-  for (; !deferred_.empty(); deferred_.pop_front()) {
+  for (forget_ended(); !deferred_.empty(); deferred_.pop_front()) {
     const CommitGroup& group = deferred_.front();
     abandon(group);
     group.ticket->end(group.failure ? fail(*group.failure) : after_failed_write());
   }
-  end_keeping();
-}
-
-void Committer::end_keeping() {
   const MutexLock lock(mutex_);
   open_ = nullptr;
   keeps_ = false;
@@ -147,11 +134,7 @@ void Committer::end_keeping() {
 // ---- one batch
 
 Result<void> Committer::admit() {
-  const bool has_kept = keeps_;
-  if (has_kept) forget_ended();
-  const bool is_last_try = has_kept && deferred_.front().deadline.expired(time_.now());
-  if (is_last_try || database_.recovery_due()) recover();
-  if (is_last_try && keeps_) drop_kept();
+  if (keeps_ || database_.recovery_due()) recover();
   return database_.admit_write();
 }
 
@@ -198,7 +181,7 @@ bool Committer::may_defer() const {
          database_.disk().has_spare(copies_on_disk * deferred_bytes_max);
 }
 
-Result<CommitTicket> Committer::commit_later(Deadline deadline) {
+Result<CommitTicket> Committer::commit_later() {
   forget_ended();
   StagedBatch& batch = *batch_;
   batch.finish();
@@ -219,7 +202,6 @@ Result<CommitTicket> Committer::commit_later(Deadline deadline) {
   if (open_ == nullptr) {
     open_ = &deferred_.emplace_back();
     open_->ticket = std::make_shared<PendingCommit>();
-    open_->deadline = deadline;
   }
   open_->bytes += batch.bytes();
   open_->batches.push_back(std::move(batch_));

@@ -7,10 +7,10 @@
 //
 // Order of effects: log, sync, visible to readers, events, end of the ticket.
 //
-// If a deferred write fails, it is *kept* with the batches that were decided after it. They are written again, in their
-// order, as soon as the database has been opened again. The log may already have the first one, but writing the same
-// operations twice changes nothing. So callers only see a slow sync, and no newer write can pass theirs. New batches are
-// refused meanwhile. The kept ones are dropped at the deadline of the first, because reads of expired keys wait for them.
+// If a deferred write fails, it is *kept* with the batches that were decided after it, and new ones are refused. The strand
+// opens the database again at once, and writes the kept batches in their order. The log may already have the first one, but
+// writing the same operations twice changes nothing. So after a single failure, callers only see a slow sync. If this try
+// fails too, the kept batches fail, because reads of expired keys and the server's stop wait for them.
 //
 // Thread rule: the store's strand, except for `feed` and `recover_on`.
 #pragma once
@@ -38,7 +38,7 @@ class Committer {
   Committer(Database& database, const TimeSource& time);
   Committer(const Committer&) = delete;
   Committer& operator=(const Committer&) = delete;
-  // Writes what is deferred, and drops what is kept.
+  // Writes what is deferred. What is kept fails.
   ~Committer();
 
   // Lets kept batches recover without waiting for the next write. Call it with null before the strand is destroyed.
@@ -53,8 +53,8 @@ class Committer {
   [[nodiscard]] StagedBatch& batch() noexcept { return *batch_; }
   // Returns when the batch and all before it are durable.
   [[nodiscard]] Result<void> commit();
-  // May return before that, with a ticket. If its write fails, it is kept until `deadline` at most.
-  [[nodiscard]] Result<CommitTicket> commit_later(Deadline deadline);
+  // May return before that, with a ticket.
+  [[nodiscard]] Result<CommitTicket> commit_later();
   // Waits until all deferred batches are durable, or kept. In the second case, the current batch cannot be committed.
   void drain();
 
@@ -101,8 +101,7 @@ class Committer {
 
   void recover();
   void drop_kept();
-  void end_keeping();
-  Task<void> recover_when_due();
+  Task<void> recover_kept();
 
   // These run on the committer's thread, or on the strand after `drain`.
   [[nodiscard]] Result<void> write(CommitGroup& group);
@@ -133,7 +132,6 @@ class Committer {
   std::atomic<bool> keeps_{false};  // It changes under the mutex. While it is set, the thread writes nothing.
   bool stops_ GUARDED_BY(mutex_) = false;
   Executor* strand_ GUARDED_BY(mutex_) = nullptr;
-  std::atomic<bool> is_recovery_posted_{false};
   BackgroundTasks recovering_;
 
   Counter writes_{"armazem_store_batches_total", "Batches written, one sync each."};

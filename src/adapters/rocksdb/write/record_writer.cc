@@ -127,17 +127,17 @@ Result<bool> RecordWriter::write_step(const StepRequest& request, BatchResult& r
   if (!claim_room()) return false;
   stager_.charge_sweep();
   committer_.batch().in_progress = std::move(in_progress);
-  if (auto committed = commit(request, result); !committed) return fail(std::move(committed.error()));
+  if (auto committed = commit(request.batch, result); !committed) return fail(std::move(committed.error()));
   step.workspace().for_each_page([this](PageSlot& page) { pages_.give_back(page); });
   step.return_records(result);
   if (!removed.empty()) burial_.bury_some();  // So watches know all deletes of a small range before the answer.
   return true;
 }
 
-Result<void> RecordWriter::commit(const StepRequest& request, BatchResult& result) {
+Result<void> RecordWriter::commit(const Batch& batch, BatchResult& result) {
   result.sync_time = committer_.sync_time();
-  if (!request.batch.takes_ticket || stager_.uses_reserve) return committer_.commit();
-  Result<CommitTicket> ticket = committer_.commit_later(request.deadline);
+  if (!batch.takes_ticket || stager_.uses_reserve) return committer_.commit();
+  Result<CommitTicket> ticket = committer_.commit_later();
   if (!ticket) return fail(std::move(ticket.error()));
   result.ticket = std::move(*ticket);
   return {};

@@ -35,7 +35,7 @@ class RecordWriter {
 
   // Returns false if the disk has no room for it. Then it has had no effect.
   [[nodiscard]] Result<bool> write_step(const StepRequest& request, BatchResult& result);
-  [[nodiscard]] Result<void> commit(const StepRequest& request, BatchResult& result);
+  [[nodiscard]] Result<void> commit(const Batch& batch, BatchResult& result);
   [[nodiscard]] Result<void> load(WriteStep& step, std::size_t bytes_max);
   void skip_unwanted_records(WriteStep& step);
   [[nodiscard]] Result<void> load(std::span<const WriteStep::Load> loads, std::size_t& room);
