@@ -98,6 +98,8 @@ class StoreMoment {
   // These work as those of Store do, but the moment's own time decides what has expired.
   virtual Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) = 0;
   virtual Task<Result<Ending>> read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) = 0;
+  // Returns true if the store has given it up. Repeating a call is then in vain.
+  [[nodiscard]] virtual bool is_lost() const noexcept = 0;
 };
 
 // See Store::show_values. It may be called under a lock, and its arguments are valid only during the call.

@@ -9,7 +9,7 @@ import pytest
 
 from support.resp import encode
 from support.resp_checks import REDIS_PORT, MiB, fill, scan_pages, walk
-from support.slow_disk import slow_syncs
+from support.slow_disk import failing_syncs, slow_syncs
 from support.wait import until
 
 SCAN_BY_NUMBERS = """
@@ -38,6 +38,21 @@ def test_so_does_one_beyond_the_end_of_a_set(redis, key):
 def test_lua_can_keep_a_cursor_as_a_number(redis, key, cursor):
     fill(redis, [f"{key}/{number}" for number in range(3000)])
     assert redis("EVAL", SCAN_BY_NUMBERS, 0, f"{key}/*", cursor) == 3000
+
+
+@pytest.mark.parametrize("command", [("DBSIZE",), ("KEYS", "*9999")])
+def test_a_walk_begins_again_when_the_database_is_opened_again(start_server, connect_redis, command):
+    server = start_server(*REDIS_PORT)
+    redis, writer = connect_redis(server), connect_redis(server)
+    fill(redis, [f"m{number}" for number in range(50_000)])
+    expected = redis(*command)
+    writer("SELECT", 1)
+    for _ in range(3):
+        with failing_syncs(server):
+            writer("SET", "k", 1)
+        redis.send(encode(*command) * 5)
+        assert writer("SET", "k", 2) == "OK"
+        assert [redis.read() for _ in range(5)] == [expected] * 5
 
 
 @pytest.mark.slow

@@ -249,6 +249,7 @@ class EmbeddedStore final : public RocksdbStore {
       };
       return store_.on_thread_of(store_.large_read_threads_, deadline, run);
     }
+    [[nodiscard]] bool is_lost() const noexcept override { return snapshot_.expired(); }
 
    private:
     static tl::unexpected<Error> lost() {

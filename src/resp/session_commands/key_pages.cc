@@ -36,8 +36,7 @@ Task<Result<std::vector<KeyPages::Found>>> KeyPages::next(std::string_view patte
   if (ended()) co_return std::vector<Found>();
   Line::Places place(session_.shares.client()->list_pages, 1);
   co_await place.free();
-  const auto read = [this](Deadline until) { return session_.services.lister.page(request_, until); };
-  Result<ListPage> page = co_await call_store(session_, read);
+  Result<ListPage> page = co_await read_page();
   if (!page) co_return fail(std::move(page.error()));
   go_on_after(std::move(page->next_after).value_or(end_of_prefix(request_.prefix)));
   std::vector<Found> found;
@@ -55,6 +54,15 @@ Task<Result<std::vector<KeyPages::Found>>> KeyPages::next(std::string_view patte
     found.push_back({std::move(entry.key), std::move(name), shape});
   }
   co_return found;
+}
+
+Task<Result<ListPage>> KeyPages::read_page() {
+  for (StoreWait wait(session_);;) {
+    Result<ListPage> page = co_await session_.services.lister.page(request_, wait.deadline());
+    if (page || (options_.moment != nullptr && options_.moment->is_lost())) co_return page;
+    const bool repeats = co_await wait.pause_after(page.error().code);
+    if (!repeats) co_return page;
+  }
 }
 
 void KeyPages::go_on_after(std::string position) {

@@ -38,6 +38,7 @@ class KeyPages {
   [[nodiscard]] bool is_within_a_prefix() const noexcept { return !ended() && request_.after.has_value(); }
 
  private:
+  Task<Result<ListPage>> read_page();
   void go_on_after(std::string position);
 
   Session& session_;

@@ -96,50 +96,68 @@ bool is_abandoned(Session& session, MonotonicTime begun) {
   return MonotonicClock::now() - begun >= session.services.transactor.store_timeout() && !session.outlet->stays_open();
 }
 
-// With it, a key that is renamed during the walk is seen exactly once. A SQL store holds none.
-Task<Result<std::unique_ptr<StoreMoment>>> moment_for_walk(Session& session) {
-  return call_store(session, [&session](Deadline until) { return session.services.lister.hold_moment(until); });
+struct Walk {
+  std::string_view pattern = "*";
+  bool keeps_names = false;
+  MonotonicTime begun = MonotonicClock::now();
+};
+
+struct Walked {
+  std::string names;  // Each has its length before it.
+  std::size_t count = 0;
+  bool is_complete = false;
+};
+
+// In one moment, a key that is renamed during the walk is seen exactly once. A SQL store holds none.
+Task<Result<Walked>> walk_one_moment(Session& session, Walk walk, Deadline deadline) {
+  const auto moment = co_await session.services.lister.hold_moment(deadline);
+  if (!moment) co_return fail(moment.error());
+  KeyPages pages(session,
+                 {.database = session.database, .beginning = literal_beginning(walk.pattern), .moment = moment->get()});
+  Walked walked;
+  while (!pages.ended()) {
+    if (is_abandoned(session, walk.begun)) co_return walked;
+    const auto found = co_await pages.next(walk.pattern);
+    if (!found) co_return fail(found.error());
+    if (walk.keeps_names) {
+      if (!session.shares.hold_answer(2 * walked.names.size() + walked.count * bulk_frame_bytes)) co_return walked;
+      for (const KeyPages::Found& one : *found) put_text(walked.names, one.name);
+    }
+    walked.count += found->size();
+  }
+  walked.is_complete = true;
+  co_return walked;
+}
+
+// It begins again if the store gives up the moment.
+Task<Result<Walked>> walk_keys(Session& session, Walk walk) {
+  return call_store(session, [&session, walk](Deadline until) { return walk_one_moment(session, walk, until); });
 }
 
 Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
   if (!is_usable_pattern(arguments[1], reply)) co_return;
   if (!session.identity.may_somewhere(Right::read, "keys")) co_return reply.error(no_permission_for_key);
-  const MonotonicTime begun = MonotonicClock::now();
-  std::string names;  // Each has its length before it.
-  std::size_t count = 0;
-  const auto moment = co_await moment_for_walk(session);
-  if (!moment) co_return reply.error(store_error(session, moment.error()));
-  KeyPages pages(session,
-                 {.database = session.database, .beginning = literal_beginning(arguments[1]), .moment = moment->get()});
-  while (!pages.ended()) {
-    auto found = co_await pages.next(arguments[1]);
-    if (!found) co_return reply.error(store_error(session, found.error()));
-    if (is_abandoned(session, begun) || !session.shares.hold_answer(2 * names.size() + count * bulk_frame_bytes)) {
-      co_return reply.error(
-          note_refusal("ERR too many keys for KEYS within --memory-budget or --answer-bytes; use SCAN"));
-    }
-    for (const KeyPages::Found& one : *found) put_text(names, one.name);
-    count += found->size();
+  const Walk walk{.pattern = arguments[1], .keeps_names = true};
+  const Result<Walked> walked = co_await walk_keys(session, walk);
+  if (!walked) co_return reply.error(store_error(session, walked.error()));
+  if (!walked->is_complete) {
+    co_return reply.error(
+        note_refusal("ERR too many keys for KEYS within --memory-budget or --answer-bytes; use SCAN"));
   }
-  reply.array(count);
-  for (ByteReader rest(names); count > 0; --count) reply.bulk(rest.text(names.size()));
+  reply.array(walked->count);
+  ByteReader rest(walked->names);
+  for (std::size_t i = 0; i < walked->count; ++i) reply.bulk(rest.text(walked->names.size()));
 }
 
 Task<void> dbsize(Session& session, Arguments /*arguments*/, Reply& reply) {
   if (!session.identity.may_somewhere(Right::read, "dbsize")) co_return reply.error(no_permission_for_key);
-  const MonotonicTime begun = MonotonicClock::now();
-  std::uint64_t count = 0;
-  const auto moment = co_await moment_for_walk(session);
-  if (!moment) co_return reply.error(store_error(session, moment.error()));
-  for (KeyPages pages(session, {.database = session.database, .moment = moment->get()}); !pages.ended();) {
-    if (is_abandoned(session, begun)) {
-      co_return reply.error("ERR too many keys to count in time; there are at least " + std::to_string(count));
-    }
-    const auto found = co_await pages.next("*");
-    if (!found) co_return reply.error(store_error(session, found.error()));
-    count += found->size();
+  const Walk walk;
+  const Result<Walked> walked = co_await walk_keys(session, walk);
+  if (!walked) co_return reply.error(store_error(session, walked.error()));
+  if (!walked->is_complete) {
+    co_return reply.error("ERR too many keys to count in time; there are at least " + std::to_string(walked->count));
   }
-  reply.integer(count);
+  reply.integer(walked->count);
 }
 
 // ---- RANDOMKEY
