@@ -71,6 +71,7 @@ class Transaction {
   bool goes_first = false;
   bool goes_last = false;  // It wants to see what the others of its batch write.
   bool is_pipelined = false;  // Its client seems to send more without waiting for the answer.
+  bool is_sent_ahead = false;  // It arrived while its client waited for an earlier answer.
   bool may_pop = false;  // Its answer may be the only copy of what it removes.
   CommitTicket ticket;
   std::uint64_t seed = 0;  // All its passes draw the same random numbers from this. If it is 0, the first draw sets it.

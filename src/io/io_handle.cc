@@ -43,6 +43,7 @@ void IoHandle::secure(std::unique_ptr<TlsSession> session) {
 void IoHandle::on_events(std::uint32_t events) {
   // To receive, a TLS session may first have to send.
   if (tls_ || (events & ~std::uint32_t{EPOLLOUT}) != 0) readable_ = true;
+  if ((events & EPOLLIN) != 0) has_new_input_ = true;
   if ((events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0 && !hung_up_) {
     hung_up_ = true;
     hung_up_at_ = MonotonicClock::now();
@@ -71,6 +72,7 @@ void IoHandle::shutdown_send() noexcept {
 
 bool ReadSome::attempt() {
   if (!handle_.readable_) return false;
+  handle_.has_new_input_ = false;
   if (handle_.tls() != nullptr) {
     result_ = handle_.tls()->receive(buffer_);
   } else {

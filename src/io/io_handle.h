@@ -45,6 +45,8 @@ class IoHandle final : public IoWatcher {
   // The other side sends no more, or has disconnected. Data that it sent before may still have to be received.
   [[nodiscard]] bool hung_up() const noexcept { return hung_up_; }
   [[nodiscard]] MonotonicTime hung_up_at() const noexcept { return hung_up_at_; }
+  // The loop has learnt of more data since the last receive.
+  [[nodiscard]] bool has_new_input() const noexcept { return has_new_input_; }
   void close() noexcept { descriptor_.reset(); }
 
  private:
@@ -58,6 +60,7 @@ class IoHandle final : public IoWatcher {
   IoOperation* receiving_ = nullptr;  // waits, in that direction
   IoOperation* sending_ = nullptr;
   bool readable_ = true;  // until a receive finds no data
+  bool has_new_input_ = false;
   bool hung_up_ = false;  // the end of the stream must still be received, and no event will announce it
   MonotonicTime hung_up_at_;
 };

@@ -143,11 +143,15 @@ Task<void> Connection::serve() {
     gathered = gather(begun);
     run_->is_pipelined =
         !run_->steps.empty() && (gathered == Gathered::enough || !held_.empty() || has_several_scripts(*run_));
+    run_->is_sent_ahead = std::exchange(has_sent_ahead_, false) && !run_->steps.empty();
     session_.shares.find_client();
     // The share now covers the copy of a large request.
     const bool has_parsed = gathered == Gathered::exclusive || !run_->steps.empty();
     if (has_parsed && (in_.capacity() > 2 * bulk_bytes_min || session_.shares.input.is_beyond_pool())) shrink_input();
-    if (!run_->steps.empty()) co_await finish_run(begun);
+    if (!run_->steps.empty()) {
+      co_await finish_run(begun);
+      has_sent_ahead_ = socket_.has_new_input() && !socket_.hung_up();
+    }
     if (gathered == Gathered::exclusive && !held_.empty()) co_await held_.drain();
     if (gathered == Gathered::exclusive && !ending_) {
       out_.send();

@@ -146,6 +146,7 @@ class Connection final : public ClientConnection,
   bool is_draining_ = false;  // Only the last answers are left.
   bool waits_for_client_ = false;
   bool has_read_ahead_ = false;  // The input has bytes that `gather` has not seen.
+  bool has_sent_ahead_ = false;  // More requests arrived while the last run waited.
   bool has_uncharged_input_ = false;
   // Its one byte keeps the reserve for a pipeline whose client does not read yet.
   MemoryShare reserve_token_{session_.services.memory, MemoryUse::commands, &session_.shares.memory};

@@ -13,24 +13,30 @@ namespace armazem {
 
 enum class CommitPipeline : std::uint8_t { off, automatic, always };
 
+// A disk whose syncs take longer than this counts as slow.
+inline constexpr std::chrono::milliseconds slow_sync_time{1};
+
 // What the rules know of a batch.
 struct BatchOutline {
   std::size_t callers = 0;
   std::size_t keys = 0;
   bool has_pipeline = false;  // See Transaction::is_pipelined.
+  bool has_sent_ahead = false;  // See Transaction::is_sent_ahead.
   bool has_pop = false;  // See Transaction::may_pop.
 };
 
 // Handing a batch to another thread only pays while clients send more without waiting for their answers.
+// Sidekiq sends the two commands of a job in separate packets, so each waits for a sync. That matters only on a slow disk.
 class PipelineRule {
  public:
   explicit PipelineRule(CommitPipeline setting) noexcept : setting_(setting) {}
 
   // Call it once for each batch. A pop must stay undecided while an earlier sync stalls, because its client may time out.
-  [[nodiscard]] bool defers(const BatchOutline& batch) noexcept {
+  [[nodiscard]] bool defers(const BatchOutline& batch, std::chrono::nanoseconds sync_time = {}) noexcept {
     if (batch.has_pop) return false;
     if (setting_ != CommitPipeline::automatic) return setting_ == CommitPipeline::always;
-    const bool is_crowded = batch.has_pipeline || (batch.callers > 1 && batch.keys >= crowded_keys_min);
+    const bool is_crowded = batch.has_pipeline || (batch.has_sent_ahead && sync_time > slow_sync_time) ||
+                            (batch.callers > 1 && batch.keys >= crowded_keys_min);
     batches_left_ = is_crowded ? batches_after_crowd : std::max(batches_left_ - 1, 0);
     return batches_left_ > 0;
   }
@@ -73,7 +79,6 @@ class ReturnRule {
 
  private:
   static constexpr std::size_t callers_max = 16;
-  static constexpr std::chrono::milliseconds slow_sync_time{1};
   static constexpr std::chrono::milliseconds wait_max{2};
   static constexpr int credit_max = 24;
   static constexpr int cost_of_vain_wait = 3;

@@ -18,6 +18,13 @@ TEST(PipelineRule, DefersOnlyWhileClientsSendPipelines) {
   EXPECT_TRUE(rule.defers({.callers = 1, .keys = 2, .has_pipeline = true}));
 }
 
+TEST(PipelineRule, DefersCommandsThatAreSentAheadOnlyOnASlowDisk) {
+  PipelineRule rule(CommitPipeline::automatic);
+  EXPECT_FALSE(rule.defers({.callers = 1, .has_sent_ahead = true}, 300us));
+  EXPECT_FALSE(rule.defers({.callers = 8}, 2ms));
+  EXPECT_TRUE(rule.defers({.callers = 1, .has_sent_ahead = true}, 2ms));
+}
+
 TEST(PipelineRule, NeverDefersAPop) {
   EXPECT_FALSE(PipelineRule(CommitPipeline::automatic).defers({.has_pipeline = true, .has_pop = true}));
 }

@@ -107,6 +107,7 @@ BatchOutline GroupCommit::Calls::outline() const noexcept {
     if (!transaction->goes_last) ++all.callers;
     all.keys += transaction->keys.size();
     all.has_pipeline = all.has_pipeline || transaction->is_pipelined;
+    all.has_sent_ahead = all.has_sent_ahead || transaction->is_sent_ahead;
     all.has_pop = all.has_pop || transaction->may_pop;
   }
   return all;
@@ -155,12 +156,13 @@ Task<void> GroupCommit::commit(Calls& calls) {
   batch.time = &time_;
   batch.time_max = work_time_;
   batch.page_bytes = options_.page_bytes;
-  batch.takes_ticket = pipeline_rule_.defers(outline) && !is_large;
+  batch.takes_ticket = pipeline_rule_.defers(outline, sync_time_) && !is_large;
   if (batch.takes_ticket) transactions.items = batch.transactions;
   Result<BatchResult> decided = co_await applier_.write(std::move(batch), guard, deadline);
   if (is_large) pause_until(now);
   if (decided) {
-    const auto waited = std::max(time_.now() - now - charge(calls, *decided), decided->sync_time);
+    sync_time_ = decided->sync_time;
+    const auto waited = std::max(time_.now() - now - charge(calls, *decided), sync_time_);
     work_time_ = std::clamp<std::chrono::nanoseconds>(waited, options_.work_time_min, options_.work_time_max);
   }
   if (decided && decided->ticket) {
@@ -169,8 +171,8 @@ Task<void> GroupCommit::commit(Calls& calls) {
     const std::size_t callers = outline.callers + waiting();
     transactions.items.clear();
     calls.answer(decided);
-    const bool has_synced = decided && time_.now() - now >= decided->sync_time / 2;
-    if (has_synced && options_.pipeline != CommitPipeline::off) wait_for_callers(callers, decided->sync_time);
+    const bool has_synced = decided && time_.now() - now >= sync_time_ / 2;
+    if (has_synced && options_.pipeline != CommitPipeline::off) wait_for_callers(callers);
   }
   co_await yield_now();
 }
@@ -210,8 +212,8 @@ bool GroupCommit::waits_for_sync(bool closing) {
 }
 
 // Only a store whose executor may block reports the time of its syncs.
-void GroupCommit::wait_for_callers(std::size_t count, std::chrono::nanoseconds sync_time) {
-  const std::chrono::nanoseconds time = return_rule_.wait_for(count, sync_time);
+void GroupCommit::wait_for_callers(std::size_t count) {
+  const std::chrono::nanoseconds time = return_rule_.wait_for(count, sync_time_);
   if (time.count() == 0) return;
   const MonotonicTime end = MonotonicClock::now() + time;
   const MutexLock lock(return_mutex_);

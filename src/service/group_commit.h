@@ -114,7 +114,7 @@ class GroupCommit {
   void answer_after_sync(Calls& calls, BatchResult decided);
   // Returns true if no batch may begin now. The end of a sync then signals `work_`.
   [[nodiscard]] bool waits_for_sync(bool closing);
-  void wait_for_callers(std::size_t count, std::chrono::nanoseconds sync_time);
+  void wait_for_callers(std::size_t count);
   void on_submission();
   [[nodiscard]] std::size_t waiting() const { return writes_.waiting() + transactions_.waiting(); }
   // Returns the time that the batch has worked.
@@ -130,6 +130,7 @@ class GroupCommit {
   const GroupCommitOptions options_;
   // These belong to the executor.
   std::chrono::nanoseconds work_time_ = options_.work_time_min;
+  std::chrono::nanoseconds sync_time_{0};  // The store has reported it with the last batch.
   bool is_writing_large_ = false;
   PipelineRule pipeline_rule_{options_.pipeline};
   ReturnRule return_rule_;

@@ -266,6 +266,20 @@ def test_a_client_that_closes_amid_its_answers_runs_nothing_more(serve, connect_
     assert redis("GET", "k") == b"new"
 
 
+@pytest.mark.parametrize("sends_ahead", [False, True])
+def test_a_slow_disk_defers_a_pipeline_that_arrives_in_pieces(start_server, connect_redis, sends_ahead):
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    with slow_syncs(server, 5):
+        for _ in range(45):
+            redis("INCR", "syncs")
+    with held(server, redis, "SADD queues a"):
+        redis.send(commands("LPUSH queue:a job") * sends_ahead)
+        assert are_silent(redis)
+    assert [redis.read(), redis.read() if sends_ahead else redis("LPUSH", "queue:a", "job")] == [1, 1]
+    assert fetch_metrics(server.address).value("armazem_store_deferred_batches_total") == sends_ahead
+
+
 @pytest.mark.parametrize("setting", ["auto", "off"])
 def test_pipelines_of_several_clients_count_each_number_once(start_server, connect_redis, setting):
     server = start_server(*REDIS_PORT, "--commit-pipeline", setting)

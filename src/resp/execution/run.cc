@@ -192,7 +192,7 @@ void Run::clear() {
   lookups = {};
   refusals = std::vector<RefusedCommand>();
   argument_bytes = 0;
-  is_closed = is_large = goes_last = is_pipelined = false;
+  is_closed = is_large = goes_last = is_pipelined = is_sent_ahead = false;
   if (answers.capacity() > answers_kept_bytes) free_buffer(answers);
   if (steps.capacity() > steps_kept) steps.shrink_to_fit();
   if (keys.capacity() > steps_kept) keys.shrink_to_fit();
