@@ -268,7 +268,7 @@ def test_a_client_that_closes_amid_its_answers_runs_nothing_more(serve, connect_
 
 @pytest.mark.parametrize("sends_ahead", [False, True])
 def test_a_slow_disk_defers_a_pipeline_that_arrives_in_pieces(start_server, connect_redis, sends_ahead):
-    server = start_server(*REDIS_PORT)
+    server = start_server(*REDIS_PORT, "--commit-pipeline", "auto")
     redis = connect_redis(server)
     with slow_syncs(server, 5):
         for _ in range(45):
