@@ -199,7 +199,7 @@ TEST_F(HeldSync, BatchesBehindAFailedSyncAreWrittenAgainInOrder) {
   release();
   for (const CommitTicket& ticket : tickets_) EXPECT_TRUE(ticket->result());
   EXPECT_EQ(metric_value("armazem_store_recoveries_total"), 1);
-  std::mt19937_64 random(1);
+  std::mt19937_64 random(std::random_device{}());  // All is synced, so the seed cannot matter.
   disk_->copy_as_after_power_loss(dir_.sub("copy"), random);
 
   EXPECT_EQ(commit(increment("a")), "3");
