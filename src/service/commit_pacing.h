@@ -26,24 +26,25 @@ struct BatchOutline {
 };
 
 // Handing a batch to another thread only pays while clients send more without waiting for their answers.
-// Sidekiq sends the two commands of a job in separate packets, so each waits for a sync. That matters only on a slow disk.
+// Two weaker signs count only on a slow disk, because the hand-over costs a tenth more CPU time: a large batch of several
+// clients, and a pipeline that arrives in pieces, as those of Sidekiq do.
 class PipelineRule {
  public:
   explicit PipelineRule(CommitPipeline setting) noexcept : setting_(setting) {}
 
   // Call it once for each batch. A pop must stay undecided while an earlier sync stalls, because its client may time out.
-  [[nodiscard]] bool defers(const BatchOutline& batch, std::chrono::nanoseconds sync_time = {}) noexcept {
+  [[nodiscard]] bool defers(const BatchOutline& batch, std::chrono::nanoseconds sync_time) noexcept {
     if (batch.has_pop) return false;
     if (setting_ != CommitPipeline::automatic) return setting_ == CommitPipeline::always;
-    const bool is_crowded = batch.has_pipeline || (batch.has_sent_ahead && sync_time > slow_sync_time) ||
-                            (batch.callers > 1 && batch.keys >= crowded_keys_min);
-    batches_left_ = is_crowded ? batches_after_crowd : std::max(batches_left_ - 1, 0);
+    const bool is_crowded = batch.callers > 1 && batch.keys >= crowded_keys_min;
+    const bool pays = batch.has_pipeline || (sync_time > slow_sync_time && (is_crowded || batch.has_sent_ahead));
+    batches_left_ = pays ? batches_after_sign : std::max(batches_left_ - 1, 0);
     return batches_left_ > 0;
   }
 
  private:
   static constexpr std::size_t crowded_keys_min = 128;
-  static constexpr int batches_after_crowd = 64;
+  static constexpr int batches_after_sign = 64;
 
   const CommitPipeline setting_;
   int batches_left_ = 0;

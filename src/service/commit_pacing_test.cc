@@ -9,29 +9,29 @@ using namespace std::chrono_literals;
 
 TEST(PipelineRule, DefersOnlyWhileClientsSendPipelines) {
   PipelineRule rule(CommitPipeline::automatic);
-  EXPECT_FALSE(rule.defers({.callers = 50, .keys = 50}));
-  EXPECT_FALSE(rule.defers({.callers = 1, .keys = 500}));
-  EXPECT_TRUE(rule.defers({.callers = 8, .keys = 128}));
+  EXPECT_FALSE(rule.defers({.callers = 50, .keys = 50}, 2ms));
+  EXPECT_FALSE(rule.defers({.callers = 1, .keys = 500}, 2ms));
+  EXPECT_TRUE(rule.defers({.callers = 1, .keys = 2, .has_pipeline = true}, 300us));
   int deferred = 0;
-  for (int batch = 0; batch < 1000; ++batch) deferred += rule.defers({.callers = 1, .keys = 1}) ? 1 : 0;
+  for (int batch = 0; batch < 1000; ++batch) deferred += rule.defers({.callers = 1, .keys = 1}, 2ms) ? 1 : 0;
   EXPECT_EQ(deferred, 63);
-  EXPECT_TRUE(rule.defers({.callers = 1, .keys = 2, .has_pipeline = true}));
 }
 
-TEST(PipelineRule, DefersCommandsThatAreSentAheadOnlyOnASlowDisk) {
-  PipelineRule rule(CommitPipeline::automatic);
-  EXPECT_FALSE(rule.defers({.callers = 1, .has_sent_ahead = true}, 300us));
-  EXPECT_FALSE(rule.defers({.callers = 8}, 2ms));
-  EXPECT_TRUE(rule.defers({.callers = 1, .has_sent_ahead = true}, 2ms));
+TEST(PipelineRule, FollowsWeakerSignsOnlyOnASlowDisk) {
+  for (const BatchOutline batch : {BatchOutline{.callers = 8, .keys = 128}, BatchOutline{.has_sent_ahead = true}}) {
+    PipelineRule rule(CommitPipeline::automatic);
+    EXPECT_FALSE(rule.defers(batch, 300us));
+    EXPECT_TRUE(rule.defers(batch, 2ms));
+  }
 }
 
 TEST(PipelineRule, NeverDefersAPop) {
-  EXPECT_FALSE(PipelineRule(CommitPipeline::automatic).defers({.has_pipeline = true, .has_pop = true}));
+  EXPECT_FALSE(PipelineRule(CommitPipeline::automatic).defers({.has_pipeline = true, .has_pop = true}, 2ms));
 }
 
 TEST(PipelineRule, ObeysTheSetting) {
-  EXPECT_FALSE(PipelineRule(CommitPipeline::off).defers({.has_pipeline = true}));
-  EXPECT_TRUE(PipelineRule(CommitPipeline::always).defers({}));
+  EXPECT_FALSE(PipelineRule(CommitPipeline::off).defers({.has_pipeline = true}, 2ms));
+  EXPECT_TRUE(PipelineRule(CommitPipeline::always).defers({}, 0ms));
 }
 
 TEST(ReturnRule, WaitsOnlyForAFewClientsOfASlowDisk) {

@@ -1,8 +1,8 @@
 #include "resp/execution/cost_meter.h"
 
 #include <algorithm>
-#include <ctime>
 
+#include "io/cpu_time.h"
 #include "server/memory_budget.h"
 
 namespace armazem::resp {
@@ -48,15 +48,15 @@ std::size_t lua_bytes_in(std::chrono::milliseconds time) noexcept {
 // Asking the system costs more than a short script. So for a millisecond, the thread is taken to have been running.
 std::chrono::nanoseconds processor_time() noexcept {
   thread_local MonotonicTime asked_at = MonotonicTime::min();
-  thread_local timespec used{};
+  thread_local std::chrono::nanoseconds used{0};
   thread_local std::chrono::nanoseconds last{0};
   const MonotonicTime now = MonotonicClock::now();
   if (now >= asked_at + std::chrono::milliseconds(1)) {
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    used = io::thread_cpu_time();
     asked_at = now;
   }
   // If it was not running, the next answer of the system is below that estimate.
-  last = std::max(last, std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec) + (now - asked_at));
+  last = std::max(last, used + (now - asked_at));
   return last;
 }
 

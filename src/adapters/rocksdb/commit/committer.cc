@@ -8,6 +8,7 @@
 
 #include "adapters/rocksdb/record_reads.h"
 #include "core/head.h"
+#include "io/cpu_time.h"
 
 namespace armazem::rocks {
 namespace {
@@ -55,6 +56,7 @@ Result<void> Committer::write(CommitGroup& group) {
 Result<void> Committer::log_and_sync(rocksdb::WriteBatch& operations) {
   if (operations.Count() == 0) return {};  // Messages alone need no sync.
   const MonotonicTime begun = time_.now();
+  const std::chrono::nanoseconds used_before = io::thread_cpu_time();
   Result<void> written = database_.write(operations);
   if (written && operations.GetDataSize() > large_batch_bytes) {
     rocksdb::WriteBatch log_end;
@@ -64,7 +66,9 @@ Result<void> Committer::log_and_sync(rocksdb::WriteBatch& operations) {
   const std::chrono::nanoseconds took = time_.now() - begun;
   writes_.add();
   sync_times_.observe(took);
-  sync_time_ = std::min(took, sync_time() + sync_time() / 8 + std::chrono::microseconds(10));
+  // The work for a few hundred keys would make any disk look slow.
+  const auto waited = std::max(took - (io::thread_cpu_time() - used_before), std::chrono::nanoseconds(0));
+  sync_time_ = std::min(waited, sync_time() + sync_time() / 8 + std::chrono::microseconds(10));
   return written;
 }
 

@@ -87,7 +87,7 @@ class Committer {
   [[nodiscard]] std::size_t deferred_bytes() const noexcept;
   // What the strand has kept of earlier batches may be wrong when this number has changed.
   [[nodiscard]] std::uint64_t recoveries() const noexcept { return recoveries_; }
-  // It follows the fastest of the recent writes.
+  // How long a write waits for the disk. It follows the fastest of the recent writes.
   [[nodiscard]] std::chrono::nanoseconds sync_time() const noexcept { return sync_time_; }
   [[nodiscard]] Feed& feed() noexcept { return feed_; }
 
