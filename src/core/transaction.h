@@ -147,6 +147,7 @@ class TransactionView {
   // As committed, also if it is deleted or expired; not for its value. Null: there is none.
   [[nodiscard]] const Record* record(std::size_t key) const noexcept;
   [[nodiscard]] bool is_uncommitted(std::size_t key) const noexcept { return slot_at(key).staged != 0; }
+  [[nodiscard]] bool has_uncommitted_keys() const noexcept { return staged_count_ != 0; }
   [[nodiscard]] bool is_same_key(std::size_t a, std::size_t b) const noexcept {
     return *slot_at(a).key == *slot_at(b).key;
   }

@@ -14,6 +14,7 @@ armazem_layer(resp
     commands/lists.cc
     commands/missing_commands.cc
     commands/pending_entries.cc
+    commands/poll_times.cc
     commands/place_searches.cc
     commands/places.cc
     commands/refusals.cc

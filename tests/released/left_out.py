@@ -462,11 +462,6 @@ FROM_F91DFDF_TO_0028973 = [
         "the refusal of CLIENT TRACKING",
     ),
     LeftOut(
-        "resp/test_stream_commands.py::test_an_empty_poll_writes_nothing",
-        Reason.WRONG_RESULT,
-        "that an empty poll never resets the idle time of its consumer",
-    ),
-    LeftOut(
         "resp/test_both_protocols.py::test_scan_goes_on_while_the_disk_is_full",
         Reason.LIFTED_LIMIT,
         "the refusal of a cursor that the server did not give",

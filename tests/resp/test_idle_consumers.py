@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from support.client import Client
+from support.metrics import fetch_metrics
 from support.resp import NULL_ARRAY, RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, is_error
 from support.server import Server
@@ -15,6 +16,7 @@ from support.small_disk import small_disk
 from support.wait import until
 
 LAG_MS = 1000
+SYNCS = "armazem_store_batches_total"
 POLLS = [
     "XREADGROUP GROUP g c BLOCK 20 STREAMS {key} >",
     "XREADGROUP GROUP g c STREAMS {key} >",
@@ -51,14 +53,53 @@ def test_an_empty_poll_renews_the_time(redis: RespConnection, key: str, poll: st
     assert_renews(redis, key, poll)
 
 
-def test_empty_polls_write_once_a_second(redis: RespConnection, client: Client, key: str) -> None:
-    begun = time.monotonic()
+@pytest.mark.parametrize("poll", POLLS)
+def test_an_empty_poll_is_no_change_of_the_stream(
+    server: Server, connect_redis: Connect, redis: RespConnection, client: Client, key: str, poll: str
+) -> None:
     create_consumer(redis, key)
-    versions = {client.get(key).header("ETag")}
-    for poll in [*POLLS, "XTRIM {key} MAXLEN 5"] * 10:
-        assert not is_error(redis(*poll.format(key=key).split()))
-        versions.add(client.get(key).header("ETag"))
-    assert len(versions) - 1 <= time.monotonic() - begun + 0.1
+    version = client.get(key).header("ETag")
+    watcher = connect_redis(server)
+    assert watcher("WATCH", key) == "OK"
+    assert_renews(redis, key, poll)
+    assert watcher.pipeline([("MULTI",), ("XLEN", key), ("EXEC",)])[-1] == [0]
+    assert client.get(key).header("ETag") == version
+
+
+def test_each_consumer_has_its_own_time(redis: RespConnection, key: str) -> None:
+    streams = [key, f"{key}:other"]
+    for stream in streams:
+        create_consumer(redis, stream)
+    assert redis.pipeline([("XGROUP", "CREATE", key, "h", "$"), ("XGROUP", "CREATECONSUMER", key, "h", "c")])[-1] == 1
+    assert redis("XGROUP", "CREATECONSUMER", key, "g", "d") == 1
+    create_consumer(redis, f"{key}:polled")
+    let_it_age(redis, f"{key}:polled")
+    assert redis("XREADGROUP", "GROUP", "g", "d", "STREAMS", key, ">") == NULL_ARRAY
+    assert redis("XREADGROUP", "GROUP", "h", "c", "STREAMS", key, ">") == NULL_ARRAY
+    assert_renews(redis, streams[1], f"XREADGROUP GROUP g c STREAMS {key}:polled {{key}} > >")
+    assert idle_ms(redis, key) > LAG_MS
+
+
+def test_empty_polls_write_once_a_second(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    create_consumer(redis, "events")
+    let_it_age(redis, "events")
+    begun, syncs = time.monotonic(), fetch_metrics(server.address).value(SYNCS)
+    for poll in POLLS * 10:
+        assert not is_error(redis(*poll.format(key="events").split()))
+    # The sweep may add a write of its own.
+    assert 1 <= fetch_metrics(server.address).value(SYNCS) - syncs <= 2 * (time.monotonic() - begun + 1)
+
+
+def test_the_time_survives_a_kill(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    create_consumer(redis, "events")
+    assert_renews(redis, "events", POLLS[0])
+    before = redis("XINFO", "STREAM", "events", "FULL")
+    server.kill()
+    assert connect_redis(server.start())("XINFO", "STREAM", "events", "FULL") == before
 
 
 def test_neither_a_wake_up_nor_a_second_creation_renews_it(

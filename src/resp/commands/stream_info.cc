@@ -5,6 +5,7 @@
 
 #include "collections/stream_progress.h"
 #include "resp/commands/options.h"
+#include "resp/commands/poll_times.h"
 #include "resp/commands/streams.h"
 #include "resp/commands/subcommands.h"
 
@@ -80,7 +81,7 @@ void xinfo_consumers(Call& call) {
     call.reply.map(4);
     info_text(call, "name", consumer.name);
     info_number(call, "pending", stream->pending_count({group, consumer.name}));
-    info_number(call, "idle", idle_since(call, consumer.seen_ms));
+    info_number(call, "idle", idle_since(call, last_seen_ms(call, consumer)));
     info_number(call, "inactive",
                 consumer.active_ms ? static_cast<std::int64_t>(idle_since(call, *consumer.active_ms)) : -1);
   }
@@ -118,7 +119,7 @@ void info_full_consumers(Call& call, Stream& stream, std::string_view group, std
     if (!call.spend()) return;
     call.reply.map(5);
     info_text(call, "name", consumer.name);
-    info_number(call, "seen-time", consumer.seen_ms);
+    info_number(call, "seen-time", last_seen_ms(call, consumer));
     info_number(call, "active-time", consumer.active_ms ? static_cast<std::int64_t>(*consumer.active_ms) : -1);
     info_pending(call, stream, {group, consumer.name}, count);
   }

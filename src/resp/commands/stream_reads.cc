@@ -232,7 +232,7 @@ std::vector<StreamId> deliver_history(Call& call, Stream& stream, const StreamRe
 bool deliver_from(Call& call, const StreamRead& read, std::size_t key, StreamId start, std::vector<ServedKey>& served) {
   auto stream = stream_of(call, key);
   if (!stream) return false;
-  // Renewing a time wakes a waiter. If that renewed its own, idle consumers could wake each other for ever.
+  // A waiter that was woken in vain has noted its poll with the first try.
   ConsumerUse use = kept_of_last_try(call) ? ConsumerUse::named : ConsumerUse::in_vain;
   if (const std::optional<StreamId> first = start.next()) {
     std::vector<StreamId> history = deliver_history(call, *stream, read, *first);
@@ -242,7 +242,7 @@ bool deliver_from(Call& call, const StreamRead& read, std::size_t key, StreamId 
     use = read.needs_no_ack ? ConsumerUse::seen : ConsumerUse::active;
     served.push_back({key, ranks, std::nullopt});
   }
-  const bool is_new = note_consumer(call, *stream, read.group, read.consumer, use);
+  const bool is_new = note_consumer(call, *stream, read.group, read.consumer, use, key);
   stream->save();
   if (is_new) call.notify(events::stream, "xgroup-createconsumer", key);
   return call.spend() && !call.view.writes_too_much();

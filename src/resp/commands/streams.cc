@@ -5,7 +5,7 @@
 
 #include "core/counter_text.h"
 #include "core/limits.h"
-#include "resp/limits.h"
+#include "resp/commands/poll_times.h"
 #include "resp/protocol/words.h"
 
 namespace armazem::resp {
@@ -115,10 +115,11 @@ std::string subcommand_syntax_error(std::string_view command, std::string_view s
          std::string(command) + " HELP.";
 }
 
-bool note_consumer(Call& call, Stream& stream, std::string_view group, std::string_view name, ConsumerUse use) {
+bool note_consumer(Call& call, Stream& stream, std::string_view group, std::string_view name, ConsumerUse use,
+                   std::size_t key) {
   const std::optional<StreamConsumer> old = stream.find_consumer(group, name);
-  if (old && use == ConsumerUse::named) return false;
-  if (old && use == ConsumerUse::in_vain && idle_since(call, old->seen_ms) < consumer_time_lag_ms_max) return false;
+  if (old && use == ConsumerUse::in_vain) note_empty_poll(call, *old, key);
+  if (old && (use == ConsumerUse::named || use == ConsumerUse::in_vain)) return false;
   StreamConsumer consumer = old.value_or(StreamConsumer{std::string(group), std::string(name), 0, std::nullopt});
   consumer.seen_ms = call.view.now_ms();
   if (use == ConsumerUse::active) consumer.active_ms = consumer.seen_ms;

@@ -52,12 +52,13 @@ inline constexpr std::size_t delivery_work = 3 * Tree::operation_work;
 
 enum class ConsumerUse : std::uint8_t {
   named,  // This changes no consumer that exists.
-  in_vain,  // It got nothing. Its time is renewed only after `consumer_time_lag_ms_max`, so most polls write nothing.
+  in_vain,  // It got nothing. If it exists, the stream stays as it is (commands/poll_times.h).
   seen,
   active,  // It got a pending entry.
 };
-// Creates the consumer or updates its times. Returns whether it is new.
-bool note_consumer(Call& call, Stream& stream, std::string_view group, std::string_view name, ConsumerUse use);
+// Creates the consumer or updates its times. Returns whether it is new. `call.key(key)` is the stream.
+bool note_consumer(Call& call, Stream& stream, std::string_view group, std::string_view name, ConsumerUse use,
+                   std::size_t key = 0);
 // Returns how long ago that was. The clock may have gone back.
 [[nodiscard]] std::uint64_t idle_since(const Call& call, std::uint64_t time_ms) noexcept;
 

@@ -120,10 +120,7 @@ std::string Run::perform(TransactionView& view, const Step& step, std::size_t fi
   if (!call.writes && !step.script) {
     for (const std::size_t key : indexes) ++(view.get(key).live ? lookups.hits : lookups.misses);
   }
-  if (only_looks()) {
-    const auto is_written = [&view](std::size_t key) { return view.is_uncommitted(key); };
-    blocking->outcome.needs_write_step = std::ranges::any_of(indexes, is_written);
-  }
+  if (only_looks()) blocking->outcome.needs_write_step = view.has_uncommitted_keys();
   return std::move(call.unexpected_error);
 }
 

@@ -1,0 +1,24 @@
+// The time at which a consumer of a stream has last polled in vain (docs/adr/0050).
+//
+// It has an internal key of its own. In the stream, each renewal would be a change of the client's key, and so fail a
+// WATCH or an If-Match. Nothing needs to remove it with its consumer: it expires, and a later consumer of the same name
+// begins with a later time.
+//
+// `call.key(key)` is the stream.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "core/stream_members.h"
+#include "resp/commands/call.h"
+
+namespace armazem::resp {
+
+// Returns when the consumer has last read or claimed, with or without success.
+[[nodiscard]] std::uint64_t last_seen_ms(Call& call, const StreamConsumer& consumer, std::size_t key = 0);
+
+// Writes only if that time is `consumer_time_lag_ms_max` old.
+void note_empty_poll(Call& call, const StreamConsumer& consumer, std::size_t key);
+
+}  // namespace armazem::resp
