@@ -53,12 +53,7 @@ missing_of() {
   for package in "$@"; do is_installed "$package" || printf '%s ' "$package"; done
 }
 
-as_root() {
-  if [ "$(id -u)" -eq 0 ]; then "$@"
-  elif command -v sudo >/dev/null; then sudo "$@"
-  else echo "This needs root: run as root, install sudo, or run yourself: $*" >&2; return 1
-  fi
-}
+as_root() { if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi; }
 
 need_packages() {
   local wanted="" purpose missing
@@ -93,6 +88,11 @@ need_packages() {
   [ -n "${ARMAZEM_SKIP_INSTALL:-}" ] && return 0
   missing=$(missing_of $wanted)
   [ -z "$missing" ] && return 0
+  if [ "$(id -u)" -ne 0 ] && ! command -v sudo >/dev/null; then
+    echo "Packages are missing, and there is no sudo. Run this as root, and then try again:" >&2
+    echo "  apt-get update && apt-get install --no-install-recommends $missing" >&2
+    return 1
+  fi
   as_root apt-get update -q || return 1
   echo "Installing: $missing"
   local services status=0
