@@ -25,6 +25,7 @@ NOT_RUN = {
     "./start.sh --cluster": "starts 20 processes on fixed ports; tests/cluster and tests/e2e start theirs",
     "./start.sh --cluster --status": "needs the cluster of the line before",
     "./stop.sh": "would stop a cluster that is not the test's",
+    "./stop.sh --docker": "would stop containers that are not the test's",
     "load/run.sh": "downloads JMeter; tests/load runs it with a few users",
 }
 
