@@ -21,25 +21,18 @@ def failing_syncs(server: Server, milliseconds: int = 0) -> contextlib.AbstractC
     return _injected(server, "fdatasync", f"error=EIO:delay_enter={milliseconds}ms")
 
 
-def failing_table_syncs(server: Server) -> contextlib.AbstractContextManager[Callable[[], bool]]:
-    """Each thread fails once, at one of the first table files of a new data directory."""
-    tables = [f"--trace-path={server.data}/{number:06}.sst" for number in range(100)]
-    return _injected(server, "fdatasync", "error=EIO:when=1", *tables)
-
-
 def slow_reads(server: Server, milliseconds: int) -> contextlib.AbstractContextManager[Callable[[], bool]]:
     return _injected(server, "preadv2", f"delay_enter={milliseconds}ms")
 
 
 @contextlib.contextmanager
-def _injected(server: Server, call: str, fault: str, *options: str) -> Iterator[Callable[[], bool]]:
+def _injected(server: Server, call: str, fault: str) -> Iterator[Callable[[], bool]]:
     """A call that is still delayed at the end of the block goes on at once. The function says if one has begun."""
     if not shutil.which("strace"):
         pytest.skip("strace is not installed")
     inject = f"inject={call}:{fault}"
     trace = server.scratch / call
-    command = ["strace", "-f", "-o", str(trace), "-e", f"trace={call}", "-e", inject, *options]
-    command += ["-p", str(server.pid)]
+    command = ["strace", "-f", "-o", str(trace), "-e", f"trace={call}", "-e", inject, "-p", str(server.pid)]
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as strace:
         try:
             assert strace.stderr is not None

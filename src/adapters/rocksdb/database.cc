@@ -24,11 +24,8 @@ class Database::FaultListener final : public rocksdb::EventListener {
  public:
   explicit FaultListener(Database& database) : database_(database) {}
 
-  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
-    if (!stops_writes(*error)) return;
-    database_.set_fault(to_error(*error, "the database stopped writing"));
-    if (reason == rocksdb::BackgroundErrorReason::kWriteCallback) return;  // `write` logs this one.
-    log::error("a write has failed; the database will be opened again", {{"error", error->ToString()}});
+  void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* error) override {
+    if (stops_writes(*error)) database_.set_fault(to_error(*error, "the database stopped writing"));
   }
   // RocksDB begins a new log with each new write buffer.
   void OnMemTableSealed(const rocksdb::MemTableInfo&) override { database_.has_new_log_ = true; }
