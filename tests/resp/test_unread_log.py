@@ -1,0 +1,56 @@
+"""A reader of standard error that has stopped holds up neither reads nor writes."""
+
+import contextlib
+import os
+import threading
+
+from support.resp_checks import REDIS_PORT, is_error, log_lines
+from support.slow_disk import failing_syncs
+from support.wait import until
+
+
+@contextlib.contextmanager
+def full_pipe(server):
+    has_stopped, goes_on = threading.Event(), threading.Event()
+
+    class Lines(list):
+        def append(self, line):
+            has_stopped.set()
+            goes_on.wait()
+            if line:
+                super().append(line)
+
+    server.lines = Lines(server.lines)
+    pipe = os.open(f"/proc/{server.pid}/fd/2", os.O_WRONLY | os.O_NONBLOCK)
+    try:
+        os.write(pipe, b"\n")
+        assert has_stopped.wait(30)
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                os.write(pipe, b"\n")
+        yield
+    finally:
+        os.close(pipe)
+        goes_on.set()
+
+
+def test_the_store_recovers_from_a_failed_write(start_server, connect_redis):
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    with full_pipe(server):
+        with failing_syncs(server):
+            assert is_error(redis("SET", "k", 1))
+        assert redis.pipeline([("SET", "k", 2), ("GET", "k")]) == ["OK", b"2"]
+
+
+def test_the_log_says_how_many_lines_it_has_dropped(start_server, connect_redis):
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    with full_pipe(server):
+        assert all(map(is_error, redis.pipeline([("BGREWRITEAOF",), ("SWAPDB", 0, 1)])))
+    with open(f"/proc/{server.pid}/fd/2", "w") as pipe:
+        print('{"msg":"drained"}', file=pipe)
+    until(lambda: "drained" in server.log(), 30, "the pipe is empty")
+    server.stop()
+    [notice] = log_lines(server, msg="standard error was full, so the log has a gap")
+    assert notice["dropped_lines"] >= 2
