@@ -165,12 +165,13 @@ void Database::reopen(std::uint64_t needed_bytes) {
   }
   engine_.reset();
   has_new_log_ = true;
+  const Error cause = fault().value_or(Error());
   set_fault(std::nullopt);
   auto engine = Engine::open(options_, OpenMode::again, std::make_shared<FaultListener>(*this));
-  if (engine) {
+  const bool takes_writes = engine.has_value();
+  if (takes_writes) {
     reclaimer_ = std::make_unique<Reclaimer>(**engine, disk_, options_, time_);
     recoveries_.add();
-    log::info("the database is open again");
     recoveries_tried_ = 0;
   } else {
     set_fault(std::move(engine.error()));
@@ -179,6 +180,7 @@ void Database::reopen(std::uint64_t needed_bytes) {
   if (engine) engine_ = std::move(*engine);
   shut_ = false;
   shut_.notify_all();
+  if (takes_writes) log::info("the database is open again", {{"after", cause.message}});
 }
 
 }  // namespace armazem::rocks
