@@ -9,7 +9,7 @@ import pytest
 
 from support.resp import encode
 from support.resp_checks import REDIS_PORT, MiB, fill, scan_pages, walk
-from support.slow_disk import failing_syncs, slow_syncs
+from support.slow_disk import failing_log_syncs, failing_syncs, slow_syncs
 from support.wait import until
 
 SCAN_BY_NUMBERS = """
@@ -53,6 +53,29 @@ def test_a_walk_begins_again_when_the_database_is_opened_again(start_server, con
         redis.send(encode(*command) * 5)
         assert writer("SET", "k", 2) == "OK"
         assert [redis.read() for _ in range(5)] == [expected] * 5
+
+
+@pytest.mark.slow
+def test_a_walk_ends_while_the_database_is_opened_again_and_again(start_server, connect_redis):
+    server = start_server(*REDIS_PORT)
+    redis, writer = connect_redis(server), connect_redis(server)
+    for part in range(100):
+        redis("MSET", *(word for number in range(1000) for word in (f"{part}/{number}", 1)))
+    writer("SELECT", 1)
+    with ThreadPoolExecutor() as pool, failing_log_syncs(server):
+        counting = pool.submit(redis, "DBSIZE")
+        while not counting.done():
+            writer("SET", "k", 1)
+    assert counting.result() == 100_000
+
+
+@pytest.mark.parametrize("count", [(), ("COUNT", 100), ("COUNT", 1000)])
+def test_large_values_do_not_end_the_first_page_of_a_scan(start_server, connect_redis, count):
+    redis = connect_redis(start_server(*REDIS_PORT))
+    names = [b"%03d" % number for number in range(100)]
+    redis.pipeline([("SET", name, b"x" * 100_000) for name in names])
+    assert redis("SCAN", 0, *count) == [b"0", names]
+    assert redis("EVAL", "return redis.call('scan', 0, unpack(ARGV))", 0, *count) == [b"0", names]
 
 
 @pytest.mark.slow

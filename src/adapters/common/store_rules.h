@@ -58,7 +58,8 @@ namespace armazem {
   if (!query.after.empty()) request.after = query.after;
   request.keys_only = true;
   request.now_ms = query.now_ms;
-  request.read_bytes_max = limits::scan_bytes_max;
+  // Scripts for 0.4.0 may read only the first page of SCAN, so large values do not end it.
+  if (request.after) request.read_bytes_max = limits::scan_bytes_max;
   return request;
 }
 

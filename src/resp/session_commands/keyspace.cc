@@ -70,7 +70,11 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   if (!session.identity.may_somewhere(Right::read, "scan")) co_return reply.error(no_permission_for_key);
   const Result<std::string> after = co_await position_of(session, *given);
   if (!after) co_return reply.error(store_error(session, after.error()));
-  KeyPages pages(session, {session.database, needs::sight, literal_beginning(options->pattern), *after});
+  // Programs for 0.4.0 may read only the first page, so large values do not end it before COUNT keys.
+  KeyPages pages(session, {.database = session.database,
+                           .beginning = literal_beginning(options->pattern),
+                           .position = *after,
+                           .entries_min = *given == 0 ? options->count.value_or(limits::scan_entries_max) : 0});
   auto found = co_await pages.next(options->pattern);
   if (!found) co_return reply.error(store_error(session, found.error()));
   const std::uint64_t cursor = pages.ended() ? 0 : cursor_at(pages.position());
@@ -99,6 +103,7 @@ bool is_abandoned(Session& session, MonotonicTime begun) {
 struct Walk {
   std::string_view pattern = "*";
   bool keeps_names = false;
+  bool holds_moment = true;
   MonotonicTime begun = MonotonicClock::now();
 };
 
@@ -109,8 +114,9 @@ struct Walked {
 };
 
 // In one moment, a key that is renamed during the walk is seen exactly once. A SQL store holds none.
-Task<Result<Walked>> walk_one_moment(Session& session, Walk walk, Deadline deadline) {
-  const auto moment = co_await session.services.lister.hold_moment(deadline);
+Task<Result<Walked>> walk_once(Session& session, Walk walk, Deadline deadline) {
+  Result<std::unique_ptr<StoreMoment>> moment;
+  if (walk.holds_moment) moment = co_await session.services.lister.hold_moment(deadline);
   if (!moment) co_return fail(moment.error());
   KeyPages pages(session,
                  {.database = session.database, .beginning = literal_beginning(walk.pattern), .moment = moment->get()});
@@ -129,9 +135,13 @@ Task<Result<Walked>> walk_one_moment(Session& session, Walk walk, Deadline deadl
   co_return walked;
 }
 
-// It begins again if the store gives up the moment.
+// It begins again if the store gives up the moment. A disk that fails every write causes that again and again, so the
+// third walk holds none.
 Task<Result<Walked>> walk_keys(Session& session, Walk walk) {
-  return call_store(session, [&session, walk](Deadline until) { return walk_one_moment(session, walk, until); });
+  return call_store(session, [&session, walk, walks = 0](Deadline until) mutable {
+    walk.holds_moment = ++walks < 3;
+    return walk_once(session, walk, until);
+  });
 }
 
 Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
