@@ -16,7 +16,8 @@ Usage: ./test.sh [STAGE] [OPTIONS]
                 of the stages from unit to crash, and short runs of others. After ARMAZEM_CI_MINUTES (default 75), the
                 remaining steps give way, and the last lines name them
   all           every stage except fuzz, ageing and soak, without the cases that only repeat others. Run it before a
-                release or after a large change. --continue leaves out the steps that have passed on the same sources
+                release or after a large change. It runs two steps at a time, and keeps their output in build/steps.
+                --continue leaves out the steps that have passed on the same sources
 
 Single stages:
 
@@ -199,9 +200,11 @@ This installs missing packages, and builds the program and its unit tests. It th
 command line, kill -9, the data of released versions, and a real cluster on free ports.
 On two cores it takes 6 to 15 minutes, or about 4 once it is built. ./test.sh --help lists the other tests.
 EOT
-  packages build quick-test
-  configure release "${with_tests[@]}" "$@"
-  compile release armazem unit_tests
+  if [ -z "${release_is_built:-}" ]; then
+    packages build quick-test
+    configure release "${with_tests[@]}" "$@"
+    compile release armazem unit_tests
+  fi
   ctests release -L unit
   ARMAZEM_CRASH_ROUNDS=5 pytests "both protocols, the command line, kill -9" release "${quick_folders[@]}" \
     "${side_by_side[@]}" -m "not slow and not installs"
@@ -264,11 +267,12 @@ stage_backlogs() {
 }
 stage_weekend() { backlog_tests "the long weekend" -k "long_weekend and armazem and not tenth"; }
 stage_weekend_1gib() { backlog_tests "the long weekend with 1 GiB" -k "long_weekend and 1gib and not tenth"; }
+software_for_redis=(load php-cli php-redis php-symfony-cache php-laravel-framework ruby-sidekiq ruby-webrick
+  prometheus-redis-exporter rspamd nginx-light libnginx-mod-nchan)
 stage_applications() {
   local software=(tests/applications --ignore=tests/applications/{backlogs,test_workers_live.py,test_one_address.py})
   # Without Java, Maven, PHP, Ruby or Go their tests are skipped, with the reason.
-  need_packages load php-cli php-redis php-symfony-cache php-laravel-framework ruby-sidekiq ruby-webrick prometheus-redis-exporter \
-    rspamd nginx-light libnginx-mod-nchan || true
+  need_packages "${software_for_redis[@]}" || true
   build_release
   pytests "software for Redis" release "${software[@]}" -n 2 --dist loadfile
   [ -z "$without_repeats" ] || return 0

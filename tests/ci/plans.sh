@@ -70,24 +70,27 @@ plan_of_ci() {
     sanitized_units lint_all
 }
 
-fresh_systems() { build_release; stop_cluster; fresh_system_tests "fresh systems" tests/shipped tests/distributions; }
+fresh_systems() { fresh_system_tests "fresh systems" tests/shipped tests/distributions; }
 earlier_releases() {
-  build_release; wait_for_cluster
+  wait_for_cluster
   pytests "tests of earlier releases" release tests/released -m "not repeated and not older_program and not slow"
 }
 rest_of_the_archive() { archive_tests "the rest of the archive" -m slow; }
 machines_and_workers() {
-  packages machines ruby-sidekiq; build_release; stop_cluster
   pytests "several machines, and workers through failovers" release "${on_machines[@]}" \
     tests/applications/test_workers_live.py -n 2 --dist loadfile
 }
-backlogs_and_weekends() { stop_cluster; backlog_tests "large calls and the long weekend"; }
+backlogs_and_weekends() { backlog_tests "large calls and the long weekend"; }
 
-# Each step has its own needs met, so that a run can continue with any of them.
+# The steps at the front mostly wait for servers, and those at the back mostly compute. So one of each kind runs at a time.
+# What they share is installed and built first.
 plan_of_all() {
   without_repeats=1
-  resumable build/passed-steps "$1" stage_linters quick rest_of_one_server rest_of_the_cluster earlier_releases \
-    stage_docker fresh_systems rest_of_the_archive stage_simulation stage_asan stage_tsan stage_extras stage_deploy \
-    stage_applications stage_failover stage_cluster stage_current machines_and_workers stage_faults \
-    overlapping_faults backlogs_and_weekends
+  packages lint sanitizers deploy machines faults
+  need_packages docker package-test "${software_for_redis[@]}" || true
+  build_release
+  resumable build/steps "$1" stage_failover machines_and_workers stage_cluster stage_current stage_faults \
+    stage_applications backlogs_and_weekends rest_of_the_archive rest_of_the_cluster overlapping_faults earlier_releases \
+    rest_of_one_server quick stage_docker fresh_systems stage_linters stage_deploy stage_extras stage_simulation stage_tsan \
+    stage_asan
 }

@@ -20,27 +20,61 @@ state_of_the_sources() {
     git ls-files -z --others --exclude-standard | xargs -0r sha256sum --
 }
 
-# resumable RECORD CONTINUES STEP…: the file RECORD gets the sources' state, and each step that passes on them. If
-# CONTINUES is not empty and the state is the same, those steps do not run again.
+# resumable FOLDER CONTINUES STEP…: runs two steps at a time, one from each end of the list. FOLDER gets the state of the
+# sources, and each step's output and result. If CONTINUES is not empty and the state is the same, the steps that have
+# passed do not run again.
 resumable() {
-  local record=$1 continues=$2 state step since failed_before
+  local folder=$1 continues=$2 state step backwards=()
   shift 2
-  state="sources $(state_of_the_sources | git hash-object --stdin)"
-  if [ -z "$continues" ] || ! grep -qsxF "$state" "$record"; then
+  state=$(state_of_the_sources | git hash-object --stdin)
+  if [ -z "$continues" ] || ! grep -qsxF "$state" "$folder/sources"; then
     [ -z "$continues" ] || say "No step has passed on these sources yet, so all of them run."
-    mkdir -p "$(dirname "$record")"
-    echo "$state" >"$record"
+    rm -rf "$folder"
+    mkdir -p "$folder"
+    echo "$state" >"$folder/sources"
   fi
   for step; do
-    if grep -qxF "$step" "$record"; then
-      summary+=$'\n'"       passed before  $step"
-      passed=$((passed + 1))
-      continue
-    fi
-    since=$SECONDS failed_before=$((failed + ${#untested[@]}))
-    "$step"
-    local result=failed
-    [ "$((failed + ${#untested[@]}))" -ne "$failed_before" ] || { result=passed; echo "$step" >>"$record"; }
-    summary+=$'\n'$(printf '%4d min  %-10s  %s' $(((SECONDS - since + 30) / 60)) "$result" "$step")
+    backwards=("$step" "${backwards[@]}")
+    grep -qsw passed "$folder/$step/result" || rm -rf "${folder:?}/$step"
   done
+  # A job in the background would ignore Ctrl-C, and so would the servers of its tests. A pipeline does not.
+  { take_steps "$folder" "$@" >&3 | take_steps "$folder" "${backwards[@]}"; } 3>&1
+  for step; do add_up "$folder" "$step"; done
+}
+
+# take_steps FOLDER STEP…: a step belongs to whoever creates its folder.
+take_steps() {
+  local folder=$1 step since result
+  shift
+  for step; do
+    mkdir "$folder/$step" 2>/dev/null || continue
+    say "$step has begun; its output goes to $folder/$step/log"
+    since=$SECONDS result=passed
+    (counted_apart "$step") >"$folder/$step/log" 2>&1 </dev/null 3>&- || result=failed
+    [ "$result" = failed ] || ! grep -q '^not tested, because' "$folder/$step/log" || result=untested
+    printf '%4d min  %-8s  %s\n' $(((SECONDS - since + 30) / 60)) "$result" "$step" >"$folder/$step/result"
+    cat "$folder/$step/log" "$folder/$step/result"
+  done
+}
+
+# It ends its shell with the step's own summary.
+counted_apart() {
+  trap 'exit 130' INT
+  passed=0 failed=0 skipped=0 failures=() untested=() times=() summary="" reports=$(mktemp) SECONDS=0
+  "$1"
+  finish
+}
+
+add_up() {  # add_up FOLDER STEP
+  local log=$1/$2/log result counts
+  result=$(cat "$1/$2/result" 2>/dev/null) || result="          failed    $2"
+  summary+=$'\n'$result
+  read -ra counts < <(sed -nE 's/^([0-9]+) passed, ([0-9]+) failed, ([0-9]+) skipped$/\1 \2 \3/p' "$log" | tail -n 1)
+  passed=$((passed + counts[0])) skipped=$((skipped + counts[2]))
+  case $result in
+    *" untested "*) untested+=("$2") ;;
+    *" failed "*)
+      failed=$((failed + (counts[1] > 0 ? counts[1] : 1))) failures+=("$2")
+      sed -n '/^== failed in: /,$p' "$log" >>"$reports" ;;
+  esac
 }

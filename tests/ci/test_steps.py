@@ -53,7 +53,7 @@ def run_all(run_stages: Run, tmp_path: Path) -> Callable[[str], tuple[int, list[
 
     def run(continues: str) -> tuple[int, list[str]]:
         code, printed = run_stages(f"{STEPS} resumable build/passed '{continues}' one two")
-        return code, [line[3:] for line in printed if line in ("== one", "== two")]
+        return code, sorted(line[3:] for line in printed if line in ("== one", "== two"))
 
     return run
 
@@ -65,6 +65,27 @@ def test_all_continues_with_what_has_not_passed(run_all: Run, tmp_path: Path) ->
     assert run_all("yes") == (0, ["one"])
     assert run_all("yes") == (0, [])
     assert run_all("") == (0, ["one", "two"])
+
+
+def test_a_step_from_each_end_runs_at_a_time(run_stages: Run, run_all: Run) -> None:
+    steps = """mkfifo pipe; front() { run front step timeout 60 cat pipe; }; middle() { run middle step true; }
+        back() { run back step timeout 60 sh -c 'echo >pipe'; }"""
+    code, printed = run_stages(f"{steps}; resumable build/passed '' front middle back")
+    assert (code, printed[-1], printed.count("== middle")) == (0, "3 passed, 0 failed, 0 skipped", 1)
+
+
+@pytest.mark.parametrize("ending", ["quietly build false", "kill -9 $BASHPID", "exit 3"])
+def test_a_step_that_ends_early_fails_the_run_but_not_the_others(run_stages: Run, run_all: Run, ending: str) -> None:
+    code, printed = run_stages(f"{STEPS} early() {{ {ending}; }}; resumable build/passed '' early two")
+    assert (code, printed[-2:]) == (1, ["failed in: early", "1 passed, 1 failed, 0 skipped"])
+
+
+def test_a_step_whose_tests_all_skip_has_not_passed(run_stages: Run, run_all: Run) -> None:
+    plan = f"{STEPS} idle() {{ run idle optional_step sh -c 'exit 77'; }}; resumable build/passed yes idle two"
+    for _ in range(2):
+        code, printed = run_stages(plan)
+        assert "== idle" in printed
+        assert (code, printed[-2:]) == (0, ["not tested, because all tests skipped: idle", "1 passed, 0 failed, 1 skipped"])
 
 
 @pytest.mark.parametrize(
