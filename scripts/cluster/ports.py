@@ -1,4 +1,6 @@
 """The port of each component. All depend on one base, so one number describes the ports of a cluster."""
+import collections
+import contextlib
 import random
 import socket
 from pathlib import Path
@@ -88,12 +90,32 @@ def is_free(port, address=LOOPBACK):
     return True
 
 
+# The claims of the last bases that this process has picked.
+_claims = collections.deque()
+CLAIMS_KEPT = 3
+
+
+def _claim(ports):
+    """A server binds its port long after the choice. Until then, an abstract socket tells other choosers to keep off."""
+    with contextlib.ExitStack() as undo:
+        try:
+            for port in ports:
+                undo.enter_context(socket.socket(socket.AF_UNIX)).bind(f"\0armazem-port-{port}")
+        except OSError:
+            return False
+        _claims.append(undo.pop_all())
+    if len(_claims) > CLAIMS_KEPT:
+        _claims.popleft().close()
+    return True
+
+
 def pick_base(apis=3, workers=3):
-    """A base whose ports are all free now. Random, so that parallel test runs rarely choose the same."""
+    """A random base whose ports are all free now, and that no other running process has just picked."""
     limit = min(ephemeral_low(), 32768) - SPAN
     for _ in range(200):
         base = random.SystemRandom().randrange(10000, limit)
-        if all(is_free(port) for port in Ports(base).all(apis, workers)):
+        wanted = set(Ports(base).all(apis, workers))
+        if all(is_free(port) for port in wanted) and _claim(wanted):
             return base
     raise PortTaken("no base with free ports found between 10000 and the ephemeral range")
 

@@ -38,7 +38,6 @@ struct ScanRequest {
   bool keys_only = false;  // values come back empty, except the heads of collections
   std::uint64_t now_ms = 0;  // records that are deleted or expired at this time are left out
   std::size_t read_bytes_max = std::numeric_limits<std::size_t>::max();  // The page ends when `read_bytes` reaches it.
-  std::size_t entries_min = 0;  // `read_bytes_max` ends no page that has fewer entries.
 };
 
 struct ScanEntry {

@@ -56,16 +56,14 @@ Task<Result<ListPage>> Lister::page(ListRequest request, Deadline deadline) {
   ListPage page;
   // A store looks at a bounded number of records at a time, dead ones included; so its pages may be short.
   while (true) {
-    scan.read_bytes_max = request.read_bytes_max - std::min(request.read_bytes_max, page.read_bytes);
-    scan.entries_min = request.entries_min - std::min(request.entries_min, page.entries.size());
+    scan.read_bytes_max = request.read_bytes_max - page.read_bytes;
     auto scanning = request.moment != nullptr ? request.moment->scan(scan, deadline) : store_.scan(scan, deadline);
     Result<ScanPage> found = co_await std::move(scanning);
     if (!found) co_return fail(std::move(found.error()));
     const std::size_t bytes = bytes_of(*found);
     const std::size_t entries = found->entries.size();
     append(page, std::move(*found));
-    const bool has_read_enough = page.read_bytes >= request.read_bytes_max && entries >= scan.entries_min;
-    const bool full = entries == scan.limit || bytes >= scan.bytes_max || has_read_enough;
+    const bool full = entries == scan.limit || bytes >= scan.bytes_max || page.read_bytes >= request.read_bytes_max;
     if (full || !page.next_after || time_.now() >= stop) co_return page;
     scan.limit -= entries;
     scan.bytes_max -= bytes;

@@ -34,7 +34,6 @@ struct ListRequest {
   bool with_expired = false;  // For deletes, without a delimiter: a clock that is ahead may only hide these values.
   StoreMoment* moment = nullptr;  // With it, and without a delimiter, the page shows that moment.
   std::size_t read_bytes_max = std::numeric_limits<std::size_t>::max();  // See ScanRequest.
-  std::size_t entries_min = 0;  // See ScanRequest. It holds only without a delimiter.
 };
 
 struct ListPage : ScanPage {

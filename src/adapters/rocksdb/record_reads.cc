@@ -154,8 +154,7 @@ Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request, std
   for (at->Seek(range.first); at->Valid(); at->Next(), ++scanned) {
     page.read_bytes = meter.add(at->value().size());
     // Checked before an entry and not after it, so that the last page knows that it is the last.
-    const bool has_read_enough = page.read_bytes >= request.read_bytes_max && scanned > 0;
-    if (has_read_enough && page.entries.size() >= request.entries_min) return page;
+    if (scanned > 0 && page.read_bytes >= request.read_bytes_max) return page;
     if (page.entries.size() == request.limit || bytes >= request.bytes_max || scanned == scanned_max) return page;
     page.next_after = at->key().ToString();
     auto stored = decode_head(at->value().ToStringView());

@@ -28,7 +28,6 @@ KeyPages::KeyPages(Session& session, Options options)
   request_.keys_only = true;
   request_.with_expired = options_.wanted == needs::removal;
   request_.read_bytes_max = options_.read_bytes_max;
-  request_.entries_min = options_.entries_min;
   request_.moment = options_.moment;
   go_on_after(options_.position);
 }

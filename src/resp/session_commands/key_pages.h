@@ -22,7 +22,6 @@ class KeyPages {
     std::string beginning = {};
     std::string position = {};
     std::size_t read_bytes_max = limits::scan_bytes_max;  // See ScanRequest.
-    std::size_t entries_min = 0;  // See ScanRequest.
     StoreMoment* moment = nullptr;  // It must outlive the pages.
   };
   KeyPages(Session& session, Options options);
