@@ -285,8 +285,10 @@ stage_workers() {
   packages ruby-sidekiq; build_release; stop_cluster
   pytests "workers through failovers" release tests/applications/test_workers_live.py
 }
-on_machines=(tests/machines tests/applications/test_one_address.py)
-stage_machines() { need_packages machines; build_release; stop_cluster; pytests "several machines" release "${on_machines[@]}"; }
+stage_machines() {
+  need_packages machines; build_release; stop_cluster
+  pytests "several machines" release tests/machines tests/applications/test_one_address.py
+}
 stage_current() {
   local servers status=0
   build_release; stop_cluster

@@ -21,6 +21,7 @@ def run_stages(tmp_path):
             env={"PATH": os.environ["PATH"], "PYTHON": sys.executable},
             stdout=subprocess.PIPE,
             text=True,
+            start_new_session=True,
             timeout=300,
             check=False,
         )

@@ -76,21 +76,24 @@ earlier_releases() {
   pytests "tests of earlier releases" release tests/released -m "not repeated and not older_program and not slow"
 }
 rest_of_the_archive() { archive_tests "the rest of the archive" -m slow; }
-machines_and_workers() {
-  pytests "several machines, and workers through failovers" release "${on_machines[@]}" \
-    tests/applications/test_workers_live.py -n 2 --dist loadfile
-}
 backlogs_and_weekends() { backlog_tests "large calls and the long weekend"; }
 
-# The steps at the front mostly wait for servers, and those at the back mostly compute. So one of each kind runs at a time.
-# What they share is installed and built first.
+# These steps have no deadlines, so they can do with the processor time that others leave.
+when_idle() { renice --priority 19 --pid "$BASHPID" >/dev/null; "$@"; }
+linters() { when_idle stage_linters; }
+simulation() { when_idle stage_simulation; }
+sanitizer_builds() { when_idle build asan; build tsan; }
+
+# What the steps share is installed and built first. Three machines need a whole core even while idle, and their links
+# time out beside other tests. Of the other steps, those at the front mostly wait, and those at the back mostly compute.
 plan_of_all() {
   without_repeats=1
   packages lint sanitizers deploy machines faults
   need_packages docker package-test "${software_for_redis[@]}" || true
   build_release
-  resumable build/steps "$1" stage_failover machines_and_workers stage_cluster stage_current stage_faults \
-    stage_applications backlogs_and_weekends rest_of_the_archive rest_of_the_cluster overlapping_faults earlier_releases \
-    rest_of_one_server quick stage_docker fresh_systems stage_linters stage_deploy stage_extras stage_simulation stage_tsan \
-    stage_asan
+  open_record build/steps "$1"
+  from_both_ends build/steps stage_machines linters simulation sanitizer_builds
+  from_both_ends build/steps stage_failover stage_workers stage_cluster stage_current stage_faults stage_applications \
+    backlogs_and_weekends rest_of_the_archive rest_of_the_cluster overlapping_faults earlier_releases rest_of_one_server \
+    quick stage_docker fresh_systems stage_deploy stage_extras stage_tsan stage_asan
 }

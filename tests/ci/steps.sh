@@ -20,12 +20,10 @@ state_of_the_sources() {
     git ls-files -z --others --exclude-standard | xargs -0r sha256sum --
 }
 
-# resumable FOLDER CONTINUES STEP…: runs two steps at a time, one from each end of the list. FOLDER gets the state of the
-# sources, and each step's output and result. If CONTINUES is not empty and the state is the same, the steps that have
-# passed do not run again.
-resumable() {
-  local folder=$1 continues=$2 state step backwards=()
-  shift 2
+# open_record FOLDER CONTINUES: FOLDER gets the state of the sources, and each step's output and result. If CONTINUES is
+# not empty and the state is the same, the steps that have passed do not run again.
+open_record() {
+  local folder=$1 continues=$2 state
   state=$(state_of_the_sources | git hash-object --stdin)
   if [ -z "$continues" ] || ! grep -qsxF "$state" "$folder/sources"; then
     [ -z "$continues" ] || say "No step has passed on these sources yet, so all of them run."
@@ -33,6 +31,12 @@ resumable() {
     mkdir -p "$folder"
     echo "$state" >"$folder/sources"
   fi
+}
+
+# from_both_ends FOLDER STEP…: runs two steps at a time, one from each end of the list.
+from_both_ends() {
+  local folder=$1 step backwards=()
+  shift
   for step; do
     backwards=("$step" "${backwards[@]}")
     grep -qsw passed "$folder/$step/result" || rm -rf "${folder:?}/$step"
@@ -46,6 +50,7 @@ resumable() {
 take_steps() {
   local folder=$1 step since result
   shift
+  trap 'exit 130' INT
   for step; do
     mkdir "$folder/$step" 2>/dev/null || continue
     say "$step has begun; its output goes to $folder/$step/log"

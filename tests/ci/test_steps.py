@@ -52,7 +52,7 @@ def run_all(run_stages: Run, tmp_path: Path) -> Callable[[str], tuple[int, list[
     subprocess.run(commit, shell=True, cwd=tmp_path, check=True, timeout=60)
 
     def run(continues: str) -> tuple[int, list[str]]:
-        code, printed = run_stages(f"{STEPS} resumable build/passed '{continues}' one two")
+        code, printed = run_stages(f"{STEPS} open_record build/passed '{continues}'; from_both_ends build/passed one two")
         return code, sorted(line[3:] for line in printed if line in ("== one", "== two"))
 
     return run
@@ -67,21 +67,29 @@ def test_all_continues_with_what_has_not_passed(run_all: Run, tmp_path: Path) ->
     assert run_all("") == (0, ["one", "two"])
 
 
-def test_a_step_from_each_end_runs_at_a_time(run_stages: Run, run_all: Run) -> None:
+def test_a_step_from_each_end_runs_at_a_time(run_stages: Run) -> None:
     steps = """mkfifo pipe; front() { run front step timeout 60 cat pipe; }; middle() { run middle step true; }
         back() { run back step timeout 60 sh -c 'echo >pipe'; }"""
-    code, printed = run_stages(f"{steps}; resumable build/passed '' front middle back")
+    code, printed = run_stages(f"{steps}; from_both_ends . front middle back")
     assert (code, printed[-1], printed.count("== middle")) == (0, "3 passed, 0 failed, 0 skipped", 1)
 
 
 @pytest.mark.parametrize("ending", ["quietly build false", "kill -9 $BASHPID", "exit 3"])
-def test_a_step_that_ends_early_fails_the_run_but_not_the_others(run_stages: Run, run_all: Run, ending: str) -> None:
-    code, printed = run_stages(f"{STEPS} early() {{ {ending}; }}; resumable build/passed '' early two")
+def test_a_step_that_ends_early_fails_the_run_but_not_the_others(run_stages: Run, ending: str) -> None:
+    code, printed = run_stages(f"{STEPS} early() {{ {ending}; }}; from_both_ends . early two")
     assert (code, printed[-2:]) == (1, ["failed in: early", "1 passed, 1 failed, 0 skipped"])
 
 
-def test_a_step_whose_tests_all_skip_has_not_passed(run_stages: Run, run_all: Run) -> None:
-    plan = f"{STEPS} idle() {{ run idle optional_step sh -c 'exit 77'; }}; resumable build/passed yes idle two"
+def test_ctrl_c_begins_no_further_step(run_stages: Run) -> None:
+    steps = """mkfifo pipe; front() { echo >pipe; tail -f /dev/null; }; middle() { run middle step true; }
+        back() { cat pipe; kill -INT 0; }"""
+    _, printed = run_stages(f"trap 'exit 130' INT; {steps}; from_both_ends . front middle back")
+    assert "== front has begun; its output goes to ./front/log" in printed
+    assert "== middle" not in printed
+
+
+def test_a_step_whose_tests_all_skip_has_not_passed(run_stages: Run) -> None:
+    plan = f"{STEPS} idle() {{ run idle optional_step sh -c 'exit 77'; }}; from_both_ends . idle two"
     for _ in range(2):
         code, printed = run_stages(plan)
         assert "== idle" in printed

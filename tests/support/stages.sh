@@ -96,7 +96,7 @@ packages() {  # packages PURPOSE…: ends the run if they cannot be installed
 }
 
 configure() { quietly "configure ($1)" cmake --preset "$@"; }  # configure PRESET [CMAKE OPTION…]
-compile() { quietly "build ($*)" nice cmake --build --preset "$1" ${2:+--target "${@:2}"}; }  # compile PRESET [TARGET…]
+compile() { quietly "build ($*)" cmake --build --preset "$1" ${2:+--target "${@:2}"}; }  # compile PRESET [TARGET…]
 build() { configure "$@"; compile "$1"; }  # build PRESET [CMAKE OPTION…]
 
 quietly() {  # quietly NAME COMMAND…: shows the output only if the command fails, which ends the run
