@@ -271,7 +271,8 @@ constexpr Setting table[] = {
     {"redis-allow-flush", "false", "flag", for_serve, PUT { return put_flag(s.redis_allow_flush, v); },
      "Let FLUSHDB and FLUSHALL delete all of database 0, which is also the store of HTTP."},
     {"redis-quick-info", "false", "flag", for_serve, PUT { return put_flag(s.redis_quick_info, v); },
-     "Let a plain INFO read 3 MiB of a database instead of 32 MiB. It leaves the rest of the count to the background."},
+     "Let a plain INFO read 3 MiB of a database instead of 32 MiB, and count the rest in the background. End the first "
+     "page of SCAN at 4 MiB of values."},
     {"redis-pop-at-most-once", "false", "flag", for_serve, PUT { return put_flag(s.redis_pop_at_most_once, v); },
      "Do not keep the element of a blocking pop until its client has it. As in Redis, a crash can then lose a job, but "
      "never delivers one twice."},

@@ -2,6 +2,7 @@
 
 import os
 import re
+import resource
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -69,7 +70,7 @@ def test_a_walk_ends_while_the_database_is_opened_again_and_again(start_server, 
     assert counting.result() == 100_000
 
 
-@pytest.mark.parametrize("count", [(), ("COUNT", 100), ("COUNT", 1000)])
+@pytest.mark.parametrize("count", [(), ("COUNT", 10), ("COUNT", 1000)])
 def test_large_values_do_not_end_the_first_page_of_a_scan(start_server, connect_redis, count):
     redis = connect_redis(start_server(*REDIS_PORT))
     names = [b"%03d" % number for number in range(100)]
@@ -88,6 +89,34 @@ def test_a_key_that_is_renamed_meanwhile_counts_once(start_server, connect_redis
         while not counting.done():
             assert mover("RENAME", "a", "z") == mover("RENAME", "z", "a") == "OK"
     assert counting.result() == {20_001}
+
+
+@pytest.mark.slow
+def test_a_walk_keeps_its_moment_when_too_many_reads_wait(start_server, connect_redis):
+    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    server = start_server(*REDIS_PORT)
+    mover = connect_redis(server)
+    fill(mover, ["a", *(f"m{number}" for number in range(100_000))])
+    scripts, crowd, counters = ([connect_redis(server) for _ in range(count)] for count in (8, 1150, 8))
+    assert {one("SELECT", 2) for one in crowd} == {"OK"}
+    counts = []
+
+    def count_behind_the_crowd():
+        for one in scripts:
+            one.send(encode("EVAL_RO", "return redis.call('dbsize')", 0))
+        for one in *crowd, *counters:
+            one.send(encode("DBSIZE"))
+        counts.extend(one.read() for one in counters)
+        assert all(isinstance(one.read(), int) for one in (*scripts, *crowd))
+
+    with ThreadPoolExecutor() as pool:
+        for _ in range(3):
+            counting = pool.submit(count_behind_the_crowd)
+            while not counting.done():
+                assert mover("RENAME", "a", "z") == mover("RENAME", "z", "a") == "OK"
+            counting.result()
+    assert set(counts) == {100_001}
 
 
 @pytest.mark.slow

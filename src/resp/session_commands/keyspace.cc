@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <limits>
 #include <memory>
 #include <random>
 #include <utility>
@@ -70,11 +71,10 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   if (!session.identity.may_somewhere(Right::read, "scan")) co_return reply.error(no_permission_for_key);
   const Result<std::string> after = co_await position_of(session, *given);
   if (!after) co_return reply.error(store_error(session, after.error()));
-  // Programs for 0.4.0 may read only the first page, so large values do not end it before COUNT keys.
-  KeyPages pages(session, {.database = session.database,
-                           .beginning = literal_beginning(options->pattern),
-                           .position = *after,
-                           .entries_min = *given == 0 ? options->count.value_or(limits::scan_entries_max) : 0});
+  KeyPages::Options page{session.database, needs::sight, literal_beginning(options->pattern), *after};
+  // Programs for 0.4.0 may read only the first page, so large values do not end it.
+  if (*given == 0 && !session.services.has_quick_info) page.read_bytes_max = std::numeric_limits<std::size_t>::max();
+  KeyPages pages(session, std::move(page));
   auto found = co_await pages.next(options->pattern);
   if (!found) co_return reply.error(store_error(session, found.error()));
   const std::uint64_t cursor = pages.ended() ? 0 : cursor_at(pages.position());
@@ -103,7 +103,6 @@ bool is_abandoned(Session& session, MonotonicTime begun) {
 struct Walk {
   std::string_view pattern = "*";
   bool keeps_names = false;
-  bool holds_moment = true;
   MonotonicTime begun = MonotonicClock::now();
 };
 
@@ -113,10 +112,12 @@ struct Walked {
   bool is_complete = false;
 };
 
-// In one moment, a key that is renamed during the walk is seen exactly once. A SQL store holds none.
-Task<Result<Walked>> walk_once(Session& session, Walk walk, Deadline deadline) {
+// In one moment, a key that is renamed during the walk is seen exactly once. A SQL store holds none. Each recovery from a
+// failed write takes the moment away, so on a failing disk only a walk without one can end.
+Task<Result<Walked>> walk_once(Session& session, Walk walk, int& lost_moments, Deadline deadline) {
+  constexpr int lost_moments_max = 2;
   Result<std::unique_ptr<StoreMoment>> moment;
-  if (walk.holds_moment) moment = co_await session.services.lister.hold_moment(deadline);
+  if (lost_moments < lost_moments_max) moment = co_await session.services.lister.hold_moment(deadline);
   if (!moment) co_return fail(moment.error());
   KeyPages pages(session,
                  {.database = session.database, .beginning = literal_beginning(walk.pattern), .moment = moment->get()});
@@ -124,7 +125,10 @@ Task<Result<Walked>> walk_once(Session& session, Walk walk, Deadline deadline) {
   while (!pages.ended()) {
     if (is_abandoned(session, walk.begun)) co_return walked;
     const auto found = co_await pages.next(walk.pattern);
-    if (!found) co_return fail(found.error());
+    if (!found) {
+      if (*moment && (*moment)->is_lost()) ++lost_moments;
+      co_return fail(found.error());
+    }
     if (walk.keeps_names) {
       if (!session.shares.hold_answer(2 * walked.names.size() + walked.count * bulk_frame_bytes)) co_return walked;
       for (const KeyPages::Found& one : *found) put_text(walked.names, one.name);
@@ -135,12 +139,10 @@ Task<Result<Walked>> walk_once(Session& session, Walk walk, Deadline deadline) {
   co_return walked;
 }
 
-// It begins again if the store gives up the moment. A disk that fails every write causes that again and again, so the
-// third walk holds none.
+// It begins again if the store gives up the moment.
 Task<Result<Walked>> walk_keys(Session& session, Walk walk) {
-  return call_store(session, [&session, walk, walks = 0](Deadline until) mutable {
-    walk.holds_moment = ++walks < 3;
-    return walk_once(session, walk, until);
+  return call_store(session, [&session, walk, lost_moments = 0](Deadline until) mutable {
+    return walk_once(session, walk, lost_moments, until);
   });
 }
 
