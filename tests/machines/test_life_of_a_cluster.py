@@ -268,7 +268,7 @@ def test_backup_and_restore(operator):
     alfa, bravo, *_ = operator.hosts
     assert "Dumping the primary" not in operator.type_in(bravo, "backup")
     client(operator, alfa, "armazem put hello later; armazem put only-later 1")
-    assert "alfa still runs api-1" in bravo.fails(block("sh", "restore"))
+    assert "alfa still runs api-1" in bravo.fails(block("sh", "restore monday.dump"))
     bravo.succeeds("head -c $(($(stat -c %s monday.dump) / 2)) monday.dump > cut.dump")
     assert "No data was changed" in bravo.fails("sudo armazem-cluster restore cut.dump")
     for host in operator.hosts:
@@ -279,7 +279,7 @@ def test_backup_and_restore(operator):
     assert "no worker runs" in bravo.fails("sudo armazem-cluster backup incomplete.dump")
     login = f"REDISCLI_AUTH={operator.secret('redis-operator')} redis-cli -c --user operator -p 26101"
     alfa.succeeds(f"{login} set armazem:left-over 1")
-    operator.type_in(bravo, "restore")
+    operator.type_in(bravo, "restore monday.dump")
     assert alfa.succeeds(f"{login} exists armazem:left-over") == "0\n"
     for host in operator.hosts:
         operator.type_in(host, "armazem-cluster start")
