@@ -1,6 +1,7 @@
 """The port of each component. All depend on one base, so one number describes the ports of a cluster."""
 import collections
 import contextlib
+import errno
 import random
 import socket
 from pathlib import Path
@@ -101,7 +102,9 @@ def _claim(ports):
         try:
             for port in ports:
                 undo.enter_context(socket.socket(socket.AF_UNIX)).bind(f"\0armazem-port-{port}")
-        except OSError:
+        except OSError as error:
+            if error.errno != errno.EADDRINUSE:
+                raise
             return False
         _claims.append(undo.pop_all())
     if len(_claims) > CLAIMS_KEPT:

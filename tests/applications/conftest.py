@@ -5,7 +5,6 @@ import contextlib
 import pytest
 
 from cluster import Cluster, ports
-from e2e.own_ports import own_ports  # noqa: F401 (a fixture)
 from endpoint import Endpoint
 from resp.conftest import server  # noqa: F401 (with ARMAZEM_URL and ARMAZEM_REDIS_URL it is that cluster)
 from support import api_keys

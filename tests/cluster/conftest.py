@@ -1,7 +1,6 @@
 """Fixtures of the cluster's own tests: a directory that PostgreSQL's user can reach, and clusters that are ended."""
 import pytest
 
-from e2e.own_ports import own_ports  # noqa: F401 (a fixture)
 from support.own_servers import own_database
 from support.scratch import scratch_directory
 

@@ -7,7 +7,6 @@ import os
 import pytest
 
 from cluster import Cluster
-from e2e.own_ports import own_ports  # noqa: F401 (a fixture)
 from support.cluster_view import ClusterView
 from support.scratch import scratch_directory
 
