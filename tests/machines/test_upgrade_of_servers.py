@@ -44,7 +44,7 @@ def test_from_0_2_0(program_0_2_0: Path, tmp_path: Path) -> None:
             client(operator, alfa, "armazem put hello later")
             for host in operator.hosts:
                 operator.type_in(host, "stop api worker")
-            operator.type_in(alfa, "restore")
+            operator.type_in(alfa, "restore monday.dump")
             for host in operator.hosts:
                 operator.type_in(host, "armazem-cluster start")
             assert client(operator, bravo, "armazem get hello") == "world"
