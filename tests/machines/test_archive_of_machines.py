@@ -1,11 +1,13 @@
 """The archive of three machines, by docs/cluster/machines.md. Each test continues the one before."""
 
 import re
+import shlex
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from cluster.machines.store import TURN
 from machines.operator_at_work import block, operator_at_work
 from support.wait import until
 
@@ -29,7 +31,14 @@ def redis(operator, words, host=None):
 
 def restore(operator, at):
     assert "Restored the state of" in operator.hosts[1].succeeds(f"AT={at}\n{block('sh', 'restore --at')}")
-    operator.start_together()
+
+
+def set_up_slowly(operator):
+    """The service of a machine that could not start does this again and again, but only for a moment."""
+    statements = f"{TURN} BEGIN; REVOKE CONNECT ON DATABASE armazem FROM PUBLIC; SELECT pg_sleep(3); COMMIT;"
+    address = "host=127.0.0.1,127.0.0.1,127.0.0.1 port=26432,26433,26434 target_session_attrs=primary"
+    login = f"PGPASSWORD={operator.secret('postgres-operator')} psql '{address} user=operator dbname=postgres'"
+    operator.hosts[0].succeeds(f"{login} -c {shlex.quote(statements)}")
 
 
 def test_a_running_cluster_gets_an_archive_without_a_restart(operator):
@@ -67,6 +76,7 @@ def test_a_flush_is_undone_after_the_primary_was_cut_off(operator):
     for host in operator.hosts:
         operator.type_in(host, "stop api worker")
     restore(operator, at)
+    operator.start_together()
     assert redis(operator, "LRANGE jobs 0 -1") == ["before", "after"]
 
 
@@ -82,6 +92,11 @@ def test_three_empty_machines_continue(operator):
 
     with ThreadPoolExecutor(3) as pool:
         list(pool.map(start, operator.hosts))
-    restore(operator, "now")
+    with ThreadPoolExecutor() as pool:
+        restoring = pool.submit(restore, operator, "now")
+        while not restoring.done():
+            set_up_slowly(operator)
+        restoring.result()
+    operator.start_together()
     assert redis(operator, "LRANGE jobs 0 -1") == ["before", "after"]
     assert "archive: it restores the times" in operator.type_in(operator.hosts[0], "status")

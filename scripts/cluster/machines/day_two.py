@@ -147,6 +147,8 @@ def restore(machine: Machine, file: Path, past: PastState | None = None) -> None
     machine.cache.empty()
     if past:
         backup.discard_queued_writes(partial(backup.ask_broker, machine), print)
-    backup.swap_in(machine.store.require_primary(), print, past)
+    # Machines whose first start is not complete keep setting the database up, which would fail the swap.
+    with machine.store.turn():
+        backup.swap_in(machine.store.require_primary(), print, past)
     archive_state.print_after_start(machine.store.primary(), machine.settings.choices.values)
     print("Now run on every machine: armazem-cluster start")
