@@ -6,6 +6,7 @@ import os
 import re
 import signal
 import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
@@ -58,6 +59,14 @@ class Worker:
             self.close()
             self._start()
 
+    def _restart_if_celery_has_missed_the_end_of_a_job(self) -> None:
+        """It then answers through the server that the job still runs (docs/use/job-queues.md)."""
+        is_stalled = time.time() - self._done.stat().st_mtime > SECONDS / 3 and "Couldn't ack" in self._log.read_text()
+        if is_stalled and self._endpoint.run(*self._program, "running").strip() == "1":
+            print("Celery has missed the end of a job, because an acknowledgement was cut off")
+            self.close()
+            self._start()
+
     def add(self, count: int) -> int:
         """Returns the job that is added last."""
         numbers = list(itertools.islice(NUMBERS, count))
@@ -71,6 +80,10 @@ class Worker:
 
     def do_new_job(self) -> None:
         number = self.add(1)
+        if self.library == "celery":
+            with contextlib.suppress(AssertionError):
+                until(lambda: number not in self.undone(), SECONDS / 2, "a new job", every=0.2)
+            self._restart_if_celery_has_missed_the_end_of_a_job()
         until(lambda: number not in self.undone(), SECONDS, f"a new job of {self.name}; see {self._log}", every=0.2)
 
 

@@ -15,6 +15,8 @@ note = app.task(name="note")(note_number)
 if __name__ == "__main__":
     if sys.argv[1] == "work":
         app.worker_main(["worker", "--concurrency=1"])
+    elif sys.argv[1] == "running":
+        print(sum(map(len, (app.control.inspect(timeout=10, limit=1).active() or {}).values())))
     else:
         delay, delayed, *immediate = map(int, sys.argv[1:])
         for each in immediate:
