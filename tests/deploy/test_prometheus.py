@@ -4,7 +4,7 @@ import re
 import pytest
 import yaml
 
-from promtool import RULES, ROOT, alerts, promtool
+from promtool import RULES, ROOT, alerts, groups, promtool
 
 # Every scalar is text: YAML would else read 0x10 as sixteen.
 CASES = yaml.load((ROOT / "tests/deploy/alert_cases.yaml").read_text(), yaml.BaseLoader)
@@ -38,9 +38,13 @@ def test_every_alert_has_a_firing_and_a_quiet_case():
     assert all(set(case) == {"at", "fires", "quiet"} for case in CASES.values())
 
 
-def test_alerts_fire_and_are_quiet(tmp_path):
-    tests = [unit_test(name, case, fires) for name, case in CASES.items() for fires in (True, False)]
-    code, text = run_unit_tests(tmp_path, tests)
+@pytest.mark.parametrize("name", CASES)
+def test_alerts_fire_and_are_quiet(tmp_path, name):
+    """promtool evaluates every rule for every minute of every case, so it gets no other alert."""
+    rules = tmp_path / "rules.yaml"
+    kept = [{**group, "rules": [rule for rule in group["rules"] if rule.get("alert", name) == name]} for group in groups()]
+    rules.write_text(yaml.safe_dump({"groups": kept}))
+    code, text = run_unit_tests(tmp_path, [unit_test(name, CASES[name], fires) for fires in (True, False)], rules)
     assert code == 0, text
 
 
