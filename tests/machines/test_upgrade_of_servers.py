@@ -10,6 +10,7 @@ from machines.test_life_of_a_cluster import client, rounded
 from machines.traffic import CACHE_TTL_SECONDS, traffic
 
 
+@pytest.mark.repeats
 @pytest.mark.usefixtures("namespaces")
 def test_from_0_2_0(program_0_2_0: Path, tmp_path: Path) -> None:
     with operator_at_work() as operator:
