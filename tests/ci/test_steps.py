@@ -52,7 +52,8 @@ def run_all(run_stages: Run, tmp_path: Path) -> Callable[[str], tuple[int, list[
     subprocess.run(commit, shell=True, cwd=tmp_path, check=True, timeout=60)
 
     def run(continues: str) -> tuple[int, list[str]]:
-        code, printed = run_stages(f"{STEPS} open_record build/passed '{continues}'; from_both_ends build/passed one two")
+        plan = f"open_record build/passed '{continues}'; from_both_ends build/passed one two"
+        code, printed = run_stages(f"{STEPS} {plan}")
         return code, sorted(line[3:] for line in printed if line in ("== one", "== two"))
 
     return run
@@ -93,7 +94,8 @@ def test_a_step_whose_tests_all_skip_has_not_passed(run_stages: Run) -> None:
     for _ in range(2):
         code, printed = run_stages(plan)
         assert "== idle" in printed
-        assert (code, printed[-2:]) == (0, ["not tested, because all tests skipped: idle", "1 passed, 0 failed, 1 skipped"])
+        assert printed[-2] == "not tested, because all tests skipped: idle"
+        assert (code, printed[-1]) == (0, "1 passed, 0 failed, 1 skipped")
 
 
 @pytest.mark.parametrize(
