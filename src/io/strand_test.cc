@@ -54,7 +54,9 @@ TEST_F(StrandTest, LongWorkMovesToTheStrandsThreadAndShortWorkComesBack) {
   run_to_end(loops_[0], call_at(strand, busy_for(15 * short_run_max)));
   EXPECT_NE(thread_of(strand), thread_of(loops_[0]));
   run_to_end(loops_[0], call_at(strand, busy_for(std::chrono::microseconds(20)), 100));
-  EXPECT_EQ(thread_of(strand), thread_of(loops_[0]));
+  // The strand's thread also takes what arrives before it has gone to sleep.
+  const Deadline give_up = Deadline::after(MonotonicClock::now(), std::chrono::minutes(1));
+  while (thread_of(strand) != thread_of(loops_[0])) ASSERT_FALSE(give_up.expired(MonotonicClock::now()));
 }
 
 TEST_F(StrandTest, ALoopIsServedWhileItsThreadIsStuck) {
