@@ -97,7 +97,7 @@ CLAIMS_KEPT = 3
 
 
 def _claim(ports):
-    """A server binds its port long after the choice. Until then, an abstract socket tells other choosers to keep off."""
+    """A server binds its port long after the choice. Until then, an abstract socket reserves the port."""
     with contextlib.ExitStack() as undo:
         try:
             for port in ports:

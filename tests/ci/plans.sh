@@ -78,7 +78,7 @@ earlier_releases() {
 rest_of_the_archive() { archive_tests "the rest of the archive" -m slow; }
 backlogs_and_weekends() { backlog_tests "large calls and the long weekend"; }
 
-# These steps have no deadlines, so they can do with the processor time that others leave.
+# These steps do not depend on timing, so they run with the lowest priority.
 when_idle() { renice --priority 19 --pid "$BASHPID" >/dev/null; "$@"; }
 linters() { when_idle stage_linters; }
 simulation() { when_idle stage_simulation; }

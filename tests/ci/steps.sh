@@ -46,7 +46,7 @@ from_both_ends() {
   for step; do add_up "$folder" "$step"; done
 }
 
-# take_steps FOLDER STEP…: a step belongs to whoever creates its folder.
+# take_steps FOLDER STEP…: runs each step that has not begun yet. Creating the step's folder marks it as begun.
 take_steps() {
   local folder=$1 step since result
   shift
@@ -62,7 +62,7 @@ take_steps() {
   done
 }
 
-# It ends its shell with the step's own summary.
+# Runs one step with its own counts, prints its summary, and exits. Call it in a subshell.
 counted_apart() {
   trap 'exit 130' INT
   passed=0 failed=0 skipped=0 failures=() untested=() times=() summary="" reports=$(mktemp) SECONDS=0
