@@ -3,6 +3,7 @@
 import os
 import re
 import resource
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -68,6 +69,28 @@ def test_a_walk_ends_while_the_database_is_opened_again_and_again(start_server, 
         while not counting.done():
             writer("SET", "k", 1)
     assert counting.result() == 100_000
+
+
+@pytest.mark.slow
+def test_a_walk_that_has_outlasted_the_store_timeout_begins_again_too(start_server, connect_redis):
+    timeout = 2
+    server = start_server(*REDIS_PORT, "--store-timeout", f"{timeout}s")
+    redis, writer = connect_redis(server), connect_redis(server)
+    costly_walk = ("KEYS", "*" + "a?" * 100 + "b")
+    parts, seconds = 0, 0.0
+    while seconds < 3 * timeout:
+        for part in range(parts, parts := 2 * parts + 1):
+            redis("MSET", *(word for number in range(1000) for word in (f"{'a' * 450}/{part}/{number}", 1)))
+        begun = time.monotonic()
+        assert redis(*costly_walk) == []
+        seconds = time.monotonic() - begun
+    writer("SELECT", 1)
+    redis.send(encode(*costly_walk))
+    writer("BLPOP", "nothing", timeout + 0.1)
+    with failing_syncs(server):
+        writer("SET", "k", 1)
+    assert writer("SET", "k", 2) == "OK"
+    assert redis.read() == []
 
 
 @pytest.mark.parametrize("count", [(), ("COUNT", 10), ("COUNT", 1000)])

@@ -112,23 +112,14 @@ struct Walked {
   bool is_complete = false;
 };
 
-// In one moment, a key that is renamed during the walk is seen exactly once. A SQL store holds none. Each recovery from a
-// failed write takes the moment away, so on a failing disk only a walk without one can end.
-Task<Result<Walked>> walk_once(Session& session, Walk walk, int& lost_moments, Deadline deadline) {
-  constexpr int lost_moments_max = 2;
-  Result<std::unique_ptr<StoreMoment>> moment;
-  if (lost_moments < lost_moments_max) moment = co_await session.services.lister.hold_moment(deadline);
-  if (!moment) co_return fail(moment.error());
+Task<Result<Walked>> walk_once(Session& session, Walk walk, StoreMoment* moment) {
   KeyPages pages(session,
-                 {.database = session.database, .beginning = literal_beginning(walk.pattern), .moment = moment->get()});
+                 {.database = session.database, .beginning = literal_beginning(walk.pattern), .moment = moment});
   Walked walked;
   while (!pages.ended()) {
     if (is_abandoned(session, walk.begun)) co_return walked;
     const auto found = co_await pages.next(walk.pattern);
-    if (!found) {
-      if (*moment && (*moment)->is_lost()) ++lost_moments;
-      co_return fail(found.error());
-    }
+    if (!found) co_return fail(found.error());
     if (walk.keeps_names) {
       if (!session.shares.hold_answer(2 * walked.names.size() + walked.count * bulk_frame_bytes)) co_return walked;
       for (const KeyPages::Found& one : *found) put_text(walked.names, one.name);
@@ -139,11 +130,18 @@ Task<Result<Walked>> walk_once(Session& session, Walk walk, int& lost_moments, D
   co_return walked;
 }
 
-// It begins again if the store gives up the moment.
+// In one moment, a key that is renamed during the walk is seen exactly once. A SQL store holds none. Each recovery from a
+// failed write takes the moment away, so on a failing disk only a walk without one can end.
 Task<Result<Walked>> walk_keys(Session& session, Walk walk) {
-  return call_store(session, [&session, walk, lost_moments = 0](Deadline until) mutable {
-    return walk_once(session, walk, lost_moments, until);
-  });
+  constexpr int moments_max = 2;
+  for (int moments = 0; moments < moments_max; ++moments) {
+    const Result<std::unique_ptr<StoreMoment>> moment =
+        co_await call_store(session, [&](Deadline until) { return session.services.lister.hold_moment(until); });
+    if (!moment) co_return fail(moment.error());
+    Result<Walked> walked = co_await walk_once(session, walk, moment->get());
+    if (walked || !*moment || !(*moment)->is_lost()) co_return walked;
+  }
+  co_return co_await walk_once(session, walk, nullptr);
 }
 
 Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
