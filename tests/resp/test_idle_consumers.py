@@ -80,6 +80,35 @@ def test_each_consumer_has_its_own_time(redis: RespConnection, key: str) -> None
     assert idle_ms(redis, key) > LAG_MS
 
 
+def test_consumers_that_share_a_record_keep_their_own_times(redis: RespConnection, key: str) -> None:
+    create_consumer(redis, key)
+    names = [f"c{number:04}" for number in range(1000)]
+    redis.pipeline([("XGROUP", "CREATECONSUMER", key, "g", name) for name in names])
+
+    def seen_times() -> list[int]:
+        group = redis("XINFO", "STREAM", key, "FULL")[-1][0]
+        return [consumer[3] for consumer in group[-1][1:]]
+
+    for polling in (range(0, 1000, 2), range(0, 1000, 3)):
+        redis("BLPOP", f"{key}:nothing", LAG_MS / 1000 + 0.1)
+        before = seen_times()
+        redis.pipeline([("XREADGROUP", "GROUP", "g", names[number], "STREAMS", key, ">") for number in polling])
+        assert [number for number, seen in enumerate(seen_times()) if seen != before[number]] == list(polling)
+
+
+@pytest.mark.slow
+def test_a_large_group_is_listed_with_little_memory(start_server: Start, connect_redis: Connect) -> None:
+    redis = connect_redis(start_server(*REDIS_PORT, "--memory-budget", "256MiB"))
+    create_consumer(redis, "events")
+    add = "for n = 1, 10000 do redis.call('xgroup', 'createconsumer', KEYS[1], 'g', ARGV[1] .. '/' .. n) end"
+    for part in range(40):
+        assert not is_error(redis("EVAL", add, 1, "events", part))
+    redis("BLPOP", "nothing", LAG_MS / 1000 + 0.1)
+    consumers = redis("XINFO", "CONSUMERS", "events", "g")
+    assert not is_error(consumers), consumers
+    assert len(consumers) == 400_001
+
+
 def test_empty_polls_write_once_a_second(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT)
     redis = connect_redis(server)

@@ -1,8 +1,10 @@
 // The time at which a consumer of a stream has last polled in vain (docs/adr/0050).
 //
-// It has an internal key of its own. In the stream, each renewal would be a change of the client's key, and so fail a
-// WATCH or an If-Match. Nothing needs to remove it with its consumer: it expires, and a later consumer of the same name
-// begins with a later time.
+// It is under an internal key. In the stream, each renewal would be a change of the client's key, and so fail a WATCH or
+// an If-Match. A group's consumers share a fixed number of such keys, so that listing them all opens few.
+//
+// Nothing needs to remove a time with its consumer. A record keeps only its newest entries, and it expires. A later
+// consumer of the same name begins with a later time.
 //
 // `call.key(key)` is the stream.
 #pragma once
