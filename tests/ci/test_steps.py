@@ -81,6 +81,12 @@ def test_a_step_that_ends_early_fails_the_run_but_not_the_others(run_stages: Run
     assert (code, printed[-2:]) == (1, ["failed in: early", "1 passed, 1 failed, 0 skipped"])
 
 
+@pytest.mark.parametrize(("compiler", "expected"), [("true", 0), ("false", 1)])
+def test_the_step_that_only_builds_passes_with_its_builds(run_stages: Run, compiler: str, expected: int) -> None:
+    plan = f'. "$0/ci/plans.sh"; build() {{ quietly "$1" {compiler}; }}; from_both_ends . sanitizer_builds'
+    assert run_stages(plan)[0] == expected
+
+
 def test_ctrl_c_begins_no_further_step(run_stages: Run) -> None:
     steps = """mkfifo pipe; front() { echo >pipe; tail -f /dev/null; }; middle() { run middle step true; }
         back() { cat pipe; kill -INT 0; }"""
