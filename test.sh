@@ -128,10 +128,11 @@ build_release() {
   build release "${with_tests[@]}" -DARMAZEM_WERROR=ON
   release_is_built=1
 }
-# Tests on real servers wait more than they compute.
+# Tests on real servers wait more than they compute. Under a sanitizer they compute, and ten at once miss their deadlines.
 ctests() {
-  local status=0
-  run "ctest ${*:2} ($1)" ctest ctest --test-dir "build/$1" --output-on-failure -j 10 "${@:2}" || status=$?
+  local status=0 jobs=10
+  [ "$1" = release ] || jobs=$(($(nproc) + 1))
+  run "ctest ${*:2} ($1)" ctest ctest --test-dir "build/$1" --output-on-failure -j "$jobs" "${@:2}" || status=$?
   # CTest does not say why a test was skipped, but its log does.
   awk '/: Skipped$/ { getline reason } /^\[  SKIPPED \] [^ ]+ \(/ { print "skipped: " $4 ": " reason }' \
     "build/$1/Testing/Temporary/LastTest.log"
