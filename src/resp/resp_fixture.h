@@ -52,13 +52,14 @@ class TestClient final : private Outlet {
     Request request = request_of(line);
     return planner.plan(request, run);
   }
+  void plan_waiting(const std::string& line, Run& run) { executor_.run(plan_exclusive(line, run)); }
   // Only the first command may be one that waits.
   std::shared_ptr<Run> plan_all(const Lines& lines) {
     auto run = std::make_shared<Run>();
     for (const std::string& line : lines) {
       if (plan(line, *run)) continue;
       EXPECT_TRUE(run->steps.empty()) << line;
-      executor_.run(plan_exclusive(line, *run));
+      plan_waiting(line, *run);
     }
     return run;
   }

@@ -102,7 +102,9 @@ TEST_F(RunTest, PagesAreNotCommittedWithoutTheirHead) {
 }
 
 TEST_F(RunTest, ManyShortScriptsLetOthersGoFirst) {
-  const auto pipeline = client_.plan_all(Lines(1000, R"lua(EVAL "for i = 1, 20000 do end" 0)lua"));
+  const auto pipeline = client_.plan_all({});
+  // The planner remembers a script for only a second, so any of these may have to wait for the store.
+  for (int i = 0; i < 1000; ++i) client_.plan_waiting(R"lua(EVAL "for i = 1, 20000 do end" 0)lua", *pipeline);
   pipeline->is_large = true;
   submit(pipeline);
   EXPECT_GT(pipeline->steps_done, 0U);
