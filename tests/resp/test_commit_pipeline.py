@@ -11,7 +11,7 @@ from support.metrics import fetch_metrics
 from support.resp import NULL, encode
 from support.resp_checks import REDIS_PORT, assert_error, is_error
 from support.slow_disk import failing_syncs, slow_syncs
-from support.wait import until
+from support.wait import SLOW, until
 from support.watching import wait_for_a_sweep
 
 POP = "return(redis.call('rpop',KEYS[1]))"
@@ -25,6 +25,11 @@ def serve(start_server, make_client):
         return server
 
     return start
+
+
+def store_timeout(short):
+    """ThreadSanitizer stops the server for seconds when it first looks up the names in a report that it suppresses."""
+    return "--store-timeout", "15s" if SLOW else short
 
 
 def commands(text):
@@ -99,7 +104,7 @@ def test_a_connection_that_ends_still_gets_its_answers(serve, connect_redis, end
 
 
 def test_a_held_answer_has_a_deadline_and_is_logged_as_slow(serve, connect_redis):
-    server = serve("--store-timeout", "2s")
+    server = serve(*store_timeout("2s"))
     redis = connect_redis(server)
     with held(server, redis, "INCR k, SELECT 0"):
         assert_error(redis.read(), "ERR the command may or may not take effect")
@@ -109,7 +114,7 @@ def test_a_held_answer_has_a_deadline_and_is_logged_as_slow(serve, connect_redis
 
 
 def test_no_write_succeeds_while_syncs_fail(serve, connect_redis):
-    server = serve("--store-timeout", "500ms")
+    server = serve(*store_timeout("500ms"))
     redis = connect_redis(server)
     with failing_syncs(server):
         assert all(map(is_error, redis.pipeline([("INCR", "k")] * 150)))
