@@ -74,8 +74,6 @@ FLAGS = (
     "redis-quick-info",
 )
 OPTIONS = ("listen", "keys", PASSWORD_FILE, "without-keys", "tls-certificate", "tls-key", "value-max", *archive.NAMES)
-# A cluster remembers these at its first start, so those of earlier releases keep their behaviour.
-REDIS_DEFAULTS = {"redis-proxy-hand-over": "true"}
 
 UNITS = {"": 1, "b": 1, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "kb": 10**3, "mb": 10**6, "gb": 10**9}
 VALUE_BYTES_MAX = 64 << 20
@@ -157,13 +155,13 @@ def in_force(values: Values) -> Values:
     return {name: value for name, value in values.items() if value != "none"}
 
 
-def chosen(config: str, options: Values, defaults: Values | None = None) -> Values:
+def chosen(config: str, options: Values) -> Values:
     """Options have priority over the file, which is read at each start."""
     entries = settings_file.entries(Path(config)) if config else []
     if entries and entries[-1].section:
         raise next(entry for entry in entries if entry.section).refused("this file has no sections.")
     of_options = {name: checked(name, value, Path.cwd()) for name, value in options.items()}
-    return in_force((defaults or {}) | of_entries(entries) | of_options)
+    return in_force(of_entries(entries) | of_options)
 
 
 def update(saved_config: str, saved: Values, given: Mapping[str, str]) -> tuple[str, Values]:

@@ -59,7 +59,6 @@ class Choices:
     config: str = ""  # the operator's file of settings
     options: dict = field(default_factory=dict)  # the operator's settings from the command line
     values: dict = field(default_factory=dict)  # those in force, of both
-    redis_defaults: dict = field(default_factory=dict)  # These apply with a Redis port, unless the operator sets them.
 
 
 class DataDirectory:
@@ -125,8 +124,7 @@ class Settings(DataDirectory):
             if free_ports and port_base is None:
                 port_base = ports.pick_base(apis or 3, workers or 3)
                 port = port if port is not None else port_base
-            known = Choices(ports.DEFAULT_BASE, ports.DEFAULT_NGINX, default_processes(), default_processes(), "patroni",
-                            redis_defaults=operator_settings.REDIS_DEFAULTS)
+            known = Choices(ports.DEFAULT_BASE, ports.DEFAULT_NGINX, default_processes(), default_processes(), "patroni")
         given = {"port_base": port_base, "port": port, "apis": apis, "workers": workers, "sql": sql, "hosts": hosts,
                  "queue_when": "" if queue_when == "always" else queue_when, "redis_port": redis_port}
         if before and sql not in (None, known.sql) and not FirstStart(before.data).has_failed():
@@ -160,7 +158,7 @@ class Settings(DataDirectory):
 
 
 def wanted_values(choices):
-    return operator_settings.chosen(choices.config, choices.options, choices.redis_defaults if choices.redis_port else {})
+    return operator_settings.chosen(choices.config, choices.options)
 
 
 def take_settings(choices, given):

@@ -18,7 +18,6 @@ from pathlib import Path
 from cluster.archive import options as archive_options
 from cluster.broker_disks import BrokerDisks, Disk
 from cluster.front import Front, bracketed
-from cluster.operator_settings import REDIS_DEFAULTS
 from cluster.settings import ROOT, DataDirectory, take_settings, text_of, write_private
 from first_start.state import FirstStart
 
@@ -55,7 +54,6 @@ class Choices:
     config: str = ""  # the operator's file of settings
     options: dict = field(default_factory=dict)  # the operator's settings from the command line
     values: dict = field(default_factory=dict)  # those in force, of both
-    redis_defaults: dict = field(default_factory=dict)  # These apply with a Redis port, unless the operator sets them.
 
 
 class Deployment(DataDirectory):
@@ -86,7 +84,7 @@ class Deployment(DataDirectory):
         given = {name: value for name, value in given.items() if value is not None}
         if before and given.get("store", before.choices.store) != before.choices.store and not before.may_change_store():
             raise ValueError(f"{data} holds a {before.choices.store} store; use another --data for {given['store']}")
-        choices = Choices(**{**asdict(before.choices if before else Choices(redis_defaults=REDIS_DEFAULTS)), **given})
+        choices = Choices(**{**asdict(before.choices if before else Choices()), **given})
         take_settings(choices, options or {})
         archive_options.require_patroni(choices.values, choices.store)
         return cls(data, choices)

@@ -1,4 +1,4 @@
-"""What a new cluster gets without a setting, and an earlier one does not."""
+"""What a new cluster gets without a setting."""
 
 from pathlib import Path
 
@@ -34,14 +34,9 @@ def test_nginx_waits_longer_than_the_api(values: dict[str, str], read: str, writ
 
 
 @pytest.mark.parametrize("kind", [Settings, Deployment])
-def test_only_a_new_cluster_hands_over_by_default(kind: type[Settings], tmp_path: Path) -> None:
+def test_the_hand_over_needs_its_setting(kind: type[Settings], tmp_path: Path) -> None:
+    """It ends the connection of a client that pauses, which programs for 0.4.0 may do."""
     data, config = tmp_path / "data", tmp_path / "cluster.toml"
-    kind.make(data).save()
-    assert HAND_OVER in kind.make(data, redis_port=6379).choices.values
-    config.write_text(f"{HAND_OVER} = false")
-    assert HAND_OVER not in kind.make(data, redis_port=6379, options={"config": str(config)}).choices.values
-
-    earlier = kind.load(data)
-    earlier.choices.redis_defaults = {}
-    earlier.save()
     assert HAND_OVER not in kind.make(data, redis_port=6379).choices.values
+    config.write_text(f"{HAND_OVER} = true")
+    assert HAND_OVER in kind.make(data, redis_port=6379, options={"config": str(config)}).choices.values

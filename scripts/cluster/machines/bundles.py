@@ -7,7 +7,6 @@ The operator's folder keeps what must stay the same when bundles are made again:
     haproxy.cfg      one address for the clients of a computer that runs HAProxy with it
     keys.jsonl       the API keys, unless the operator has another file; api-key is the first of them
     numbers.json     the number of each machine
-    defaults.json    the defaults for the Redis port that the cluster began with
     secrets/         passwords, and the keys of the certificates
 """
 
@@ -106,18 +105,11 @@ def earlier_numbers(out: Path) -> dict[str, int]:
         return {}
 
 
-def earlier_defaults(out: Path) -> dict[str, str]:
-    file = out / "defaults.json"
-    return dict(json.loads(file.read_text())) if file.exists() else {}
-
-
 def make(file: Path, out: Path) -> list[tuple[Host, Path]]:
     before = earlier_numbers(out)
-    defaults = earlier_defaults(out) if before else operator_settings.REDIS_DEFAULTS
-    plan = plans.read(file, before, defaults)
+    plan = plans.read(file, before)
     out.mkdir(mode=0o700, parents=True, exist_ok=True)
     write_private(out / "numbers.json", json.dumps({host.name: host.number for host in plan.hosts}))
-    write_private(out / "defaults.json", json.dumps(defaults))
     folder = DataDirectory(out)
     authority = Authority(folder.directory("secrets"))
     write_private(out / AUTHORITY, authority.certificate())

@@ -44,7 +44,7 @@ class Plan:
     tls: bool  # for clients
 
 
-def read(file: Path, numbers: dict[str, int], redis_defaults: dict[str, str] | None = None) -> Plan:
+def read(file: Path, numbers: dict[str, int]) -> Plan:
     """`numbers` are those that the machines had in the last bundles."""
     entries = settings_file.entries(file)
     for entry in entries:
@@ -60,7 +60,7 @@ def read(file: Path, numbers: dict[str, int], redis_defaults: dict[str, str] | N
     numbered = number(servers, range(1, SERVERS + 1), numbers)
     numbered |= number(others, range(SERVERS + 1, MACHINES_MAX + 1), numbers)
     hosts = sorted((Host(name, addresses[name], at) for name, at in numbered.items()), key=lambda host: host.number)
-    return with_settings(hosts, {entry.name: entry for entry in settings}, redis_defaults or {})
+    return with_settings(hosts, {entry.name: entry for entry in settings})
 
 
 def checked_addresses(machines: list[Entry]) -> dict[str, str]:
@@ -164,7 +164,7 @@ def check_archive(settings: dict[str, Entry], values: dict[str, str]) -> None:
             raise entry.refused("archive: name the whole path of a shared directory, such as /mnt/backup/shop.")
 
 
-def with_settings(hosts: list[Host], settings: dict[str, Entry], redis_defaults: dict[str, str]) -> Plan:
+def with_settings(hosts: list[Host], settings: dict[str, Entry]) -> Plan:
     # The other ways to start a cluster choose their store in these words.
     settings = {name: one for name, one in settings.items() if name not in ("sql", "store") or one.value != "patroni"}
     for name, entry in settings.items():
@@ -193,8 +193,6 @@ def with_settings(hosts: list[Host], settings: dict[str, Entry], redis_defaults:
     for name, value in values.items():
         if complaint := operator_settings.complaint_of_program(binary(), {name: value}):
             raise settings[name].refused(complaint)
-    if ports["redis-port"]:
-        values = operator_settings.in_force(redis_defaults | given)
     check_archive(settings, values)
     if FLOATING_ADDRESS in settings and settings[FLOATING_ADDRESS].value != "none":
         values[FLOATING_ADDRESS] = checked_floating_address(settings[FLOATING_ADDRESS], hosts, values.get("listen"))
