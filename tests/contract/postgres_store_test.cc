@@ -351,7 +351,10 @@ TEST_F(PostgresStoreTest, ConflictsWithoutEndStopAtTheDeadlineWithNothingDone) {
   sql.run("CREATE TRIGGER t BEFORE UPDATE ON armazem_records FOR EACH STATEMENT EXECUTE FUNCTION never()");
   const auto result = apply(*store, {put("k", "w", 2)}, in_ms(300));
   ASSERT_FALSE(result.has_value());
-  EXPECT_EQ(result.error().code, ErrorCode::deadline_exceeded);
+  // The deadline can pass while the last attempt waits for the answer to its COMMIT. Only then is the outcome unknown.
+  const double unanswered = metric_value("armazem_sql_commits_ambiguous_total");
+  EXPECT_LE(unanswered, result.error().message == "the database did not answer in time" ? 1 : 0);
+  EXPECT_EQ(result.error().code, unanswered == 0 ? ErrorCode::deadline_exceeded : ErrorCode::outcome_unknown);
   EXPECT_EQ(bytes(*store, "k"), "v");
 }
 
