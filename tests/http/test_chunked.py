@@ -8,7 +8,7 @@ from support.keys import path_of
 pytestmark = pytest.mark.edge
 
 PIECE = b"4000\r\n" + b"x" * 0x4000 + b"\r\n"
-ENDLESS_PIECES = 256 * 1024 * 1024 // 0x4000  # The server reads and drops up to twice the limit of values.
+ENDLESS_PIECES = 80 * 1024 * 1024 // 0x4000  # This exceeds the default limit of values.
 
 
 def chunked(key, body, headers=()):
@@ -126,7 +126,7 @@ def test_bad_bodies(server, key, body):
         send_refused(server, chunked(key, body), 400, "request-invalid", closes=True)
 
 
-@pytest.mark.parametrize("size", [b"9000000", b"fffffff", b"7fffffffffffffff", b"ffffffffffffffff"])
+@pytest.mark.parametrize("size", [b"8000000", b"fffffff", b"7fffffffffffffff", b"ffffffffffffffff"])
 def test_enormous_chunk(server, key, size):
     """Refused at the latest when the limit is passed, however large the chunk says it is."""
     with nothing_stored(server, key), RawConnection(server.address) as connection:

@@ -46,11 +46,13 @@ def test_value_over_the_limit(server, client, key, value_max, over, form):
             assert problem["size"] == size
 
 
-def test_a_client_that_sends_all_before_it_reads_gets_the_reason(server, key, value_max):
+@pytest.mark.parametrize("form", ["sized", pytest.param("chunked", marks=pytest.mark.edge)])
+def test_a_client_that_sends_all_before_it_reads_gets_the_reason(server, key, value_max, form):
     """Unlike our raw client, http.client gives up at a broken pipe."""
+    body = bytes(value_max + 1) if form == "sized" else [bytes(2 * value_max)]
     connection = http.client.HTTPConnection(*server.address, timeout=TIMEOUT_SECONDS)
     with nothing_stored(server, key), contextlib.closing(connection):
-        connection.request("PUT", path_of(key), bytes(value_max + 1))
+        connection.request("PUT", path_of(key), body)
         response = connection.getresponse()
         assert (response.status, json.load(response)["limit"]) == (413, value_max)
 

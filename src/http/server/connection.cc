@@ -32,11 +32,13 @@ constexpr std::size_t body_read_bytes = 16 * 1024;
 constexpr std::size_t body_first_bytes = 64 * 1024;  // then twice what has come
 // Of a client that sends as fast as it is read; then others go first.
 constexpr std::size_t body_turn_bytes = 256 * 1024;
+// A chunked body that is too large is refused at its end if it is no longer than this, and otherwise at once.
+constexpr std::size_t late_refusal_bytes_max = std::size_t{16} << 20;
 
 // A refused body up to this size is read and dropped. The connection stays usable, and a client that sends its whole
 // body before it reads gets the reason instead of a broken pipe.
 std::size_t skip_bytes_max(const LoopContext& context) noexcept {
-  return std::max(std::size_t{16} << 20, 2 * context.api.router.value_bytes_max);
+  return std::max(late_refusal_bytes_max, 2 * context.api.router.value_bytes_max);
 }
 
 // As a slow request. A watch lasts as long as its client likes. And a client that was not let in, or has no API key
@@ -171,7 +173,7 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
       problem = co_await read_body();
       if (problem) keep_alive_ = false;
     } else if (skips_body && !malformed_ && !timed_out_ && request_.head.content_length <= skip_bytes_max(context_)) {
-      unread_body_bytes_ = request_.head.content_length.value_or(0);
+      unread_body_bytes_ = request_.head.content_length.value_or(skip_bytes_max(context_));
     }
     finish_request();
   }
@@ -307,7 +309,7 @@ Task<std::optional<Problem>> Connection::read_sized_body() {
 
 Task<std::optional<Problem>> Connection::read_chunked_body() {
   ChunkedBody chunks(request_.drop_body ? 0 : request_.body_bytes_max,
-                     std::max(request_.body_bytes_max, skip_bytes_max(context_)));
+                     std::max(request_.body_bytes_max, late_refusal_bytes_max));
   std::string raw(in_.unread().substr(used_));
   used_ = in_.unread().size();
   while (true) {
