@@ -32,7 +32,7 @@ constexpr std::size_t body_read_bytes = 16 * 1024;
 constexpr std::size_t body_first_bytes = 64 * 1024;  // then twice what has come
 // Of a client that sends as fast as it is read; then others go first.
 constexpr std::size_t body_turn_bytes = 256 * 1024;
-// A chunked body that is too large is refused at its end if it is no longer than this, and otherwise at once.
+// A chunked body is refused before its end once it exceeds both its limit and this size.
 constexpr std::size_t late_refusal_bytes_max = std::size_t{16} << 20;
 
 // A refused body up to this size is read and dropped. The connection stays usable, and a client that sends its whole
