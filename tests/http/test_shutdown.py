@@ -117,6 +117,20 @@ def test_idle_connections_do_not_hold_the_stop_up(start_server):
         connection.close()
 
 
+@pytest.mark.parametrize(("headers", "begin", "status"), [
+    ({"Transfer-Encoding": "chunked"}, b"8000000\r\n", 413),
+    ({"Transfer-Encoding": "chunked"}, b"zz\r\n", 400),
+    ({"Content-Length": str(100 << 20), "Connection": "close"}, b"", 413),
+], ids=["large-chunk", "broken-chunk", "sized"])
+def test_a_refused_client_that_keeps_sending_does_not_hold_the_stop_up(start_server, key, headers, begin, status):
+    server = start_server("--grace", "10m", "--body-timeout", "10m")
+    with RawConnection(server.address) as refused:
+        assert refused.exchange(request_bytes("PUT", path_of(key), headers) + begin).status == status
+        server.terminate()
+        until(lambda: not refused.send(b"x"), 20, "the server closes the connection")
+    assert server.wait_exit() == 0, server.log_tail()
+
+
 def test_stop_while_answers_are_not_read(start_server, make_client, key):
     """A client that reads nothing must not keep the process from ending."""
     server = start_server("--grace", "1s", "--send-timeout", "10m")

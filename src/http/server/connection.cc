@@ -570,7 +570,8 @@ Task<void> Connection::linger() {
     const std::size_t received = co_await receive(dropped);
     if (received == 0) break;
     got += received;
-    if (got < unread_body_bytes_ && on_.coarse_now < body_end) enter(Phase::lingering, linger_timeout);
+    const bool waits_for_more = got < unread_body_bytes_ && on_.coarse_now < body_end && !on_.stopping;
+    if (waits_for_more) enter(Phase::lingering, linger_timeout);
   }
 }
 
