@@ -117,18 +117,28 @@ def test_idle_connections_do_not_hold_the_stop_up(start_server):
         connection.close()
 
 
-@pytest.mark.parametrize(("headers", "begin", "status"), [
-    ({"Transfer-Encoding": "chunked"}, b"8000000\r\n", 413),
-    ({"Transfer-Encoding": "chunked"}, b"zz\r\n", 400),
-    ({"Content-Length": str(100 << 20), "Connection": "close"}, b"", 413),
-], ids=["large-chunk", "broken-chunk", "sized"])
-def test_a_refused_client_that_keeps_sending_does_not_hold_the_stop_up(start_server, key, headers, begin, status):
+CHUNKED = {"Transfer-Encoding": "chunked"}
+LARGE = {"Content-Length": str(100 << 20)}
+REFUSED_UPLOADS = {
+    "large-chunk": ("/store/k", CHUNKED, b"8000000\r\n", 413),
+    "broken-chunk": ("/store/k", CHUNKED, b"zz\r\n", 400),
+    "closing": ("/store/k", {**LARGE, "Connection": "close"}, b"", 413),
+    "kept-alive": ("/store/k", LARGE, b"", 413),
+    "kept-alive-in-chunks": ("/nothing", CHUNKED, (b"100000\r\n" + bytes(1 << 20) + b"\r\n") * 17 + b"100000\r\n", 404),
+}
+
+
+@pytest.mark.parametrize("keeps_sending", [True, False], ids=["sending", "silent"])
+@pytest.mark.parametrize("upload", REFUSED_UPLOADS)
+def test_a_refused_upload_does_not_hold_the_stop_up(start_server, upload, keeps_sending):
+    target, headers, begin, status = REFUSED_UPLOADS[upload]
     server = start_server("--grace", "10m", "--body-timeout", "10m")
     with RawConnection(server.address) as refused:
-        assert refused.exchange(request_bytes("PUT", path_of(key), headers) + begin).status == status
+        assert refused.exchange(request_bytes("PUT", target, headers) + begin).status == status
         server.terminate()
-        until(lambda: not refused.send(b"x"), 20, "the server closes the connection")
-    assert server.wait_exit() == 0, server.log_tail()
+        if keeps_sending:
+            until(lambda: not refused.send(b"x"), 20, "the server closes the connection")
+        assert server.wait_exit() == 0, server.log_tail()
 
 
 def test_stop_while_answers_are_not_read(start_server, make_client, key):

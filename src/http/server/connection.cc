@@ -32,7 +32,8 @@ constexpr std::size_t body_read_bytes = 16 * 1024;
 constexpr std::size_t body_first_bytes = 64 * 1024;  // then twice what has come
 // Of a client that sends as fast as it is read; then others go first.
 constexpr std::size_t body_turn_bytes = 256 * 1024;
-// A chunked body is refused before its end once it exceeds both its limit and this size.
+// A chunked body is refused before its end once it exceeds both its limit and this size. A stop does not wait for the
+// rest of a refused body that exceeds it.
 constexpr std::size_t late_refusal_bytes_max = std::size_t{16} << 20;
 
 // A refused body up to this size is read and dropped. The connection stays usable, and a client that sends its whole
@@ -170,7 +171,9 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
     if (skips_body && keep_alive_ && !lost_) {  // the next request comes after it
       request_.drop_body = true;
       request_.body_bytes_max = skip_bytes_max(context_);
+      dropping_since_bytes_ = received_body_bytes_;
       problem = co_await read_body();
+      dropping_since_bytes_.reset();
       if (problem) keep_alive_ = false;
     } else if (skips_body && !malformed_ && !timed_out_ && request_.head.content_length <= skip_bytes_max(context_)) {
       unread_body_bytes_ = request_.head.content_length.value_or(skip_bytes_max(context_));
@@ -580,7 +583,13 @@ void Connection::enter(Phase phase, std::chrono::milliseconds limit) {
   phase_end_ = on_.coarse_now + limit;
 }
 
+bool Connection::drops_large_body() const noexcept {
+  if (phase_ != Phase::body || !dropping_since_bytes_) return false;
+  return request_.head.content_length.value_or(received_body_bytes_ - *dropping_since_bytes_) > late_refusal_bytes_max;
+}
+
 void Connection::sweep(MonotonicTime now) {
+  if (on_.stopping && drops_large_body()) phase_end_ = now;
   if (response_.stream && phase_ == Phase::handling && socket_.hung_up()) {
     lost_ = true;
     stop_stream();
