@@ -124,6 +124,7 @@ REFUSED_UPLOADS = {
     "broken-chunk": ("/store/k", CHUNKED, b"zz\r\n", 400),
     "closing": ("/store/k", {**LARGE, "Connection": "close"}, b"", 413),
     "kept-alive": ("/store/k", LARGE, b"", 413),
+    "kept-alive-large-chunk": ("/nothing", CHUNKED, b"2000000\r\n", 404),
     "kept-alive-in-chunks": ("/nothing", CHUNKED, (b"100000\r\n" + bytes(1 << 20) + b"\r\n") * 17 + b"100000\r\n", 404),
 }
 

@@ -32,14 +32,13 @@ constexpr std::size_t body_read_bytes = 16 * 1024;
 constexpr std::size_t body_first_bytes = 64 * 1024;  // then twice what has come
 // Of a client that sends as fast as it is read; then others go first.
 constexpr std::size_t body_turn_bytes = 256 * 1024;
-// A chunked body is refused before its end once it exceeds both its limit and this size. A stop does not wait for the
-// rest of a refused body that exceeds it.
-constexpr std::size_t late_refusal_bytes_max = std::size_t{16} << 20;
+// A refused body up to this size is read and dropped, so that the connection stays usable.
+constexpr std::size_t skip_bytes_max = std::size_t{16} << 20;
 
-// A refused body up to this size is read and dropped. The connection stays usable, and a client that sends its whole
-// body before it reads gets the reason instead of a broken pipe.
-std::size_t skip_bytes_max(const LoopContext& context) noexcept {
-  return std::max(late_refusal_bytes_max, 2 * context.api.router.value_bytes_max);
+// A refused body up to this size is dropped while the connection lingers. A client that sends its whole body before it
+// reads then gets the reason instead of a broken pipe.
+std::size_t unread_bytes_max(const LoopContext& context) noexcept {
+  return std::max(skip_bytes_max, 2 * context.api.router.value_bytes_max);
 }
 
 // As a slow request. A watch lasts as long as its client likes. And a client that was not let in, or has no API key
@@ -143,7 +142,7 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
     const bool skips_body = problem && !body_read_ && request_.head.has_body();
     // A client that waits for a 100 may never send the body.
     const bool comes_late = request_.head.header(Header::expect).has_value();
-    if (skips_body && (comes_late || request_.head.content_length > skip_bytes_max(context_))) keep_alive_ = false;
+    if (skips_body && (comes_late || request_.head.content_length > skip_bytes_max)) keep_alive_ = false;
     if (!problem) {
       Task<std::optional<Problem>> handled = context_.api.handle(request_, response_);
       if (handled.ready()) {
@@ -170,13 +169,13 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
     }
     if (skips_body && keep_alive_ && !lost_) {  // the next request comes after it
       request_.drop_body = true;
-      request_.body_bytes_max = skip_bytes_max(context_);
-      dropping_since_bytes_ = received_body_bytes_;
+      request_.body_bytes_max = skip_bytes_max;
       problem = co_await read_body();
-      dropping_since_bytes_.reset();
       if (problem) keep_alive_ = false;
-    } else if (skips_body && !malformed_ && !timed_out_ && request_.head.content_length <= skip_bytes_max(context_)) {
-      unread_body_bytes_ = request_.head.content_length.value_or(skip_bytes_max(context_));
+    }
+    const bool may_send_more = skips_body && !body_read_ && !malformed_ && !timed_out_;
+    if (may_send_more && request_.head.content_length <= unread_bytes_max(context_)) {
+      unread_body_bytes_ = request_.head.content_length.value_or(unread_bytes_max(context_));
     }
     finish_request();
   }
@@ -270,7 +269,7 @@ Task<bool> Connection::wait_for_body_memory(std::size_t size) {
 }
 
 // Memory is taken for what has come, not for what was announced: announcing costs a client nothing. A body that is
-// refused on the way is read to its end, so that the client can read the reason.
+// refused on the way is dropped, so that the client can read the reason.
 Task<std::optional<Problem>> Connection::read_sized_body() {
   const std::size_t size = *request_.head.content_length;
   std::string_view here = in_.unread().substr(used_, size);  // came with the headers
@@ -288,8 +287,8 @@ Task<std::optional<Problem>> Connection::read_sized_body() {
       problem = refuse(Rejection::body_bytes);
       free_buffer(request_.body);
       body_share_.release();
-      keep_alive_ = keep_alive_ && size - got <= skip_bytes_max(context_);
-      if (!keep_alive_) break;
+      keep_alive_ = keep_alive_ && size - got <= skip_bytes_max;
+      if (!keep_alive_) co_return problem;
       dropped.resize(body_read_bytes);
       continue;
     }
@@ -312,7 +311,7 @@ Task<std::optional<Problem>> Connection::read_sized_body() {
 
 Task<std::optional<Problem>> Connection::read_chunked_body() {
   ChunkedBody chunks(request_.drop_body ? 0 : request_.body_bytes_max,
-                     std::max(request_.body_bytes_max, late_refusal_bytes_max));
+                     std::max(request_.body_bytes_max, skip_bytes_max));
   std::string raw(in_.unread().substr(used_));
   used_ = in_.unread().size();
   while (true) {
@@ -583,13 +582,7 @@ void Connection::enter(Phase phase, std::chrono::milliseconds limit) {
   phase_end_ = on_.coarse_now + limit;
 }
 
-bool Connection::drops_large_body() const noexcept {
-  if (phase_ != Phase::body || !dropping_since_bytes_) return false;
-  return request_.head.content_length.value_or(received_body_bytes_ - *dropping_since_bytes_) > late_refusal_bytes_max;
-}
-
 void Connection::sweep(MonotonicTime now) {
-  if (on_.stopping && drops_large_body()) phase_end_ = now;
   if (response_.stream && phase_ == Phase::handling && socket_.hung_up()) {
     lost_ = true;
     stop_stream();

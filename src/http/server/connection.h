@@ -88,7 +88,6 @@ class Connection final : public ClientConnection {
     if (response_.stream) response_.stream->stop();
   }
   Task<void> linger();
-  [[nodiscard]] bool drops_large_body() const noexcept;
 
   void enter(Phase phase, std::chrono::milliseconds limit = std::chrono::years(100));
 
@@ -110,8 +109,6 @@ class Connection final : public ClientConnection {
   Pace body_pace_{context_.options.body_step_bytes};
   std::size_t read_in_a_row_bytes_ = 0;  // of bodies
   std::uint64_t received_body_bytes_ = 0;
-  // While the body of an answered request is dropped, this is the earlier value of `received_body_bytes_`.
-  std::optional<std::uint64_t> dropping_since_bytes_;
   std::size_t unread_body_bytes_ = 0;  // The client of the last request may still send this much.
   std::size_t used_ = 0;  // bytes at the front of `in_` that belong to this request
   std::optional<std::string> after_chunks_;  // what was read after a chunked body: the next requests
