@@ -41,5 +41,6 @@ file(CONFIGURE OUTPUT planted_archive.cc CONTENT "@code@" @ONLY)
 
 armazem_test(archive_simulation_test
   LABEL property
-  SOURCES incidents.cc simulation.cc simulation_test.cc volume_test.cc "${CMAKE_CURRENT_BINARY_DIR}/planted_archive.cc"
+  SOURCES incidents.cc own_traces_test.cc simulation.cc simulation_test.cc volume_test.cc
+    "${CMAKE_CURRENT_BINARY_DIR}/planted_archive.cc"
   USES armazem_ports armazem_io OpenSSL::Crypto PkgConfig::ARMAZEM_ZSTD)
