@@ -163,13 +163,13 @@ def test_the_flush_of_a_very_long_prefix_stops_only_after_a_timeout(start_server
     server = start_server(*REDIS_PORT, "--keys", tmp_path / "keys")
     redis, impatient = (signed_in(connect_redis(server), api_key) for _ in range(2))
     fill(redis, [f"{long}{number}" for number in range(20_000)])
-    with slow_syncs(server, 300) as has_begun:
+    with slow_syncs(server, 5000) as has_begun:
         impatient.send(encode("FLUSHDB"))
         until(has_begun, 30, "the first page")
         assert not select.select([impatient.socket], [], [], 1.2)[0]
         impatient.close()
-        until(lambda: "a flush has stopped" in server.log(), 30, "the warning")
-    assert redis("DBSIZE") > 0
+    until(lambda: "a flush has stopped" in server.log(), 30, "the warning")
+    assert redis("DBSIZE") == 19_000, "only the page that was being synced is gone"
     netcat = signed_in(connect_redis(server), api_key)
     netcat.send(encode("FLUSHDB") + encode("SET", long, 1))
     netcat.socket.shutdown(socket.SHUT_WR)
