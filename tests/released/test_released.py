@@ -53,6 +53,7 @@ TIMED = {
         "http/test_slow_clients.py::test_slowloris",
     ],
     "a593ab0": [
+        "resp/test_hostile_client.py::test_the_other_client_is_served[large-sets]",
         "resp/test_hostile_client.py::test_the_other_client_is_served[loop]",
         "resp/test_listener.py::test_a_slow_command_is_listed_with_its_folder",
         "resp/test_script_library.py::test_endless_work_exceeds_a_limit_and_its_writes_are_dropped",
@@ -64,7 +65,8 @@ TIMED = {
     "f91dfdf": ["resp/test_info.py::test_dbsize_may_take_longer_than_one_call_to_the_store"],
     "0028973": ["resp/test_slow_links.py::test_slow_transfers[a-flag-limits-the-whole]"],
 }
-# The timed tests of 0.2.0 get its limit for scripts. With today's, endless scripts would take minutes.
+# The timed tests of 0.2.0 get its limit for scripts. With today's, endless scripts would take minutes, and a
+# command on large sets that 0.2.0 refuses would outlast the client's timeout on a busy machine.
 TIMED_SETTINGS = {"a593ab0": ["ARMAZEM_SCRIPT_TIME=10ms"]}
 # The generator of 0.3.0 draws the first number that is not a database. That was 16, and is 256 now.
 REPLACED = {"f91dfdf": [("tests/support/random_commands.py", '"16", "-1"', '"256", "-1"')]}
