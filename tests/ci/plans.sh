@@ -85,16 +85,18 @@ simulation() { when_idle stage_simulation; }
 # A step in which nothing passes has failed, so the builds are counted.
 sanitizer_builds() { when_idle build asan; build tsan; passed=$((passed + 2)); }
 
-# What the steps share is installed and built first. Three machines need a whole core even while idle, and their links
-# time out beside other tests. Of the other steps, those at the front mostly wait, and those at the back mostly compute.
+# What the steps share is installed and built first. Three machines, or the cluster of Compose, need a whole core even
+# while idle, so other tests would starve beside them. Of the other steps, those at the front mostly wait, and those at
+# the back mostly compute.
 plan_of_all() {
   without_repeats=1
   packages lint sanitizers deploy machines faults
   need_packages docker package-test "${software_for_redis[@]}" || true
   build_release
   open_record build/steps "$1"
-  from_both_ends build/steps stage_machines linters simulation sanitizer_builds
+  from_both_ends build/steps stage_machines simulation sanitizer_builds
+  from_both_ends build/steps stage_docker linters
   from_both_ends build/steps stage_failover stage_workers stage_cluster stage_current stage_faults stage_applications \
     backlogs_and_weekends rest_of_the_archive rest_of_the_cluster overlapping_faults earlier_releases rest_of_one_server \
-    quick stage_docker fresh_systems stage_deploy stage_extras stage_tsan stage_asan
+    quick fresh_systems stage_deploy stage_extras stage_tsan stage_asan
 }
