@@ -9,8 +9,10 @@ import contextlib
 import gzip
 import io
 import json
+import lzma
 import os
 import re
+import subprocess
 import sys
 import tarfile
 import tempfile
@@ -21,15 +23,21 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts"))
 
-from compatibility import collection_sample, redis_sample, sample
+from cluster import Cluster
+from cluster.archive.state import catch_up
+from cluster.ports import pick_base
+from compatibility import collection_sample, redis_sample, sample, volume_sample
 from compatibility.recorded import FIXTURES, WRITTEN_AT, expected_file
 from compatibility.servers import Schema, Unavailable, VirtualHost, armazem, worker
+from released.history import extract
 from support.client import Client
 from support.commands import url_of
 from support.doctor import doctor
 from support.large_collections import page_counts
+from support.redis_volume import Volume, send
 from support.resp import RespConnection
-from support.server import Server
+from support.scratch import scratch_directory
+from support.server import Server, binary, child_environment
 from support.wait import until
 
 HOST_NAME = "fixture"
@@ -75,6 +83,24 @@ def archive_of(directory):
                 member.size, member.mtime, member.mode = path.stat().st_size, WRITTEN_AT, 0o600
                 archive.addfile(member, io.BytesIO(path.read_bytes()))
     return packed.getvalue()
+
+
+@contextlib.contextmanager
+def sql_tier(folder: Path, *options: object) -> Iterator[tuple[Cluster, list[str]]]:
+    """Starts the PostgreSQL nodes of a cluster with the scripts in `folder`. Yields it with the options of a server."""
+    data = folder / "data"
+    if not data.exists():
+        options += "--port-base", (base := pick_base()), "--port", base
+    command = [sys.executable, "-m", "cluster", "start", "--data", str(data), "--only", "sql", *map(str, options)]
+    environment = child_environment({"PYTHONPATH": str(folder / "scripts"), "ARMAZEM_BIN": binary()})
+    try:
+        subprocess.run(command, env=environment, check=True, timeout=600)
+        cluster = Cluster.load(data)
+        armazem("migrate", "--store", cluster.store_url())
+        yield cluster, ["--store", cluster.store_url(), "--redis-port", "0"]
+    finally:
+        if started := Cluster.load(data):
+            started.stop()
 
 
 class Maker:
@@ -220,6 +246,37 @@ class Maker:
                 collection_sample.kill_during_hand_over(server)
             self._save("collections/dump.sql.gz", schema.dump().encode(), expected)
 
+    def cluster_archive(self) -> None:
+        """The commit's own scripts write it, with the real clock. PostgreSQL records the names of its folders."""
+        with scratch_directory() as folder:
+            extract(self.folder.name, folder, "scripts", "deploy")
+            (objects := folder / "objects").mkdir()
+            with sql_tier(folder) as (_, store), contextlib.closing(Server(*store)) as server:
+                server.args += collection_sample.SMALL_PAGES
+                collection_sample.write_deep(server.start())
+            with sql_tier(folder, "--archive", objects) as (cluster, store):
+                assert catch_up(cluster.patroni_primary(), 55), "the full copy has the first collections"
+                with contextlib.closing(Server(*store)) as server:
+                    collection_sample.write(server.start())
+                    expected = collection_sample.observe(server)
+                assert catch_up(cluster.patroni_primary(), 55), "the log has the others"
+            path = self.folder / "cluster-archive.tar.xz"
+            path.write_bytes(lzma.compress(archive_of(objects)))  # Unlike gzip, it finds the equal files of databases.
+            expected_file(path).write_bytes(as_json(expected))
+
+    def volumes(self) -> None:
+        """Redis has left a dump or an append-only file. The last writes of `redis-server` are only in its store."""
+        (self.folder / "volume").mkdir()
+        for name, options in volume_sample.KINDS.items():
+            (scratch := self.scratch / name).mkdir()
+            volume = Volume(scratch)
+            volume.prefix = self.prefix
+            volume.fill(volume_sample.OF_REDIS, *options)
+            with volume.ours(*options) as redis:
+                send(redis, volume_sample.AFTER_THE_MOVE[name])
+                expected = volume_sample.observe(volume)
+            self._save(f"volume/{name}.tar.gz", archive_of(volume.path), expected)
+
     def queued_messages(self):
         """The writes are accepted while no worker runs. The old worker then shows what they must lead to."""
         with Schema() as schema, VirtualHost() as host:
@@ -322,6 +379,20 @@ KINDS = {
         Maker.archive,
     ],  # Version 0.4.0 releases data directory 5 and archive 1.
     "e125e88": [Maker.archive],  # It has archive 2 and data directory 6.
+    "eb32ec2a": [
+        Maker.data_directories,
+        Maker.backup,
+        Maker.sql_dump,
+        Maker.export,
+        Maker.configuration,
+        Maker.redis_data,
+        Maker.redis_sql_dump,
+        Maker.collections,
+        Maker.collections_sql_dump,
+        Maker.archive,
+        Maker.volumes,
+        Maker.cluster_archive,
+    ],  # Version 0.5.0 releases data directory 6, archive 2, a cluster's archive and the volume of `redis-server`.
 }
 
 

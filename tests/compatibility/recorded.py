@@ -2,9 +2,13 @@
 
 import contextlib
 import json
+import os
+import shutil
 import tarfile
 import time
 from pathlib import Path
+
+import pytest
 
 from compatibility.sample import read_entry, repeat, transact
 from support.watching import EventStream
@@ -42,6 +46,17 @@ def unpack(name, directory):
             (directory / member.name).parent.mkdir(parents=True, exist_ok=True)
             (directory / member.name).write_bytes(archive.extractfile(member).read())
     return directory
+
+
+def unpack_cluster_archive(name: str, folder: Path) -> Path:
+    """Only the major version of PostgreSQL that wrote an archive replays it, and it refuses to do so as root."""
+    if not Path("/usr/lib/postgresql/15/bin/postgres").exists() or not shutil.which("pgbackrest"):
+        pytest.skip("the archive of a cluster needs the Debian packages postgresql-15 and pgbackrest")
+    archive = unpack(name, folder / "archive")
+    if os.geteuid() == 0:
+        for path in archive, *archive.rglob("*"):
+            shutil.chown(path, "postgres", "postgres")
+    return archive
 
 
 def assert_entries(client, expected):
