@@ -14,7 +14,7 @@ from released.history import program_of
 
 @pytest.fixture(scope="session")
 def last_release() -> Path:
-    return program_of("0028973", "ARMAZEM_RELEASED_0_4_0_BIN")
+    return program_of("eb32ec2a", "ARMAZEM_RELEASED_0_5_0_BIN")
 
 
 @pytest.fixture(scope="session")

@@ -37,3 +37,8 @@ def program_0_3_0() -> Path:
 @pytest.fixture(scope="session")
 def program_0_4_0() -> Path:
     return program_of("0028973", "ARMAZEM_RELEASED_0_4_0_BIN")
+
+
+@pytest.fixture(scope="session")
+def program_0_5_0() -> Path:
+    return program_of("eb32ec2a", "ARMAZEM_RELEASED_0_5_0_BIN")

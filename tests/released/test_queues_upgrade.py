@@ -15,7 +15,8 @@ from support.wait import until
 @pytest.fixture(
     params=[
         pytest.param("program_0_3_0", id="f91dfdf", marks=pytest.mark.older_program),
-        pytest.param("program_0_4_0", id="0028973"),
+        pytest.param("program_0_4_0", id="0028973", marks=pytest.mark.older_program),
+        pytest.param("program_0_5_0", id="eb32ec2a"),
     ]
 )
 def older(request: pytest.FixtureRequest) -> list[str]:

@@ -8,5 +8,5 @@ from released.history import instead
 
 
 @EACH_PROBE
-def test_the_last_release_has_its_effective_defaults(probe: Probe, program_0_4_0: Path) -> None:
-    assert_effective("0.4.0", probe, instead(program_0_4_0))
+def test_the_last_release_has_its_effective_defaults(probe: Probe, program_0_5_0: Path) -> None:
+    assert_effective("0.5.0", probe, instead(program_0_5_0))

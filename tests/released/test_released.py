@@ -31,6 +31,7 @@ SUITES = {
     "a593ab0": ["http", "cli", "resp", "clients"],
     "f91dfdf": ["http", "cli", "resp", "clients"],
     "0028973": ["http", "cli", "resp", "clients"],
+    "eb32ec2a": ["http", "cli", "resp", "clients", "drop_in"],
 }
 LAST = list(SUITES)[-1]
 # The README of these releases installs the TypeScript package by its file name, which contains the version.
@@ -76,6 +77,7 @@ from support import thread_times
 Server.busy_seconds = lambda server, name: thread_times.busy_seconds(server.pid, name)
 """
 # Their comparison with Redis allows only the refusal of a cursor that the server did not give. SCAN answers it now.
+REFUSING_CURSORS = ["a593ab0", "f91dfdf", "0028973"]
 WITH_ANY_CURSOR = """
 INTENDED.append(Difference("any cursor", lambda it: it.name == "scan" and it.words[1:2] not in ([], ["0"])))
 """
@@ -93,7 +95,8 @@ def make_tree(release: str, folder: Path) -> None:
     shutil.copy(ROOT / "tests/support/thread_times.py", folder / "tests/support")
     with (folder / "tests/support/server.py").open("a") as harness:
         harness.write(WITH_TODAYS_THREAD_TIMES)
-    if (differences := folder / "tests/support/redis_differences.py").exists():
+    if release in REFUSING_CURSORS:
+        differences = folder / "tests/support/redis_differences.py"
         differences.write_text(differences.read_text("utf-8") + WITH_ANY_CURSOR, "utf-8")
     for name, old, new in REPLACED.get(release, []):
         before, after = (folder / name).read_text("utf-8").split(old)

@@ -22,7 +22,8 @@ LATER = {"Prefer": "respond-async"}
     params=[
         pytest.param("released_program", id="8fe25fe", marks=pytest.mark.older_program),
         pytest.param("program_0_3_0", id="f91dfdf", marks=pytest.mark.older_program),
-        pytest.param("program_0_4_0", id="0028973"),
+        pytest.param("program_0_4_0", id="0028973", marks=pytest.mark.older_program),
+        pytest.param("program_0_5_0", id="eb32ec2a"),
     ]
 )
 def mixed(request, schema, virtual_host, start_server, make_client):
