@@ -9,7 +9,7 @@ build_packages="g++ cmake ninja-build pkg-config git ca-certificates gzip
 fast_build_packages="ccache mold"
 # For ./test.sh without a stage. Its cluster has a single PostgreSQL server, so it needs neither Patroni nor etcd.
 quick_test_packages="libgtest-dev libgmock-dev python3 python3-pytest python3-pytest-xdist curl openssl strace patch libfaketime
-  rabbitmq-server redis-server postgresql haproxy nginx-light"
+  python3-pika rabbitmq-server redis-server postgresql haproxy nginx-light"
 test_packages="$quick_test_packages chromium-headless-shell groff-base zsh fish pgbouncer apache2-utils python3-requests
   libspring-web-java libjackson2-databind-java python3-venv"
 sanitizer_packages="clang-19 libclang-rt-19-dev llvm-19"  # llvm-19 puts the names of functions into reports.

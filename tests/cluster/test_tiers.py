@@ -4,11 +4,12 @@ import os
 import socket
 
 import pytest
+from pika.exceptions import ChannelClosedByBroker, ProbableAuthenticationError
 
 from cluster import Cluster, StartFailed, processes, resp
 from cluster.ports import LOOPBACK
 from support import disks
-from support.amqp import Amqp, Refused
+from support.broker import channel_to, publish, take
 from support.wait import until
 
 SERVERS = ["rabbitmq", "redis", "postgres", "haproxy"]
@@ -39,7 +40,7 @@ def pids(cluster):
 
 def amqp(cluster, user="armazem", password=None, port=None):
     name = "rabbitmq-admin" if user == "armazem-admin" else f"rabbitmq-{user}"
-    return Amqp(port or cluster.settings.ports.of("haproxy-amqp"), user, password or secret(cluster, name))
+    return channel_to(port or cluster.settings.ports.of("haproxy-amqp"), user, password or secret(cluster, name))
 
 
 def listeners(families):
@@ -127,8 +128,8 @@ def test_the_application_may_do_its_own_in_redis_and_no_more(cluster):
 def test_rabbitmq_has_no_guest(cluster):
     port = cluster.settings.ports.of("rabbitmq", 1)
     for user, password, vhost in (("guest", "guest", "/"), ("armazem", "armazem", "armazem")):
-        with pytest.raises((Refused, ConnectionError)):
-            Amqp(port, user, password, vhost)
+        with pytest.raises(ProbableAuthenticationError), channel_to(port, user, password, vhost):
+            pass
     connection = http.client.HTTPConnection(LOOPBACK, cluster.settings.ports.of("rabbitmq-management", 1), timeout=10)
     connection.request("GET", "/api/overview", headers={"Authorization": "Basic Z3Vlc3Q6Z3Vlc3Q="})
     assert connection.getresponse().status == 401
@@ -152,24 +153,23 @@ def test_rabbitmq_checks_epmd_without_booting_erlang(cluster):
 
 def test_the_application_may_do_its_own_in_rabbitmq_and_no_more(cluster):
     with amqp(cluster, "armazem-admin", port=cluster.settings.ports.of("rabbitmq", 2)) as admin:
-        admin.declare(QUEUE, durable=True, quorum=True)
-        admin.declare("store-events.dead", durable=True, quorum=True)
-        admin.declare("foreign", durable=True, quorum=True)
+        for queue in QUEUE, "store-events.dead", "foreign":
+            admin.queue_declare(queue, durable=True, arguments={"x-queue-type": "quorum"})
     with amqp(cluster) as app:
-        assert app.declare(QUEUE, passive=True) == QUEUE
-        assert app.declare("store-events.dead", passive=True)
-        app.publish(b"one", QUEUE)
-        assert app.get(QUEUE) == b"one"
-        replies = app.declare(exclusive=True)
+        assert app.queue_declare(QUEUE, passive=True).method.queue == QUEUE
+        assert app.queue_declare("store-events.dead", passive=True)
+        publish(app, b"one", QUEUE)
+        assert take(app, QUEUE) == b"one"
+        replies = app.queue_declare("", exclusive=True).method.queue
         assert replies.startswith("amq.gen")
-        app.publish(b"reply", replies)
-        assert app.get(replies) == b"reply"
-    for forbidden in (lambda app: app.declare("store-events.1", durable=True), lambda app: app.delete(QUEUE),
-                      lambda app: app.publish(b"x", "", "amq.fanout"), lambda app: app.bind(QUEUE, "amq.fanout"),
-                      lambda app: app.get("foreign"), lambda app: app.purge("foreign")):
-        with amqp(cluster) as app, pytest.raises(Refused) as refused:
+        publish(app, b"reply", replies)
+        assert take(app, replies) == b"reply"
+    for forbidden in (lambda app: app.queue_declare("store-events.1", durable=True), lambda app: app.queue_delete(QUEUE),
+                      lambda app: publish(app, b"x", "", "amq.fanout"), lambda app: app.queue_bind(QUEUE, "amq.fanout"),
+                      lambda app: take(app, "foreign"), lambda app: app.queue_purge("foreign")):
+        with amqp(cluster) as app, pytest.raises(ChannelClosedByBroker) as refused:
             forbidden(app)
-        assert refused.value.code == 403
+        assert refused.value.reply_code == 403
 
 
 def test_postgres_trusts_nobody(cluster):
@@ -268,7 +268,7 @@ def test_stop_leaves_nothing_and_a_start_finds_everything(cluster):
     owner = ("armazem", "armazem", "postgres-armazem")
     cluster.components["postgres"].sql("CREATE TABLE kept AS SELECT 42 AS it", *owner)
     with amqp(cluster) as app:
-        app.publish(b"kept", QUEUE)
+        publish(app, b"kept", QUEUE)
     ports = cluster.settings.choices
     families = [pid for part in parts(cluster) for pid in part.daemon.family()]
     said = []
@@ -284,7 +284,7 @@ def test_stop_leaves_nothing_and_a_start_finds_everything(cluster):
     assert again.settings.choices == ports
     assert again.components["postgres"].sql("SELECT it FROM kept", *owner).strip() == "42"
     with amqp(again) as app:
-        assert app.get(QUEUE) == b"kept"
+        assert take(app, QUEUE) == b"kept"
 
 
 def test_a_start_that_fails_says_why_and_shows_the_log(cluster):

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from urllib.parse import urlsplit
 
 from cluster import Cluster
-from support.amqp import Amqp
+from support.broker import channel_to, publish, take
 from support.commands import finish, start
 from support.wait import SCALE
 
@@ -117,16 +117,16 @@ class VirtualHost:
         self.node.api(method, path, body, seconds=60 * SCALE)
 
     def _connect(self):
-        return Amqp(self.node.port, ADMINISTRATOR, urlsplit(self.url).password, self.name)
+        return channel_to(self.node.port, ADMINISTRATOR, urlsplit(self.url).password, self.name)
 
     def publish(self, messages):
-        with self._connect() as amqp:
+        with self._connect() as channel:
             for message in messages:
-                amqp.publish(message, PARTITION)
+                publish(channel, message, PARTITION)
 
     def take_all(self, queue=PARTITION):
-        with self._connect() as amqp:
-            return list(iter(lambda: amqp.get(queue), None))
+        with self._connect() as channel:
+            return list(iter(lambda: take(channel, queue), None))
 
 
 @contextlib.contextmanager

@@ -12,7 +12,7 @@ import uuid
 
 import pytest
 
-from support.amqp import Amqp
+from support.broker import channel_to, publish
 from support.client import Client
 from support.guide import Shell, commands, guide
 from support.server import ROOT, Server
@@ -175,8 +175,8 @@ def test_migrate_and_dead_letters(cluster, shell):
     listing = guide("armazem deadletters list")
     assert "broken.toml" in shell.fails(listing.replace("…", str(broken)))
     before = len(cluster.dead_letters())
-    with Amqp(settings.ports.of("haproxy-amqp"), "armazem", settings.secret("rabbitmq-armazem")) as channel:
-        channel.publish(uuid.uuid4().bytes, "store-events.0")
+    with channel_to(settings.ports.of("haproxy-amqp"), "armazem", settings.secret("rabbitmq-armazem")) as channel:
+        publish(channel, uuid.uuid4().bytes, "store-events.0")
     letter = until(lambda: cluster.dead_letters()[before:], 30, "a dead letter")[0]["id"]
     listing = listing.replace("…", config)
     assert letter in shell.succeeds(listing)

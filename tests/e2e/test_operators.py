@@ -6,7 +6,7 @@ import uuid
 
 import pytest
 
-from support.amqp import Amqp
+from support.broker import channel_to, publish
 from support.client import Client
 from support.cluster_view import converged
 from support.metrics import fetch_metrics
@@ -39,9 +39,8 @@ def test_a_message_that_is_none_becomes_a_dead_letter(cluster):
     settings = cluster.cluster.settings
     before = len(cluster.dead_letters())
     marker = uuid.uuid4().hex
-    channel = Amqp(settings.ports.of("haproxy-amqp"), "armazem", settings.secret("rabbitmq-armazem"))
-    channel.publish(marker.encode(), "store-events.0")
-    channel.close()
+    with channel_to(settings.ports.of("haproxy-amqp"), "armazem", settings.secret("rabbitmq-armazem")) as channel:
+        publish(channel, marker.encode(), "store-events.0")
     letters = until(lambda: found if len(found := cluster.dead_letters()) > before else None, 30, "a dead letter")
     newest = letters[-1]
     assert newest["reason"] == "undecodable" and newest["message_bytes"] == len(marker)
