@@ -34,10 +34,12 @@ def fill_and_stop(archive: Archive) -> Path:
 
 
 def test_a_torn_upload_is_replaced(mocked: Archive, storage: MockS3) -> None:
+    torn: dict[str, bytes] = {}
+
     def tear(call: Call) -> bytes | None:
         if not call.is_upload or call.name in storage.objects:
             return None
-        storage.objects[call.name] = call.body[: len(call.body) // 2]
+        storage.objects[call.name] = torn[call.name] = call.body[: len(call.body) // 2]
         return error(500, "InternalError")
 
     storage.fault = tear
@@ -45,6 +47,8 @@ def test_a_torn_upload_is_replaced(mocked: Archive, storage: MockS3) -> None:
     until_archived(server)
     storage.fault = lambda _: None
     server.stop()
+    assert any(len(half) >= 2500 for half in torn.values()), "the upload with the value was torn"
+    assert [name for name, half in torn.items() if storage.objects.get(name) == half] == []
     mocked.assert_equals(server.restart())
 
 
