@@ -7,6 +7,7 @@ promise: repair the program. left_out.py has the exceptions.
 import functools
 import json
 import os
+import random
 import shlex
 import shutil
 import subprocess
@@ -33,7 +34,9 @@ SUITES = {
     "0028973": ["http", "cli", "resp", "clients"],
     "eb32ec2a": ["http", "cli", "resp", "clients", "drop_in"],
 }
-LAST = list(SUITES)[-1]
+*OLDER, LAST = SUITES
+# `./test.sh all` runs the suites of the last release and of this one, so its time does not grow with each release.
+DRAWN = random.Random(int(os.environ["ARMAZEM_TEST_SEED"])).choice(OLDER)
 # The README of these releases installs the TypeScript package by its file name, which contains the version.
 PACKAGE_VERSIONS = {"8fe25fe": "0.2.0", "a593ab0": "0.2.0", "f91dfdf": "0.3.0"}
 # The other files of tests/clients test code generators and HTTP clients of third parties.
@@ -158,7 +161,8 @@ def report(capsys: pytest.CaptureFixture[str], title: str, lines: list[str], not
 
 
 def marked(release: str, *more: str) -> object:
-    return pytest.param(release, *more, marks=[pytest.mark.last_suites] if release == LAST else [])
+    marks = {LAST: [pytest.mark.last_suites], DRAWN: []}
+    return pytest.param(release, *more, marks=marks.get(release, [pytest.mark.repeats]))
 
 
 def suites_of(releases: Iterable[str]) -> list[object]:
@@ -167,7 +171,7 @@ def suites_of(releases: Iterable[str]) -> list[object]:
 
 @pytest.fixture(scope="module")
 def repeated(tmp_path_factory: pytest.TempPathFactory) -> Repeated:
-    """Its result names the tests of a release's suite that a later release runs with the same code and all cases."""
+    """Its result names the tests of a release's suite that the last release runs with the same code and all cases."""
 
     @functools.cache
     def folder_of(release: str) -> Path:
@@ -180,11 +184,10 @@ def repeated(tmp_path_factory: pytest.TempPathFactory) -> Repeated:
         return comparable_tests(folder_of(release), suite)
 
     def find(release: str, suite: str) -> set[str]:
-        found: set[str] = set()
-        for later in list(SUITES)[list(SUITES).index(release) + 1 :]:
-            same = {name for name, _ in tests_of(release, suite) & tests_of(later, suite)}
-            found |= same - {entry.test for entry in LEFT_OUT[later]}
-        return found
+        if release == LAST:
+            return set()
+        same = {name for name, _ in tests_of(release, suite) & tests_of(LAST, suite)}
+        return same - {entry.test for entry in LEFT_OUT[LAST]}
 
     return find
 
@@ -220,8 +223,8 @@ def test_the_tests_of_the_release_pass(
 
 
 @pytest.mark.repeated
-@pytest.mark.parametrize(("release", "suite"), suites_of(list(SUITES)[:-1]))
-def test_the_tests_that_later_releases_repeat_pass(
+@pytest.mark.parametrize(("release", "suite"), suites_of(OLDER))
+def test_the_tests_that_the_last_release_repeats_pass(
     release: str, suite: str, tree: Path, repeated: Repeated, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """Here they have the harness of their own release, and its settings for the shared servers."""
@@ -229,7 +232,7 @@ def test_the_tests_that_later_releases_repeat_pass(
     report(capsys, f"repeated tests/{suite} of {release}", lines)
 
 
-@pytest.mark.parametrize("release", WITH_FIXED_LIMITS)
+@pytest.mark.parametrize("release", [marked(release) for release in WITH_FIXED_LIMITS])
 def test_the_limits_of_the_release_hold_as_settings(
     release: str, tree: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
