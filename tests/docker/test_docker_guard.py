@@ -81,6 +81,7 @@ def test_the_lease_of_a_dead_patroni_is_given_up_and_that_of_a_paused_container_
     converged(load, stack.front(), CONVERGED_SECONDS)
 
 
+@pytest.mark.repeats
 def test_a_standby_whose_log_is_gone_rebuilds_itself_and_the_next_failure_is_survived(stack):
     roles = {state: name for name, state in streaming(stack).items()}
     absent, words = roles["async"], "copying the primary's data"

@@ -138,7 +138,7 @@ def test_the_archive_and_the_console(image: str, name: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("appendonly", ["no", "yes"])
+@pytest.mark.parametrize("appendonly", [pytest.param("no", marks=pytest.mark.repeats), "yes"])
 def test_job_queues_move_in_mid_work(image: str, images: dict[str, str], tmp_path: Path, appendonly: str) -> None:
     project, queues = Project(tmp_path, image, images["REDIS_IMAGE"]), ThreeQueues(tmp_path)
     redis = project.endpoint("redis")

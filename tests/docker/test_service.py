@@ -57,7 +57,8 @@ def test_http_conformance_through_the_published_port(stack):
     assert done.returncode == 0, done.stdout[-30000:]
 
 
-@pytest.mark.parametrize("service", ["nginx", "haproxy", "api", "worker", "redis-1", "rabbitmq-1", "store"])
+@pytest.mark.parametrize("service", ["nginx", "store", *(pytest.param(one, marks=pytest.mark.repeats)
+                                                         for one in ("haproxy", "api", "worker", "redis-1", "rabbitmq-1"))])
 def test_a_crashed_container_is_started_again(stack, service):
     """By Docker, and the service is there again without anybody's help."""
     name = part_of(stack, service)

@@ -12,7 +12,7 @@ import pytest
 
 from applications.endpoint import Endpoint
 from applications.three_queues import ThreeQueues
-from shipped.builds import install
+from shipped.builds import RELEASES, install
 from support.fresh_system import terminate
 from support.manual import block_of
 from support.replace_page import PASSWORD, block
@@ -20,6 +20,12 @@ from support.server import ROOT
 from support.wait import SCALE
 
 DATA, SETTINGS = "var/lib/armazem", "etc/armazem/armazem.toml"
+
+
+@pytest.fixture(scope="module", params=[RELEASES[0], *(pytest.param(one, marks=pytest.mark.repeats) for one in RELEASES[1:])])
+def release(request):
+    """test_artifacts.py starts the service on every release."""
+    return request.param
 
 
 @pytest.fixture(scope="module")
