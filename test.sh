@@ -12,12 +12,15 @@ Usage: ./test.sh [STAGE] [OPTIONS]
                 versions, and a short run of a real cluster
   check         linters and type checkers on what has changed since the last commit that passed them. It builds
                 nothing, so run it after each commit. --since COMMIT, --fix
-  ci            what CI runs, until the first failure: check, the run without STAGE, everything that we ship, the rest
-                of the stages from unit to crash, and short runs of others. After ARMAZEM_CI_MINUTES (default 75), the
-                remaining steps give way, and the last lines name them
+  ci            what CI runs, until the first failure: a fixed list of steps, with check, the run without STAGE and
+                everything that we ship. ARMAZEM_CI_MINUTES is accepted, and has no effect
   all           every stage except fuzz, ageing and soak, without the cases that only repeat others. Run it before a
-                release or after a large change. It runs two steps at a time, and keeps their output in build/steps.
+                release or after a large change. It runs steps side by side, and keeps their output in build/steps.
                 --continue leaves out the steps that have passed on the same sources
+  step NAME     one step of ci or all; without NAME, it lists them. --built takes build/release as it is
+
+In these three, a step fails if all tests of one of its commands skip. --absent NAME allows that for one step, and may
+be repeated.
 
 Single stages:
 
@@ -71,7 +74,7 @@ EOT
 stage=${1:-quick}
 [ $# -eq 0 ] || shift
 [ "${1:-}" != --help ] || [ "$stage" = faults ] || { usage; exit 0; }
-stages=(check all ci linters hygiene unit http resp web cli clients scripts compatibility crash archive asan tsan simulation
+stages=(check all ci step linters hygiene unit http resp web cli clients scripts compatibility crash archive asan tsan simulation
   cluster applications backlogs weekend weekend_1gib failover workers machines current released deploy docker
   distributions packages faults one_server extras fuzz ageing soak)
 case $stage in
@@ -80,7 +83,7 @@ case $stage in
   *) [[ " ${stages[*]} " == *" $stage "* ]] || unknown_option ./test.sh "$stage" "${stages[@]}" ;;
 esac
 case $stage in
-  all|check|simulation|fuzz|faults|one_server|ageing) ;;
+  all|ci|step|check|simulation|fuzz|faults|one_server|ageing) ;;
   *) [ $# -eq 0 ] || unknown_option "./test.sh $stage" "$1" ;;
 esac
 trap 'exit 130' INT  # otherwise Ctrl-C would end one stage and start the next
@@ -106,7 +109,7 @@ wait_for_cluster() {
   [ -n "$cluster_starter" ] || return 0
   local since=$SECONDS
   say "a cluster for the tests"
-  wait "$cluster_starter" || has_given_way || { failed=$((failed + 1)); failures+=("starting a cluster"); finish; }
+  wait "$cluster_starter" || { failed=$((failed + 1)); failures+=("starting a cluster"); finish; }
   cluster_starter=""
   . "$cluster_directory/variables"
   echo "${ARMAZEM_CLUSTER_URL:-}"
@@ -146,7 +149,6 @@ pytests() {  # pytests NAME PRESET PATH…
 # For files whose tests start their own servers: they wait more than they compute.
 side_by_side=(-n 6 --dist loadfile)
 through_nginx() {  # through_nginx NAME PATH…
-  ! has_given_way || return 1
   ARMAZEM_URL="$ARMAZEM_CLUSTER_URL" ARMAZEM_REDIS_URL="$ARMAZEM_CLUSTER_REDIS_URL" ARMAZEM_URL_VIA_PROXY=1 \
     pytests "$1" release "${@:2}" "${side_by_side[@]}"
 }
@@ -176,8 +178,7 @@ with_the_pipeline_forced() {
     tests/crash tests/resp/test_differential.py "${side_by_side[@]}" -m "not slow"
 }
 stage_crash() { build_release; ctests release -L crash; pytests "kill -9" release tests/crash; with_the_pipeline_forced; }
-archive_tests() { build_release; pytests "$1" release tests/archive -n 4 "${@:2}"; }  # archive_tests NAME PYTEST_OPTION…
-stage_archive() { archive_tests "the archive"; }
+stage_archive() { build_release; pytests "the archive" release tests/archive -n 4; }
 
 lint() { packages lint; run "$1" step /usr/bin/python3 -B tests/hygiene/lint.py ${fail_fast:+--fail-fast} "${@:2}"; }  # lint NAME OPTION…
 own_rules() {
@@ -185,8 +186,7 @@ own_rules() {
   run "strings that keep their memory" step /usr/bin/python3 tests/hygiene/kept_buffers.py
 }
 stage_check() { lint "linters and type checkers on the change" --changed "$@"; own_rules; }
-lint_all() { lint "linters and type checkers on all files"; }
-stage_linters() { lint_all; own_rules; }
+stage_linters() { lint "linters and type checkers on all files"; own_rules; }
 stage_hygiene() { stage_linters; }
 
 both_protocols_in_short() {
@@ -295,11 +295,7 @@ stage_current() {
   build_release; stop_cluster
   say "current servers from conda-forge"
   servers=$(bounded /usr/bin/python3 tests/support/current_servers.py) || status=$?
-  case $status in
-    0) ;;
-    77) skipped=$((skipped + 1)); untested+=("current servers"); return ;;
-    *) failed=$((failed + 1)); failures+=("installing the current servers"); return ;;
-  esac
+  [ "$status" -eq 0 ] || { count "installing the current servers" /dev/null optional_step "$status"; return; }
   local -x CLUSTER_SERVER_PATH PATH=$PATH  # later stages get Debian's servers again
   eval "$servers"
   wait_for_cluster
@@ -385,21 +381,43 @@ stage_ageing() {
 }
 stage_soak() { build_release; run "kill -9, 200 rounds" step /usr/bin/python3 tests/crash/test_kill9.py --rounds 200 --writers 32; }
 
-stage_all() {
-  case "$*" in
-    ""|--continue) plan_of_all "$*" ;;
-    *) unknown_option "./test.sh all" "${2:-$1}" --continue ;;
-  esac
+# step_options OTHER_OPTION STEPS WORD…: reads --absent with one of STEPS. Sets `has_option` if the other one is there.
+step_options() {
+  local other=$1 steps
+  read -ra steps <<<"$2"
+  shift 2
+  has_option=
+  while [ $# -gt 0 ]; do
+    case $1 in
+      --absent)
+        is_among "${2:-}" "${steps[@]}" || unknown_option "./test.sh $stage --absent" "${2:-}" "${steps[@]}"
+        absent+=("$2"); shift ;;
+      "$other") has_option=1 ;;
+      *) unknown_option "./test.sh $stage" "$1" --absent ${other:+"$other"} ;;
+    esac
+    shift
+  done
 }
+
+stage_all() { step_options --continue "${steps_of_all[*]}" "$@"; plan_of_all "$has_option"; }
 
 # The commit decides the seeds.
 stage_ci() {
-  local minutes=${ARMAZEM_CI_MINUTES:-75} commit
-  whole_number ARMAZEM_CI_MINUTES "$minutes"
+  local commit
+  step_options "" "${steps_of_ci[*]}" "$@"
   commit=$(git rev-parse HEAD) || exit 1
   export ARMAZEM_TEST_SEED=${ARMAZEM_TEST_SEED:-$((16#${commit:0:7}))}
   summary="seed: ARMAZEM_TEST_SEED=$ARMAZEM_TEST_SEED"
-  plan_of_ci $((10#$minutes))
+  plan_of_ci
+}
+
+stage_step() {
+  local steps=("${steps_of_ci[@]}" "${steps_of_all[@]}")
+  [ $# -gt 0 ] || { printf '%s\n' "ci: ${steps_of_ci[*]}" "all: ${steps_of_all[*]}"; rm -f "$reports"; exit 0; }
+  is_among "$1" "${steps[@]}" || unknown_option "./test.sh step" "$1" "${steps[@]}"
+  step_options --built "$1" "${@:2}"
+  release_is_built=$has_option
+  run_step "$1"
 }
 
 "stage_$stage" "$@"

@@ -9,10 +9,12 @@ usage() {
 Usage: scripts/release.sh [--dry-run]
 
 Builds the release that CMakeLists.txt names, in build/release/VERSION: the Debian package for this system, an archive
-for other Linux systems, the container images if Docker is running, a list of libraries (SBOM), release notes from
-CHANGELOG.md, and checksums. Then it creates the tag vVERSION, unless this commit has it. Nothing is published.
+for other Linux systems, the container images, a list of libraries (SBOM), release notes from CHANGELOG.md, and
+checksums. Then it creates the tag vVERSION, unless this commit has it. Nothing is published.
 
-  --dry-run  also work with uncommitted changes or without a date in CHANGELOG.md, and create no tag
+A new tag needs a run of ./test.sh all that has passed on this commit, in this folder, with no step absent.
+
+  --dry-run  also work with uncommitted changes, without a date in CHANGELOG.md or without Docker, and create no tag
 EOT
 }
 
@@ -36,6 +38,10 @@ grep -qE "^## \[$version\] - [0-9]{4}-[0-9]{2}-[0-9]{2}$" CHANGELOG.md ||
   problem "CHANGELOG.md needs the date of this release: ## [$version] - $(date +%F)"
 tagged=$(git rev-parse -q --verify "refs/tags/$tag^{commit}" || true)
 [ -z "$tagged" ] || [ "$tagged" = "$(git rev-parse HEAD)" ] || problem "The tag $tag exists, and names another commit."
+[ -n "$dry_run$tagged" ] || grep -qsxF "$(git rev-parse HEAD)" build/steps/passed-commit ||
+  problem "./test.sh all has not passed on this commit, or a step was absent."
+has_docker=1
+docker info >/dev/null 2>&1 || { has_docker=""; problem "No container image: Docker is not running."; }
 
 cmake --preset package >/dev/null
 cmake --build --preset package
@@ -49,13 +55,11 @@ scripts/sbom.py "$version" build/package/bin/armazem build/package/bin/armazem-b
 scripts/portable_archive.py "$version" "$into" build/package/bin/armazem build/package/bin/armazem-bench
 # The section of this version, without its heading.
 awk -v heading="## [$version]" '/^## / { wanted = index($0, heading) == 1; next } wanted' CHANGELOG.md >"$into/notes.md"
-if docker info >/dev/null 2>&1; then
+if [ -n "$has_docker" ]; then
   docker build -f deploy/Dockerfile -t "armazem:$version" --build-arg "VERSION=$version" --build-arg "COMMIT=$(git rev-parse --short=12 HEAD)" .
   docker save "armazem:$version" | gzip >"$into/armazem-$version-image.tar.gz"
   docker build -f deploy/Dockerfile --target redis -t "armazem-redis:$version" --build-arg "VERSION=$version" --build-arg "COMMIT=$(git rev-parse --short=12 HEAD)" .
   docker save "armazem-redis:$version" | gzip >"$into/armazem-redis-$version-image.tar.gz"
-else
-  echo "No container image: Docker is not running."
 fi
 (cd "$into" && sha256sum -- * >SHA256SUMS)
 ls -l "$into"

@@ -26,6 +26,7 @@ jobs:
           path: ~/.cache/armazem-in-debian
           key: debian-12-${{ github.sha }}-${{ github.event_name }}
           restore-keys: debian-12-
+      # No step is named with --absent, so a release is published only if every step has tested something.
       - if: github.event_name == 'push' && github.ref_type == 'branch'
         run: .ci/in-debian .ci/run
       - if: github.event_name == 'schedule' || github.ref_type == 'tag'

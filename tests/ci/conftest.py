@@ -16,7 +16,7 @@ def run_stages(tmp_path):
 
     def run(lines):
         done = subprocess.run(
-            ["bash", "-c", f'set -uo pipefail; . "$0/support/stages.sh"; . "$0/ci/steps.sh"; {lines}; finish', TESTS],
+            ["bash", "-c", f'set -uo pipefail; . "$0/support/stages.sh"; {lines}; finish', TESTS],
             cwd=tmp_path,
             env={"PATH": os.environ["PATH"], "PYTHON": sys.executable},
             stdout=subprocess.PIPE,

@@ -44,7 +44,12 @@ def test_ci_ends_at_the_first_failure(run_stages, failure):
     assert (code, printed[-2:]) == (1, ["failed in: bad", "1 passed, 1 failed, 0 skipped"])
 
 
-def test_in_ci_a_stage_whose_tests_all_skip_fails(run_stages, tmp_path):
+def test_in_a_step_a_command_whose_tests_all_skip_fails(run_stages, tmp_path):
     (tmp_path / "test_absent.py").write_text("import pytest\ndef test_absent(): pytest.skip('not here')\n")
-    code, printed = run_stages('fail_fast=1; run absent pytest "$PYTHON" -m pytest -q; run after step true')
+    code, printed = run_stages('fail_fast=1 must_test=1; run absent pytest "$PYTHON" -m pytest -q; run after step true')
     assert (code, printed[-2:]) == (1, ["failed in: absent", "0 passed, 1 failed, 1 skipped"])
+
+
+def test_a_command_fails_at_the_limit(run_stages):
+    code, printed = run_stages("limit=1; run slow step tail -f /dev/null")
+    assert (code, printed[-2:]) == (1, ["failed in: slow", "0 passed, 1 failed, 0 skipped"])

@@ -1,118 +1,186 @@
-"""steps.sh: what gives way when CI's time is over, and how `./test.sh all` continues."""
+"""What fails `./test.sh ci` and `all`, how `all` schedules and continues, and what a release demands of it."""
 
 import subprocess
-from collections.abc import Callable
+import sys
 from pathlib import Path
 
 import pytest
 
-Run = Callable[[str], tuple[int, list[str]]]
-ENDLESS = "import threading\ndef test_endless(): threading.Event().wait()\n"
-GAVE_WAY = "gave way, because 1 minutes were over: "
-STEPS = "one() { run one step test -e mended; }; two() { run two step true; }; "
+from ci.checkout import COMMIT, Checkout
+from support.server import ROOT
+from support.wait import SCALE
 
-
-def with_seconds_left(seconds: int, slow: str) -> str:
-    steps = f"quick() {{ run quick step true; }}; slow() {{ {slow}; }}; late() {{ run late step false; }}"
-    return f"{steps}; fail_fast=1 SECONDS={60 - seconds}; until_minute 1 quick slow late"
-
-
-@pytest.mark.parametrize(
-    "slow",
-    [
-        'run slow pytest "$PYTHON" -m pytest -q',
-        "run slow step tail -f /dev/null; run next step false",
-        "quietly build tail -f /dev/null; run next step false",
-    ],
-)
-def test_steps_that_do_not_fit_are_named_and_fail_nothing(run_stages: Run, tmp_path: Path, slow: str) -> None:
-    (tmp_path / "test_slow.py").write_text(ENDLESS)
-    code, printed = run_stages(with_seconds_left(4, slow))
-    assert (code, printed[-1]) == (0, "1 passed, 0 failed, 0 skipped")
-    assert [line for line in printed if "gave way" in line] == [f"{GAVE_WAY}slow", f"{GAVE_WAY}late"]
-
-
-@pytest.mark.parametrize("said", ["1 failed in 1.0s", "..F.s", "F/stages.sh: Killed", ".ETraceback"])
-def test_a_failure_before_the_interruption_counts(run_stages: Run, said: str) -> None:
-    runner = f"echo {said}; exec tail -f /dev/null"
-    code, printed = run_stages(with_seconds_left(4, f"run slow pytest sh -c '{runner}'"))
-    assert (code, printed[-2:]) == (1, ["failed in: slow", "1 passed, 1 failed, 0 skipped"])
-
-
-def test_other_steps_fail_at_the_limit(run_stages: Run) -> None:
-    code, printed = run_stages("limit=1; run slow step tail -f /dev/null")
-    assert (code, printed[-1]) == (1, "0 passed, 1 failed, 0 skipped")
+GOOD = "run good step true"
+UNTIL_MENDED = "run mended step test -e build/mended"
+SKIPS = "pytests skips release -c /dev/null -p no:cacheprovider test_skips.py"
+both_plans = pytest.mark.parametrize("plan", ["ci", "all"])
 
 
 @pytest.fixture
-def run_all(run_stages: Run, tmp_path: Path) -> Callable[[str], tuple[int, list[str]]]:
-    """Returns the exit code, and the steps that ran."""
-    (tmp_path / ".gitignore").write_text("build\nmended\n")
-    commit = "git init -q && git add . && git -c user.name=a -c user.email=a@example.org commit -qm first"
-    subprocess.run(commit, shell=True, cwd=tmp_path, check=True, timeout=60)
-
-    def run(continues: str) -> tuple[int, list[str]]:
-        plan = f"open_record build/passed '{continues}'; from_both_ends build/passed one two"
-        code, printed = run_stages(f"{STEPS} {plan}")
-        return code, sorted(line[3:] for line in printed if line in ("== one", "== two"))
-
-    return run
+def checkout(tmp_path: Path) -> Checkout:
+    (tmp_path / "test_skips.py").write_text("import pytest\ndef test_it(): pytest.skip('not here')\n")
+    return Checkout(tmp_path)
 
 
-def test_all_continues_with_what_has_not_passed(run_all: Run, tmp_path: Path) -> None:
-    assert run_all("") == (1, ["one", "two"])
-    assert run_all("yes") == (1, ["one"])
-    (tmp_path / "mended").touch()
-    assert run_all("yes") == (0, ["one"])
-    assert run_all("yes") == (0, [])
-    assert run_all("") == (0, ["one", "two"])
+@both_plans
+@pytest.mark.parametrize("skips", [SKIPS, "run skips optional_step sh -c 'exit 77'", f"{GOOD}; {SKIPS}"])
+def test_a_step_whose_tests_all_skip_fails(checkout: Checkout, plan: str, skips: str) -> None:
+    checkout.plan(good=GOOD, skips=skips)
+    for options in "", "--absent good":
+        outcome = checkout.run(f"./test.sh {plan} {options}")
+        assert (outcome.code, outcome.lines[-2]) == (1, "failed in: skips")
+        assert "not tested, because all tests skipped: skips" in outcome.lines
 
 
-def test_a_step_from_each_end_runs_at_a_time(run_stages: Run) -> None:
-    steps = """mkfifo pipe; front() { run front step timeout 60 cat pipe; }; middle() { run middle step true; }
-        back() { run back step timeout 60 sh -c 'echo >pipe'; }"""
-    code, printed = run_stages(f"{steps}; from_both_ends . front middle back")
-    assert (code, printed[-1], printed.count("== middle")) == (0, "3 passed, 0 failed, 0 skipped", 1)
+@both_plans
+def test_a_step_that_is_named_as_absent_may_skip_but_not_fail(checkout: Checkout, plan: str) -> None:
+    checkout.plan(skips=SKIPS, bad=UNTIL_MENDED)
+    command = f"./test.sh {plan} --absent skips --absent bad"
+    assert checkout.run(command).code == 1
+    checkout.shell("touch build/mended")
+    outcome = checkout.run(command)
+    assert outcome.code == 0
+    assert outcome.lines[-2:] == ["not tested, because all tests skipped: skips", "1 passed, 0 failed, 1 skipped"]
 
 
-@pytest.mark.parametrize("ending", ["quietly build false", "kill -9 $BASHPID", "exit 3"])
-def test_a_step_that_ends_early_fails_the_run_but_not_the_others(run_stages: Run, ending: str) -> None:
-    code, printed = run_stages(f"{STEPS} early() {{ {ending}; }}; from_both_ends . early two")
-    assert (code, printed[-2:]) == (1, ["failed in: early", "1 passed, 1 failed, 0 skipped"])
+@pytest.mark.parametrize("words", ["ci --absent", "all --absent", "step"])
+def test_a_mistyped_step_is_refused(checkout: Checkout, words: str) -> None:
+    outcome = checkout.run(f"./test.sh {words} qiuck")
+    assert outcome.code == 2 and "Did you mean 'quick'?" in outcome.lines[-1]
 
 
-@pytest.mark.parametrize(("compiler", "expected"), [("true", 0), ("false", 1)])
-def test_the_step_that_only_builds_passes_with_its_builds(run_stages: Run, compiler: str, expected: int) -> None:
-    plan = f'. "$0/ci/plans.sh"; build() {{ quietly "$1" {compiler}; }}; from_both_ends . sanitizer_builds'
-    assert run_stages(plan)[0] == expected
+@pytest.mark.parametrize("folder", ["docker", "shipped"])
+def test_no_test_of_an_artifact_passes_without_its_tools(folder: str) -> None:
+    """One that did would let the step pass."""
+    command = [sys.executable, "-B", "-m", "pytest", "-q", "-c", "tests/pytest.ini", f"tests/{folder}"]
+    printed = subprocess.check_output(command, cwd=ROOT, env={"PATH": "/nonexistent"}, text=True, timeout=120 * SCALE)
+    assert printed.splitlines()[-1].split()[1:3] == ["skipped", "in"], printed
 
 
-def test_ctrl_c_begins_no_further_step(run_stages: Run) -> None:
-    steps = """mkfifo pipe; front() { echo >pipe; tail -f /dev/null; }; middle() { run middle step true; }
-        back() { cat pipe; kill -INT 0; }"""
-    _, printed = run_stages(f"trap 'exit 130' INT; {steps}; from_both_ends . front middle back")
-    assert "== front has begun; its output goes to ./front/log" in printed
-    assert "== middle" not in printed
+def test_every_step_of_the_plans_exists(checkout: Checkout) -> None:
+    steps = {word for line in checkout.run("./test.sh step").lines for word in line.split()[1:]}
+    functions = (ROOT / "test.sh").read_text() + (ROOT / "tests/ci/plans.sh").read_text()
+    assert len(steps) > 20
+    assert [step for step in steps if not any(f"\n{kind}_{step}()" in functions for kind in ("step", "stage"))] == []
 
 
-def test_a_step_whose_tests_all_skip_has_not_passed(run_stages: Run) -> None:
-    plan = f"{STEPS} idle() {{ run idle optional_step sh -c 'exit 77'; }}; from_both_ends . idle two"
-    for _ in range(2):
-        code, printed = run_stages(plan)
-        assert "== idle" in printed
-        assert printed[-2] == "not tested, because all tests skipped: idle"
-        assert (code, printed[-1]) == (0, "1 passed, 0 failed, 1 skipped")
+def test_ci_runs_every_step_whatever_its_minutes_are(checkout: Checkout) -> None:
+    checkout.plan(first=f"SECONDS=$((80 * 60)); {GOOD}", second=GOOD)
+    outcome = checkout.run("ARMAZEM_CI_MINUTES=1 ./test.sh ci")
+    assert (outcome.code, outcome.begun) == (0, ["first", "second"])
 
 
-@pytest.mark.parametrize(
-    "change",
-    [
-        "echo other >> .gitignore",
-        "echo new > untracked",
-        "git -c user.name=a -c user.email=a@example.org commit -qm second --allow-empty",
-    ],
-)
-def test_other_sources_begin_anew(run_all: Run, tmp_path: Path, change: str) -> None:
-    run_all("")
-    subprocess.run(change, shell=True, cwd=tmp_path, check=True, timeout=60)
-    assert run_all("yes") == (1, ["one", "two"])
+@pytest.mark.parametrize("failure", ["run bad step false", "count bad /dev/null optional_step 77"])
+def test_ci_ends_at_the_first_failure(checkout: Checkout, failure: str) -> None:
+    checkout.plan(first=GOOD, bad=failure, last=GOOD)
+    outcome = checkout.run("./test.sh ci")
+    assert (outcome.code, outcome.begun) == (1, ["first", "bad"])
+
+
+@pytest.mark.parametrize("ending", ["quietly build false", "kill -9 $$", "exit 3"])
+def test_a_step_that_ends_early_fails_all_but_not_the_other_steps(checkout: Checkout, ending: str) -> None:
+    checkout.plan(whole="early", early=ending, later=GOOD)
+    outcome = checkout.run("./test.sh all")
+    assert (outcome.code, outcome.lines[-2:]) == (1, ["failed in: early", "1 passed, 1 failed, 0 skipped"])
+
+
+def meeting(pipe: str) -> tuple[str, str]:
+    """Each of these two commands ends only while the other one runs."""
+    return f"run reads step timeout 60 cat build/{pipe}", f"run writes step timeout 60 sh -c 'echo >build/{pipe}'"
+
+
+def test_two_steps_and_an_idle_one_run_at_a_time(checkout: Checkout) -> None:
+    checkout.shell("mkfifo build/first build/second")
+    (first, meets_first), (second, meets_second) = meeting("first"), meeting("second")
+    checkout.plan(
+        idle="last",
+        one=f"{first}; touch build/ended",
+        two=f"{second}; touch build/ended",
+        three="run later step test -e build/ended",
+        last=f"run nice step test $(nice) = 19; {meets_first}; {meets_second}",
+    )
+    assert checkout.run("./test.sh all").code == 0
+
+
+def test_only_an_idle_step_runs_beside_one_that_needs_the_machine(checkout: Checkout) -> None:
+    checkout.shell("mkfifo build/pipe")
+    reads, writes = meeting("pipe")
+    checkout.plan(
+        whole="large",
+        idle="beside",
+        small="run later step test -e build/ended",
+        large=f"{reads}; touch build/ended",
+        beside=writes,
+    )
+    assert checkout.run("./test.sh all").code == 0
+
+
+def test_the_sanitizers_wait_for_their_builds(checkout: Checkout) -> None:
+    built = "run built step test -e build/built"
+    checkout.plan(idle="sanitizer_builds", asan=built, tsan=built, sanitizer_builds=f"{GOOD}; touch build/built")
+    assert checkout.run("./test.sh all").code == 0
+
+
+@pytest.mark.parametrize(("compiler", "code"), [("true", 0), ("false", 1)])
+def test_the_step_that_only_builds_passes_with_its_builds(checkout: Checkout, compiler: str, code: int) -> None:
+    checkout.program("cmake", compiler)
+    assert checkout.run("./test.sh step sanitizer_builds").code == code
+
+
+def test_ctrl_c_begins_no_further_step_and_all_continues_there(checkout: Checkout) -> None:
+    interrupts = f"[ -e build/mended ] || kill -INT 0; {GOOD}"
+    checkout.plan(whole="first second third", first=GOOD, second=interrupts, third=GOOD)
+    outcome = checkout.run("./test.sh all")
+    assert (outcome.code, outcome.begun) == (130, ["first", "second"])
+    checkout.shell("touch build/mended")
+    outcome = checkout.run("./test.sh all --continue")
+    assert (outcome.code, outcome.begun) == (0, ["second", "third"])
+
+
+def test_all_continues_with_what_has_not_passed(checkout: Checkout) -> None:
+    def run(options: str) -> tuple[int, list[str]]:
+        outcome = checkout.run(f"./test.sh all {options}")
+        return outcome.code, sorted(outcome.begun)
+
+    checkout.plan(bad=UNTIL_MENDED, good=GOOD)
+    assert run("") == (1, ["bad", "good"])
+    assert run("--continue") == (1, ["bad"])
+    checkout.shell("touch build/mended")
+    assert run("--continue") == (0, ["bad"])
+    assert run("--continue") == (0, [])
+    assert run("") == (0, ["bad", "good"])
+
+
+def test_an_absent_step_has_not_passed(checkout: Checkout) -> None:
+    checkout.plan(good=GOOD, skips=SKIPS)
+    assert checkout.run("./test.sh all --absent skips").code == 0
+    outcome = checkout.run("./test.sh all --continue")
+    assert (outcome.code, outcome.begun) == (1, ["skips"])
+
+
+@pytest.mark.parametrize("change", ["echo other >> .gitignore", "echo new > untracked", COMMIT])
+def test_other_sources_begin_anew(checkout: Checkout, change: str) -> None:
+    checkout.plan(good=GOOD)
+    checkout.run("./test.sh all")
+    checkout.shell(change)
+    assert checkout.run("./test.sh all --continue").begun == ["good"]
+
+
+def test_a_release_needs_all_steps_on_its_commit_and_docker(checkout: Checkout) -> None:
+    def objection() -> str:
+        outcome = checkout.run("scripts/release.sh")
+        assert outcome.code == 1
+        return outcome.lines[-1]
+
+    (checkout.folder / "CMakeLists.txt").write_text("project(armazem VERSION 1.2.3)\n")
+    (checkout.folder / "CHANGELOG.md").write_text("## [1.2.3] - 2024-01-01\n")
+    checkout.program("docker", "false")
+    checkout.plan(good=GOOD, optional="run optional optional_step sh -c 'test -e build/mended || exit 77'")
+    assert "all has not passed" in objection()
+    assert checkout.run("./test.sh all --absent optional").code == 0
+    assert "all has not passed" in objection()
+    checkout.shell("touch build/mended")
+    assert checkout.run("./test.sh all --continue").code == 0
+    assert "Docker is not running" in objection()
+    checkout.shell(COMMIT)
+    assert "all has not passed" in objection()

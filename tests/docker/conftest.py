@@ -33,9 +33,9 @@ def docker_engine():
         yield
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="session", autouse=True)
 def images(docker_engine, say):
-    """{variable: image}: the public images, or their stand-ins."""
+    """{variable: image}: the public images, or their stand-ins. Without them all tests skip, so no step passes."""
     try:
         found = ensure_images(say)
     except NotHere as why:

@@ -7,6 +7,13 @@ import pytest
 from shipped.builds import RELEASES, Builds, new_system
 
 
+@pytest.fixture(scope="session", autouse=True)
+def fresh_systems():
+    """Without them all tests skip, also those that only read a release's files. Otherwise their step would pass."""
+    with contextlib.ExitStack() as stack:
+        new_system(stack, RELEASES[0])
+
+
 @pytest.fixture(scope="session")
 def builds():
     with contextlib.ExitStack() as stack:

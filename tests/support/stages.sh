@@ -6,8 +6,8 @@ untested=()        # commands whose tests all skipped
 times=()           # seconds and name of each command
 reports=$(mktemp)  # the output of failed tests, shown again at the end, where readers of a long log look first
 limit=             # seconds after which nothing may run any more; empty: no limit
-gives_way=         # not empty: reaching `limit` is no failure
-fail_fast=         # not empty: the first failure ends the run, and a command whose tests all skip is one
+fail_fast=         # not empty: the first failure ends the run
+must_test=         # not empty: a command whose tests all skip has failed
 summary=           # lines for the end
 times_file=        # not empty: this file keeps the times and those lines
 
@@ -20,8 +20,6 @@ bounded() {
   local left=$((limit - SECONDS))
   timeout --signal=INT --kill-after=60 $((left > 1 ? left : 1)) "$@"
 }
-
-has_given_way() { [ -n "$gives_way" ] && [ "$SECONDS" -ge "$limit" ]; }
 
 # shown KIND: what the screen shows of a test runner's output. CTest prints two lines per test, most of them about success.
 shown() {
@@ -47,15 +45,9 @@ count() {
     optional_step) case $status in 0) p=1 ;; 77) s=1 status=0 ;; esac ;;  # With 77, it has said why it cannot run.
   esac
   p=${p:-0} f=${f:-0} s=${s:-0}
-  if [ "$status" -ne 0 ] && has_given_way; then
-    [ "$kind" != step ] || f=0
-    # An interrupted pytest may never print its counts, but its lines of progress show a failure.
-    [ "$kind" = pytest ] && [ "$f" -eq 0 ] && grep -qE '^[.sxX]*[FE][.sxXFE]*($|[^a-zA-Z]|Traceback)' "$log" && f=1
-  else
-    [ "$status" -ne 0 ] && [ "$f" -eq 0 ] && f=1
-    [ "$kind" != step ] && [ $((p + f + s)) -eq 0 ] && f=1
-    [ $((p + f)) -eq 0 ] && untested+=("$name") && [ -n "$fail_fast" ] && f=1
-  fi
+  [ "$status" -ne 0 ] && [ "$f" -eq 0 ] && f=1
+  [ "$kind" != step ] && [ $((p + f + s)) -eq 0 ] && f=1
+  [ $((p + f)) -eq 0 ] && untested+=("$name") && [ -n "$must_test" ] && f=1
   passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
   [ "$f" -gt 0 ] && failures+=("$name")
   return 0
@@ -76,7 +68,6 @@ report() {
 # run NAME KIND COMMAND…: once. A test that fails only sometimes may have found a race, so it gets no second attempt.
 run() {
   local name=$1 kind=$2 since=$SECONDS failed_before=$failed log status; shift 2
-  ! has_given_way || return 1
   log=$(mktemp)
   say "$name"
   bounded "$@" 2>&1 | tee "$log" | shown "$kind"
@@ -101,10 +92,9 @@ build() { configure "$@"; compile "$1"; }  # build PRESET [CMAKE OPTION…]
 
 quietly() {  # quietly NAME COMMAND…: shows the output only if the command fails, which ends the run
   local name=$1 since=$SECONDS log; shift
-  ! has_given_way || return 1
   log=$(mktemp)
   say "$name"
-  if bounded "$@" >"$log" 2>&1 || has_given_way; then
+  if bounded "$@" >"$log" 2>&1; then
     tail -n 1 "$log"; rm -f "$log"; took "$since" "$name"
   else
     grep -v '^\[[0-9]*/[0-9]*\]' "$log" | tail -n 60; rm -f "$log"; failed=$((failed + 1)); failures+=("$name"); finish
