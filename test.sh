@@ -169,7 +169,7 @@ stage_clients() { build_release; pytests "client libraries" release tests/client
 stage_scripts() { packages lint; build_release; pytests "scripts" release tests/{build,start,ci,hygiene} "${side_by_side[@]}"; }
 released_data() {  # released_data PYTEST_OPTION…
   wait_for_cluster
-  pytests "data and names of released versions" release tests/compatibility "${side_by_side[@]}" "$@"
+  pytests "data and names of released versions" release tests/compatibility -n 6 "$@"
 }
 stage_compatibility() { build_release; released_data; }
 stage_released() { build_release; wait_for_cluster; pytests "tests of earlier releases" release tests/released; }
