@@ -14,15 +14,15 @@ import pytest
 from cluster import Cluster, processes
 from cluster.patroni import call
 from cluster.ports import Ports, pick_base
-from released.conftest import program_0_2_0, program_0_3_0, program_0_4_0  # noqa: F401 (fixtures)
+from released.conftest import program_0_2_0, program_0_3_0, program_0_4_0, program_0_5_0  # noqa: F401 (fixtures)
 from released.history import extract
 from support.cluster_view import ClusterView, converged
 from support.guide import Shell, guide
-from support.server import child_environment
+from support.server import ROOT, child_environment
 from support.wait import SCALE, until
 from support.workload import ACKNOWLEDGED, Workload
 
-RELEASES = {"0_2_0": "a593ab0", "0_3_0": "f91dfdf", "0_4_0": "0028973"}
+RELEASES = {"0_2_0": "a593ab0", "0_3_0": "f91dfdf", "0_4_0": "0028973", "0_5_0": "eb32ec2a"}
 STATUS = "./start.sh --cluster --status"
 # An upgrade restarts no node for shared_buffers.
 OF_POSTGRES = """SELECT name, setting FROM pg_settings WHERE source IN ('configuration file', 'command line')
@@ -30,7 +30,9 @@ OF_POSTGRES = """SELECT name, setting FROM pg_settings WHERE source IN ('configu
 
 
 # tests/machines also upgrades the servers of 0.2.0.
-@pytest.fixture(params=[pytest.param("0_2_0", marks=pytest.mark.repeats), "0_3_0", "0_4_0"])
+@pytest.fixture(
+    params=[*(pytest.param(older, marks=pytest.mark.repeats) for older in ("0_2_0", "0_3_0")), "0_4_0", "0_5_0"]
+)
 def cluster(request: pytest.FixtureRequest, scratch: Path) -> Iterator[Cluster]:
     program, base, data = request.getfixturevalue(f"program_{request.param}"), pick_base(), scratch / "data"
     extract(RELEASES[request.param], scratch, "scripts", "deploy")
@@ -77,12 +79,17 @@ def configuration_of(cluster: Cluster) -> dict[str, object]:
     return found
 
 
-def test_the_configuration_becomes_that_of_a_new_cluster(cluster: Cluster, tmp_path: Path) -> None:
+def guard_in(tree: Path) -> list[bytes]:
+    return [file.read_bytes() for file in sorted((tree / "scripts/cluster/guard").rglob("*.py"))]
+
+
+def test_the_configuration_becomes_that_of_a_new_cluster(cluster: Cluster, scratch: Path, tmp_path: Path) -> None:
     shell, view = Shell(tmp_path, cluster.settings), ClusterView(cluster)
     make_own_settings(cluster)
     code, said = shell.run(STATUS)
-    assert code == 3 and re.search(r"\ndegraded: configuration: .*the guard of.*--rolling-restart", said), said
-    assert "\nok: " not in said
+    if guard_in(scratch) != guard_in(ROOT):
+        assert code == 3 and re.search(r"\ndegraded: configuration: .*the guard of.*--rolling-restart", said), said
+        assert "\nok: " not in said
     standbys_wait = cluster.tiers["sql"].primary().sql("SHOW max_standby_streaming_delay") == "-1\n"
     said = shell.succeeds(guide("./start.sh --cluster --backup monday"))
     assert ("as before an upgrade. Dumping the primary" in said) != standbys_wait, said
