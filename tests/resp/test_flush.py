@@ -157,20 +157,19 @@ def test_a_very_long_prefix_spares_its_neighbours(start_server, connect_redis, t
         assert everything("KEYS", "*") == [f"{long}/b".encode()]
 
 
-def test_the_flush_of_a_very_long_prefix_stops_only_after_a_timeout(start_server, connect_redis, tmp_path):
-    long = "p" * 300
-    api_key = create(tmp_path / "keys", "--allow", "read,write,delete", "--prefix", long)
+@pytest.mark.parametrize("length", [236, 941, 1020])
+def test_the_flush_of_a_very_long_prefix_is_one_write(start_server, connect_redis, tmp_path, length):
+    long = "p" * length
+    whole, part = (
+        create(tmp_path / "keys", "--allow", "read,write,delete", *more) for more in ((), ("--prefix", long))
+    )
     server = start_server(*REDIS_PORT, "--keys", tmp_path / "keys")
-    redis, impatient = (signed_in(connect_redis(server), api_key) for _ in range(2))
-    fill(redis, [f"{long}{number}" for number in range(20_000)])
-    with slow_syncs(server, 5000) as has_begun:
+    redis, impatient = signed_in(connect_redis(server), whole), signed_in(connect_redis(server), part)
+    fill(redis, [long[:-1] + "q", *(f"{long}{number}" for number in range(5000))])
+    with slow_syncs(server, 60_000) as has_begun:
         impatient.send(encode("FLUSHDB"))
-        until(has_begun, 30, "the first page")
+        until(has_begun, 30, "the flush")
         assert not select.select([impatient.socket], [], [], 1.2)[0]
         impatient.close()
-    until(lambda: "a flush has stopped" in server.log(), 30, "the warning")
-    assert redis("DBSIZE") == 19_000, "only the page that was being synced is gone"
-    netcat = signed_in(connect_redis(server), api_key)
-    netcat.send(encode("FLUSHDB") + encode("SET", long, 1))
-    netcat.socket.shutdown(socket.SHUT_WR)
-    assert [netcat.read(), netcat.read(), redis("DBSIZE")] == ["OK", "OK", 1]
+    assert redis("SET", f"{long}4999", "newer") == "OK"
+    assert redis("KEYS", "*") == [f"{long}4999".encode(), long[:-1].encode() + b"q"]

@@ -30,15 +30,11 @@ Task<Result<std::size_t>> next_flush_step(Session& session, PagedFlush& flush) {
 
 }  // namespace
 
-void drop_later_commands_at(Session& session, ErrorCode failure) {
-  if (!closes_at(session, failure)) return;
-  session.has_given_up = true;
-  session.outlet->end_after_answers();
-}
-
 void refuse_flush(Session& session, const Error& error, Reply& reply) {
   reply.error(store_error(session, error));
-  drop_later_commands_at(session, error.code);
+  if (!closes_at(session, error.code)) return;
+  session.has_given_up = true;
+  session.outlet->end_after_answers();
 }
 
 Task<void> flush_in_pages(Session& session, std::vector<KeyRange> ranges, Reply& reply) {

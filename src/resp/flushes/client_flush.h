@@ -11,9 +11,7 @@
 
 namespace armazem::resp {
 
-// The commands behind a failed flush must not run if its client has gone.
-void drop_later_commands_at(Session& session, ErrorCode failure);
-// Answers a flush that could not begin.
+// Answers a flush that could not begin. The commands after it do not run if its client has gone.
 void refuse_flush(Session& session, const Error& error, Reply& reply);
 
 // Runs the flush of a SQL store.

@@ -1,6 +1,7 @@
 #include "resp/session_commands/flush.h"
 
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "resp/flushes/client_flush.h"
 #include "resp/flushes/paged_flush.h"
 #include "resp/introspection/introspection.h"
+#include "resp/name_digest.h"
 #include "resp/permissions.h"
 #include "resp/scripts/key_listing.h"
 #include "resp/scripts/script.h"
@@ -19,7 +21,6 @@
 #include "resp/session_commands/key_pages.h"
 #include "resp/store_calls.h"
 #include "resp/tracking/tracking_hub.h"
-#include "service/deletion.h"
 
 namespace armazem::resp {
 namespace {
@@ -39,23 +40,32 @@ constexpr std::string_view database_0_is_shared =
     "ERR database 0 is also the store of HTTP. Use another database or an API key with a prefix, or start the "
     "server with --redis-allow-flush";
 
-struct FlushedKeys {
-  std::vector<KeyRange> ranges;
-  bool are_all = true;  // A very long prefix has been shortened, so its range may have keys of others.
-};
+// Returns the beginnings of the names that the API key may delete, without those that a shorter one covers.
+std::vector<std::string_view> removable_beginnings(const ApiKey* api_key) {
+  if (api_key == nullptr) return {""};
+  std::set<std::string_view> sorted;
+  for (const Scope& scope : api_key->scopes) {
+    if (scope.rights.contains(Right::remove)) sorted.insert(scope.prefix);
+  }
+  std::vector<std::string_view> beginnings;
+  for (const std::string_view one : sorted) {
+    if (beginnings.empty() || !one.starts_with(beginnings.back())) beginnings.push_back(one);
+  }
+  return beginnings;
+}
 
-FlushedKeys flushed_keys(const Flush& flush, const ApiKey* api_key) {
-  FlushedKeys keys;
+std::vector<KeyRange> flushed_ranges(const Flush& flush, const ApiKey* api_key) {
+  const std::vector<std::string_view> beginnings = removable_beginnings(api_key);
+  std::vector<KeyRange> ranges;
   for (int database = flush.first_database; database <= flush.last_database; ++database) {
-    for (std::string& prefix : permitted_prefixes(api_key, needs::removal, database, "")) {
-      if (missing_right(api_key, needs::removal, redis_name_of_key(database, prefix))) {
-        keys.are_all = false;
-      } else {
-        keys.ranges.push_back(range_of_redis_keys(std::move(prefix)));
-      }
+    for (const std::string_view beginning : beginnings) {
+      std::string prefix = beginning.empty() ? redis_database_prefix(database)
+                                             : key_of_redis_name(database, beginning, name_digest).text();
+      // A beginning that is too long for a key has been shortened, and its range would have keys of others.
+      if (redis_name_of_key(database, prefix) == beginning) ranges.push_back(range_of_redis_keys(std::move(prefix)));
     }
   }
-  return keys;
+  return ranges;
 }
 
 void hide_ranges(TransactionView& view, const std::vector<KeyRange>& ranges) {
@@ -82,8 +92,8 @@ void flush_in_transaction(Call& call, Flush flush) {
   for (int database = flush.first_database; database <= flush.last_database; ++database) {
     script.flushed_databases.set(static_cast<std::size_t>(database));
   }
-  if (const FlushedKeys keys = flushed_keys(flush, api_key); keys.are_all && call.view.workspace().removes_ranges()) {
-    hide_ranges(call.view, keys.ranges);
+  if (call.view.workspace().removes_ranges()) {
+    hide_ranges(call.view, flushed_ranges(flush, api_key));
   } else {
     remove_key_by_key(call, flush.first_database, flush.last_database);
   }
@@ -111,53 +121,22 @@ Task<Result<bool>> is_database_0_used(Session& session) {
   co_return false;
 }
 
-Task<Result<void>> write_for(Session& session, std::shared_ptr<Transaction> transaction) {
-  transaction->client = tag_of(session.shares.client().get());
-  const auto write = [&](Deadline until) { return write_transaction(session.services.transactor, transaction, until); };
-  co_return co_await call_store(session, write);
-}
-
 Task<void> flush_at_once(Session& session, std::vector<KeyRange> ranges, Reply& reply) {
   const auto removal = std::make_shared<RangeFlush>();
   removal->ranges = std::move(ranges);
-  const Result<void> done = co_await write_for(session, removal);
+  removal->client = tag_of(session.shares.client().get());
+  const auto write = [&](Deadline until) { return write_transaction(session.services.transactor, removal, until); };
+  const Result<void> done = co_await call_store(session, write);
   if (!done) co_return refuse_flush(session, done.error(), reply);
   reply.ok();
 }
 
-// No writer knows of this flush. A client that has timed out writes again, so the flush must stop with it.
-Task<Result<void>> delete_next_page(Session& session, KeyPages& pages) {
-  auto found = co_await pages.next("*");
-  if (!found) co_return fail(std::move(found.error()));
-  if (found->empty()) co_return Result<void>();
-  co_await session.shares.pay_for(found->size());
-  session.outlet->check_for_stale_writes(MonotonicClock::now());  // It may set `has_given_up`.
-  if (session.has_given_up) co_return fail(ErrorCode::unavailable, "the client has closed");
-  const auto deletion = std::make_shared<Deletion>();
-  for (KeyPages::Found& one : *found) deletion->keys.push_back({std::move(one.key), false});
-  co_return co_await write_for(session, deletion);
-}
-
-Task<void> flush_key_by_key(Session& session, Flush flush, Reply& reply) {
-  for (int database = flush.first_database; database <= flush.last_database; ++database) {
-    for (KeyPages pages(session, {.database = database, .wanted = needs::removal}); !pages.ended();) {
-      const Result<void> done = co_await delete_next_page(session, pages);
-      if (done) continue;
-      drop_later_commands_at(session, done.error().code);
-      co_return reply.error(report_unfinished_flush({ErrorCode::internal, done.error().message}));
-    }
-  }
-  reply.ok();
-}
-
 Task<void> empty_databases(Session& session, Flush flush, Reply& reply) {
-  FlushedKeys keys = flushed_keys(flush, session.identity.api_key());
-  if (!keys.are_all) {
-    co_await flush_key_by_key(session, flush, reply);
-  } else if (session.services.flush_relay != nullptr) {
-    co_await flush_in_pages(session, std::move(keys.ranges), reply);
+  std::vector<KeyRange> ranges = flushed_ranges(flush, session.identity.api_key());
+  if (session.services.flush_relay != nullptr) {
+    co_await flush_in_pages(session, std::move(ranges), reply);
   } else {
-    co_await flush_at_once(session, std::move(keys.ranges), reply);
+    co_await flush_at_once(session, std::move(ranges), reply);
   }
   for (int database = flush.first_database; database <= flush.last_database; ++database) {
     session.services.introspection->census.note_flush(database);
