@@ -221,7 +221,7 @@ groups:
         annotations:
           summary: An old snapshot in PostgreSQL slows job queues and other busy keys
           runbook_url: docs/reference/operations.md#armazemoldsnapshot
-      # The next three are for APIs with their own RocksDB.
+      # The next four are for APIs with their own RocksDB.
       - alert: ArmazemStoreUnhealthy
         expr: armazem_store_healthy == 0
         for: 1m
@@ -236,6 +236,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk left"
           runbook_url: docs/reference/operations.md#armazemdiskfull
+      - alert: ArmazemPopsPaused
+        expr: increase(armazem_store_paused_pops_total[2m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of {{ $labels.instance }} is full, and workers get no jobs
+          runbook_url: docs/reference/operations.md#armazempopspaused
       - alert: ArmazemArchiveBehind
         expr: armazem_archive_lag_seconds > 60
         labels: {severity: critical}

@@ -172,6 +172,7 @@ struct ServerNode {
                       admin_handlers};
   resp::ScriptStore scripts{transactor};
   const std::shared_ptr<resp::RunningScripts> running_scripts = std::make_shared<resp::RunningScripts>();
+  const std::shared_ptr<resp::PopGate> pop_gate = std::make_shared<resp::PopGate>();
   const std::unique_ptr<resp::Broker> broker =  // It is null without the Redis port.
       settings.speaks_redis() ? std::make_unique<resp::Broker>(runtime.loops, *tiers.feed, transactor, runtime.time,
                                                                settings.store == StoreKind::sql)
@@ -263,6 +264,7 @@ struct ServerNode {
     services.waiters = &waiters;
     services.hand_over = settings.redis_pop_at_most_once ? nullptr : &hand_over;
     services.running_scripts = running_scripts;
+    services.pop_gate = pop_gate;
     services.script_time = settings.script_time;
     services.may_flush_database_0 = settings.redis_allow_flush;
     services.has_quick_info = settings.redis_quick_info;
@@ -355,19 +357,29 @@ struct ServerNode {
     return {};
   }
 
+  // Serves all other commands until the last popped job has had its time. Returns what is left of --grace.
+  std::chrono::milliseconds end_pops() {
+    pop_gate->close();
+    const MonotonicTime begun = MonotonicClock::now();
+    const auto end = [&] { return std::min(pop_gate->last_pop() + resp::hand_over_grace, begun + settings.grace / 2); };
+    while (MonotonicClock::now() < end()) std::this_thread::sleep_until(end());
+    return settings.grace - std::chrono::floor<std::chrono::milliseconds>(MonotonicClock::now() - begun);
+  }
+
   // Serves everything for the time of --drain, but /health/ready returns 503 and each answer closes its connection.
-  // Then accepts no more connections and lets running requests end within --grace.
+  // Then ends the blocking pops. Then accepts no more connections and lets running requests end within --grace.
   void stop() {
     health.set_stopping();
     if (server && settings.drain.count() > 0) {
       server->listener().drain();
       std::this_thread::sleep_for(settings.drain);
     }
+    const std::chrono::milliseconds grace = end_pops();
     if (enqueuer) enqueuer->stop_waiting();
     ticker->hurry();
-    flush_relay.stop(MonotonicClock::now() + settings.grace);
-    for (const auto& listener : redis_listeners) listener->begin_stop(settings.grace);
-    std::size_t cut = server ? server->listener().stop(settings.grace) : 0;
+    flush_relay.stop(MonotonicClock::now() + grace);
+    for (const auto& listener : redis_listeners) listener->begin_stop(grace);
+    std::size_t cut = server ? server->listener().stop(grace) : 0;
     for (const auto& listener : redis_listeners) cut += listener->join();
     const Deadline deadline = Deadline::after(runtime.time.now(), lease_release_timeout);
     io::run_to_end(runtime.loops[0], warn_if_failed(hand_over.close(deadline), "the last blocking pops may repeat"));

@@ -22,6 +22,7 @@
 #include "core/memory_meter.h"
 #include "core/message.h"
 #include "core/record.h"
+#include "core/reserve_claim.h"
 #include "core/slot.h"
 
 namespace armazem {
@@ -73,6 +74,7 @@ class Transaction {
   bool is_pipelined = false;  // Its client seems to send more without waiting for the answer.
   bool is_sent_ahead = false;  // It arrived while its client waited for an earlier answer.
   bool may_pop = false;  // Its answer may be the only copy of what it removes.
+  ReserveClaim reserve;
   CommitTicket ticket;
   std::uint64_t seed = 0;  // All its passes draw the same random numbers from this. If it is 0, the first draw sets it.
 };

@@ -38,8 +38,6 @@ armazem_layer(resp
     execution/blocking_runner.cc
     execution/cost_meter.cc
     execution/held_runs.cc
-    execution/job_commands.cc
-    execution/job_moves.cc
     execution/plain_gets.cc
     execution/planner.cc
     execution/run.cc
@@ -119,7 +117,6 @@ armazem_test(resp_test LABEL unit
     commands/options_test.cc
     execution/blocking_runner_test.cc
     execution/cost_meter_test.cc
-    execution/job_moves_test.cc
     execution/next_attempt_test.cc
     execution/planner_test.cc
     execution/run_keys_test.cc

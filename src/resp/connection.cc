@@ -104,7 +104,7 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
   end_tracking(session_);
   session_.multi.discard();
   session_.multi.settle_memory();
-  out_.send();
+  out_.send_now();
   is_draining_ = true;
   co_await out_.drain();
   is_draining_ = false;
@@ -303,9 +303,7 @@ bool Connection::goes_on_after(const io::IoResult& received) {
     return true;
   }
   was_reset_ = received.error == ECONNRESET;
-  if (received.bytes > 0 && !deliveries_.empty()) {
-    deliveries_.confirm(arrived_position(), on_.coarse_now - hand_over_grace);
-  }
+  if (received.bytes > 0 && !deliveries_.empty()) deliveries_.confirm(arrived_position());
   session_.activity.last_input = on_.coarse_now;
   out_.restart_timeout();
   if (request_pace_.advances_by(received.bytes) && !session_.services.memory.is_short(on_.coarse_now)) {
@@ -408,6 +406,7 @@ bool Connection::check_for_stale_writes(MonotonicTime now) noexcept {
 }
 
 void Connection::sweep(MonotonicTime now) {
+  if (out_.is_delay_over(now)) out_.send_now();
   count_output();
   note_answer_progress(now);
   sweep_memory(now);
@@ -433,7 +432,6 @@ void Connection::sweep(MonotonicTime now) {
 
 void Connection::begin_stop() {
   ending_ = true;
-  deliveries_.note_stop();
   blocking_runner_.nudge();
   if (reading_ && !out_.is_waiting()) socket_.cancel();
 }

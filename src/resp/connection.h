@@ -92,8 +92,6 @@ class Connection final : public ClientConnection,
   [[nodiscard]] bool proxy_reports_failures() const noexcept;
   [[nodiscard]] std::chrono::seconds delivery_grace() const noexcept;
   [[nodiscard]] bool is_delivery_overdue(MonotonicTime now) const noexcept;
-  // Returns null unless the answer of a pop is a job whose copy this process would see.
-  [[nodiscard]] std::unique_ptr<JobCopies::Watch> watch_for_copy(std::string_view answer) const;
   Task<void> end_deliveries();
   Task<void> linger();
   void sweep_memory(MonotonicTime now);

@@ -10,15 +10,12 @@
 #include <cerrno>
 
 #include "resp/connection.h"
-#include "resp/execution/job_commands.h"
 #include "resp/limits.h"
 
 namespace armazem::resp {
 namespace {
 
 constexpr std::chrono::milliseconds acknowledgement_poll{10};
-// Celery adds the names of the exchange and the queue to its copy.
-constexpr std::size_t added_by_copy_bytes_max = 512;
 
 bool has_unread_reset(int descriptor) noexcept {
   int error = 0;
@@ -78,20 +75,12 @@ bool Connection::is_delivery_overdue(MonotonicTime now) const noexcept {
          !deliveries_.have_arrived(arrived_position());
 }
 
-// With a shared store, the copy may go to another process.
-std::unique_ptr<JobCopies::Watch> Connection::watch_for_copy(std::string_view answer) const {
-  // A job whose copy is always refused would return for ever, and end every worker of its queue.
-  if (answer.size() + added_by_copy_bytes_max > session_.services.value_bytes_max) return nullptr;
-  const std::string_view tag = session_.services.is_alone ? tag_of_popped_job(answer) : std::string_view();
-  return tag.empty() ? nullptr : std::make_unique<JobCopies::Watch>(*session_.services.job_copies, tag);
-}
-
 // Jedis ends every connection with a reset, which can come before the delayed acknowledgement. So after a reset, all
 // that was sent counts as arrived, unless the acknowledgement was already overdue.
 Task<void> Connection::end_deliveries() {
   const MonotonicTime end = MonotonicClock::now() + linger_timeout;
   const auto is_on_its_way = [this] { return !lost_ && !socket_.hung_up() && arrived_position() < out_.written(); };
-  while ((is_on_its_way() || deliveries_.await_copies()) && MonotonicClock::now() < end) {
+  while (is_on_its_way() && MonotonicClock::now() < end) {
     co_await sleep_until(MonotonicClock::now() + acknowledgement_poll);
   }
   const int descriptor = socket_.descriptor();

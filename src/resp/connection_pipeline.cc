@@ -28,7 +28,7 @@ Task<void> Connection::wait_for_client(bool command_lacks_memory) {
   MemoryShare& answers = shares.command_memory()->answers;
   const bool may_grow = session_.identity.is_authenticated() && !answers.has_own_pool();
   const bool reserve_can_help = !command_lacks_memory || !shares.memory.has_reserve();
-  out_.send();
+  out_.send_now();
   waits_for_client_ = true;
   bool runs_on = false;
   bool is_too_large = false;

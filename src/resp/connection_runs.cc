@@ -38,6 +38,7 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
     } else {
       progress = co_await runner_.advance(next, answers, out_.unsent(), is_silent ? nullptr : &held_);
     }
+    if (progress.has_overdrawn) out_.delay_until(MonotonicClock::now() + overdraft_delay);
     if (session_.inbox) session_.inbox->deliver();
     // After a failure, the store may still have the run.
     if ((progress.failed || next->ticket) && next == run_) run_ = std::make_shared<Run>();
@@ -120,9 +121,8 @@ Task<void> Connection::finish_blocking_run() {
     co_return;
   }
   const std::size_t answer_bytes = finished.answer->size();
-  auto copy = finished.entry ? watch_for_copy(*finished.answer) : nullptr;
   if (!take_silence()) append_answers(out_.buffer(), *finished.answer);
-  if (finished.entry) deliveries_.add(*finished.entry, answer_bytes, out_.end_position(), now, std::move(copy));
+  if (finished.entry) deliveries_.add(*finished.entry, answer_bytes, out_.end_position(), now);
   if (session_.inbox) session_.inbox->deliver();
   out_.send();
 }

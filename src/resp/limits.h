@@ -67,6 +67,11 @@ inline constexpr std::size_t uncounted_answer_bytes = std::size_t{64} << 10;
 inline constexpr std::size_t held_runs_max = 64;
 // `nc` closes its sending side within this time after its last command, and then waits for the answers.
 inline constexpr std::chrono::milliseconds half_close_delay_max{50};
+// The answer to a write that has used the overdraft of a full disk waits this long, and then until the next sweep. That
+// slows producers down, and stays below 1 s, the shortest default timeout of a library.
+inline constexpr std::chrono::milliseconds overdraft_delay{400};
+// A connection counts as new for the shares of a full disk while its writes have had no more than this.
+inline constexpr std::size_t new_connection_bytes_max = std::size_t{16} << 10;
 // Answers are sent as soon as they exceed this size, and a larger buffer is freed after use.
 inline constexpr std::size_t output_kept_bytes = std::size_t{64} << 10;
 // A connection that ends drops its client's input for this long, so that the client can read the last answer.

@@ -11,7 +11,13 @@ constexpr std::size_t idle_buffer_bytes_max = 4096;
 
 }  // namespace
 
+void Output::send_now() {
+  delay_end_ = MonotonicTime::max();
+  send();
+}
+
 void Output::send() {
+  if (delay_end_ != MonotonicTime::max() && unsent() <= uncounted_answer_bytes) return;
   if (!write_ && begin_write()) writer_.spawn(keep_writing());
   if (gathered_.size() <= output_kept_bytes) return;
   if (gathered_.size() <= bulk_bytes_min) gathered_.shrink_to_fit();

@@ -7,6 +7,7 @@
 // Thread rule: the loop that owns the socket.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -48,6 +49,10 @@ class Output {
   [[nodiscard]] std::uint64_t end_position() const noexcept { return written_ + unsent(); }
   // Begins to send the buffer. It does not wait.
   void send();
+  // Makes `send` keep a few answers back until `send_now`. A delay that has begun is never prolonged.
+  void delay_until(MonotonicTime end) noexcept { delay_end_ = std::min(delay_end_, end); }
+  [[nodiscard]] bool is_delay_over(MonotonicTime now) const noexcept { return now >= delay_end_; }
+  void send_now();
   // Waits until all that `send` has begun is written, or has failed. Only one coroutine may wait at a time, and one must
   // have waited before the output is destroyed.
   Task<void> drain() { return writer_.join(); }
@@ -79,6 +84,7 @@ class Output {
   std::optional<io::WriteAll> write_;
   TaskScope writer_;
   MonotonicTime write_due_ = MonotonicTime::max();
+  MonotonicTime delay_end_ = MonotonicTime::max();
   std::uint64_t due_position_ = 0;  // `write_due_` is for the output up to here.
   std::uint64_t written_ = 0;  // It counts the writes that have ended.
   bool is_abandoned_ = false;

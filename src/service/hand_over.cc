@@ -11,7 +11,6 @@
 #include "collections/sorted_set.h"
 #include "core/byte_codec.h"
 #include "core/limits.h"
-#include "ports/job_move.h"
 
 namespace armazem {
 namespace {
@@ -123,11 +122,11 @@ struct HandOver::Counts {
   }
 };
 
-class HandOver::Settlement final : public JobTransaction {
+class HandOver::Settlement final : public Transaction {
  public:
   explicit Settlement(const HandOver& service) : holder_(service.entries_.holder()), counts_(service.counts_) {
     keys = {{holder_->key()}};
-    puts_back = PutsBack::yes;
+    reserve.sender = ReserveClaim::Sender::hand_over;
   }
 
   EntryIds entries;  // They ascend.

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "core/byte_codec.h"
-#include "ports/job_move.h"
 
 namespace armazem {
 namespace {
@@ -194,7 +193,7 @@ class LeasedEntries::Renewal final : public Transaction {
 };
 
 // Takes over some entries of one process, unless it has renewed its lease meanwhile.
-class LeasedEntries::TakeOver final : public JobTransaction {
+class LeasedEntries::TakeOver final : public Transaction {
  public:
   TakeOver(const LeasedEntries& service, std::string holder, std::size_t count, SkippedNames skipped)
       : own_(service.holder_),
@@ -204,7 +203,7 @@ class LeasedEntries::TakeOver final : public JobTransaction {
         skipped_(std::move(skipped)) {
     keys = {{own_->key_of(holder_)}};
     is_large = count == 1;
-    puts_back = PutsBack::yes;
+    reserve.sender = ReserveClaim::Sender::hand_over;
   }
 
   enum class Progress : std::uint8_t { finished, more, too_large };

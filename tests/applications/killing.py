@@ -6,9 +6,13 @@ from support.server import Server
 from support.wait import Deadline, until
 
 
-def kill_and_restart(server: Server) -> None:
-    """The new process has the same Redis port, so that clients find it again."""
+def keep_redis_port(server: Server) -> None:
+    """The next process has the same Redis port, so that clients find it again."""
     server.args[server.args.index("--redis-port") + 1] = str(server.redis_address[1])
+
+
+def kill_and_restart(server: Server) -> None:
+    keep_redis_port(server)
     server.kill()
     server.restart()
 

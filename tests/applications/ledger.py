@@ -1,6 +1,7 @@
-"""A producer and a worker of Sidekiq, BullMQ or Celery, which note the number of each job in a file."""
+"""A producer and a worker of a job library, which note the number of each job in a file."""
 
 import contextlib
+import functools
 import os
 import signal
 import subprocess
@@ -19,6 +20,10 @@ LIBRARIES: dict[str, Callable[[], list[str | Path]]] = {
     "sidekiq": lambda: toolchains.sidekiq("ledger.rb"),
     "bullmq": lambda: toolchains.node_jobs("ledger.mjs", least=18),  # CI must run it on the Node.js of Debian 12.
     "celery": lambda: toolchains.python_jobs("celery_ledger.py"),
+}
+# The last three know only the plans "plain" and "retry".
+ALL_LIBRARIES = LIBRARIES | {
+    name: functools.partial(toolchains.python_jobs, f"{name}_ledger.py") for name in ("huey", "rq", "dramatiq")
 }
 
 
@@ -58,7 +63,7 @@ class Application:
         self.producer, self.worker = self._start("produce"), self._start("work")
 
     def _start(self, role: str) -> subprocess.Popen[bytes]:
-        command = [*LIBRARIES[self.library](), role]
+        command = [*ALL_LIBRARIES[self.library](), role]
         with self._log.open("a") as log:
             process = subprocess.Popen(
                 command,

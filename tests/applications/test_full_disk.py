@@ -1,4 +1,4 @@
-"""Producers fill the disk and keep trying. Workers that start only then do every job, and the space returns.
+"""Real workers drain a full disk, and lose no job.
 
 ARMAZEM_JOB_BYTES sets the size of a job (try 1000).
 """
@@ -11,7 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from applications.ledger import LIBRARIES, PLANS, SILENCE_SECONDS, Application, Numbers
+from applications.killing import keep_redis_port
+from applications.ledger import ALL_LIBRARIES, LIBRARIES, PLANS, SILENCE_SECONDS, Application, Numbers
 from endpoint import Endpoint
 from support.client import Client
 from support.metrics import fetch_metrics
@@ -40,6 +41,7 @@ def start_role(library: str, role: str, environment: dict[str, str], folder: Pat
 @pytest.mark.usefixtures("owns_process")
 @pytest.mark.parametrize("library", LIBRARIES)
 def test_workers_drain_a_full_disk(start_server: Start, tmp_path: Path, library: str) -> None:
+    """Producers fill it and keep trying. Workers that start only then do every job, and the space returns."""
     added, done = Numbers(tmp_path / "added"), Numbers(tmp_path / "done")
     (tmp_path / "disk").mkdir()
     with small_disk(tmp_path / "disk", DISK_BYTES // 1024) as disk, contextlib.ExitStack() as stack:
@@ -90,3 +92,43 @@ def test_jobs_move_although_others_have_used_up_their_parts(
         application.await_count(application.done, 25)
         application.restart_worker()
         until(lambda: application.done.counts().keys() >= set(range(100)), 2 * SILENCE_SECONDS, "all jobs", every=0.2)
+
+
+@pytest.mark.usefixtures("owns_process")
+@pytest.mark.parametrize("free", [pytest.param(120 * MiB, id="120 MiB"), pytest.param(20 * MiB, id="20 MiB")])
+@pytest.mark.parametrize("library", ALL_LIBRARIES)
+def test_workers_without_producers_finish_all_jobs_and_retries(start_server, tmp_path, library, free):
+    jobs = 300
+    (tmp_path / "disk").mkdir()
+    with small_disk(tmp_path / "disk", DISK_BYTES // 1024) as disk, contextlib.ExitStack() as stack:
+        server = start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter)
+        variables = {"CELERY_DEFAULTS": "1", "PADDING_BYTES": "60000"}
+        application = Application(library, Endpoint(*server.redis_address), tmp_path, stack, **variables)
+        application.worker.terminate()
+        application.worker.wait(SILENCE_SECONDS)
+        for number in range(jobs):
+            application.order([number], "retry" if number % 15 == 0 else "plain")
+        until(lambda: len(application.added) == jobs, SILENCE_SECONDS, "the jobs are added")
+        server.stop()  # Now the data is in tables, and no pop is remembered.
+        keep_redis_port(server)
+        server.start()
+        (disk.seen / "ballast").write_bytes(bytes(shutil.disk_usage(disk.seen).free - free))
+
+        application.restart_worker()
+        application.await_count(application.done, jobs)
+        assert not application.missing()
+
+
+@pytest.mark.usefixtures("owns_process")
+def test_fifty_normal_stops_lose_no_task_of_celery(start_server, tmp_path):
+    server = start_server(*REDIS_PORT)
+    keep_redis_port(server)
+    with contextlib.ExitStack() as stack:
+        application = Application("celery", Endpoint(*server.redis_address), tmp_path, stack, CELERY_DEFAULTS="1")
+        for stop in range(50):
+            application.order(range(100 * stop, 100 * stop + 100))
+            application.await_count(application.done, 100 * stop + 20)
+            server.stop()
+            server.start()
+        application.await_count(application.done, 5000)
+        assert not application.missing()

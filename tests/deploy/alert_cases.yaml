@@ -115,6 +115,10 @@ ArmazemDiskFull:
   at: 5m
   fires: {'armazem_store_free_bytes{instance="a"}': 900000000x10}
   quiet: {'armazem_store_free_bytes{instance="a"}': 9000000000x10}
+ArmazemPopsPaused:
+  at: 5m
+  fires: {'armazem_store_paused_pops_total{instance="a"}': 0+20x10}
+  quiet: {'armazem_store_paused_pops_total{instance="a"}': 7x10}
 ArmazemArchiveBehind:
   at: 5m
   fires: {'armazem_archive_lag_seconds{instance="a"}': 1+60x10}

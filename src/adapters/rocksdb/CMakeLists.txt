@@ -35,6 +35,7 @@ armazem_layer(rocksdb
     sweep/burial.cc
     sweep/record_sweep.cc
     synced_mark.cc
+    write/footprint.cc
     write/footprint_meter.cc
     write/record_writer.cc
     write/reserve_pass.cc
@@ -48,7 +49,7 @@ armazem_layer(rocksdb
 
 armazem_test(reserve_rules_test
   LABEL unit
-  SOURCES disk_space_test.cc write/reserve_rules_test.cc
+  SOURCES disk_space_test.cc write/reserve_model_test.cc write/reserve_rules_test.cc
   USES armazem_rocksdb)
 
 armazem_test(range_removals_test

@@ -84,6 +84,11 @@ std::uint64_t DiskSpace::used_reserve_bytes() const {
 
 bool DiskSpace::has_room_for(std::uint64_t bytes) const { return free_bytes() >= flush_bytes_ + slack_bytes + bytes; }
 
+std::uint64_t DiskSpace::writable_bytes() const {
+  const std::uint64_t free = free_bytes();
+  return free - std::min(free, flush_bytes_ + slack_bytes);
+}
+
 Error DiskSpace::full_error() const {
   return {ErrorCode::storage_full, "no room on the data disk: " + std::to_string(free_bytes() >> 20) + " MiB free, " +
                                        std::to_string(kept_bytes() >> 20) +

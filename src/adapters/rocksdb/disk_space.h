@@ -39,6 +39,8 @@ class DiskSpace {
   [[nodiscard]] std::uint64_t used_reserve_bytes() const;
   // Returns whether this much can be written, with the reserve, and the write buffers can still be flushed.
   [[nodiscard]] bool has_room_for(std::uint64_t bytes) const;
+  // Returns the most for which that holds.
+  [[nodiscard]] std::uint64_t writable_bytes() const;
   [[nodiscard]] Error full_error() const;
 
  private:

@@ -25,7 +25,6 @@ class Call;
 struct Blocking {
   bool only_looks = false;  // The try runs on a snapshot, although its command writes.
   std::optional<std::string> kept = {};  // It is nullopt in the first try.
-  bool is_withheld = false;  // A pop acts as if its keys were empty.
   std::optional<HandOver::Ticket> ticket = {};  // A pop stores what it takes with this.
 
   struct Taken {
@@ -35,7 +34,7 @@ struct Blocking {
   struct Outcome {
     bool waits = false;
     bool needs_write_step = false;  // The look has found something to write.
-    std::chrono::milliseconds timeout{0};
+    std::optional<std::chrono::milliseconds> timeout = {};  // It is set if the command may wait.
     std::string kept = {};
     std::string line = {};  // See `wait_in_line`.
     std::optional<Taken> taken = {};
@@ -43,16 +42,17 @@ struct Blocking {
   Outcome outcome = {};
 };
 
-// A timeout of 0 means for ever, and only that of the first try counts. The next try gets `kept` from `kept_of_last_try`.
-void wait_for_keys(Call& call, std::chrono::milliseconds timeout, std::string kept = {});
+// The command must have read its timeout with one of the functions below. The next try gets `kept` from `kept_of_last_try`.
+void wait_for_keys(Call& call, std::string kept = {});
 // Among the commands of its family, this one competes only with those that name the same line. A change wakes the first of
 // each line. All tries of a command must name the same.
 void wait_in_line(Call& call, std::string_view name);
 // Returns nullopt in the first try.
 [[nodiscard]] std::optional<std::string_view> kept_of_last_try(const Call& call) noexcept;
 
-// These have answered with Redis's error if they return nullopt.
-[[nodiscard]] std::optional<std::chrono::milliseconds> timeout_in_seconds(Call& call, std::string_view argument);
-[[nodiscard]] std::optional<std::chrono::milliseconds> timeout_in_milliseconds(Call& call, std::string_view argument);
+// A timeout of 0 means for ever, and only that of the first try counts. These have answered with Redis's error if they
+// return false.
+[[nodiscard]] bool read_timeout_in_seconds(Call& call, std::string_view argument);
+[[nodiscard]] bool read_timeout_in_milliseconds(Call& call, std::string_view argument);
 
 }  // namespace armazem::resp

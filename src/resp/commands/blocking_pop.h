@@ -1,7 +1,6 @@
 // What the blocking pops of lists and sorted sets have in common.
 #pragma once
 
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 
@@ -14,11 +13,10 @@ struct BlockingPop {
   Shape shape = Shape::list;
   Direction end = Direction::forward;
   std::uint64_t count = 1;
-  std::chrono::milliseconds timeout{0};
 };
 
 inline constexpr KeyPositions keys_before_timeout{1, -2, 1, needs::update, needs::update};
-inline constexpr Flags blocking_pop_flags = flags::writes | flags::blocks | flags::hands_over;
+inline constexpr Flags blocking_pop_flags = flags::writes | flags::blocks | flags::hands_over | flags::pops;
 
 // Whether a try must open the command's key `i`. As in Redis, a key that gets another type during the wait is no error.
 [[nodiscard]] inline bool is_worth_opening(const Call& call, Shape shape, std::size_t i) {
@@ -37,7 +35,6 @@ void pop_or_wait(Call& call, const BlockingPop& wanted, const Open& open, const 
     if (collection->empty()) continue;
     if (call.blocking == nullptr) return pop(*collection, i);
     Blocking& blocking = *call.blocking;
-    if (blocking.is_withheld) break;
     const RankRange range = range_at_end(wanted.end, wanted.count, collection->size());
     if (blocking.only_looks || !call.expects(range.count)) return;
     blocking.outcome.taken = {i, collection->size() - range.count};
@@ -47,7 +44,7 @@ void pop_or_wait(Call& call, const BlockingPop& wanted, const Open& open, const 
     return pop(*collection, i);
   }
   call.reply.null_array();
-  wait_for_keys(call, wanted.timeout);
+  wait_for_keys(call);
 }
 
 }  // namespace armazem::resp

@@ -25,8 +25,22 @@ void Call::execute(const Command& command, void (*function)(Call&)) noexcept {
     meter.refuse("ERR '" + std::string(command.name) + "' has failed unexpectedly (" + failure.what() +
                  "); nothing was changed");
   }
+  if (writes && effects != nullptr) note_effects(command);
   meter.add_work(std::exchange(view.workspace().work, 0));
   meter.hold(CostMeter::Memory::members, 0);
+}
+
+void Call::note_effects(const Command& command) const noexcept {
+  if (command.has(flags::pops | flags::trims | flags::removes)) {
+    effects->removes_members = true;
+    const bool pops = command.has(script != nullptr ? flags::pops | flags::trims : flags::pops);
+    const auto is_changed = [this](std::size_t key) { return view.is_uncommitted(key); };
+    if (pops && std::ranges::any_of(keys_, is_changed)) effects->has_popped = true;
+  } else if ((command.keys.of_first & needs::removal) != 0) {
+    effects->deletes_keys = true;
+  } else if (!command.runs_script()) {
+    effects->writes_more = true;
+  }
 }
 
 bool may_commit(TransactionView& view, CostMeter& meter) {

@@ -36,6 +36,14 @@ inline constexpr std::string_view not_a_float = "ERR value is not a valid float"
 inline constexpr std::string_view would_overflow = "ERR increment or decrement would overflow";
 inline constexpr std::string_view not_finite = "ERR increment would produce NaN or Infinity";
 
+// What the commands of one unit have done, also those of its scripts. It follows from their flags.
+struct UnitEffects {
+  bool has_popped = false;  // A pop has changed its key.
+  bool removes_members = false;
+  bool deletes_keys = false;
+  bool writes_more = false;
+};
+
 class Call {
  public:
   using Entry = TransactionView::Entry;
@@ -58,6 +66,7 @@ class Call {
   EventClasses notified = 0;  // It is 0 while keyspace notifications are off.
   std::vector<RefusedCommand>* refusals = nullptr;  // If it is set, a script adds those of its commands.
   KeyLog* key_log = nullptr;  // If it is set, a script notes the keys of its commands there.
+  UnitEffects* effects = nullptr;  // If it is set, `execute` adds to it.
   std::string unexpected_error;  // It is set by `fail_unlike_redis`.
 
   // An exception stops the command like a limit, so nothing of it is committed, and Lua never sees one.
@@ -118,6 +127,8 @@ class Call {
   void change_expiry(std::optional<std::int64_t> time_ms);
 
  private:
+  void note_effects(const Command& command) const noexcept;
+
   void publish_events(EventClasses kind, std::string_view event, std::size_t i);
 
   const std::span<const std::size_t> keys_;

@@ -53,7 +53,7 @@ struct KeyUse {
 using KeyUses = boost::container::small_vector<KeyUse, 2>;
 
 // The rules of a command. No code compares a command's name to find them.
-using Flags = std::uint16_t;
+using Flags = std::uint32_t;
 namespace flags {
 // It writes, although `keys` does not show it: its keys come only from `adjust_keys`, from a script or from a scan.
 // Without this flag it would run on a snapshot.
@@ -89,6 +89,12 @@ inline constexpr Flags runs_when_queued = 1 << 13;
 inline constexpr Flags publishes = 1 << 14;
 // It is allowed on a connection that speaks RESP2 and has subscriptions.
 inline constexpr Flags while_subscribed = 1 << 15;
+// It removes members, and its client may then have the only copy. ZREM counts, because clients claim a job with it.
+inline constexpr Flags pops = 1 << 16;
+// It removes a range. A script may have read that first, so there it counts as a pop.
+inline constexpr Flags trims = 1 << 17;
+// It removes, moves or claims members in another way.
+inline constexpr Flags removes = 1 << 18;
 }  // namespace flags
 
 // An arity counts the arguments with the command's name. A negative one means at least that many.

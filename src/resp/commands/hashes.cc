@@ -134,7 +134,11 @@ void on_hash(Call& call) {
 }
 
 constexpr auto hash_rows = std::to_array<Command>({
-    {"hdel", -3, one_key(needs::edit), on_hash<remove_members>},
+    {.name = "hdel",
+     .arity = -3,
+     .keys = one_key(needs::edit),
+     .on_data = on_hash<remove_members>,
+     .flags = flags::removes},
     {"hexists", 3, one_key(needs::read), on_hash<has_member>},
     {"hget", 3, one_key(needs::read), hget},
     {"hgetall", 2, one_key(needs::read), hgetall},

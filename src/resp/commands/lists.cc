@@ -306,9 +306,8 @@ void rpoplpush(Call& call) { move_element(call, Direction::backward, Direction::
 
 template <Direction end>
 void blocking_pop(Call& call) {
-  const auto timeout = timeout_in_seconds(call, call.arguments.back());
-  if (!timeout) return;
-  pop_or_wait(call, {Shape::list, end, 1, *timeout}, list_of, [&call](List& list, std::size_t key) {
+  if (!read_timeout_in_seconds(call, call.arguments.back())) return;
+  pop_or_wait(call, {Shape::list, end, 1}, list_of, [&call](List& list, std::size_t key) {
     call.reply.array(2);
     call.reply.bulk(call.arguments[1 + key]);
     call.reply.bulk(pop_one(list, end));
@@ -319,9 +318,8 @@ void blocking_pop(Call& call) {
 
 void blmpop(Call& call) {
   const std::optional<MultiPop> given = parse_multi_pop(call, "left", "right", 2);
-  const auto timeout = given ? timeout_in_seconds(call, call.arguments[1]) : std::nullopt;
-  if (!given || !timeout) return;
-  const BlockingPop wanted{Shape::list, given->direction, given->count, *timeout};
+  if (!given || !read_timeout_in_seconds(call, call.arguments[1])) return;
+  const BlockingPop wanted{Shape::list, given->direction, given->count};
   pop_or_wait(call, wanted, list_of, [&](List& list, std::size_t key) {
     call.reply.array(2);
     call.reply.bulk(call.arguments[3 + key]);
@@ -330,8 +328,7 @@ void blmpop(Call& call) {
 }
 
 void move_or_wait(Call& call, Direction from, Direction to) {
-  const auto timeout = timeout_in_seconds(call, call.arguments.back());
-  if (!timeout) return;
+  if (!read_timeout_in_seconds(call, call.arguments.back())) return;
   if (is_worth_opening(call, Shape::list, 0)) {
     const auto source = list_of(call);
     if (!source) return;
@@ -343,7 +340,7 @@ void move_or_wait(Call& call, Direction from, Direction to) {
   }
   // Redis has two kinds of nil here: one after a timeout, and one where the command cannot wait.
   call.blocking != nullptr ? call.reply.null_array() : call.reply.null();
-  wait_for_keys(call, *timeout);
+  wait_for_keys(call);
 }
 
 void blmove(Call& call) {
@@ -355,7 +352,7 @@ void blmove(Call& call) {
 
 void brpoplpush(Call& call) { move_or_wait(call, Direction::backward, Direction::forward); }
 
-constexpr Flags blocking_move_flags = flags::blocks | flags::waits_for_first_key;
+constexpr Flags blocking_move_flags = flags::blocks | flags::waits_for_first_key | flags::removes;
 
 constexpr auto list_rows = std::to_array<Command>({
     {.name = "blmove",
@@ -386,18 +383,38 @@ constexpr auto list_rows = std::to_array<Command>({
     {"lindex", 3, one_key(needs::read), lindex},
     {"linsert", 5, one_key(needs::edit), linsert},
     {"llen", 2, one_key(needs::read), llen},
-    {"lmove", 5, two_keys(needs::update, needs::edit), lmove},
-    {.name = "lmpop", .arity = -4, .on_data = lmpop, .adjust_keys = keys_of_multi_pop, .flags = flags::writes},
-    {"lpop", -2, one_key(needs::update), pop<Direction::forward>},
+    {.name = "lmove",
+     .arity = 5,
+     .keys = two_keys(needs::update, needs::edit),
+     .on_data = lmove,
+     .flags = flags::removes},
+    {.name = "lmpop",
+     .arity = -4,
+     .on_data = lmpop,
+     .adjust_keys = keys_of_multi_pop,
+     .flags = flags::writes | flags::pops},
+    {.name = "lpop",
+     .arity = -2,
+     .keys = one_key(needs::update),
+     .on_data = pop<Direction::forward>,
+     .flags = flags::pops},
     {"lpos", -3, one_key(needs::read), lpos},
     {"lpush", -3, one_key(needs::edit), push<Direction::forward, true>},
     {"lpushx", -3, one_key(needs::edit), push<Direction::forward, false>},
     {"lrange", 4, one_key(needs::read), lrange},
-    {"lrem", 4, one_key(needs::edit), lrem},
+    {.name = "lrem", .arity = 4, .keys = one_key(needs::edit), .on_data = lrem, .flags = flags::removes},
     {"lset", 4, one_key(needs::edit), lset},
-    {"ltrim", 4, one_key(needs::edit), ltrim},
-    {"rpop", -2, one_key(needs::update), pop<Direction::backward>},
-    {"rpoplpush", 3, two_keys(needs::update, needs::edit), rpoplpush},
+    {.name = "ltrim", .arity = 4, .keys = one_key(needs::edit), .on_data = ltrim, .flags = flags::trims},
+    {.name = "rpop",
+     .arity = -2,
+     .keys = one_key(needs::update),
+     .on_data = pop<Direction::backward>,
+     .flags = flags::pops},
+    {.name = "rpoplpush",
+     .arity = 3,
+     .keys = two_keys(needs::update, needs::edit),
+     .on_data = rpoplpush,
+     .flags = flags::removes},
     {"rpush", -3, one_key(needs::edit), push<Direction::backward, true>},
     {"rpushx", -3, one_key(needs::edit), push<Direction::backward, false>},
 });

@@ -183,9 +183,8 @@ void zmpop(Call& call) {
 
 template <Direction end>
 void blocking_zpop(Call& call) {
-  const auto timeout = timeout_in_seconds(call, call.arguments.back());
-  if (!timeout) return;
-  pop_or_wait(call, {Shape::sorted_set, end, 1, *timeout}, sorted_set_of, [&call](SortedSet& set, std::size_t key) {
+  if (!read_timeout_in_seconds(call, call.arguments.back())) return;
+  pop_or_wait(call, {Shape::sorted_set, end, 1}, sorted_set_of, [&call](SortedSet& set, std::size_t key) {
     const RankRange range = range_at_end(end, 1, set.size());
     call.reply.array(3);
     call.reply.bulk(call.arguments[1 + key]);
@@ -199,9 +198,8 @@ void blocking_zpop(Call& call) {
 
 void bzmpop(Call& call) {
   const std::optional<MultiPop> given = parse_multi_pop(call, "min", "max", 2);
-  const auto timeout = given ? timeout_in_seconds(call, call.arguments[1]) : std::nullopt;
-  if (!given || !timeout) return;
-  const BlockingPop wanted{Shape::sorted_set, given->direction, given->count, *timeout};
+  if (!given || !read_timeout_in_seconds(call, call.arguments[1])) return;
+  const BlockingPop wanted{Shape::sorted_set, given->direction, given->count};
   pop_or_wait(call, wanted, sorted_set_of, [&](SortedSet& set, std::size_t key) {
     call.reply.array(2);
     call.reply.bulk(call.arguments[3 + key]);
@@ -235,13 +233,25 @@ constexpr auto sorted_set_rows = std::to_array<Command>({
     {.name = "zadd", .arity = -4, .keys = one_key(needs::edit), .on_data = zadd, .adjust_keys = keys_of_zadd},
     {"zcard", 2, one_key(needs::read), zcard},
     {"zincrby", 4, one_key(needs::update), zincrby},
-    {.name = "zmpop", .arity = -4, .on_data = zmpop, .adjust_keys = keys_of_multi_pop, .flags = flags::writes},
+    {.name = "zmpop",
+     .arity = -4,
+     .on_data = zmpop,
+     .adjust_keys = keys_of_multi_pop,
+     .flags = flags::writes | flags::pops},
     {"zmscore", -3, one_key(needs::read), zmscore},
-    {"zpopmax", -2, one_key(needs::update), zpop<Direction::backward>},
-    {"zpopmin", -2, one_key(needs::update), zpop<Direction::forward>},
+    {.name = "zpopmax",
+     .arity = -2,
+     .keys = one_key(needs::update),
+     .on_data = zpop<Direction::backward>,
+     .flags = flags::pops},
+    {.name = "zpopmin",
+     .arity = -2,
+     .keys = one_key(needs::update),
+     .on_data = zpop<Direction::forward>,
+     .flags = flags::pops},
     {"zrandmember", -2, one_key(needs::read), zrandmember},
     {"zrank", -3, one_key(needs::read), zrank<Direction::forward>},
-    {"zrem", -3, one_key(needs::edit), zrem},
+    {.name = "zrem", .arity = -3, .keys = one_key(needs::edit), .on_data = zrem, .flags = flags::pops},
     {"zrevrank", -3, one_key(needs::read), zrank<Direction::backward>},
     {"zscan", -3, one_key(needs::read), zscan},
     {"zscore", 3, one_key(needs::read), zscore},

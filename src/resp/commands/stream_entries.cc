@@ -271,7 +271,7 @@ void xrange(Call& call) {
 
 constexpr auto stream_entry_rows = std::to_array<Command>({
     {"xadd", -5, one_key(needs::edit), xadd},
-    {"xdel", -3, one_key(needs::edit), xdel},
+    {.name = "xdel", .arity = -3, .keys = one_key(needs::edit), .on_data = xdel, .flags = flags::removes},
     {"xlen", 2, one_key(needs::read), xlen},
     {"xrange", -4, one_key(needs::read), xrange<Direction::forward>},
     {"xrevrange", -4, one_key(needs::read), xrange<Direction::backward>},

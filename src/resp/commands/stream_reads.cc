@@ -17,7 +17,7 @@ constexpr std::size_t kept_id_bytes = 2 * sizeof(std::uint64_t);
 
 struct StreamRead {
   std::uint64_t count = stream_number_max;
-  std::optional<std::chrono::milliseconds> timeout;
+  bool may_wait = false;
   std::string_view group;
   std::string_view consumer;
   bool has_group = false;
@@ -50,8 +50,8 @@ void keys_of_stream_read(Arguments arguments, KeyUses& uses) {
 // Returns false if it has answered with an error.
 bool take_read_option(Call& call, Options& options, bool is_for_group, StreamRead& read) {
   if (const std::optional<std::string_view> timeout = options.take_value("block")) {
-    read.timeout = timeout_in_milliseconds(call, *timeout);
-    return read.timeout.has_value();
+    read.may_wait = true;
+    return read_timeout_in_milliseconds(call, *timeout);
   }
   if (const std::optional<std::string_view> given = options.take_value("count")) {
     const std::optional<std::int64_t> count = integer_in(call, *given);
@@ -109,7 +109,7 @@ RankRange entries_after(Stream& stream, StreamId id, std::uint64_t count_max) {
 void reply_served(Call& call, const StreamRead& read, const std::vector<ServedKey>& served, std::string kept = {}) {
   if (served.empty()) {
     call.reply.null_array();
-    if (read.timeout) wait_for_keys(call, *read.timeout, std::move(kept));
+    if (read.may_wait) wait_for_keys(call, std::move(kept));
     return;
   }
   call.reply.is_resp3() ? call.reply.map(served.size()) : call.reply.array(served.size());
@@ -275,7 +275,7 @@ constexpr auto stream_read_rows = std::to_array<Command>({
      .arity = -7,
      .on_data = xreadgroup,
      .adjust_keys = keys_of_stream_read<needs::update>,
-     .flags = flags::writes | flags::blocks},
+     .flags = flags::writes | flags::blocks | flags::removes},
 });
 
 }  // namespace

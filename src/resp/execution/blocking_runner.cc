@@ -21,6 +21,7 @@ constexpr std::chrono::seconds long_timeout{1};
 using TimeoutBeat = std::chrono::duration<std::int64_t, std::ratio<1, 20>>;
 
 MonotonicTime end_of_wait(std::chrono::milliseconds timeout) {
+  if (timeout.count() == 0 || timeout >= longest_timeout) return MonotonicTime::max();
   const MonotonicTime end = MonotonicClock::now() + timeout;
   return timeout < long_timeout ? end : MonotonicTime(std::chrono::ceil<TimeoutBeat>(end));
 }
@@ -56,15 +57,15 @@ Task<BlockingRunner::Finished> BlockingRunner::finish(std::shared_ptr<Run>& run)
       const bool keeps_look = tried.outcome.waits && written.may_be_repeated && !written.finished.progress.closes;
       if (!keeps_look) tried = std::move(written);
     }
-    wait.is_withheld = !wait.kept && tried.finished.progress.failure == ErrorCode::storage_full &&
-                       run->steps.front().command->has(flags::hands_over);
-    if (wait.is_withheld) tried = co_await run_try(run, wait, true);
+    if (!wait.timeout_at && tried.outcome.timeout) wait.timeout_at = end_of_wait(*tried.outcome.timeout);
     if (tried.outcome.waits) {
       note_empty_try(wait, tried);
       if (const auto error = wait.waiter ? std::nullopt : join_lines(wait, *run)) {
         finished = finished_with_error(*run, note_refusal(*error));
         break;
       }
+    } else if (tried.is_paused && wait.timeout_at) {
+      note_paused_try(wait, tried);
     } else if (tried.may_be_repeated && wait.kept) {
       wait.retry_at = MonotonicClock::now() + failed_try_pause;
     } else {
@@ -102,8 +103,6 @@ std::optional<std::string> BlockingRunner::join_lines(Wait& wait, const Run& run
 }
 
 void BlockingRunner::note_empty_try(Wait& wait, Try& empty) {
-  const std::chrono::milliseconds timeout = empty.outcome.timeout;
-  if (!wait.kept && timeout.count() > 0 && timeout < longest_timeout) wait.timeout_at = end_of_wait(timeout);
   if (empty.outcome.line != line_) {
     wait.waiter.reset();  // It has joined the lines of an earlier command, and passes their wake-up on.
     line_ = std::move(empty.outcome.line);
@@ -111,32 +110,44 @@ void BlockingRunner::note_empty_try(Wait& wait, Try& empty) {
   if (wait.waiter) wait.waiter->found_nothing();
   wait.kept = std::move(empty.outcome.kept);
   wait.timeout_answer = std::move(empty.finished.answer).value_or("");
-  const bool polls = std::exchange(wait.is_withheld, false);
-  wait.retry_at = polls ? MonotonicClock::now() + failed_try_pause : MonotonicTime::max();
+  wait.retry_at = MonotonicTime::max();
+  wait.pause_end.reset();
   has_waited_ = true;
   runner_.forget_value_sizes();
   owner_.on_empty_try(empty.finished);
 }
 
+// It leaves its lines, because a push would wait for its pop. It waits as through a failover, or for its own timeout if
+// that is longer.
+void BlockingRunner::note_paused_try(Wait& wait, Try& paused) {
+  wait.waiter.reset();
+  if (!wait.pause_end) wait.pause_end = std::max(session_.deadline().time(), wait.timeout_at.value_or(MonotonicTime()));
+  wait.timeout_answer = std::move(paused.finished.answer).value_or("");
+  wait.retry_at = MonotonicClock::now() + failed_try_pause;
+  owner_.on_empty_try(paused.finished);
+}
+
 Task<std::optional<BlockingRunner::Finished>> BlockingRunner::sleep(Wait& wait, const Run& run) {
   while (true) {
     const Interruption interruption = owner_.interruption();
-    if (interruption == Interruption::client_is_gone) co_return Finished();
+    // Libraries connect again if they get no answer.
+    const bool closes =
+        wait.pause_end ? interruption != Interruption::none : interruption == Interruption::client_is_gone;
+    if (closes) co_return Finished();
     if (const auto error = permission_error(run)) co_return finished_with_error(run, *error);
     const MonotonicTime now = MonotonicClock::now();
-    if (interruption == Interruption::server_stops || now >= wait.timeout_at) {
-      co_return Finished{std::move(wait.timeout_answer)};
-    }
+    const MonotonicTime end = wait.pause_end.value_or(wait.timeout_at.value_or(MonotonicTime::max()));
+    if (interruption == Interruption::server_stops || now >= end) co_return Finished{std::move(wait.timeout_answer)};
     const bool pauses = wait.retry_at != MonotonicTime::max();
     if (pauses ? now >= wait.retry_at : wait.waiter && wait.waiter->is_woken()) co_return std::nullopt;
-    set_alarm(std::min(wait.timeout_at, wait.retry_at), now);
+    set_alarm(std::min(end, wait.retry_at), now);
     sleeps_ = true;
     co_await event_.wait();
     sleeps_ = false;
     const std::optional<Unblocking> unblocking = std::exchange(unblocking_, std::nullopt);
     if (unblocking == Unblocking::error)
       co_return finished_with_error(run, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
-    if (unblocking) wait.timeout_at = now;
+    if (unblocking) co_return Finished{std::move(wait.timeout_answer)};
   }
 }
 
@@ -189,15 +200,21 @@ Task<void> BlockingRunner::ring_at(MonotonicTime time) {
 
 Task<BlockingRunner::Try> BlockingRunner::run_try(std::shared_ptr<Run>& run, const Wait& wait, bool only_looks) {
   const bool hands_over = !only_looks && run->steps.front().command->has(flags::hands_over);
+  const MonotonicTime begun = MonotonicClock::now();
+  PopGate& gate = *session_.services.pop_gate;
+  if (hands_over && !gate.begin_pop(begun)) {  // It waits until the stop closes its connection.
+    co_return Try{.finished = finished_with_error(*run, "TRYAGAIN the server is shutting down"),
+                  .outcome = {.timeout = std::chrono::milliseconds(0)},
+                  .is_paused = true};
+  }
   HandOver* const hand_over = hands_over ? session_.services.hand_over : nullptr;
-  const auto blocking = std::make_shared<Blocking>(Blocking{only_looks, wait.kept, wait.is_withheld});
+  const auto blocking = std::make_shared<Blocking>(Blocking{only_looks, wait.kept});
   if (hand_over != nullptr) run->keys.push_back({blocking->ticket.emplace(hand_over->begin_try()).key()});
   run->blocking = blocking;
   run->is_large = false;
 
   Try tried;
   std::string& answer = tried.finished.answer.emplace();
-  const MonotonicTime begun = MonotonicClock::now();
   // Earlier answers do not count here: a try must not wait for its client while others are behind it in line.
   tried.finished.progress = co_await runner_.advance(run, answer, 0);
   tried.finished.busy = MonotonicClock::now() - begun;
@@ -207,12 +224,15 @@ Task<BlockingRunner::Try> BlockingRunner::run_try(std::shared_ptr<Run>& run, con
     run = copy_of_command(*run);
     const bool lasts = failure == ErrorCode::data_damaged || failure == ErrorCode::internal;
     tried.may_be_repeated = !lasts && (!is_unknown || hand_over != nullptr);
+    tried.is_paused = failure == ErrorCode::storage_full;
+    if (tried.is_paused) tried.outcome.timeout = blocking->outcome.timeout;
     if (tried.finished.progress.closes) tried.finished.answer.reset();
   } else {
     if (!answer.starts_with('-')) tried.outcome = std::move(blocking->outcome);
     if (only_looks && !tried.outcome.waits) tried.outcome.needs_write_step = true;
     if (hand_over != nullptr) run->keys.pop_back();
   }
+  if (tried.outcome.taken) gate.end_pop(begun + tried.finished.busy);
   if (blocking->ticket) end_hand_over(*blocking->ticket, is_unknown, tried);
   co_return tried;
 }

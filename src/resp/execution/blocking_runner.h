@@ -4,6 +4,9 @@
 // or connection to the store. A try that would write looks at a snapshot first, so an empty poll writes nothing. The
 // timeout never interrupts a try.
 //
+// A command is *paused* if it has found something that it may not take now, because the disk is full or the server is
+// about to stop. It then polls, and never answers as if its keys were empty.
+//
 // Thread rule: the connection's loop.
 #pragma once
 
@@ -71,19 +74,21 @@ class BlockingRunner {
     std::optional<WaiterLines::Waiter> waiter;
     std::optional<std::string> kept;  // It is set once the command has waited.
     std::string timeout_answer;
-    MonotonicTime timeout_at = MonotonicTime::max();
+    std::optional<MonotonicTime> timeout_at;
     MonotonicTime retry_at = MonotonicTime::max();  // It is set after the store has failed.
-    bool is_withheld = false;  // A full disk has refused the first pop, so the next look must begin the wait.
+    std::optional<MonotonicTime> pause_end;  // While it is set, `timeout_answer` is an error.
   };
   struct Try {
     Finished finished;
     Blocking::Outcome outcome = {};
     bool may_be_repeated = false;  // The store has failed, but the try has no lasting effect.
+    bool is_paused = false;
   };
 
   // Returns the error if the client has no room for another waiter.
   [[nodiscard]] std::optional<std::string> join_lines(Wait& wait, const Run& run);
   void note_empty_try(Wait& wait, Try& empty);
+  void note_paused_try(Wait& wait, Try& paused);
   // Returns nullopt when the next try is due, and otherwise the end of the command.
   Task<std::optional<Finished>> sleep(Wait& wait, const Run& run);
   [[nodiscard]] std::optional<std::string> permission_error(const Run& run);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "resp/execution/job_commands.h"
 #include "resp/execution/run_keys.h"
 #include "resp/introspection/introspection.h"
 #include "resp/limits.h"
@@ -56,10 +55,6 @@ bool Planner::plan(Request& request, Run& run) {
   }
   Multi& multi = session_.multi;
   std::optional<std::string> error = refusal(command, arguments);
-  if (!error && multi.is_open()) {
-    const std::string_view tag = tag_of_copied_job(*command, arguments);
-    if (!tag.empty()) session_.services.job_copies->note(tag, JobCopies::State::begun);
-  }
   if (!error && multi.queues(*command)) error = multi.admit(*command, request, sizeof(Step) + sizeof(CheckedCommand));
   if (error) {
     refuse(command, *error, run);

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "core/text.h"
-#include "resp/execution/job_commands.h"
 
 namespace armazem::resp {
 namespace {
@@ -46,7 +45,7 @@ void Run::run(TransactionView& view) {
   answers.clear();
   lookups = {};
   refusals.clear();
-  taking = {};
+  reserve = {reserve.sender};
   steps_done = 0;
   meter.begin_pass();
   if (key_log) key_log->begin_pass();
@@ -65,6 +64,7 @@ void Run::run(TransactionView& view) {
     const std::size_t answers_before = answers.size();
     const Lookups lookups_before = lookups;
     const std::size_t refusals_before = refusals.size();
+    effects_ = {};
     if (step.kind == Step::Kind::exec) {
       step.has_succeeded = perform_exec(view, steps_done, first_key);
     } else {
@@ -82,9 +82,16 @@ void Run::run(TransactionView& view) {
     }
     only_looks() ? view.roll_back() : view.commit();
     if (key_log && !only_looks()) key_log->note_commit(view);
-    note_taking({&step, 1 + step.members}, std::string_view(answers).substr(answers_before), taking);
+    if (effects_.has_popped) note_pop(answers.size() - answers_before);
     first_key += keys_of(steps_done, end_of_unit(steps_done));
   }
+}
+
+void Run::note_pop(std::size_t answer_bytes) noexcept {
+  using Pop = ReserveClaim::Pop;
+  reserve.pop = blocking ? Pop::blocking : Pop::single;
+  if (has_several_units()) reserve.pop = Pop::in_pipeline;
+  reserve.popped_bytes += answer_bytes;
 }
 
 bool Run::is_within_limits(TransactionView& view) {
@@ -110,6 +117,7 @@ std::string Run::perform(TransactionView& view, const Step& step, std::size_t fi
   if (blocking) blocking->outcome = {};
   call.refusals = &refusals;
   call.key_log = key_log.get();
+  call.effects = &effects_;
   if (key_log) key_log->begin_step(step.tracks_reads);
   const std::size_t answer_start = answers.size();
   call.execute(*step.command, step.command->on_view());
@@ -150,6 +158,14 @@ std::size_t Run::keys_of(std::size_t first_step, std::size_t end_step) const noe
 
 bool Run::writes() const noexcept { return !only_looks() && std::ranges::any_of(steps, is_write); }
 
+bool Run::has_several_units() const noexcept {
+  int units = 0;
+  for (std::size_t i = 0; i < steps.size() && units < 2; i = end_of_unit(i)) {
+    if (steps[i].kind != Step::Kind::answered) ++units;
+  }
+  return units > 1;
+}
+
 // Redis asks scripts to name their keys, too. A flush in MULTI runs as a script without any.
 bool Run::names_its_keys() const noexcept {
   return std::ranges::none_of(steps,
@@ -166,6 +182,7 @@ std::shared_ptr<Run> Run::split_off(std::size_t step) {
   steps.erase(first_step, steps.end());
   for (const Step& moved : rest->steps) rest->argument_bytes += moved.request.size_bytes();
   argument_bytes -= rest->argument_bytes;
+  rest->is_divided = is_divided;
   return rest;
 }
 
@@ -189,7 +206,7 @@ void Run::clear() {
   lookups = {};
   refusals = std::vector<RefusedCommand>();
   argument_bytes = 0;
-  is_closed = is_large = goes_last = is_pipelined = is_sent_ahead = false;
+  is_closed = is_divided = is_large = goes_last = is_pipelined = is_sent_ahead = false;
   if (answers.capacity() > answers_kept_bytes) free_buffer(answers);
   if (steps.capacity() > steps_kept) steps.shrink_to_fit();
   if (keys.capacity() > steps_kept) keys.shrink_to_fit();

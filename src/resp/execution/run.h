@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "ports/job_move.h"
+#include "core/transaction.h"
 #include "resp/commands/blocking.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
@@ -48,7 +48,7 @@ struct Step {
   bool tracks_reads = false;  // Its client may cache the answer.
 };
 
-class Run final : public JobTransaction {
+class Run final : public Transaction {
  public:
   Run() noexcept { memory = &meter; }
 
@@ -61,6 +61,7 @@ class Run final : public JobTransaction {
   std::unique_ptr<KeyLog> key_log;  // It is set while CLIENT TRACKING is on.
   // It takes no more commands: they depend on whether its last EXEC succeeds, or it has enough scripts.
   bool is_closed = false;
+  bool is_divided = false;  // Each of its units gets a transaction of its own.
   // Earlier passes of this attempt have begun these steps, so the end of the turn does not stop them.
   std::size_t steps_begun = 0;
   std::size_t held_bytes_max = 0;  // With answers of up to this size, its connection goes on before the sync.
@@ -78,6 +79,8 @@ class Run final : public JobTransaction {
   }
 
   [[nodiscard]] bool writes() const noexcept;
+  // Returns true if more than one of its units needs the store.
+  [[nodiscard]] bool has_several_units() const noexcept;
   // Where the command, or the EXEC with its commands, ends that begins at this step.
   [[nodiscard]] std::size_t end_of_unit(std::size_t step) const noexcept { return step + 1 + steps[step].members; }
   // Takes the steps from this one on.
@@ -109,6 +112,9 @@ class Run final : public JobTransaction {
   // Returns false if a watched key has changed.
   bool perform_exec(TransactionView& view, std::size_t step, std::size_t first_key);
   [[nodiscard]] std::size_t keys_of(std::size_t first_step, std::size_t end_step) const noexcept;
+  void note_pop(std::size_t answer_bytes) noexcept;
+
+  UnitEffects effects_;
 };
 
 }  // namespace armazem::resp

@@ -6,7 +6,6 @@
 
 #include "core/text.h"
 #include "io/log.h"
-#include "resp/execution/job_commands.h"
 #include "resp/execution/run_keys.h"
 #include "resp/introspection/introspection.h"
 #include "resp/pubsub/broker.h"
@@ -40,9 +39,10 @@ std::shared_ptr<Run> joined(std::shared_ptr<Run> first, const std::shared_ptr<Ru
   return first;
 }
 
-// The other commands of the pipeline may put jobs back, so they must not be refused with the pop.
-bool withholds_part_of(const Run& run, ErrorCode failure) noexcept {
-  return failure == ErrorCode::storage_full && run.taking.hands_out() && run.end_of_unit(0) < run.steps.size();
+bool may_remove(const Step& step) noexcept {
+  if (step.kind != Step::Kind::command) return false;
+  const Command& command = *step.command;
+  return command.has(flags::pops | flags::trims | flags::removes) || (command.keys.of_first & needs::removal) != 0;
 }
 
 bool is_publication(const Step& step) noexcept {
@@ -97,8 +97,8 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
   // A small read must not wait because an earlier one was large.
   if (read_bytes_ > uncounted_answer_bytes && session_.services.memory.is_short(MonotonicClock::now()))
     forget_value_sizes();
-  run->puts_back = PutsBack::no;
-  run->taking = {};
+  // Each command is judged alone once a full disk has refused its pipeline, so reads and returning jobs go on.
+  if (run->is_divided) keep_first(run->end_of_unit(0));
   std::optional<StoreWait> store_wait;
   std::size_t slots = 0;
   for (bool repeats = true; repeats;) {
@@ -123,8 +123,9 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     if (done && run->was_skipped) done = fail(ErrorCode::deadline_exceeded, "the client has closed");
     if (!done) {
       progress.waited = true;
-      if (withholds_part_of(*run, done.error().code)) {
-        keep_first(middle_unit(*run));
+      if (done.error().code == ErrorCode::storage_full && run->has_several_units()) {
+        run->is_divided = true;
+        keep_first(run->end_of_unit(0));
         continue;
       }
       repeats = co_await pause_after(done.error().code, *run, *store_wait);
@@ -147,6 +148,7 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
         // The client's cache may depend on other connections of its pool.
         if (session_.tracker && run->newest != Tick()) co_await session_.services.feed.catch_up();
         note_decision(*run);
+        progress.has_overdrawn = run->reserve.has_overdrawn;
         if (!run->ticket) take_answers(*run, out);
         repeats = false;
         break;
@@ -193,17 +195,12 @@ bool Runner::may_pop(const Run& run) noexcept {
   if (run.blocking) return run.steps.front().command->name == "xreadgroup";
   const auto scripts = std::ranges::count_if(run.steps, [](const Step& step) { return step.script != nullptr; });
   pipelines_scripts_ = pipelines_scripts_ || scripts > 1;
-  return (scripts > 0 && !pipelines_scripts_) || std::ranges::any_of(run.steps, is_pop);
-}
-
-// A worker that times out forgets the job that it is putting back. Redis would still store it.
-bool Runner::may_withdraw(const Run& run) const noexcept {
-  return !session_.services.is_alone || !job_moves_.only_puts_back(run);
+  return (scripts > 0 && !pipelines_scripts_) || std::ranges::any_of(run.steps, may_remove);
 }
 
 Task<bool> Runner::pause_after(ErrorCode failure, Run& run, StoreWait& store_wait) {
   if (failure == ErrorCode::outcome_unknown) {
-    run.is_withdrawn = may_withdraw(run);  // The store still has it, with its memory.
+    run.is_withdrawn = true;  // The store still has it, with its memory.
     session_.shares.leave_command_memory();
     return Task<bool>(false);
   }
@@ -211,29 +208,7 @@ Task<bool> Runner::pause_after(ErrorCode failure, Run& run, StoreWait& store_wai
   run.shares->command.release();
   // A command that already waits for its keys keeps its own timeout.
   if (run.blocking && run.blocking->kept) return Task<bool>(false);
-  if (failure == ErrorCode::storage_full && session_.services.is_alone) return wait_for_disk(run, store_wait);
   return store_wait.pause_after(failure);
-}
-
-// A large request does not wait while others lack memory, because workers may need that to make room.
-Task<bool> Runner::wait_for_disk(Run& run, StoreWait& store_wait) {
-  const MonotonicTime now = MonotonicClock::now();
-  const bool has_waited = run.puts_back != PutsBack::no;
-  const std::optional<MonotonicTime> next = job_moves_.after_refusal(run, now);
-  const bool holds_much = run.argument_bytes > job_growth_bytes_max || session_.shares.memory.has_reserve();
-  const bool is_in_the_way = holds_much && session_.services.memory.is_short(now);
-  if (!next || (has_waited && is_in_the_way)) co_return false;
-  if (*next > now) {
-    co_await sleep_until(*next);
-    const bool server_stops = session_.ending && !session_.has_given_up;
-    if (server_stops && run.puts_back == PutsBack::perhaps) {
-      run.puts_back = PutsBack::yes;  // This is its last chance.
-    } else if (has_waited && !session_.outlet->stays_open()) {
-      co_return false;
-    }
-  }
-  store_wait = StoreWait(session_);
-  co_return true;
 }
 
 Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t slot_bytes, std::size_t unsent,
@@ -247,7 +222,9 @@ Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t slot_
   run->client = tag_of(session_.shares.client().get());
   run->steps_begun = 0;
   run->was_skipped = false;
-  run->is_withdrawn.store(session_.has_given_up && may_withdraw(*run), std::memory_order_relaxed);
+  run->is_withdrawn.store(session_.has_given_up, std::memory_order_relaxed);
+  const bool is_new = written_bytes_ + run->argument_bytes <= new_connection_bytes_max;
+  run->reserve = {is_new ? ReserveClaim::Sender::new_connection : ReserveClaim::Sender::connection};
   const CostLimits limits{
       .is_large = run->is_large,
       .may_take_long = !run->is_large || !writes || api_key == nullptr || api_key->allows_somewhere(Right::script),
@@ -343,8 +320,7 @@ Task<bool> Runner::wait_for_memory(CostMeter::Shortage shortage) {
 }
 
 void Runner::note_decision(Run& run) {
-  const bool has_written = run.newest != Tick();
-  if (run.taking.bytes > 0 && has_written) job_moves_.note(run.taking, MonotonicClock::now());
+  if (run.newest != Tick()) written_bytes_ += run.argument_bytes;
   for (std::string& error : run.meter.answered_refusals) note_refusal(std::move(error));
 }
 
@@ -353,9 +329,6 @@ void Runner::take_answers(Run& run, std::string& out) {
   if (session_.tracker && run.key_log) session_.tracker->end_run(*run.key_log);
   for (Step& step : run.steps) {
     if (step.choices && step.has_succeeded) session_.choose(std::move(*step.choices));
-    if (step.kind != Step::Kind::command) continue;
-    const std::string_view tag = tag_of_copied_job(*step.command, step.request.arguments());
-    if (!tag.empty()) session_.services.job_copies->note(tag, JobCopies::State::stored);
   }
 }
 

@@ -11,7 +11,6 @@
 #include <string>
 
 #include "resp/execution/held_runs.h"
-#include "resp/execution/job_moves.h"
 #include "resp/execution/next_attempt.h"
 #include "resp/execution/run.h"
 #include "resp/session/store_wait.h"
@@ -34,6 +33,7 @@ class Runner {
     std::optional<ErrorCode> failure = {};  // It says why.
     bool closes = false;  // No later command of the connection may run.
     bool awaits_client = false;  // `rest` has no memory until the client has taken the earlier answers
+    bool has_overdrawn = false;  // A full disk has admitted the run, but its client should slow down.
   };
   // Answers the first steps, usually all, into `out`, and leaves only these in `run`. After `failed`, the store may
   // still have `run`. `unsent`: bytes of earlier answers that the connection still holds.
@@ -54,7 +54,7 @@ class Runner {
 
   // Makes a write that waits in the store fail without an effect, if it is not too late.
   void withdraw_write() noexcept {
-    if (submitted_ != nullptr && submitted_->writes() && may_withdraw(*submitted_)) submitted_->is_withdrawn = true;
+    if (submitted_ != nullptr && submitted_->writes()) submitted_->is_withdrawn = true;
   }
   // Makes a push that waits for its waiters check its deadline.
   void nudge() {
@@ -62,7 +62,6 @@ class Runner {
   }
 
  private:
-  [[nodiscard]] bool may_withdraw(const Run& run) const noexcept;
   [[nodiscard]] bool may_be_held(const Run& run) const noexcept;
   [[nodiscard]] bool may_pop(const Run& run) noexcept;
   void announce_pushes(const Run& run);
@@ -72,14 +71,13 @@ class Runner {
   Task<Result<Transactor::Done>> submit(const std::shared_ptr<Run>& run, Deadline deadline);
   // Returns true when the attempt is to be repeated.
   Task<bool> pause_after(ErrorCode failure, Run& run, StoreWait& store_wait);
-  Task<bool> wait_for_disk(Run& run, StoreWait& store_wait);
   [[nodiscard]] AttemptResult result_of(const Run& run, Transactor::Done done, std::size_t unsent) const noexcept;
   Task<bool> wait_for_memory(CostMeter::Shortage shortage);
   void note_decision(Run& run);
   void audit_scripts(const Run& run);
 
   Session& session_;
-  JobMoves job_moves_{*session_.services.jobs_out};
+  std::size_t written_bytes_ = 0;  // These are the arguments of all writes so far.
   std::size_t read_bytes_ = uncounted_answer_bytes;  // An ordinary attempt that only reads may load this much.
   std::optional<WaiterLines::Announcement> announcement_;
   Run* submitted_ = nullptr;

@@ -165,6 +165,7 @@ void run_command(lua_State* lua, std::string& answer) {
   call.script = script.script;
   call.broker = script.broker;
   call.notified = script.notified;
+  call.effects = script.effects;
   if (call.spend()) call.execute(*command, function_for_script(*command, arguments));
   keep_if_refused();
   if (script.key_log != nullptr) script.key_log->note(call);

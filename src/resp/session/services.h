@@ -13,8 +13,7 @@
 #include "ports/feed.h"
 #include "resp/scripts/running_scripts.h"
 #include "resp/scripts/script_store.h"
-#include "resp/session/job_copies.h"
-#include "resp/session/jobs_out.h"
+#include "resp/session/pop_gate.h"
 #include "resp/session/spare_cursors.h"
 #include "server/memory_budget.h"
 #include "service/lister.h"
@@ -60,8 +59,7 @@ struct Services {
   MonotonicTime started = MonotonicClock::now();
   std::shared_ptr<SpareCursors> spare_cursors = std::make_shared<SpareCursors>();
   std::shared_ptr<RunningScripts> running_scripts = std::make_shared<RunningScripts>();
-  std::shared_ptr<JobsOut> jobs_out = std::make_shared<JobsOut>();
-  std::shared_ptr<JobCopies> job_copies = std::make_shared<JobCopies>();
+  std::shared_ptr<PopGate> pop_gate = std::make_shared<PopGate>();
 };
 
 }  // namespace armazem::resp

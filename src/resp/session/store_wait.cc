@@ -7,7 +7,7 @@
 namespace armazem::resp {
 namespace {
 
-// A full disk does not count. It may last for hours, so only some writes wait for it (execution/job_moves.h).
+// A full disk does not count. It may last for hours, and the reads of a connection would wait with its write.
 bool is_outage(ErrorCode code) noexcept {
   return code == ErrorCode::unavailable || code == ErrorCode::overloaded || code == ErrorCode::deadline_exceeded;
 }

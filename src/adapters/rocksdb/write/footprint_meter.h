@@ -9,7 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "adapters/rocksdb/write/reserve_rules.h"
+#include "adapters/rocksdb/write/footprint.h"
 #include "core/workspace.h"
 
 namespace armazem::rocks {

@@ -87,6 +87,8 @@ Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Dea
     if (!written) co_return fail(written.error());
     if (*written) {
       stager_.reserve.reset();
+      const auto pops = [](const auto& transaction) { return transaction->reserve.pop != ReserveClaim::Pop::none; };
+      if (std::ranges::any_of(batch.transactions, pops)) stager_.reserve.note_pop(time_.now());
       outcomes_.add(result);
       co_return result;
     }

@@ -47,6 +47,8 @@ class RecordWriter {
   // Returns false if no item was admitted.
   [[nodiscard]] Result<bool> write_admitted(StepRequest request, BatchResult& result);
   [[nodiscard]] bool claim_room();
+  [[nodiscard]] Error refusal();
+  void report_paused_pops(std::uint64_t count);
 
   Committer& committer_;
   Stager& stager_;
@@ -59,8 +61,10 @@ class RecordWriter {
   const SeededHash hash_;
   std::vector<Before> before_;  // by Slot::index
   ReservePass* reserve_pass_ = nullptr;  // It is set during a step that uses the reserve.
+  MonotonicTime next_pause_warning_ = MonotonicTime::min();
 
   OutcomeMetrics outcomes_;
+  Counter paused_pops_{"armazem_store_paused_pops_total", "Tries of pops that a full disk has refused."};
   Counter reads_skipped_{"armazem_store_blind_writes_total", "Records that were replaced without being read."};
   Counter absent_keys_{"armazem_store_absent_keys_total", "Keys that a write knew to be absent without reading them."};
 };

@@ -5,20 +5,14 @@
 namespace armazem::rocks {
 namespace {
 
-// A blocking pop keeps a copy of its job, and adds at most this much to it.
-constexpr std::int64_t hand_over_bytes_max = 4096;
-// Other writes leave the room that the jobs that are out need, and that for handing out one of this size.
-constexpr std::uint64_t next_job_bytes = std::uint64_t{2} << 20;
-// Workers need small writes, such as locks and the pending entries of streams. These leave only a quarter of that room.
-constexpr std::int64_t lock_or_claim_bytes_max = 8192;
+// A taking leaves the room for its own job, and this much for the jobs that are out and for what their workers write.
+constexpr std::uint64_t workers_bytes = std::uint64_t{2} << 20;
 
 }  // namespace
 
-ReservePass::ReservePass(WriteSpace& space, ReserveRules rules, const Batch& batch, BatchResult& result,
-                         Deadline deadline)
-    : space_(space), rules_(rules), batch_(batch), result_(result), deadline_(deadline) {
-  rules_.limit_growth(space.disk().used_reserve_bytes());
-}
+ReservePass::ReservePass(WriteSpace& space, ReserveRules& rules, const Batch& batch, BatchResult& result,
+                         Deadline deadline, MonotonicTime now)
+    : space_(space), rules_(rules), batch_(batch), result_(result), deadline_(deadline), now_(now) {}
 
 Transaction* ReservePass::transaction_at(std::uint32_t item) const noexcept {
   return item < batch_.mutations.size() ? nullptr : batch_.transactions[item - batch_.mutations.size()].get();
@@ -32,7 +26,7 @@ void ReservePass::judge_transaction(std::uint32_t item, Workspace& workspace) {
 }
 
 void ReservePass::judge_deletes(std::span<const std::uint32_t> items, Workspace& workspace) {
-  rules_.charge(meter_.measure(workspace).value_or(Footprint()));
+  rules_.charge(meter_.measure(workspace).value_or(Footprint()).growth());
   admitted_.assign(items.begin(), items.end());
 }
 
@@ -50,25 +44,16 @@ void ReservePass::judge_size(std::uint64_t batch_bytes) {
 }
 
 Room ReservePass::claim_room(std::uint32_t item, const Footprint& footprint) {
-  auto* const job = dynamic_cast<JobTransaction*>(transaction_at(item));
-  if (job != nullptr && job->taking.bytes > 0 && !job->taking.is_certain) job->taking.taken = footprint.taken();
-  PutsBack puts_back = job != nullptr ? job->puts_back : PutsBack::no;
-  const std::int64_t growth = std::max<std::int64_t>(footprint.growth(), 0);
-  std::uint64_t handed_out_bytes = handed_out_bytes_;
-  std::uint64_t kept_free_bytes = 0;
-  if (job != nullptr && job->taking.hands_out()) {
-    if (!rules_.admits_handing_out()) return Room::refused;
-    handed_out_bytes += job->taking.bytes;
-    kept_free_bytes = rules_.room_to_put_back(handed_out_bytes);
-    if (growth <= hand_over_bytes_max) puts_back = PutsBack::yes;
-  } else if (puts_back != PutsBack::yes && growth > 0 && footprint.kind() != Footprint::Kind::removal) {
-    kept_free_bytes = rules_.room_to_put_back(next_job_bytes) / (growth <= lock_or_claim_bytes_max ? 4 : 1);
-  }
-  if (!rules_.admits(footprint, puts_back)) return Room::refused;
-  const Room room = find_room(item, copies_on_disk * static_cast<std::uint64_t>(growth) + kept_free_bytes);
+  ReserveClaim& claim = transaction_at(item)->reserve;
+  const ReserveRules::Admission admission = rules_.judge(footprint, claim, space_.disk().writable_bytes(), now_);
+  if (admission == ReserveRules::Admission::refused) return Room::refused;
+  const std::uint64_t kept_free_bytes =
+      ReserveRules::is_taking(footprint, claim) ? copies_on_disk * claim.popped_bytes + workers_bytes : 0;
+  const auto growth = static_cast<std::uint64_t>(std::max<std::int64_t>(footprint.growth(), 0));
+  const Room room = find_room(item, copies_on_disk * growth + kept_free_bytes);
   if (room != Room::granted) return room;
-  rules_.charge(footprint);
-  handed_out_bytes_ = handed_out_bytes;
+  rules_.charge(footprint.growth(), admission);
+  claim.has_overdrawn = admission == ReserveRules::Admission::overdrawn;
   kept_free_bytes_ = std::max(kept_free_bytes_, kept_free_bytes);
   return room;
 }
@@ -86,6 +71,7 @@ void ReservePass::turn_away(std::uint32_t item, Room room) {
     result_.outcomes[item] = refused_outcome();
   } else {
     result_.endings[item - batch_.mutations.size()] = room == Room::coming ? Ending::postponed : Ending::refused;
+    if (room == Room::refused && transaction_at(item)->reserve.pop != ReserveClaim::Pop::none) ++refused_pops_;
   }
 }
 

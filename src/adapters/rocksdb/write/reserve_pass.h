@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "adapters/rocksdb/write/footprint_meter.h"
+#include "adapters/rocksdb/write/reserve_rules.h"
 #include "adapters/rocksdb/write_space.h"
 #include "core/write_step.h"
 
@@ -21,7 +22,8 @@ namespace armazem::rocks {
 class ReservePass {
  public:
   // The references must outlive it. It notes in `result` what it refuses or postpones.
-  ReservePass(WriteSpace& space, ReserveRules rules, const Batch& batch, BatchResult& result, Deadline deadline);
+  ReservePass(WriteSpace& space, ReserveRules& rules, const Batch& batch, BatchResult& result, Deadline deadline,
+              MonotonicTime now);
 
   [[nodiscard]] FootprintMeter& meter() noexcept { return meter_; }
   // Call the first after each transaction, or the second once for a step that has only deletes.
@@ -33,8 +35,7 @@ class ReservePass {
   [[nodiscard]] bool is_dropped() const noexcept { return is_dropped_; }
   // Returns the items to run again if the pass is dropped. They are fewer than before.
   [[nodiscard]] const std::vector<std::uint32_t>& admitted() const noexcept { return admitted_; }
-  // Returns the rules as they stand if the pass is written.
-  [[nodiscard]] const ReserveRules& rules() const noexcept { return rules_; }
+  [[nodiscard]] std::uint64_t refused_pops() const noexcept { return refused_pops_; }
 
  private:
   // Returns null for a delete.
@@ -44,13 +45,14 @@ class ReservePass {
   void turn_away(std::uint32_t item, Room room);
 
   WriteSpace& space_;
-  ReserveRules rules_;
+  ReserveRules& rules_;
   const Batch& batch_;
   BatchResult& result_;
   const Deadline deadline_;
+  const MonotonicTime now_;
   FootprintMeter meter_;
   std::vector<std::uint32_t> admitted_;
-  std::uint64_t handed_out_bytes_ = 0;
+  std::uint64_t refused_pops_ = 0;
   std::uint64_t kept_free_bytes_ = 0;  // This much must be left after the batch.
   bool is_dropped_ = false;
 };

@@ -3,78 +3,90 @@
 #include <algorithm>
 
 namespace armazem::rocks {
-namespace {
 
-constexpr std::int64_t lock_bytes_max = 256;
-constexpr std::int64_t worker_script_bytes_max = std::int64_t{128} << 10;
-constexpr std::int64_t jobs_out_bytes_max = std::int64_t{16} << 20;
-
-bool is_queue(Shape shape) noexcept { return shape == Shape::list || shape == Shape::sorted_set; }
-
-}  // namespace
-
-void Footprint::add_key(const std::optional<ValueOutline>& before, const std::optional<ValueOutline>& after) noexcept {
-  has_keys_ = true;
-  const std::uint64_t old_members = before ? before->members : 0;
-  if (before && (!after || after->members < old_members)) {
-    removes_ = true;
-    leaves_queue_ = leaves_queue_ || is_queue(before->shape) || before->shape == Shape::set;
-    shrinks_hash_ = shrinks_hash_ || before->shape == Shape::hash;
-  }
-  if (!after) return;
-  const bool has_more = after->members > old_members;
-  const bool is_set = after->shape == Shape::string && !after->is_edit;
-  enters_queue_ = enters_queue_ || (is_queue(after->shape) && has_more);
-  pushes_ = pushes_ || (after->shape == Shape::list && has_more) || (is_set && !after->expires);
-  sets_string_ = sets_string_ || is_set;
-  creates_key_ = creates_key_ || !before;
-  adds_to_stream_ = adds_to_stream_ || (after->shape == Shape::stream && has_more);
-  changes_hash_ = changes_hash_ || after->shape == Shape::hash;
+// In a pipeline, the other commands could hide a taking. Its sender divides it after a refusal.
+bool ReserveRules::is_taking(const Footprint& footprint, const ReserveClaim& claim) noexcept {
+  using Pop = ReserveClaim::Pop;
+  return claim.pop == Pop::in_pipeline || (claim.pop != Pop::none && !footprint.keeps_track());
 }
 
-Footprint::Kind Footprint::kind() const noexcept {
-  if (removes_ || (!has_keys_ && growth_ <= worker_script_bytes_max)) return Kind::removal;
-  // BullMQ reports the progress of a job in its hash and in a stream of events.
-  const bool reports_event = changes_hash_ && !creates_key_;
-  if (pushes_ || (adds_to_stream_ && !reports_event)) return Kind::push;
-  return sets_string_ && growth_ > lock_bytes_max ? Kind::cached_string : Kind::bookkeeping;
+ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const ReserveClaim& claim,
+                                            std::uint64_t writable_bytes, MonotonicTime now) noexcept {
+  using Sender = ReserveClaim::Sender;
+  const std::int64_t growth = footprint.growth();
+  const bool blocks = claim.pop == ReserveClaim::Pop::blocking;
+  if (claim.pop != ReserveClaim::Pop::none) note_pop(now, blocks ? static_cast<std::int64_t>(claim.popped_bytes) : 0);
+  // A member of a sorted set returns to one, which needs no overdraft while its share is almost unused. Workers also wait
+  // for signals in this way, while their jobs stay in the store.
+  const bool can_return = blocks && footprint.shrinks_sorted_set() && sums.shares <= reserve_ / 32;
+  if (is_taking(footprint, claim) && !can_return && !resume_takings(now)) return Admission::refused;
+  // A blocking pop grows only by the frame of its copy in the hand-over.
+  if (growth <= 0 || blocks || claim.sender == Sender::hand_over) return Admission::admitted;
+  const Footprint::Kind kind = footprint.kind();
+  if (kind != Footprint::Kind::push && sums.shares + growth <= share_of(kind, claim.sender)) return Admission::admitted;
+  const auto writable = static_cast<std::int64_t>(std::min(writable_bytes, static_cast<std::uint64_t>(reserve_)));
+  const bool overdraws = claim.sender != Sender::other && admits_overdraft(growth, writable, now);
+  return overdraws ? Admission::overdrawn : Admission::refused;
 }
 
-// A library that keeps its jobs in hashes has only their ids in its queues.
-Taken Footprint::taken() const noexcept {
-  if (!leaves_queue_) return Taken::nothing;
-  return enters_queue_ || shrinks_hash_ ? Taken::within_store : Taken::out_of_store;
-}
-
-// Compactions need the other half of the reserve.
-bool ReserveRules::admits(const Footprint& footprint, PutsBack puts_back) const noexcept {
-  if (footprint.growth() <= 0) return true;
-  const std::int64_t growth = growth_ + footprint.growth();
-  switch (puts_back) {
-    case PutsBack::yes: return growth <= reserve_ / 2;
-    case PutsBack::perhaps: return growth <= part_of(footprint.kind()) + reserve_ / 16;
-    case PutsBack::no: break;
-  }
-  return footprint.kind() != Footprint::Kind::push && growth <= part_of(footprint.kind());
-}
-
-void ReserveRules::limit_growth(std::uint64_t used_reserve_bytes) noexcept {
-  growth_ = std::min(growth_, static_cast<std::int64_t>(used_reserve_bytes));
-}
-
-// A job is written twice, to the log and to a table.
-std::uint64_t ReserveRules::room_to_put_back(std::uint64_t job_bytes) const noexcept {
-  return 2 * job_bytes + static_cast<std::uint64_t>(std::min(reserve_ / 8, jobs_out_bytes_max));
-}
-
-std::int64_t ReserveRules::part_of(Footprint::Kind kind) const noexcept {
+// A new connection gets a little more, so that a worker can register although others have used up the share.
+std::int64_t ReserveRules::share_of(Footprint::Kind kind, ReserveClaim::Sender sender) const noexcept {
   switch (kind) {
     case Footprint::Kind::cached_string: return reserve_ / 32;
-    case Footprint::Kind::bookkeeping: return reserve_ / 8;
+    case Footprint::Kind::bookkeeping: return reserve_ / 32 * (sender == ReserveClaim::Sender::new_connection ? 5 : 4);
     case Footprint::Kind::removal: return reserve_ / 4;
     case Footprint::Kind::push: break;
   }
   return 0;
+}
+
+bool ReserveRules::resume_takings(MonotonicTime now) noexcept {
+  const bool needs_new_room = sums.overdraft - sums.base > room_above(sums.base) / 4;
+  const std::int64_t base = needs_new_room ? sums.overdraft : sums.base;
+  if (is_paused(now) || room_above(base) < reserve_ / 32) return false;
+  sums.base = base;
+  return true;
+}
+
+// What a closed overdraft refuses counts as used. So fast producers show their speed before the first job is out.
+bool ReserveRules::admits_overdraft(std::int64_t growth, std::int64_t writable_bytes, MonotonicTime now) noexcept {
+  const std::int64_t room = room_above(sums.base);
+  std::int64_t used = sums.overdraft + std::min<std::int64_t>(sums.shares, 0) - sums.base;
+  const bool is_open = now < open_until_;
+  const bool is_admitted = is_open && used + growth <= room + kept_bytes_;
+  if (is_admitted) used += growth;
+  if (!is_open) {
+    refused_bytes_ = growth + (now < refused_at_ + pause ? refused_bytes_ : 0);
+    refused_at_ = now;
+    used += refused_bytes_;
+  }
+  if (used > std::min(room, writable_bytes) / 4) paused_until_ = now + pause;
+  return is_admitted;
+}
+
+void ReserveRules::charge(std::int64_t growth, Admission admission) noexcept {
+  (admission == Admission::overdrawn ? sums.overdraft : sums.shares) += growth;
+  const std::int64_t repaid = std::clamp<std::int64_t>(-sums.shares, 0, sums.overdraft);
+  sums.shares += repaid;
+  sums.overdraft -= repaid;
+  sums.base = std::min(sums.base, sums.overdraft);
+}
+
+void ReserveRules::note_pop(MonotonicTime now, std::int64_t kept_bytes) noexcept {
+  kept_bytes_ = std::max(kept_bytes, now < open_until_ ? kept_bytes_ : 0);
+  open_until_ = now + job_time_max;
+}
+
+void ReserveRules::limit_growth(std::uint64_t used_reserve_bytes) noexcept {
+  for (std::int64_t* const sum : {&sums.shares, &sums.overdraft, &sums.base}) {
+    *sum = std::min(*sum, static_cast<std::int64_t>(used_reserve_bytes));
+  }
+}
+
+void ReserveRules::reset() noexcept {
+  sums = {};
+  refused_bytes_ = 0;
+  paused_until_ = MonotonicTime::min();
 }
 
 }  // namespace armazem::rocks

@@ -1,83 +1,69 @@
-// Decides which transactions may use the reserve of a full disk (docs/adr/0038 and 0047).
+// Decides which transactions may use the reserve of a full disk (docs/adr/0038 and 0047). It does no I/O and reads no clock.
 //
-// Workers must be able to drain a queue, and they write, too: Celery copies each job into a hash, and BullMQ takes a lock
-// and adds events. So the data may grow into a part of the reserve. The more a transaction looks like a worker's, the
-// larger is that part, so producers cannot use up what workers need. The last part is only for putting jobs back, and
-// none is handed out while that part is in use.
+// Shares. Workers must be able to drain a queue, and they write, too. So each kind of write may make the data grow by its
+// share of the reserve. Pushes have none.
+//
+// Overdraft. A job that was popped returns with a write that looks like any producer's. So for five minutes after a pop,
+// even a refused one, what the shares refuse may use the overdraft.
+//
+// Pause. A *taking* is a pop that leaves no trace of its job in the store. Takings pause for five seconds after each write
+// that finds or leaves more than a quarter of the overdraft's room in use. The other three quarters are for the jobs that
+// are out. When takings resume, half of what is left becomes the new room.
 #pragma once
 
 #include <cstdint>
-#include <optional>
 
-#include "core/collection.h"
-#include "ports/job_move.h"
+#include "adapters/rocksdb/write/footprint.h"
+#include "core/reserve_claim.h"
+#include "core/time.h"
 
 namespace armazem::rocks {
 
-// It describes the value of a key, without its pages.
-struct ValueOutline {
-  Shape shape = Shape::string;
-  std::uint64_t members = 0;
-  bool expires = false;
-  bool is_edit = false;  // It was made from the value before it, as a counter is.
-};
-
-// It sums up what one transaction does.
-class Footprint {
- public:
-  enum class Kind : std::uint8_t {
-    push,  // It adds to a list or a stream, or sets a string that never expires.
-    cached_string,  // It sets a string that expires, and is larger than a lock.
-    bookkeeping,  // It is none of the others.
-    removal,  // It removes a key or a member, whatever else it does. Or it stores a script, which may do that.
-  };
-
-  // Call it for each changed key that is not internal. nullopt means that the key has no value.
-  void add_key(const std::optional<ValueOutline>& before, const std::optional<ValueOutline>& after) noexcept;
-  // Call it for each changed key and page.
-  void add_bytes(std::uint64_t before, std::uint64_t after) noexcept {
-    growth_ += static_cast<std::int64_t>(after - before);
-  }
-
-  [[nodiscard]] Kind kind() const noexcept;
-  [[nodiscard]] Taken taken() const noexcept;
-  [[nodiscard]] std::int64_t growth() const noexcept { return growth_; }
-
- private:
-  std::int64_t growth_ = 0;
-  bool has_keys_ = false;
-  bool leaves_queue_ = false;
-  bool enters_queue_ = false;
-  bool shrinks_hash_ = false;
-  bool removes_ = false;
-  bool pushes_ = false;
-  bool sets_string_ = false;
-  bool creates_key_ = false;
-  bool adds_to_stream_ = false;
-  bool changes_hash_ = false;
-};
-
 class ReserveRules {
  public:
+  static constexpr std::chrono::minutes job_time_max{5};
+  static constexpr std::chrono::seconds pause{5};
+
+  // These count what has been written, so a pass that is dropped must put the old ones back.
+  struct Sums {
+    std::int64_t shares = 0;  // The data has grown by this much since the disk became full, without the overdraft.
+    std::int64_t overdraft = 0;
+    std::int64_t base = 0;  // The overdraft was this high when takings last resumed.
+  };
+  enum class Admission : std::uint8_t { refused, admitted, overdrawn };
+
   explicit ReserveRules(std::uint64_t reserve_bytes) noexcept : reserve_(static_cast<std::int64_t>(reserve_bytes)) {}
 
-  [[nodiscard]] bool admits(const Footprint& footprint, PutsBack puts_back = PutsBack::no) const noexcept;
-  [[nodiscard]] bool admits_handing_out() const noexcept { return growth_ <= reserve_ / 8 * 3; }
-  // Returns the free space that must be left after jobs of this size are handed out, for them and for those before.
-  [[nodiscard]] std::uint64_t room_to_put_back(std::uint64_t job_bytes) const noexcept;
-  void charge(const Footprint& footprint) noexcept { growth_ += footprint.growth(); }
-  // Call it with what has expired, or short-lived counters would use up the part of the workers.
-  void credit(std::uint64_t bytes) noexcept { growth_ -= static_cast<std::int64_t>(bytes); }
+  [[nodiscard]] static bool is_taking(const Footprint& footprint, const ReserveClaim& claim) noexcept;
+  // `writable_bytes` is what the disk can really take. Call `charge` if the transaction is then written.
+  [[nodiscard]] Admission judge(const Footprint& footprint, const ReserveClaim& claim, std::uint64_t writable_bytes,
+                                MonotonicTime now) noexcept;
+  // Freed bytes repay the shares first, because workers need those.
+  void charge(std::int64_t growth, Admission admission = Admission::admitted) noexcept;
+  [[nodiscard]] bool is_paused(MonotonicTime now) const noexcept { return now < paused_until_; }
+
+  // Call it also while the disk is not full. `kept_bytes` of the job are still stored, so its return needs that much more.
+  void note_pop(MonotonicTime now, std::int64_t kept_bytes = 0) noexcept;
   // Data is charged in full, but may be stored and credited in compressed form. So the disk has the last word.
   void limit_growth(std::uint64_t used_reserve_bytes) noexcept;
   // Call it while the disk is not full.
-  void reset() noexcept { growth_ = 0; }
+  void reset() noexcept;
+
+  Sums sums;
 
  private:
-  [[nodiscard]] std::int64_t part_of(Footprint::Kind kind) const noexcept;
+  [[nodiscard]] std::int64_t share_of(Footprint::Kind kind, ReserveClaim::Sender sender) const noexcept;
+  [[nodiscard]] std::int64_t room_above(std::int64_t base) const noexcept { return (reserve_ / 8 * 3 - base) / 2; }
+  [[nodiscard]] bool resume_takings(MonotonicTime now) noexcept;
+  [[nodiscard]] bool admits_overdraft(std::int64_t growth, std::int64_t writable_bytes, MonotonicTime now) noexcept;
 
   std::int64_t reserve_;
-  std::int64_t growth_ = 0;  // The data has grown by this much since the disk became full.
+  MonotonicTime open_until_ = MonotonicTime::min();
+  MonotonicTime paused_until_ = MonotonicTime::min();
+  std::int64_t kept_bytes_ = 0;  // It is the most of one pop since the overdraft opened.
+  // While the overdraft is closed, these add up the refusals that follow each other within a pause.
+  std::int64_t refused_bytes_ = 0;
+  MonotonicTime refused_at_ = MonotonicTime::min();
 };
 
 }  // namespace armazem::rocks

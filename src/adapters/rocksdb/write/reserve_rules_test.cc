@@ -7,7 +7,11 @@
 namespace armazem::rocks {
 namespace {
 
+using Admission = ReserveRules::Admission;
 using Kind = Footprint::Kind;
+using Pop = ReserveClaim::Pop;
+using Sender = ReserveClaim::Sender;
+using namespace std::chrono_literals;
 
 struct KeyChange {
   std::optional<ValueOutline> before;
@@ -50,42 +54,114 @@ TEST(Footprint, WorkersDoNot) {
   EXPECT_EQ(footprint({expiring_string}).kind(), Kind::bookkeeping);
 }
 
-TEST(Footprint, AJobLeavesTheStoreOnlyIfNothingElseKeepsOrEndsIt) {
-  EXPECT_EQ(footprint({pop}).taken(), Taken::out_of_store);
-  EXPECT_EQ(footprint({members(Shape::sorted_set, 1, 0), expiring_string}).taken(), Taken::out_of_store);
-  EXPECT_EQ(footprint({pop, push}).taken(), Taken::within_store);
-  EXPECT_EQ(footprint({pop, members(Shape::hash, 5, 0)}).taken(), Taken::within_store);
-  EXPECT_EQ(footprint({push, new_hash}).taken(), Taken::nothing);
-}
-
-TEST(ReserveRules, OnlyWorkersCanStopTheHandingOutAndThenStillHaveRoom) {
-  ReserveRules rules(32'000);
-  for (const Footprint& one : {footprint({push}), footprint({new_hash}), footprint({pop, push})}) {
-    while (rules.admits(one, PutsBack::perhaps)) rules.charge(one);
-  }
-  EXPECT_TRUE(rules.admits_handing_out());
-  while (rules.admits_handing_out()) rules.charge(footprint({push}));
-  EXPECT_TRUE(rules.admits(footprint({push}, 3'900), PutsBack::yes));
-  EXPECT_FALSE(rules.admits(footprint({push}, 4'000), PutsBack::yes));
-  rules.limit_growth(12'000);
-  EXPECT_TRUE(rules.admits_handing_out());
-}
-
-TEST(ReserveRules, EachKindLeavesRoomForTheNext) {
-  ReserveRules rules(32'000);
-  const auto count_admitted = [&rules](const Footprint& one) {
-    int count = 0;
-    for (; count < 100 && rules.admits(one); ++count) rules.charge(one);
-    return count;
+TEST(ReserveRules, APopIsNoTakingIfItKeepsTrackOfItsJob) {
+  const auto is_taking = [](std::initializer_list<KeyChange> changes, Pop how = Pop::single) {
+    return ReserveRules::is_taking(footprint(changes), {.pop = how});
   };
+  EXPECT_TRUE(is_taking({pop}));
+  EXPECT_TRUE(is_taking({pop, expiring_string, members(Shape::set, 0, 1)}));
+  EXPECT_FALSE(is_taking({pop}, Pop::none));
+  EXPECT_FALSE(is_taking({pop, push}));
+  EXPECT_FALSE(is_taking({members(Shape::sorted_set, 1, 0), members(Shape::hash, 1, 0)}));
+  EXPECT_TRUE(is_taking({pop, push}, Pop::in_pipeline));
+}
+
+// With this reserve, the shares end at 1,000, 4,000 and 8,000 bytes, and the first room of the overdraft has 6,000.
+class FullDisk : public testing::Test {
+ protected:
+  Admission write(const Footprint& one, ReserveClaim claim = {Sender::connection}) {
+    const Admission admission = rules_.judge(one, claim, writable_bytes_, now_);
+    if (admission != Admission::refused) rules_.charge(one.growth(), admission);
+    return admission;
+  }
+  int count_admitted(const Footprint& one, Sender sender = Sender::connection) {
+    int count = 0;
+    while (count < 100 && write(one, {sender}) != Admission::refused) ++count;
+    return count;
+  }
+  bool takes(std::uint64_t bytes = 0) {
+    return write(footprint({pop}, 0, bytes), {Sender::connection, Pop::single}) == Admission::admitted;
+  }
+
+  ReserveRules rules_{32'000};
+  std::uint64_t writable_bytes_ = 32'000;
+  MonotonicTime now_{1h};
+};
+
+TEST_F(FullDisk, EachKindLeavesRoomForTheNext) {
   EXPECT_EQ(count_admitted(footprint({push}, 1)), 0);
   EXPECT_EQ(count_admitted(footprint({expiring_string}, 1'000)), 1);
   EXPECT_EQ(count_admitted(footprint({new_hash}, 1'000)), 3);
-  EXPECT_EQ(count_admitted(footprint({pop, push}, 1'000)), 4);
+  EXPECT_EQ(count_admitted(footprint({new_hash}, 1'000), Sender::new_connection), 1);
+  EXPECT_EQ(count_admitted(footprint({pop, push}, 1'000)), 3);
   EXPECT_EQ(count_admitted(footprint({pop}, 0, 60)), 100);
   EXPECT_EQ(count_admitted(footprint({new_hash}, 1'000)), 2);
-  rules.reset();
+  rules_.reset();
   EXPECT_EQ(count_admitted(footprint({new_hash}, 1'000)), 4);
+}
+
+TEST_F(FullDisk, APopOpensTheOverdraftForFiveMinutes) {
+  EXPECT_EQ(write(footprint({push})), Admission::refused);
+  EXPECT_TRUE(takes());
+  now_ += 299s;
+  EXPECT_EQ(write(footprint({push})), Admission::overdrawn);
+  EXPECT_EQ(write(footprint({push}), {Sender::other}), Admission::refused);
+  now_ += 1s;
+  EXPECT_EQ(write(footprint({push})), Admission::refused);
+}
+
+TEST_F(FullDisk, TakingsPauseBeforeAdditionsAreRefusedAndEachRoomIsHalfOfTheRest) {
+  for (const int room : {6'000, 3'000, 1'500}) {
+    EXPECT_TRUE(takes());
+    EXPECT_EQ(write(footprint({push}, static_cast<std::uint64_t>(room / 4))), Admission::overdrawn);
+    EXPECT_TRUE(takes());
+    EXPECT_EQ(count_admitted(footprint({push}, static_cast<std::uint64_t>(room / 4))), 3);
+    now_ += 4s;
+    EXPECT_FALSE(takes());
+    now_ += 1s;
+  }
+  EXPECT_FALSE(takes());
+  rules_.charge(-1'000);
+  EXPECT_TRUE(takes());
+}
+
+TEST_F(FullDisk, AWriteThatCanNeverFitPausesNothing) {
+  EXPECT_TRUE(takes());
+  EXPECT_EQ(write(footprint({push}, 7'000)), Admission::refused);
+  EXPECT_TRUE(takes());
+}
+
+TEST_F(FullDisk, FastProducersAreAdmittedBeforeTheFirstJobIsOut) {
+  for (int i = 0; i < 16; ++i) EXPECT_EQ(write(footprint({push})), Admission::refused);
+  EXPECT_FALSE(takes());
+  EXPECT_EQ(write(footprint({push})), Admission::overdrawn);
+  now_ += 5s;
+  EXPECT_TRUE(takes());
+}
+
+TEST_F(FullDisk, WithLittleSpaceTakingsPauseEarlier) {
+  writable_bytes_ = 2'000;
+  EXPECT_TRUE(takes());
+  EXPECT_EQ(write(footprint({push}, 501)), Admission::overdrawn);
+  EXPECT_FALSE(takes());
+}
+
+TEST_F(FullDisk, AJobThatIsLargerThanTheRoomCanReturn) {
+  EXPECT_TRUE(takes(7'000));
+  EXPECT_EQ(write(footprint({push}, 7'000)), Admission::overdrawn);
+  EXPECT_EQ(write(footprint({pop}, 10), {Sender::connection, Pop::blocking, 7'000}), Admission::admitted);
+  EXPECT_EQ(write(footprint({push}, 7'000)), Admission::overdrawn);
+}
+
+TEST_F(FullDisk, ABlockingPopOfASortedSetGoesOnWhileItsShareHasRoom) {
+  const auto waits_for_member = [this] {
+    return write(footprint({members(Shape::sorted_set, 1, 0)}, 0), {Sender::connection, Pop::blocking});
+  };
+  EXPECT_TRUE(takes());
+  EXPECT_EQ(count_admitted(footprint({push}, 1'000)), 6);
+  EXPECT_EQ(waits_for_member(), Admission::admitted);
+  EXPECT_EQ(write(footprint({new_hash}, 1'001)), Admission::admitted);
+  EXPECT_EQ(waits_for_member(), Admission::refused);
 }
 
 }  // namespace

@@ -4,12 +4,14 @@
 #include <utility>
 
 #include "adapters/rocksdb/write/record_writer.h"
+#include "io/log.h"
 
 namespace armazem::rocks {
 namespace {
 
 // A batch may reach this far into the reserve. So when ordinary writes are refused, the health check says so, too.
-constexpr std::uint64_t overdraft_bytes_max = std::uint64_t{2} << 20;
+constexpr std::uint64_t overshoot_bytes_max = std::uint64_t{2} << 20;
+constexpr std::chrono::minutes pause_warning_interval{1};
 
 }  // namespace
 
@@ -34,7 +36,7 @@ Result<BatchResult> RecordWriter::write_in_reserve(const Batch& batch, ApplyGuar
   if (!has_written && *has_deleted) has_written.error().code = ErrorCode::outcome_unknown;
   if (!has_written) return fail(std::move(has_written.error()));
 
-  result.refusal = committer_.space().disk().full_error();
+  result.refusal = refusal();
   if (*has_deleted || *has_written) return result;
   const auto all_are = [&result](Ending ending) {
     return std::ranges::count(result.endings, ending) == std::ssize(result.endings);
@@ -47,10 +49,15 @@ Result<BatchResult> RecordWriter::write_in_reserve(const Batch& batch, ApplyGuar
 Result<bool> RecordWriter::write_admitted(StepRequest request, BatchResult& result) {
   std::vector<std::uint32_t> admitted;
   while (!request.items.empty()) {
-    ReservePass pass(committer_.space(), stager_.reserve, request.batch, result, request.deadline);
+    ReserveRules& rules = stager_.reserve;
+    rules.limit_growth(committer_.space().disk().used_reserve_bytes());
+    const ReserveRules::Sums sums_before = rules.sums;
+    ReservePass pass(committer_.space(), rules, request.batch, result, request.deadline, time_.now());
     reserve_pass_ = &pass;
     Result<bool> written = write_step(request, result);
     reserve_pass_ = nullptr;
+    if (!written || !*written) rules.sums = sums_before;
+    report_paused_pops(pass.refused_pops());
     if (!written || *written) return written;
     admitted = pass.admitted();
     request.items = admitted;
@@ -58,14 +65,28 @@ Result<bool> RecordWriter::write_admitted(StepRequest request, BatchResult& resu
   return false;
 }
 
+Error RecordWriter::refusal() {
+  Error error = committer_.space().disk().full_error();
+  error.message += stager_.reserve.is_paused(time_.now())
+                       ? "; pops are paused, too: stop the producers for 5 s, or make room"
+                       : "; delete keys, or make room";
+  return error;
+}
+
+void RecordWriter::report_paused_pops(std::uint64_t count) {
+  paused_pops_.add(count);
+  if (count == 0 || time_.now() < next_pause_warning_) return;
+  next_pause_warning_ = time_.now() + pause_warning_interval;
+  log::warn("pops are paused, because their jobs could not return", {{"reason", refusal().message}});
+}
+
 bool RecordWriter::claim_room() {
   const rocksdb::WriteBatch& staged = committer_.batch().operations;
   if (reserve_pass_ == nullptr) {
     const std::uint64_t bytes = copies_on_disk * (staged.GetDataSize() + committer_.deferred_bytes());
-    return bytes <= overdraft_bytes_max || committer_.space().disk().has_spare(bytes);
+    return bytes <= overshoot_bytes_max || committer_.space().disk().has_spare(bytes);
   }
   if (staged.Count() > 0) reserve_pass_->judge_size(staged.GetDataSize());
-  if (!reserve_pass_->is_dropped()) stager_.reserve = reserve_pass_->rules();
   return !reserve_pass_->is_dropped();
 }
 

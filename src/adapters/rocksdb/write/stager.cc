@@ -50,7 +50,7 @@ Result<void> Stager::begin_clean_up() {
 
 Result<void> Stager::commit_clean_up(std::uint64_t freed_bytes) {
   Result<void> committed = committer_.commit();
-  if (committed && uses_reserve) reserve.credit(freed_bytes);
+  if (committed && uses_reserve) reserve.charge(-static_cast<std::int64_t>(freed_bytes));
   return committed;
 }
 

@@ -1,0 +1,118 @@
+// Random producers and workers meet the rules of a full disk, with the default reserve.
+#include <gtest/gtest.h>
+
+#include <random>
+#include <vector>
+
+#include "adapters/rocksdb/write/reserve_rules.h"
+
+namespace armazem::rocks {
+namespace {
+
+class DiskModel {
+ public:
+  static constexpr std::int64_t reserve = std::int64_t{128} << 20;
+
+  explicit DiskModel(std::uint64_t seed) : random_(seed), job_bytes_(draw(100, 500'000)), workers_(10) {}
+
+  // The producers try this many jobs in each step of 100 ms.
+  void run(int steps, std::int64_t jobs_per_step) {
+    for (int step = 0; step < steps && !testing::Test::HasFailure(); ++step) {
+      now_ += std::chrono::milliseconds(100);
+      for (std::int64_t i = 0; i < jobs_per_step; ++i) queued_ += add(draw(0, 9) == 0 ? Shape::hash : Shape::list);
+      for (Worker& worker : workers_) worker.is_busy ? end_job(worker) : take_job(worker);
+      EXPECT_LE(rules_.sums.shares + rules_.sums.overdraft, reserve / 2) << "compactions need the other half";
+      EXPECT_EQ(rules_.sums.shares + rules_.sums.overdraft, grown_);
+    }
+  }
+  std::int64_t draw(std::int64_t least, std::int64_t most) {
+    return std::uniform_int_distribution<std::int64_t>(least, most)(random_);
+  }
+  [[nodiscard]] std::int64_t queued() const noexcept { return queued_; }
+  [[nodiscard]] int lost() const noexcept { return lost_; }
+
+ private:
+  struct Worker {
+    bool is_busy = false;
+    MonotonicTime done_at;
+    std::int64_t added_before = 0;
+    std::int64_t promised_bytes = 0;
+  };
+
+  bool write(const Footprint& footprint, ReserveClaim::Pop pop) {
+    const auto admission = rules_.judge(footprint, {ReserveClaim::Sender::connection, pop}, reserve, now_);
+    if (admission == ReserveRules::Admission::refused) return false;
+    rules_.charge(footprint.growth(), admission);
+    grown_ += footprint.growth();
+    return true;
+  }
+
+  // Returns the number of jobs that have entered the queue.
+  int add(Shape shape) {
+    Footprint footprint;
+    footprint.add_key(ValueOutline{shape, 1}, ValueOutline{shape, 2});
+    footprint.add_bytes(0, static_cast<std::uint64_t>(job_bytes_));
+    if (!write(footprint, ReserveClaim::Pop::none)) return 0;
+    added_ += job_bytes_;
+    return shape == Shape::list ? 1 : 0;
+  }
+
+  void take_job(Worker& worker) {
+    Footprint footprint;
+    footprint.add_key(ValueOutline{Shape::list, 2}, ValueOutline{Shape::list, 1});
+    footprint.add_bytes(static_cast<std::uint64_t>(job_bytes_), 0);
+    if (queued_ == 0 || !write(footprint, ReserveClaim::Pop::single)) return;
+    --queued_;
+    // These are three quarters of the room, which are 18 MiB until takings have paused.
+    const std::int64_t promised_bytes = (reserve / 8 * 3 - rules_.sums.base) / 8 * 3;
+    worker = {true, now_ + std::chrono::milliseconds(draw(0, 3'000)), added_, promised_bytes};
+  }
+
+  void end_job(Worker& worker) {
+    if (now_ < worker.done_at) return;
+    worker.is_busy = false;
+    if (draw(0, 3) != 0) return;
+    const int returned = add(Shape::list);
+    queued_ += returned;
+    lost_ += 1 - returned;
+    // Takings may resume for other workers meanwhile, but each new room ends above the old one.
+    if (returned == 0) {
+      EXPECT_GT(added_ + job_bytes_ - worker.added_before, worker.promised_bytes);
+    }
+  }
+
+  std::mt19937_64 random_;
+  const std::int64_t job_bytes_;
+  std::vector<Worker> workers_;
+  ReserveRules rules_{reserve};
+  MonotonicTime now_{std::chrono::hours(1)};
+  std::int64_t queued_ = 300;
+  std::int64_t grown_ = 0;
+  std::int64_t added_ = 0;
+  int lost_ = 0;
+};
+
+TEST(ReserveModel, AJobIsLostOnlyBesideProducersThatFillTheRoomAndTheQueueDrainsWhenTheyStop) {
+  int seeds_with_a_loss = 0;
+  for (std::uint64_t seed = 0; seed < 100 && !HasFailure(); ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    DiskModel model(seed);
+    for (int phase = 0; phase < 4; ++phase) model.run(static_cast<int>(model.draw(1, 40)), model.draw(1, 12));
+    const int lost = model.lost();
+    for (int minutes = 0; minutes < 20 && model.queued() > 0; ++minutes) model.run(600, 0);
+    EXPECT_EQ(model.queued(), 0);
+    seeds_with_a_loss += lost > 0 ? 1 : 0;
+  }
+  EXPECT_GT(seeds_with_a_loss, 0) << "the seeds must reach the limit";
+}
+
+TEST(ReserveModel, WithoutProducersNoJobIsLost) {
+  for (std::uint64_t seed = 0; seed < 100; ++seed) {
+    DiskModel model(seed);
+    model.run(1'500, 0);
+    EXPECT_EQ(model.lost() + model.queued(), 0) << "seed " << seed;
+  }
+}
+
+}  // namespace
+}  // namespace armazem::rocks

@@ -1,0 +1,251 @@
+"""On a full disk, pops pause before additions are refused, and reads go on. Names and values decide nothing."""
+
+import contextlib
+import os
+import random
+import threading
+import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from support.metrics import fetch_metrics
+from support.resp import NULL_ARRAY, RespConnection, encode
+from support.resp_checks import REDIS_PORT, MiB, assert_error, is_error
+from support.small_disk import small_disk
+from support.wait import SCALE, until
+from support.waiting import begin_wait, has_answer
+
+pytestmark = pytest.mark.usefixtures("owns_process")
+
+JOB = b"j" * 1000
+TAKE_DUE = "local job = redis.call('ZRANGE', KEYS[1], 0, 0)[1]; redis.call('ZREM', KEYS[1], job); return job"
+TAKE_BY_TRIM = "local all = redis.call('LRANGE', KEYS[1], 0, 0); redis.call('LTRIM', KEYS[1], 1, -1); return all[1]"
+TAKINGS = [("RPOP", "jobs"), ("EVAL", TAKE_DUE, 1, "schedule"), ("EVAL", TAKE_BY_TRIM, 1, "jobs")]
+
+
+@pytest.fixture
+def disk(tmp_path):
+    with small_disk(tmp_path, 240 * 1024) as made:
+        yield made
+
+
+def leave_free(disk, free):
+    room = os.statvfs(disk.seen)
+    with (disk.seen / "ballast").open("ab") as ballast:
+        ballast.write(bytes(room.f_bavail * room.f_frsize - free))
+
+
+@pytest.fixture
+def serve(disk, start_server, connect_redis):
+    def start(*flags, free=120 * MiB, jobs=(JOB,) * 200):
+        server = start_server(*REDIS_PORT, *flags, data=disk.folder / "data", prefix=disk.enter)
+        assert connect_redis(server).pipeline([("RPUSH", "jobs", *jobs), ("ZADD", "schedule", 1, JOB)])[1] == 1
+        if free:
+            leave_free(disk, free)
+        return server
+
+    return start
+
+
+@contextlib.contextmanager
+def producers(server, count, size):
+    """They push as fast as they can, also after a refusal."""
+    stop = threading.Event()
+    answers = Counter()
+
+    def produce():
+        with RespConnection(server.redis_address) as redis:
+            while not stop.is_set():
+                refused = is_error(redis("LPUSH", "produced", os.urandom(size)), "TRYAGAIN")
+                answers["refused" if refused else "stored"] += 1
+                stop.wait(0.05 if refused else 0)
+
+    with ThreadPoolExecutor(count) as pool:
+        running = [pool.submit(produce) for _ in range(count)]
+        try:
+            yield answers
+        finally:
+            stop.set()
+        for one in running:
+            one.result()
+
+
+@contextlib.contextmanager
+def paused(server, redis):
+    assert redis("RPOP", "jobs") == JOB
+    with producers(server, 8, MiB) as answers:
+        until(lambda: answers["refused"], 30, "the overdraft is used up")
+        yield
+
+
+@pytest.mark.parametrize("take", [*TAKINGS, ("BRPOP", "jobs", 1), ("ZREM", "schedule", JOB)])
+def test_a_job_returns_on_another_connection(serve, connect_redis, make_client, take):
+    server = serve()
+    assert_error(connect_redis(server)("LPUSH", "other", JOB), "TRYAGAIN", "no room", "make room")
+    assert not is_error(connect_redis(server)(*take))
+    assert connect_redis(server)("LPUSH", "other", JOB + b"and its error") == 1
+    assert make_client(server).put("value", b"x").status == 503
+
+
+def test_a_job_that_was_taken_before_the_disk_filled_returns(serve, disk, connect_redis):
+    server = serve(free=None)
+    job = connect_redis(server)("RPOP", "jobs")
+    leave_free(disk, 120 * MiB)
+    assert connect_redis(server)("LPUSH", "jobs", job) == 200
+
+
+@pytest.mark.parametrize("take", [("RPOP", "jobs"), ("BRPOP", "jobs", 1)])
+def test_so_does_a_job_that_is_larger_than_the_overdraft(serve, connect_redis, take):
+    job = os.urandom(26 * MiB)
+    redis = connect_redis(serve(jobs=[job]))
+    assert not is_error(redis(*take))
+    assert redis("LPUSH", "jobs", job) == 1
+
+
+def decisions(redis, name, text):
+    """`name` and `text` change what keys are called and what values contain."""
+    writes = [
+        ("LPUSH", name("unacked_mails"), text("x")),
+        ("LPUSH", name("comments"), text('{"id": 1, "parent_id": "c17", "retries": 0}')),
+        ("RPUSH", name("queue:default"), text('{"jid":"1"}')),
+        ("SET", name("celery-task-meta-1"), text("x")),
+        ("LPUSH", name("1.reply.celery.pidbox"), text("x")),
+        ("ZADD", name("retry"), 1, text('{"retry_count":0}') * 1_100_000),
+        ("HSET", name("rq:worker:1"), "birth", text("x") * 21 * MiB),
+        ("SADD", name("_kombu.binding.celery"), text("x")),
+        ("EVAL", "return redis.call('RPUSH', KEYS[1], ARGV[1])", 1, name("q"), text('"redis_message_id":"retries":')),
+    ]
+    return [is_error(redis(*command)) for command in [*writes, ("RPOP", "jobs"), *writes, ("RPOP", "jobs")]]
+
+
+def test_scrambled_names_and_values_get_the_same_decisions(serve, disk, connect_redis):
+    def scrambled(word):
+        return "".join(random.Random(word).choices("abcdefgh", k=len(word)))
+
+    server = serve()
+    plain = decisions(connect_redis(server), str, str)
+    assert plain[:10] == [True] * 5 + [False, True, True, True, False]
+    server.stop()
+    server.args += ["--data", str(disk.folder / "second")]
+    for file in [*(disk.seen / "data").glob("*.sst"), *(disk.seen / "data").glob("*.log"), disk.seen / "ballast"]:
+        file.unlink()
+    redis = connect_redis(server.restart())
+    assert redis("RPUSH", "jobs", *[JOB] * 200) == 200
+    leave_free(disk, 120 * MiB)
+    assert decisions(redis, scrambled, scrambled) == plain
+
+
+def test_a_refused_producer_stops_no_queue(serve, connect_redis):
+    redis = connect_redis(serve())
+    for _ in range(100):
+        assert_error(redis("LPUSH", "comments", b'{"id": 1, "parent_id": "c17", "text": "%b"}' % JOB), "TRYAGAIN")
+    assert [redis("RPOP", "jobs") for _ in range(100)] == [JOB] * 100
+    assert [redis("BRPOP", "jobs", 1) for _ in range(100)] == [[b"jobs", JOB]] * 100
+
+
+def test_an_application_without_queues_is_refused_and_reads_on(serve, connect_redis):
+    redis = connect_redis(serve())
+    redis.pipeline([("MULTI",), ("LPUSH", "jobs", JOB), ("LTRIM", "jobs", 0, 99), ("LRANGE", "jobs", 0, 9), ("EXEC",)])
+    redis("EVAL", "redis.call('EXPIRE', KEYS[1], 1000); return redis.call('LINDEX', KEYS[1], 0)", 1, "jobs")
+    answers = [redis.pipeline([("HSET", "h", i, os.urandom(50_000)), ("LLEN", "jobs")]) for i in range(400)]
+    assert {length for _, length in answers} == {100}
+    assert_error(answers[-1][0], "TRYAGAIN")
+
+
+def test_a_pipeline_is_slowed_down_once(serve, connect_redis):
+    redis = connect_redis(serve())
+    assert redis("RPOP", "jobs") == JOB
+    begun = time.monotonic()
+    answers = redis.pipeline([("LPUSH", "more", JOB * 20), ("LLEN", "jobs")] * 200)
+    assert 0.4 <= time.monotonic() - begun < 10 * SCALE, "each of its runs must not wait"
+    assert answers == [answer for length in range(1, 201) for answer in (length, 199)]
+
+
+def test_pops_pause_until_the_producers_stop(serve, connect_redis):
+    server = serve()
+    redis, worker = connect_redis(server), connect_redis(server)
+    with paused(server, redis):
+        for take in TAKINGS:
+            assert_error(redis(*take), "TRYAGAIN", "no room", "pops are paused", "stop the producers")
+        popped, length, trimmed = redis.pipeline([("RPOP", "jobs"), ("LLEN", "jobs"), ("LTRIM", "jobs", 1, -1)])
+        assert (is_error(popped, "TRYAGAIN"), length, trimmed) == (True, 199, "OK")
+        worker.send(encode("BRPOP", "jobs", 0.1))
+        assert redis("BRPOP", "empty", 1) == NULL_ARRAY
+        assert not has_answer(worker)
+    assert worker.read() == [b"jobs", JOB]
+    assert "pops are paused" in server.log()
+    assert fetch_metrics(server.address).value("armazem_store_paused_pops_total") > 0
+
+
+def test_a_paused_pop_ends_with_an_error_and_never_with_nil(serve, connect_redis):
+    server = serve("--store-timeout", "1s")
+    redis, waiting, endless = (connect_redis(server) for _ in range(3))
+    with paused(server, redis):
+        assert_error(redis("BRPOP", "jobs", 0.1), "TRYAGAIN", "pops are paused")
+        begin_wait(server.address, waiting, "BZPOPMIN", "signal", 0)
+        assert redis("ZADD", "signal", 1, "wake") == 1
+        assert waiting.read() == [b"signal", b"wake", b"1"]
+        endless.send(encode("BRPOP", "jobs", 0))
+        assert redis("BRPOP", "empty", 2) == NULL_ARRAY
+        assert not has_answer(endless)
+    assert endless.read() == [b"jobs", JOB]
+
+
+def test_a_list_drains_with_20_mib_free(serve, connect_redis):
+    redis = connect_redis(serve(free=20 * MiB))
+    assert [redis("BLPOP", "jobs", 2) for _ in range(200)] == [[b"jobs", JOB]] * 200
+
+
+def test_with_no_room_a_pop_says_so_and_keys_can_be_deleted(serve, connect_redis):
+    redis = connect_redis(serve("--store-timeout", "1s", free=10 * MiB))
+    assert_error(redis("BLPOP", "jobs", 0.1), "TRYAGAIN", "no room", "make room")
+    assert redis("DEL", "jobs") == 1
+
+
+def test_a_worker_can_register_although_others_have_used_up_the_share(serve, connect_redis):
+    server = serve()
+    other = connect_redis(server)
+    for size in MiB, 20_000, 50:
+        while not is_error(other("HSET", "others", os.urandom(8), os.urandom(size)), "TRYAGAIN"):
+            pass
+    assert connect_redis(server)("HSET", "workers", "one", JOB) == 1
+
+
+def count_lost_jobs(server, seconds_of_job, rounds):
+    """Ten workers take a job each, and return it on a new connection."""
+
+    def work(_):
+        lost = 0
+        with RespConnection(server.redis_address) as redis:
+            for _ in range(rounds):
+                job = redis("RPOP", "jobs")
+                redis("BRPOP", "empty", seconds_of_job)
+                if not is_error(job):
+                    with RespConnection(server.redis_address) as other:
+                        lost += is_error(other("LPUSH", "jobs", job))
+        return lost
+
+    with ThreadPoolExecutor(10) as pool:
+        return sum(pool.map(work, range(10)))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("free", "count", "size", "seconds_of_job", "rounds"),
+    [
+        pytest.param(140 * MiB, 10, MiB // 2, 0.3, 15, id="the disk fills quickly under short jobs"),
+        pytest.param(130 * MiB, 5, 100_000, 3, 4, id="it fills slowly under long jobs"),
+        pytest.param(120 * MiB, 10, MiB, 3, 3, id="it is full before the workers start"),
+        pytest.param(120 * MiB, 20, 10_000, 0.5, 10, id="twenty busy producers"),
+    ],
+)
+def test_no_returning_job_is_lost(serve, connect_redis, free, count, size, seconds_of_job, rounds):
+    server = serve(free=free)
+    if free > 128 * MiB:
+        assert connect_redis(server)("ZREM", "schedule", JOB) == 1
+    with producers(server, count, size) as answers:
+        until(lambda: answers.total() >= count, 30, "the producers have begun")
+        assert count_lost_jobs(server, seconds_of_job, rounds) == 0
+    assert connect_redis(server)("LLEN", "jobs") == 200
