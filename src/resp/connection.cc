@@ -84,10 +84,10 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
   metrics_.connections.add();
   if (!refusal) metrics_.accepted.add();
   if (options_.certificate != nullptr) {
-    reading_ = true;
+    phase_ = Phase::reading;
     read_due_ = on_.coarse_now + options_.handshake_timeout;
     const Handshake handshake = co_await accept_tls(socket_, *options_.certificate, lost_);
-    reading_ = false;
+    phase_ = Phase::running;
     read_due_ = MonotonicTime::max();
     lost_ = lost_ || handshake == Handshake::lost;
     if (lost_) out_.abandon();
@@ -105,9 +105,9 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
   session_.multi.discard();
   session_.multi.settle_memory();
   out_.send_now();
-  is_draining_ = true;
+  phase_ = Phase::draining;
   co_await out_.drain();
-  is_draining_ = false;
+  phase_ = Phase::running;
   if (!deliveries_.empty()) co_await end_deliveries();
   if (!lost_) co_await linger();
   count_output();
@@ -122,7 +122,8 @@ Task<void> Connection::serve() {
       co_await held_.drain();
       continue;
     }
-    if (!std::exchange(has_read_ahead_, false) && gathered == Gathered::all) {
+    const Ahead ahead = std::exchange(ahead_, Ahead::nothing);
+    if (ahead != Ahead::received && gathered == Gathered::all) {
       std::span<char> space = space_to_read();
       if (space.empty() && can_client_free_memory()) {
         co_await wait_for_client(true);
@@ -130,11 +131,14 @@ Task<void> Connection::serve() {
       }
       if (space.empty()) space = co_await wait_for_space();
       if (space.empty()) break;
-      reading_ = true;
+      phase_ = Phase::reading;
       io::ReadSome read(socket_, space);
       const io::IoResult received = co_await read;
-      reading_ = false;
-      if (received.error == ECANCELED && held_.needs_repeat()) continue;
+      const bool shrinks = std::exchange(phase_, Phase::running) == Phase::shrinking;
+      if (received.error == ECANCELED && !lost_ && (shrinks || held_.needs_repeat())) {
+        if (shrinks) free_buffers();
+        continue;
+      }
       if (!goes_on_after(received)) break;
     }
     if (session_.shares.turn().over()) co_await others_first(&session_.shares.turn());
@@ -143,14 +147,14 @@ Task<void> Connection::serve() {
     gathered = gather(begun);
     run_->is_pipelined =
         !run_->steps.empty() && (gathered == Gathered::enough || !held_.empty() || has_several_scripts(*run_));
-    run_->is_sent_ahead = std::exchange(has_sent_ahead_, false) && !run_->steps.empty();
+    run_->is_sent_ahead = ahead != Ahead::nothing && !run_->steps.empty();
     session_.shares.find_client();
     // The share now covers the copy of a large request.
     const bool has_parsed = gathered == Gathered::exclusive || !run_->steps.empty();
     if (has_parsed && (in_.capacity() > 2 * bulk_bytes_min || session_.shares.input.is_beyond_pool())) shrink_input();
     if (!run_->steps.empty()) {
       co_await finish_run(begun);
-      has_sent_ahead_ = socket_.has_new_input() && !socket_.hung_up();
+      if (ahead_ == Ahead::nothing && socket_.has_new_input() && !socket_.hung_up()) ahead_ = Ahead::sent;
     }
     if (gathered == Gathered::exclusive && !held_.empty()) co_await held_.drain();
     if (gathered == Gathered::exclusive && !ending_) {
@@ -290,19 +294,18 @@ Task<std::span<char>> Connection::wait_for_space() {
   co_return space_to_read();
 }
 
+void Connection::free_buffers() noexcept {
+  in_.free();
+  session_.shares.input.release();
+  runner_.forget_value_sizes();
+  out_.shrink();
+}
+
 bool Connection::goes_on_after(const io::IoResult& received) {
   in_.commit(received.bytes);
   received_bytes_ += received.bytes;
   metrics_.input_bytes.add(received.bytes);
-  const bool shrinks = std::exchange(wakes_to_shrink_, false) && received.error == ECANCELED && !lost_;
-  if (shrinks) {
-    in_.free();
-    session_.shares.input.release();
-    runner_.forget_value_sizes();
-    out_.shrink();
-    return true;
-  }
-  was_reset_ = received.error == ECONNRESET;
+  last_read_error_ = received.error;
   if (received.bytes > 0 && !deliveries_.empty()) deliveries_.confirm(arrived_position());
   session_.activity.last_input = on_.coarse_now;
   out_.restart_timeout();
@@ -338,15 +341,16 @@ void Connection::note_answer_progress(MonotonicTime now) noexcept {
 
 // A client that does not read its answers is a reason for CLIENT KILL, so it gets no time for them.
 void Connection::end_after_answers() {
-  if ((reading_ && held_.empty()) || session_.activity.is_blocked || out_.is_waiting()) return abort();
+  if ((is_reading() && held_.empty()) || session_.activity.is_blocked || out_.is_waiting()) return abort();
   ending_ = true;
-  if (reading_) socket_.cancel();
+  if (is_reading()) socket_.cancel();
 }
 
 void Connection::on_drained() {
-  if (reading_ || blocking_runner_.is_asleep()) session_.shares.hold_unsent(0);
-  if ((reading_ && ending_) || waits_for_client_) socket_.cancel();
-  if (!waits_for_client_) return;
+  const bool waits_for_client = phase_ == Phase::waiting_for_client;
+  if (is_reading() || blocking_runner_.is_asleep()) session_.shares.hold_unsent(0);
+  if ((is_reading() && ending_) || waits_for_client) socket_.cancel();
+  if (!waits_for_client) return;
   session_.shares.memory.cancel();
   output_event_.signal();
 }
@@ -369,14 +373,15 @@ Task<void> Connection::linger() {
 
 void Connection::sweep_memory(MonotonicTime now) {
   MemoryWait& memory = session_.shares.memory;
-  const bool is_awaited = reading_ || waits_for_client_ || is_draining_ || blocking_runner_.is_asleep();
+  const bool waits_for_client = phase_ == Phase::waiting_for_client;
+  const bool is_awaited = is_reading() || waits_for_client || phase_ == Phase::draining || blocking_runner_.is_asleep();
   if (is_awaited && out_.is_waiting()) session_.shares.command_memory()->answers.shrink_to(out_.unsent());
   settle_reserve_token();
   // The rest of a request is not late while the connection does not ask for it.
-  if (memory.is_waiting() || waits_for_client_) read_due_ = MonotonicTime::max();
+  if (memory.is_waiting() || waits_for_client) read_due_ = MonotonicTime::max();
   if (memory.is_waiting()) out_.restart_timeout();  // The client may be unable to read before it has sent everything.
-  if (waits_for_client_ && socket_.hung_up()) memory.cancel();
-  if (waits_for_client_) output_event_.signal();
+  if (waits_for_client && socket_.hung_up()) memory.cancel();
+  if (waits_for_client) output_event_.signal();
   written_before_sweep_ = std::exchange(written_at_sweep_, out_.written());
   const MemoryWait::Verdict verdict =
       memory.sweep(now, {.has_closed = socket_.hung_up() && session_.replies != Replies::off,
@@ -397,7 +402,7 @@ bool Connection::check_for_stale_writes(MonotonicTime now) noexcept {
     return false;
   }
   const bool has_just_closed = !std::exchange(has_seen_close_, true);
-  const bool waits_for_store = (!reading_ || !held_.empty()) && !out_.is_waiting();
+  const bool waits_for_store = (!is_reading() || !held_.empty()) && !out_.is_waiting();
   if (!waits_for_store || session_.replies == Replies::off || now - last_progress_ < client_timeout_min) return false;
   if (has_just_closed) ending_ = session_.has_given_up = true;
   const bool may_still_wait =
@@ -420,12 +425,12 @@ void Connection::sweep(MonotonicTime now) {
   if (is_delivery_overdue(now)) return abort();
   const bool is_late_for_auth =
       !session_.identity.is_authenticated() && now >= session_.activity.accepted + options_.unauthenticated_timeout;
-  if (out_.is_overdue(now) || (reading_ && is_late_for_auth) || now >= read_due_) return abort();
-  if (reading_ && held_.needs_repeat() && !out_.is_waiting()) return socket_.cancel();
-  const bool is_idle = reading_ && held_.empty() && !out_.is_waiting() && in_.unread().empty() &&
+  if (out_.is_overdue(now) || (is_reading() && is_late_for_auth) || now >= read_due_) return abort();
+  if (is_reading() && held_.needs_repeat() && !out_.is_waiting()) return socket_.cancel();
+  const bool is_idle = is_reading() && held_.empty() && !out_.is_waiting() && in_.unread().empty() &&
                        now >= session_.activity.last_input + idle_before_shrinking;
   if (is_idle && in_.capacity() > Input::first_capacity) {
-    wakes_to_shrink_ = true;
+    phase_ = Phase::shrinking;
     socket_.cancel();
   }
 }
@@ -433,7 +438,7 @@ void Connection::sweep(MonotonicTime now) {
 void Connection::begin_stop() {
   ending_ = true;
   blocking_runner_.nudge();
-  if (reading_ && !out_.is_waiting()) socket_.cancel();
+  if (is_reading() && !out_.is_waiting()) socket_.cancel();
 }
 
 void Connection::abort() {

@@ -50,6 +50,22 @@ class Connection final : public ClientConnection,
     exclusive,  // `request_` must follow the run.
     last,  // The connection ends after the run.
   };
+  // What the connection's coroutine is doing.
+  enum class Phase : std::uint8_t {
+    running,
+    reading,
+    shrinking,  // It was reading, and has been woken to free its buffers.
+    waiting_for_client,  // Its answers lack memory until the client reads.
+    draining,  // Only the last answers are left.
+  };
+  // What has arrived since `gather` has last run.
+  enum class Ahead : std::uint8_t {
+    nothing,
+    sent,  // Requests came while the last run waited.
+    received,  // The input has bytes that `gather` has not seen.
+  };
+
+  [[nodiscard]] bool is_reading() const noexcept { return phase_ == Phase::reading || phase_ == Phase::shrinking; }
   Task<void> serve();
   [[nodiscard]] Gathered gather(MonotonicTime begun);
   // Returns false if the next requests need a run.
@@ -84,6 +100,7 @@ class Connection final : public ClientConnection,
   [[nodiscard]] bool can_client_free_memory() const noexcept {
     return out_.unsent() > 0 && session_.shares.memory.has_reserve();
   }
+  void free_buffers() noexcept;
   [[nodiscard]] bool goes_on_after(const io::IoResult& received);
   // Returns the position in the output up to which the client's system has acknowledged it, or a lower one.
   [[nodiscard]] std::uint64_t arrived_position() const noexcept;
@@ -140,11 +157,8 @@ class Connection final : public ClientConnection,
   Request request_;  // It is the last one that was parsed.
   std::shared_ptr<Run> run_ = std::make_shared<Run>();
 
-  bool reading_ = false;
-  bool is_draining_ = false;  // Only the last answers are left.
-  bool waits_for_client_ = false;
-  bool has_read_ahead_ = false;  // The input has bytes that `gather` has not seen.
-  bool has_sent_ahead_ = false;  // More requests arrived while the last run waited.
+  Phase phase_ = Phase::running;
+  Ahead ahead_ = Ahead::nothing;
   bool has_uncharged_input_ = false;
   // Its one byte keeps the reserve for a pipeline whose client does not read yet.
   MemoryShare reserve_token_{session_.services.memory, MemoryUse::commands, &session_.shares.memory};
@@ -152,11 +166,10 @@ class Connection final : public ClientConnection,
   std::uint64_t written_at_sweep_ = 0;
   std::uint64_t written_before_sweep_ = 0;  // It is that of the sweep before the last one.
   std::uint64_t received_bytes_ = 0;
-  bool was_reset_ = false;  // A read has met ECONNRESET.
+  int last_read_error_ = 0;
   MonotonicTime last_progress_;  // Commands were last answered then, or read while none was held.
   MonotonicTime last_seen_open_;
   bool has_seen_close_ = false;
-  bool wakes_to_shrink_ = false;
   std::uint64_t counted_output_bytes_ = 0;
   MonotonicTime read_due_ = MonotonicTime::max();
   Pace request_pace_{options_.request_step_bytes};

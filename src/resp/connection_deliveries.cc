@@ -84,7 +84,7 @@ Task<void> Connection::end_deliveries() {
     co_await sleep_until(MonotonicClock::now() + acknowledgement_poll);
   }
   const int descriptor = socket_.descriptor();
-  const bool is_reset = was_reset_ || has_unread_reset(descriptor);
+  const bool is_reset = last_read_error_ == ECONNRESET || has_unread_reset(descriptor);
   const bool reset_acknowledges = is_reset && !is_retransmitting(descriptor);
   const bool proxy_has_failed =
       is_reset && proxy_reports_failures() && deliveries_.has_any_since(MonotonicClock::now() - proxy_failure_min);

@@ -6,6 +6,8 @@
 //
 // Those requests are not charged, because their commands may need the whole reserve, and only running them frees the buffer.
 // The connection keeps the reserve meanwhile, so a process has one such buffer, of the size of the largest request.
+#include <utility>
+
 #include "resp/connection.h"
 #include "server/limit_refusals.h"
 
@@ -29,7 +31,7 @@ Task<void> Connection::wait_for_client(bool command_lacks_memory) {
   const bool may_grow = session_.identity.is_authenticated() && !answers.has_own_pool();
   const bool reserve_can_help = !command_lacks_memory || !shares.memory.has_reserve();
   out_.send_now();
-  waits_for_client_ = true;
+  const Phase before = std::exchange(phase_, Phase::waiting_for_client);
   bool runs_on = false;
   bool is_too_large = false;
   while (out_.is_waiting() && !runs_on) {
@@ -45,7 +47,7 @@ Task<void> Connection::wait_for_client(bool command_lacks_memory) {
     if (!lost_) is_too_large = is_stuck && in_.is_full();
     co_await output_event_.wait();
   }
-  waits_for_client_ = false;
+  phase_ = before;
   if (is_too_large && lost_) note_refusal("a client sent more than --memory-budget allows before it read its answers");
   if (!runs_on) shares.hold_unsent(out_.unsent());
 }
@@ -59,11 +61,11 @@ Task<bool> Connection::read_ahead() {
   }
   io::ReadSome read(socket_, in_.prepare(capacity));
   const io::IoResult received = co_await read;
-  has_read_ahead_ = has_read_ahead_ || received.bytes > 0;
+  if (received.bytes > 0) ahead_ = Ahead::received;
   co_return goes_on_after(received);
 }
 
-// Many answers may soon fill the reserve, and then the token could not be taken again.
+// The connection keeps the memory reserve while unsent answers fill half of it, because it could not get it back.
 void Connection::settle_reserve_token() noexcept {
   if (reserve_token_.held() == 0 || has_uncharged_input_) return;
   if (out_.unsent() < reserve_token_.guaranteed() / 2) reserve_token_.release();

@@ -73,7 +73,7 @@ void Connection::answer_held(const HeldRuns::Held& held, const Result<void>& com
   if (check_for_stale_writes(now)) runner_.withdraw_write();
   last_progress_ = now;
   recorder_.record(*held.run, {.rest = nullptr, .waited = true, .failed = !committed}, held.begun, now);
-  if (!reading_) return;
+  if (!is_reading()) return;
   run_ = held.run;  // It has the memory for the next pipeline.
   run_->clear();
 }

@@ -17,10 +17,16 @@ struct AttemptResult {
   bool may_read_more = false;  // It only reads, and an ordinary attempt can load more.
   bool has_unsent_answers = false;
   bool may_get_memory = false;
+  bool has_failed = false;  // The store has not run it.
+  bool can_be_divided = false;  // A full disk has refused a pipeline.
+  bool was_skipped = false;  // An earlier run of its connection has failed, and has been repeated since.
 };
 
 enum class NextAttempt : std::uint8_t {
   none,
+  same,
+  after_store_recovers,
+  unit_by_unit,
   read_more,
   first_half,
   first_unit_as_large,
@@ -31,6 +37,8 @@ enum class NextAttempt : std::uint8_t {
 
 [[nodiscard]] constexpr NextAttempt next_attempt(const AttemptResult& result) noexcept {
   if (result.has_answers) return NextAttempt::none;
+  if (result.was_skipped) return NextAttempt::same;
+  if (result.has_failed) return result.can_be_divided ? NextAttempt::unit_by_unit : NextAttempt::after_store_recovers;
   if (result.exceeded == Exceeded::memory) {
     if (result.has_unsent_answers) return NextAttempt::after_client_has_read;
     if (result.may_get_memory) return NextAttempt::after_memory_is_free;

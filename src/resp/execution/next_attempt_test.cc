@@ -12,6 +12,9 @@ TEST(NextAttemptTest, EveryCase) {
   using enum NextAttempt;
   const std::vector<std::pair<AttemptResult, NextAttempt>> cases{
       {{.has_answers = true, .exceeded = Exceeded::memory}, none},
+      {{.was_skipped = true}, same},
+      {{.has_failed = true}, after_store_recovers},
+      {{.has_failed = true, .can_be_divided = true}, unit_by_unit},
       {{.may_read_more = true}, read_more},
       {{}, first_half},
       {{.is_one_unit = true}, first_unit_as_large},

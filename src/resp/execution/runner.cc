@@ -15,8 +15,6 @@
 namespace armazem::resp {
 namespace {
 
-using RunDone = Result<Transactor::Done>;
-
 // The store reads values before their size is known, so the memory for them is taken in steps.
 constexpr std::size_t read_growth = 8;
 constexpr std::size_t ordinary_read_bytes_max = std::size_t{4} << 20;
@@ -84,101 +82,78 @@ void append_answers(std::string& out, std::string& answers) {
   }
 }
 
-Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent, HeldRuns* held) {
-  Progress progress;
-  const auto keep_first = [&](std::size_t steps) {
+// The state of one call of `advance`.
+struct Runner::Advance {
+  std::shared_ptr<Run> run;
+  std::string& out;
+  std::size_t unsent;
+  HeldRuns* held;
+  StoreWait wait;
+  std::size_t slots = 0;  // A large run has this many different keys.
+  Progress progress = {};
+
+  [[nodiscard]] bool has_held() const noexcept { return held != nullptr && !held->empty(); }
+  void keep_first(std::size_t steps) {
     if (steps < run->steps.size()) progress.rest = joined(run->split_off(steps), progress.rest);
-  };
-  const auto has_held = [held] { return held != nullptr && !held->empty(); };
-  if (session_.services.broker->is_behind() && std::ranges::any_of(run->steps, is_publication)) {
-    co_await session_.services.broker->pause_publisher();
-    progress.waited = true;
   }
+  void keep_first_unit() { keep_first(run->end_of_unit(0)); }
+  void refuse_first_unit() {
+    keep_first_unit();
+    run->refuse(refusal_of(*run), out);
+  }
+};
+
+Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent, HeldRuns* held) {
+  Advance state{std::move(run), out, unsent, held, StoreWait(session_)};
+  if (state.run->is_divided) state.keep_first_unit();
   // A small read must not wait because an earlier one was large.
   if (read_bytes_ > uncounted_answer_bytes && session_.services.memory.is_short(MonotonicClock::now()))
     forget_value_sizes();
-  // Each command is judged alone once a full disk has refused its pipeline, so reads and returning jobs go on.
-  if (run->is_divided) keep_first(run->end_of_unit(0));
-  std::optional<StoreWait> store_wait;
-  std::size_t slots = 0;
   for (bool repeats = true; repeats;) {
-    run->held_bytes_max = held != nullptr && may_be_held(*run) ? held->room(unsent) : 0;
-    if (has_held() && run->held_bytes_max == 0) {
-      progress.waited = true;
-      co_await held->drain();
-    }
-    run->follows = has_held() ? held->last_ticket() : nullptr;
-    if (run->is_large && slots == 0) slots = co_await count_different_keys(*run, session_.shares.turn());
-    if (!store_wait) store_wait.emplace(session_);
-    Task<RunDone> attempting = attempt(run, slots * limits::declared_key_bytes, unsent, store_wait->deadline());
-    progress.waited = progress.waited || !attempting.ready();
-    submitted_ = run.get();
-    RunDone done = co_await std::move(attempting);
-    submitted_ = nullptr;
-    if (has_held() && !run->ticket) co_await held->drain();
-    if (announcement_ && session_.shares.memory.has_reserve()) announcement_.reset();  // The pops may need the reserve.
-    if (announcement_ && done) co_await announcement_->served(Deadline::after(MonotonicClock::now(), serving_time_max));
-    announcement_.reset();
-    if (done && run->was_skipped && !run->is_withdrawn) continue;
-    if (done && run->was_skipped) done = fail(ErrorCode::deadline_exceeded, "the client has closed");
-    if (!done) {
-      progress.waited = true;
-      if (done.error().code == ErrorCode::storage_full && run->has_several_units()) {
-        run->is_divided = true;
-        keep_first(run->end_of_unit(0));
-        continue;
-      }
-      repeats = co_await pause_after(done.error().code, *run, *store_wait);
-      if (repeats) continue;
-      progress.failed = true;
-      progress.failure = done.error().code;
-      progress.closes = closes_at(session_, done.error().code);
-      // Libraries connect again if they get no answer. A client that has only closed its sending side needs one.
-      const bool is_silent = progress.closes && (session_.ending || progress.failure == ErrorCode::outcome_unknown);
-      if (!is_silent) run->refuse(store_error(session_, done.error()), out);
-      co_return progress;
-    }
-    store_wait.reset();
-    if (!run->is_large && !run->writes()) session_.shares.turn().spend(run->meter.script_time());
-    const AttemptResult result = result_of(*run, *done, unsent);
-    if (!result.has_answers) free_buffer(run->answers);
-    switch (next_attempt(result)) {
-      case NextAttempt::none:
-        keep_first(run->steps_done);
-        // The client's cache may depend on other connections of its pool.
-        if (session_.tracker && run->newest != Tick()) co_await session_.services.feed.catch_up();
-        note_decision(*run);
-        progress.has_overdrawn = run->reserve.has_overdrawn;
-        if (!run->ticket) take_answers(*run, out);
-        repeats = false;
-        break;
-      case NextAttempt::read_more: read_bytes_ *= read_growth; break;
-      case NextAttempt::first_half: keep_first(middle_unit(*run)); break;
-      case NextAttempt::first_unit_as_large:
-        keep_first(run->end_of_unit(0));
-        run->is_large = true;
-        break;
-      case NextAttempt::after_client_has_read:
-        keep_first(0);
-        progress.rest->is_large = run->is_large && progress.rest->end_of_unit(0) == progress.rest->steps.size();
-        progress.awaits_client = true;
-        repeats = false;
-        break;
-      case NextAttempt::after_memory_is_free:
-        progress.waited = true;
-        repeats = co_await wait_for_memory(run->meter.shortage());
-        if (repeats) break;
-        [[fallthrough]];
-      case NextAttempt::refuse_first_unit:
-        keep_first(run->end_of_unit(0));
-        run->refuse(refusal_of(*run), out);
-        repeats = false;
-        break;
-    }
+    const RunDone done = co_await attempt(state);
+    const NextAttempt next = next_attempt(result_of(state, done));
+    repeats = co_await act_on(next, state, done);
   }
-  audit_scripts(*run);
-  run->shares->command.release();
-  co_return progress;
+  if (!state.progress.failed) {
+    audit_scripts(*state.run);
+    state.run->shares->command.release();
+  }
+  co_return std::move(state.progress);
+}
+
+// ---- attempt
+
+// Unless the run has a ticket afterwards, the held runs have been answered.
+Task<Runner::RunDone> Runner::attempt(Advance& state) {
+  Run& run = *state.run;
+  bool& waited = state.progress.waited;
+  if (session_.services.broker->is_behind() && std::ranges::any_of(run.steps, is_publication)) {
+    waited = true;
+    co_await session_.services.broker->pause_publisher();
+  }
+  run.held_bytes_max = state.held != nullptr && may_be_held(run) ? state.held->room(state.unsent) : 0;
+  if (state.has_held() && run.held_bytes_max == 0) {
+    waited = true;
+    co_await state.held->drain();
+  }
+  if (run.is_large && state.slots == 0) state.slots = co_await count_different_keys(run, session_.shares.turn());
+  run.follows = state.has_held() ? state.held->last_ticket() : nullptr;
+  RunDone done = Transactor::Done::reads_too_much;
+  if (prepare(run, state.slots * limits::declared_key_bytes, state.unsent)) {
+    Task<RunDone> submitting = run.is_large ? submit_large(state) : submit(state);
+    waited = waited || !submitting.ready();
+    submitted_ = &run;
+    done = co_await std::move(submitting);
+    submitted_ = nullptr;
+  }
+  if (state.has_held() && !run.ticket) co_await state.held->drain();
+  // The pops may need the reserve.
+  if (announcement_ && done && !session_.shares.memory.has_reserve())
+    co_await announcement_->served(Deadline::after(MonotonicClock::now(), serving_time_max));
+  announcement_.reset();
+  if (done && run.was_skipped && run.is_withdrawn) done = fail(ErrorCode::deadline_exceeded, "the client has closed");
+  if (done && !run.is_large && !run.writes()) session_.shares.turn().spend(run.meter.script_time());
+  co_return done;
 }
 
 // The next commands must not depend on whether the run succeeds. They do after a SELECT in an EXEC, and if a failure
@@ -189,66 +164,50 @@ bool Runner::may_be_held(const Run& run) const noexcept {
          std::ranges::none_of(run.steps, [](const Step& step) { return step.choices != nullptr; });
 }
 
-// The hand-over keeps what a blocking pop takes. Libraries that send scripts in pipelines, such as BullMQ, keep their
-// active jobs in the store.
+// This only paces the commits (service/commit_pacing.h). The hand-over keeps what a blocking pop takes. A connection that
+// sends scripts in pipelines gains too much from deferred syncs to count each script as a pop.
 bool Runner::may_pop(const Run& run) noexcept {
-  if (run.blocking) return run.steps.front().command->name == "xreadgroup";
+  if (run.blocking) return run.steps.front().command->has(flags::removes);
   const auto scripts = std::ranges::count_if(run.steps, [](const Step& step) { return step.script != nullptr; });
   pipelines_scripts_ = pipelines_scripts_ || scripts > 1;
   return (scripts > 0 && !pipelines_scripts_) || std::ranges::any_of(run.steps, may_remove);
 }
 
-Task<bool> Runner::pause_after(ErrorCode failure, Run& run, StoreWait& store_wait) {
-  if (failure == ErrorCode::outcome_unknown) {
-    run.is_withdrawn = true;  // The store still has it, with its memory.
-    session_.shares.leave_command_memory();
-    return Task<bool>(false);
-  }
-  free_buffer(run.answers);
-  run.shares->command.release();
-  // A command that already waits for its keys keeps its own timeout.
-  if (run.blocking && run.blocking->kept) return Task<bool>(false);
-  return store_wait.pause_after(failure);
-}
-
-Task<RunDone> Runner::attempt(const std::shared_ptr<Run>& run, std::size_t slot_bytes, std::size_t unsent,
-                              Deadline deadline) {
+bool Runner::prepare(Run& run, std::size_t slot_bytes, std::size_t unsent) {
   const Services& services = session_.services;
   const ApiKey* const api_key = session_.identity.api_key();
-  const bool writes = run->writes();
-  if (run->shares != session_.shares.command_memory()) run->shares = session_.shares.command_memory();
-  run->broker = services.broker;
-  run->notified = services.broker->notifications().notified();
-  run->client = tag_of(session_.shares.client().get());
-  run->steps_begun = 0;
-  run->was_skipped = false;
-  run->is_withdrawn.store(session_.has_given_up, std::memory_order_relaxed);
-  const bool is_new = written_bytes_ + run->argument_bytes <= new_connection_bytes_max;
-  run->reserve = {is_new ? ReserveClaim::Sender::new_connection : ReserveClaim::Sender::connection};
+  const bool writes = run.writes();
+  if (run.shares != session_.shares.command_memory()) run.shares = session_.shares.command_memory();
+  run.broker = services.broker;
+  run.notified = services.broker->notifications().notified();
+  run.client = tag_of(session_.shares.client().get());
+  run.steps_begun = 0;
+  run.was_skipped = false;
+  run.is_withdrawn.store(session_.has_given_up, std::memory_order_relaxed);
+  const bool is_new = written_bytes_ + run.argument_bytes <= new_connection_bytes_max;
+  run.reserve = {is_new ? ReserveClaim::Sender::new_connection : ReserveClaim::Sender::connection};
   const CostLimits limits{
-      .is_large = run->is_large,
-      .may_take_long = !run->is_large || !writes || api_key == nullptr || api_key->allows_somewhere(Right::script),
+      .is_large = run.is_large,
+      .may_take_long = !run.is_large || !writes || api_key == nullptr || api_key->allows_somewhere(Right::script),
       .value_bytes_max = services.value_bytes_max,
       .time = services.script_time,
-      .command_share = &run->shares->command,
-      .answer_share = &run->shares->answers,
+      .command_share = &run.shares->command,
+      .answer_share = &run.shares->answers,
       .unsent_bytes = unsent,
       .may_take_reserve = unsent <= uncounted_answer_bytes || session_.shares.memory.has_reserve()};
   std::size_t loaded_bytes = 0;
-  if (run->is_large && writes) loaded_bytes = slot_bytes;
-  if (!run->is_large && !writes && !run->keys.empty()) loaded_bytes = read_bytes_;
-  if (!run->meter.begin_attempt(limits, loaded_bytes)) return Task<RunDone>(Transactor::Done::reads_too_much);
-  if (run->is_large && !writes && !run->meter.hold_data(slot_bytes)) {
-    return Task<RunDone>(Transactor::Done::reads_too_much);
-  }
+  if (run.is_large && writes) loaded_bytes = slot_bytes;
+  if (!run.is_large && !writes && !run.keys.empty()) loaded_bytes = read_bytes_;
+  if (!run.meter.begin_attempt(limits, loaded_bytes)) return false;
+  if (run.is_large && !writes && !run.meter.hold_data(slot_bytes)) return false;
   if (session_.tracker) {
-    run->key_log = std::make_unique<KeyLog>(*run);
+    run.key_log = std::make_unique<KeyLog>(run);
     session_.tracker->begin_run(writes);
   }
-  run->may_pop = writes && may_pop(*run);
-  if (writes) announce_pushes(*run);
-  if (announcement_) run->held_bytes_max = 0;
-  return run->is_large ? attempt_large(run, deadline) : submit(run, deadline);
+  run.may_pop = writes && may_pop(run);
+  if (writes) announce_pushes(run);
+  if (announcement_) run.held_bytes_max = 0;
+  return true;
 }
 
 // On SQL, a pop that comes too early would cost a commit.
@@ -265,7 +224,8 @@ void Runner::announce_pushes(const Run& run) {
   }
 }
 
-Task<RunDone> Runner::attempt_large(std::shared_ptr<Run> run, Deadline deadline) {
+Task<Runner::RunDone> Runner::submit_large(Advance& state) {
+  Run* const run = state.run.get();
   run->large_bytes_max = session_.services.memory.max();
   const Script* const script = first_script(*run);
   const RunningScripts::Entry killable(*session_.services.running_scripts, session_.identity.owner(), run->meter,
@@ -273,10 +233,10 @@ Task<RunDone> Runner::attempt_large(std::shared_ptr<Run> run, Deadline deadline)
   std::optional<Line::Places> place;
   if (script != nullptr && !run->writes()) {
     co_await place.emplace(session_.shares.client()->reading_scripts, 1).free();
-    deadline = session_.deadline();
+    state.wait.restart();
   }
   if (is_interrupted_) co_return fail(ErrorCode::deadline_exceeded, "the connection has ended");
-  RunDone done = co_await submit(run, deadline);
+  RunDone done = co_await submit(state);
   if (!done) run->meter.interrupt();
   if (!done || script == nullptr || !run->writes()) co_return done;
   const MonotonicTime now = MonotonicClock::now();
@@ -290,16 +250,25 @@ Task<RunDone> Runner::attempt_large(std::shared_ptr<Run> run, Deadline deadline)
 }
 
 // A read of the embedded store waits for a large transaction if that may renew one of its keys.
-Task<RunDone> Runner::submit(const std::shared_ptr<Run>& run, Deadline deadline) {
+Task<Runner::RunDone> Runner::submit(Advance& state) {
   Transactor& transactor = session_.services.transactor;
-  if (run->writes()) return transactor.write(run, deadline, transactor.large_extra_time());
-  if (run->is_large || session_.services.is_alone)
-    deadline = Deadline::after(deadline.time(), transactor.large_extra_time());
-  return transactor.read(*run, run->is_large ? run->large_bytes_max : read_bytes_, deadline);
+  Run& run = *state.run;
+  if (run.writes()) return transactor.write(state.run, state.wait.deadline(), transactor.large_extra_time());
+  const bool may_wait_longer = run.is_large || session_.services.is_alone;
+  return transactor.read(run, run.is_large ? run.large_bytes_max : read_bytes_,
+                         may_wait_longer ? state.wait.deadline_behind_large_transaction() : state.wait.deadline());
 }
 
-AttemptResult Runner::result_of(const Run& run, Transactor::Done done, std::size_t unsent) const noexcept {
-  const bool has_run = done == Transactor::Done::yes;
+// ---- judge
+
+AttemptResult Runner::result_of(const Advance& state, const RunDone& done) const noexcept {
+  const Run& run = *state.run;
+  if (!done) {
+    const bool is_disk_full = done.error().code == ErrorCode::storage_full;
+    return {.has_failed = true, .can_be_divided = is_disk_full && run.has_several_units()};
+  }
+  if (run.was_skipped) return {.was_skipped = true};
+  const bool has_run = *done == Transactor::Done::yes;
   if (has_run && run.steps_done > 0) return {.has_answers = true};
   const auto [share, bytes] = run.meter.shortage();
   const bool lacks_memory = run.meter.exceeded() == Exceeded::memory;
@@ -308,20 +277,95 @@ AttemptResult Runner::result_of(const Run& run, Transactor::Done done, std::size
           .was_large = run.is_large,
           .is_one_unit = run.end_of_unit(0) == run.steps.size(),
           .may_read_more = !run.writes() && read_bytes_ < ordinary_read_bytes_max,
-          .has_unsent_answers = unsent > 0,
+          .has_unsent_answers = state.unsent > 0,
           .may_get_memory = lacks_memory && share->may_wait_for(bytes)};
 }
 
-// It asks for twice as much, so a command whose need grows is repeated only a few times.
-Task<bool> Runner::wait_for_memory(CostMeter::Shortage shortage) {
-  shortage.share->release();
-  const std::size_t bytes = std::max(shortage.bytes, std::min(2 * shortage.bytes, shortage.share->guaranteed() / 2));
-  return session_.shares.wait_for(*shortage.share, bytes);
+// ---- wait
+
+Task<bool> Runner::act_on(NextAttempt next, Advance& state, const RunDone& done) {
+  Run& run = *state.run;
+  Progress& progress = state.progress;
+  if (done && next != NextAttempt::same) state.wait.restart();
+  if (done && next != NextAttempt::none) free_buffer(run.answers);
+  switch (next) {
+    case NextAttempt::none:
+      if (session_.tracker && run.newest != Tick()) return catch_up_and_finish(state);
+      finish(state);
+      return Task<bool>(false);
+    case NextAttempt::same: break;
+    case NextAttempt::after_store_recovers: return wait_for_store(state, done.error());
+    case NextAttempt::unit_by_unit:  // So reads and returning jobs are not refused with their neighbours.
+      run.is_divided = true;
+      state.keep_first_unit();
+      break;
+    case NextAttempt::read_more: read_bytes_ *= read_growth; break;
+    case NextAttempt::first_half: state.keep_first(middle_unit(run)); break;
+    case NextAttempt::first_unit_as_large:
+      state.keep_first_unit();
+      run.is_large = true;
+      break;
+    case NextAttempt::after_client_has_read:
+      state.keep_first(0);
+      progress.rest->is_large = run.is_large && progress.rest->end_of_unit(0) == progress.rest->steps.size();
+      progress.awaits_client = true;
+      return Task<bool>(false);
+    case NextAttempt::after_memory_is_free: return wait_for_memory(state);
+    case NextAttempt::refuse_first_unit: state.refuse_first_unit(); return Task<bool>(false);
+  }
+  return Task<bool>(true);
 }
 
-void Runner::note_decision(Run& run) {
+Task<bool> Runner::wait_for_store(Advance& state, const Error& failure) {
+  Run& run = *state.run;
+  Progress& progress = state.progress;
+  progress.waited = true;
+  const bool is_unknown = failure.code == ErrorCode::outcome_unknown;
+  if (is_unknown) {  // The store still has the run, with its memory.
+    run.is_withdrawn = true;
+    session_.shares.leave_command_memory();
+  } else {
+    free_buffer(run.answers);
+    if (run.shares) run.shares->command.release();
+    // A command that already waits for its keys keeps its own timeout.
+    bool repeats = !run.blocking || !run.blocking->kept;
+    if (repeats) repeats = co_await state.wait.pause_after(failure.code);
+    if (repeats) co_return true;
+  }
+  progress.failed = true;
+  progress.failure = failure.code;
+  progress.closes = closes_at(session_, failure.code);
+  // Libraries connect again if they get no answer. A client that has only closed its sending side needs one.
+  const bool is_silent = progress.closes && (session_.ending || is_unknown);
+  if (!is_silent) run.refuse(store_error(session_, failure), state.out);
+  co_return false;
+}
+
+// It asks for twice as much, so a command whose need grows is repeated only a few times.
+Task<bool> Runner::wait_for_memory(Advance& state) {
+  const auto [share, lacking] = state.run->meter.shortage();
+  state.progress.waited = true;
+  share->release();
+  const std::size_t bytes = std::max(lacking, std::min(2 * lacking, share->guaranteed() / 2));
+  const bool has_memory = co_await session_.shares.wait_for(*share, bytes);
+  if (!has_memory) state.refuse_first_unit();
+  co_return has_memory;
+}
+
+// The client's cache may depend on other connections of its pool.
+Task<bool> Runner::catch_up_and_finish(Advance& state) {
+  co_await session_.services.feed.catch_up();
+  finish(state);
+  co_return false;
+}
+
+void Runner::finish(Advance& state) {
+  Run& run = *state.run;
+  state.keep_first(run.steps_done);
+  state.progress.has_overdrawn = run.reserve.has_overdrawn;
   if (run.newest != Tick()) written_bytes_ += run.argument_bytes;
   for (std::string& error : run.meter.answered_refusals) note_refusal(std::move(error));
+  if (!run.ticket) take_answers(run, state.out);
 }
 
 void Runner::take_answers(Run& run, std::string& out) {

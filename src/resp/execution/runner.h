@@ -3,6 +3,8 @@
 // Commands that only read see one snapshot. All others are one transaction in the store's write step. Neither uses the
 // cache or the queue, so every answer is linearizable, and durable if it is that of a write.
 //
+// `advance` is a loop: it makes an attempt, judges the result (next_attempt.h), and waits for what the next one needs.
+//
 // Thread rule: the connection's loop.
 #pragma once
 
@@ -62,18 +64,28 @@ class Runner {
   }
 
  private:
+  struct Advance;
+  using RunDone = Result<Transactor::Done>;
+
+  // ---- attempt
+  Task<RunDone> attempt(Advance& state);
   [[nodiscard]] bool may_be_held(const Run& run) const noexcept;
+  // Returns false if there is no memory for what the store will load.
+  [[nodiscard]] bool prepare(Run& run, std::size_t slot_bytes, std::size_t unsent);
   [[nodiscard]] bool may_pop(const Run& run) noexcept;
   void announce_pushes(const Run& run);
-  Task<Result<Transactor::Done>> attempt(const std::shared_ptr<Run>& run, std::size_t slot_bytes, std::size_t unsent,
-                                         Deadline deadline);
-  Task<Result<Transactor::Done>> attempt_large(std::shared_ptr<Run> run, Deadline deadline);
-  Task<Result<Transactor::Done>> submit(const std::shared_ptr<Run>& run, Deadline deadline);
-  // Returns true when the attempt is to be repeated.
-  Task<bool> pause_after(ErrorCode failure, Run& run, StoreWait& store_wait);
-  [[nodiscard]] AttemptResult result_of(const Run& run, Transactor::Done done, std::size_t unsent) const noexcept;
-  Task<bool> wait_for_memory(CostMeter::Shortage shortage);
-  void note_decision(Run& run);
+  Task<RunDone> submit_large(Advance& state);
+  Task<RunDone> submit(Advance& state);
+
+  // ---- judge
+  [[nodiscard]] AttemptResult result_of(const Advance& state, const RunDone& done) const noexcept;
+
+  // ---- wait. These return true when another attempt is due.
+  Task<bool> act_on(NextAttempt next, Advance& state, const RunDone& done);
+  Task<bool> wait_for_store(Advance& state, const Error& failure);
+  Task<bool> wait_for_memory(Advance& state);
+  Task<bool> catch_up_and_finish(Advance& state);
+  void finish(Advance& state);
   void audit_scripts(const Run& run);
 
   Session& session_;

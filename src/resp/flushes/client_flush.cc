@@ -25,7 +25,7 @@ Task<Result<std::size_t>> next_flush_step(Session& session, PagedFlush& flush) {
   if (flush.must_list()) co_await place.emplace(session.shares.client()->list_pages, 1).free();
   if (session.services.flush_relay->is_grace_over()) co_return fail(ErrorCode::unavailable, "this server stops");
   const auto step = [&flush](Deadline until) { return flush.step(until); };
-  co_return co_await call_store(session, step, Patience::until_deadline);
+  co_return co_await call_store(session, step, RetryUntil::deadline);
 }
 
 }  // namespace

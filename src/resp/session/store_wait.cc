@@ -19,13 +19,22 @@ bool is_still_wanted(const Session& session) noexcept {
 
 }  // namespace
 
+Deadline StoreWait::deadline() noexcept {
+  if (!deadline_) deadline_ = session_->deadline();
+  return *deadline_;
+}
+
+Deadline StoreWait::deadline_behind_large_transaction() noexcept {
+  return Deadline::after(deadline().time(), session_->services.transactor.large_extra_time());
+}
+
 Task<bool> StoreWait::pause_after(ErrorCode failure) {
   const MonotonicTime next = MonotonicClock::now() + pause_;
   // A write that meets its deadline in the store has an unknown outcome, so the last try needs some time.
-  if (!is_outage(failure) || deadline_.expired(next + pause_)) co_return false;
+  if (!is_outage(failure) || deadline().expired(next + pause_)) co_return false;
   pause_ = std::min(2 * pause_, failed_try_pause);
   co_await sleep_until(next);
-  co_return patience_ == Patience::until_deadline || is_still_wanted(*session_);
+  co_return until_ == RetryUntil::deadline || is_still_wanted(*session_);
 }
 
 std::string store_error(const Session& session, const Error& error) {

@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <type_traits>
 
@@ -16,32 +17,37 @@
 namespace armazem::resp {
 
 // What has begun to change data goes on without its client.
-enum class Patience : std::uint8_t { while_client_waits, until_deadline };
+enum class RetryUntil : std::uint8_t { client_closes, deadline };
 
-// The tries of one call, which share one deadline.
+// The tries of one call. It owns their deadline.
 class StoreWait {
  public:
   // `session` must outlive it.
-  explicit StoreWait(const Session& session, Patience patience = Patience::while_client_waits) noexcept
-      : session_(&session), patience_(patience), deadline_(session.deadline()) {}
+  explicit StoreWait(const Session& session, RetryUntil until = RetryUntil::client_closes) noexcept
+      : session_(&session), until_(until) {}
 
-  [[nodiscard]] Deadline deadline() const noexcept { return deadline_; }
+  // The time begins with the first question.
+  [[nodiscard]] Deadline deadline() noexcept;
+  // A read has no place in the writers' line, whose deadlines move during a large transaction. This includes that time.
+  [[nodiscard]] Deadline deadline_behind_large_transaction() noexcept;
+  // The store has answered, or the call has waited for something else. So the next try gets the whole time again.
+  void restart() noexcept { deadline_.reset(); }
   // Returns true when the call is to be tried again. By default it is not once the client has closed: that client may
   // have sent newer commands on another connection.
   Task<bool> pause_after(ErrorCode failure);
 
  private:
   const Session* session_;
-  Patience patience_;
-  Deadline deadline_;
+  RetryUntil until_;
+  std::optional<Deadline> deadline_;
   std::chrono::milliseconds pause_{5};
 };
 
 // Repeats `call(deadline)` until it succeeds or the wait is over.
 template <class StoreCall>
 std::invoke_result_t<StoreCall, Deadline> call_store(const Session& session, StoreCall call,
-                                                     Patience patience = Patience::while_client_waits) {
-  for (StoreWait wait(session, patience);;) {
+                                                     RetryUntil until = RetryUntil::client_closes) {
+  for (StoreWait wait(session, until);;) {
     auto result = co_await call(wait.deadline());
     if (result) co_return result;
     const bool repeats = co_await wait.pause_after(result.error().code);
