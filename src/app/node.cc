@@ -327,8 +327,10 @@ struct ServerNode {
   // The other listeners first: when HTTP is served, their addresses are known to work.
   Result<void> listen() {
     runtime.replies.set_target(enqueuer.get());
+    if (settings.store != StoreKind::sql) clients.closed.turn_on([this] { return group_commit.paused_time(); });
     http::ServerOptions options = settings.server;
     options.certificate = certificate;
+    options.store_timeout = settings.store_timeout;
     if (separate_admin) {
       http::ServerOptions admin = options;
       admin.cors_origins.clear();

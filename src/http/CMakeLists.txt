@@ -37,6 +37,7 @@ armazem_layer(http
     server/admission.cc
     server/api.cc
     server/connection.cc
+    server/connection_close.cc
     server/metrics.cc
     server/no_room.cc
     server/refusals.cc

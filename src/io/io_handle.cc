@@ -1,5 +1,6 @@
 #include "io/io_handle.h"
 
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -47,6 +48,7 @@ void IoHandle::on_events(std::uint32_t events) {
   if ((events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0 && !hung_up_) {
     hung_up_ = true;
     hung_up_at_ = MonotonicClock::now();
+    if (on_hang_up_) on_hang_up_();
   }
   IoOperation* const received =
       receiving_ != nullptr && receiving_->attempt() ? std::exchange(receiving_, nullptr) : nullptr;
@@ -54,6 +56,12 @@ void IoHandle::on_events(std::uint32_t events) {
   // A resumed coroutine may destroy this handle, so the second of two is only posted.
   if (received != nullptr && sent != nullptr) loop_.post(sent->self_);
   if (IoOperation* const ended = received != nullptr ? received : sent) ended->self_.resume();
+}
+
+std::size_t IoHandle::unreceived_bytes() const noexcept {
+  int queued = 0;
+  ::ioctl(descriptor_.get(), FIONREAD, &queued);  // NOLINT(cppcoreguidelines-pro-type-vararg)
+  return static_cast<std::size_t>(queued) + (tls_ ? 1 : 0);
 }
 
 void IoHandle::cancel() {

@@ -9,6 +9,7 @@
 #include <array>
 #include <coroutine>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -45,6 +46,10 @@ class IoHandle final : public IoWatcher {
   // The other side sends no more, or has disconnected. Data that it sent before may still have to be received.
   [[nodiscard]] bool hung_up() const noexcept { return hung_up_; }
   [[nodiscard]] MonotonicTime hung_up_at() const noexcept { return hung_up_at_; }
+  // It is called once, when `hung_up` becomes true. It must not destroy the handle.
+  void on_hang_up(std::function<void()> call) noexcept { on_hang_up_ = std::move(call); }
+  // Returns how much the system has for the next receives. A TLS session may have more, so that counts as one byte.
+  [[nodiscard]] std::size_t unreceived_bytes() const noexcept;
   // The loop has learnt of more data since the last receive.
   [[nodiscard]] bool has_new_input() const noexcept { return has_new_input_; }
   void close() noexcept { descriptor_.reset(); }
@@ -63,6 +68,7 @@ class IoHandle final : public IoWatcher {
   bool has_new_input_ = false;
   bool hung_up_ = false;  // the end of the stream must still be received, and no event will announce it
   MonotonicTime hung_up_at_;
+  std::function<void()> on_hang_up_;
 };
 
 class IoOperation {

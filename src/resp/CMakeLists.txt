@@ -34,7 +34,7 @@ armazem_layer(resp
     commands/subcommands.cc
     commands/subsequences.cc
     connection.cc
-    connection_deliveries.cc connection_pipeline.cc connection_runs.cc
+    connection_close.cc connection_deliveries.cc connection_pipeline.cc connection_runs.cc
     execution/blocking_runner.cc
     execution/cost_meter.cc
     execution/held_runs.cc
@@ -125,6 +125,7 @@ armazem_test(resp_test LABEL unit
     pubsub/broker_test.cc
     pubsub/subscriber_counts_test.cc
     session/multi_test.cc
+    session/presence_test.cc
     session/store_wait_test.cc
     tracking/tracker_test.cc
   USES armazem_resp armazem_test_doubles armazem_io)

@@ -35,8 +35,6 @@ constexpr std::size_t argument_bytes_min = std::string_view("$0\r\n\r\n").size()
 
 // Receiving and dropping a request that is too large costs about this much for each byte.
 constexpr std::chrono::nanoseconds dropped_byte_cost{1};
-constexpr std::chrono::seconds client_timeout_min{1};  // This is the default of redis-rb.
-constexpr std::chrono::seconds half_closed_wait_max{10};
 constexpr std::chrono::seconds idle_before_shrinking{1};
 
 // Idle connections stay open, so the system must find those whose client is gone. The probes also keep a NAT from
@@ -71,11 +69,12 @@ Connection::Connection(io::FileDescriptor socket, const PeerAddress& peer, const
       options_(options),
       metrics_(metrics),
       socket_(std::move(socket), on.loop),
-      session_(services, services.introspection->next_connection_id(), peer, on.index, ending_),
+      session_(services, services.introspection->next_connection_id(), peer, on.index),
       proxy_line_(options.certificate == nullptr && options.trusted_proxies.contains(peer), options.trusted_proxies,
                   proxied) {
   tune_socket(socket_.descriptor());
   session_.outlet = this;
+  socket_.on_hang_up([this] { on_hang_up(); });
   session_.activity.accepted = session_.activity.last_input = on.coarse_now;
   note_socket_ends(socket_.descriptor(), session_.activity);
 }
@@ -86,18 +85,19 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
   if (options_.certificate != nullptr) {
     phase_ = Phase::reading;
     read_due_ = on_.coarse_now + options_.handshake_timeout;
-    const Handshake handshake = co_await accept_tls(socket_, *options_.certificate, lost_);
+    const Handshake handshake = co_await accept_tls(socket_, *options_.certificate, session_.presence.is_lost());
     phase_ = Phase::running;
     read_due_ = MonotonicTime::max();
-    lost_ = lost_ || handshake == Handshake::lost;
-    if (lost_) out_.abandon();
+    if (handshake == Handshake::lost) session_.presence.lose();
+    if (is_lost()) out_.abandon();
     if (handshake != Handshake::secure)
       Reply(out_.buffer(), Dialect::resp2).error("ERR this port speaks TLS; use rediss://");
   }
   if (refusal && out_.buffer().empty()) Reply(out_.buffer(), Dialect::resp2).error(too_many_clients);
   session_.services.introspection->connections.add(session_);
-  if (out_.buffer().empty() && !lost_) co_await serve();
+  if (out_.buffer().empty() && !is_lost()) co_await serve();
   co_await held_.drain();
+  session_.place.leave();
   session_.services.introspection->connections.remove(session_);
   session_.subscriber.reset();
   session_.monitor.reset();
@@ -109,7 +109,7 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
   co_await out_.drain();
   phase_ = Phase::running;
   if (!deliveries_.empty()) co_await end_deliveries();
-  if (!lost_) co_await linger();
+  if (!is_lost()) co_await linger();
   count_output();
   socket_.close();
   co_await blocking_runner_.close();
@@ -117,7 +117,7 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
 }
 
 Task<void> Connection::serve() {
-  for (Gathered gathered = Gathered::all; gathered != Gathered::last && !ending_ && !on_.stopping;) {
+  for (Gathered gathered = Gathered::all; gathered != Gathered::last && !ends() && !on_.stopping;) {
     if (held_.needs_repeat()) {
       co_await held_.drain();
       continue;
@@ -135,16 +135,20 @@ Task<void> Connection::serve() {
       io::ReadSome read(socket_, space);
       const io::IoResult received = co_await read;
       const bool shrinks = std::exchange(phase_, Phase::running) == Phase::shrinking;
-      if (received.error == ECANCELED && !lost_ && (shrinks || held_.needs_repeat())) {
+      if (received.error == ECANCELED && !is_lost() && (shrinks || held_.needs_repeat())) {
         if (shrinks) free_buffers();
         continue;
       }
       if (!goes_on_after(received)) break;
     }
-    if (session_.shares.turn().over()) co_await others_first(&session_.shares.turn());
+    if (session_.shares.turn().over()) {
+      if (held_.empty()) last_progress_ = MonotonicClock::now();
+      co_await others_first(&session_.shares.turn());
+    }
     const MonotonicTime begun = MonotonicClock::now();
     if (held_.empty()) last_progress_ = begun;
     gathered = gather(begun);
+    note_arrival(gathered);
     run_->is_pipelined =
         !run_->steps.empty() && (gathered == Gathered::enough || !held_.empty() || has_several_scripts(*run_));
     run_->is_sent_ahead = ahead != Ahead::nothing && !run_->steps.empty();
@@ -157,13 +161,14 @@ Task<void> Connection::serve() {
       if (ahead_ == Ahead::nothing && socket_.has_new_input() && !socket_.hung_up()) ahead_ = Ahead::sent;
     }
     if (gathered == Gathered::exclusive && !held_.empty()) co_await held_.drain();
-    if (gathered == Gathered::exclusive && !ending_) {
+    if (gathered == Gathered::exclusive && !ends()) {
       out_.send();
       const MonotonicTime exclusive_begun = MonotonicClock::now();
       co_await planner_.plan_exclusive(std::move(request_), *run_);
       Task<void> finishing = may_wait(*run_) ? finish_blocking_run() : finish_run(exclusive_begun);
       co_await std::move(finishing);
     }
+    phase_ = Phase::running;
     if (has_uncharged_input_) session_.shares.input.shrink_to(memory_of_input(Input::pipeline_capacity));
     if (!session_.multi.settle_memory()) co_await wait_for_queue_memory();
     if (gathered == Gathered::all && out_.unsent() <= uncounted_bytes_max && on_.loop.has_more_events())
@@ -280,7 +285,7 @@ Task<std::span<char>> Connection::wait_for_space() {
   const std::size_t bytes = memory_of_input(in_.wanted_capacity(request_limits().bytes_max));
   const bool has_memory = co_await session_.shares.wait_for(share, bytes);
   session_.activity.last_input = on_.coarse_now;
-  if (ending_) {
+  if (ends()) {
     if (!has_memory && socket_.hung_up()) Reply(out_.buffer(), session_.dialect).error(memory_error(share));
     co_return std::span<char>();
   }
@@ -342,14 +347,14 @@ void Connection::note_answer_progress(MonotonicTime now) noexcept {
 // A client that does not read its answers is a reason for CLIENT KILL, so it gets no time for them.
 void Connection::end_after_answers() {
   if ((is_reading() && held_.empty()) || session_.activity.is_blocked || out_.is_waiting()) return abort();
-  ending_ = true;
+  session_.presence.end();
   if (is_reading()) socket_.cancel();
 }
 
 void Connection::on_drained() {
   const bool waits_for_client = phase_ == Phase::waiting_for_client;
   if (is_reading() || blocking_runner_.is_asleep()) session_.shares.hold_unsent(0);
-  if ((is_reading() && ending_) || waits_for_client) socket_.cancel();
+  if ((is_reading() && ends()) || waits_for_client) socket_.cancel();
   if (!waits_for_client) return;
   session_.shares.memory.cancel();
   output_event_.signal();
@@ -361,7 +366,7 @@ Task<void> Connection::linger() {
   socket_.shutdown_send();
   read_due_ = on_.coarse_now + linger_timeout;
   std::array<char, Input::first_capacity> dropped{};
-  for (std::size_t got = 0; got < linger_bytes_max && !lost_;) {
+  for (std::size_t got = 0; got < linger_bytes_max && !is_lost();) {
     io::ReadSome read(socket_, dropped);
     const io::IoResult received = co_await read;
     if (received.error != 0) break;
@@ -388,26 +393,10 @@ void Connection::sweep_memory(MonotonicTime now) {
                          .is_awaited = is_awaited,
                          .moved_bytes = received_bytes_ + paced_position_,
                          .silence_max = out_.is_waiting() ? options_.write_timeout : options_.request_timeout});
-  if (verdict == MemoryWait::Verdict::client_is_gone) ending_ = session_.has_given_up = true;
-  if (verdict != MemoryWait::Verdict::hoards || lost_) return;
+  if (verdict == MemoryWait::Verdict::client_is_gone) give_up_place(true);
+  if (verdict != MemoryWait::Verdict::hoards || is_lost()) return;
   note_refusal("a slow client was closed, because others waited for its part of --memory-budget");
   abort();
-}
-
-// A client that closes during a long wait has timed out, and sends its commands again. One that has closed before may
-// still want them. With several processes, its newer writes could overtake them, so their wait is limited.
-bool Connection::check_for_stale_writes(MonotonicTime now) noexcept {
-  if (!socket_.hung_up()) {
-    last_seen_open_ = now;
-    return false;
-  }
-  const bool has_just_closed = !std::exchange(has_seen_close_, true);
-  const bool waits_for_store = (!is_reading() || !held_.empty()) && !out_.is_waiting();
-  if (!waits_for_store || session_.replies == Replies::off || now - last_progress_ < client_timeout_min) return false;
-  if (has_just_closed) ending_ = session_.has_given_up = true;
-  const bool may_still_wait =
-      last_seen_open_ < last_progress_ + half_close_delay_max && now < last_progress_ + half_closed_wait_max;
-  return has_just_closed || (!session_.services.is_alone && !may_still_wait);
 }
 
 void Connection::sweep(MonotonicTime now) {
@@ -415,7 +404,8 @@ void Connection::sweep(MonotonicTime now) {
   count_output();
   note_answer_progress(now);
   sweep_memory(now);
-  if (check_for_stale_writes(now)) runner_.withdraw_write();
+  if (has_closed()) look_at_close(now);
+  session_.place.nudge();
   if (session_.subscriber) session_.subscriber->sweep();
   sweep_tracking(session_, now);
   blocking_runner_.nudge();
@@ -436,13 +426,13 @@ void Connection::sweep(MonotonicTime now) {
 }
 
 void Connection::begin_stop() {
-  ending_ = true;
+  session_.presence.end();
   blocking_runner_.nudge();
   if (is_reading() && !out_.is_waiting()) socket_.cancel();
 }
 
 void Connection::abort() {
-  ending_ = lost_ = true;
+  session_.presence.lose();
   blocking_runner_.nudge();
   runner_.interrupt();
   out_.abandon();

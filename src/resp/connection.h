@@ -53,6 +53,8 @@ class Connection final : public ClientConnection,
   // What the connection's coroutine is doing.
   enum class Phase : std::uint8_t {
     running,
+    writing,  // The commands that it runs may write.
+    paying,  // They wait for the client's rate.
     reading,
     shrinking,  // It was reading, and has been woken to free its buffers.
     waiting_for_client,  // Its answers lack memory until the client reads.
@@ -66,6 +68,9 @@ class Connection final : public ClientConnection,
   };
 
   [[nodiscard]] bool is_reading() const noexcept { return phase_ == Phase::reading || phase_ == Phase::shrinking; }
+  [[nodiscard]] bool ends() const noexcept { return session_.presence.ends(); }
+  [[nodiscard]] bool is_lost() const noexcept { return session_.presence.is_lost(); }
+  [[nodiscard]] bool has_closed() const noexcept { return socket_.hung_up() || session_.presence.has_gone(); }
   Task<void> serve();
   [[nodiscard]] Gathered gather(MonotonicTime begun);
   // Returns false if the next requests need a run.
@@ -115,7 +120,16 @@ class Connection final : public ClientConnection,
   void count_output() noexcept;
   void note_answer_progress(MonotonicTime now) noexcept;
 
-  void on_write_error() override { ending_ = lost_ = true; }
+  // These are in connection_close.cc. Call the first after `gather`.
+  void note_arrival(Gathered gathered);
+  [[nodiscard]] std::size_t unrun_bytes() const noexcept;
+  void on_hang_up();
+  [[nodiscard]] std::optional<Presence::Wait> wait_for_server() const noexcept;
+  void look_at_close(MonotonicTime now);
+  void give_up_place(bool drops_writes) noexcept;
+  void note_progress(const Run& done, MonotonicTime now);
+
+  void on_write_error() override;
   void on_drained() override;
 
   void answer_held(const HeldRuns::Held& held, const Result<void>& committed) override;
@@ -133,15 +147,12 @@ class Connection final : public ClientConnection,
   void end_after_answers() override;
   bool unblock(Unblocking how) override { return blocking_runner_.unblock(how); }
   [[nodiscard]] std::size_t unsent() const noexcept override { return out_.unsent(); }
-  [[nodiscard]] bool stays_open() const noexcept override { return !ending_ && !socket_.hung_up(); }
-  bool check_for_stale_writes(MonotonicTime now) noexcept override;
+  [[nodiscard]] bool stays_open() const noexcept override { return !ends() && !has_closed(); }
 
   const ListenerLoop& on_;
   const ServerOptions& options_;
   LoopMetrics& metrics_;
   io::IoHandle socket_;
-  bool ending_ = false;  // No further command begins.
-  bool lost_ = false;  // The client is gone.
   Session session_;
   Planner planner_{session_};
   Runner runner_{session_};
@@ -168,8 +179,7 @@ class Connection final : public ClientConnection,
   std::uint64_t received_bytes_ = 0;
   int last_read_error_ = 0;
   MonotonicTime last_progress_;  // Commands were last answered then, or read while none was held.
-  MonotonicTime last_seen_open_;
-  bool has_seen_close_ = false;
+  std::size_t unrun_bytes_at_close_ = 0;
   std::uint64_t counted_output_bytes_ = 0;
   MonotonicTime read_due_ = MonotonicTime::max();
   Pace request_pace_{options_.request_step_bytes};

@@ -79,7 +79,7 @@ bool Connection::is_delivery_overdue(MonotonicTime now) const noexcept {
 // that was sent counts as arrived, unless the acknowledgement was already overdue.
 Task<void> Connection::end_deliveries() {
   const MonotonicTime end = MonotonicClock::now() + linger_timeout;
-  const auto is_on_its_way = [this] { return !lost_ && !socket_.hung_up() && arrived_position() < out_.written(); };
+  const auto is_on_its_way = [this] { return !is_lost() && !socket_.hung_up() && arrived_position() < out_.written(); };
   while (is_on_its_way() && MonotonicClock::now() < end) {
     co_await sleep_until(MonotonicClock::now() + acknowledgement_poll);
   }
@@ -92,7 +92,7 @@ Task<void> Connection::end_deliveries() {
   if (deliveries_.empty()) co_return;
   deliveries_.give_back_all();
   reset_at_close(descriptor);
-  lost_ = true;
+  session_.presence.lose();
 }
 
 }  // namespace armazem::resp

@@ -44,11 +44,13 @@ Task<void> Connection::wait_for_client(bool command_lacks_memory) {
     bool has_read = false;
     if (is_stuck && !runs_on && out_.is_waiting() && stays_open()) has_read = co_await read_ahead();
     if (runs_on || has_read || !out_.is_waiting()) continue;
-    if (!lost_) is_too_large = is_stuck && in_.is_full();
+    if (!is_lost()) is_too_large = is_stuck && in_.is_full();
     co_await output_event_.wait();
   }
   phase_ = before;
-  if (is_too_large && lost_) note_refusal("a client sent more than --memory-budget allows before it read its answers");
+  last_progress_ = MonotonicClock::now();
+  if (is_too_large && is_lost())
+    note_refusal("a client sent more than --memory-budget allows before it read its answers");
   if (!runs_on) shares.hold_unsent(out_.unsent());
 }
 

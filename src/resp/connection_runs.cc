@@ -25,7 +25,7 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
   }
   const bool is_silent = take_silence();
   if (is_silent) co_await held_.drain();
-  for (std::shared_ptr<Run> next = run_; next && !lost_;) {
+  for (std::shared_ptr<Run> next = run_; next && !is_lost();) {
     std::string dropped;
     std::string& answers = is_silent ? dropped : out_.buffer();
     Runner::Progress progress;
@@ -49,7 +49,7 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
       account_for(*next, begun, progress);
     }
     next = std::move(progress.rest);
-    ending_ = ending_ || progress.closes;
+    if (progress.closes) session_.presence.end();
     if (!next || progress.closes) break;
     send_answers();
     if (progress.awaits_client || !session_.shares.hold_unsent(out_.unsent())) {
@@ -67,11 +67,10 @@ void Connection::answer_held(const HeldRuns::Held& held, const Result<void>& com
   } else {
     held.run->refuse(store_error(session_, committed.error()), out_.buffer());
   }
-  // A client that has waited before it closed may have timed out. Only a failed write tells, and ends its pipeline.
-  if (held.sends && socket_.hung_up() && socket_.hung_up_at() > held.begun + half_close_delay_max) out_.send();
+  // If the client may have timed out, the answers are sent now. That fails if it has gone.
+  if (held.sends && socket_.hung_up() && Presence::Wait{held.begun, socket_.hung_up_at()}.is_interrupted()) out_.send();
   const MonotonicTime now = MonotonicClock::now();
-  if (check_for_stale_writes(now)) runner_.withdraw_write();
-  last_progress_ = now;
+  note_progress(*held.run, now);
   recorder_.record(*held.run, {.rest = nullptr, .waited = true, .failed = !committed}, held.begun, now);
   if (!is_reading()) return;
   run_ = held.run;  // It has the memory for the next pipeline.
@@ -81,19 +80,21 @@ void Connection::answer_held(const HeldRuns::Held& held, const Result<void>& com
 // A repeat loses its place in line, as in StoreWait. So there is none for a client that may have written again on another
 // connection.
 Task<void> Connection::repeat_held(HeldRuns::Held held, Error failure) {
+  const Phase before = std::exchange(phase_, Phase::writing);
   for (std::shared_ptr<Run> next = held.run; next;) {
-    if (!stays_open()) ending_ = session_.has_given_up = true;
+    if (!stays_open()) give_up_place(true);
     Runner::Progress progress{.rest = nullptr, .waited = true, .failed = true};
     const bool repeats = stays_open() && !held.deadline.expired(MonotonicClock::now());
     if (repeats) progress = co_await runner_.advance(next, out_.buffer(), out_.unsent());
-    const bool lacks_answer = !repeats || (progress.closes && ending_);
+    const bool lacks_answer = !repeats || (progress.closes && ends() && !session_.presence.has_gone());
     if (lacks_answer) next->refuse(store_error(session_, failure), out_.buffer());
-    if (progress.closes) ending_ = session_.has_given_up = true;
+    if (progress.closes) give_up_place(true);
     account_for(*next, held.begun, progress);
     next = std::move(progress.rest);
     out_.send();
     if (progress.awaits_client) co_await wait_for_client(true);
   }
+  phase_ = before;
 }
 
 // Some clients send a pipeline and close without reading. The first write to them resets the connection, and the second
@@ -117,7 +118,7 @@ Task<void> Connection::finish_blocking_run() {
   account_for(*run_, now - finished.busy, finished.progress);
   run_->clear();
   if (!finished.answer) {
-    ending_ = true;
+    session_.presence.end();
     co_return;
   }
   const std::size_t answer_bytes = finished.answer->size();
@@ -130,22 +131,25 @@ Task<void> Connection::finish_blocking_run() {
 Task<bool> Connection::pay_for_run(std::size_t commands) {
   co_await held_.drain();
   out_.send();
+  const Phase before = std::exchange(phase_, Phase::paying);
+  if (has_closed()) look_at_close(MonotonicClock::now());
   co_await session_.shares.pay_for(commands);
-  if (ending_) run_->refuse("TRYAGAIN the server is shutting down", out_.buffer());
-  co_return !ending_;
+  phase_ = before;
+  if (ends()) run_->refuse("TRYAGAIN the server is shutting down", out_.buffer());
+  co_return !ends();
 }
 
 // As in Redis, a waiting client counts as gone when it closes its sending side. A proxy shows no more than that.
 BlockingRunner::Interruption Connection::interruption() const noexcept {
-  if (lost_ || socket_.hung_up()) return BlockingRunner::Interruption::client_is_gone;
-  return ending_ ? BlockingRunner::Interruption::server_stops : BlockingRunner::Interruption::none;
+  if (is_lost() || has_closed()) return BlockingRunner::Interruption::client_is_gone;
+  return ends() ? BlockingRunner::Interruption::server_stops : BlockingRunner::Interruption::none;
 }
 
 // The loop does not look at its sockets while it runs a short sync itself. A proxy whose client has closed meanwhile
 // would still acknowledge the answer.
 bool Connection::is_client_gone_now() const noexcept {
   pollfd state{.fd = socket_.descriptor(), .events = POLLRDHUP, .revents = 0};
-  return lost_ || ::poll(&state, 1, 0) > 0;
+  return is_lost() || ::poll(&state, 1, 0) > 0;
 }
 
 // A wait can last for days, so it must not keep what earlier commands needed.
@@ -170,7 +174,7 @@ bool Connection::take_silence() noexcept {
 
 void Connection::account_for(const Run& done, MonotonicTime begun, const Runner::Progress& progress) {
   const MonotonicTime now = MonotonicClock::now();
-  last_progress_ = now;
+  note_progress(done, now);
   spend_turn(done, now - begun, progress);
   recorder_.record(done, progress, begun, now);
 }

@@ -65,8 +65,8 @@ inline constexpr std::size_t client_name_bytes_max = 256;
 inline constexpr std::size_t uncounted_answer_bytes = std::size_t{64} << 10;
 // A connection goes on while at most this many of its runs wait for their sync.
 inline constexpr std::size_t held_runs_max = 64;
-// `nc` closes its sending side within this time after its last command, and then waits for the answers.
-inline constexpr std::chrono::milliseconds half_close_delay_max{50};
+// A failed send ends a connection at once if its close came behind more input than this.
+inline constexpr std::size_t closed_input_bytes_max = std::size_t{64} << 10;
 // The answer to a write that has used the overdraft of a full disk waits this long, and then until the next sweep. That
 // slows producers down, and stays below 1 s, the shortest default timeout of a library.
 inline constexpr std::chrono::milliseconds overdraft_delay{400};

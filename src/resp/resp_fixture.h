@@ -38,11 +38,10 @@ class TestClient final : private Outlet {
  public:
   // Both must outlive the client.
   TestClient(const Services& services, test::TestExecutor& executor)
-      : session(services, 1, {}, 0, ending), executor_(executor) {
+      : session(services, 1, {}, 0), executor_(executor) {
     session.outlet = this;
   }
 
-  bool ending = false;
   Session session;
   Planner planner{session};
   Runner runner{session};
@@ -91,10 +90,10 @@ class TestClient final : private Outlet {
 
   [[nodiscard]] std::string& push_buffer() noexcept override { return pushed_; }
   std::size_t send_pushed() override { return 0; }
-  void disconnect() override { ending = true; }
-  void end_after_answers() override { ending = true; }
+  void disconnect() override { session.presence.end(); }
+  void end_after_answers() override { session.presence.end(); }
   [[nodiscard]] std::size_t unsent() const noexcept override { return 0; }
-  [[nodiscard]] bool stays_open() const noexcept override { return !ending; }
+  [[nodiscard]] bool stays_open() const noexcept override { return !session.ending; }
 
   test::TestExecutor& executor_;
   std::string pushed_;

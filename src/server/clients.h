@@ -22,6 +22,7 @@
 #include "core/metrics.h"
 #include "core/mutex.h"
 #include "io/io_loop.h"
+#include "server/closed_clients.h"
 
 namespace armazem {
 
@@ -143,6 +144,8 @@ class Clients {
 
   // The same client for the same id, as long as it is in use.
   [[nodiscard]] std::shared_ptr<Client> find(const ClientId& id);
+
+  ClosedClients closed;
 
  private:
   io::LoopGroup& loops_;

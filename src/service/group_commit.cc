@@ -61,6 +61,7 @@ void GroupCommit::count_pause(MonotonicTime now) {
   const MonotonicTime end = std::min(now, pause_end_);
   if (end <= pause_counted_to_) return;
   const MonotonicClock::duration passed = end - std::exchange(pause_counted_to_, end);
+  paused_time_ = paused_time_.load() + passed;
   writes_.delay_deadlines(passed);
   transactions_.delay_deadlines(passed);
 }

@@ -73,6 +73,9 @@ class GroupCommit {
   [[nodiscard]] std::chrono::milliseconds store_timeout() const noexcept { return options_.store_timeout; }
   [[nodiscard]] std::chrono::milliseconds large_extra_time() const noexcept { return options_.large_extra_time; }
 
+  // Returns how long large transactions have held the other writes so far.
+  [[nodiscard]] MonotonicClock::duration paused_time() const noexcept { return paused_time_; }
+
   // Ends the calls whose deadline has passed. To be called a few times per second.
   void expire(MonotonicTime now);
 
@@ -153,6 +156,7 @@ class GroupCommit {
   Mutex pause_mutex_;
   MonotonicTime pause_counted_to_ GUARDED_BY(pause_mutex_);
   MonotonicTime pause_end_ GUARDED_BY(pause_mutex_);
+  std::atomic<MonotonicClock::duration> paused_time_{MonotonicClock::duration(0)};  // It changes under that mutex.
   std::atomic<bool> closing_{false};
   BackgroundTasks loop_;
 };

@@ -11,6 +11,7 @@ class Reason(enum.Enum):
     WRONG_RESULT = "wrong result"
     LIFTED_LIMIT = "lifted limit"
     WORDING = "wording of a message"
+    GUESS = "guess of 0.5.0"
 
 
 @dataclass(frozen=True)
@@ -23,7 +24,7 @@ class LeftOut:
     cases: Sequence[str] = ()
 
     def __post_init__(self) -> None:
-        assert isinstance(self.reason, Reason), f"{self.test} needs one of the three reasons"
+        assert isinstance(self.reason, Reason), f"{self.test} needs one of the reasons"
 
     @property
     def names(self) -> list[str]:
@@ -487,12 +488,99 @@ OF_0028973 = [
     ),
 ]
 
-OF_EB32EC2A: list[LeftOut] = []
+FROM_0028973_TO_EB32EC2A = [
+    LeftOut(
+        "resp/test_long_scripts.py::test_a_waiting_write_is_dropped_if_its_client_gives_up",
+        Reason.WRONG_RESULT,
+        "that the push of a client that has timed out is dropped, which loses a job that is put back",
+    ),
+]
+
+OF_EB32EC2A = [
+    LeftOut(
+        "resp/test_flush.py::test_the_flush_of_a_very_long_prefix_stops_only_after_a_timeout",
+        Reason.WRONG_RESULT,
+        "a flush that is not atomic",
+    ),
+    LeftOut(
+        "resp/test_job_moves.py::test_nor_when_another_program_has_taken_it",
+        Reason.WRONG_RESULT,
+        "that BRPOP finds nothing in a list with elements",
+    ),
+    LeftOut(
+        "resp/test_job_moves.py::test_known_workers_need_no_credit",
+        Reason.GUESS,
+        "that names and values admit a write to a full disk",
+    ),
+    LeftOut(
+        "resp/test_job_moves.py::test_so_does_a_retry_of_dramatiq",
+        Reason.GUESS,
+        "that a word in a value admits a script",
+    ),
+    LeftOut(
+        "resp/test_job_moves.py::test_it_waits_if_more_has_returned_than_was_taken",
+        Reason.GUESS,
+        "that a key called `unacked` is admitted, and a push waits",
+    ),
+    LeftOut(
+        "resp/test_job_moves.py::test_a_job_is_kept_while_its_copy_waits",
+        Reason.GUESS,
+        "that a key called `unacked` is admitted, and keeps a popped job",
+    ),
+    LeftOut(
+        "resp/test_job_moves.py::test_many_jobs_return_together",
+        Reason.GUESS,
+        "that a key with `unacked` in its name is admitted before any pop",
+    ),
+    LeftOut(
+        "resp/test_job_moves.py::test_a_task_that_sends_many_does_not_stop_the_workers",
+        Reason.GUESS,
+        "that `parent_id` and `retries` in a value decide",
+    ),
+    LeftOut(
+        "resp/test_job_moves.py::test_credit_needs_a_removal_of_about_its_size",
+        Reason.GUESS,
+        "that a write of a similar size returns a job",
+    ),
+    LeftOut(
+        "resp/test_job_moves.py::test_others_leave_the_room_of_a_job",
+        Reason.GUESS,
+        "that a write of the same connection and size returns a job",
+    ),
+    LeftOut(
+        "resp/test_job_moves.py::test_no_job_is_handed_out_when_workers_have_used_their_part",
+        Reason.GUESS,
+        "that a key called `unacked` has its own share",
+    ),
+    LeftOut(
+        "resp/test_job_copies.py::test_a_stop_returns_only_a_job_whose_copy_it_prevents",
+        Reason.GUESS,
+        "that `delivery_tag` in a job keeps it for 35 s",
+        cases=["nothing-1", "pause-1"],
+    ),
+    LeftOut(
+        "resp/test_job_copies.py::test_a_consumer_that_polls_on_gets_the_job_of_a_failed_copy",
+        Reason.GUESS,
+        "that `delivery_tag` in a job keeps it for 35 s",
+        cases=["500-unacked_index-DISCARD-True"],
+    ),
+    LeftOut(
+        "resp/test_job_copies.py::test_a_job_outlasts_a_worker_that_is_late_with_its_copy",
+        Reason.GUESS,
+        "that `delivery_tag` in a job keeps it for 35 s",
+        cases=["earlier0-1", "earlier1-1"],
+    ),
+    LeftOut(
+        "resp/test_job_copies.py::test_a_job_is_kept_while_its_copy_lacks_memory",
+        Reason.GUESS,
+        "that `delivery_tag` in a job keeps it for 35 s",
+    ),
+]
 
 LEFT_OUT = {
     "8fe25fe": OF_8FE25FE,
     "a593ab0": OF_A593AB0 + OF_A593AB0_AND_F91DFDF + FROM_A593AB0_TO_0028973,
     "f91dfdf": OF_F91DFDF + OF_A593AB0_AND_F91DFDF + FROM_A593AB0_TO_0028973 + FROM_F91DFDF_TO_0028973,
-    "0028973": OF_0028973 + FROM_A593AB0_TO_0028973 + FROM_F91DFDF_TO_0028973,
-    "eb32ec2a": OF_EB32EC2A,
+    "0028973": OF_0028973 + FROM_0028973_TO_EB32EC2A + FROM_A593AB0_TO_0028973 + FROM_F91DFDF_TO_0028973,
+    "eb32ec2a": OF_EB32EC2A + FROM_0028973_TO_EB32EC2A,
 }

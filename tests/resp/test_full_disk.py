@@ -104,37 +104,34 @@ def test_so_does_a_job_that_is_larger_than_the_overdraft(serve, connect_redis, t
     assert redis("LPUSH", "jobs", job) == 1
 
 
-def decisions(redis, name, text):
-    """`name` and `text` change what keys are called and what values contain."""
+def use_up_the_share_of_hashes(redis):
+    for size in MiB, 20_000, 400, 20, 1:
+        while not is_error(redis("HSET", os.urandom(4), "f", os.urandom(size)), "TRYAGAIN"):
+            pass
+
+
+@pytest.mark.parametrize("is_scrambled", [False, True])
+def test_names_and_values_decide_nothing(serve, connect_redis, is_scrambled):
+    def text(word):
+        return "".join(random.choices("abcdefgh", k=len(word))) if is_scrambled else word
+
+    script = "return redis.call('RPUSH', KEYS[1], ARGV[1])"
     writes = [
-        ("LPUSH", name("unacked_mails"), text("x")),
-        ("LPUSH", name("comments"), text('{"id": 1, "parent_id": "c17", "retries": 0}')),
-        ("RPUSH", name("queue:default"), text('{"jid":"1"}')),
-        ("SET", name("celery-task-meta-1"), text("x")),
-        ("LPUSH", name("1.reply.celery.pidbox"), text("x")),
-        ("ZADD", name("retry"), 1, text('{"retry_count":0}') * 1_100_000),
-        ("HSET", name("rq:worker:1"), "birth", text("x") * 21 * MiB),
-        ("SADD", name("_kombu.binding.celery"), text("x")),
-        ("EVAL", "return redis.call('RPUSH', KEYS[1], ARGV[1])", 1, name("q"), text('"redis_message_id":"retries":')),
+        ("LPUSH", text("unacked_mails"), text("x")),
+        ("LPUSH", text("comments"), text('{"id": 1, "parent_id": "c17", "retries": 0}')),
+        ("RPUSH", text("queue:default"), text('{"jid":"1"}')),
+        ("SETEX", text("celery-task-meta-1"), 100, text("result")),
+        ("LPUSH", text("1.reply.celery.pidbox"), text("x")),
+        ("ZADD", text("retry"), 1, text('{"jid":"1","retry_count":0}')),
+        ("HSET", text("rq:worker:1"), text("birth"), text("today")),
+        ("SADD", text("_kombu.binding.celery"), text("x")),
+        ("EVAL", script, 1, text("dramatiq"), text('{"redis_message_id":"1","retries":1}')),
     ]
-    return [is_error(redis(*command)) for command in [*writes, ("RPOP", "jobs"), *writes, ("RPOP", "jobs")]]
-
-
-def test_scrambled_names_and_values_get_the_same_decisions(serve, disk, connect_redis):
-    def scrambled(word):
-        return "".join(random.Random(word).choices("abcdefgh", k=len(word)))
-
-    server = serve()
-    plain = decisions(connect_redis(server), str, str)
-    assert plain[:10] == [True] * 5 + [False, True, True, True, False]
-    server.stop()
-    server.args += ["--data", str(disk.folder / "second")]
-    for file in [*(disk.seen / "data").glob("*.sst"), *(disk.seen / "data").glob("*.log"), disk.seen / "ballast"]:
-        file.unlink()
-    redis = connect_redis(server.restart())
-    assert redis("RPUSH", "jobs", *[JOB] * 200) == 200
-    leave_free(disk, 120 * MiB)
-    assert decisions(redis, scrambled, scrambled) == plain
+    redis = connect_redis(serve())
+    use_up_the_share_of_hashes(redis)
+    assert [write for write in writes if not is_error(redis(*write), "TRYAGAIN")] == []
+    assert redis("RPOP", "jobs") == JOB
+    assert not any(map(is_error, redis.pipeline(writes)))
 
 
 def test_a_refused_producer_stops_no_queue(serve, connect_redis):
@@ -199,17 +196,14 @@ def test_a_list_drains_with_20_mib_free(serve, connect_redis):
 
 
 def test_with_no_room_a_pop_says_so_and_keys_can_be_deleted(serve, connect_redis):
-    redis = connect_redis(serve("--store-timeout", "1s", free=10 * MiB))
+    redis = connect_redis(serve("--store-timeout", "1s", free=9 * MiB))
     assert_error(redis("BLPOP", "jobs", 0.1), "TRYAGAIN", "no room", "make room")
     assert redis("DEL", "jobs") == 1
 
 
 def test_a_worker_can_register_although_others_have_used_up_the_share(serve, connect_redis):
     server = serve()
-    other = connect_redis(server)
-    for size in MiB, 20_000, 50:
-        while not is_error(other("HSET", "others", os.urandom(8), os.urandom(size)), "TRYAGAIN"):
-            pass
+    use_up_the_share_of_hashes(connect_redis(server))
     assert connect_redis(server)("HSET", "workers", "one", JOB) == 1
 
 

@@ -56,19 +56,16 @@ def test_reads_go_on_and_writers_wait(start_server: Start, connect_redis: Connec
     until(lambda: log_lines(server, msg="a script has held other writes", sha=sha), 10, "the line of the log")
 
 
-def test_a_waiting_write_is_dropped_if_its_client_gives_up(start_server: Start, connect_redis: Connect) -> None:
-    """redis-py sends it again on a new connection. `nc` closes its side at once, and still expects the answer."""
+def test_a_write_whose_client_gives_up_runs_before_a_newer_one(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT)
-    script, impatient, netcat, other = (connect_redis(server) for _ in range(4))
+    script, impatient, newer, other = (connect_redis(server) for _ in range(4))
     begin_working(server, script)
-    impatient.send(encode("RPUSH", "jobs", "repeated"))
-    netcat.send(encode("RPUSH", "jobs", "kept"))
-    for closing in (netcat, impatient):
-        closing.socket.shutdown(socket.SHUT_WR)
-        assert select.select([impatient.socket], [], [], 2 * SCALE)[0] == []
+    impatient.send(encode("RPUSH", "jobs", "abandoned"))
+    assert select.select([impatient.socket], [], [], 1.2)[0] == []
+    impatient.close()
+    newer.send(encode("RPUSH", "jobs", "newer"))
     assert other("SCRIPT", "KILL") == "OK"
-    assert impatient.socket.recv(1) == b""
-    assert (netcat.read(), other("LRANGE", "jobs", 0, -1)) == (1, [b"kept"])
+    assert (newer.read(), other("LRANGE", "jobs", 0, -1)) == (2, [b"abandoned", b"newer"])
 
 
 def test_only_its_owner_or_an_admin_kills_a_script(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:

@@ -82,6 +82,7 @@ Connection::Connection(io::FileDescriptor socket, const PeerAddress& peer, const
       memory_(context.memory, on.stopping),
       body_share_(context.memory, MemoryUse::requests, &memory_),
       answer_share_(context.memory, MemoryUse::answers, &memory_) {
+  socket_.on_hang_up([this] { look_at_close(MonotonicClock::now()); });
   belong_to(network_of(peer_));
   context_.metrics.connections.add();
   context_.metrics.accepted.add();
@@ -137,8 +138,11 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
       co_await others_first(turn_);
     }
     problem = begin_request(std::move(problem));
+    is_write_ = !problem && begin_write();
     if (!problem && request_.head.has_body()) problem = co_await read_body();
     if (lost_) break;
+    if (is_write_ && !problem) place_.note_arrival();
+    if (is_write_ && !problem && place_.must_wait()) problem = co_await await_closed_clients();
     const bool skips_body = problem && !body_read_ && request_.head.has_body();
     // A client that waits for a 100 may never send the body.
     const bool comes_late = request_.head.header(Header::expect).has_value();
@@ -155,6 +159,8 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
         times_.handled = MonotonicClock::now();
       }
     }
+    if (std::exchange(is_write_, false) && socket_.hung_up())
+      place_.note_write(MonotonicClock::now(), request_.route == Route::batch);
     if (problem) {
       answer_problem(*problem);
     } else {
@@ -179,6 +185,7 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
     }
     finish_request();
   }
+  place_.leave();
   if (!lost_ && !out_.empty()) co_await send();
   if (!lost_ && !keep_alive_) co_await linger();
   socket_.close();
@@ -583,6 +590,8 @@ void Connection::enter(Phase phase, std::chrono::milliseconds limit) {
 }
 
 void Connection::sweep(MonotonicTime now) {
+  place_.nudge();
+  if (socket_.hung_up()) look_at_close(now);
   if (response_.stream && phase_ == Phase::handling && socket_.hung_up()) {
     lost_ = true;
     stop_stream();

@@ -67,6 +67,11 @@ class Connection final : public ClientConnection {
   // Reads a part of a body, then lets other clients go first when much was read in a row. 0: too late, or `lost_`.
   Task<std::size_t> receive(std::span<char> to);
 
+  // These three keep the order of server/closed_clients.h.
+  [[nodiscard]] bool begin_write();
+  Task<std::optional<Problem>> await_closed_clients();
+  void look_at_close(MonotonicTime now);
+
   void answer_problem(const Problem& problem);
   void finish_request();
   void log_request(std::chrono::nanoseconds spent) const;
@@ -98,6 +103,7 @@ class Connection final : public ClientConnection {
   ClientId client_id_{};
   std::shared_ptr<Client> client_;
   Turn* turn_ = nullptr;  // of `client_` on this loop
+  ClosedClients::Place place_{context_.clients.closed};
   ReadBuffer in_;
   std::string out_;
   Request request_;
@@ -115,6 +121,7 @@ class Connection final : public ClientConnection {
   bool body_read_ = false;  // although the request was refused
   bool malformed_ = false;  // the request could not be parsed: nothing after it can be trusted
   bool keep_alive_ = true;  // another request may follow
+  bool is_write_ = false;  // The request may change data, and has not been handled yet.
   bool timed_out_ = false;
   bool waited_ = false;  // while this request was handled, others had the loop
   bool lost_ = false;  // the client is gone

@@ -39,6 +39,7 @@ struct ServerOptions : ListenerOptions {
   std::chrono::milliseconds body_timeout{30'000};
   std::chrono::milliseconds idle_timeout{75'000};  // between requests
   std::chrono::milliseconds write_timeout{30'000};  // for a client that does not read its answer
+  std::chrono::milliseconds store_timeout{10'000};  // A write waits this long for those of closed connections.
   // After this many bytes, the timeout of a body or an answer begins again, unless memory is short.
   std::size_t body_step_bytes = Pace::default_step;
   std::size_t write_step_bytes = Pace::default_step;

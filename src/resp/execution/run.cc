@@ -39,6 +39,20 @@ bool is_write(const Step& step) noexcept {
   return (step.key_count > 0 || step.script || step.command->has(flags::publishes)) && step.command->writes();
 }
 
+// Users' bytes come only after the first line that announces a string, so they cannot change the result.
+bool has_string(std::string_view answer) noexcept {
+  for (std::size_t line = 0; line < answer.size(); line = std::min(answer.find('\n', line), answer.size()) + 1) {
+    if (answer[line] == '$' && !answer.substr(line).starts_with("$-1")) return true;
+  }
+  return false;
+}
+
+// It is true if the unit only removes members, or if it removes something and answers with data.
+bool may_lose_job(const UnitEffects& effects, std::string_view answer) noexcept {
+  if (effects.removes_members && !effects.writes_more) return true;
+  return (effects.removes_members || effects.deletes_keys) && has_string(answer);
+}
+
 }  // namespace
 
 void Run::run(TransactionView& view) {
@@ -49,9 +63,11 @@ void Run::run(TransactionView& view) {
   steps_done = 0;
   meter.begin_pass();
   if (key_log) key_log->begin_pass();
-  was_skipped = (is_withdrawn && !meter.long_script_begun()) || (follows && follows->has_failed());
-  if (was_skipped) return;
   const bool only_reads = !writes();
+  const Dropped drops = only_reads ? Dropped::nothing : dropped();
+  skip = follows && follows->has_failed() ? Skip::earlier_run_has_failed : Skip::none;
+  if (drops == Dropped::writes) skip = Skip::client_has_gone;
+  if (skip != Skip::none) return;
   const std::size_t prefetched = only_reads ? 0 : std::min(steps.size(), steps_kept);
   for (std::size_t i = 0; i < prefetched; ++i) steps[i].request.prefetch();
   AnswerTurn answer_turn;
@@ -80,11 +96,27 @@ void Run::run(TransactionView& view) {
       if (steps_done > 0 || view.workspace().obstacle() != Obstacle::locked) view.roll_back();
       return;
     }
-    only_looks() ? view.roll_back() : view.commit();
-    if (key_log && !only_looks()) key_log->note_commit(view);
-    if (effects_.has_popped) note_pop(answers.size() - answers_before);
+    end_unit(view, step, answers_before, drops == Dropped::pops);
     first_key += keys_of(steps_done, end_of_unit(steps_done));
   }
+}
+
+Dropped Run::dropped() const noexcept {
+  if (meter.long_script_begun()) return Dropped::nothing;
+  return std::max(dropped_for_deadline.load(), dropped_for_client ? dropped_for_client->load() : Dropped::nothing);
+}
+
+void Run::end_unit(TransactionView& view, Step& step, std::size_t answer_start, bool drops_pops) {
+  if (only_looks()) return view.roll_back();
+  if (drops_pops && may_lose_job(effects_, std::string_view(answers).substr(answer_start))) {
+    step.has_succeeded = false;
+    answers.resize(answer_start);
+    Reply(answers, step.dialect).error("TRYAGAIN " + std::string(client_has_closed));
+    return view.roll_back();
+  }
+  view.commit();
+  if (key_log) key_log->note_commit(view);
+  if (effects_.has_popped) note_pop(answers.size() - answer_start);
 }
 
 void Run::note_pop(std::size_t answer_bytes) noexcept {

@@ -21,6 +21,7 @@
 #include "resp/scripts/script.h"
 #include "resp/session/choices.h"
 #include "resp/session/multi.h"
+#include "resp/session/presence.h"
 
 namespace armazem::resp {
 
@@ -68,9 +69,10 @@ class Run final : public Transaction {
   // If this ticket of its connection has failed, the run is skipped. The earlier run must be repeated first.
   CommitTicket follows;
 
-  // The connection sets this while the store has the run. No further pass begins then, except of a long script:
+  // These two can rise while the store has the run. Each pass looks at them, except the further passes of a long script:
   // that would never finish for a client with a short timeout.
-  std::atomic<bool> is_withdrawn{false};
+  std::shared_ptr<const std::atomic<Dropped>> dropped_for_client;
+  std::atomic<Dropped> dropped_for_deadline{Dropped::nothing};
 
   void run(TransactionView& view) override;
   [[nodiscard]] bool names_its_keys() const noexcept override;
@@ -99,7 +101,8 @@ class Run final : public Transaction {
   };
   Lookups lookups;
   std::vector<RefusedCommand> refusals;
-  bool was_skipped = false;  // It was withdrawn in time, or `follows` has failed.
+  enum class Skip : std::uint8_t { none, client_has_gone, earlier_run_has_failed };
+  Skip skip = Skip::none;
   std::string answers;
   std::size_t steps_done = 0;  // If it is 0, the meter says why.
 
@@ -112,6 +115,9 @@ class Run final : public Transaction {
   // Returns false if a watched key has changed.
   bool perform_exec(TransactionView& view, std::size_t step, std::size_t first_key);
   [[nodiscard]] std::size_t keys_of(std::size_t first_step, std::size_t end_step) const noexcept;
+  [[nodiscard]] Dropped dropped() const noexcept;
+  // Commits the unit whose answer begins at this position, unless it only looks or is a pop that nobody would get.
+  void end_unit(TransactionView& view, Step& step, std::size_t answer_start, bool drops_pops);
   void note_pop(std::size_t answer_bytes) noexcept;
 
   UnitEffects effects_;

@@ -137,9 +137,14 @@ Task<Runner::RunDone> Runner::attempt(Advance& state) {
     co_await state.held->drain();
   }
   if (run.is_large && state.slots == 0) state.slots = co_await count_different_keys(run, session_.shares.turn());
-  run.follows = state.has_held() ? state.held->last_ticket() : nullptr;
   RunDone done = Transactor::Done::reads_too_much;
-  if (prepare(run, state.slots * limits::declared_key_bytes, state.unsent)) {
+  if (session_.place.must_wait() && run.writes()) {
+    waited = true;
+    Result<void> turn = co_await state.wait.await_turn(session_.place);
+    if (!turn) done = fail(std::move(turn.error()));
+  }
+  run.follows = state.has_held() ? state.held->last_ticket() : nullptr;
+  if (done && prepare(run, state.slots * limits::declared_key_bytes, state.unsent)) {
     Task<RunDone> submitting = run.is_large ? submit_large(state) : submit(state);
     waited = waited || !submitting.ready();
     submitted_ = &run;
@@ -151,7 +156,8 @@ Task<Runner::RunDone> Runner::attempt(Advance& state) {
   if (announcement_ && done && !session_.shares.memory.has_reserve())
     co_await announcement_->served(Deadline::after(MonotonicClock::now(), serving_time_max));
   announcement_.reset();
-  if (done && run.was_skipped && run.is_withdrawn) done = fail(ErrorCode::deadline_exceeded, "the client has closed");
+  if (done && run.skip == Run::Skip::client_has_gone)
+    done = fail(ErrorCode::deadline_exceeded, std::string(client_has_closed));
   if (done && !run.is_large && !run.writes()) session_.shares.turn().spend(run.meter.script_time());
   co_return done;
 }
@@ -182,8 +188,9 @@ bool Runner::prepare(Run& run, std::size_t slot_bytes, std::size_t unsent) {
   run.notified = services.broker->notifications().notified();
   run.client = tag_of(session_.shares.client().get());
   run.steps_begun = 0;
-  run.was_skipped = false;
-  run.is_withdrawn.store(session_.has_given_up, std::memory_order_relaxed);
+  run.skip = Run::Skip::none;
+  const auto& dropped = session_.presence.shared_dropped();
+  if (run.dropped_for_client != dropped) run.dropped_for_client = dropped;
   const bool is_new = written_bytes_ + run.argument_bytes <= new_connection_bytes_max;
   run.reserve = {is_new ? ReserveClaim::Sender::new_connection : ReserveClaim::Sender::connection};
   const CostLimits limits{
@@ -210,10 +217,11 @@ bool Runner::prepare(Run& run, std::size_t slot_bytes, std::size_t unsent) {
   return true;
 }
 
-// On SQL, a pop that comes too early would cost a commit.
+// On SQL, a pop that comes too early would cost a commit. And a pop may itself be waiting for a connection that has closed.
 void Runner::announce_pushes(const Run& run) {
   WaiterLines* const waiters = session_.services.waiters;
-  if (waiters == nullptr || waiters->size() == 0 || !session_.services.is_alone) return;
+  if (waiters == nullptr || waiters->size() == 0 || !session_.services.is_alone || !session_.outlet->stays_open())
+    return;
   std::size_t key = 0;
   for (const Step& step : std::span(run.steps).first(std::min(run.steps.size(), run_steps_max))) {
     if (const std::size_t elements = pushed_elements(step)) {
@@ -267,7 +275,7 @@ AttemptResult Runner::result_of(const Advance& state, const RunDone& done) const
     const bool is_disk_full = done.error().code == ErrorCode::storage_full;
     return {.has_failed = true, .can_be_divided = is_disk_full && run.has_several_units()};
   }
-  if (run.was_skipped) return {.was_skipped = true};
+  if (run.skip == Run::Skip::earlier_run_has_failed) return {.was_skipped = true};
   const bool has_run = *done == Transactor::Done::yes;
   if (has_run && run.steps_done > 0) return {.has_answers = true};
   const auto [share, bytes] = run.meter.shortage();
@@ -321,8 +329,8 @@ Task<bool> Runner::wait_for_store(Advance& state, const Error& failure) {
   Progress& progress = state.progress;
   progress.waited = true;
   const bool is_unknown = failure.code == ErrorCode::outcome_unknown;
-  if (is_unknown) {  // The store still has the run, with its memory.
-    run.is_withdrawn = true;
+  if (is_unknown) {  // The store still has the run, with its memory. On one server, it comes before all newer writes.
+    run.dropped_for_deadline = session_.services.is_alone ? Dropped::pops : Dropped::writes;
     session_.shares.leave_command_memory();
   } else {
     free_buffer(run.answers);
@@ -336,7 +344,7 @@ Task<bool> Runner::wait_for_store(Advance& state, const Error& failure) {
   progress.failure = failure.code;
   progress.closes = closes_at(session_, failure.code);
   // Libraries connect again if they get no answer. A client that has only closed its sending side needs one.
-  const bool is_silent = progress.closes && (session_.ending || is_unknown);
+  const bool is_silent = progress.closes && ((session_.ending && !session_.presence.has_gone()) || is_unknown);
   if (!is_silent) run.refuse(store_error(session_, failure), state.out);
   co_return false;
 }

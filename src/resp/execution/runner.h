@@ -54,10 +54,6 @@ class Runner {
     if (submitted_ != nullptr && submitted_->is_large) submitted_->meter.interrupt();
   }
 
-  // Makes a write that waits in the store fail without an effect, if it is not too late.
-  void withdraw_write() noexcept {
-    if (submitted_ != nullptr && submitted_->writes()) submitted_->is_withdrawn = true;
-  }
   // Makes a push that waits for its waiters check its deadline.
   void nudge() {
     if (announcement_) announcement_->nudge();

@@ -25,7 +25,7 @@ TEST_F(RunnerTest, APipelineIsOneCallOfTheStore) {
 TEST_F(RunnerTest, ALargeRunDoesNotBeginAfterAnInterruption) {
   const auto run = client_.plan_all({"SET a 1"});
   run->is_large = true;
-  client_.ending = true;
+  client_.session.presence.end();
   client_.runner.interrupt();
   std::string out;
   EXPECT_TRUE(client_.advance(run, out).closes);
@@ -149,11 +149,17 @@ TEST_F(RunnerTest, WhatCanNeverFitIsRefusedWithoutAnEffectAndCounted) {
 }
 
 TEST_F(RunnerTest, WhenTheStoreFailsEachUnitGetsOneError) {
-  store_.fail_next(1, {ErrorCode::storage_full, "full"});
+  store_.fail_next(1, {ErrorCode::internal, "broken"});
   std::string out;
   EXPECT_TRUE(client_.advance(client_.plan_all({"INCR n", "MULTI", "INCR n", "INCR n", "EXEC"}), out).failed);
-  EXPECT_EQ(out, "-TRYAGAIN full\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n-TRYAGAIN full\r\n");
+  EXPECT_EQ(out, "-ERR broken\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n-ERR broken\r\n");
   EXPECT_EQ(client_.ask("EXISTS n"), ":0\r\n");
+}
+
+TEST_F(RunnerTest, AFullDiskJudgesEachUnitOfAPipelineAlone) {
+  store_.fail_next(2, {ErrorCode::storage_full, "full"});
+  EXPECT_EQ(client_.finish(client_.plan_all({"INCR n", "EXISTS n", "MULTI", "INCR n", "INCR n", "EXEC"})),
+            "-TRYAGAIN full\r\n:0\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n:2\r\n");
 }
 
 TEST_F(RunnerTest, AWriteWhoseOutcomeIsUnknownIsNotRepeated) {

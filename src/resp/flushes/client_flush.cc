@@ -14,10 +14,9 @@ Task<Result<void>> begin_flush(Session& session, PagedFlush& flush, const std::v
                                Deadline deadline) {
   const Result<void> held = co_await flush.hold(ranges, deadline);
   if (!held) co_return held;
-  const bool is_stale = session.has_given_up || session.outlet->check_for_stale_writes(MonotonicClock::now());
-  if (!is_stale) co_return co_await flush.begin(deadline);
+  if (session.presence.dropped() != Dropped::writes) co_return co_await flush.begin(deadline);
   (void)co_await flush.withdraw(deadline);  // If this fails, the hold expires.
-  co_return fail(ErrorCode::unavailable, "the client has closed");
+  co_return fail(ErrorCode::unavailable, std::string(client_has_closed));
 }
 
 Task<Result<std::size_t>> next_flush_step(Session& session, PagedFlush& flush) {
@@ -33,7 +32,7 @@ Task<Result<std::size_t>> next_flush_step(Session& session, PagedFlush& flush) {
 void refuse_flush(Session& session, const Error& error, Reply& reply) {
   reply.error(store_error(session, error));
   if (!closes_at(session, error.code)) return;
-  session.has_given_up = true;
+  session.presence.note_gone(false);
   session.outlet->end_after_answers();
 }
 

@@ -7,8 +7,6 @@
 #include <cstdint>
 #include <string>
 
-#include "core/time.h"
-
 namespace armazem::resp {
 
 enum class Unblocking : std::uint8_t { timeout, error };
@@ -28,8 +26,6 @@ class Outlet {
   [[nodiscard]] virtual std::size_t unsent() const noexcept = 0;
   // Returns false if the client has closed its side or was killed, or the server stops.
   [[nodiscard]] virtual bool stays_open() const noexcept = 0;
-  // Returns true if a write that still waits for the store must be dropped, because its client has timed out.
-  virtual bool check_for_stale_writes(MonotonicTime /*now*/) noexcept { return false; }
 
  protected:
   ~Outlet() = default;

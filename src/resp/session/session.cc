@@ -7,13 +7,8 @@
 
 namespace armazem::resp {
 
-Session::Session(const Services& used, std::uint64_t number, const PeerAddress& peer, std::size_t loop_index,
-                 const bool& is_ending)
-    : services(used),
-      id(number),
-      ending(is_ending),
-      identity(used.access, peer),
-      shares(used, identity, loop_index, ending) {}
+Session::Session(const Services& used, std::uint64_t number, const PeerAddress& peer, std::size_t loop_index)
+    : services(used), id(number), identity(used.access, peer), shares(used, identity, loop_index, ending) {}
 
 void Session::choose(ConnectionChoices chosen) noexcept {
   database = chosen.database;

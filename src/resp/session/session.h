@@ -15,6 +15,7 @@
 #include "resp/session/identity.h"
 #include "resp/session/multi.h"
 #include "resp/session/outlet.h"
+#include "resp/session/presence.h"
 #include "resp/session/services.h"
 #include "resp/session/shares.h"
 
@@ -30,13 +31,14 @@ enum class Replies : std::uint8_t { on, off, skip_one, skip_two };
 
 class Session {
  public:
-  // `is_ending` becomes true when the server stops or the client is gone. It and `used` must outlive the session.
-  Session(const Services& used, std::uint64_t number, const PeerAddress& peer, std::size_t loop_index,
-          const bool& is_ending);
+  // `used` must outlive the session.
+  Session(const Services& used, std::uint64_t number, const PeerAddress& peer, std::size_t loop_index);
 
   const Services& services;
   const std::uint64_t id;
-  const bool& ending;
+  Presence presence;
+  const bool& ending = presence.ends();
+  ClosedClients::Place place{services.clients.closed};
   Identity identity;
   Shares shares;
   Multi multi{shares};
@@ -48,7 +50,6 @@ class Session {
   std::string library_version;
   Replies replies = Replies::on;
   bool quits = false;
-  bool has_given_up = false;  // The client has closed during a long wait, so no further write may begin.
   Outlet* outlet = nullptr;  // The connection sets it.
   std::shared_ptr<Subscriber> subscriber;  // It is null while the connection has no subscription.
   std::shared_ptr<Monitor> monitor;  // It is null unless the connection has sent MONITOR.

@@ -28,6 +28,13 @@ Deadline StoreWait::deadline_behind_large_transaction() noexcept {
   return Deadline::after(deadline().time(), session_->services.transactor.large_extra_time());
 }
 
+Task<Result<void>> StoreWait::await_turn(ClosedClients::Place& place) {
+  const std::optional<Deadline> moved = co_await place.wait(deadline());
+  if (!moved) co_return fail(ErrorCode::deadline_exceeded, "the write waited too long for its turn");
+  deadline_ = moved;
+  co_return Result<void>();
+}
+
 Task<bool> StoreWait::pause_after(ErrorCode failure) {
   const MonotonicTime next = MonotonicClock::now() + pause_;
   // A write that meets its deadline in the store has an unknown outcome, so the last try needs some time.

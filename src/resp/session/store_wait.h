@@ -32,6 +32,8 @@ class StoreWait {
   [[nodiscard]] Deadline deadline_behind_large_transaction() noexcept;
   // The store has answered, or the call has waited for something else. So the next try gets the whole time again.
   void restart() noexcept { deadline_.reset(); }
+  // Waits for the connections that have closed before this write arrived. Call it if `place` must wait.
+  Task<Result<void>> await_turn(ClosedClients::Place& place);
   // Returns true when the call is to be tried again. By default it is not once the client has closed: that client may
   // have sent newer commands on another connection.
   Task<bool> pause_after(ErrorCode failure);

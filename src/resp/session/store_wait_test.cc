@@ -38,7 +38,7 @@ TEST_F(StoreWaitTest, TheWaitEndsAtTheDeadline) {
 
 TEST_F(StoreWaitTest, TheWriteOfAClientThatHasClosedIsNotRepeated) {
   store_.fail_next(1, {ErrorCode::unavailable, "down"});
-  client_.ending = true;
+  client_.session.presence.end();
   std::string out;
   EXPECT_TRUE(client_.advance(client_.plan_all({"INCR n"}), out).closes);
   EXPECT_EQ(out, "");
@@ -47,7 +47,7 @@ TEST_F(StoreWaitTest, TheWriteOfAClientThatHasClosedIsNotRepeated) {
 
 TEST_F(StoreWaitTest, NoFurtherWriteBeginsWhenTheClientHasGivenUp) {
   client_.ask_in_turn({"SELECT 1", "SET a 1"});
-  client_.ending = client_.session.has_given_up = true;
+  client_.session.presence.note_gone(false);
   client_.ask_in_turn({"INCR a", R"(EVAL "return redis.call('incr', 'a') " 0)", "FLUSHDB"});
   EXPECT_EQ(other_.ask_in_turn({"SELECT 1", "GET a"}), bulk_of("1"));
 }

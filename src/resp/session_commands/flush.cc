@@ -104,8 +104,12 @@ void flush_in_transaction(Call& call, Flush flush) {
 
 struct RangeFlush final : Transaction {
   std::vector<KeyRange> ranges;
+  std::shared_ptr<const std::atomic<Dropped>> dropped;
+  bool was_skipped = false;
 
   void run(TransactionView& view) override {
+    was_skipped = *dropped == Dropped::writes;
+    if (was_skipped) return;
     hide_ranges(view, ranges);
     view.commit();
   }
@@ -124,9 +128,11 @@ Task<Result<bool>> is_database_0_used(Session& session) {
 Task<void> flush_at_once(Session& session, std::vector<KeyRange> ranges, Reply& reply) {
   const auto removal = std::make_shared<RangeFlush>();
   removal->ranges = std::move(ranges);
+  removal->dropped = session.presence.shared_dropped();
   removal->client = tag_of(session.shares.client().get());
   const auto write = [&](Deadline until) { return write_transaction(session.services.transactor, removal, until); };
-  const Result<void> done = co_await call_store(session, write);
+  Result<void> done = co_await call_store(session, write);
+  if (done && removal->was_skipped) done = fail(ErrorCode::unavailable, std::string(client_has_closed));
   if (!done) co_return refuse_flush(session, done.error(), reply);
   reply.ok();
 }
@@ -146,13 +152,19 @@ Task<void> empty_databases(Session& session, Flush flush, Reply& reply) {
 Task<void> flush_alone(Session& session, Flush flush, Arguments arguments, Reply& reply) {
   if (!has_only_flush_mode(arguments, 1)) co_return reply.error(syntax_error);
   if (!session.identity.may_somewhere(Right::remove, flush.name)) co_return reply.error(no_permission_for_key);
+  if (session.place.must_wait()) {
+    StoreWait wait(session);
+    const Result<void> turn = co_await wait.await_turn(session.place);
+    if (!turn) co_return refuse_flush(session, turn.error(), reply);
+  }
   if (meets_guard(flush, session.services, session.identity.api_key())) {
     const Result<bool> is_used = co_await is_database_0_used(session);
     if (!is_used) co_return refuse_flush(session, is_used.error(), reply);
     if (*is_used) co_return reply.error(database_0_is_shared);
     if (++flush.first_database > flush.last_database) co_return reply.ok();
   }
-  if (session.has_given_up) co_return reply.error("TRYAGAIN the client has closed");
+  if (session.presence.dropped() == Dropped::writes)
+    co_return reply.error("TRYAGAIN " + std::string(client_has_closed));
   session.identity.log_operation(flush.name);
   log_restore_hint(flush.name, session.services.mark_restore_point);
   co_await empty_databases(session, flush, reply);

@@ -1,0 +1,83 @@
+// The part of a connection that acts when its client closes, even if only for sending. server/closed_clients.h has the
+// order of writes, and session/presence.h says what no longer runs.
+#include <poll.h>
+
+#include <algorithm>
+
+#include "resp/connection.h"
+#include "resp/limits.h"
+#include "resp/session_commands/saving.h"
+
+namespace armazem::resp {
+namespace {
+
+// The client's system answers so if it gets bytes for a socket that is closed in both directions.
+bool is_reset(int descriptor) noexcept {
+  pollfd state{.fd = descriptor, .events = 0, .revents = 0};
+  return ::poll(&state, 1, 0) > 0 && (state.revents & POLLERR) != 0;
+}
+
+}  // namespace
+
+void Connection::note_arrival(Gathered gathered) {
+  const Identity& identity = session_.identity;
+  if (identity.is_authenticated()) session_.place.join(socket_.descriptor(), identity.shared_api_key());
+  const Command* const exclusive =
+      gathered == Gathered::exclusive ? find_served_command(session_.services, request_.arguments().front()) : nullptr;
+  if (!run_->writes() && (exclusive == nullptr || !(exclusive->writes() || exclusive->has(flags::runs_queue)))) return;
+  phase_ = Phase::writing;
+  session_.place.note_arrival();
+}
+
+std::size_t Connection::unrun_bytes() const noexcept { return in_.unread().size() + socket_.unreceived_bytes(); }
+
+void Connection::on_hang_up() {
+  unrun_bytes_at_close_ = unrun_bytes();
+  blocking_runner_.nudge();
+  look_at_close(MonotonicClock::now());
+}
+
+// A close can wait in the client's system behind much input. Then newer writes may have run before it was seen.
+void Connection::on_write_error() {
+  const bool is_close_timely = std::max(unrun_bytes_at_close_, unrun_bytes()) <= closed_input_bytes_max;
+  if (is_close_timely && session_.place.is_kept()) return session_.presence.note_gone(true);
+  session_.presence.lose();
+  give_up_place(true);
+}
+
+// A client that wants no answers does not time out.
+std::optional<Presence::Wait> Connection::wait_for_server() const noexcept {
+  if ((is_reading() && held_.empty()) || out_.is_waiting() || session_.replies == Replies::off) return std::nullopt;
+  return Presence::Wait{last_progress_, socket_.hung_up_at(), phase_ == Phase::writing && !session_.services.is_alone};
+}
+
+// Newer writes do not wait for a client's rate, or until it reads its answers.
+void Connection::look_at_close(MonotonicTime now) {
+  ClosedClients::Place& place = session_.place;
+  const std::optional<Presence::Wait> wait = wait_for_server();
+  if (wait && wait->shows_timeout(now)) session_.presence.note_gone(place.is_kept());
+  if (!place.is_kept()) return;
+  const bool waits_for_write = (phase_ == Phase::writing && !session_.shares.memory.is_waiting()) || !held_.empty();
+  const bool waits_for_itself = phase_ == Phase::paying || phase_ == Phase::waiting_for_client;
+  if (waits_for_itself || place.has_used_its_time(now, waits_for_write)) {
+    give_up_place(session_.presence.has_gone() || (wait && wait->is_interrupted()) || is_reset(socket_.descriptor()));
+  } else if (phase_ != Phase::writing && held_.empty() && unrun_bytes() == 0) {
+    place.leave();
+  }
+}
+
+// The writes must be dropped before a newer one can pass them.
+void Connection::give_up_place(bool drops_writes) noexcept {
+  if (drops_writes) session_.presence.note_gone(false);
+  session_.place.leave();
+}
+
+void Connection::note_progress(const Run& done, MonotonicTime now) {
+  if (socket_.hung_up()) {
+    if (done.writes()) session_.place.note_write(now, done.is_large);
+    look_at_close(now);
+  }
+  last_progress_ = now;
+}
+
+}  // namespace armazem::resp
