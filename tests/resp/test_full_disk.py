@@ -195,6 +195,18 @@ def test_a_list_drains_with_20_mib_free(serve, connect_redis):
     assert [redis("BLPOP", "jobs", 2) for _ in range(200)] == [[b"jobs", JOB]] * 200
 
 
+def test_so_does_a_large_one_whose_worker_keeps_copies_of_its_jobs(serve, disk, connect_redis):
+    """The copies reach the tables, and a compaction with the list has no room."""
+    server = serve(free=None, jobs=[os.urandom(80_000) for _ in range(300)])
+    server.stop()
+    redis = connect_redis(server.start())
+    leave_free(disk, 20 * MiB)
+    for number in range(300):
+        _, job = redis("BRPOP", "jobs", 1)
+        assert redis.pipeline([("HSET", "running", number, job), ("HDEL", "running", number - 12)])[0] == 1
+    server.stop()
+
+
 def test_with_no_room_a_pop_says_so_and_keys_can_be_deleted(serve, connect_redis):
     redis = connect_redis(serve("--store-timeout", "1s", free=9 * MiB))
     assert_error(redis("BLPOP", "jobs", 0.1), "TRYAGAIN", "no room", "make room")

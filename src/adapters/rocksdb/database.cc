@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <thread>
+#include <utility>
 
 #include "io/log.h"
 
@@ -13,6 +14,7 @@ namespace {
 constexpr std::chrono::milliseconds recovery_pause_min{100};
 constexpr std::chrono::milliseconds recovery_pause_max{5000};
 constexpr std::chrono::milliseconds flush_wait_max{700};  // The shortest default timeout of a library is 1 s.
+constexpr std::chrono::seconds compaction_retry_max{3};
 
 // Softer errors stop compaction for a while, not writes, and RocksDB recovers from them.
 bool stops_writes(const rocksdb::Status& error) { return error.severity() >= rocksdb::Status::kHardError; }
@@ -88,10 +90,18 @@ void Database::wait_for_flush() {
   disk_.measure(*engine_);
 }
 
+// RocksDB counts a compaction as running while it tries it again each second for lack of room.
+bool Database::is_compacting() {
+  const std::uint64_t failures = engine_->property(default_at, rocksdb::DB::Properties::kBackgroundErrors);
+  if (std::exchange(background_failures_, failures) < failures) background_failed_at_ = time_.now();
+  return time_.now() >= background_failed_at_ + compaction_retry_max &&
+         engine_->property(records_at, rocksdb::DB::Properties::kNumRunningCompactions) > 0;
+}
+
 Room Database::room_for(std::uint64_t bytes) {
   if (disk_.has_room_for(bytes)) return Room::granted;
-  const bool is_working =
-      is_flushing() || engine_->property(records_at, rocksdb::DB::Properties::kNumRunningCompactions) > 0;
+  if (!fault()) reclaimer_->merge_newest_tables();
+  const bool is_working = is_flushing() || is_compacting();
   disk_.measure(*engine_);
   if (disk_.has_room_for(bytes)) return Room::granted;
   return is_working ? Room::coming : Room::refused;

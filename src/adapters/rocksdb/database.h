@@ -79,6 +79,7 @@ class Database final : public WriteSpace {
   void set_fault(std::optional<Error> fault);
   [[nodiscard]] std::optional<Error> fault() const;
   [[nodiscard]] bool is_flushing() const { return !fault() && reclaimer_->is_flushing(); }
+  [[nodiscard]] bool is_compacting();
 
   const RocksdbOptions options_;
   const TimeSource& time_;
@@ -98,6 +99,8 @@ class Database final : public WriteSpace {
   std::atomic<MonotonicTime> next_recovery_{MonotonicTime()};
 
   DiskSpace disk_{options_, time_};
+  std::uint64_t background_failures_ = 0;
+  MonotonicTime background_failed_at_ = MonotonicTime::min();
   bool has_waited_in_vain_ = false;  // This holds until the end of the flush.
   std::unique_ptr<Reclaimer> reclaimer_;  // It belongs to the engine, if that is open for writing.
 

@@ -5,6 +5,7 @@
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/sst_file_manager.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
 #include <sys/uio.h>
@@ -262,6 +263,8 @@ Result<std::unique_ptr<Engine>> Engine::open(const RocksdbOptions& options, Open
   }
   if (!status.ok()) return fail(open_error(options.path, status));
   engine->blocks->add_earlier_tables(*engine->db);
+  if (const auto files = engine->db->GetDBOptions().sst_file_manager)
+    files->SetCompactionBufferSize(compaction_margin_bytes);
   return engine;
 }
 
@@ -286,7 +289,9 @@ std::uint64_t Engine::property(FamilyIndex family, const std::string& name) cons
 
 void Engine::flush() const {
   // Every acknowledged write is synced already: a failure here loses nothing that was promised.
-  db->Flush(rocksdb::FlushOptions(), families).PermitUncheckedError();
+  rocksdb::FlushOptions at_once;
+  at_once.allow_write_stall = true;  // Otherwise it waits for compactions, which may have no room.
+  db->Flush(at_once, families).PermitUncheckedError();
 }
 
 rocksdb::Status Engine::write(rocksdb::WriteBatch& batch) const {

@@ -28,6 +28,9 @@ namespace armazem::rocks {
 // Why the database could not be opened, with the path and what to do.
 [[nodiscard]] Error open_error(const std::string& path, const rocksdb::Status& status);
 
+// After a compaction has run out of space, RocksDB begins another only if its input and this much are free.
+inline constexpr std::uint64_t compaction_margin_bytes = std::uint64_t{2} << 20;
+
 // The column families, in this order. RocksDB requires `default`, which stays empty. `meta` is created last: a database
 // that has it was created by us.
 enum FamilyIndex : std::size_t { default_at, records_at, purge_at, changes_at, tombstones_at, meta_at };

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace armazem::rocks {
 namespace {
@@ -14,6 +15,9 @@ namespace {
 constexpr std::uint64_t nearly_full_bytes = std::uint64_t{64} << 20;
 constexpr std::uint64_t short_log_bytes = std::uint64_t{8} << 20;
 constexpr std::uint64_t short_change_log_bytes = std::uint64_t{16} << 20;  // It must hold two of its write buffers.
+constexpr std::uint64_t merged_bytes_max = std::uint64_t{16} << 20;  // All writes wait for a merge.
+// RocksDB slows all writes down when 20 flushed tables wait for a compaction, and stops them at 36.
+constexpr std::size_t waiting_tables_max = 12;
 
 // The store is quiet if it has written less than this in that time. Heartbeats of workers stay below it.
 constexpr std::uint64_t quiet_bytes_max = std::uint64_t{64} << 10;
@@ -39,6 +43,13 @@ TablesByLevel upper_tables(const Engine& engine, FamilyIndex family) {
     for (const rocksdb::SstFileMetaData& table : level.files) lowest.emplace(level.level, table.name);
   }
   return upper;
+}
+
+// Returns level 0 of `records`, with the newest table first.
+std::vector<rocksdb::SstFileMetaData> newest_tables(const Engine& engine) {
+  rocksdb::ColumnFamilyMetaData found;
+  engine.db->GetColumnFamilyMetaData(engine.records(), &found);
+  return found.levels.front().files;
 }
 
 std::uint64_t table_bytes(const Engine& engine, FamilyIndex family) {
@@ -91,7 +102,7 @@ bool Reclaimer::is_flushing() const {
 void Reclaimer::shorten_logs() {
   const bool is_nearly_full = !disk_.has_spare(nearly_full_bytes);
   // With little room, a log of the usual length would take all of it.
-  const std::uint64_t log_bytes_max = std::clamp(disk_.writable_bytes() / 4, quiet_bytes_max, short_log_bytes);
+  const std::uint64_t log_bytes_max = std::clamp(disk_.writable_bytes() / 2, short_log_bytes / 8, short_log_bytes);
   if (is_nearly_full && logged_bytes_ >= log_bytes_max) flush_all();
   const std::uint64_t usual = options_.change_log_bytes_max;
   if (has_short_change_log_ ? !disk_.has_spare(nearly_full_bytes + usual) : !is_nearly_full) return;
@@ -106,6 +117,7 @@ void Reclaimer::shorten_logs() {
 // RocksDB would stop all writes if these small flushes piled up.
 void Reclaimer::flush_all() {
   if (!disk_.has_room_for(0) || is_flushing()) return;
+  if (newest_tables(engine_).size() > waiting_tables_max) merge_newest_tables();
   logged_bytes_ = 0;
   rocksdb::FlushOptions in_background;
   in_background.wait = false;
@@ -126,6 +138,22 @@ bool Reclaimer::is_worth_compacting(bool is_quiet) const {
   // The end of a burst is cleaned up at once, but a trickle of deletes must not cause a flush every second.
   const bool is_due = is_quiet ? has_much || (has_some && (has_rested || !was_quiet_)) : has_much && has_rested;
   return is_due && 3 * garbage_bytes_ >= table_bytes(engine_, records_at);
+}
+
+// They have the copies of jobs that have ended since their flush. An ordinary compaction would also rewrite the older tables,
+// and has no room for that.
+void Reclaimer::merge_newest_tables() {
+  std::vector<std::string> names;
+  std::uint64_t bytes = compaction_margin_bytes;
+  for (const rocksdb::SstFileMetaData& table : newest_tables(engine_)) {
+    bytes += table.size;
+    if (table.being_compacted || bytes > std::min(disk_.free_bytes(), merged_bytes_max)) break;
+    names.push_back(table.name);
+  }
+  if (names.size() < 2 || names.front() == merged_up_to_) return;
+  if (!engine_.db->CompactFiles({}, engine_.records(), names, 0).ok()) return;
+  const std::vector<rocksdb::SstFileMetaData> merged = newest_tables(engine_);
+  merged_up_to_ = merged.empty() ? std::string() : merged.front().name;
 }
 
 void Reclaimer::begin_compaction(FamilyIndex family) {

@@ -32,6 +32,8 @@ class Reclaimer {
   // Lets compactions remove the tombstones before this time, and begins one a few times per retention.
   void purge_tombstones(std::uint64_t before_ms, std::uint64_t retention_ms);
   [[nodiscard]] bool is_flushing() const;
+  // Merges the newest tables among themselves, and waits for that. Call it when a write finds no room.
+  void merge_newest_tables();
 
  private:
   void shorten_logs();
@@ -53,6 +55,7 @@ class Reclaimer {
   bool has_compacted_ = false;  // Before that, the garbage of earlier processes is unknown.
   bool was_quiet_ = false;  // The store was quiet at that compaction.
   bool has_short_change_log_ = false;
+  std::string merged_up_to_;  // This was the newest table after the last merge.
   std::uint64_t tombstones_purged_before_ms_ = 0;
   std::uint64_t activity_bytes_ = 0;  // It counts since `active_at_`.
   MonotonicTime active_at_ = time_.now();
