@@ -1,4 +1,4 @@
-"""Counts the instructions per command in pipelines, for one or more programs and for Valkey.
+"""Counts the instructions per command in pipelines, and per job of BullMQ, for one or more programs and for Valkey.
 
 python3 bench/instructions.py build/release/bin/armazem [OTHER_PROGRAM ...]
 
@@ -6,14 +6,18 @@ It needs Valgrind. Use an idle machine, because timers add instructions while th
 """
 
 import argparse
+import itertools
 import re
 import sys
 import tempfile
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests"))
 
 from lib.armazem import clean_environment, serve_command
+from lib.job_replay import RecordedJob
 from lib.processes import Processes, free_port
 from lib.redis_servers import answers_ping, find_program
 from lib.redis_table import markdown
@@ -22,6 +26,7 @@ from support.resp import Error, RespConnection
 PIPELINE = 16
 ROUNDS = 10
 SAMPLES = 15  # The lowest counts, because timers and background threads only add instructions.
+JOBS = 100
 LOADS = {
     "GET": "GET {}",
     "SET": "SET {} " + "v" * 100,
@@ -45,21 +50,30 @@ def command_of(program: Path | None, folder: str, port: int) -> list[str]:
 
 
 def instructions_per_command(program: Path | None) -> dict[str, float]:
-    counts: dict[str, list[float]] = {name: [] for name in LOADS}
+    counts: dict[str, list[float]] = {}
+    dumps = itertools.count(1)
     with tempfile.TemporaryDirectory() as folder, Processes(Path(folder)) as processes:
         counter = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={folder}/counts"]
         port = free_port()
         server = processes.start("server", [*counter, *command_of(program, folder, port)], env=clean_environment())
         server.wait_ready(lambda: answers_ping(port), 300)
+
+        def count(name: str, work: Callable[[], None], commands: int) -> None:
+            processes.run("zero", ["vgdb", f"--pid={server.pid}", "zero"], 60)
+            work()
+            processes.run("dump", ["vgdb", f"--pid={server.pid}", "dump"], 60)
+            (total,) = re.findall(r"^totals: (\d+)", Path(folder, f"counts.{next(dumps)}").read_text(), re.MULTILINE)
+            counts.setdefault(name, []).append(int(total) / commands)
+
         with RespConnection(("127.0.0.1", port)) as redis:
             # Valgrind translates code at its first use, so these may exceed a limit of time.
             redis.pipeline([load.format(f"key:{key}").split() for load in LOADS.values() for key in range(PIPELINE)])
-            for number, (name, load) in enumerate([*LOADS.items()] * SAMPLES, 1):
-                processes.run("zero", ["vgdb", f"--pid={server.pid}", "zero"], 60)
-                repeat(redis, load, ROUNDS)
-                processes.run("dump", ["vgdb", f"--pid={server.pid}", "dump"], 60)
-                (total,) = re.findall(r"^totals: (\d+)", Path(folder, f"counts.{number}").read_text(), re.MULTILINE)
-                counts[name].append(int(total) / ROUNDS / PIPELINE)
+            for name, load in [*LOADS.items()] * SAMPLES:
+                count(name, partial(repeat, redis, load, ROUNDS), ROUNDS * PIPELINE)
+        job = RecordedJob(processes, port)
+        for _ in range(SAMPLES):
+            for name, commands in job.turn(JOBS):
+                count(f"job {name}", partial(job.send, commands), JOBS)
     return {name: min(samples) for name, samples in counts.items()}
 
 
@@ -68,10 +82,10 @@ def main() -> None:
     parser.add_argument("programs", nargs="+", type=Path, metavar="PROGRAM")
     counts = {str(one or "Valkey"): instructions_per_command(one) for one in [*parser.parse_args().programs, None]}
     rows = [
-        [name, *(f"{each[load]:,.0f} ({each[load] / counts['Valkey'][load]:.2f})" for load in LOADS)]
+        [name, *(f"{each[load]:,.0f} ({each[load] / counts['Valkey'][load]:.2f})" for load in each)]
         for name, each in counts.items()
     ]
-    print(markdown(["instructions (relative to Valkey)", *LOADS], rows))
+    print(markdown(["instructions (relative to Valkey)", *counts["Valkey"]], rows))
 
 
 if __name__ == "__main__":

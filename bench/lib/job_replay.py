@@ -4,7 +4,7 @@ import base64
 import hashlib
 import socket
 import statistics
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from lib import job_libraries
 from lib.collection_figures import processor_seconds
@@ -23,20 +23,18 @@ def encode(*arguments: bytes) -> bytes:
     return b"*%d\r\n" % len(arguments) + b"".join(b"$%d\r\n%s\r\n" % (len(one), one) for one in arguments)
 
 
-class Replay:
+class RecordedJob:
     """BullMQ runs one job on the server, which loads its scripts. Further jobs differ only in their ids."""
 
-    def __init__(self, processes: Processes, server: RedisServer) -> None:
-        self.server = server
-        self.microseconds: dict[str, list[float]] = {"added": [], "finished": []}
+    def __init__(self, processes: Processes, port: int) -> None:
         command = [*job_libraries.command_of(processes, "BullMQ"), "record", RECORDED_ID]
-        said = processes.run("record", command, SECONDS_MAX, job_libraries.environment_of(server.port, "replay"))
+        said = processes.run("record", command, SECONDS_MAX, job_libraries.environment_of(port, "replay"))
         scripts = [map(base64.b64decode, one) for one in last_json_object(said, "recorded ")["scripts"]]
         self._add, self._take, self._finish = (
             encode(b"EVALSHA", hashlib.sha1(source).hexdigest().encode(), *rest) for source, *rest in scripts
         )
         self._ids = range(RECORDED_ID, RECORDED_ID + 1)
-        self._socket = socket.create_connection(("127.0.0.1", server.port), SECONDS_MAX)
+        self._socket = socket.create_connection(("127.0.0.1", port), SECONDS_MAX)
 
     def _ask(self, commands: Sequence[bytes]) -> None:
         self._socket.sendall(b"".join(commands) + encode(b"ECHO", END))
@@ -46,19 +44,31 @@ class Replay:
             answers += more
             # BullMQ's scripts report a failure as a negative number.
             if not more or b"\n-" in answers or b"\n:-" in answers:
-                raise Failed(f"{self.server.name} answered {answers[:300]!r}")
+                raise Failed(f"the server answered {answers[:300]!r}")
 
-    def _measure(self, name: str, commands: Sequence[bytes]) -> None:
-        before = processor_seconds(self.server)
+    def send(self, commands: Sequence[bytes]) -> None:
         for first in range(0, len(commands), PIPELINE):
             self._ask(commands[first : first + PIPELINE])
-        self.microseconds[name].append((processor_seconds(self.server) - before) / len(commands) * 1e6)
+
+    def turn(self, jobs: int) -> Iterator[tuple[str, list[bytes]]]:
+        """The caller must send each list, which has one command for each job."""
+        self._ids = range(self._ids.stop, self._ids.stop + jobs)
+        yield "added", [self._add] * jobs
+        self._ask([self._take] * 2 * PIPELINE)
+        yield "finished", [self._finish.replace(b"%d" % RECORDED_ID, b"%d" % job) for job in self._ids]
+
+
+class Replay:
+    def __init__(self, processes: Processes, server: RedisServer) -> None:
+        self.server = server
+        self.microseconds: dict[str, list[float]] = {"added": [], "finished": []}
+        self._job = RecordedJob(processes, server.port)
 
     def take_turn(self) -> None:
-        self._ids = range(self._ids.stop, self._ids.stop + TURN_JOBS)
-        self._measure("added", [self._add] * TURN_JOBS)
-        self._ask([self._take] * 2 * PIPELINE)
-        self._measure("finished", [self._finish.replace(b"%d" % RECORDED_ID, b"%d" % job) for job in self._ids])
+        for name, commands in self._job.turn(TURN_JOBS):
+            before = processor_seconds(self.server)
+            self._job.send(commands)
+            self.microseconds[name].append((processor_seconds(self.server) - before) / len(commands) * 1e6)
 
 
 def compare(processes: Processes, servers: list[RedisServer], turns: int) -> str:
