@@ -78,7 +78,11 @@ def test_the_order_holds_between_the_protocols(start_server, connect_redis, make
                 old.sendall(encode("SET", key, "old") if abandoned == "redis" else put % key)
                 assert not select.select([old], [], [], 0.1)[0]
             old.close()
-            write = (lambda: make_client(server).put("k", b"new")) if abandoned == "redis" else lambda: redis("SET", "k", "new")
+            write = (
+                (lambda: make_client(server).put("k", b"new"))
+                if abandoned == "redis"
+                else lambda: redis("SET", "k", "new")
+            )
             writing = pool.submit(write)
             assert is_silent(busy, 0.2)
         writing.result()
@@ -167,7 +171,9 @@ def test_random_timeouts_during_stalls(start_server, connect_redis):
     stop = threading.Event()
     abandoned = []
     script = "local old = tonumber(redis.call('GETSET', KEYS[1], ARGV[1]) or 0) "
-    script += "if old > tonumber(ARGV[1]) then redis.call('INCR', 'late') end return redis.call('RPUSH', KEYS[2], ARGV[1])"
+    script += (
+        "if old > tonumber(ARGV[1]) then redis.call('INCR', 'late') end return redis.call('RPUSH', KEYS[2], ARGV[1])"
+    )
 
     def count_up(client):
         draw, number = random.Random(f"{seed}/{client}"), 0

@@ -2,7 +2,6 @@
 
 import contextlib
 import select
-import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
