@@ -101,9 +101,10 @@ bool Reclaimer::is_flushing() const {
 
 void Reclaimer::shorten_logs() {
   const bool is_nearly_full = !disk_.has_spare(nearly_full_bytes);
-  // With little room, a log of the usual length would take all of it.
-  const std::uint64_t log_bytes_max = std::clamp(disk_.writable_bytes() / 2, short_log_bytes / 8, short_log_bytes);
-  if (is_nearly_full && logged_bytes_ >= log_bytes_max) flush_all();
+  // Deep in the reserve, a log of that length would take all the room that workers have.
+  const bool takes_the_room =
+      is_nearly_full && disk_.is_full() && logged_bytes_ >= std::max(disk_.writable_bytes() / 2, short_log_bytes / 8);
+  if ((is_nearly_full && logged_bytes_ >= short_log_bytes) || takes_the_room) flush_all();
   const std::uint64_t usual = options_.change_log_bytes_max;
   if (has_short_change_log_ ? !disk_.has_spare(nearly_full_bytes + usual) : !is_nearly_full) return;
   if (!disk_.has_room_for(0)) return;  // RocksDB writes its options to a file.
