@@ -6,6 +6,8 @@ from urllib.parse import urlsplit
 
 import pytest
 
+from support.pubsub import Sides, own_sides
+from support.real_redis import real_redis
 from support.resp import RespConnection
 from support.server import External, Server
 
@@ -30,6 +32,27 @@ def brief_server():
     """It stops scripts early, so that tests of endless ones are quick."""
     with contextlib.closing(Server("--redis-port", "0", "--script-time", "20ms")) as own:
         yield own.start()
+
+
+@pytest.fixture(scope="module")
+def own_pair():
+    with own_sides() as sides:
+        yield sides
+
+
+@pytest.fixture(scope="module")
+def real_peer(tmp_path_factory):
+    with real_redis(tmp_path_factory.mktemp("redis")) as peer:
+        yield peer
+
+
+@pytest.fixture(scope="module", params=["armazem", "redis"])
+def either(request):
+    """The test runs on our servers, and on a real Redis, which so confirms what it expects."""
+    if request.param == "armazem":
+        return request.getfixturevalue("own_pair")
+    peer = request.getfixturevalue("real_peer")
+    return Sides(peer, peer)
 
 
 @pytest.fixture

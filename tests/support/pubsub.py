@@ -3,7 +3,8 @@
 import contextlib
 import os
 import uuid
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import Any
 
@@ -25,6 +26,13 @@ class Sides:
     @property
     def is_one(self) -> bool:
         return self.listening is self.sending
+
+    def at_once(self, clients: int, work: Callable[[RespConnection, int], Any]) -> list[Any]:
+        """Calls `work` in that many threads, each with its number and a connection to one of the two servers."""
+        with contextlib.ExitStack() as stack, ThreadPoolExecutor(clients) as pool:
+            servers = [(self.listening, self.sending)[number % 2] for number in range(clients)]
+            connections = [stack.enter_context(RespConnection(server.redis_address)) for server in servers]
+            return list(pool.map(work, connections, range(clients)))
 
 
 @contextlib.contextmanager
