@@ -32,6 +32,7 @@ struct Slot {
   bool is_stored = false;  // A store may note here that it has a row for the key.
   bool has_value = false;  // Otherwise the bytes of a record's value are left out, unless it has ValueForm::paged.
   std::optional<Record> record;
+  bool is_expiry_announced = false;  // The sweep has logged the end of this record's value.
   std::size_t unwanted_bytes = 0;  // of a value that the store had to read with its record, although nobody wants it
   // A store may leave out a record that is not wanted, if its history is anonymous and it is no head. Its version is
   // then not above this.
@@ -109,6 +110,8 @@ class RecordSource {
   virtual void load_page(PageSlot& /*page*/) {}
   // Returns one page of keys as they are stored. The range is not locked.
   virtual std::optional<KeyListing> list_keys(const KeyQuery& /*query*/) { return std::nullopt; }
+  // Returns the Unix microsecond at which a shared store read its clock, after it had locked the keys of this pass.
+  [[nodiscard]] virtual std::optional<std::uint64_t> clock_us() const noexcept { return std::nullopt; }
 
   // Returns true if it keeps no copy and no lock for what it has loaded, and would load the same again.
   [[nodiscard]] virtual bool is_local() const noexcept { return false; }

@@ -34,6 +34,9 @@ inline constexpr std::uint64_t lane_time_max = (std::uint64_t{1} << lane_shift) 
 
 [[nodiscard]] constexpr Lane lane_of(std::uint64_t place) noexcept { return static_cast<Lane>(place >> lane_shift); }
 
+// Returns whether the sweep has announced the expiry of a value that has this place.
+[[nodiscard]] constexpr bool is_announced_at(std::uint64_t place) noexcept { return lane_of(place) == Lane::release; }
+
 // Where a write puts the record; nullopt: it stays for ever.
 [[nodiscard]] std::optional<std::uint64_t> place_of(std::string_view key, const Record& record) noexcept;
 

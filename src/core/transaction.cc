@@ -64,7 +64,7 @@ std::size_t TransactionView::used_bytes() const noexcept {
 
 void TransactionView::log_collections() {
   for (Slot* const slot : awaiting_log_) {
-    if (std::exchange(slot->awaits_log, false)) log_write(*changes_, *slot, Effect::replaced, std::nullopt);
+    if (std::exchange(slot->awaits_log, false)) log_write(*changes_, *slot, Effect::replaced);
   }
   awaiting_log_.clear();
 }
@@ -283,7 +283,7 @@ void TransactionView::commit(Staged& staged) {
   ARMAZEM_ASSERT(changes_ != nullptr);
   Slot& slot = *staged.slot;
   const bool was_live = slot.record && slot.record->live_at(now_ms_);
-  const std::optional<Expiry> before = expiry_of(slot.record);
+  const std::optional<Expiry> before = unannounced_expiry_of(slot);
   const std::optional<Tick> unread = std::exchange(slot.unread_up_to, std::nullopt);
   const Effect effect = unread ? Effect::created_or_replaced
                                : effect_of(staged.removes ? Mutation::Kind::remove : Mutation::Kind::put, was_live);
@@ -300,12 +300,13 @@ void TransactionView::commit(Staged& staged) {
     slot.borrowed = nullptr;
   }
   slot.has_value = slot.changed = slot.changed_by_transaction = true;
+  log_expiry(*changes_, slot, effect, before);
   if (written.value.form == ValueForm::paged && log_assembled(slot)) {
     slot.awaits_log = false;
     return;
   }
   const bool awaited_log = std::exchange(slot.awaits_log, is_logged_once(written.value));
-  if (!slot.awaits_log) return log_write(*changes_, slot, effect, before);
+  if (!slot.awaits_log) return log_write(*changes_, slot, effect);
   if (!awaited_log) awaiting_log_.push_back(&slot);
 }
 
@@ -346,19 +347,22 @@ void TransactionView::clear_staged() noexcept {
   staged_bytes_ = 0;
 }
 
-std::optional<Expiry> expiry_of(const std::optional<Record>& record) noexcept {
-  if (!record || !record->expires_at_ms) return std::nullopt;
-  return Expiry{record->version, *record->expires_at_ms};
+std::optional<Expiry> unannounced_expiry_of(const Slot& slot) noexcept {
+  if (slot.is_expiry_announced || !slot.record || !slot.record->expires_at_ms) return std::nullopt;
+  return Expiry{slot.record->version, *slot.record->expires_at_ms};
 }
 
-void log_write(ChangeSink& changes, const Slot& slot, Effect effect, const std::optional<Expiry>& before) {
+void log_expiry(ChangeSink& changes, Slot& slot, Effect effect, const std::optional<Expiry>& before) {
+  slot.is_expiry_announced = false;
+  const bool has_expired = before && (effect == Effect::created || effect == Effect::nothing_to_delete);
   const std::string& key = slot.key->text();
-  if (Key::is_internal(key)) return;
-  if (effect != Effect::nothing_to_delete) {
+  if (has_expired && !Key::is_internal(key)) changes.add_expiry(key, before->version, before->at_ms);
+}
+
+void log_write(ChangeSink& changes, const Slot& slot, Effect effect) {
+  const std::string& key = slot.key->text();
+  if (effect != Effect::nothing_to_delete && !Key::is_internal(key))
     changes.add_change(key, *slot.record, slot.bytes());
-  } else if (before) {
-    changes.add_expiry(key, before->version, before->at_ms);
-  }
 }
 
 }  // namespace armazem

@@ -179,6 +179,7 @@ class TransactionView {
   // Whether the transaction has written more than it may. Then it must not commit.
   [[nodiscard]] bool writes_too_much() const noexcept;
   [[nodiscard]] std::size_t bytes_max() const noexcept { return bytes_max_; }
+  [[nodiscard]] std::size_t large_bytes_max() const noexcept { return transaction_->large_bytes_max; }
   // Gives each key that was written one new version and one entry in the change log. A transaction may commit several
   // times; others see all of it at once.
   void commit();
@@ -241,10 +242,11 @@ struct Expiry {
   Version version;
   std::uint64_t at_ms = 0;
 };
-[[nodiscard]] std::optional<Expiry> expiry_of(const std::optional<Record>& record) noexcept;
+[[nodiscard]] std::optional<Expiry> unannounced_expiry_of(const Slot& slot) noexcept;
 
-// Adds to `changes` what a write with this effect did to the slot. `before`: of the record that it replaced. A delete
-// of an expired value logs the expiry, because the sweep will not find that value any more.
-void log_write(ChangeSink& changes, const Slot& slot, Effect effect, const std::optional<Expiry>& before);
+// Call these two in this order after a write. `before` is of the record that it replaced. A write that found the value
+// expired logs that, because the sweep will not find this value any more.
+void log_expiry(ChangeSink& changes, Slot& slot, Effect effect, const std::optional<Expiry>& before);
+void log_write(ChangeSink& changes, const Slot& slot, Effect effect);
 
 }  // namespace armazem

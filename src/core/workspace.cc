@@ -159,6 +159,12 @@ void Workspace::count_loaded(std::size_t bytes) noexcept {
   meter_memory();
 }
 
+std::uint64_t Workspace::next_microsecond() noexcept {
+  const std::optional<std::uint64_t> clock_us = source_.clock_us();
+  if (!clock_us) count_miss(true);
+  return clock_us.value_or(0) + microseconds_given_++;
+}
+
 void Workspace::count_miss(bool is_new) noexcept {
   is_void_ = true;
   repeated_misses_ = is_new ? 0 : repeated_misses_ + 1;

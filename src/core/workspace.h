@@ -64,6 +64,8 @@ class Workspace {
   // beyond which they stay unloaded. Check `is_usable()`.
   PageSlot& peek(const PageName& name);
   [[nodiscard]] std::optional<KeyListing> list_stored_keys(const KeyQuery& query);
+  // Counts on from RecordSource::clock_us, so a repeated pass gets the same numbers.
+  [[nodiscard]] std::uint64_t next_microsecond() noexcept;
 
   // ---- releasing. These free memory only if the source is local, and the transaction has loaded much.
 
@@ -187,6 +189,7 @@ class Workspace {
   Obstacle obstacle_ = Obstacle::none;
   bool is_void_ = false;
   std::size_t repeated_misses_ = 0;
+  std::uint64_t microseconds_given_ = 0;
   std::size_t bytes_max_ = 0;
   MemoryMeter* meter_ = nullptr;
   std::size_t declared_bytes_ = 0;

@@ -148,7 +148,7 @@ void WriteStep::decide_mutations(ApplyGuard guard, ChangeSink& changes, BatchRes
       outcome = {slot.state == Slot::State::damaged ? Verdict::damaged : Verdict::locked, {}, {}, {}, false};
       continue;
     }
-    const std::optional<Expiry> before = expiry_of(slot.record);
+    const std::optional<Expiry> before = unannounced_expiry_of(slot);
     const bool is_head = slot.record && slot.record->value.form == ValueForm::paged;
     const std::string head = is_head ? slot.record->value.bytes : std::string();
     ARMAZEM_ASSERT(mutation.value.form != ValueForm::paged);
@@ -158,7 +158,8 @@ void WriteStep::decide_mutations(ApplyGuard guard, ChangeSink& changes, BatchRes
     if (is_head) workspace().drop_collection(head);
     slot.changed = slot.has_value = true;
     slot.borrowed = slot.record->tombstone ? nullptr : &mutation.value.bytes;
-    log_write(changes, slot, outcome.effect, before);
+    log_expiry(changes, slot, outcome.effect, before);
+    log_write(changes, slot, outcome.effect);
   }
 }
 

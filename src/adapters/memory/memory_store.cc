@@ -47,7 +47,10 @@ void MemoryStore::load_record(Slot& slot) {
   mutex_.assert_held();
   slot.state = Slot::State::loaded;
   slot.has_value = true;
-  if (const auto found = records_.find(slot.key->text()); found != records_.end()) slot.record = found->second.record;
+  const auto found = records_.find(slot.key->text());
+  if (found == records_.end()) return;
+  slot.record = found->second.record;
+  slot.is_expiry_announced = is_announced_at(found->second.place.value_or(0));
 }
 
 void MemoryStore::load_page(PageSlot& page) {
@@ -74,6 +77,7 @@ void MemoryStore::load(WriteStep& step, std::size_t bytes_max) {
     slot.state = Slot::State::loaded;
     const auto found = records_.find(slot.key->text());
     if (found == records_.end()) continue;
+    slot.is_expiry_announced = is_announced_at(found->second.place.value_or(0));
     const Record& stored = found->second.record;
     slot.record = {{{}, stored.value.content_type, stored.value.form},
                    stored.tombstone,

@@ -20,6 +20,7 @@ void FetchedRows::load_record(Slot& slot) {
   if (found == records_.end()) return want(*slot.key);
   slot.state = found->second.state;
   slot.record = found->second.record;
+  slot.is_expiry_announced = found->second.is_expiry_announced;
   slot.is_stored = slot.record || slot.state != Slot::State::loaded;
   slot.has_value = true;
 }
@@ -58,10 +59,10 @@ void FetchedRows::clear() noexcept {
   bytes_ = 0;
 }
 
-std::vector<const Key*> FetchedRows::expired_keys(std::uint64_t now_ms) const {
+std::vector<const Key*> FetchedRows::expired_keys() const {
   std::vector<const Key*> expired;
   for (const auto& [key, row] : records_) {
-    if (row.record && !row.record->tombstone && !row.record->live_at(now_ms)) expired.push_back(&key);
+    if (row.record && !row.record->tombstone && !row.record->live_at(pass_ms())) expired.push_back(&key);
   }
   return expired;
 }
@@ -70,19 +71,19 @@ void FetchedRows::move_opened_keys_to(std::vector<Key>& keys) {
   while (!records_.empty()) keys.push_back(std::move(records_.extract(records_.begin()).key()));
 }
 
-Task<FetchedRows::Round> FetchedRows::fetch(PgConnection& connection, std::uint64_t pass_ms, Deadline deadline) {
+Task<FetchedRows::Round> FetchedRows::fetch(PgConnection& connection, Deadline deadline) {
   Round round;
   const bool asks_for_rows = !wanted_keys_.empty() || !wanted_pages_.empty();
   const bool locks = use_ == Use::write && !wanted_keys_.empty();
   if (asks_for_rows) ask_for_rows(connection);
-  connection.send(sql::read_clock);
+  connection.send(sql::read_clock_us);
   PgReply reply = co_await connection.finish(deadline);
   round.failure = std::move(reply.failure);
   if (round.failure) co_return round;
   const auto last = reply.results.rbegin();
-  round.now_ms = last->integer(0, 0);
+  round.now_us = last->integer(0, 0);
   const std::size_t bytes_before = bytes_;
-  if (asks_for_rows) take_rows(last[1], locks ? &last[2] : nullptr, pass_ms, round);
+  if (asks_for_rows) take_rows(last[1], locks ? &last[2] : nullptr, round);
   has_stalled_ = asks_for_rows && bytes_ == bytes_before;
   if (wanted_listing_) co_await fetch_listings(connection, *wanted_listing_, deadline, round);
   forget_misses();
@@ -105,9 +106,10 @@ void FetchedRows::ask_for_rows(PgConnection& connection) const {
   connection.send(sql::get_rows_within, {keys.whole(), with_values.whole(), pg_bigint(bytes_max)});
 }
 
-void FetchedRows::take_rows(const PgResult& rows, const PgResult* locked, std::uint64_t pass_ms, Round& round) {
+void FetchedRows::take_rows(const PgResult& rows, const PgResult* locked, Round& round) {
   std::unordered_set<std::string_view> held;
   for (int row = 0; locked != nullptr && row < locked->rows(); ++row) held.insert(locked->bytes(row, 0));
+  round.took_lock = !held.empty();
   std::vector<bool> exists(wanted_keys_.size() + wanted_pages_.size());
   for (int row = 0; row < rows.rows(); ++row) {
     const std::uint64_t wanted = rows.integer(row, RecordColumn::others) - 1;
@@ -118,8 +120,8 @@ void FetchedRows::take_rows(const PgResult& rows, const PgResult* locked, std::u
       keep(wanted, {Slot::State::locked});
     } else if (!rows.is_null(row, RecordColumn::value)) {  // Otherwise it had no room, and is asked for again.
       Result<Record> record = decode_record(rows, row);
-      round.met_expiry = round.met_expiry || (record && record->live_at(pass_ms) && !record->live_at(round.now_ms));
-      keep(wanted, record ? Row{Slot::State::loaded, std::move(*record)} : Row{Slot::State::damaged});
+      const bool is_announced = is_expiry_announced(rows, row, RecordColumn::others + 1);
+      keep(wanted, record ? Row{Slot::State::loaded, std::move(*record), is_announced} : Row{Slot::State::damaged});
     }
   }
   for (std::size_t wanted = 0; wanted < exists.size(); ++wanted) {

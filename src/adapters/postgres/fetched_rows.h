@@ -31,18 +31,22 @@ class FetchedRows final : public RecordSource {
   void load_record(Slot& slot) override;
   void load_page(PageSlot& page) override;
   std::optional<KeyListing> list_keys(const KeyQuery& query) override;
+  [[nodiscard]] std::optional<std::uint64_t> clock_us() const noexcept override { return pass_us; }
   [[nodiscard]] bool takes_new_forms() const noexcept override { return takes_new_forms_; }
   // Schema 3 is shared with 0.3.0.
   [[nodiscard]] bool takes_sized_heads() const noexcept override { return false; }
 
+  std::uint64_t pass_us = 0;  // It is the database's time that the passes get.
+  [[nodiscard]] std::uint64_t pass_ms() const noexcept { return pass_us / 1000; }
+
   struct Round {
     std::optional<PgFailure> failure = {};
-    std::uint64_t now_ms = 0;  // It is the database's time after the rows were read.
+    std::uint64_t now_us = 0;  // It is the database's time after the rows were read.
     bool met_lock = false;  // Somebody else holds a key. It is loaded as `locked`.
-    bool met_expiry = false;  // A value has expired between the time of the passes and `now_ms`.
+    bool took_lock = false;  // It has locked a further row.
   };
-  // Also sends what the connection has gathered. `pass_ms` is the time of the passes.
-  Task<Round> fetch(PgConnection& connection, std::uint64_t pass_ms, Deadline deadline);
+  // Also sends what the connection has gathered.
+  Task<Round> fetch(PgConnection& connection, Deadline deadline);
   void want(const Key& key) { wanted_keys_.push_back(key); }
   void want(const PageName& page) { wanted_pages_.push_back(page.key()); }
   void forget_misses() noexcept;
@@ -53,18 +57,19 @@ class FetchedRows final : public RecordSource {
   [[nodiscard]] bool is_full() const noexcept { return bytes_ > bytes_max_; }
   // Returns whether the passes ask for ever new keys and pages.
   [[nodiscard]] bool is_overfull() const noexcept;
-  // Returns the keys whose values are expired at that time, and that the sweep has not released yet.
-  [[nodiscard]] std::vector<const Key*> expired_keys(std::uint64_t now_ms) const;
+  // Returns the keys whose values are expired for the passes, and that the sweep has not released yet.
+  [[nodiscard]] std::vector<const Key*> expired_keys() const;
   void move_opened_keys_to(std::vector<Key>& keys);
 
  private:
   struct Row {
     Slot::State state = Slot::State::loaded;
     std::optional<Record> record = {};
+    bool is_expiry_announced = false;
   };
 
   void ask_for_rows(PgConnection& connection) const;
-  void take_rows(const PgResult& rows, const PgResult* locked, std::uint64_t pass_ms, Round& round);
+  void take_rows(const PgResult& rows, const PgResult* locked, Round& round);
   void keep(std::size_t wanted, Row row);
   Task<void> fetch_listings(PgConnection& connection, KeyQuery query, Deadline deadline, Round& round);
 

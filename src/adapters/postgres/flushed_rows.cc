@@ -28,11 +28,13 @@ void FlushedRows::apply_flushes(Slot& slot) {
   Record& record = *slot.record;
   const std::optional<Tick> flushed_at = flushes_.doom_of(slot.key->text(), record);
   if (!flushed_at) return;
-  const std::optional<Expiry> expiry = expiry_of(slot.record);
+  const std::optional<Expiry> expiry = unannounced_expiry_of(slot);
   if (record.value.form == ValueForm::paged) buried_heads_.push_back(std::move(record.value.bytes));
   record = tombstone_of_flushed(record, *flushed_at);
   slot.has_value = slot.changed = slot.changed_by_transaction = true;  // The last one makes the cache learn of it.
-  log_write(changes_, slot, record.history.entries().back().effect, expiry);
+  const Effect effect = record.history.entries().back().effect;
+  log_expiry(changes_, slot, effect, expiry);
+  log_write(changes_, slot, effect);
 }
 
 std::vector<std::size_t> doomed_writes(const RunningFlushes& flushes, const Batch& batch, std::span<const Slot> slots) {

@@ -29,7 +29,7 @@ class PostgresStore::PassReader {
     for (int attempts = 1; !ending && may_repeat_ && attempts < snapshot_attempts_max; ++attempts) {
       ending = co_await attempt(fetched);
     }
-    const std::vector<const Key*> expired = fetched.expired_keys(now_ms_);
+    const std::vector<const Key*> expired = fetched.expired_keys();
     if (!ending || expired.empty()) co_return ending;
     const Result<void> waited = co_await wait_for_writers(pool_, expired, deadline_);
     if (!waited) co_return fail(waited.error());
@@ -52,14 +52,14 @@ class PostgresStore::PassReader {
       if (wanted.insert(declared.key.text()).second) fetched.want(declared.key);
     }
     for (bool is_first = true;; is_first = false) {
-      const FetchedRows::Round round = co_await fetched.fetch(connection, now_ms_, deadline_);
+      const FetchedRows::Round round = co_await fetched.fetch(connection, deadline_);
       if (round.failure) co_return fail(error_of(connection, *round.failure));
-      if (is_first && !keeps_time_) now_ms_ = round.now_ms;
+      if (is_first && !keeps_time_) fetched.pass_us = round.now_us;
       Ending ending = Ending::postponed;
       if (transaction_.is_large) {
         ending = co_await run_at(store_.large_reads_, run_pass_later(fetched));
       } else {
-        ending = run_on_source(transaction_, fetched, now_ms_, bytes_max_);
+        ending = run_on_source(transaction_, fetched, fetched.pass_ms(), bytes_max_);
       }
       if (ending != Ending::postponed) co_return ending;
       if (fetched.is_overfull()) co_return Ending::reads_too_much;
@@ -69,7 +69,7 @@ class PostgresStore::PassReader {
   }
 
   Task<Ending> run_pass_later(FetchedRows& fetched) {
-    co_return run_on_source(transaction_, fetched, now_ms_, bytes_max_);
+    co_return run_on_source(transaction_, fetched, fetched.pass_ms(), bytes_max_);
   }
 
   Error error_of(const PgConnection& connection, const PgFailure& failure) {
@@ -84,7 +84,6 @@ class PostgresStore::PassReader {
   Transaction& transaction_;
   const std::size_t bytes_max_;
   const Deadline deadline_;
-  std::uint64_t now_ms_ = 0;
   bool keeps_time_ = false;
   bool may_repeat_ = false;
 };

@@ -18,6 +18,7 @@ Result<void> load_rows(std::span<Slot> slots, const PgResult& rows, const PgResu
     slot.is_stored = exists || found;
     slot.state = found && !exists ? Slot::State::locked : Slot::State::loaded;
     if (!exists) continue;
+    slot.is_expiry_announced = is_expiry_announced(rows, row, RecordColumn::others);
     Result<Record> stored = decode_record(rows, row++);
     if (stored) slot.record = std::move(*stored);
     else slot.state = Slot::State::damaged;

@@ -15,7 +15,6 @@ struct DeclaredRows {
   const PgResult* rows = nullptr;
   const PgResult* all_keys = nullptr;  // It is only asked for if locked rows are skipped.
   const PgResult* values = nullptr;
-  std::uint64_t now_ms = 0;
   std::vector<std::size_t> withheld;  // These slots are loaded as locked.
 
   [[nodiscard]] Result<void> load_into(WriteStep& step) const;

@@ -163,8 +163,8 @@ SQL(claim_batch,
 // Without the value, which `apply` does not need to decide. But a head (form 3) names the pages that go with it.
 // Sorted, so that two batches cannot deadlock. Missing rows are not locked.
 SQL(lock_rows,
-    "SELECT key, version, tombstone, form, content_type, CASE WHEN form = 3 THEN value END, expires_at_ms, history "
-    "FROM armazem_records WHERE key = ANY ($1::bytea[]) ORDER BY key FOR UPDATE");
+    "SELECT key, version, tombstone, form, content_type, CASE WHEN form = 3 THEN value END, expires_at_ms, history, "
+    "purge_at_ms FROM armazem_records WHERE key = ANY ($1::bytea[]) ORDER BY key FOR UPDATE");
 
 // For the keys that transactions open. It never waits, because these locks are out of order.
 SQL(lock_opened_rows, "SELECT key FROM armazem_records WHERE key = ANY ($1::bytea[]) FOR UPDATE SKIP LOCKED");
@@ -174,14 +174,14 @@ SQL(wait_for_rows, "SELECT 1 FROM armazem_records WHERE key = ANY ($1::bytea[]) 
 
 // These two in place of `lock_rows` after a row stayed locked: the rows that are not locked, and all keys that exist.
 SQL(lock_free_rows,
-    "SELECT key, version, tombstone, form, content_type, CASE WHEN form = 3 THEN value END, expires_at_ms, history "
-    "FROM armazem_records WHERE key = ANY ($1::bytea[]) ORDER BY key FOR UPDATE SKIP LOCKED");
+    "SELECT key, version, tombstone, form, content_type, CASE WHEN form = 3 THEN value END, expires_at_ms, history, "
+    "purge_at_ms FROM armazem_records WHERE key = ANY ($1::bytea[]) ORDER BY key FOR UPDATE SKIP LOCKED");
 SQL(find_keys, "SELECT key FROM armazem_records WHERE key = ANY ($1::bytea[]) ORDER BY key");
 
 // Unix milliseconds.
 // This clock, not that of the worker or server, decides whether a mutation is too old and whether a value has expired.
-SQL(read_clock, "SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint");
-// Unix microseconds. Each server reads it five times a second, for its versions.
+SQL(read_clock, "SELECT floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint");
+// Unix microseconds. Each batch reads it, and each server five times a second for its versions.
 SQL(read_clock_us, "SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint");
 
 // `lock_rows` has locked all rows, so this never waits. The store checks that it changes all of them. Before 25.1,
@@ -241,7 +241,7 @@ SQL(get_rows,
 SQL(get_rows_within,
     "SELECT r.key, r.version, r.tombstone, r.form, r.content_type, CASE WHEN w.wanted AND "
     "sum(CASE WHEN w.wanted THEN octet_length(r.value) ELSE 0 END) OVER (ORDER BY w.n) <= $3::bigint "
-    "THEN r.value END, r.expires_at_ms, r.history, w.n "
+    "THEN r.value END, r.expires_at_ms, r.history, w.n, r.purge_at_ms "
     "FROM unnest($1::bytea[], $2::boolean[]) WITH ORDINALITY AS w (key, wanted, n) "
     "JOIN armazem_records AS r ON r.key = w.key");
 
@@ -390,7 +390,7 @@ SQL(look_for_due_rows,
     "(SELECT min(purge_at_ms) FROM armazem_records WHERE purge_at_ms >= $1::bigint AND purge_at_ms < $2::bigint), "
     "(SELECT min(purge_at_ms) FROM armazem_records WHERE purge_at_ms >= $2::bigint AND purge_at_ms <= $3::bigint), "
     "(SELECT min(purge_at_ms) FROM armazem_records WHERE purge_at_ms > c.ms AND purge_at_ms < $1::bigint "
-    "AND NOT tombstone) FROM (SELECT (extract(epoch FROM now()) * 1000)::bigint AS ms) AS c");
+    "AND NOT tombstone) FROM (SELECT floor(extract(epoch FROM now()) * 1000)::bigint AS ms) AS c");
 
 // $1 <= place <= $2; $3: rows; $4: whether tombstones, too.
 // Any number of processes can sweep, because each skips the rows of the others. The weaker lock lets `wait_for_rows`

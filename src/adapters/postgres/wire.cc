@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/assert.h"
+#include "core/sweep.h"
 
 namespace armazem {
 
@@ -89,6 +90,10 @@ tl::unexpected<Error> damaged_row(std::string_view what) {
 
 std::string encode_history(const History& history) {
   return std::string(history.bytes()).append(complete_mark(history));
+}
+
+bool is_expiry_announced(const PgResult& rows, int row, int column) {
+  return !rows.is_null(row, column) && is_announced_at(rows.integer(row, column));
 }
 
 Result<Record> decode_record(const PgResult& rows, int row) {

@@ -141,5 +141,7 @@ struct LogColumn {
 // A value that is NULL stays empty. Every row is checked, so that wrong bytes become data_damaged and never a wrong
 // record.
 [[nodiscard]] Result<Record> decode_record(const PgResult& rows, int row);
+// `column` has the row's place (core/sweep.h).
+[[nodiscard]] bool is_expiry_announced(const PgResult& rows, int row, int column);
 
 }  // namespace armazem

@@ -154,16 +154,17 @@ class PostgresStore::BatchWriter {
     auto result = read.results.rbegin();
     if (asks_schema) note_schema(*result++);
     DeclaredRows declared;
-    declared.now_ms = (result++)->integer(0, 0);
+    const std::uint64_t now_us = (result++)->integer(0, 0);
     const PgResult& flushes = *result++;
-    flushes_ = RunningFlushes(flushes.rows() == 1 ? flushes.bytes(0, RecordColumn::value) : "", declared.now_ms);
+    flushes_ = RunningFlushes(flushes.rows() == 1 ? flushes.bytes(0, RecordColumn::value) : "", now_us / 1000);
     order_after_flushes(part);
     declared.values = asks_values ? &*result++ : nullptr;
     declared.all_keys = skips_locked_ ? &result[1] : nullptr;
     declared.rows = &result[skips_locked_ ? 2 : 0];
 
     RowWrites writes;
-    if (const std::optional<NextStep> next = co_await decide(connection, part, declared, writes)) co_return *next;
+    if (const std::optional<NextStep> next = co_await decide(connection, part, declared, now_us, writes))
+      co_return *next;
     if (!writes.empty() || rests_on_earlier_writes(part)) co_return co_await write_and_commit(connection, writes, part);
     // Without a commit, no standby vouches for what was read.
     if (!pool_.primary_check.holds_lease(connection)) {
@@ -193,11 +194,12 @@ class PostgresStore::BatchWriter {
 
   // Runs passes until one is complete, and gathers its rows. Otherwise it returns how to go on.
   Task<std::optional<NextStep>> decide(PgConnection& connection, BatchPart part, DeclaredRows declared,
-                                       RowWrites& writes) {
+                                       std::uint64_t now_us, RowWrites& writes) {
     const Transaction* const large = large_of(part);
     const bool has_large = large != nullptr;
     FetchedRows& fetched = fetched_.emplace(FetchedRows::Use::write, store_.takes_new_forms_.load(),
                                             has_large ? large->large_bytes_max : batch_.bytes_max);
+    fetched.pass_us = now_us;
     std::size_t transactions_max = std::numeric_limits<std::size_t>::max();
     const MonotonicTime begun = MonotonicClock::now();
     const MonotonicTime passes_end = begun + (has_large ? (deadline_.time() - begun) / 3 * 2 : ordinary_passes_time);
@@ -205,15 +207,15 @@ class PostgresStore::BatchWriter {
       WriteStep& step = passes == 1 ? *step_ : begin_step(part);
       if (Result<void> loaded = declared.load_into(step); !loaded) co_return give_up(std::move(loaded.error()));
       if (passes == 1 && step.has_transactions() && want_hinted_rows()) {
-        if (const std::optional<NextStep> next = co_await fetch(connection, part, declared.now_ms)) co_return next;
+        if (const std::optional<NextStep> next = co_await fetch(connection, part)) co_return next;
       }
       step.run_at_most(transactions_max);
       writes = RowWrites();
       bool is_complete = false;
       if (has_large) {
-        is_complete = co_await run_at(store_.large_writes_, run_pass_later(step, declared.now_ms, writes));
+        is_complete = co_await run_at(store_.large_writes_, run_pass_later(step, writes));
       } else {
-        is_complete = run_pass(step, declared.now_ms, writes);
+        is_complete = run_pass(step, writes);
       }
       if (is_complete) {
         const std::vector<std::size_t> doomed = doomed_writes(flushes_, batch_, step.slots());
@@ -234,7 +236,7 @@ class PostgresStore::BatchWriter {
         }
       }
       store_.void_passes_.add();
-      if (const std::optional<NextStep> next = co_await fetch(connection, part, declared.now_ms)) co_return next;
+      if (const std::optional<NextStep> next = co_await fetch(connection, part)) co_return next;
     }
   }
 
@@ -247,12 +249,12 @@ class PostgresStore::BatchWriter {
   }
 
   // Returns nullopt if the next pass can begin.
-  Task<std::optional<NextStep>> fetch(PgConnection& connection, BatchPart part, std::uint64_t& now_ms) {
-    const FetchedRows::Round round = co_await fetched_->fetch(connection, now_ms, deadline_);
+  Task<std::optional<NextStep>> fetch(PgConnection& connection, BatchPart part) {
+    const FetchedRows::Round round = co_await fetched_->fetch(connection, deadline_);
     if (round.failure) co_return after_failure(connection, *round.failure, part);
     if (round.met_lock && !skips_locked_) co_return begin_again_with_opened_keys();
-    // The time must not lie before the lock on a row that has expired since (renewals.h).
-    if (round.met_expiry) now_ms = round.now_ms;
+    // The time must lie after every lock. The row may have expired (renewals.h), or a later script may have written it.
+    if (round.took_lock) fetched_->pass_us = round.now_us;
     co_return std::nullopt;
   }
 
@@ -271,16 +273,15 @@ class PostgresStore::BatchWriter {
     return *batch_.transactions[part[static_cast<std::size_t>(of_mutations) + position] - mutations];
   }
 
-  bool run_pass(WriteStep& step, std::uint64_t now_ms, RowWrites& writes) {
+  bool run_pass(WriteStep& step, RowWrites& writes) {
+    const std::uint64_t now_ms = fetched_->pass_ms();
     const bool is_complete = FlushedRows(flushes_, *fetched_, writes).decide(step, guard_.at(now_ms), result_);
     if (!is_complete) return false;
     gather_rows(step, now_ms, writes);
     if (step.has_transactions()) store_.row_hints_.learn(step.slots(), step.workspace());
     return true;
   }
-  Task<bool> run_pass_later(WriteStep& step, std::uint64_t now_ms, RowWrites& writes) {
-    co_return run_pass(step, now_ms, writes);
-  }
+  Task<bool> run_pass_later(WriteStep& step, RowWrites& writes) { co_return run_pass(step, writes); }
 
   NextStep begin_again_with_opened_keys() {
     step_.reset();
@@ -337,7 +338,7 @@ class PostgresStore::BatchWriter {
     PgArray flushes;
     flushes.add(RunningFlushes::key().text());
     connection.send(sql::get_rows, {flushes.whole(), pg_bigint(limits::value_bytes_max)});
-    connection.send(sql::read_clock);
+    connection.send(sql::read_clock_us);
     return !wanted.empty();
   }
 

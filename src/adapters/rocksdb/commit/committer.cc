@@ -263,6 +263,11 @@ rocksdb::Status Committer::find_stored(std::string_view key, HotRecords::Ticket 
   return status;
 }
 
+bool Committer::has_index_entry(std::string_view entry) const {
+  rocksdb::PinnableSlice empty;
+  return engine().db->Get(rocksdb::ReadOptions(), engine().purge_entries(), entry, &empty).ok();
+}
+
 Result<void> Committer::load_removals(RangeRemovals& removals) {
   if (engine().hides_nothing_from != Engine::not_yet) return {};
   const Result<Lookup> found = find_removals(engine(), rocksdb::kReadAllTier, nullptr, removals);

@@ -75,6 +75,8 @@ class Committer {
     if (status.ok()) use(stored.ToStringView());
     return status;
   }
+  // Returns whether the index of the sweep has this entry on disk. The entries of deferred batches do not count.
+  [[nodiscard]] bool has_index_entry(std::string_view entry) const;
   void prefetch(std::span<const std::string_view> keys) const { engine().hot->prefetch(keys); }
   // Leaves `removals` as it is if the last call has found none, and no batch has staged any since.
   [[nodiscard]] Result<void> load_removals(RangeRemovals& removals);

@@ -222,6 +222,7 @@ void RecordWriter::take(WriteStep::Load load, std::string_view stored, std::size
   }
   before_[slot.index] = Before(slot.key->text(), *head);
   if (stager_.uses_reserve) reserve_pass_->meter().note_stored(slot, head->record, head->value);
+  slot.is_expiry_announced = stager_.is_expiry_announced(slot.key->text(), head->record);
   slot.record = std::move(head->record);
   if (!slot.wants_value) slot.unwanted_bytes = head->value.size();
   if (!load.with_value) return;

@@ -54,6 +54,12 @@ Result<void> Stager::commit_clean_up(std::uint64_t freed_bytes) {
   return committed;
 }
 
+// The sweep then moves the entry to the lane `release`, and never defers its batch.
+bool Stager::is_expiry_announced(std::string_view key, const Record& record) const {
+  return record.expires_at_ms && *record.expires_at_ms <= time_.wall_ms() &&
+         committer_.has_index_entry(numbered_key(place_in(Lane::release, *record.expires_at_ms), key));
+}
+
 // A session that is renewed a thousand times changes the index once, because the sweep moves an early entry.
 void Stager::stage_write(std::string_view key, const Record& record, std::string_view bytes, const Before& before,
                          std::uint64_t now_ms) {
@@ -145,7 +151,7 @@ void Stager::bury(std::string_view key, const StoredRecord& hidden, const Record
     ++entries_added_;
   }
   if (record.expires_at_ms && tombstone.history.entries().back().effect == Effect::nothing_to_delete) {
-    batch().add_expiry(key, record.version, *record.expires_at_ms);
+    if (!is_expiry_announced(key, record)) batch().add_expiry(key, record.version, *record.expires_at_ms);
   } else {
     batch().add_change(key, tombstone, {});
   }

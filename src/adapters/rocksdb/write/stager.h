@@ -41,6 +41,9 @@ class Stager {
   // `freed_bytes` counts live keys, values and pages.
   [[nodiscard]] Result<void> commit_clean_up(std::uint64_t freed_bytes);
 
+  // Returns whether the sweep has announced the expiry of this stored value.
+  [[nodiscard]] bool is_expiry_announced(std::string_view key, const Record& record) const;
+
   // These keep the index right.
   void stage_write(std::string_view key, const Record& record, std::string_view bytes, const Before& before,
                    std::uint64_t now_ms);

@@ -19,15 +19,13 @@ constexpr int rest_after_survey = 20;  // times its duration
 constexpr std::chrono::hours rest_after_failed_survey{1};
 // The database cannot be opened again, and its old files stay, while a piece of the survey is read.
 constexpr std::chrono::milliseconds survey_piece_time{50};
-// The locks of jobs expire within this time. They would fill the filter, and their entries do not stay for long.
-constexpr std::uint64_t near_expiry_ms = 60'000;
 
 }  // namespace
 
 void StoredKeys::Filters::add(std::uint64_t hash, const Record& record) noexcept {
   stored.add(hash);
-  const bool expires_late = record.expires_at_ms > record.version.ms() + near_expiry_ms;
-  if (!record.history.is_anonymous() || record.value.form == ValueForm::paged || expires_late) must_be_read.add(hash);
+  if (!record.history.is_anonymous() || record.value.form == ValueForm::paged || record.expires_at_ms)
+    must_be_read.add(hash);
 }
 
 void StoredKeys::note(std::string_view key, const Record& record) {

@@ -6,7 +6,7 @@
 // three may matter.
 // - Its history, which recognises a repeated request with an Idempotency-Key, unless it is anonymous.
 // - The pages to drop, if it is the head of a collection.
-// - The entry of its expiry, which would stay in the index until it is due.
+// - Its expiry, which the write must announce if it has passed, and whose entry must leave the index.
 // - A lower bound for the new version. The highest version of the whole store is one, too. While that is ahead of the
 //   clock, every write reads, because blind writes would spread it to all keys.
 //
