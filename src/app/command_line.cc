@@ -17,10 +17,10 @@
 #include "cli/command.h"
 #include "cli/config_file.h"
 #include "cli/help_pages.h"
-#include "drop_in/directives.h"
 #include "io/build_info.h"
 #include "io/passwords.h"
 #include "io/saved_text.h"
+#include "resp/config/directives.h"
 
 namespace armazem {
 namespace {
@@ -295,7 +295,7 @@ Result<Texts> read_file(const std::string& path) {
                                                    .append(": unknown setting '")
                                                    .append(name)
                                                    .append("'; 'armazem settings' lists the known ones")
-                                                   .append(drop_in::advice_for_redis_setting(name)));
+                                                   .append(resp::advice_for_redis_setting(name)));
     }
     Result<std::string> text = flag_text(*setting, value);
     if (!text) return fail(std::move(text.error()).with_context(path));
@@ -411,7 +411,7 @@ std::variant<Invocation, ExitRequest> parse_command_line(int argc, char** argv, 
     bool manual = false;
     const CommandSpec program = describe_program(invocation, flags, script, manual);
     if (auto exit = cli::parse(program, version, argc, argv)) {
-      std::string advice = drop_in::advice_for_redis_arguments({argv + 1, argv + argc});
+      std::string advice = resp::advice_for_redis_arguments({argv + 1, argv + argc});
       if (exit->code != 0 && !advice.empty()) exit->err = std::move(advice);
       return *std::move(exit);
     }

@@ -288,15 +288,16 @@ struct ServerNode {
   }
 
   Result<void> listen_for_redis() {
-    io::run_to_end(runtime.loops[0], broker->notifications().refresh());
+    io::run_to_end(runtime.loops[0], broker->settings().refresh());
     // After a crash, the first client finds the unfinished pops in their places again.
     if (settings.store != StoreKind::sql) {
       io::run_to_end(runtime.loops[0], warn_if_failed(hand_over.recover(), "blocking pops could not be undone yet"));
     }
-    if (const auto classes = settings.as_redis ? settings.as_redis->keyspace_events : std::nullopt) {
+    if (settings.as_redis) {
       const Deadline deadline = Deadline::after(runtime.time.now(), settings.store_timeout);
-      io::run_to_end(runtime.loops[0], warn_if_failed(broker->notifications().change(*classes, deadline),
-                                                      "notify-keyspace-events could not be set"));
+      io::run_to_end(runtime.loops[0],
+                     warn_if_failed(broker->settings().change(settings.as_redis->live_settings, deadline),
+                                    "notify-keyspace-events could not be set"));
     }
     for (const ListenerOptions& options : redis_listener_options(settings)) {
       if (auto added = add_redis_listener(options); !added) return added;

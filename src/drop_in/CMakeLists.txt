@@ -4,7 +4,6 @@ armazem_layer(drop_in
     config_reader.cc
     data_files.cc
     data_folder.cc
-    directives.cc
     dump_saver.cc
     loader.cc
     newer_commands.cc

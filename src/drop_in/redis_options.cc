@@ -7,12 +7,16 @@
 #include "core/counter_text.h"
 #include "core/redis_names.h"
 #include "core/text.h"
-#include "drop_in/directives.h"
 #include "io/saved_text.h"
 #include "resp/commands/keyspace_events.h"
+#include "resp/config/directives.h"
 
 namespace armazem::drop_in {
 namespace {
+
+using resp::DirectiveRule;
+using resp::find_rule;
+using resp::Treatment;
 
 // It has the last directive of each name, and gathers what is wrong with them.
 class GivenDirectives {
@@ -31,6 +35,18 @@ class GivenDirectives {
       if (find_rule(name)->treatment != Treatment::mapped) names.append(names.empty() ? "" : " ").append(name);
     }
     return names;
+  }
+
+  // Returns those that CONFIG SET would take.
+  [[nodiscard]] resp::SettingValues live_settings() const {
+    resp::SettingValues values;
+    for (const auto& [name, directive] : last_) {
+      const std::optional<resp::SettingForm>& form = find_rule(name)->form;
+      if (!form) continue;
+      if (const Result<std::string> value = resp::parse_setting(*form, joined(*directive)))
+        values.emplace(name, *value);
+    }
+    return values;
   }
 
   // Blanks separate several values.
@@ -97,16 +113,6 @@ class GivenDirectives {
   std::string problems_;
 };
 
-std::optional<std::uint64_t> parse_memory(const std::string& text) {
-  const std::map<std::string, std::uint64_t> units{
-      {"", 1},          {"b", 1},        {"k", 1000},          {"kb", 1 << 10},
-      {"m", 1'000'000}, {"mb", 1 << 20}, {"g", 1'000'000'000}, {"gb", 1 << 30}};
-  const std::size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
-  const auto number = parse_digits<std::uint64_t>(text.substr(0, digits));
-  const auto unit = units.find(io::lower_case(text.substr(digits)));
-  return number && unit != units.end() ? std::optional(*number * unit->second) : std::nullopt;
-}
-
 void read_file_options(GivenDirectives& given, FileOptions& files) {
   files.folder = given.text("dir").value_or(std::filesystem::current_path());
   if (files.folder.empty()) given.refuse("dir", "it must not be empty");
@@ -163,14 +169,15 @@ void read_reporting(GivenDirectives& given, RedisOptions& options) {
     options.settings["slow-log"] = std::to_string(ms) + "ms";
   }
   if (const auto letters = given.text("notify-keyspace-events")) {
-    options.keyspace_events = resp::parse_event_classes(*letters);
-    if (!options.keyspace_events) given.refuse("notify-keyspace-events", "use only letters of Ag$lshzxeKEtd");
+    if (!resp::parse_event_classes(*letters))
+      given.refuse("notify-keyspace-events", "use only letters of Ag$lshzxeKEtd");
   }
 }
 
 void read_expectations(GivenDirectives& given, RedisOptions& options) {
   given.number("databases", 1, redis_databases);
-  const std::optional<std::uint64_t> bytes = parse_memory(given.text("maxmemory").value_or("0"));
+  given.number("timeout", 0, INT32_MAX);
+  const std::optional<std::uint64_t> bytes = resp::parse_memory(given.text("maxmemory").value_or("0"));
   if (!bytes) given.refuse("maxmemory", "use a size such as 512mb");
   options.memory_bytes_max = bytes.value_or(0);
   if (options.memory_bytes_max > 0) {
@@ -197,6 +204,7 @@ Result<RedisOptions> options_of(const Directives& directives) {
                 "these directives stop the start, and no file was changed:" + given.problems() +
                     "\nHere, Armazém's own flags are variables: --keys is ARMAZEM_KEYS.");
   }
+  options.live_settings = given.live_settings();
   options.ignored = given.ignored_names();
   return options;
 }

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "drop_in/config_reader.h"
-#include "resp/commands/event_classes.h"
+#include "resp/config/live_settings.h"
 
 namespace armazem::drop_in {
 
@@ -33,7 +33,7 @@ struct RedisOptions {
   std::vector<BindAddress> addresses{{"0.0.0.0"}, {"::", true}};
   std::optional<bool> is_protected;
   unsigned socket_mode = 0700;
-  std::optional<resp::EventClasses> keyspace_events;
+  resp::SettingValues live_settings;
   std::uint64_t memory_bytes_max = 0;
   FileOptions files;
   std::string ignored;  // It names the harmless directives.

@@ -33,6 +33,9 @@ armazem_layer(resp
     commands/strings.cc
     commands/subcommands.cc
     commands/subsequences.cc
+    config/directives.cc
+    config/live_settings.cc
+    config/setting_forms.cc
     connection.cc
     connection_close.cc connection_deliveries.cc connection_pipeline.cc connection_runs.cc
     execution/blocking_runner.cc
@@ -59,7 +62,6 @@ armazem_layer(resp
     protocol/words.cc
     proxy_line.cc
     pubsub/broker.cc
-    pubsub/notification_setting.cc
     pubsub/subscriber.cc
     pubsub/subscriber_counts.cc
     pubsub/subscription_table.cc
@@ -88,6 +90,7 @@ armazem_layer(resp
     session/spare_cursors.cc
     session/store_wait.cc
     session_commands/clients.cc
+    session_commands/config.cc
     session_commands/connection.cc
     session_commands/diagnostics.cc
     session_commands/flush.cc

@@ -494,6 +494,14 @@ FROM_0028973_TO_EB32EC2A = [
         Reason.WRONG_RESULT,
         "that the push of a client that has timed out is dropped, which loses a job that is put back",
     ),
+    LeftOut(
+        "resp/test_api_keys.py::test_the_tables_of_this_file_have_every_command",
+        Reason.LIFTED_LIMIT,
+        "that no command was added",
+    ),
+    LeftOut(
+        "resp/test_manual.py::test_the_list_of_commands_is_current", Reason.LIFTED_LIMIT, "that no command was added"
+    ),
 ]
 
 OF_EB32EC2A = [

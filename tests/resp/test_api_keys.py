@@ -98,8 +98,8 @@ ON_CHANNELS = "publish spublish pubsub subscribe psubscribe ssubscribe unsubscri
 # test_introspection_permissions.py covers these.
 ON_OTHER_CLIENTS = "monitor slowlog"
 WITHOUT_DATA = (
-    "auth client command config discard echo exec hello info multi ping quit readonly readwrite reset role select time "
-    "unwatch wait"
+    "acl auth client cluster command config discard echo exec hello info module multi ping quit readonly readwrite "
+    "reset role select time unwatch wait"
 )
 
 

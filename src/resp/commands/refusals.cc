@@ -22,6 +22,8 @@ constexpr std::string_view unknown_reason = "unknown";
 constexpr std::string_view unknown_remedy =
     "look for its name in the client's error, and compare it with the manual's list of Redis commands";
 constexpr std::string_view syntax_remedy = "use only the options of Redis 7.2, and see the manual's differences";
+constexpr std::string_view config_remedy =
+    "use the server's settings; the client's error names the one that was refused";
 
 struct RefusalRule {
   std::string_view words;  // The error has them.
@@ -35,6 +37,8 @@ constexpr auto refusal_rules = std::to_array<RefusalRule>({
     {"-ERR unknown subcommand or", "syntax", syntax_remedy},
     {"-ERR unknown subcommand", unknown_reason, unknown_remedy},
     {"-ERR Unknown Redis command", unknown_reason, unknown_remedy},
+    {"-ERR Unknown option or number of arguments for CONFIG", "unsupported", config_remedy},
+    {"-ERR CONFIG SET", "unsupported", config_remedy},
     {"-ERR syntax error", "syntax", syntax_remedy},
     {"-ERR Unsupported option", "syntax", syntax_remedy},
     {"-ERR Unrecognized option", "syntax", syntax_remedy},
@@ -44,8 +48,7 @@ constexpr auto refusal_rules = std::to_array<RefusalRule>({
     {"-ERR Command not allowed inside a transaction", "in_multi", "send it outside MULTI"},
     {"-ERR This Redis command is not allowed from script", "in_script", "send it outside the script"},
     {"-ERR Write commands are not allowed from", "read_only", "use EVAL or EVALSHA, without the flag no-writes"},
-    {"-ERR CONFIG SET", "unsupported",
-     "use the server's settings; CONFIG SET takes only notify-keyspace-events, without the classes m and n"},
+    {"-ERR This instance has cluster support disabled", "probe", ""},
     {"-ERR Armazem does not record reads", "unsupported", "reads are not recorded; let unused keys expire instead"},
     {"-ERR DB index is out of range", "unsupported", "use the databases 0 to 255"},
     {"-NOPROTO", "unsupported", "use version 2 or 3 of the protocol"},

@@ -79,8 +79,9 @@ TEST_F(PlannerTest, SubcommandsGetTheirErrorsAndTheirHelpFromTheirRows) {
   EXPECT_EQ(client_.ask("client SetName"), "-ERR wrong number of arguments for 'client|setname' command\r\n");
   EXPECT_EQ(client_.ask("script LOAD"), "-ERR wrong number of arguments for 'script|load' command\r\n");
   EXPECT_EQ(client_.ask("config Fly"), "-ERR unknown subcommand 'Fly'. Try CONFIG HELP.\r\n");
-  EXPECT_EQ(client_.ask("config help"),
-            "*3\r\n+Subcommands are:\r\n+GET <pattern> [<pattern> ...]\r\n+SET notify-keyspace-events <classes>\r\n");
+  EXPECT_EQ(
+      client_.ask("config help"),
+      "*3\r\n+Subcommands are:\r\n+GET <pattern> [<pattern> ...]\r\n+SET <setting> <value> [<setting> <value> ...]\r\n");
 }
 
 }  // namespace

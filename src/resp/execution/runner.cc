@@ -185,7 +185,7 @@ bool Runner::prepare(Run& run, std::size_t slot_bytes, std::size_t unsent) {
   const bool writes = run.writes();
   if (run.shares != session_.shares.command_memory()) run.shares = session_.shares.command_memory();
   run.broker = services.broker;
-  run.notified = services.broker->notifications().notified();
+  run.notified = services.broker->settings().notified();
   run.client = tag_of(session_.shares.client().get());
   run.steps_begun = 0;
   run.skip = Run::Skip::none;

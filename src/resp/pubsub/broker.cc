@@ -222,7 +222,7 @@ class Broker::OnLoop {
 };
 
 Broker::Broker(io::LoopGroup& loops, Feed& feed, Transactor& transactor, const TimeSource& time, bool is_shared)
-    : feed_(feed), notifications_(transactor, is_shared), counts_(transactor, time, is_shared) {
+    : feed_(feed), settings_(transactor, is_shared), counts_(transactor, time, is_shared) {
   for (std::size_t i = 0; i < loops.size(); ++i) {
     delivering_.start(loops[i], on_loops_.emplace_back(std::make_unique<OnLoop>(*this))->run());
   }
@@ -236,7 +236,7 @@ Broker::~Broker() {
 }
 
 void Broker::tick(TaskScope& scope, MonotonicTime now) {
-  if (notifications_.due(now)) scope.spawn(notifications_.refresh());
+  if (settings_.due(now)) scope.spawn(settings_.refresh());
   counts_.tick(scope, now);
 }
 
@@ -244,7 +244,7 @@ void Broker::tick(TaskScope& scope, MonotonicTime now) {
 
 void Broker::on_events(std::span<const FeedEvent> events) {
   if (std::ranges::none_of(on_loops_, &OnLoop::has_subscribers)) return;
-  const EventClasses notified = notifications_.notified();
+  const EventClasses notified = settings_.notified();
   std::string messages;
   for (const FeedEvent& event : events) {
     if (event.kind != FeedEvent::Kind::message) {

@@ -24,8 +24,8 @@
 #include "core/metrics.h"
 #include "io/io_loop.h"
 #include "ports/feed.h"
+#include "resp/config/live_settings.h"
 #include "resp/limits.h"
-#include "resp/pubsub/notification_setting.h"
 #include "resp/pubsub/subscriber_counts.h"
 #include "resp/pubsub/subscription_table.h"
 
@@ -46,7 +46,7 @@ class Broker final : private FeedListener {
   Broker& operator=(const Broker&) = delete;
   ~Broker();
 
-  [[nodiscard]] NotificationSetting& notifications() noexcept { return notifications_; }
+  [[nodiscard]] LiveSettings& settings() noexcept { return settings_; }
   [[nodiscard]] SubscriberCounts& counts() noexcept { return counts_; }
   // Call it a few times per second.
   void tick(TaskScope& scope, MonotonicTime now);
@@ -79,7 +79,7 @@ class Broker final : private FeedListener {
   void on_gap(FeedGap gap) override;
 
   Feed& feed_;
-  NotificationSetting notifications_;
+  LiveSettings settings_;
   SubscriberCounts counts_;
   std::atomic<std::size_t> undelivered_bytes_{0};  // A batch counts once for each loop.
   Gauge subscribers_{"armazem_resp_subscribers", "Connections that have a subscription."};

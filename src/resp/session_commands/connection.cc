@@ -108,6 +108,11 @@ void client_setname(Session& session, Arguments arguments, Reply& reply) {
   reply.ok();
 }
 
+// Nothing is evicted, and reads are not recorded, so NO-EVICT and NO-TOUCH hold anyway.
+void client_switch(Session& /*session*/, Arguments arguments, Reply& reply) {
+  is_word(arguments[2], "on") || is_word(arguments[2], "off") ? reply.ok() : reply.error(syntax_error);
+}
+
 Task<void> client_reply(Session& session, Arguments arguments, Reply& reply) {
   if (is_word(arguments[2], "on")) {
     session.replies = Replies::on;
@@ -130,6 +135,8 @@ constexpr auto client_rows = std::to_array<Subcommand>({
     {"kill", -3, "KILL <ip:port> | [ID <id>] [TYPE <type>] [USER <api-key>] [ADDR|LADDR <ip:port>] [SKIPME YES|NO]",
      nullptr, client_kill},
     {"list", -2, "LIST [TYPE <type> | ID <id> ...]", nullptr, client_list},
+    {"no-evict", 3, "NO-EVICT ON|OFF", client_switch},
+    {"no-touch", 3, "NO-TOUCH ON|OFF", client_switch},
     {"reply", 3, "REPLY ON|OFF|SKIP", nullptr, client_reply},
     {"setinfo", 4, "SETINFO LIB-NAME|LIB-VER <value>", client_setinfo, nullptr, flags::changes_connection},
     {"setname", 3, "SETNAME <name>", client_setname, nullptr, flags::changes_connection},

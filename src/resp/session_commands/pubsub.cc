@@ -107,12 +107,14 @@ Task<void> unsubscribe(Session& session, Arguments arguments, Reply& reply) {
   std::vector<std::string> names(arguments.begin() + 1, arguments.end());
   if (names.empty() && subscriber != nullptr)
     names.assign(subscriber->names(kind).begin(), subscriber->names(kind).end());
+  // As in Redis, CLIENT REPLY does not silence a confirmation.
+  Reply confirmation = session.replies == Replies::on ? reply : Reply(session.outlet->push_buffer(), session.dialect);
   for (std::size_t i = 0; i < std::max<std::size_t>(names.size(), 1); ++i) {
     if (subscriber != nullptr && !names.empty()) subscriber->unsubscribe(kind, names[i]);
-    reply.push(3);
-    reply.bulk(word);
-    names.empty() ? reply.null() : reply.bulk(names[i]);
-    reply.integer(subscriber != nullptr ? subscriber->count_for(kind) : 0);
+    confirmation.push(3);
+    confirmation.bulk(word);
+    names.empty() ? confirmation.null() : confirmation.bulk(names[i]);
+    confirmation.integer(subscriber != nullptr ? subscriber->count_for(kind) : 0);
   }
   leave_if_empty(session);
   session.shares.turn().spend(MonotonicClock::now() - begun);

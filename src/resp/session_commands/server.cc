@@ -1,23 +1,14 @@
-// What clients ask about the server. Only what is true here is answered. INFO has its own file.
+// What clients ask about the server. Only what is true here is answered. INFO and CONFIG have their own files.
 #include <algorithm>
 #include <array>
-#include <utility>
 
-#include "algorithms/pattern.h"
 #include "core/counter_text.h"
-#include "core/redis_names.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
-#include "resp/commands/keyspace_events.h"
 #include "resp/commands/subcommands.h"
-#include "resp/introspection/introspection.h"
 #include "resp/limits.h"
-#include "resp/permissions.h"
-#include "resp/protocol/words.h"
-#include "resp/pubsub/broker.h"
-#include "resp/session/saver.h"
 #include "resp/session/session.h"
-#include "resp/session/store_wait.h"
+#include "resp/session_commands/config.h"
 #include "resp/session_commands/stateless.h"
 
 namespace armazem::resp {
@@ -29,68 +20,9 @@ void time_of_store(Call& call) {
   call.reply.bulk(std::to_string(call.view.now_ms() % 1000 * 1000));
 }
 
-constexpr std::string_view notification_setting = "notify-keyspace-events";
-
-void config_get(Session& session, Arguments arguments, Reply& reply) {
-  const Arguments patterns = arguments.subspan(2);
-  if (patterns.size() > names_asked_max) return reply.error(arity_error("config|get"));
-  const IntrospectionOptions& options = session.services.introspection->options;
-  const std::int64_t slow_us = options.slow_time / std::chrono::microseconds(1);
-  std::vector<std::pair<std::string_view, std::string>> settings{
-      {"appendfsync", "always"},
-      {"appendonly", "yes"},
-      {"databases", std::to_string(redis_databases)},
-      {"maxclients", std::to_string(options.connections_max)},
-      {"maxmemory", "0"},
-      {"maxmemory-policy", "noeviction"},
-      {notification_setting, event_classes_text(session.services.broker->notifications().classes())},
-      {"proto-max-bulk-len", std::to_string(session.services.value_bytes_max)},
-      {"save", ""},
-      {"slowlog-log-slower-than", std::to_string(slow_us > 0 ? slow_us : -1)},
-      {"slowlog-max-len", std::to_string(slow_commands_max)},
-      {"timeout", "0"},
-  };
-  if (const Saver* const saver = session.services.saver) {
-    settings.emplace_back("dbfilename", saver->state().file_name);
-    settings.emplace_back("dir", saver->state().folder);
-  }
-  std::erase_if(settings, [&](const auto& setting) {
-    return std::ranges::none_of(patterns, [&](std::string_view pattern) {
-      return matches_pattern(in_lower_case(excerpt(pattern)), setting.first);
-    });
-  });
-  reply.map(settings.size());
-  for (const auto& [name, value] : settings) {
-    reply.bulk(name);
-    reply.bulk(value);
-  }
-}
-
-Task<void> config_set(Session& session, Arguments arguments, Reply& reply) {
-  if (arguments.size() != 4 || !is_word(arguments[2], notification_setting)) {
-    co_return reply.error(
-        "ERR CONFIG SET is not supported, except for notify-keyspace-events: settings are those of the server");
-  }
-  const std::optional<EventClasses> classes = parse_event_classes(arguments[3]);
-  if (!classes) {
-    co_return reply.error(
-        "ERR CONFIG SET failed (possibly related to argument 'notify-keyspace-events') - Invalid event class character. "
-        "Use 'Ag$lshzxeKEtd'.");
-  }
-  NotificationSetting& setting = session.services.broker->notifications();
-  if (!session.identity.may_somewhere(Right::admin, "config")) {
-    co_return reply.error(no_permission_for_command("config|set", "'admin'"));
-  }
-  session.identity.log_operation("config set");
-  const Result<bool> changed =
-      co_await call_store(session, [&](Deadline until) { return setting.change(*classes, until); });
-  if (!changed) co_return reply.error(store_error(session, changed.error()));
-  *changed ? reply.ok() : reply.error(upgrade_before_messages);
-}
-
 constexpr auto config_rows = std::to_array<Subcommand>({
     {"get", -3, "GET <pattern> [<pattern> ...]", config_get},
-    {"set", -4, "SET notify-keyspace-events <classes>", nullptr, config_set},
+    {"set", -4, "SET <setting> <value> [<setting> <value> ...]", nullptr, config_set},
 });
 
 // ---- COMMAND
@@ -183,13 +115,25 @@ void role(Session& /*session*/, Arguments /*arguments*/, Reply& reply) {
   reply.array(0);
 }
 
+// ---- what clients ask to learn that this is a plain, single server
+
+void acl_whoami(Session& /*session*/, Arguments /*arguments*/, Reply& reply) { reply.bulk("default"); }
+void module_list(Session& /*session*/, Arguments /*arguments*/, Reply& reply) { reply.array(0); }
+void cluster(Arguments /*arguments*/, Reply& reply) { reply.error("ERR This instance has cluster support disabled"); }
+
+constexpr auto acl_rows = std::to_array<Subcommand>({{"whoami", 2, "WHOAMI", acl_whoami}});
+constexpr auto module_rows = std::to_array<Subcommand>({{"list", 2, "LIST", module_list}});
+
 constexpr auto server_rows = std::to_array<Command>({
+    {.name = "acl", .arity = -2, .on_session = run_subcommand, .subcommands = acl_rows},
+    stateless_command<cluster>("cluster", -2),
     {.name = "command",
      .arity = -1,
      .on_session = command,
      .in_script = command_in_script,
      .subcommands = command_rows},
     {.name = "config", .arity = -2, .on_session = run_subcommand, .subcommands = config_rows},
+    {.name = "module", .arity = -2, .on_session = run_subcommand, .subcommands = module_rows},
     {.name = "role", .arity = 1, .on_session = role},
     {.name = "time", .arity = 1, .on_data = time_of_store},
     stateless_command<wait_for_replicas>("wait", 3),

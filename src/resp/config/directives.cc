@@ -1,11 +1,11 @@
-#include "drop_in/directives.h"
+#include "resp/config/directives.h"
 
 #include <array>
 
 #include "algorithms/pattern.h"
 #include "core/text.h"
 
-namespace armazem::drop_in {
+namespace armazem::resp {
 namespace {
 
 using enum Treatment;
@@ -16,7 +16,21 @@ constexpr std::string_view in_foreground =
 constexpr std::string_view no_replication = "there is no replication; several servers share a database; see --store";
 constexpr std::string_view own_tls = "use --tls-certificate FILE and --tls-key FILE, which apply to all ports";
 
-// The first row with a name decides. redis_options.cc reads the values of those that are mapped.
+constexpr SettingForm any_count{};
+constexpr SettingForm any_size{SettingForm::Kind::memory};
+constexpr SettingForm number_from(std::int64_t least, std::int64_t most = INT32_MAX) {
+  return {SettingForm::Kind::number, least, most};
+}
+constexpr SettingForm one_of(std::string_view words) { return {.kind = SettingForm::Kind::word, .words = words}; }
+
+constexpr DirectiveRule settable(std::string_view names, SettingForm form, std::string_view advice = {},
+                                 Treatment treatment = harmless) {
+  const bool takes_several =
+      form.kind == SettingForm::Kind::save_points || form.kind == SettingForm::Kind::buffer_limits;
+  return {names, treatment, advice, {}, takes_several, form};
+}
+
+// The first row with a name decides. drop_in/redis_options.cc reads the values of those that are mapped.
 constexpr auto directive_rules = std::to_array<DirectiveRule>({
     {"requirepass", mapped, "use --redis-password-file FILE, or the variable ARMAZEM_REDIS_PASSWORD"},
     {"port aof-load-truncated", mapped},
@@ -26,11 +40,13 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
     {"unixsocketperm", mapped, "leave it out; the permissions of the socket's directory decide who can connect"},
     {"dir dbfilename appendfilename appenddirname", mapped,
      "use --data DIRECTORY; 'armazem import' copies the data of a Redis"},
-    {"appendonly", mapped, always_on_disk},
+    settable("appendonly", one_of(yes_or_no), always_on_disk, mapped),
     {"maxclients", mapped, "use --max-connections NUMBER"},
-    {"loglevel", mapped, "use --log-level LEVEL"},
+    settable("loglevel", one_of("debug, verbose, notice, warning, nothing"), "use --log-level LEVEL", mapped),
     {"slowlog-log-slower-than commandlog-execution-slower-than", mapped, "use --slow-log DURATION"},
-    {"notify-keyspace-events", mapped, "send CONFIG SET notify-keyspace-events once; the store keeps it"},
+    settable("notify-keyspace-events", {SettingForm::Kind::event_classes},
+             "send CONFIG SET notify-keyspace-events once; the store keeps it", mapped),
+    settable("timeout", number_from(0), "send CONFIG SET timeout SECONDS", mapped),
     {"include", mapped, "use --config FILE, which is TOML"},
 
     {"aclfile", stops, "there are no ACL users. Keep only a password, or use --keys FILE; see 'armazem keys --help'",
@@ -49,42 +65,59 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
     {"daemonize", stops, in_foreground, "no"},
     {"unixsocketgroup", stops, "leave it out; give the socket's directory that group and the setgid bit", ""},
 
-    {"save", harmless, always_on_disk, {}, true},
-    {"appendfsync stop-writes-on-bgsave-error", harmless, always_on_disk},
+    settable("save", {SettingForm::Kind::save_points}, always_on_disk),
+    settable("appendfsync", one_of("everysec, always, no"), always_on_disk),
+    settable("stop-writes-on-bgsave-error", one_of(yes_or_no), always_on_disk),
     {"maxmemory", harmless, "the data is on disk; --block-cache SIZE sets the memory that caches it"},
     {"maxmemory-policy", harmless, "leave it out; nothing is evicted, as with noeviction"},
     {"databases", harmless, "leave it out; their number is fixed, and CONFIG GET databases shows it"},
     {"io-threads", harmless, "use --threads NUMBER"},
-    {"timeout tcp-keepalive", harmless, "leave it out; idle Redis clients stay connected, and get keepalive probes"},
+    settable("tcp-keepalive", number_from(0), "leave it out; idle Redis clients get keepalive probes"),
     {"logfile supervised pidfile", harmless, in_foreground},
-    {"lua-time-limit busy-reply-threshold", harmless, "use --script-time DURATION"},
+    settable("lua-time-limit busy-reply-threshold", any_count, "use --script-time DURATION"),
     {"proto-max-bulk-len", harmless, "use --value-max SIZE"},
     {"tls-cert-file tls-key-file", harmless, own_tls},
     {"masterauth", harmless, no_replication},
-    {"client-output-buffer-limit oom-score-adj-values latency-tracking-info-percentiles shutdown-on-sig* "
-     "ignore-warnings",
-     harmless,
-     {},
-     {},
-     true},
-    // These tune encodings, memory and threads.
-    {"*-max-listpack-* *-max-ziplist-* set-max-intset-entries list-compress-depth hll-sparse-max-bytes stream-node-max-* "
-     "stream-idmp-* array-s* hash-seed maxmemory-samples maxmemory-clients maxmemory-eviction-tenacity lazyfree-lazy-* "
-     "lfu-* activedefrag active-defrag-* active-expire-effort activerehashing jemalloc-bg-thread disable-thp "
-     "oom-score-adj hz dynamic-hz io-threads-do-reads events-per-io-thread *cpulist lookahead prefetch-batch-max-size "
-     "tcp-backlog max-new-*-per-cycle client-query-buffer-limit tracking-table-max-keys locale-collate",
-     harmless},
-    // These tune how Redis writes its files and its logs.
-    {"rdbcompression rdbchecksum rdb-del-sync-files rdb-version-check *-incremental-fsync aof-use-rdb-preamble "
-     "aof-timestamp-enabled aof-load-corrupt-tail-max-size auto-aof-rewrite-* no-appendfsync-on-rewrite "
-     "sanitize-dump-payload shutdown-timeout always-show-logo set-proc-title proc-title-template syslog-* log-format "
-     "log-timestamp-format hide-user-data-from-log crash-*-enabled slowlog-max-len slowlog-entry-* commandlog-* "
-     "latency-tracking latency-monitor-threshold key-memory-histograms extended-redis-compatibility",
+    settable("client-output-buffer-limit", {SettingForm::Kind::buffer_limits}),
+    {"oom-score-adj-values latency-tracking-info-percentiles shutdown-on-sig* ignore-warnings", harmless, {}, {}, true},
+    // These tune encodings, memory, files, logs and replication, and Redis can change them while it runs.
+    settable("hash-max-listpack-entries hash-max-ziplist-entries zset-max-listpack-entries zset-max-ziplist-entries "
+             "set-max-listpack-entries set-max-listpack-value set-max-intset-entries stream-node-max-entries "
+             "tracking-table-max-keys slowlog-max-len latency-monitor-threshold acllog-max-len repl-backlog-ttl",
+             any_count),
+    settable("hash-max-listpack-value hash-max-ziplist-value zset-max-listpack-value zset-max-ziplist-value "
+             "hll-sparse-max-bytes stream-node-max-bytes auto-aof-rewrite-min-size",
+             any_size),
+    settable("active-defrag-ignore-bytes repl-backlog-size", {SettingForm::Kind::memory, 1}),
+    settable("client-query-buffer-limit", {SettingForm::Kind::memory, 1 << 20}),
+    settable("list-max-listpack-size list-max-ziplist-size", number_from(INT32_MIN)),
+    settable("list-compress-depth lfu-decay-time lfu-log-factor hz auto-aof-rewrite-percentage shutdown-timeout "
+             "repl-diskless-sync-delay replica-priority slave-priority",
+             number_from(0)),
+    settable("maxmemory-samples repl-timeout", number_from(1)),
+    settable("maxmemory-eviction-tenacity", number_from(0, 100)),
+    settable("active-expire-effort", number_from(1, 10)),
+    settable("active-defrag-cycle-min active-defrag-cycle-max", number_from(1, 99)),
+    settable("active-defrag-threshold-lower active-defrag-threshold-upper", number_from(0, 1000)),
+    settable(
+        "lazyfree-lazy-eviction lazyfree-lazy-expire lazyfree-lazy-server-del lazyfree-lazy-user-del "
+        "lazyfree-lazy-user-flush activedefrag activerehashing jemalloc-bg-thread dynamic-hz rdbcompression "
+        "rdb-del-sync-files rdb-save-incremental-fsync aof-rewrite-incremental-fsync aof-use-rdb-preamble "
+        "aof-timestamp-enabled no-appendfsync-on-rewrite crash-log-enabled crash-memcheck-enabled latency-tracking "
+        "repl-diskless-sync replica-read-only slave-read-only replica-lazy-flush replica-serve-stale-data",
+        one_of(yes_or_no)),
+    // The others of that kind, and those of later versions.
+    {"*-max-listpack-* *-max-ziplist-* stream-node-max-* stream-idmp-* array-s* hash-seed maxmemory-clients "
+     "lazyfree-lazy-* lfu-* active-defrag-* disable-thp oom-score-adj io-threads-do-reads events-per-io-thread *cpulist "
+     "lookahead prefetch-batch-max-size tcp-backlog max-new-*-per-cycle locale-collate rdbchecksum rdb-version-check "
+     "*-incremental-fsync aof-load-corrupt-tail-max-size auto-aof-rewrite-* sanitize-dump-payload always-show-logo "
+     "set-proc-title proc-title-template syslog-* log-format log-timestamp-format hide-user-data-from-log "
+     "crash-*-enabled slowlog-entry-* commandlog-* key-memory-histograms extended-redis-compatibility",
      harmless},
     // These matter only with a feature that we lack, and whose own directive stops the start.
     {"repl-* replica-* slave-* masteruser primaryauth primaryuser min-*-max-lag dual-channel-replication-enabled "
      "propagation-error-behavior lua-replicate-commands bind-source-addr availability-zone cluster-* tls-* "
-     "acllog-max-len acl-pubsub-default enable-*-command enable-protected-configs",
+     "acl-pubsub-default enable-*-command enable-protected-configs",
      harmless},
 });
 
@@ -122,4 +155,4 @@ std::string advice_for_redis_arguments(const std::vector<std::string_view>& argu
          advice + "\n";
 }
 
-}  // namespace armazem::drop_in
+}  // namespace armazem::resp

@@ -1,4 +1,4 @@
-// What becomes of each directive of Redis. No text repeats a value, because it may be a password.
+// What becomes of each directive of Redis, at the start and in CONFIG SET. No text repeats a value, because it may be a password.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,9 @@
 #include <string_view>
 #include <vector>
 
-namespace armazem::drop_in {
+#include "resp/config/setting_forms.h"
+
+namespace armazem::resp {
 
 enum class Treatment : std::uint8_t { mapped, harmless, stops };
 
@@ -17,6 +19,8 @@ struct DirectiveRule {
   std::string_view advice = {};  // It says what `armazem serve` has instead, and what to do about one that stops.
   std::optional<std::string_view> harmless_value = {};  // With this value it does not stop the start.
   bool takes_several = false;
+  // With a form, CONFIG SET takes any value of it, and the names are no patterns. Otherwise the value must already hold.
+  std::optional<SettingForm> form = {};
 };
 
 // Returns null for an unknown name.
@@ -29,4 +33,4 @@ struct DirectiveRule {
 // Returns the whole message for a refused command line, or nothing if it was not meant for redis-server.
 [[nodiscard]] std::string advice_for_redis_arguments(const std::vector<std::string_view>& arguments);
 
-}  // namespace armazem::drop_in
+}  // namespace armazem::resp

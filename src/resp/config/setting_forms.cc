@@ -1,0 +1,93 @@
+#include "resp/config/setting_forms.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "core/counter_text.h"
+#include "core/text.h"
+#include "resp/commands/keyspace_events.h"
+#include "resp/protocol/words.h"
+
+namespace armazem::resp {
+namespace {
+
+Result<std::string> bad_setting(std::string why) { return fail(ErrorCode::invalid_argument, std::move(why)); }
+
+template <class Number>
+Result<std::string> setting_within(const SettingForm& form, Number number) {
+  if (std::cmp_greater_equal(number, form.least) && std::cmp_less_equal(number, form.most))
+    return std::to_string(number);
+  return bad_setting("argument must be between " + std::to_string(form.least) + " and " + std::to_string(form.most) +
+                     " inclusive");
+}
+
+Result<std::string> parse_word_setting(std::string_view words, std::string_view value) {
+  for (const std::string_view word : split(words, ' ')) {
+    if (is_word(value, word.substr(0, word.find(',')))) return in_lower_case(value);
+  }
+  return bad_setting(words == yes_or_no ? "argument must be 'yes' or 'no'"
+                                        : "argument(s) must be one of the following: " + std::string(words));
+}
+
+// These are pairs of seconds and changes.
+Result<std::string> parse_save_points(std::string_view value) {
+  const std::vector<std::string_view> words = value.empty() ? std::vector<std::string_view>() : split(value, ' ');
+  const bool has_numbers = std::ranges::all_of(words, [](auto word) { return parse_counter(word).value_or(-1) >= 0; });
+  if (has_numbers && words.size() % 2 == 0) return std::string(value);
+  return bad_setting("Invalid save parameters");
+}
+
+// Each class of clients has two sizes and a time.
+Result<std::string> parse_buffer_limits(std::string_view value) {
+  const std::vector<std::string_view> words = split(value, ' ');
+  if (words.size() % 4 != 0) {
+    return bad_setting("Wrong number of arguments in buffer limit configuration.");
+  }
+  std::string shown;
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    if (i % 4 == 0 && !parse_word_setting("normal, replica, slave, pubsub", words[i])) {
+      return bad_setting("Invalid client class specified in buffer limit configuration.");
+    }
+    const std::optional<std::uint64_t> number = parse_memory(words[i]);
+    if (i % 4 != 0 && !number) {
+      return bad_setting("Error in hard, soft or soft_seconds setting in buffer limit configuration.");
+    }
+    shown.append(i == 0 ? "" : " ").append(number ? std::to_string(*number) : in_lower_case(words[i]));
+  }
+  return shown;
+}
+
+}  // namespace
+
+Result<std::string> parse_setting(const SettingForm& form, std::string_view value) {
+  constexpr std::size_t value_bytes_max = 1'024;  // A cluster reads all values several times a second.
+  if (value.size() > value_bytes_max) return bad_setting("argument is too long");
+  switch (form.kind) {
+    case SettingForm::Kind::number:
+      if (const std::optional<std::int64_t> number = parse_counter(value)) return setting_within(form, *number);
+      return bad_setting("argument couldn't be parsed into an integer");
+    case SettingForm::Kind::memory:
+      if (const std::optional<std::uint64_t> bytes = parse_memory(value)) return setting_within(form, *bytes);
+      return bad_setting("argument must be a memory value");
+    case SettingForm::Kind::word: return parse_word_setting(form.words, value);
+    case SettingForm::Kind::save_points: return parse_save_points(value);
+    case SettingForm::Kind::buffer_limits: return parse_buffer_limits(value);
+    case SettingForm::Kind::event_classes: break;
+  }
+  if (const std::optional<EventClasses> classes = parse_event_classes(value)) return event_classes_text(*classes);
+  return bad_setting("Invalid event class character. Use 'Ag$lshzxeKEtd'.");
+}
+
+std::optional<std::uint64_t> parse_memory(std::string_view text) {
+  const std::map<std::string, std::uint64_t> units{
+      {"", 1},          {"b", 1},        {"k", 1000},          {"kb", 1 << 10},
+      {"m", 1'000'000}, {"mb", 1 << 20}, {"g", 1'000'000'000}, {"gb", 1 << 30}};
+  const std::size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
+  const auto number = parse_digits<std::uint64_t>(text.substr(0, digits));
+  const auto unit = units.find(in_lower_case(excerpt(text.substr(digits))));
+  return number && unit != units.end() ? std::optional(*number * unit->second) : std::nullopt;
+}
+
+}  // namespace armazem::resp

@@ -1,0 +1,136 @@
+// CONFIG. It takes a setting that works here, one that cannot change any result, and one that already holds. Any other
+// would promise something that this server does not do. config/directives.cc says which is which.
+#include "resp/session_commands/config.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "algorithms/pattern.h"
+#include "core/redis_names.h"
+#include "io/log.h"
+#include "resp/commands/call.h"
+#include "resp/config/directives.h"
+#include "resp/introspection/introspection.h"
+#include "resp/limits.h"
+#include "resp/permissions.h"
+#include "resp/protocol/words.h"
+#include "resp/pubsub/broker.h"
+#include "resp/session/saver.h"
+#include "resp/session/store_wait.h"
+
+namespace armazem::resp {
+namespace {
+
+// Returns what was set, and for the settings that clients ask for, what is true here.
+SettingValues shown_settings(const Services& services) {
+  const IntrospectionOptions& options = services.introspection->options;
+  const std::int64_t slow_us = options.slow_time / std::chrono::microseconds(1);
+  SettingValues shown = services.broker->settings().values();
+  shown.insert({
+      {"appendfsync", "always"},
+      {"appendonly", "yes"},
+      {"databases", std::to_string(redis_databases)},
+      {"maxclients", std::to_string(options.connections_max)},
+      {"maxmemory", "0"},
+      {"maxmemory-policy", "noeviction"},
+      {"notify-keyspace-events", ""},
+      {"proto-max-bulk-len", std::to_string(services.value_bytes_max)},
+      {"save", ""},
+      {"slowlog-log-slower-than", std::to_string(slow_us > 0 ? slow_us : -1)},
+      {"slowlog-max-len", std::to_string(slow_commands_max)},
+      {"timeout", "0"},
+  });
+  if (const Saver* const saver = services.saver) {
+    shown.insert({{"dbfilename", saver->state().file_name}, {"dir", saver->state().folder}});
+  }
+  return shown;
+}
+
+bool already_holds(const DirectiveRule& rule, const SettingValues& shown, std::string_view name,
+                   std::string_view value) {
+  const auto found = shown.find(name);
+  const std::optional<std::string_view> present = found != shown.end() ? found->second : rule.harmless_value;
+  if (!present) return false;
+  const std::optional<std::uint64_t> bytes = parse_memory(value);
+  return value == *present || is_word(value, *present) || (bytes && bytes == parse_memory(*present));
+}
+
+std::string failed_setting_error(std::string_view name, std::string_view why) {
+  return "ERR CONFIG SET failed (possibly related to argument '" + std::string(name) + "') - " + std::string(why);
+}
+
+// Returns the settings to change. Otherwise it has answered with an error.
+std::optional<SettingValues> parse_config_set(Arguments pairs, const SettingValues& shown, Reply& reply) {
+  const auto refuse = [&reply](std::string_view error) {
+    reply.error(error);
+    return std::nullopt;
+  };
+  if (pairs.size() % 2 != 0) return refuse(syntax_error);
+  if (pairs.size() > 2 * names_asked_max) return refuse(arity_error("config|set"));
+  SettingValues changed;
+  std::set<std::string> named;
+  for (; !pairs.empty(); pairs = pairs.subspan(2)) {
+    const std::string given = excerpt(pairs[0]);
+    const std::string name = in_lower_case(given);
+    const DirectiveRule* const rule = find_rule(name);
+    if (rule == nullptr) return refuse("ERR Unknown option or number of arguments for CONFIG SET - '" + given + "'");
+    if (!named.insert(name).second) return refuse(failed_setting_error(given, "duplicate parameter"));
+    if (rule->form) {
+      Result<std::string> value = parse_setting(*rule->form, pairs[1]);
+      if (!value) return refuse(failed_setting_error(name, value.error().message));
+      changed.emplace(name, std::move(*value));
+    } else if (!already_holds(*rule, shown, name, pairs[1])) {
+      const std::string_view advice = rule->advice.empty() ? "leave it out" : rule->advice;
+      return refuse("ERR CONFIG SET is not supported for this value of '" + name + "': " + std::string(advice));
+    }
+  }
+  return changed;
+}
+
+}  // namespace
+
+void config_get(Session& session, Arguments arguments, Reply& reply) {
+  const Arguments patterns = arguments.subspan(2);
+  if (patterns.size() > names_asked_max) return reply.error(arity_error("config|get"));
+  const SettingValues all = shown_settings(session.services);
+  std::vector<std::pair<std::string_view, std::string_view>> settings(all.begin(), all.end());
+  // Programs for 0.5.0 may read the values by their position.
+  std::ranges::stable_partition(settings,
+                                [](const auto& one) { return one.first != "dbfilename" && one.first != "dir"; });
+  std::erase_if(settings, [&](const auto& setting) {
+    return std::ranges::none_of(patterns, [&](std::string_view pattern) {
+      return matches_pattern(in_lower_case(excerpt(pattern)), setting.first);
+    });
+  });
+  reply.map(settings.size());
+  for (const auto& [name, value] : settings) {
+    reply.bulk(name);
+    reply.bulk(value);
+  }
+}
+
+Task<void> config_set(Session& session, Arguments arguments, Reply& reply) {
+  const auto changed = parse_config_set(arguments.subspan(2), shown_settings(session.services), reply);
+  if (!changed) co_return;
+  if (!session.identity.may_somewhere(Right::admin, "config")) {
+    co_return reply.error(no_permission_for_command("config|set", "'admin'"));
+  }
+  session.identity.log_operation("config set");
+  LiveSettings& settings = session.services.broker->settings();
+  const SettingValues before = settings.values();
+  const Result<bool> done =
+      co_await call_store(session, [&](Deadline until) { return settings.change(*changed, until); });
+  if (!done) co_return reply.error(store_error(session, done.error()));
+  if (!*done) co_return reply.error(upgrade_before_messages);
+  for (const auto& [name, value] : *changed) {
+    if (before.contains(name) || name == notification_setting || name == timeout_setting) continue;
+    log::info("this setting of CONFIG SET has no effect here", {{"setting", name}});
+  }
+  reply.ok();
+}
+
+}  // namespace armazem::resp
