@@ -12,6 +12,7 @@
 
 #include "resp/introspection/introspection.h"
 #include "resp/limits.h"
+#include "resp/pubsub/broker.h"
 #include "resp/pubsub/subscriber.h"
 #include "resp/socket_ends.h"
 #include "resp/tracking/session_tracking.h"
@@ -419,6 +420,9 @@ void Connection::sweep(MonotonicTime now) {
   if (is_reading() && held_.needs_repeat() && !out_.is_waiting()) return socket_.cancel();
   const bool is_idle = is_reading() && held_.empty() && !out_.is_waiting() && in_.unread().empty() &&
                        now >= session_.activity.last_input + idle_before_shrinking;
+  const std::chrono::seconds timeout = session_.services.broker->settings().idle_timeout();
+  const bool may_time_out = timeout.count() > 0 && !session_.subscriber && !session_.monitor && deliveries_.empty();
+  if (is_idle && may_time_out && now > std::max(session_.activity.last_input, last_progress_) + timeout) return abort();
   if (is_idle && in_.capacity() > Input::first_capacity) {
     phase_ = Phase::shrinking;
     socket_.cancel();
