@@ -23,7 +23,8 @@ struct Script {
 
 [[nodiscard]] std::string sha1_text(std::string_view bytes);
 
-// A command such as KEYS has one inside MULTI, too: it finds its keys as a script does, and has the same limits.
+// A command with Command::in_transaction has one, too. Inside MULTI, KEYS finds its keys as a script does, and has the
+// same limits.
 struct ScriptContext {
   std::shared_ptr<const Script> script;  // It is null for such a command.
   std::shared_ptr<const ApiKey> api_key;  // null: there are no API keys
@@ -40,6 +41,7 @@ struct ScriptContext {
   mutable std::bitset<redis_databases> flushed_databases = {};  // INFO must count them again.
   mutable std::string_view audited_command = {};  // The connection writes it to the audit log.
   mutable bool resets_slow_log = false;  // The connection does that, because a pass may be repeated.
+  mutable std::optional<std::uint64_t> time_us = {};  // The first TIME sets it.
 
   // A void pass may have made up a name.
   void forget_pass() noexcept {
@@ -47,6 +49,7 @@ struct ScriptContext {
     flushed_databases.reset();
     audited_command = {};
     resets_slow_log = false;
+    time_us.reset();
   }
 };
 

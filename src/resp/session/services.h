@@ -13,6 +13,7 @@
 #include "ports/feed.h"
 #include "resp/scripts/running_scripts.h"
 #include "resp/scripts/script_store.h"
+#include "resp/session/microseconds.h"
 #include "resp/session/pop_gate.h"
 #include "resp/session/spare_cursors.h"
 #include "server/memory_budget.h"
@@ -58,6 +59,7 @@ struct Services {
   HandOver* hand_over = nullptr;  // It is null if the hand-over is turned off.
   MonotonicTime started = MonotonicClock::now();
   std::shared_ptr<SpareCursors> spare_cursors = std::make_shared<SpareCursors>();
+  std::shared_ptr<Microseconds> microseconds = std::make_shared<Microseconds>();
   std::shared_ptr<RunningScripts> running_scripts = std::make_shared<RunningScripts>();
   std::shared_ptr<PopGate> pop_gate = std::make_shared<PopGate>();
 };

@@ -7,6 +7,7 @@
 #include "resp/commands/command.h"
 #include "resp/commands/subcommands.h"
 #include "resp/limits.h"
+#include "resp/scripts/script.h"
 #include "resp/session/session.h"
 #include "resp/session_commands/config.h"
 #include "resp/session_commands/stateless.h"
@@ -14,10 +15,14 @@
 namespace armazem::resp {
 namespace {
 
+// As in Redis, it stands still during a script.
 void time_of_store(Call& call) {
+  const Services& services = *call.script->services;
+  std::optional<std::uint64_t>& time_us = call.script->time_us;
+  if (!time_us) time_us = services.microseconds->next(call.view, !services.is_alone, services.time);
   call.reply.array(2);
-  call.reply.bulk(std::to_string(call.view.now_ms() / 1000));
-  call.reply.bulk(std::to_string(call.view.now_ms() % 1000 * 1000));
+  call.reply.bulk(std::to_string(*time_us / 1'000'000));
+  call.reply.bulk(std::to_string(*time_us % 1'000'000));
 }
 
 constexpr auto config_rows = std::to_array<Subcommand>({
@@ -135,7 +140,7 @@ constexpr auto server_rows = std::to_array<Command>({
     {.name = "config", .arity = -2, .on_session = run_subcommand, .subcommands = config_rows},
     {.name = "module", .arity = -2, .on_session = run_subcommand, .subcommands = module_rows},
     {.name = "role", .arity = 1, .on_session = role},
-    {.name = "time", .arity = 1, .on_data = time_of_store},
+    {.name = "time", .arity = 1, .on_data = time_of_store, .in_transaction = time_of_store},
     stateless_command<wait_for_replicas>("wait", 3),
 });
 
