@@ -229,6 +229,7 @@ Collection Container::pick_from(Collection members, std::int64_t count) {
   Collection picked;
   if (count >= 0) {
     std::ranges::sample(members, std::back_inserter(picked), count, random);
+    std::ranges::shuffle(picked, random);
   } else {
     std::uniform_int_distribution<std::size_t> any(0, members.size() - 1);
     std::generate_n(std::back_inserter(picked), -count, [&] { return members[any(random)]; });

@@ -54,12 +54,11 @@ std::optional<Collection> Members::all_within(std::size_t bytes_max) {
 
 // The hashes are spread evenly, so a random one meets a leaf about in proportion to its members.
 Collection Members::pick(std::int64_t count) {
-  Collection picked = pick_names(count, [this](std::uint64_t random) {
+  if (std::cmp_greater_equal(count, size())) return in_order(all_names());
+  return pick_names(count, [this](std::uint64_t random) {
     const auto entry = names().pick_near(key_of_name_hash(random % name_hash_end), random / name_hash_end);
     return entry ? std::optional(named_member(*entry)) : std::nullopt;
   });
-  if (count <= 1) return picked;
-  return in_order(std::move(picked));
 }
 
 std::size_t Members::put(Collection members) {

@@ -495,6 +495,17 @@ FROM_0028973_TO_EB32EC2A = [
         "that the push of a client that has timed out is dropped, which loses a job that is put back",
     ),
     LeftOut(
+        "resp/test_programs_of_0_2_0.py::test_fields_come_in_byte_order",
+        Reason.WRONG_RESULT,
+        "that random picks are sorted",
+        cases=["200-0", "20-5000", "20000-0"],
+    ),
+    LeftOut(
+        "resp/test_programs_of_0_2_0.py::test_members_come_in_byte_order",
+        Reason.WRONG_RESULT,
+        "that random picks are sorted",
+    ),
+    LeftOut(
         "resp/test_api_keys.py::test_the_tables_of_this_file_have_every_command",
         Reason.LIFTED_LIMIT,
         "that no command was added",

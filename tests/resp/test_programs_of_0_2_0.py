@@ -62,9 +62,7 @@ def test_fields_come_in_byte_order(redis: RespConnection, client: Client, key: s
     assert redis("HKEYS", key) == fields
     assert redis("HVALS", key) == words("hash", fields)[1::2]
     assert redis("HGETALL", key) == words("hash", fields)
-    for wanted in (10, count // 2, count):
-        picked = redis("HRANDFIELD", key, wanted)
-        assert picked == sorted(picked)
+    assert redis("HRANDFIELD", key, count) == fields
 
 
 def test_members_come_in_byte_order(redis: RespConnection, key: str) -> None:
@@ -74,10 +72,7 @@ def test_members_come_in_byte_order(redis: RespConnection, key: str) -> None:
     assert redis("SINTER", key, other) == members[::2]
     assert redis("SDIFF", key, other) == members[1::2]
     assert redis.pipeline([("SDIFFSTORE", other, key, other), ("SMEMBERS", other)]) == [1000, members[1::2]]
-    for command in ("SRANDMEMBER", "SPOP"):
-        for wanted in (20, 1000, 2000):
-            picked = redis(command, key, wanted)
-            assert picked == sorted(picked)
+    assert redis.pipeline([("SRANDMEMBER", key, 2000), ("SPOP", key, 2000)]) == [members, members]
 
 
 def test_scripts_and_transactions_get_the_same_order(redis: RespConnection, key: str) -> None:
