@@ -39,8 +39,6 @@ inline constexpr std::uint64_t consumer_time_lag_ms_max = 1000;
 inline constexpr std::size_t scripts_asked_max = 100;
 // HRANDFIELD and its relatives repeat members at most this often, because no collection bounds that answer.
 inline constexpr std::int64_t repetitions_max = 100'000;
-// The COUNT of HSCAN and its relatives is a hint. A page of this many members takes a few milliseconds.
-inline constexpr std::size_t scanned_members_max = 10'000;
 // LCS compares each byte of one string with each of the other. This many pairs take some tens of milliseconds.
 inline constexpr std::size_t compared_pairs_max = 16'000'000;
 

@@ -18,7 +18,9 @@ namespace armazem::resp {
 namespace {
 
 constexpr std::size_t pattern_step_work = 16;
-// Nothing looks at the time during a match, so a large transaction gets no more steps than an ordinary one.
+// Nothing looks at the time while a group of members is matched, so a large transaction gets no more steps for it than
+// an ordinary one.
+constexpr std::size_t matched_members_max = 10'000;
 constexpr std::size_t matching_steps_max = std::size_t{4} << 20;
 // Lua's `unpack` fails near 8,000 elements.
 constexpr std::size_t unpacked_elements_max = 7'900;
@@ -45,16 +47,20 @@ void with_named_members(Call& call, Shape shape, const Use& use) {
   }
 }
 
-// Returns false if `steps_max` was not enough. Matching members are missing then.
+// Returns false if `steps_max` was not enough for one group of members. Matching members are missing then.
 bool keep_matching(Call& call, Collection& members, std::string_view pattern, std::size_t steps_max) {
   if (pattern == "*") return true;
   std::size_t steps_left = steps_max;
+  std::size_t seen = 0;
   std::erase_if(members, [&](const CollectionMember& member) {
+    if (++seen % matched_members_max == 0 && steps_left > 0) {
+      steps_left = call.meter.spend((steps_max - steps_left) * pattern_step_work) ? steps_max : 0;
+    }
     steps_left -= std::min(steps_left, pattern.size() / 16);  // This pays for stars at its end.
     return !matches_pattern(pattern, member.name, steps_left);
   });
   call.meter.add_work((steps_max - steps_left) * pattern_step_work);
-  return steps_left > 0;
+  return steps_left > 0 || !call.meter.goes_on();
 }
 
 // Programs for 0.2.0 may read only the first page. So that has all matches, unless COUNT asks for fewer members, or a
@@ -76,7 +82,7 @@ MemberPage scanned_page(Call& call, Kind& members, std::uint64_t cursor, const S
     if (auto all = cursor == 0 ? all_matches(call, members, options) : std::nullopt) return {std::move(*all)};
   }
   constexpr std::size_t count_default = 10;  // Redis has the same.
-  MemberPage page = members.scan(cursor, std::min(options.count.value_or(count_default), scanned_members_max));
+  MemberPage page = members.scan(cursor, options.count.value_or(count_default), scan_page_bytes_max(call));
   if (!keep_matching(call, page.members, options.pattern, matching_steps_max)) {
     call.meter.refuse("ERR the pattern needs more than " + std::to_string(matching_steps_max) + " steps for one page");
   }
@@ -263,7 +269,7 @@ void scan_members(Call& call, Shape shape) {
     // As Redis, it does not look at the options for a key that does not exist.
     const auto options = parse_scan_options(members.empty() ? Arguments() : call.arguments.subspan(3),
                                             shape == Shape::hash ? Scanned::fields : Scanned::members, call.reply);
-    if (!options) return;
+    if (!options || !is_usable_pattern(options->pattern, call)) return;
     const MemberPage page = scanned_page(call, members, *cursor, *options);
     if (call.spend()) reply_scanned(call, page, options->omits_values ? Shape::set : shape);
   });

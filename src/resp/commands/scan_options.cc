@@ -1,13 +1,22 @@
 #include "resp/commands/scan_options.h"
 
+#include "algorithms/pattern.h"
 #include "core/counter_text.h"
 #include "core/limits.h"
+#include "core/redis_names.h"
 #include "core/text.h"
 #include "resp/commands/call.h"
 #include "resp/commands/options.h"
 #include "server/limit_refusals.h"
 
 namespace armazem::resp {
+namespace {
+
+std::string long_pattern_error() {
+  return "ERR a pattern may have " + std::to_string(limits::key_bytes_max) + " bytes";
+}
+
+}  // namespace
 
 std::optional<std::uint64_t> parse_cursor(std::string_view argument, Reply& reply) {
   const auto cursor = parse_digits<std::uint64_t>(argument);
@@ -34,14 +43,37 @@ std::optional<ScanOptions> parse_scan_options(Arguments arguments, Scanned scann
       return refuse(syntax_error);
     }
   }
-  if (!is_usable_pattern(options.pattern, reply)) return std::nullopt;
   return options;
 }
 
 bool is_usable_pattern(std::string_view pattern, Reply& reply) {
   if (pattern.size() <= limits::key_bytes_max) return true;
-  reply.error(note_refusal("ERR a pattern may have " + std::to_string(limits::key_bytes_max) + " bytes"));
+  reply.error(note_refusal(long_pattern_error()));
   return false;
 }
+
+bool is_usable_pattern(std::string_view pattern, Call& call) {
+  if (pattern.size() <= limits::key_bytes_max) return true;
+  call.refuse(long_pattern_error());
+  return false;
+}
+
+bool matches_key(std::string_view pattern, std::string_view name, std::string_view key) {
+  const bool matches = matches_pattern(pattern, name);
+  const std::optional<std::string_view> kept_of_key = kept_part_of_long_name(key);
+  if (!kept_of_key) return matches;
+  const std::string_view kept = name.substr(0, name.size() - (key.size() - kept_of_key->size()));
+  const std::string beginning = literal_beginning(pattern);
+  const bool surely_matches = pattern == name || (pattern.ends_with('*') && matches_pattern(pattern, kept));
+  const bool may_match = beginning.starts_with(kept) || (beginning != pattern && kept.starts_with(beginning));
+  if (may_match && !surely_matches) {
+    note_refusal("KEYS or SCAN could compare a pattern only with the short form of a name of more than " +
+                 std::to_string(limits::key_bytes_max) + " bytes, so that key may be missing from the answer");
+  }
+  return matches;
+}
+
+// The rest of the budget is for what a SQL store reads ahead, for the answer, and for its copies in a script.
+std::size_t scan_page_bytes_max(const Call& call) noexcept { return call.view.large_bytes_max() / 16; }
 
 }  // namespace armazem::resp

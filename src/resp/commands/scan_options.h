@@ -12,6 +12,8 @@
 
 namespace armazem::resp {
 
+class Call;
+
 enum class Scanned : std::uint8_t { keys, fields, members };
 
 struct ScanOptions {
@@ -24,5 +26,12 @@ struct ScanOptions {
 [[nodiscard]] std::optional<std::uint64_t> parse_cursor(std::string_view argument, Reply& reply);
 [[nodiscard]] std::optional<ScanOptions> parse_scan_options(Arguments arguments, Scanned scanned, Reply& reply);
 [[nodiscard]] bool is_usable_pattern(std::string_view pattern, Reply& reply);
+[[nodiscard]] bool is_usable_pattern(std::string_view pattern, Call& call);
+// `name` is that of `key`. Of a very long name only the short form is stored. If the rest could change the result, the
+// log and the metric of limits say so.
+[[nodiscard]] bool matches_key(std::string_view pattern, std::string_view name, std::string_view key);
+
+// A scan inside a transaction ends its page at this size, whatever COUNT says.
+[[nodiscard]] std::size_t scan_page_bytes_max(const Call& call) noexcept;
 
 }  // namespace armazem::resp

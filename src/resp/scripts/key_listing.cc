@@ -42,7 +42,7 @@ bool take_names(Call& call, const KeyListing& listing, const NameSearch& search,
     std::string name = redis_name_of_key(search.database, entry.key);
     if (!call.spend(listed_key_work + name.size() * options.pattern.size())) return false;
     const bool matches =
-        (!options.type || options.type == row_of(entry.shape).name) && matches_pattern(options.pattern, name);
+        (!options.type || options.type == row_of(entry.shape).name) && matches_key(options.pattern, name, entry.key);
     if (matches && !missing_right(call.script->api_key.get(), search.wanted, name)) names.push_back(std::move(name));
   }
   const std::optional<std::string>& next = listing.next_after;
@@ -52,9 +52,12 @@ bool take_names(Call& call, const KeyListing& listing, const NameSearch& search,
   return call.spend(passed * listed_key_work) && (!next || is_in_redis_database(search.database, *next));
 }
 
+// With a count, it stops after the page of the store that reaches it. Otherwise it goes to the end.
 ListedNames list_names(Call& call, const NameSearch& search, const std::string& after = {},
-                       bool goes_to_the_end = true) {
+                       std::optional<std::size_t> count = {}) {
   ListedNames listed;
+  std::size_t looked_at = 0;
+  const std::size_t loaded_max = call.view.workspace().loaded_bytes() + scan_page_bytes_max(call);
   const std::string beginning = literal_beginning(search.options.pattern);
   for (const std::string& prefix :
        permitted_prefixes(call.script->api_key.get(), search.wanted, search.database, beginning)) {
@@ -63,7 +66,8 @@ ListedNames list_names(Call& call, const NameSearch& search, const std::string& 
       KeyListing listing = call.view.list_keys(prefix, *next);
       if (!take_names(call, listing, search, listed.names)) return listed;
       next = std::move(listing.next_after);
-      if (!next || goes_to_the_end) continue;
+      looked_at += listing.entries.size();
+      if (!next || !count || (looked_at < *count && call.view.workspace().loaded_bytes() < loaded_max)) continue;
       listed.position = std::move(*next);
       return listed;
     }
@@ -107,24 +111,26 @@ std::string position_of_cursor(Call& call, std::uint64_t cursor) {
 
 // Returns the first page that has a key.
 ListedNames first_names(Call& call, const NameSearch& search) {
-  ListedNames listed = list_names(call, search, {}, false);
-  while (listed.names.empty() && !listed.position.empty()) listed = list_names(call, search, listed.position, false);
+  ListedNames listed = list_names(call, search, {}, 0);
+  while (listed.names.empty() && !listed.position.empty()) listed = list_names(call, search, listed.position, 0);
   return listed;
 }
 
 }  // namespace
 
 void keys_in_transaction(Call& call) {
-  if (!is_usable_pattern(call.arguments[1], call.reply) || !may_list(call)) return;
+  if (!is_usable_pattern(call.arguments[1], call) || !may_list(call)) return;
   reply_listed(call, list_names(call, {call.database, {call.arguments[1]}}));
 }
 
 void scan_in_transaction(Call& call) {
   const std::optional<std::uint64_t> given = parse_cursor(call.arguments[1], call.reply);
   const auto options = given ? parse_scan_options(call.arguments.subspan(2), Scanned::keys, call.reply) : std::nullopt;
-  if (!given || !options || !may_list(call)) return;
+  if (!given || !options || !is_usable_pattern(options->pattern, call) || !may_list(call)) return;
   const std::string after = position_of_cursor(call, *given);
-  const ListedNames listed = list_names(call, {call.database, *options}, after, call.script->read_only);
+  // A cursor needs a write.
+  const auto count = call.script->read_only ? std::nullopt : std::optional(options->count.value_or(0));
+  const ListedNames listed = list_names(call, {call.database, *options}, after, count);
   const std::uint64_t cursor = listed.position.empty() ? 0 : cursor_at(listed.position);
   if (cursor != 0) {
     const auto life_ms = static_cast<std::uint64_t>(std::chrono::milliseconds(cursor_life).count());

@@ -3,9 +3,9 @@
 #include <optional>
 #include <utility>
 
-#include "algorithms/pattern.h"
 #include "async/turns.h"
 #include "core/redis_names.h"
+#include "resp/commands/scan_options.h"
 #include "resp/permissions.h"
 #include "resp/session/store_wait.h"
 
@@ -39,6 +39,7 @@ Task<Result<std::vector<KeyPages::Found>>> KeyPages::next(std::string_view patte
   Result<ListPage> page = co_await read_page();
   if (!page) co_return fail(std::move(page.error()));
   go_on_after(std::move(page->next_after).value_or(end_of_prefix(request_.prefix)));
+  looked_at_ += page->entries.size();
   std::vector<Found> found;
   std::size_t work = 0;
   for (ScanEntry& entry : page->entries) {
@@ -49,7 +50,8 @@ Task<Result<std::vector<KeyPages::Found>>> KeyPages::next(std::string_view patte
       co_await others_first(&session_.shares.turn());
       work = 0;
     }
-    if (missing_right(session_.identity.api_key(), options_.wanted, name) || !matches_pattern(pattern, name)) continue;
+    if (missing_right(session_.identity.api_key(), options_.wanted, name)) continue;
+    if (!matches_key(pattern, name, entry.key.text())) continue;
     const Shape shape = shape_of(entry.record.value.content_type);
     found.push_back({std::move(entry.key), std::move(name), shape});
   }

@@ -33,6 +33,8 @@ class KeyPages {
   };
   // Returns the keys of the next page that match.
   Task<Result<std::vector<Found>>> next(std::string_view pattern);
+  // Returns how many keys the pages have had, matching or not.
+  [[nodiscard]] std::size_t looked_at() const noexcept { return looked_at_; }
   [[nodiscard]] bool ended() const noexcept { return prefixes_.empty(); }
   [[nodiscard]] const std::string& position() const noexcept { return options_.position; }
   [[nodiscard]] bool is_within_a_prefix() const noexcept { return !ended() && request_.after.has_value(); }
@@ -45,6 +47,7 @@ class KeyPages {
   Options options_;
   std::vector<std::string> prefixes_;  // These are left.
   ListRequest request_;
+  std::size_t looked_at_ = 0;
 };
 
 }  // namespace armazem::resp

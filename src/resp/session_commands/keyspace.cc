@@ -30,6 +30,27 @@ namespace {
 
 constexpr std::size_t bulk_frame_bytes = 8;
 
+// A long walk goes on only while the client waits for it.
+bool is_abandoned(Session& session, MonotonicTime begun) {
+  return MonotonicClock::now() - begun >= session.services.transactor.store_timeout() && !session.outlet->stays_open();
+}
+
+struct Walked {
+  std::string names;  // Each has its length before it.
+  std::size_t count = 0;
+  bool is_complete = false;
+
+  // Claims the memory for these names and their answer.
+  [[nodiscard]] bool fits(Session& session) const {
+    return session.shares.hold_answer(2 * names.size() + count * bulk_frame_bytes);
+  }
+  void answer(Reply& reply) const {
+    reply.array(count);
+    ByteReader rest(names);
+    for (std::size_t i = 0; i < count; ++i) reply.bulk(rest.text(names.size()));
+  }
+};
+
 // ---- SCAN
 
 // Returns the beginning if the server does not know the cursor.
@@ -63,11 +84,29 @@ void log_first_restart() {
   log::info("SCAN began again at an unknown cursor", {{"remedy", "ask for each page within an hour of the last"}});
 }
 
+// Reads one page of the store, and more until COUNT keys were looked at or the memory has no room for them.
+Task<Result<Walked>> scan_pages(Session& session, KeyPages& pages, const ScanOptions& options) {
+  const MonotonicTime begun = MonotonicClock::now();
+  Walked walked;
+  for (bool goes_on = true; goes_on;) {
+    const auto found = co_await pages.next(options.pattern);
+    if (!found) co_return fail(found.error());
+    for (const KeyPages::Found& one : *found) {
+      if (options.type && options.type != row_of(one.shape).name) continue;
+      put_text(walked.names, one.name);
+      ++walked.count;
+    }
+    goes_on = !pages.ended() && pages.looked_at() < options.count.value_or(0) && !is_abandoned(session, begun) &&
+              walked.fits(session);
+  }
+  co_return walked;
+}
+
 Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   const std::optional<std::uint64_t> given = parse_cursor(arguments[1], reply);
   if (!given) co_return;
   const std::optional<ScanOptions> options = parse_scan_options(arguments.subspan(2), Scanned::keys, reply);
-  if (!options) co_return;
+  if (!options || !is_usable_pattern(options->pattern, reply)) co_return;
   if (!session.identity.may_somewhere(Right::read, "scan")) co_return reply.error(no_permission_for_key);
   const Result<std::string> after = co_await position_of(session, *given);
   if (!after) co_return reply.error(store_error(session, after.error()));
@@ -75,7 +114,7 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   // Programs for 0.4.0 may read only the first page, so large values do not end it.
   if (*given == 0 && !session.services.has_quick_info) page.read_bytes_max = std::numeric_limits<std::size_t>::max();
   KeyPages pages(session, std::move(page));
-  auto found = co_await pages.next(options->pattern);
+  const Result<Walked> found = co_await scan_pages(session, pages, *options);
   if (!found) co_return reply.error(store_error(session, found.error()));
   const std::uint64_t cursor = pages.ended() ? 0 : cursor_at(pages.position());
   Result<void> kept;
@@ -85,31 +124,17 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
     if (!kept && !session.services.is_alone) co_return reply.error(store_error(session, kept.error()));
     log_first_restart();
   }
-  std::erase_if(*found,
-                [&](const KeyPages::Found& one) { return options->type && options->type != row_of(one.shape).name; });
   reply.array(2);
   reply.bulk(std::to_string(cursor));
-  reply.array(found->size());
-  for (const KeyPages::Found& one : *found) reply.bulk(one.name);
+  found->answer(reply);
 }
 
 // ---- KEYS and DBSIZE
-
-// A long walk goes on only while the client waits for it.
-bool is_abandoned(Session& session, MonotonicTime begun) {
-  return MonotonicClock::now() - begun >= session.services.transactor.store_timeout() && !session.outlet->stays_open();
-}
 
 struct Walk {
   std::string_view pattern = "*";
   bool keeps_names = false;
   MonotonicTime begun = MonotonicClock::now();
-};
-
-struct Walked {
-  std::string names;  // Each has its length before it.
-  std::size_t count = 0;
-  bool is_complete = false;
 };
 
 Task<Result<Walked>> walk_once(Session& session, Walk walk, StoreMoment* moment) {
@@ -121,7 +146,7 @@ Task<Result<Walked>> walk_once(Session& session, Walk walk, StoreMoment* moment)
     const auto found = co_await pages.next(walk.pattern);
     if (!found) co_return fail(found.error());
     if (walk.keeps_names) {
-      if (!session.shares.hold_answer(2 * walked.names.size() + walked.count * bulk_frame_bytes)) co_return walked;
+      if (!walked.fits(session)) co_return walked;
       for (const KeyPages::Found& one : *found) put_text(walked.names, one.name);
     }
     walked.count += found->size();
@@ -154,9 +179,7 @@ Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
     co_return reply.error(
         note_refusal("ERR too many keys for KEYS within --memory-budget or --answer-bytes; use SCAN"));
   }
-  reply.array(walked->count);
-  ByteReader rest(walked->names);
-  for (std::size_t i = 0; i < walked->count; ++i) reply.bulk(rest.text(walked->names.size()));
+  walked->answer(reply);
 }
 
 Task<void> dbsize(Session& session, Arguments /*arguments*/, Reply& reply) {

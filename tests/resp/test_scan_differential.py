@@ -1,0 +1,84 @@
+"""A large COUNT is honoured on every path that scans, as far as the memory allows."""
+
+import hashlib
+from typing import Any
+
+import pytest
+
+from support.metrics import fetch_metrics
+from support.pubsub import Sides, own_sides
+from support.resp import RespConnection
+from support.resp_checks import Connect, fill, log_lines
+
+WAYS = ["alone", "multi", "EVAL", "EVAL_RO"]
+ADDING = {"SSCAN": ("SADD",), "HSCAN": ("HSET",), "ZSCAN": ("ZADD",)}
+
+
+def ask(redis: RespConnection, way: str, *command: object) -> Any:
+    if way == "alone":
+        return redis(*command)
+    if way == "multi":
+        return redis.pipeline([("MULTI",), command, ("EXEC",)])[2][0]
+    return redis(way, "return redis.call(unpack(ARGV))", 0, *command)
+
+
+def add(redis: RespConnection, scan: str, key: str, members: list[bytes]) -> None:
+    for at in range(0, len(members), 5000):
+        part = members[at : at + 5000]
+        words = {"SSCAN": part, "HSCAN": [w for m in part for w in (m, 1)], "ZSCAN": [w for m in part for w in (1, m)]}
+        assert redis(*ADDING[scan], key, *words[scan]) == len(part)
+
+
+def test_one_scan_finds_all_keys(either: Sides, connect_redis: Connect, key: str) -> None:
+    redis = connect_redis(either.sending)
+    names = [f"{key}:{number}:{'old' if number % 100 == 0 else 'new'}".encode() for number in range(3000)]
+    fill(redis, names)
+    for way in WAYS:
+        cursor, found = ask(redis, way, "SCAN", 0, "MATCH", f"{key}:*:old", "COUNT", 1_000_000)
+        assert (cursor, sorted(found)) == (b"0", sorted(names[::100])), way
+
+
+@pytest.mark.parametrize("scan", ADDING)
+def test_one_scan_finds_all_members(either: Sides, connect_redis: Connect, key: str, scan: str) -> None:
+    redis = connect_redis(either.sending)
+    members = [b"%040d" % number for number in range(35_000)]
+    add(redis, scan, key, members)
+    for way in WAYS:
+        cursor, found = ask(redis, way, scan, key, 0, "MATCH", "*000", "COUNT", 1_000_000)
+        assert (cursor, sorted(found[:: 1 if scan == "SSCAN" else 2])) == (b"0", members[::1000]), way
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("scan", ["SCAN", "SSCAN"])
+def test_a_count_beyond_the_budget_gives_shorter_pages(connect_redis: Connect, scan: str) -> None:
+    names = [b"%0900d" % number for number in range(60_000)]
+    with own_sides("--memory-budget", "64MiB", "--value-max", "1MiB") as sides:
+        redis = connect_redis(sides.sending)
+        for at in range(0, len(names), 1000):
+            part = names[at : at + 1000]
+            fill(redis, part) if scan == "SCAN" else add(redis, scan, "set", part)
+        for way in ("alone", "EVAL"):
+            cursor, pages = 0, []
+            while cursor != b"0":
+                cursor, page = ask(redis, way, scan, *["set"] * (scan != "SCAN"), cursor, "COUNT", 2**62)
+                pages.append(page)
+            assert len(pages) > 1 and min(map(len, pages[:-1])) >= 1000, way
+            assert sorted(name for page in pages for name in page) == names, way
+
+
+@pytest.mark.parametrize("way", ["alone", "EVAL"])
+def test_a_pattern_that_a_long_name_may_match_is_reported(connect_redis: Connect, way: str) -> None:
+    name = b"cache:" + b"x" * 1208 + b":user:7"
+    short_form = name[:940] + b"#" + hashlib.sha256(name).hexdigest().encode()
+    with own_sides() as sides:
+        server, redis = sides.sending, connect_redis(sides.sending)
+        fill(redis, [name])
+        for pattern in ("*", "cache:*", "*xx*", short_form):
+            assert ask(redis, way, "KEYS", pattern) == [short_form]
+        for pattern in ("other:*:user:7", "cache"):
+            assert ask(redis, way, "KEYS", pattern) == []
+        assert fetch_metrics(server.address).total("armazem_limit_refusals_total") == 0
+        assert ask(redis, way, "KEYS", "cache:*:user:7") == []
+        assert fetch_metrics(server.address).total("armazem_limit_refusals_total") > 0
+        server.stop()
+        assert [line for line in log_lines(server) if "may be missing" in line.get("error", "")]
