@@ -63,6 +63,7 @@ bool Call::expects(std::uint64_t elements) noexcept {
 
 void Call::refuse(std::string error) {
   reply.error(error);
+  is_refused = true;
   // A script can meet a limit again and again.
   if (meter.answered_refusals.size() < run_steps_max) meter.answered_refusals.push_back(std::move(error));
 }

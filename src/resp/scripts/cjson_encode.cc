@@ -1,8 +1,9 @@
-// cjson.encode, with the default settings of Redis.
+// cjson.encode, and the functions that change its settings.
 #include <algorithm>
 #include <array>
 #include <charconv>
 #include <cmath>
+#include <limits>
 #include <string>
 
 #include "core/text.h"
@@ -71,7 +72,7 @@ class CjsonEncoder {
   }
 
   void add_number(lua_Number number) {
-    constexpr int precision = 14;
+    const int precision = usage_of(lua_).cjson.precision;
     if (!std::isfinite(number)) refuse("number", "must not be NaN or Inf");
     std::array<char, 32> digits{};
     const auto written = std::to_chars(digits.begin(), digits.end(), number, std::chars_format::general, precision);
@@ -96,7 +97,6 @@ class CjsonEncoder {
 
   // 0: the table is an object. An array may have a few holes.
   int array_length() {
-    constexpr lua_Number short_length = 10;
     lua_Number length = 0;
     lua_Number elements = 0;
     for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; lua_pop(lua_, 1)) {
@@ -109,8 +109,12 @@ class CjsonEncoder {
       length = std::max(length, index);
       ++elements;
     }
-    if (length > std::max(2 * elements, short_length)) refuse("table", "excessively sparse array");
-    return static_cast<int>(length);
+    const CjsonSettings& settings = usage_of(lua_).cjson;
+    const bool is_sparse =
+        settings.sparse_ratio > 0 && length > elements * settings.sparse_ratio && length > settings.sparse_length_min;
+    if (!is_sparse && length < std::numeric_limits<int>::max()) return static_cast<int>(length);
+    if (settings.converts_sparse_arrays == 0) refuse("table", "excessively sparse array");
+    return 0;
   }
 
   void add_object(int depth) {
@@ -137,7 +141,52 @@ class CjsonEncoder {
   TextBuffer out_;
 };
 
+// These two take a setting from an argument, unless that is nil, and push it.
+
+void exchange_switch(lua_State* lua, int index, int& setting) {
+  constexpr std::array<const char*, 3> words{"off", "on", nullptr};
+  if (lua_isboolean(lua, index)) {
+    setting = lua_toboolean(lua, index);
+  } else if (!lua_isnil(lua, index)) {
+    setting = luaL_checkoption(lua, index, nullptr, words.data());
+  }
+  lua_pushboolean(lua, setting);
+}
+
+void exchange_number(lua_State* lua, int index, int& setting, int least, int most) {
+  const lua_Integer given = luaL_optinteger(lua, index, setting);
+  if (given < least || given > most) {
+    luaL_argerror(lua, 1, lua_pushfstring(lua, "expected integer between %d and %d", least, most));
+  }
+  setting = static_cast<int>(given);
+  lua_pushinteger(lua, given);
+}
+
+CjsonSettings& settings_with_arguments(lua_State* lua, int count) {
+  luaL_argcheck(lua, lua_gettop(lua) <= count, count + 1, "found too many arguments");
+  lua_settop(lua, count);
+  return usage_of(lua).cjson;
+}
+
 }  // namespace
+
+int cjson_encode_keep_buffer(lua_State* lua) {
+  exchange_switch(lua, 1, settings_with_arguments(lua, 1).keeps_buffer);
+  return 1;
+}
+
+int cjson_encode_number_precision(lua_State* lua) {
+  exchange_number(lua, 1, settings_with_arguments(lua, 1).precision, 1, CjsonSettings().precision);
+  return 1;
+}
+
+int cjson_encode_sparse_array(lua_State* lua) {
+  CjsonSettings& settings = settings_with_arguments(lua, 3);
+  exchange_switch(lua, 1, settings.converts_sparse_arrays);
+  exchange_number(lua, 2, settings.sparse_ratio, 0, std::numeric_limits<int>::max());
+  exchange_number(lua, 3, settings.sparse_length_min, 0, std::numeric_limits<int>::max());
+  return 3;
+}
 
 int cjson_encode(lua_State* lua) {
   luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");

@@ -179,9 +179,10 @@ class Interpreter {
     const bool has_code = lua_istable(lua, -1) && push_member(lua, -1, "err") == LUA_TSTRING;
     const std::string_view message = lua_isstring(lua, -1) != 0 ? lua_text(lua, -1) : name_of_other_error(lua);
     const bool is_of_command = !usage_.error_of_command.empty() && message.ends_with(usage_.error_of_command);
-    if (is_of_command && usage_.error_of_command == usage_.unexpected_error) {
-      call.meter.refuse(usage_.error_of_command + "; the script's writes were dropped.");
-      return call.meter.explain(usage_.failed_command);
+    const std::string_view unexpected = usage_.unexpected_error;
+    if (!unexpected.empty() && message.ends_with(unexpected.substr(unexpected.find(' ') + 1))) {
+      call.meter.refuse(usage_.unexpected_error + "; the script's writes were dropped.");
+      return call.meter.explain(is_of_command ? usage_.failed_command : "");
     }
     call.reply.error((has_code ? "" : "ERR ") + std::string(message) + " script: " + script.sha + ", on @user_script:" +
                      std::to_string(usage_.error_line) + "." + (is_of_command ? usage_.failed_command : ""));

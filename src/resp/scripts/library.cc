@@ -1,6 +1,7 @@
 // The functions that scripts may use: a list of those that are allowed. It has no files, loaders, bytecode, coroutines or
 // collector, and nothing that can run long without a look at the limits.
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <cstdint>
 #include <initializer_list>
@@ -103,10 +104,12 @@ std::size_t checked_length(lua_State* lua) {
 
 // It moves every element from its position on, also those that a negative one would have.
 int guarded_insert(lua_State* lua) {
+  constexpr int position_min = -65'536;
   const std::size_t length = checked_length(lua);
   if (lua_gettop(lua) == 3) {
-    luaL_argcheck(lua, luaL_checkint(lua, 2) >= 1, 2, "position out of bounds");
-    StepMeter(lua).count(length);
+    const int position = luaL_checkint(lua, 2);
+    luaL_argcheck(lua, position >= position_min, 2, "position out of bounds");
+    StepMeter(lua).count(length + static_cast<std::size_t>(std::max(-position, 0)));
   }
   return unless_read_only(lua);
 }
@@ -130,6 +133,24 @@ int guarded_unpack(lua_State* lua) {
       lua_isnoneornil(lua, 3) ? static_cast<lua_Integer>(lua_objlen(lua, 1)) : luaL_checkint(lua, 3);
   if (last - first >= LUAI_MAXCSTACK) return luaL_error(lua, "too many results to unpack");
   if (last >= std::numeric_limits<int>::max()) return luaL_argerror(lua, 3, "position out of bounds");
+  return call_original(lua);
+}
+
+// Its upvalue is a function of the library, which is no instruction.
+int metered_call(lua_State* lua) {
+  look_at_limits(lua);
+  lua_pushvalue(lua, lua_upvalueindex(1));
+  lua_insert(lua, 1);
+  lua_call(lua, lua_gettop(lua) - 1, 1);
+  return 1;
+}
+
+int guarded_foreach(lua_State* lua) {
+  look_at_limits(lua);  // A table that was emptied keeps its room, and going through that counts no steps.
+  if (lua_iscfunction(lua, 2) != 0) {
+    lua_settop(lua, 2);
+    lua_pushcclosure(lua, metered_call, 1);
+  }
   return call_original(lua);
 }
 
@@ -183,9 +204,13 @@ int own_random(lua_State* lua) {
   return 1;
 }
 
+// A script for Redis does not expect this error for a name that Redis has, and would leave half of its work behind.
 int refuse_unknown_global(lua_State* lua) {
-  const char* const name = lua_isstring(lua, 2) != 0 ? lua_tostring(lua, 2) : "?";
-  return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'", name);
+  constexpr std::array<std::string_view, 5> of_redis{"collectgarbage", "coroutine", "gcinfo", "load", "loadstring"};
+  const std::string name = lua_isstring(lua, 2) != 0 ? lua_tostring(lua, 2) : "?";
+  const std::string error = "Script attempted to access nonexistent global variable '" + name + "'";
+  if (std::ranges::find(of_redis, name) != of_redis.end()) usage_of(lua).unexpected_error = "ERR " + error;
+  raise_error(lua, error);
 }
 
 // Of the table at the top of the stack. Scripts can neither read nor set its metatable.
@@ -237,7 +262,11 @@ void add_library(lua_State* lua, const char* name) {
 
 // They become members of the table at the top of the stack.
 void add_codecs(lua_State* lua) {
-  push_functions(lua, {{"encode", cjson_encode}, {"decode", cjson_decode}});
+  push_functions(lua, {{"encode", cjson_encode},
+                       {"decode", cjson_decode},
+                       {"encode_keep_buffer", cjson_encode_keep_buffer},
+                       {"encode_number_precision", cjson_encode_number_precision},
+                       {"encode_sparse_array", cjson_encode_sparse_array}});
   lua_pushlightuserdata(lua, nullptr);
   lua_setfield(lua, -2, "null");
   add_library(lua, "cjson");
@@ -269,6 +298,7 @@ void push_globals(lua_State* lua) {
                 {"format", with_counted_arguments},
                 {"rep", own_rep},
                 {"find", string_find},
+                {"gfind", string_gmatch},
                 {"gmatch", string_gmatch},
                 {"gsub", string_gsub},
                 {"match", string_match}});
@@ -279,9 +309,13 @@ void push_globals(lua_State* lua) {
   lua_pop(lua, 2);
   add_library(lua, "string");
 
-  push_library(
-      lua, luaopen_table, {"getn", "maxn"},
-      {{"concat", guarded_concat}, {"insert", guarded_insert}, {"remove", guarded_remove}, {"sort", guarded_sort}});
+  push_library(lua, luaopen_table, {"getn", "maxn", "setn"},
+               {{"concat", guarded_concat},
+                {"foreach", guarded_foreach},
+                {"foreachi", guarded_foreach},
+                {"insert", guarded_insert},
+                {"remove", guarded_remove},
+                {"sort", guarded_sort}});
   add_library(lua, "table");
 
   push_library(lua, luaopen_math, {"abs",  "acos",  "asin", "atan",  "atan2", "ceil",  "cos",  "cosh",  "deg",

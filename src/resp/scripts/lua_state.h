@@ -16,6 +16,15 @@
 
 namespace armazem::resp {
 
+// A script's changes end with it. The defaults are those of Redis.
+struct CjsonSettings {
+  int converts_sparse_arrays = 0;
+  int sparse_ratio = 2;  // 0: no array is too sparse.
+  int sparse_length_min = 10;
+  int precision = 14;
+  int keeps_buffer = 1;  // It has no effect.
+};
+
 // What the running script has used. It belongs to an interpreter, which is never used again once `is_stopped` is set.
 struct ScriptUsage {
   Call* call = nullptr;
@@ -36,6 +45,7 @@ struct ScriptUsage {
   int database = 0;  // SELECT changes it for the script alone.
   bool forbids_writes = false;  // by its first line
   std::optional<std::minstd_rand> seeded_generator;  // It is set by `math.randomseed`.
+  CjsonSettings cjson;
 };
 
 // ---- usage.cc
@@ -134,6 +144,9 @@ inline constexpr std::string_view json_escape_letters = "\"\\/bfnrt";  // in the
 
 int cjson_encode(lua_State* lua);
 int cjson_decode(lua_State* lua);
+int cjson_encode_keep_buffer(lua_State* lua);
+int cjson_encode_number_precision(lua_State* lua);
+int cjson_encode_sparse_array(lua_State* lua);
 
 // ---- cmsgpack_pack.cc and cmsgpack_unpack.cc
 

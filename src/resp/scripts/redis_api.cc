@@ -171,7 +171,7 @@ void run_command(lua_State* lua, std::string& answer) {
   if (script.key_log != nullptr) script.key_log->note(call);
   usage.database = call.database;
   script.view.close_opened();
-  if (!call.unexpected_error.empty()) usage.unexpected_error = std::move(call.unexpected_error);
+  if (call.is_refused) usage.unexpected_error = without_line_ends(std::string_view(answer).substr(1));
   // In a void pass, the script may be waiting for a change that was ignored.
   if (script.view.workspace().is_stuck()) script.meter.exceed("round trips to the database (--script-time)");
   if (!may_commit(script.view, script.meter) || !call.spend(reply.size())) {
@@ -196,6 +196,7 @@ int call_command(lua_State* lua) {
     usage.error_of_command = without_line_ends(std::string_view(answer).substr(1));
     usage.failed_command = describe_failed_command(lua, usage.error_of_command);
   }
+  lua_settop(lua, 0);  // The arguments may fill the stack, and the command has taken effect.
   std::string_view rest = answer;
   push_answer(lua, rest);
   if (answer.capacity() <= kept_answer_bytes) kept.swap(answer);
