@@ -1,14 +1,19 @@
 #include "io/log.h"
 
+#include <fcntl.h>
 #include <poll.h>
+#include <spdlog/details/os.h>
 #include <spdlog/sinks/ansicolor_sink.h>
-#include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
+#include <climits>
 #include <cstdint>
+#include <cstdio>
 #include <memory>
 #include <utility>
 
@@ -20,11 +25,13 @@ namespace {
 
 // Fixed after setup.
 Format current_format = Format::text;
+int output = STDERR_FILENO;
 
 constexpr int reader_wait_ms_max = 500;
 
 Mutex output_mutex;
 std::uint64_t dropped_lines GUARDED_BY(output_mutex) = 0;
+std::string unwritten GUARDED_BY(output_mutex);  // It is the rest of the last line.
 
 spdlog::level::level_enum level_of(Level level) noexcept {
   constexpr std::array levels{spdlog::level::trace, spdlog::level::debug, spdlog::level::info,
@@ -60,8 +67,35 @@ void emit(Level level, std::string_view message, Fields fields) {
 
 // A pipe with room takes 4 KiB without blocking, and a file always has room.
 bool has_room_within(int milliseconds) noexcept {
-  pollfd output{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
-  return ::poll(&output, 1, milliseconds) > 0;
+  pollfd wanted{.fd = output, .events = POLLOUT, .revents = 0};
+  return ::poll(&wanted, 1, milliseconds) > 0;
+}
+
+// A terminal with room may take only one byte, so it needs O_NONBLOCK. That flag on standard error would reach the shell,
+// too. After `sudo -u`, only /dev/tty may be opened.
+int open_output() noexcept {
+  if (::isatty(STDERR_FILENO) == 0) return STDERR_FILENO;
+  const bool controls_process = ::tcgetsid(STDERR_FILENO) == ::getsid(0);
+  const char* const path = controls_process ? "/dev/tty" : "/proc/self/fd/2";
+  const int own = ::open(path, O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+  return own >= 0 ? own : STDERR_FILENO;
+}
+
+// Returns false if the reader has taken nothing for that long.
+bool write_rest(int wait_ms) REQUIRES(output_mutex) {
+  while (!unwritten.empty() && has_room_within(wait_ms)) {
+    const ssize_t written = ::write(output, unwritten.data(), std::min<std::size_t>(unwritten.size(), PIPE_BUF));
+    if (written < 0 && errno == EAGAIN) break;
+    unwritten.erase(0, written > 0 ? static_cast<std::size_t>(written) : std::string::npos);
+  }
+  return unwritten.empty();
+}
+
+// The sink calls it within `emit`, whose caller has the mutex.
+ssize_t take_text(void* /*cookie*/, const char* text, std::size_t size) {
+  output_mutex.assert_held();
+  unwritten.append(text, size);
+  return static_cast<ssize_t>(size);
 }
 
 }  // namespace
@@ -70,12 +104,15 @@ Field::Field(std::string_view field_name, std::string_view text) : name(field_na
 
 void setup(Level level, Format format) {
   current_format = format;
-  std::shared_ptr<spdlog::logger> logger;
+  if (output == STDERR_FILENO) output = open_output();
+  static FILE* const lines = ::fopencookie(nullptr, "w", {nullptr, take_text, nullptr, nullptr});
+  const bool has_colors = ::isatty(output) != 0 && spdlog::details::os::is_color_terminal();
+  auto logger = std::make_shared<spdlog::logger>(
+      "armazem", std::make_shared<spdlog::sinks::ansicolor_sink<spdlog::details::console_nullmutex>>(
+                     lines, has_colors ? spdlog::color_mode::always : spdlog::color_mode::never));
   if (format == Format::text) {
-    logger = std::make_shared<spdlog::logger>("armazem", std::make_shared<spdlog::sinks::ansicolor_stderr_sink_mt>());
     logger->set_pattern("%H:%M:%S.%e %^%5l%$ %v");
   } else {
-    logger = std::make_shared<spdlog::logger>("armazem", std::make_shared<spdlog::sinks::stderr_sink_mt>());
     logger->set_pattern("{\"time\":\"%Y-%m-%dT%H:%M:%S.%eZ\",\"level\":\"%l\",%v}", spdlog::pattern_time_type::utc);
   }
   logger->set_level(level_of(level));
@@ -88,7 +125,7 @@ bool enabled(Level level) noexcept { return spdlog::should_log(level_of(level));
 void write(Level level, std::string_view message, Fields fields) {
   if (!enabled(level)) return;
   const MutexLock lock(output_mutex);
-  if (!has_room_within(dropped_lines == 0 ? reader_wait_ms_max : 0)) {
+  if (!write_rest(0) || !has_room_within(dropped_lines == 0 ? reader_wait_ms_max : 0)) {
     ++dropped_lines;
     return;
   }
@@ -97,6 +134,7 @@ void write(Level level, std::string_view message, Fields fields) {
          {{"dropped_lines", std::exchange(dropped_lines, 0)}});
   }
   emit(level, message, fields);
+  write_rest(reader_wait_ms_max);
 }
 
 }  // namespace armazem::log

@@ -1,7 +1,7 @@
 // Structured logs: a message and fields, as text or as one JSON object a line. Values of keys never go in.
 //
-// A full pipe or socket must not stop the server. A line waits half a second for room. From then on, lines are dropped
-// and counted until there is some.
+// A full pipe, socket or terminal must not stop the server. A line waits half a second for room. From then on, lines are
+// dropped and counted until there is some.
 //
 // Thread rule: `setup` once before other threads; the rest from any thread.
 #pragma once

@@ -2,9 +2,17 @@
 
 import contextlib
 import os
+import pty
+import re
+import select
+import subprocess
 import threading
 
+import pytest
+
+from support.resp import RespConnection
 from support.resp_checks import REDIS_PORT, is_error, log_lines
+from support.server import binary, child_environment
 from support.slow_disk import failing_syncs
 from support.wait import until
 
@@ -54,3 +62,30 @@ def test_the_log_says_how_many_lines_it_has_dropped(start_server, connect_redis)
     server.stop()
     [notice] = log_lines(server, msg="standard error was full, so the log has a gap")
     assert notice["dropped_lines"] >= 2
+
+
+@pytest.mark.parametrize("prefix", [(), ("setsid", "--ctty")], ids=["another-terminal", "its-controlling-terminal"])
+def test_an_unread_terminal_holds_up_nothing(tmp_path, prefix):
+    def read_until(pattern):
+        text = b""
+        while not (found := re.search(pattern, text, re.DOTALL)):
+            assert select.select([screen], [], [], 30)[0], text[-1000:]
+            text += os.read(screen, 65536)
+        return found
+
+    command = [*prefix, binary(), "serve", "--port", "0", "--data", tmp_path, *REDIS_PORT, "--redis-allow-flush"]
+    screen, terminal = pty.openpty()
+    with contextlib.ExitStack() as stack:
+        stack.callback(os.close, screen)
+        stack.callback(os.close, terminal)
+        server = stack.enter_context(subprocess.Popen(command, env=child_environment(), stdin=terminal, stderr=terminal))
+        stack.callback(server.kill)
+        port = int(read_until(rb"Redis protocol.*?port=(\d+)\s")[1])
+        redis = stack.enter_context(RespConnection(("127.0.0.1", port)))
+        for _ in range(1_000):  # Each flush is logged.
+            assert redis("FLUSHDB") == "OK"
+        assert redis.pipeline([("SET", "k", 1), ("PING",)]) == ["OK", "PONG"]
+        while select.select([screen], [], [], 0)[0]:
+            os.read(screen, 65536)
+        server.terminate()
+        assert int(read_until(rb"the log has a gap  dropped_lines=(\d+)\s")[1]) > 0
