@@ -19,6 +19,7 @@ class Housekeeping {
   void tick(TaskScope& scope, MonotonicTime now);
   // It is `tick` without the purge.
   void sweep(TaskScope& scope, MonotonicTime now);
+  [[nodiscard]] bool sweep_is_failing() const noexcept { return expirer_.is_failing(); }
 
  private:
   void log_clock(const ClockGuard::Finding& finding) const;

@@ -206,7 +206,7 @@ struct ServerNode {
     if (broker) broker->tick(scope, now);
     if (settings.speaks_redis()) hand_over.tick(scope, now);
     if (settings.speaks_redis()) introspection.tick(scope, now);
-    if (settings.speaks_redis()) tracking.tick(scope, now);
+    if (settings.speaks_redis()) tracking.tick(scope, now, housekeeping.sweep_is_failing());
     if (settings.speaks_redis()) waiter_counts.tick(scope, now);
     if (settings.store == StoreKind::sql) running_scripts->tick(scope, transactor);
     if (settings.store == StoreKind::sql && settings.speaks_redis()) flush_relay.tick(scope, now);

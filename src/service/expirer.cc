@@ -14,6 +14,7 @@ Task<void> Expirer::run() {
     const ExpireRequest request{guard_.limit(asked), step, options_.has_queue};
     const Result<ExpireReport> report =
         co_await store_.expire(request, Deadline::after(asked, std::chrono::seconds(10)));
+    is_failing_ = !report;
     if (!report) {
       pause = options_.interval_after_error;
       lag_ms_ += static_cast<std::uint64_t>(pause.count());  // Whatever is due waits this much longer.

@@ -40,6 +40,8 @@ class Expirer {
   void extend_turn(MonotonicTime now) noexcept { turn_end_ = now + options_.turn; }
 
   [[nodiscard]] const ClockGuard& guard() const noexcept { return guard_; }
+  // Returns whether the last step has failed. Values may then expire without an announcement.
+  [[nodiscard]] bool is_failing() const noexcept { return is_failing_; }
 
  private:
   Store& store_;
@@ -50,6 +52,7 @@ class Expirer {
   MonotonicTime next_ = MonotonicTime::min();
   MonotonicTime turn_end_;
   bool running_ = false;
+  bool is_failing_ = false;
   std::atomic<std::uint64_t> lag_ms_{0};
   Reading lag_{"armazem_sweep_lag_seconds",
                "How long the oldest record that the sweep found had been due. It grows while the sweep fails.",

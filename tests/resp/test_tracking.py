@@ -1,6 +1,7 @@
 """CLIENT TRACKING where Redis is no model: HTTP, races, limits, API keys and several processes."""
 
 import contextlib
+import errno
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -18,6 +19,7 @@ from support.real_redis import unused_port
 from support.resp import RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, fill, held_bytes, signed_in
 from support.server import Server
+from support.small_disk import small_disk
 from support.tracking import CHANNEL, EVERYTHING, Tracking, names_in
 from support.wait import until
 
@@ -200,3 +202,20 @@ def test_an_expiry_while_no_worker_runs(start_server: Start, connect_redis: Conn
         assert client("SET", "a", 1, "PX", 500) == "OK"
         assert client.until(b"a") == [b"a"]
         server.kill()
+
+
+@pytest.mark.usefixtures("owns_process")
+def test_an_expiry_is_heard_on_a_disk_without_a_free_byte(
+    start_server: Start, connect_redis: Connect, tmp_path: Path
+) -> None:
+    with small_disk(tmp_path, 200 * 1024) as disk:
+        server = start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter)
+        tracking, other = Tracking(connect_redis(server)), connect_redis(server)
+        assert other("SET", "token", "secret", "EX", 4) == "OK"
+        with (disk.seen / "ballast").open("wb", buffering=0) as ballast, pytest.raises(OSError) as full:
+            while True:
+                ballast.write(bytes(MiB))
+        assert full.value.errno == errno.ENOSPC
+        while tracking("GET", "token") == b"secret":
+            tracking.until(b"token", EVERYTHING)
+        assert other("EXISTS", "token") == 0

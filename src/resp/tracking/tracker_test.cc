@@ -108,7 +108,7 @@ TEST_F(TrackerTest, AStalledFeedInvalidatesEverythingOnceASecond) {
   track({});
   TaskScope scope(loops_[0]);
   const auto tick_at = [&](int ms) {
-    return on_loop([&] { hub_.tick(scope, MonotonicTime(std::chrono::milliseconds(ms))); });
+    return on_loop([&] { hub_.tick(scope, MonotonicTime(std::chrono::milliseconds(ms)), false); });
   };
   EXPECT_EQ(tick_at(0), "");
   feed_.stalls = true;

@@ -25,11 +25,11 @@ TrackingHub::~TrackingHub() {
 }
 
 // A process that is cut off from the store still answers PING, so its clients would trust their caches.
-void TrackingHub::tick(TaskScope& scope, MonotonicTime now) {
+void TrackingHub::tick(TaskScope& scope, MonotonicTime now, bool misses_expiries) {
   redirects.tick(scope);
   if (totals.trackers == 0 || now < next_stall_check_) return;
   next_stall_check_ = now + stall_check_interval;
-  if (feed_.is_stalled()) invalidate_everything();
+  if (misses_expiries || feed_.is_stalled()) invalidate_everything();
 }
 
 void TrackingHub::on_events(std::span<const FeedEvent> events) {

@@ -31,8 +31,8 @@ class TrackingHub final : private FeedListener {
   ~TrackingHub();
 
   [[nodiscard]] TrackingLoop& loop(std::size_t index) noexcept { return loops_[index]; }
-  // Call it a few times per second.
-  void tick(TaskScope& scope, MonotonicTime now);
+  // Call it a few times per second. `misses_expiries` says that the store cannot announce them now.
+  void tick(TaskScope& scope, MonotonicTime now, bool misses_expiries);
 
   struct Totals {
     std::atomic<std::size_t> trackers{0};
