@@ -431,7 +431,7 @@ constexpr Setting table[] = {
      "Client connections at the same time. Further ones get 503."},
     {"connections-per-address", "0", "number", for_both,
      PUT { return put_number(s.server.connections_per_address_max, v, 0, 1'000'000); },
-     "Connections of one client address (IPv6: its /64). 0: a quarter of `--max-connections`."},
+     "Connections of one client address (IPv6: its /64). 0: a quarter of `--max-connections`, not counting those that are authenticated or from localhost."},
     {"trusted-proxies", "none", "networks", for_both,
      PUT { return put(s.server.trusted_proxies, NetworkList::parse(v)); },
      "Proxies whose X-Forwarded-For header names the client, for all limits per client: `10.0.0.0/8,127.0.0.1`."},

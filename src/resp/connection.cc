@@ -154,6 +154,10 @@ Task<void> Connection::serve() {
         !run_->steps.empty() && (gathered == Gathered::enough || !held_.empty() || has_several_scripts(*run_));
     run_->is_sent_ahead = ahead != Ahead::nothing && !run_->steps.empty();
     session_.shares.find_client();
+    if (exemptible_place != nullptr && (session_.identity.api_key() || is_localhost(session_.identity.peer()))) {
+      std::exchange(exemptible_place, nullptr)->leave_account();
+      proxy_line_.leave_account();
+    }
     // The share now covers the copy of a large request.
     const bool has_parsed = gathered == Gathered::exclusive || !run_->steps.empty();
     if (has_parsed && (in_.capacity() > 2 * bulk_bytes_min || session_.shares.input.is_beyond_pool())) shrink_input();

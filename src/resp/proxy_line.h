@@ -26,6 +26,8 @@ class ProxyLine {
   // Call it with each request. Only the first can be the line, which gives the session its address.
   [[nodiscard]] Outcome take(Arguments arguments, Session& session);
   [[nodiscard]] bool was_taken() const noexcept { return was_taken_; }
+  // The connection no longer counts for the client that the line has named.
+  void leave_account() noexcept { place_.leave_account(); }
 
  private:
   bool is_allowed_;

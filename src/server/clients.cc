@@ -11,6 +11,11 @@ NoRoom BudgetShare::refusal(std::string_view what, std::string_view setting) con
   return {std::move(detail), limit()};
 }
 
+bool is_localhost(const PeerAddress& address) {
+  static const NetworkList localhost = NetworkList::parse("127.0.0.1,::1").value_or(NetworkList());
+  return localhost.contains(address);
+}
+
 std::shared_ptr<Client> Clients::find(const ClientId& id) {
   const MutexLock lock(mutex_);
   std::weak_ptr<Client>& known = known_[id];

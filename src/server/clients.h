@@ -71,6 +71,10 @@ class [[nodiscard]] BudgetShare {
 
   // Set while nothing is held. The account must outlive what is held. nullptr: only the whole counts.
   void belong_to(Budget::Account* account) noexcept { account_ = account; }
+  // From now on, only the whole counts.
+  void leave_account() noexcept {
+    if (account_ != nullptr) std::exchange(account_, nullptr)->fetch_sub(held_, std::memory_order_relaxed);
+  }
 
   // Makes the share at least that large. False when that is more than the client or all may have: it stays as it was.
   [[nodiscard]] bool grow_to(std::size_t amount) noexcept {
@@ -153,22 +157,28 @@ class Clients {
   std::map<ClientId, std::weak_ptr<Client>> known_ GUARDED_BY(mutex_);
 };
 
+// Returns true for 127.0.0.1 and ::1. A client on loopback has one of them, unless it binds to another address.
+[[nodiscard]] bool is_localhost(const PeerAddress& address);
+
 // The connections that may be open. All listeners that are given the same one share it.
 struct ConnectionBudget {
   // Connections beyond the bound that may wait for their refusal; more are closed without an answer.
   static constexpr std::size_t refusals_max = 64;
   static constexpr std::size_t refusals_per_address_max = 16;
 
-  // `accounts` outlives it and is used by no other ConnectionBudget. `per_address_max` 0: a quarter of `max`.
+  // `accounts` outlives it and is used by no other ConnectionBudget. If `per_address_max` is 0, an address may have a
+  // quarter of `max`, and connections that are authenticated or from localhost do not count for it.
   ConnectionBudget(Clients& accounts, std::size_t max, std::size_t per_address_max, NetworkList proxies)
       : clients(accounts),
         places(max, per_address_max > 0 ? per_address_max : std::max<std::size_t>(1, max / 4)),
-        trusted_proxies(std::move(proxies)) {}
+        trusted_proxies(std::move(proxies)),
+        exempts_known_clients(per_address_max == 0) {}
 
   Clients& clients;
   Budget places;
   Budget refusals{refusals_max, refusals_per_address_max};
   const NetworkList trusted_proxies;  // each has many clients: of its connections only the total counts
+  const bool exempts_known_clients;
 };
 
 }  // namespace armazem

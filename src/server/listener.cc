@@ -111,7 +111,8 @@ class Listener::OnLoop {
     const std::shared_ptr<Client> client = budget.clients.find(network_of(peer));
     BudgetShare place(budget.places);
     BudgetShare refusal(budget.refusals);
-    if (!budget.trusted_proxies.contains(peer)) place.belong_to(&client->connections);
+    const bool is_exempt = budget.exempts_known_clients && is_localhost(peer);
+    if (!is_exempt && !budget.trusted_proxies.contains(peer)) place.belong_to(&client->connections);
     std::optional<NoRoom> no_place;
     if (!place.grow_to(1)) {
       owner_.protocol_.count_refusal(context_);
@@ -123,6 +124,7 @@ class Listener::OnLoop {
     const int on = 1;
     ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     const std::unique_ptr<ClientConnection> connection = owner_.protocol_.connect(std::move(socket), peer, context_);
+    if (budget.exempts_known_clients) connection->exemptible_place = &place;
     connections_.push_back(*connection);
     co_await connection->run(std::move(no_place));
   }

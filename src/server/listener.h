@@ -60,6 +60,9 @@ class ClientConnection
   virtual void begin_stop() = 0;
   // The grace time is over.
   virtual void abort() = 0;
+
+  // The connection leaves the account of its address when it is authenticated. It is null if every connection counts.
+  BudgetShare* exemptible_place = nullptr;
 };
 
 // Thread rule: called by every loop at the same time.

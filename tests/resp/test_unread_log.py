@@ -78,7 +78,9 @@ def test_an_unread_terminal_holds_up_nothing(tmp_path, prefix):
     with contextlib.ExitStack() as stack:
         stack.callback(os.close, screen)
         stack.callback(os.close, terminal)
-        server = stack.enter_context(subprocess.Popen(command, env=child_environment(), stdin=terminal, stderr=terminal))
+        server = stack.enter_context(
+            subprocess.Popen(command, env=child_environment(), stdin=terminal, stderr=terminal)
+        )
         stack.callback(server.kill)
         port = int(read_until(rb"Redis protocol.*?port=(\d+)\s")[1])
         redis = stack.enter_context(RespConnection(("127.0.0.1", port)))

@@ -222,6 +222,7 @@ std::optional<Problem> Connection::begin_request(std::optional<Problem> problem)
   request_.peer = forwarded ? context_.options.trusted_proxies.client_behind(peer_, *forwarded) : peer_;
   problem = context_.api.router.admit(request_);
   if (problem) return problem;
+  if (exemptible_place != nullptr && request_.identity.key) exemptible_place->leave_account();
   belong_to(client_of(request_));
   request_.turn = turn_;
   request_.answer_share = &answer_share_;

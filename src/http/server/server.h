@@ -29,7 +29,7 @@ struct LoopContext;
 struct ServerOptions : ListenerOptions {
   std::size_t threads = 1;  // loops
   std::size_t connections_max = 16'384;
-  std::size_t connections_per_address_max = 0;  // 0: a quarter of them
+  std::size_t connections_per_address_max = 0;  // See ConnectionBudget for 0.
   NetworkList trusted_proxies;  // their X-Forwarded-For names the client
   const io::ServerCertificate* certificate = nullptr;  // if set: TLS. Outlives the server
   SlowRequests* slow_requests = nullptr;  // if set: learns of them. Outlives the server
