@@ -3,8 +3,11 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <fstream>
 #include <limits>
+
+#include "app/cgroup_limits.h"
 
 // Test programs and builds with a sanitizer do not have it.
 extern "C" [[gnu::weak]] int mallctl(const char* name, void* old_value, std::size_t* old_size, void* value,
@@ -12,6 +15,9 @@ extern "C" [[gnu::weak]] int mallctl(const char* name, void* old_value, std::siz
 
 namespace armazem {
 namespace {
+
+// The program's code, the kernel's tables and what is allocated between two measurements need this much.
+constexpr std::size_t headroom_bytes = std::size_t{8} << 20;
 
 bool has_ulimit(int resource) noexcept {
   rlimit limit{};
@@ -39,6 +45,12 @@ void release_unused_memory() noexcept {
 void release_free_memory_above(std::size_t bytes) noexcept {
   constexpr const char* purge_of_all_arenas = "arena.4096.purge";
   if (mallctl != nullptr && bytes_of_process() > bytes) mallctl(purge_of_all_arenas, nullptr, nullptr, nullptr, 0);
+}
+
+std::size_t measure_free_memory(std::size_t limit_bytes) {
+  release_free_memory_above(limit_bytes / 4);
+  const std::size_t used = std::min(bytes_of_process(), limit_bytes) + read_cgroup_socket_bytes() + headroom_bytes;
+  return limit_bytes - std::min(used, limit_bytes);
 }
 
 }  // namespace armazem

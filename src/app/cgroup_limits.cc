@@ -21,6 +21,14 @@ std::uint64_t limit_in(const std::string& path) {
   return next_limit(file);
 }
 
+std::uint64_t memory_figure(const std::string& group, std::string_view name) {
+  std::ifstream figures(group + "/memory.stat");
+  for (std::string word; figures >> word;) {
+    if (word == name) return next_limit(figures);
+  }
+  return 0;
+}
+
 void lower_memory(CgroupLimits& limits, std::uint64_t bytes) {
   if (bytes > 0) limits.memory_bytes = std::min(limits.memory_bytes, bytes);
 }
@@ -41,10 +49,7 @@ void read_version_1(CgroupLimits& limits, const std::string& group) {
   lower_cores(limits, limit_in(group + "/cpu.cfs_quota_us"), limit_in(group + "/cpu.cfs_period_us"));
   lower_memory(limits, limit_in(group + "/memory.limit_in_bytes"));
   // This also has the limits of groups that a container cannot see.
-  std::ifstream figures(group + "/memory.stat");
-  for (std::string word; figures >> word;) {
-    if (word == "hierarchical_memory_limit") lower_memory(limits, next_limit(figures));
-  }
+  lower_memory(limits, memory_figure(group, "hierarchical_memory_limit"));
 }
 
 // A container may have its own group mounted as the root, where this walk ends.
@@ -74,6 +79,16 @@ CgroupLimits read_cgroup_limits(const std::string& root) {
     }
   }
   return limits;
+}
+
+std::uint64_t read_cgroup_socket_bytes(const std::string& root) {
+  constexpr std::string_view version_2 = "0::";
+  std::ifstream groups(root + "/proc/self/cgroup");
+  for (std::string line; std::getline(groups, line);) {
+    if (line.starts_with(version_2))
+      return memory_figure(root + "/sys/fs/cgroup" + line.substr(version_2.size()), "sock");
+  }
+  return 0;
 }
 
 }  // namespace armazem

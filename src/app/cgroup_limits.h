@@ -16,5 +16,7 @@ struct CgroupLimits {
 
 // Returns the lowest limits of the process's groups and of those above them. `root` precedes /proc and /sys.
 [[nodiscard]] CgroupLimits read_cgroup_limits(const std::string& root = "");
+// Returns the socket buffers that are charged to the process's group now. Only version 2 charges them.
+[[nodiscard]] std::uint64_t read_cgroup_socket_bytes(const std::string& root = "");
 
 }  // namespace armazem

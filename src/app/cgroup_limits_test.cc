@@ -17,6 +17,10 @@ class CgroupLimitsTest : public testing::Test {
     write("/proc/self/cgroup", groups);
     return read_cgroup_limits(root_.path());
   }
+  std::uint64_t socket_bytes_in(const std::string& groups) {
+    write("/proc/self/cgroup", groups);
+    return read_cgroup_socket_bytes(root_.path());
+  }
 
  private:
   void write(const std::string& name, const std::string& text) {
@@ -49,6 +53,12 @@ TEST_F(CgroupLimitsTest, AContainerSeesItsGroupAsTheRoot) {
   const CgroupLimits limits = limits_in("4:memory:/docker/x\n2:cpu,cpuacct:/docker/x");
   EXPECT_EQ(limits.memory_bytes, 5000U);
   EXPECT_EQ(limits.cores, 3U);
+}
+
+TEST_F(CgroupLimitsTest, OnlyVersion2ChargesSocketBuffers) {
+  given("a:b/memory.stat", "anon 1\nkernel_stack 2\nsock 8192\nshmem 3");
+  EXPECT_EQ(socket_bytes_in("0::/a:b"), 8192);
+  EXPECT_EQ(socket_bytes_in("4:memory:/a:b\n0::/"), 0);
 }
 
 TEST_F(CgroupLimitsTest, WhatIsNoNumberIsNoLimit) {

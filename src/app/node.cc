@@ -404,16 +404,11 @@ void warn_about_open_data(const Settings& settings) {
             {{"data", settings.rocksdb.path}});
 }
 
-void warn_about_little_memory(const Settings& settings) {
+void warn_about_little_memory() {
   const std::size_t bytes = usable_memory();
   if (bytes < memory_bytes_min) {
     log::warn("there is too little memory, so the system may kill the server under load: raise the container's limit",
               {{"bytes", bytes}, {"minimum", memory_bytes_min}});
-  } else if (bytes < 4 * memory_bytes_min && settings.memory.bytes > automatic_memory_budget()) {
-    log::warn("large requests may get the server killed, because their budget does not fit: set --memory-budget fit",
-              {{"bytes", bytes},
-               {"budget", settings.memory.bytes},
-               {"caution", "fit lowers --value-max, and larger stored values or jobs may be refused"}});
   }
 }
 
@@ -446,7 +441,7 @@ Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end) {
   if (!keys) return fail(keys.error());
   const Result<std::unique_ptr<Password>> password = open_password(settings);
   if (!password) return fail(password.error());
-  warn_about_little_memory(settings);
+  warn_about_little_memory();
   Runtime runtime(settings, "http");
   Result<Tiers> tiers = open_for_server(settings, runtime);
   if (!tiers) return fail(std::move(tiers.error()));

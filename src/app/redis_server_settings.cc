@@ -117,8 +117,7 @@ Result<void> add_redis_server_settings(std::span<char*> arguments, char** enviro
   texts.merge(redis->settings);
   texts.insert({{"data", redis->files.folder / "armazem"},
                 {"redis-allow-flush", "true"},
-                {"connections-per-address", "1000000"},
-                {"memory-budget", "fit"}});
+                {"connections-per-address", "1000000"}});
 
   const bool has_own_password = settings.password || is_given(texts, "redis-password-file");
   if (!redis->password.empty()) {

@@ -441,8 +441,8 @@ constexpr Setting table[] = {
        return s.fits_memory_budget ? Result<void>() : put_size(s.memory.bytes, v, 32 * KiB * KiB, TiB);
      },
      "Memory for the requests, running commands and answers of all clients. One request can have half of it, and three "
-     "quarters if that is free. auto: half of the memory of the machine or container, at least 256MiB. "
-     "fit: less below 1 GiB, for a small container."},
+     "quarters if that is free. auto: half of the memory of the machine or container, at least 256MiB, "
+     "but only as far as a small container has it free. fit: only what a container below 1 GiB always holds."},
     {"inflight-bytes", "none", "size", for_serve,
      PUT { return put_size(s.memory.inflight_bytes.emplace(), v, KiB, TiB); },
      "Memory for all requests above 16 KiB, apart from `--memory-budget`. Further requests do not wait, but get 503. When more than half is in use, one client "

@@ -12,7 +12,7 @@ namespace armazem {
 namespace {
 
 constexpr std::size_t unlimited_bytes = std::size_t{1} << 40;
-// Programs rely on a default budget of at least this. Only `fit` goes below it.
+// Programs rely on the limits of this budget for one value and one command. Only `fit` goes below it.
 constexpr std::size_t usual_budget_bytes_min = std::size_t{256} << 20;
 
 // A pool that has its own setting must not grow for a size of values that nobody has asked for.
@@ -29,11 +29,13 @@ void complete_memory(Settings& settings) {
   if (memory.bytes == 0) {
     memory.bytes =
         settings.fits_memory_budget ? automatic_memory_budget() : std::max(usable_memory() / 2, usual_budget_bytes_min);
+    if (automatic_memory_budget() < memory.bytes) memory.sure_bytes = automatic_memory_budget();
   }
   if (settings.value_bytes_max == 0) settings.value_bytes_max = default_value_max(settings);
   memory.request_bytes_min = 2 * settings.value_bytes_max;  // Imports and exports have it in base64.
   memory.wait_max = settings.store_timeout + settings.group_commit.large_extra_time;
   memory.release_freed_memory = [half = usable_memory() / 2] { release_free_memory_above(half); };
+  memory.measure_free_bytes = [limit = usable_memory()] { return measure_free_memory(limit); };
 }
 
 // No budget counts these buffers, so below 1 GiB they shrink with the memory.

@@ -7,8 +7,9 @@ namespace armazem {
 
 class MemoryMeter {
  public:
-  // The transaction's keys and pages need this much memory now. Returns false if it cannot have it. It never waits.
-  [[nodiscard]] virtual bool hold_data(std::size_t bytes) noexcept = 0;
+  // The transaction's keys and pages need this much memory, of which only its commit allocates `commit_bytes`. Returns
+  // false if it cannot have it. It never waits.
+  [[nodiscard]] virtual bool hold_data(std::size_t bytes, std::size_t commit_bytes) noexcept = 0;
 
  protected:
   ~MemoryMeter() = default;

@@ -14,6 +14,7 @@ namespace {
 constexpr std::size_t page_slot_bytes = 128;
 // What is written is also in the store's batch, whose buffer doubles, and then in a write buffer or a socket's.
 constexpr std::size_t copies_of_written = 4;
+constexpr std::size_t copies_of_commit = 2;  // These are in the batch and the write buffer.
 // What a remote source loads is also in its answer and in the rows that it keeps for the next pass.
 constexpr std::size_t copies_of_fetched = 3;
 // A written record has a header, and entries in the change log and the feed.
@@ -35,12 +36,14 @@ void Workspace::begin_transaction(std::size_t bytes_max, MemoryMeter* meter) noe
   bytes_max_ = bytes_max;
   meter_ = meter;
   loaded_bytes_ = peeked_bytes_ = written_bytes_ = kept_written_bytes_ = record_bytes_ = repeated_misses_ = work = 0;
+  logged_bytes_ = 0;
   added_.clear();
   large_pages_.clear();
 }
 
 void Workspace::count_records(std::size_t bytes, std::size_t records) noexcept {
   record_bytes_ = bytes + records * written_record_bytes;
+  logged_bytes_ = std::min(bytes, records * limits::change_value_bytes_max);
   meter_memory();
 }
 
@@ -48,7 +51,8 @@ void Workspace::meter_memory() noexcept {
   if (meter_ == nullptr) return;
   const std::size_t loaded = (declared_bytes_ + loaded_bytes_) * (source_.is_local() ? 1 : copies_of_fetched);
   const std::size_t written = (written_bytes_ + record_bytes_) * copies_of_written;
-  if (!meter_->hold_data(loaded + written + 2 * saved_bytes_.size())) note(Obstacle::reads_too_much);
+  const std::size_t commit = (written_bytes_ + record_bytes_ + logged_bytes_) * copies_of_commit;
+  if (!meter_->hold_data(loaded + written + 2 * saved_bytes_.size(), commit)) note(Obstacle::reads_too_much);
 }
 
 // ---- reading

@@ -194,6 +194,7 @@ class Workspace {
   MemoryMeter* meter_ = nullptr;
   std::size_t declared_bytes_ = 0;
   std::size_t record_bytes_ = 0;
+  std::size_t logged_bytes_ = 0;  // At most this much of them is also in the change log.
   std::size_t loaded_bytes_ = 0;
   std::size_t peeked_bytes_ = 0;
   std::size_t written_bytes_ = 0;

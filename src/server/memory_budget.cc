@@ -13,6 +13,9 @@ namespace {
 constexpr std::size_t front_of_line = 16;
 // A refused client tries again within this time.
 constexpr std::chrono::seconds shortage_remembered{5};
+// Waiting connections poll, and a measurement takes a few system calls. So it holds for this time, or this much growth.
+constexpr std::chrono::milliseconds measurement_life{10};
+constexpr std::size_t unmeasured_bytes_max = std::size_t{1} << 20;
 
 std::unique_ptr<Budget> own_pool(std::optional<std::size_t> bytes, std::size_t request_bytes_min) {
   // NOLINTNEXTLINE(modernize-make-unique): A budget cannot be moved.
@@ -28,6 +31,14 @@ std::array<Budget, 5> rooms_within(std::size_t bytes) noexcept {
 // A request has twice --value-max, and a pop can count a little more than ten times its job.
 constexpr std::size_t reserve_for(std::size_t request_bytes) noexcept { return request_bytes / 4 * 21; }
 
+// The store copies a large value several times as it writes and compacts it, and no share counts that. So a small
+// container takes the next large request only when the store has caught up. Returns how much must be free for it.
+constexpr std::size_t room_of_store(MemoryUse use, std::size_t bytes) noexcept {
+  constexpr std::size_t large_above = std::size_t{2} << 20;
+  constexpr std::size_t five_largest_values = std::size_t{40} << 20;
+  return use == MemoryUse::requests && bytes > large_above ? five_largest_values : 0;
+}
+
 constexpr bool cannot_wait(MemoryUse use) noexcept { return use == MemoryUse::standing || use == MemoryUse::messages; }
 
 constexpr MemoryUse counted_as(MemoryUse use) noexcept {
@@ -39,13 +50,16 @@ constexpr MemoryUse counted_as(MemoryUse use) noexcept {
 
 MemoryBudget::MemoryBudget(const MemoryOptions& options)
     : half_bytes_(std::max(options.bytes / 2, 3 * options.request_bytes_min)),
-      rooms_(rooms_within(half_bytes_ / 4)),
+      sure_half_bytes_(options.sure_bytes ? *options.sure_bytes / 2 : half_bytes_),
+      rooms_(rooms_within(sure_half_bytes_ / 4)),
       pool_(half_bytes_ - half_bytes_ / 4, std::max(half_bytes_ / 4, options.request_bytes_min), half_bytes_ / 2),
       request_pool_(own_pool(options.inflight_bytes, options.request_bytes_min)),
       answer_pool_(own_pool(options.answer_bytes, options.request_bytes_min)),
       reserve_bytes_(std::max(options.bytes / 2, reserve_for(options.request_bytes_min))),
+      sure_reserve_bytes_(options.sure_bytes ? std::max(sure_half_bytes_, options.request_bytes_min) : reserve_bytes_),
       wait_max_(options.wait_max),
-      release_freed_memory_(options.release_freed_memory) {
+      release_freed_memory_(options.release_freed_memory),
+      measure_free_bytes_(options.sure_bytes ? options.measure_free_bytes : nullptr) {
   publish_refusal_counters();
 }
 
@@ -54,15 +68,41 @@ std::size_t MemoryBudget::max() const noexcept {
          (answer_pool_ ? answer_pool_->max() : 0);
 }
 
+std::size_t MemoryBudget::sure_max() const noexcept {
+  return max() - (half_bytes_ - sure_half_bytes_) - (reserve_bytes_ - sure_reserve_bytes_);
+}
+
 Budget& MemoryBudget::pool_of(MemoryUse use) noexcept {
   if (counted_as(use) == MemoryUse::requests && request_pool_) return *request_pool_;
   return counted_as(use) == MemoryUse::answers && answer_pool_ ? *answer_pool_ : pool_;
 }
 
 void MemoryBudget::note_growth(std::size_t bytes) noexcept {
-  if (grown_bytes_.fetch_add(bytes, std::memory_order_relaxed) + bytes < half_bytes_ / 16) return;
+  if (measure_free_bytes_) unmeasured_bytes_ += bytes;
+  if (grown_bytes_.fetch_add(bytes, std::memory_order_relaxed) + bytes < sure_half_bytes_ / 16) return;
   grown_bytes_.store(0, std::memory_order_relaxed);
   release_freed_memory_();
+}
+
+// ---- a small container
+
+bool MemoryBudget::has_free(std::size_t bytes) noexcept {
+  if (!measure_free_bytes_ || bytes == 0) return true;
+  const MonotonicTime now = MonotonicClock::now();
+  if (unmeasured_bytes_ > unmeasured_bytes_max || now >= next_measurement_.load()) {
+    unmeasured_bytes_ = 0;
+    next_measurement_ = now + measurement_life;
+    free_bytes_ = measure_free_bytes_();
+  }
+  return bytes <= free_bytes_;
+}
+
+// The store's buffers and the reserve's holder may grow meanwhile, so the pool leaves as much free as the sure part has.
+// Requests and commands will be copied, but the other uses need no more than they have asked for.
+bool MemoryBudget::holds_pool(MemoryUse use, std::size_t more) noexcept {
+  if (pool_.used() <= sure_half_bytes_ / 4 * 3 && reserve_used_ <= sure_reserve_bytes_) return true;
+  const bool is_copied = use == MemoryUse::requests || use == MemoryUse::commands;
+  return has_free(sure_half_bytes_ + sure_reserve_bytes_ + (is_copied ? 2 * pool_.used() : more));
 }
 
 // ---- the line
@@ -121,18 +161,23 @@ bool MemoryShare::grow_to(std::size_t bytes) noexcept {
   return true;
 }
 
+// A request is copied once it is complete.
+bool MemoryShare::claim(std::size_t bytes) noexcept { return claim(bytes, use_ == MemoryUse::requests ? bytes : 0); }
+
 // A large amount prefers the reserve, which leaves the pool to the client's other connections.
-bool MemoryShare::claim(std::size_t bytes) noexcept {
+bool MemoryShare::claim(std::size_t bytes, std::size_t unallocated_bytes) noexcept {
   if (bytes <= held_) return true;
-  const bool has_memory = (bytes > pool_.client_max() && take_reserve(bytes)) || grow_to(bytes) || take_reserve(bytes);
+  const bool has_memory = (bytes > pool_.client_max() && take_reserve(bytes, unallocated_bytes)) || grow_to(bytes) ||
+                          take_reserve(bytes, unallocated_bytes);
   if (has_memory) count(bytes);
   return has_memory;
 }
 
+// The connection may still have to receive much, so it leaves room for that.
 bool MemoryShare::claim_reserve(std::size_t bytes) noexcept {
   bytes = std::max({bytes, held_, std::size_t{1}});
   note_failure(bytes);
-  if (!take_reserve(bytes)) return false;
+  if (!take_reserve(bytes, guaranteed())) return false;
   count(bytes);
   return true;
 }
@@ -143,8 +188,17 @@ void MemoryShare::note_failure(std::size_t bytes) noexcept {
   budget_.short_until_ = MonotonicClock::now() + shortage_remembered;
 }
 
+bool MemoryShare::grow_in_pool(std::size_t bytes) noexcept {
+  const std::size_t before = of_pool_.held();
+  if (!of_pool_.grow_to(bytes)) return false;
+  if (bytes <= before || has_own_pool()) return true;
+  if (budget_.holds_pool(use_, bytes - before) && budget_.has_free(room_of_store(use_, bytes))) return true;
+  of_pool_.shrink_to(before);
+  return false;
+}
+
 bool MemoryShare::take_pool(std::size_t bytes) noexcept {
-  if (!of_pool_.grow_to(bytes - of_reserve_)) return false;
+  if (!grow_in_pool(bytes - of_reserve_)) return false;
   of_room_.release();
   return true;
 }
@@ -158,12 +212,19 @@ bool MemoryShare::take_room(std::size_t bytes) noexcept {
   return of_room_.grow_to(bytes - of_pool_.held());
 }
 
-bool MemoryShare::take_reserve(std::size_t bytes) noexcept {
+bool MemoryShare::take_reserve(std::size_t bytes, std::size_t unallocated_bytes) noexcept {
   if (connection_ == nullptr) return false;
   const MutexLock lock(budget_.mutex_);
   const bool is_next =
       budget_.holder_ == nullptr && (budget_.line_.empty() || budget_.line_.front().connection == connection_);
   if (!is_next && budget_.holder_ != connection_) return false;
+  if (is_next && !budget_.has_free(room_of_store(use_, bytes))) return false;
+  const bool is_sure = bytes == held_ || budget_.reserve_used_ + bytes - held_ <= budget_.sure_reserve_bytes_;
+  if (!is_sure && !budget_.has_free(std::max(bytes - held_, unallocated_bytes))) {
+    refused_bytes_ = bytes;
+    limit_of_one_ = held_;
+    return false;
+  }
   const std::size_t part = std::min(bytes, budget_.reserve_bytes_ - budget_.reserve_used_ + of_reserve_);
   if (!of_pool_.grow_to(bytes - part)) {
     limit_of_one_ = bytes > max() ? max() : std::max(held_, part);
@@ -187,7 +248,7 @@ void MemoryShare::shrink_to(std::size_t bytes) noexcept {
   if (bytes >= held_ && !is_beyond_pool()) return;
   bytes = std::min(bytes, held_);
   if (of_reserve_ > 0) {
-    const bool fits_pool = bytes <= pool_.client_max() && of_pool_.grow_to(bytes);
+    const bool fits_pool = bytes <= pool_.client_max() && grow_in_pool(bytes);
     const std::size_t part = fits_pool ? 0 : std::min(bytes, of_reserve_);
     const MutexLock lock(budget_.mutex_);
     budget_.reserve_used_ -= std::exchange(of_reserve_, part) - part;
@@ -210,11 +271,13 @@ std::size_t MemoryShare::max() const noexcept {
 }
 
 std::size_t MemoryShare::guaranteed() const noexcept {
-  return connection_ != nullptr ? budget_.reserve_bytes_ : pool_.client_max();
+  return connection_ != nullptr ? budget_.sure_reserve_bytes_ : pool_.client_max();
 }
 
 std::string_view MemoryShare::setting() const noexcept {
-  if (!has_own_pool()) return "--memory-budget";
+  if (!has_own_pool()) {
+    return budget_.measure_free_bytes_ ? "--memory-budget, within the container's memory limit" : "--memory-budget";
+  }
   return counted_as(use_) == MemoryUse::requests ? "--inflight-bytes" : "--answer-bytes";
 }
 

@@ -8,6 +8,9 @@
 // connections may keep what they hold, because the first of them needs nothing from the others. `check_rule` asserts
 // this, and server/memory_wait.h has the only code that waits.
 //
+// A small container is sure to hold only a part of the budget. Beyond that part, the pool and the reserve give memory only
+// while the container has it free. The pool leaves room for the reserve, so the line always moves.
+//
 // Thread rule: the budget from any thread; a share from one thread at a time.
 #pragma once
 
@@ -48,6 +51,9 @@ struct MemoryOptions {
   std::optional<std::size_t> answer_bytes = {};
   // Any thread calls it whenever shares have grown by a 32nd of the budget, because the allocator keeps freed memory.
   std::function<void()> release_freed_memory = [] {};
+  // It is set if the container is sure to hold only this much. Any thread calls `measure_free_bytes` then.
+  std::optional<std::size_t> sure_bytes = {};
+  std::function<std::size_t()> measure_free_bytes = {};
 };
 
 class MemoryBudget {
@@ -56,6 +62,10 @@ class MemoryBudget {
 
   // Returns the size of all pools, the rooms and the reserve.
   [[nodiscard]] std::size_t max() const noexcept;
+  // Returns how much of that the container is sure to hold.
+  [[nodiscard]] std::size_t sure_max() const noexcept;
+  // Returns whether the container has room for this much more. It has if it holds the whole budget.
+  [[nodiscard]] bool has_free(std::size_t bytes) noexcept;
   [[nodiscard]] std::size_t used(MemoryUse use) const noexcept { return used_[static_cast<std::size_t>(use)]; }
   // Returns whether any share has lacked memory in the last few seconds. Slow transfers then get no further time.
   [[nodiscard]] bool is_short(MonotonicTime now) const noexcept { return now < short_until_.load(); }
@@ -70,6 +80,8 @@ class MemoryBudget {
 
   [[nodiscard]] Budget& pool_of(MemoryUse use) noexcept;
   void note_growth(std::size_t bytes) noexcept;
+  // Returns whether the container holds what the pool has just grown by.
+  [[nodiscard]] bool holds_pool(MemoryUse use, std::size_t more) noexcept;
   // Returns false for the holder of the reserve.
   [[nodiscard]] bool join_line(const MemoryWait* connection, MonotonicTime now);
   void leave_line(const MemoryWait* connection) noexcept;
@@ -79,13 +91,16 @@ class MemoryBudget {
   void check_rule() const noexcept REQUIRES(mutex_);
 
   const std::size_t half_bytes_;  // The pool and the rooms have this much together.
+  const std::size_t sure_half_bytes_;
   std::array<Budget, 5> rooms_;
   Budget pool_;
   const std::unique_ptr<Budget> request_pool_;
   const std::unique_ptr<Budget> answer_pool_;
   const std::size_t reserve_bytes_;
+  const std::size_t sure_reserve_bytes_;
   const std::chrono::milliseconds wait_max_;
   const std::function<void()> release_freed_memory_;
+  const std::function<std::size_t()> measure_free_bytes_;  // It is empty if the container holds the whole budget.
   std::array<std::atomic<std::size_t>, 3> used_{};
   std::atomic<std::size_t> waiting_{0};
   std::atomic<std::size_t> grown_bytes_{0};
@@ -93,8 +108,12 @@ class MemoryBudget {
 
   Mutex mutex_;
   std::atomic<const MemoryWait*> holder_{nullptr};  // It changes under the mutex.
-  std::size_t reserve_used_ GUARDED_BY(mutex_) = 0;
+  std::atomic<std::size_t> reserve_used_{0};  // So does this.
   std::deque<Waiting> line_ GUARDED_BY(mutex_);
+
+  std::atomic<std::size_t> free_bytes_{0};
+  std::atomic<std::size_t> unmeasured_bytes_{0};  // Shares have grown by this much since the last measurement.
+  std::atomic<MonotonicTime> next_measurement_{MonotonicTime::min()};
 
   Reading request_bytes_{"armazem_http_inflight_body_bytes", "Request bodies held in memory.",
                          [this] { return static_cast<double>(used(MemoryUse::requests)); }};
@@ -128,6 +147,8 @@ class MemoryShare {
   [[nodiscard]] bool grow_to(std::size_t bytes) noexcept;
   // Also takes from the reserve, unless another connection has it or waits for it.
   [[nodiscard]] bool claim(std::size_t bytes) noexcept;
+  // The same for a connection that has yet to allocate this much of what it holds.
+  [[nodiscard]] bool claim(std::size_t bytes, std::size_t unallocated_bytes) noexcept;
   // Takes the reserve even if the pool has space, for a connection that cannot know how much it will need.
   [[nodiscard]] bool claim_reserve(std::size_t bytes) noexcept;
   // Returns whether a later try can succeed, after one has failed.
@@ -151,9 +172,10 @@ class MemoryShare {
 
  private:
   friend class MemoryWait;
+  [[nodiscard]] bool grow_in_pool(std::size_t bytes) noexcept;
   [[nodiscard]] bool take_pool(std::size_t bytes) noexcept;
   [[nodiscard]] bool take_room(std::size_t bytes) noexcept;
-  [[nodiscard]] bool take_reserve(std::size_t bytes) noexcept;
+  [[nodiscard]] bool take_reserve(std::size_t bytes, std::size_t unallocated_bytes) noexcept;
   void note_failure(std::size_t bytes) noexcept;
   void count(std::size_t bytes) noexcept;
 

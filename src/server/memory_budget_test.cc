@@ -54,6 +54,47 @@ class MemoryBudgetTest : public testing::Test {
   TaskScope scope_{executor_};
 };
 
+// The container is sure to hold 3 MiB of the pool and 4 of the reserve. Each share allocates what it holds at once.
+class SmallContainerTest : public testing::Test {
+ protected:
+  static constexpr std::size_t mib = std::size_t{1} << 20;
+  std::size_t free_bytes() const {
+    return 20 * mib - budget_.used(MemoryUse::requests) - budget_.used(MemoryUse::commands);
+  }
+
+  MemoryBudget budget_{
+      {.bytes = 256 * mib, .sure_bytes = 8 * mib, .measure_free_bytes = [this] { return free_bytes(); }}};
+  bool stops_ = false;
+  MemoryWait wait_{budget_, stops_};
+  MemoryShare command_{budget_, MemoryUse::commands, &wait_};
+};
+
+TEST_F(SmallContainerTest, OneConnectionGetsWhatIsFreeButForItsCommit) {
+  EXPECT_TRUE(command_.claim(10 * mib));
+  EXPECT_FALSE(command_.claim(12 * mib, 11 * mib));
+  EXPECT_TRUE(command_.claim(20 * mib));
+  EXPECT_FALSE(command_.claim(22 * mib));
+  EXPECT_FALSE(command_.may_wait_for(22 * mib));
+  EXPECT_EQ(command_.held(), 20 * mib);
+}
+
+TEST_F(SmallContainerTest, ThePoolLeavesRoomForTheReserve) {
+  MemoryShare subscriptions(budget_, MemoryUse::standing);
+  EXPECT_FALSE(subscriptions.grow_to(13 * mib));
+  EXPECT_TRUE(subscriptions.grow_to(12 * mib));
+  EXPECT_TRUE(command_.claim(4 * mib));
+}
+
+TEST_F(SmallContainerTest, OthersWaitWhileOneConnectionHasAllThatIsFree) {
+  MemoryWait other_wait(budget_, stops_);
+  MemoryShare other(budget_, MemoryUse::requests, &other_wait);
+  EXPECT_TRUE(command_.claim(18 * mib));
+  EXPECT_FALSE(other.claim(2 * mib));
+  EXPECT_TRUE(other.may_wait_for(2 * mib));
+  command_.release();
+  EXPECT_TRUE(other.claim(2 * mib));
+}
+
 TEST(MemoryBudget, ReleasesFreedMemoryAsSharesGrow) {
   int releases = 0;
   MemoryBudget budget({.bytes = 800, .release_freed_memory = [&] { ++releases; }});

@@ -603,6 +603,12 @@ OF_EB32EC2A = [
         Reason.GUESS,
         "that `delivery_tag` in a job keeps it for 35 s",
     ),
+    LeftOut(
+        "resp/test_container.py::test_it_warns_of_a_budget_that_does_not_fit",
+        Reason.WRONG_RESULT,
+        "a warning that the default budget may get the server killed",
+        cases=["256-auto-True"],
+    ),
 ]
 
 LEFT_OUT = {

@@ -1,4 +1,4 @@
-"""With the manual's settings, the server fits its container, and refuses what does not."""
+"""With default settings, the server fits its container, and refuses what does not."""
 
 import contextlib
 import os
@@ -10,9 +10,12 @@ import pytest
 
 from support.client import Client
 from support.contained_server import contained_server, entering, memory_group
+from support.http_raw import RawConnection, request_bytes
 from support.resp import NULL, RespConnection, encode
-from support.resp_checks import Connect, MiB, assert_error, log_lines
+from support.resp_checks import Connect, MiB, assert_error, is_error, log_lines
 from support.server import Server, run_to_exit
+
+MEMORY_WAIT_SECONDS = 190
 
 
 def fill_cache(redis: RespConnection, megabytes: int) -> None:
@@ -28,7 +31,7 @@ def largest_value(redis: RespConnection) -> bytes:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("mebibytes", "keys"), [(128, 130_000), (256, 300_000), (1024, 1_400_000)])
+@pytest.mark.parametrize(("mebibytes", "keys"), [(128, 250_000), (256, 600_000), (1024, 1_400_000)])
 def test_with_a_full_cache_what_cannot_fit_is_refused(connect_redis: Connect, mebibytes: int, keys: int) -> None:
     with contained_server(mebibytes) as server:
         redis = connect_redis(server)
@@ -46,8 +49,8 @@ def test_with_a_full_cache_what_cannot_fit_is_refused(connect_redis: Connect, me
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("mebibytes", [128, 256])
-def test_many_clients_use_the_largest_values(connect_redis: Connect, mebibytes: int) -> None:
+@pytest.mark.parametrize(("mebibytes", "value_bytes"), [(128, MiB), (256, 4 * MiB)])
+def test_many_clients_use_large_values(connect_redis: Connect, mebibytes: int, value_bytes: int) -> None:
     def work(number: int) -> None:
         with RespConnection(server.redis_address) as redis, contextlib.closing(Client(server.address)) as http:
             for _ in range(256 // mebibytes):
@@ -59,7 +62,7 @@ def test_many_clients_use_the_largest_values(connect_redis: Connect, mebibytes: 
 
     with contained_server(mebibytes) as server, ThreadPoolExecutor(40) as pool:
         fill_cache(connect_redis(server), mebibytes // 3)
-        value = largest_value(connect_redis(server))
+        value = os.urandom(value_bytes)
         list(pool.map(work, range(40 * 128 // mebibytes)))
 
 
@@ -139,12 +142,11 @@ def test_it_warns_below_its_minimum(mebibytes: int, warns: bool) -> None:
         assert ("too little memory" in server.log()) == warns
 
 
-@pytest.mark.parametrize(
-    ("mebibytes", "budget", "warns"), [(256, "auto", True), (256, "fit", False), (512, "auto", False)]
-)
-def test_it_warns_of_a_budget_that_does_not_fit(mebibytes: int, budget: str, warns: bool) -> None:
-    with contained_server(mebibytes, "--memory-budget", budget) as server:
-        assert ("set --memory-budget fit" in server.log()) == warns
+def test_fit_has_fixed_limits(connect_redis: Connect) -> None:
+    with contained_server(128, "--memory-budget", "fit") as server:
+        redis = connect_redis(server)
+        assert len(largest_value(redis)) == MiB
+        assert_error(redis("DEL", *range(60_000)), "", "(--memory-budget)")
 
 
 def test_the_name_of_a_group_may_have_colons() -> None:
@@ -173,9 +175,9 @@ def test_the_threads_follow_the_cpu_quota() -> None:
 
 @pytest.mark.slow
 def test_the_default_budget_takes_what_released_programs_send(connect_redis: Connect) -> None:
-    with contained_server(128, "--memory-budget", "auto") as server:
+    with contained_server(128) as server:
         assert connect_redis(server)("SET", "large", b"v" * 8 * MiB) == "OK"
-    with contained_server(256, "--memory-budget", "auto") as server:
+    with contained_server(256) as server:
         redis = connect_redis(server)
         for first in range(0, 120_000, 1000):
             assert redis("MSET", *(word for key in range(first, first + 1000) for word in (key, 1))) == "OK"
@@ -184,5 +186,74 @@ def test_the_default_budget_takes_what_released_programs_send(connect_redis: Con
 
 @pytest.mark.slow
 def test_reads_beyond_the_cache_need_no_setting(connect_redis: Connect) -> None:
-    with contained_server(256, "--memory-budget", "auto") as server:
+    with contained_server(256) as server:
         fill_cache(connect_redis(server), 320)
+
+
+def transaction(redis: RespConnection, values: list[bytes]) -> object:
+    return redis.pipeline([("MULTI",), *(("SET", *pair) for pair in enumerate(values)), ("EXEC",)])[-1]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("value_bytes", "fitting", "too_many"), [(100, 45_000, 100_000), (4_000, 2_500, 7_000), (100_000, 180, 350)]
+)
+def test_a_transaction_is_served_if_the_container_holds_it(
+    connect_redis: Connect, value_bytes: int, fitting: int, too_many: int
+) -> None:
+    with contained_server(128) as server:
+        redis = connect_redis(server)
+        fill_cache(redis, 40)
+        values = [os.urandom(value_bytes) for _ in range(too_many)]
+        assert_error(transaction(redis, values), "EXECABORT", "--memory-budget", "container")
+        assert redis("EXISTS", 0) == 0
+        assert transaction(redis, values[:fitting]) == ["OK"] * fitting
+
+
+@pytest.mark.slow
+def test_large_commands_beside_many_clients(connect_redis: Connect) -> None:
+    def use_values(redis: RespConnection) -> None:
+        for _ in range(4):
+            assert redis.pipeline([("SET", id(redis), value), ("GET", id(redis))]) == ["OK", value]
+
+    value = os.urandom(MiB)
+    script = "for i = 1, 50000 do redis.call('hset', KEYS[1], i, ARGV[1]) end return redis.call('hlen', KEYS[1])"
+    with contained_server(192) as server, ThreadPoolExecutor(54) as pool:
+        first = connect_redis(server)
+        for _ in range(20):
+            assert not is_error(first("RPUSH", "list", *(os.urandom(1_000) for _ in range(1_000))))
+        fill_cache(first, 60)
+        clients = [pool.submit(use_values, connect_redis(server)) for _ in range(50)]
+        fields = pool.submit(first, "EVAL", script, 1, "hash", bytes(100))
+        ranges = [pool.submit(connect_redis(server), "LRANGE", "list", 0, -1) for _ in range(3)]
+        for client in clients:
+            client.result()
+        assert fields.result() == 50_000
+        for elements in ranges:
+            assert not is_error(elements.result()) and len(elements.result()) == 20_000
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mebibytes", [128, 256])
+@pytest.mark.parametrize(("clients", "value_bytes"), [(20, 8_000_000), (40, 4_000_000)])
+def test_large_uploads_wait_for_each_other(
+    connect_redis: Connect, mebibytes: int, clients: int, value_bytes: int
+) -> None:
+    def upload(number: int) -> list[int]:
+        with RawConnection(server.address, timeout=MEMORY_WAIT_SECONDS) as http:
+            targets = (f"/store/put:{number}:{turn}" for turn in range(2))
+            return [http.exchange(request_bytes("PUT", target, body=value)).status for target in targets]
+
+    value = os.urandom(value_bytes)
+    with contained_server(mebibytes) as server, ThreadPoolExecutor(clients) as pool:
+        fill_cache(connect_redis(server), mebibytes // 3)
+        assert list(pool.map(upload, range(clients))) == [[201, 201]] * clients
+
+
+def test_subscriptions_may_have_what_is_free(connect_redis: Connect) -> None:
+    with contained_server(128) as server:
+        redis = connect_redis(server)
+        for first in range(0, 60_000, 1_000):
+            redis.send(encode("SUBSCRIBE", *range(first, first + 1_000)))
+            assert [redis.read()[2] for _ in range(1_000)][-1] == first + 1_000
+        assert connect_redis(server)("SET", "mib", bytes(MiB)) == "OK"

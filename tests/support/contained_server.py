@@ -34,8 +34,6 @@ def memory_group(mebibytes: int) -> Iterator[Path]:
 
 @contextlib.contextmanager
 def contained_server(mebibytes: int, *arguments: str, data: Path | None = None) -> Iterator[Server]:
-    if mebibytes < 1024 and "--memory-budget" not in arguments:
-        arguments += ("--memory-budget", "fit")  # docs/operate/sizing.md asks for it.
     with (
         memory_group(mebibytes) as group,
         contextlib.closing(Server(*REDIS_PORT, *arguments, data=data, prefix=entering(group))) as server,

@@ -66,6 +66,7 @@ bool CostMeter::begin_attempt(const CostLimits& limits, std::size_t loaded_bytes
   script_time_ = {};
   long_script_begun_.reset();
   memory_of_ = {};
+  commit_bytes_ = 0;
   memory_ = loaded_bytes;
   memory_granted_ = std::max(loaded_bytes, uncounted_command_bytes);
   answer_granted_ = uncounted_answer_bytes;
@@ -164,7 +165,11 @@ bool CostMeter::claim_answer(std::size_t bytes) noexcept {
 
 bool CostMeter::claim(MemoryShare* share, std::size_t bytes) noexcept {
   if (exceeded_ == Exceeded::memory) return false;  // The share must keep the reason of the first failure.
-  if (share == nullptr || (limits_.may_take_reserve ? share->claim(bytes) : share->grow_to(bytes))) return true;
+  if (share == nullptr) return true;
+  // An answer is copied when its buffer doubles.
+  const auto copy_of = [this](Memory answer) { return memory_of_[static_cast<std::size_t>(answer)] / 2; };
+  const std::size_t unallocated = commit_bytes_ + copy_of(Memory::answer) + copy_of(Memory::answer_to_script);
+  if (limits_.may_take_reserve ? share->claim(bytes, unallocated) : share->grow_to(bytes)) return true;
   if (!goes_on()) return false;
   exceeded_ = Exceeded::memory;
   shortage_ = {share, bytes};

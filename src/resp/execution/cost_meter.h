@@ -87,7 +87,11 @@ class CostMeter final : public MemoryMeter {
     memory_ += bytes - std::exchange(memory_of_[static_cast<std::size_t>(purpose)], bytes);
     return memory_ <= memory_granted_ || claim_memory();
   }
-  [[nodiscard]] bool hold_data(std::size_t bytes) noexcept override { return hold(Memory::data, bytes); }
+  [[nodiscard]] bool hold_data(std::size_t bytes, std::size_t commit_bytes) noexcept override {
+    commit_bytes_ = commit_bytes;
+    return hold(Memory::data, bytes);
+  }
+  [[nodiscard]] bool hold_data(std::size_t bytes) noexcept { return hold_data(bytes, 0); }
   // An answer's buffer doubles when it grows. During a script's command, this is the answer to the script.
   bool hold_answer(std::size_t bytes) noexcept {
     if (phase_ == Phase::command_of_script) return hold(Memory::answer_to_script, 2 * bytes);
@@ -155,6 +159,7 @@ class CostMeter final : public MemoryMeter {
 
   std::array<std::size_t, 5> memory_of_{};
   std::size_t memory_ = 0;
+  std::size_t commit_bytes_ = 0;
   std::size_t memory_granted_ = 0;
   std::size_t answer_granted_ = 0;
 };

@@ -53,8 +53,6 @@ class Machine:
         shutil.copytree(data, self.disk / "data")
         prefix = stack.enter_context(limited_memory(memory))
         variables = {"ARMAZEM_REDIS_PASSWORD": PASSWORD}
-        if memory < 1024 * MiB:
-            variables["ARMAZEM_MEMORY_BUDGET"] = "fit"  # docs/operate/sizing.md asks for it.
         self.server = Server("--redis-port", "0", data=self.disk / "data", env=variables, prefix=prefix)
         stack.callback(self._close, folder)
         self.redis_address = self.server.start().redis_address
