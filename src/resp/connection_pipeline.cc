@@ -59,6 +59,7 @@ Task<bool> Connection::read_ahead() {
   if (in_.is_full()) {
     capacity = in_.wanted_capacity(request_limits().bytes_max);
     if (capacity == in_.capacity() || !reserve_token_.is_beyond_pool()) co_return false;
+    if (!session_.services.memory.has_free(capacity)) co_return false;
     has_uncharged_input_ = true;
   }
   io::ReadSome read(socket_, in_.prepare(capacity));
