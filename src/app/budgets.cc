@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "app/machine_sizes.h"
 #include "core/limits.h"
 #include "service/lister.h"
 
@@ -13,7 +14,8 @@ namespace armazem {
 
 ConnectionBudget connection_budget(const Settings& settings, Clients& clients) {
   const http::ServerOptions& server = settings.server;
-  return {clients, server.connections_max, server.connections_per_address_max, server.trusted_proxies};
+  return {clients, server.connections_max, server.connections_per_address_max, server.trusted_proxies,
+          automatic_socket_buffer()};
 }
 
 std::string memory_as_text(const Settings& settings) {

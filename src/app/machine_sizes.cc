@@ -55,4 +55,10 @@ std::size_t automatic_write_buffer(std::size_t block_cache_bytes) {
   return std::clamp(block_cache_bytes / 4, least, std::size_t{128} << 20);
 }
 
+std::size_t automatic_socket_buffer() {
+  constexpr std::uint64_t unlimited_from = std::uint64_t{2} << 30;
+  const std::uint64_t container = read_cgroup_limits().memory_bytes;
+  return container < unlimited_from ? std::max<std::uint64_t>(container, memory_bytes_min) / 1024 : 0;
+}
+
 }  // namespace armazem

@@ -20,5 +20,7 @@ inline constexpr std::size_t memory_bytes_min = std::size_t{128} << 20;
 [[nodiscard]] std::size_t automatic_value_max(std::size_t memory_budget_bytes);
 // A larger buffer needs fewer compactions. But a start after a crash replays up to four times as much.
 [[nodiscard]] std::size_t automatic_write_buffer(std::size_t block_cache_bytes);
+// A container of version 2 pays for socket buffers, so each gets a thousandth of it. With 0, the kernel chooses.
+[[nodiscard]] std::size_t automatic_socket_buffer();
 
 }  // namespace armazem

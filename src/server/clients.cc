@@ -1,5 +1,9 @@
 #include "server/clients.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
 namespace armazem {
 
 NoRoom BudgetShare::refusal(std::string_view what, std::string_view setting) const {
@@ -29,6 +33,14 @@ std::shared_ptr<Client> Clients::find(const ClientId& id) {
   for (std::size_t i = 0; i < loops_.size(); ++i) client->turns.emplace_back(loops_[i].turns());
   known = client;
   return client;
+}
+
+// The kernel doubles SO_RCVBUF. Unlike SO_SNDBUF, a limit of the unsent bytes does not slow a distant client.
+void ConnectionBudget::limit_buffers(int listening_socket) const noexcept {
+  if (socket_buffer_bytes == 0) return;
+  const int half = static_cast<int>(socket_buffer_bytes / 2);
+  ::setsockopt(listening_socket, SOL_SOCKET, SO_RCVBUF, &half, sizeof half);
+  ::setsockopt(listening_socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &half, sizeof half);
 }
 
 }  // namespace armazem

@@ -168,17 +168,23 @@ struct ConnectionBudget {
 
   // `accounts` outlives it and is used by no other ConnectionBudget. If `per_address_max` is 0, an address may have a
   // quarter of `max`, and connections that are authenticated or from localhost do not count for it.
-  ConnectionBudget(Clients& accounts, std::size_t max, std::size_t per_address_max, NetworkList proxies)
+  ConnectionBudget(Clients& accounts, std::size_t max, std::size_t per_address_max, NetworkList proxies,
+                   std::size_t socket_bytes = 0)
       : clients(accounts),
         places(max, per_address_max > 0 ? per_address_max : std::max<std::size_t>(1, max / 4)),
         trusted_proxies(std::move(proxies)),
-        exempts_known_clients(per_address_max == 0) {}
+        exempts_known_clients(per_address_max == 0),
+        socket_buffer_bytes(socket_bytes) {}
+
+  // Its connections inherit the limit.
+  void limit_buffers(int listening_socket) const noexcept;
 
   Clients& clients;
   Budget places;
   Budget refusals{refusals_max, refusals_per_address_max};
   const NetworkList trusted_proxies;  // each has many clients: of its connections only the total counts
   const bool exempts_known_clients;
+  const std::size_t socket_buffer_bytes;  // It is for each direction. With 0, the kernel chooses.
 };
 
 }  // namespace armazem

@@ -32,6 +32,7 @@ class Listener::OnLoop {
   Result<std::uint16_t> listen(const ListenerOptions& options, std::uint16_t port, bool first) {
     Result<io::ListenSocket> socket = io::listen_on(options.address, port, first, options.only_its_family);
     if (!socket) return fail(std::move(socket.error()));
+    owner_.budget_.limit_buffers(socket->descriptor.get());
     listener_ = std::make_unique<io::IoHandle>(std::move(socket->descriptor), context_.loop);
     return socket->port;
   }

@@ -3,7 +3,7 @@
 import contextlib
 import os
 import uuid
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
 import pytest
@@ -257,3 +257,25 @@ def test_subscriptions_may_have_what_is_free(connect_redis: Connect) -> None:
             redis.send(encode("SUBSCRIBE", *range(first, first + 1_000)))
             assert [redis.read()[2] for _ in range(1_000)][-1] == first + 1_000
         assert connect_redis(server)("SET", "mib", bytes(MiB)) == "OK"
+
+
+def queued_in_sockets(port: int) -> int:
+    """Returns the bytes that wait in the kernel at the server's side. A cgroup of version 2 is charged for them."""
+    rows = (line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:])
+    return sum(int(queue, 16) for row in rows if int(row[1][-4:], 16) == port for queue in row[4].split(":"))
+
+
+@pytest.mark.slow
+def test_socket_buffers_fit_beside_the_server(connect_redis: Connect) -> None:
+    def work(redis: RespConnection) -> None:
+        for _ in range(3):
+            assert redis.pipeline([("SET", id(redis), value), ("GET", id(redis))]) == ["OK", value]
+
+    value = os.urandom(1_000_000)
+    with contained_server(128) as server, ThreadPoolExecutor(150) as pool:
+        fill_cache(connect_redis(server), 40)
+        clients = [pool.submit(work, connect_redis(server)) for _ in range(150)]
+        while wait(clients, timeout=0.05).not_done:
+            assert queued_in_sockets(server.redis_address[1]) < 24 * MiB
+        for client in clients:
+            client.result()
