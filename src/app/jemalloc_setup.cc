@@ -15,14 +15,17 @@ const char* malloc_conf = "dirty_decay_ms:2000";  // NOLINT(cppcoreguidelines-av
 
 namespace {
 
-bool is_limited(int resource) noexcept {
+// Up to this limit, the default cache is too small to use up the kernel's 65,530 mappings.
+constexpr rlim_t small_limit_bytes_max = rlim_t{4} << 30;
+
+bool is_small(int resource) noexcept {
   rlimit limit{};
-  return ::getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
+  return ::getrlimit(resource, &limit) == 0 && limit.rlim_cur <= small_limit_bytes_max;
 }
 
-// `ulimit -d` and `ulimit -v` count addresses, and those that stay mapped soon exceed the memory in use many times.
+// `ulimit -d` and `ulimit -v` count addresses, and those that stay mapped soon use up a small limit.
 void return_addresses_under_ulimit() noexcept {
-  if (is_limited(RLIMIT_DATA) || is_limited(RLIMIT_AS)) malloc_conf = "dirty_decay_ms:2000,retain:false";
+  if (is_small(RLIMIT_DATA) || is_small(RLIMIT_AS)) malloc_conf = "dirty_decay_ms:2000,retain:false";
 }
 
 // This runs before any library is initialised, and so before jemalloc reads its options.

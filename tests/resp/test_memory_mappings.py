@@ -15,9 +15,12 @@ SMALL = [f"small:{number}" for number in range(15_000)]
 LARGE = [f"large:{number}" for number in range(40)]
 
 
-def test_evicted_blocks_leave_no_holes(start_server: Start, connect_redis: Connect, seeded: random.Random) -> None:
+@pytest.mark.parametrize("limit", ["--data=unlimited", f"--data={12 << 30}", f"--as={12 << 30}"])
+def test_evicted_blocks_leave_no_holes(
+    start_server: Start, connect_redis: Connect, seeded: random.Random, limit: str
+) -> None:
     """The small values fill the cache. The large ones then evict a random half of them."""
-    server = start_server(*REDIS_PORT, "--block-cache", "64MiB", "--write-buffer", "1MiB")
+    server = start_server(*REDIS_PORT, "--block-cache", "64MiB", "--write-buffer", "1MiB", prefix=["prlimit", limit])
     redis = connect_redis(server)
 
     def read(names: list[str]) -> None:
