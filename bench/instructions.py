@@ -49,12 +49,22 @@ def command_of(program: Path | None, folder: str, port: int) -> list[str]:
     return [find_program("valkey-server"), *settings, "--appendonly", "yes", "--appendfsync", "always"]
 
 
+def record_job(processes: Processes, command: list[str], port: int) -> RecordedJob:
+    server = processes.start("first", command, env=clean_environment())
+    server.wait_ready(lambda: answers_ping(port), 60)
+    job = RecordedJob(processes, port)
+    processes.stop(server)
+    return job
+
+
 def instructions_per_command(program: Path | None) -> dict[str, float]:
     counts: dict[str, list[float]] = {}
     dumps = itertools.count(1)
     with tempfile.TemporaryDirectory() as folder, Processes(Path(folder)) as processes:
         counter = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={folder}/counts"]
         port = free_port()
+        # Under Valgrind, BullMQ's scripts would exceed our limit for compiling a new one. So they are stored before.
+        job = record_job(processes, command_of(program, folder, port), port) if program else None
         server = processes.start("server", [*counter, *command_of(program, folder, port)], env=clean_environment())
         server.wait_ready(lambda: answers_ping(port), 300)
 
@@ -70,7 +80,7 @@ def instructions_per_command(program: Path | None) -> dict[str, float]:
             redis.pipeline([load.format(f"key:{key}").split() for load in LOADS.values() for key in range(PIPELINE)])
             for name, load in [*LOADS.items()] * SAMPLES:
                 count(name, partial(repeat, redis, load, ROUNDS), ROUNDS * PIPELINE)
-        job = RecordedJob(processes, port)
+        job = job or RecordedJob(processes, port)
         for _ in range(SAMPLES):
             for name, commands in job.turn(JOBS):
                 count(f"job {name}", partial(job.send, commands), JOBS)

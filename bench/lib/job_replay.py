@@ -1,6 +1,7 @@
 """Replays BullMQ's commands without its client, which costs as much as a server and hides the differences."""
 
 import base64
+import functools
 import hashlib
 import socket
 import statistics
@@ -34,7 +35,11 @@ class RecordedJob:
             encode(b"EVALSHA", hashlib.sha1(source).hexdigest().encode(), *rest) for source, *rest in scripts
         )
         self._ids = range(RECORDED_ID, RECORDED_ID + 1)
-        self._socket = socket.create_connection(("127.0.0.1", port), SECONDS_MAX)
+        self._port = port
+
+    @functools.cached_property
+    def _socket(self) -> socket.socket:
+        return socket.create_connection(("127.0.0.1", self._port), SECONDS_MAX)
 
     def _ask(self, commands: Sequence[bytes]) -> None:
         self._socket.sendall(b"".join(commands) + encode(b"ECHO", END))
