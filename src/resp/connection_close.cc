@@ -48,7 +48,7 @@ void Connection::on_write_error() {
 // A client that wants no answers does not time out.
 std::optional<Presence::Wait> Connection::wait_for_server() const noexcept {
   if ((is_reading() && held_.empty()) || out_.is_waiting() || session_.replies == Replies::off) return std::nullopt;
-  return Presence::Wait{last_progress_, socket_.hung_up_at(), phase_ == Phase::writing && !session_.services.is_alone};
+  return Presence::Wait{last_progress_, socket_.hung_up_at()};
 }
 
 // Newer writes do not wait for a client's rate, or until it reads its answers.
@@ -56,6 +56,8 @@ void Connection::look_at_close(MonotonicTime now) {
   ClosedClients::Place& place = session_.place;
   const std::optional<Presence::Wait> wait = wait_for_server();
   if (wait && wait->shows_timeout(now)) session_.presence.note_gone(place.is_kept());
+  if (wait && !session_.services.is_alone && now >= wait->since + Presence::half_closed_wait_max)
+    session_.presence.drop_waiting_write();
   if (!place.is_kept()) return;
   const bool waits_for_write = (phase_ == Phase::writing && !session_.shares.memory.is_waiting()) || !held_.empty();
   const bool waits_for_itself = phase_ == Phase::paying || phase_ == Phase::waiting_for_client;
@@ -76,6 +78,7 @@ void Connection::note_progress(const Run& done, MonotonicTime now) {
   if (socket_.hung_up()) {
     if (done.writes()) session_.place.note_write(now, done.is_large);
     look_at_close(now);
+    session_.presence.note_answer();
   }
   last_progress_ = now;
 }

@@ -35,12 +35,10 @@ class Presence {
   struct Wait {
     MonotonicTime since;
     MonotonicTime closed_at;
-    bool writes_shared_store = false;
 
     [[nodiscard]] bool is_interrupted() const noexcept { return closed_at > since + half_close_delay_max; }
     [[nodiscard]] bool shows_timeout(MonotonicTime now) const noexcept {
-      if (is_interrupted()) return now >= since + client_timeout_min;
-      return writes_shared_store && now >= since + half_closed_wait_max;
+      return is_interrupted() && now >= since + client_timeout_min;
     }
   };
 
@@ -60,6 +58,11 @@ class Presence {
     if (has_gone() && newer_writes_wait) return;
     *dropped_ = newer_writes_wait ? Dropped::pops : Dropped::writes;
     if (!newer_writes_wait) end();
+  }
+  // Drops a write that has waited for `half_closed_wait_max`. If it had begun and gets its answer, the next ones run.
+  void drop_waiting_write() noexcept { *dropped_ = Dropped::writes; }
+  void note_answer() noexcept {
+    if (!ends_ && dropped() == Dropped::writes) *dropped_ = Dropped::nothing;
   }
   [[nodiscard]] bool has_gone() const noexcept { return dropped() != Dropped::nothing; }
   [[nodiscard]] Dropped dropped() const noexcept { return *dropped_; }

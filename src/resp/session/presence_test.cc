@@ -8,16 +8,14 @@ namespace {
 TEST(PresenceTest, OnlyACloseDuringALongWaitShowsATimeout) {
   using namespace std::chrono_literals;
   const MonotonicTime sent{1h};
-  const auto shows_timeout = [sent](auto closed_after, auto waited, bool writes_shared_store = false) {
-    return Presence::Wait{sent, sent + closed_after, writes_shared_store}.shows_timeout(sent + waited);
+  const auto shows_timeout = [sent](auto closed_after, auto waited) {
+    return Presence::Wait{sent, sent + closed_after}.shows_timeout(sent + waited);
   };
   EXPECT_FALSE(shows_timeout(300ms, 999ms));
   EXPECT_TRUE(shows_timeout(300ms, 1s));
   EXPECT_TRUE(shows_timeout(5s, 5s));
   EXPECT_FALSE(shows_timeout(50ms, 1h));
   EXPECT_FALSE(shows_timeout(-1s, 1h));
-  EXPECT_FALSE(shows_timeout(50ms, 9s, true));
-  EXPECT_TRUE(shows_timeout(50ms, 10s, true));
 }
 
 TEST(PresenceTest, WhatIsDroppedOnlyGrows) {
@@ -29,6 +27,17 @@ TEST(PresenceTest, WhatIsDroppedOnlyGrows) {
   presence.note_gone(true);
   EXPECT_EQ(presence.dropped(), Dropped::writes);
   EXPECT_TRUE(presence.ends());
+  presence.note_answer();
+  EXPECT_EQ(presence.dropped(), Dropped::writes);
+}
+
+TEST(PresenceTest, AWaitingWriteIsDroppedOnlyUntilItsAnswer) {
+  Presence presence;
+  presence.drop_waiting_write();
+  EXPECT_EQ(presence.dropped(), Dropped::writes);
+  presence.note_answer();
+  EXPECT_EQ(presence.dropped(), Dropped::nothing);
+  EXPECT_FALSE(presence.ends());
 }
 
 class GoneClientTest : public RespTest {
