@@ -549,11 +549,13 @@ OF_EB32EC2A = [
         "resp/test_job_moves.py::test_it_waits_if_more_has_returned_than_was_taken",
         Reason.GUESS,
         "that a key called `unacked` is admitted, and a push waits",
+        cases=["room", "stop"],
     ),
     LeftOut(
         "resp/test_job_moves.py::test_a_job_is_kept_while_its_copy_waits",
         Reason.GUESS,
         "that a key called `unacked` is admitted, and keeps a popped job",
+        cases=["kill", "stop", "close", "room"],
     ),
     LeftOut(
         "resp/test_job_moves.py::test_many_jobs_return_together",
