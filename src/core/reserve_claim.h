@@ -17,6 +17,7 @@ struct ReserveClaim {
   enum class Pop : std::uint8_t { none, single, blocking, in_pipeline };
 
   Sender sender = Sender::other;
+  std::size_t jobs_out_bytes = 0;  // This is the sum of the last pops of all open connections.
   // Each pass sets these two.
   Pop pop = Pop::none;
   std::size_t popped_bytes = 0;  // This is the size of the answers of its pops.

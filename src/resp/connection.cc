@@ -97,6 +97,8 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
   if (refusal && out_.buffer().empty()) Reply(out_.buffer(), Dialect::resp2).error(too_many_clients);
   session_.services.introspection->connections.add(session_);
   if (out_.buffer().empty() && !is_lost()) co_await serve();
+  // Held runs have their place in the order of commits, and are not repeated after a close.
+  if (socket_.hung_up()) session_.place.leave();
   co_await held_.drain();
   session_.place.leave();
   session_.services.introspection->connections.remove(session_);

@@ -76,7 +76,7 @@ void Connection::give_up_place(bool drops_writes) noexcept {
 
 void Connection::note_progress(const Run& done, MonotonicTime now) {
   if (socket_.hung_up()) {
-    if (done.writes()) session_.place.note_write(now, done.is_large);
+    if (done.writes()) session_.place.note_write(now);
     look_at_close(now);
     session_.presence.note_answer();
   }

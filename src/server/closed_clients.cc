@@ -104,6 +104,7 @@ bool ClosedClients::Place::follow_an_earlier_one() {
 Task<std::optional<Deadline>> ClosedClients::Place::wait(Deadline deadline) {
   const Duration paused_before = all_.paused_time_();
   const auto moved = [&] { return Deadline::after(deadline.time(), all_.paused_time_() - paused_before); };
+  event_.reset();
   while (follow_an_earlier_one()) {
     if (moved().expired(MonotonicClock::now())) co_return std::nullopt;
     co_await event_->wait();
@@ -113,12 +114,11 @@ Task<std::optional<Deadline>> ClosedClients::Place::wait(Deadline deadline) {
 }
 
 // Writes that share a sync end together, so they count once.
-void ClosedClients::Place::note_write(MonotonicTime now, bool is_long) noexcept {
+void ClosedClients::Place::note_write(MonotonicTime now) noexcept {
   if (!is_kept() || !looked_at_) return;
-  own_work_ += std::min<Duration>(now - std::exchange(written_at_, now), long_write_cost_max);
+  own_work_ += std::min<Duration>(now - std::exchange(written_at_, now), write_cost_max);
   const Duration since_any = now - all_.last_write_.exchange(now);
-  all_.work_ +=
-      std::clamp<Duration>(since_any, Duration(0), is_long ? long_write_cost_max : short_write_cost_max).count();
+  all_.work_ += std::clamp<Duration>(since_any, Duration(0), write_cost_max).count();
 }
 
 bool ClosedClients::Place::has_used_its_time(MonotonicTime now, bool waits_for_write) noexcept {

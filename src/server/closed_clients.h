@@ -8,8 +8,7 @@
 // shows none and no closed connection has work, a write takes no lock.
 //
 // A closed connection keeps its place for about a second of its own work. A stall counts only briefly, because newer writes
-// would wait for it anyway. It also leaves when all closed connections together have made five long writes or a thousand short
-// ones since its close. Those may each need their own sync, because each waits for the earlier ones.
+// would wait for it anyway. It also leaves when all closed connections together have worked for a second since its close.
 //
 // Thread rule: any thread. A place belongs to its connection's loop.
 #pragma once
@@ -35,8 +34,7 @@ class ClosedClients {
  public:
   using Duration = MonotonicClock::duration;
   static constexpr std::chrono::seconds work_time_max{1};
-  static constexpr std::chrono::milliseconds long_write_cost_max{200};
-  static constexpr std::chrono::milliseconds short_write_cost_max{1};
+  static constexpr std::chrono::milliseconds write_cost_max{200};
 
   // Call it before the first connection. Only the sole process of a store can keep an order. `paused_time` returns how long
   // large transactions have held all writes so far, which does not count against a deadline.
@@ -67,6 +65,8 @@ class ClosedClients {
     // Returns the deadline as large transactions have moved it, or nullopt when that has passed. Only a `nudge` makes it
     // look at the time.
     Task<std::optional<Deadline>> wait(Deadline deadline);
+    // Returns true if the last `wait` has found an earlier connection.
+    [[nodiscard]] bool has_waited() const noexcept { return event_ != nullptr; }
     void nudge() {
       if (must_wait() && event_) event_->signal();
     }
@@ -74,7 +74,7 @@ class ClosedClients {
     // ---- after its close
 
     // Call it whenever the store has answered one of its writes.
-    void note_write(MonotonicTime now, bool is_long) noexcept;
+    void note_write(MonotonicTime now) noexcept;
     // Call it at the close, and then a few times per second. Returns true when it must leave.
     [[nodiscard]] bool has_used_its_time(MonotonicTime now, bool waits_for_write) noexcept;
 

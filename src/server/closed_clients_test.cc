@@ -81,7 +81,7 @@ TEST_F(ClosedClientsTest, EachHasASecondOfItsOwnWorkInWhichAStallCountsBriefly) 
   Peer writing(all_);
   for (int stalls = 0; stalls < 5; ++stalls) {
     EXPECT_FALSE(writing.place.has_used_its_time(now, true));
-    writing.place.note_write(now += 30s, false);
+    writing.place.note_write(now += 30s);
   }
   EXPECT_TRUE(writing.place.has_used_its_time(now, true));
 
@@ -90,19 +90,17 @@ TEST_F(ClosedClientsTest, EachHasASecondOfItsOwnWorkInWhichAStallCountsBriefly) 
   EXPECT_TRUE(reading.place.has_used_its_time(now + 1s, false));
 }
 
-TEST_F(ClosedClientsTest, AllShareFiveLongWritesOrAThousandShortOnes) {
+TEST_F(ClosedClientsTest, AllShareOneSecond) {
   using namespace std::chrono_literals;
   MonotonicTime now{1h};
-  for (const auto& [is_long, writes] : {std::pair(true, 5), {false, 1000}}) {
-    Peer busy(all_);
-    Peer waiting(all_);
-    EXPECT_FALSE(busy.place.has_used_its_time(now, true));
-    for (int i = 0; i < writes; ++i) {
-      EXPECT_FALSE(waiting.place.has_used_its_time(now, true));
-      busy.place.note_write(now += 30s, is_long);
-    }
-    EXPECT_TRUE(waiting.place.has_used_its_time(now, true));
+  Peer busy(all_);
+  Peer waiting(all_);
+  EXPECT_FALSE(busy.place.has_used_its_time(now, true));
+  for (int stalls = 0; stalls < 5; ++stalls) {
+    EXPECT_FALSE(waiting.place.has_used_its_time(now, true));
+    busy.place.note_write(now += 30s);
   }
+  EXPECT_TRUE(waiting.place.has_used_its_time(now, true));
 }
 
 }  // namespace

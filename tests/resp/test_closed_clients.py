@@ -106,6 +106,36 @@ def test_a_job_that_is_put_back_during_a_stall_stays(start_server, connect_redis
     assert [busy.read(), busy("INCR", "later"), busy("LRANGE", "jobs", 0, -1)] == [1, 1, [b"returned", b"waiting"]]
 
 
+def test_no_write_runs_behind_a_removal_that_was_dropped(start_server, connect_redis):
+    server = start_server(*REDIS_PORT)
+    busy, worker = connect_redis(server), connect_redis(server)
+    assert busy("SADD", "todo", "a") == 1
+    with slow_syncs(server, 60_000) as has_begun:
+        begin_stall(busy, has_begun)
+        worker.send(commands("INCR before, SREM todo a, SADD done a"))
+        assert is_silent(worker, 1.5)
+        worker.close()
+        assert is_silent(busy, 0.5)
+    assert busy.read() == 1
+    until_alone(busy)
+    assert [busy("GET", "before"), busy("SCARD", "todo"), busy("SCARD", "done")] == [b"1", 1, 0]
+
+
+def test_closed_connections_share_their_syncs(start_server, connect_redis):
+    """With one sync for each, most would be dropped, because newer writes wait only for a second."""
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    closing = [connect_redis(server) for _ in range(40)]
+    with slow_syncs(server, 300) as has_begun:
+        begin_stall(redis, has_begun)
+        for number, one in enumerate(closing):
+            one.send(encode("RPUSH", "order", number))
+            assert is_silent(one, 0.06) or one.read() == number + 1
+            one.close()
+        assert [redis.read(), redis("RPUSH", "order", 40)] == [1, 41]
+    assert redis("LRANGE", "order", 0, -1) == [b"%d" % number for number in range(41)]
+
+
 def test_a_pop_takes_nothing_for_a_client_that_has_timed_out(start_server, connect_redis):
     server = start_server(*REDIS_PORT)
     busy, netcat = connect_redis(server), connect_redis(server)

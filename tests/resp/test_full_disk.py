@@ -89,6 +89,22 @@ def test_a_job_returns_on_another_connection(serve, connect_redis, make_client, 
     assert make_client(server).put("value", b"x").status == 503
 
 
+def test_so_does_one_that_a_transaction_has_read_and_trimmed(serve, connect_redis):
+    redis = connect_redis(serve())
+    assert redis.pipeline([("MULTI",), ("LRANGE", "jobs", 0, 0), ("LTRIM", "jobs", 1, -1), ("EXEC",)])[3][0] == [JOB]
+    assert redis("RPUSH", "jobs", JOB) == 200
+
+
+def test_many_large_jobs_that_were_taken_before_the_disk_filled_return(serve, disk, connect_redis):
+    server = serve(free=None, jobs=[os.urandom(MiB) for _ in range(30)])
+    workers = [connect_redis(server) for _ in range(30)]
+    jobs = [worker("RPOP", "jobs") for worker in workers]
+    leave_free(disk, 120 * MiB)
+    for worker, job in zip(workers, jobs, strict=True):
+        worker.send(encode("RPUSH", "jobs", job))
+    assert sorted(worker.read() for worker in workers) == list(range(1, 31))
+
+
 def test_a_job_that_was_taken_before_the_disk_filled_returns(serve, disk, connect_redis):
     server = serve(free=None)
     job = connect_redis(server)("RPOP", "jobs")

@@ -159,8 +159,7 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
         times_.handled = MonotonicClock::now();
       }
     }
-    if (std::exchange(is_write_, false) && socket_.hung_up())
-      place_.note_write(MonotonicClock::now(), request_.route == Route::batch);
+    if (std::exchange(is_write_, false) && socket_.hung_up()) place_.note_write(MonotonicClock::now());
     if (problem) {
       answer_problem(*problem);
     } else {

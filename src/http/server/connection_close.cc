@@ -2,6 +2,12 @@
 #include "http/server/connection.h"
 
 namespace armazem::http {
+namespace {
+
+// A client that closes this soon after its request does not wait for the answer, so it has not timed out.
+constexpr std::chrono::milliseconds prompt_close_delay_max{50};
+
+}  // namespace
 
 // Returns false if the request only reads.
 bool Connection::begin_write() {
@@ -11,7 +17,7 @@ bool Connection::begin_write() {
   return true;
 }
 
-// A write that has lost its place meanwhile could undo a newer one.
+// A write that has lost its place meanwhile could undo the one with which its client has gone on after a timeout.
 Task<std::optional<Problem>> Connection::await_closed_clients() {
   const bool had_place = place_.is_kept();
   waited_ = true;
@@ -19,7 +25,8 @@ Task<std::optional<Problem>> Connection::await_closed_clients() {
   enter(Phase::handling);
   const std::optional<Deadline> turn =
       co_await place_.wait(Deadline::after(MonotonicClock::now(), context_.options.store_timeout));
-  if (turn && place_.is_kept() == had_place) co_return std::nullopt;
+  const bool is_late = place_.is_kept() != had_place && socket_.hung_up_at() > request_.begun + prompt_close_delay_max;
+  if (turn && !is_late) co_return std::nullopt;
   co_return Problem{"overloaded", "the write waited too long for its turn"};
 }
 

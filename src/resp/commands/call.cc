@@ -33,9 +33,11 @@ void Call::execute(const Command& command, void (*function)(Call&)) noexcept {
 void Call::note_effects(const Command& command) const noexcept {
   if (command.has(flags::pops | flags::trims | flags::removes)) {
     effects->removes_members = true;
-    const bool pops = command.has(script != nullptr ? flags::pops | flags::trims : flags::pops);
     const auto is_changed = [this](std::size_t key) { return view.is_uncommitted(key); };
-    if (pops && std::ranges::any_of(keys_, is_changed)) effects->has_popped = true;
+    if (std::ranges::none_of(keys_, is_changed)) return;
+    effects->has_removed = true;
+    if (!command.has(flags::pops | flags::trims)) return;
+    (command.has(flags::pops) || script != nullptr ? effects->has_popped : effects->has_trimmed) = true;
   } else if ((command.keys.of_first & needs::removal) != 0) {
     effects->deletes_keys = true;
   } else if (!command.runs_script()) {

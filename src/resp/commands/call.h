@@ -39,6 +39,8 @@ inline constexpr std::string_view not_finite = "ERR increment would produce NaN 
 // What the commands of one unit have done, also those of its scripts. It follows from their flags.
 struct UnitEffects {
   bool has_popped = false;  // A pop has changed its key.
+  bool has_trimmed = false;
+  bool has_removed = false;  // A command of those that `removes_members` counts has changed its key.
   bool removes_members = false;
   bool deletes_keys = false;
   bool writes_more = false;

@@ -91,7 +91,7 @@ inline constexpr Flags publishes = 1 << 14;
 inline constexpr Flags while_subscribed = 1 << 15;
 // It removes members, and its client may then have the only copy. ZREM counts, because clients claim a job with it.
 inline constexpr Flags pops = 1 << 16;
-// It removes a range. A script may have read that first, so there it counts as a pop.
+// It removes a range. That counts as a pop in a script, and in a transaction that only reads besides.
 inline constexpr Flags trims = 1 << 17;
 // It removes, moves or claims members in another way.
 inline constexpr Flags removes = 1 << 18;

@@ -59,8 +59,9 @@ void Run::run(TransactionView& view) {
   answers.clear();
   lookups = {};
   refusals.clear();
-  reserve = {reserve.sender};
+  reserve = {reserve.sender, reserve.jobs_out_bytes};
   steps_done = 0;
+  ends_input = false;
   meter.begin_pass();
   if (key_log) key_log->begin_pass();
   const bool only_reads = !writes();
@@ -71,7 +72,7 @@ void Run::run(TransactionView& view) {
   const std::size_t prefetched = only_reads ? 0 : std::min(steps.size(), steps_kept);
   for (std::size_t i = 0; i < prefetched; ++i) steps[i].request.prefetch();
   AnswerTurn answer_turn;
-  for (std::size_t first_key = 0; steps_done < steps.size(); steps_done = end_of_unit(steps_done)) {
+  for (std::size_t first_key = 0; steps_done < steps.size() && !ends_input; steps_done = end_of_unit(steps_done)) {
     // A long write gives the loop to another thread (io/strand.h), and its rest would be lost if its client has closed.
     const bool keeps_loop = only_reads && answer_turn.is_over(answers.size());
     if (steps_done >= steps_begun && (meter.is_turn_over() || keeps_loop)) return;
@@ -109,6 +110,7 @@ Dropped Run::dropped() const noexcept {
 void Run::end_unit(TransactionView& view, Step& step, std::size_t answer_start, bool drops_pops) {
   if (only_looks()) return view.roll_back();
   if (drops_pops && may_lose_job(effects_, std::string_view(answers).substr(answer_start))) {
+    ends_input = effects_.has_removed && !has_string(std::string_view(answers).substr(answer_start));
     step.has_succeeded = false;
     answers.resize(answer_start);
     Reply(answers, step.dialect).error("TRYAGAIN " + std::string(client_has_closed));
@@ -116,7 +118,10 @@ void Run::end_unit(TransactionView& view, Step& step, std::size_t answer_start, 
   }
   view.commit();
   if (key_log) key_log->note_commit(view);
-  if (effects_.has_popped) note_pop(answers.size() - answer_start);
+  const std::string_view answer = std::string_view(answers).substr(answer_start);
+  // A capped list is trimmed beside a push, and hands out nothing.
+  const bool reads_and_trims = effects_.has_trimmed && !effects_.writes_more && has_string(answer);
+  if (effects_.has_popped || reads_and_trims) note_pop(answer.size());
 }
 
 void Run::note_pop(std::size_t answer_bytes) noexcept {

@@ -103,6 +103,7 @@ class Run final : public Transaction {
   std::vector<RefusedCommand> refusals;
   enum class Skip : std::uint8_t { none, client_has_gone, earlier_run_has_failed };
   Skip skip = Skip::none;
+  bool ends_input = false;  // A removal was dropped, and the client's later writes may rely on it.
   std::string answers;
   std::size_t steps_done = 0;  // If it is 0, the meter says why.
 

@@ -131,18 +131,19 @@ Task<Runner::RunDone> Runner::attempt(Advance& state) {
     waited = true;
     co_await session_.services.broker->pause_publisher();
   }
+  RunDone done = Transactor::Done::reads_too_much;
+  if (session_.place.must_wait() && run.writes()) {
+    waited = true;
+    Result<void> turn = co_await state.wait.await_turn(session_.place);
+    if (!turn) done = fail(std::move(turn.error()));
+    if (session_.place.has_waited() && !session_.outlet->stays_open()) is_in_closed_line_ = true;
+  }
   run.held_bytes_max = state.held != nullptr && may_be_held(run) ? state.held->room(state.unsent) : 0;
   if (state.has_held() && run.held_bytes_max == 0) {
     waited = true;
     co_await state.held->drain();
   }
   if (run.is_large && state.slots == 0) state.slots = co_await count_different_keys(run, session_.shares.turn());
-  RunDone done = Transactor::Done::reads_too_much;
-  if (session_.place.must_wait() && run.writes()) {
-    waited = true;
-    Result<void> turn = co_await state.wait.await_turn(session_.place);
-    if (!turn) done = fail(std::move(turn.error()));
-  }
   run.follows = state.has_held() ? state.held->last_ticket() : nullptr;
   if (done && prepare(run, state.slots * limits::declared_key_bytes, state.unsent)) {
     Task<RunDone> submitting = run.is_large ? submit_large(state) : submit(state);
@@ -165,8 +166,8 @@ Task<Runner::RunDone> Runner::attempt(Advance& state) {
 // The next commands must not depend on whether the run succeeds. They do after a SELECT in an EXEC, and if a failure
 // closes the connection.
 bool Runner::may_be_held(const Run& run) const noexcept {
-  return run.writes() && !run.is_large && session_.only_gets_answers() && session_.outlet->stays_open() &&
-         !closes_at(session_, ErrorCode::outcome_unknown) &&
+  return run.writes() && !run.is_large && session_.only_gets_answers() &&
+         (session_.outlet->stays_open() || is_in_closed_line_) && !closes_at(session_, ErrorCode::outcome_unknown) &&
          std::ranges::none_of(run.steps, [](const Step& step) { return step.choices != nullptr; });
 }
 
@@ -192,7 +193,8 @@ bool Runner::prepare(Run& run, std::size_t slot_bytes, std::size_t unsent) {
   const auto& dropped = session_.presence.shared_dropped();
   if (run.dropped_for_client != dropped) run.dropped_for_client = dropped;
   const bool is_new = written_bytes_ + run.argument_bytes <= new_connection_bytes_max;
-  run.reserve = {is_new ? ReserveClaim::Sender::new_connection : ReserveClaim::Sender::connection};
+  run.reserve = {is_new ? ReserveClaim::Sender::new_connection : ReserveClaim::Sender::connection,
+                 *services.jobs_out_bytes};
   const CostLimits limits{
       .is_large = run.is_large,
       .may_take_long = !run.is_large || !writes || api_key == nullptr || api_key->allows_somewhere(Right::script),
@@ -211,7 +213,8 @@ bool Runner::prepare(Run& run, std::size_t slot_bytes, std::size_t unsent) {
     run.key_log = std::make_unique<KeyLog>(run);
     session_.tracker->begin_run(writes);
   }
-  run.may_pop = writes && may_pop(run);
+  run.may_pop = writes && !is_in_closed_line_ && may_pop(run);
+  if (is_in_closed_line_) run.is_pipelined = true;
   if (writes) announce_pushes(run);
   if (announcement_) run.held_bytes_max = 0;
   return true;
@@ -370,10 +373,16 @@ Task<bool> Runner::catch_up_and_finish(Advance& state) {
 void Runner::finish(Advance& state) {
   Run& run = *state.run;
   state.keep_first(run.steps_done);
+  if (run.ends_input) session_.presence.note_gone(false);
   state.progress.has_overdrawn = run.reserve.has_overdrawn;
+  if (run.reserve.pop != ReserveClaim::Pop::none) note_last_pop(run.reserve.popped_bytes);
   if (run.newest != Tick()) written_bytes_ += run.argument_bytes;
   for (std::string& error : run.meter.answered_refusals) note_refusal(std::move(error));
   if (!run.ticket) take_answers(run, state.out);
+}
+
+void Runner::note_last_pop(std::size_t bytes) noexcept {
+  if (bytes != last_pop_bytes_) *session_.services.jobs_out_bytes += bytes - std::exchange(last_pop_bytes_, bytes);
 }
 
 void Runner::take_answers(Run& run, std::string& out) {

@@ -27,6 +27,9 @@ class Runner {
  public:
   // `session` must outlive it.
   explicit Runner(Session& session) noexcept : session_(session) {}
+  Runner(const Runner&) = delete;
+  Runner& operator=(const Runner&) = delete;
+  ~Runner() { note_last_pop(0); }
 
   struct Progress {
     std::shared_ptr<Run> rest;  // null: `run` had no more steps
@@ -82,15 +85,20 @@ class Runner {
   Task<bool> wait_for_memory(Advance& state);
   Task<bool> catch_up_and_finish(Advance& state);
   void finish(Advance& state);
+  void note_last_pop(std::size_t bytes) noexcept;
   void audit_scripts(const Run& run);
 
   Session& session_;
+  std::size_t last_pop_bytes_ = 0;
   std::size_t written_bytes_ = 0;  // These are the arguments of all writes so far.
   std::size_t read_bytes_ = uncounted_answer_bytes;  // An ordinary attempt that only reads may load this much.
   std::optional<WaiterLines::Announcement> announcement_;
   Run* submitted_ = nullptr;
   bool is_interrupted_ = false;
   bool pipelines_scripts_ = false;
+  // It has closed, and has waited for other closed connections. Its runs are then held like those of a pipeline, so that
+  // the next connection need not wait for their sync.
+  bool is_in_closed_line_ = false;
 };
 
 }  // namespace armazem::resp

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -61,6 +62,8 @@ struct Services {
   std::shared_ptr<SpareCursors> spare_cursors = std::make_shared<SpareCursors>();
   std::shared_ptr<Microseconds> microseconds = std::make_shared<Microseconds>();
   std::shared_ptr<RunningScripts> running_scripts = std::make_shared<RunningScripts>();
+  // See ReserveClaim::jobs_out_bytes.
+  std::shared_ptr<std::atomic<std::size_t>> jobs_out_bytes = std::make_shared<std::atomic<std::size_t>>(0);
   std::shared_ptr<PopGate> pop_gate = std::make_shared<PopGate>();
 };
 

@@ -40,7 +40,8 @@ class DiskModel {
   };
 
   bool write(const Footprint& footprint, ReserveClaim::Pop pop) {
-    const auto admission = rules_.judge(footprint, {ReserveClaim::Sender::connection, pop}, reserve, now_);
+    const auto admission =
+        rules_.judge(footprint, {.sender = ReserveClaim::Sender::connection, .pop = pop}, reserve, now_);
     if (admission == ReserveRules::Admission::refused) return false;
     rules_.charge(footprint.growth(), admission);
     grown_ += footprint.growth();

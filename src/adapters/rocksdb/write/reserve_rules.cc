@@ -1,6 +1,7 @@
 #include "adapters/rocksdb/write/reserve_rules.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace armazem::rocks {
 
@@ -15,7 +16,7 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   using Sender = ReserveClaim::Sender;
   const std::int64_t growth = footprint.growth();
   const bool blocks = claim.pop == ReserveClaim::Pop::blocking;
-  if (claim.pop != ReserveClaim::Pop::none) note_pop(now, blocks ? static_cast<std::int64_t>(claim.popped_bytes) : 0);
+  if (claim.pop != ReserveClaim::Pop::none) note_pop(now);
   // A member of a sorted set returns to one, which needs no overdraft while its share is almost unused. Workers also wait
   // for signals in this way, while their jobs stay in the store.
   const bool can_return = blocks && footprint.shrinks_sorted_set() && sums.shares <= reserve_ / 32;
@@ -25,7 +26,8 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   const Footprint::Kind kind = footprint.kind();
   if (kind != Footprint::Kind::push && sums.shares + growth <= share_of(kind, claim.sender)) return Admission::admitted;
   const auto writable = static_cast<std::int64_t>(std::min(writable_bytes, static_cast<std::uint64_t>(reserve_)));
-  const bool overdraws = claim.sender != Sender::other && admits_overdraft(growth, writable, now);
+  const bool overdraws = claim.sender != Sender::other &&
+                         admits_overdraft(growth, static_cast<std::int64_t>(claim.jobs_out_bytes), writable, now);
   return overdraws ? Admission::overdrawn : Admission::refused;
 }
 
@@ -43,24 +45,31 @@ std::int64_t ReserveRules::share_of(Footprint::Kind kind, ReserveClaim::Sender s
 bool ReserveRules::resume_takings(MonotonicTime now) noexcept {
   const bool needs_new_room = sums.overdraft - sums.base > room_above(sums.base) / 4;
   const std::int64_t base = needs_new_room ? sums.overdraft : sums.base;
-  if (is_paused(now) || room_above(base) < reserve_ / 32) return false;
+  if (is_paused(now) || (room_above(base) < reserve_ / 32 && now < asked_at_ + long_pause)) return false;
   sums.base = base;
   return true;
 }
 
-// What a closed overdraft refuses counts as used. So fast producers show their speed before the first job is out.
-bool ReserveRules::admits_overdraft(std::int64_t growth, std::int64_t writable_bytes, MonotonicTime now) noexcept {
+// This is a leaky bucket that holds `quarter_bytes`, and empties within a pause.
+bool ReserveRules::is_fast(std::int64_t growth, std::int64_t quarter_bytes, MonotonicTime now) noexcept {
+  const double leaked = std::chrono::duration<double>(now - std::exchange(asked_at_, now)) / pause;
+  bucket_ = std::max(std::min(bucket_, 1.0) - leaked, 0.0) +
+            static_cast<double>(growth) / static_cast<double>(std::max<std::int64_t>(quarter_bytes, 1));
+  return bucket_ > 1;
+}
+
+// Fast producers pause the takings also while the overdraft is closed. So they show their speed before a job is out.
+bool ReserveRules::admits_overdraft(std::int64_t growth, std::int64_t jobs_out_bytes, std::int64_t writable_bytes,
+                                    MonotonicTime now) noexcept {
   const std::int64_t room = room_above(sums.base);
   std::int64_t used = sums.overdraft + std::min<std::int64_t>(sums.shares, 0) - sums.base;
-  const bool is_open = now < open_until_;
-  const bool is_admitted = is_open && used + growth <= room + kept_bytes_;
+  const bool is_open = now < open_until_ || jobs_out_bytes > 0;
+  // Large jobs need more than the room to return. Compactions need the other half of the reserve.
+  const bool is_admitted = is_open && used + growth <= std::min(room + jobs_out_bytes, reserve_ / 2 - sums.base);
   if (is_admitted) used += growth;
-  if (!is_open) {
-    refused_bytes_ = growth + (now < refused_at_ + pause ? refused_bytes_ : 0);
-    refused_at_ = now;
-    used += refused_bytes_;
-  }
-  if (used > std::min(room, writable_bytes) / 4) paused_until_ = now + pause;
+  const std::int64_t quarter = std::min(room, writable_bytes) / 4;
+  const bool is_ahead = is_fast(growth, quarter, now) || sums.overdraft > room_above(0);
+  if (is_ahead && (!is_open || used > quarter)) paused_until_ = now + pause;
   return is_admitted;
 }
 
@@ -72,11 +81,6 @@ void ReserveRules::charge(std::int64_t growth, Admission admission) noexcept {
   sums.base = std::min(sums.base, sums.overdraft);
 }
 
-void ReserveRules::note_pop(MonotonicTime now, std::int64_t kept_bytes) noexcept {
-  kept_bytes_ = std::max(kept_bytes, now < open_until_ ? kept_bytes_ : 0);
-  open_until_ = now + job_time_max;
-}
-
 void ReserveRules::limit_growth(std::uint64_t used_reserve_bytes) noexcept {
   for (std::int64_t* const sum : {&sums.shares, &sums.overdraft, &sums.base}) {
     *sum = std::min(*sum, static_cast<std::int64_t>(used_reserve_bytes));
@@ -85,7 +89,6 @@ void ReserveRules::limit_growth(std::uint64_t used_reserve_bytes) noexcept {
 
 void ReserveRules::reset() noexcept {
   sums = {};
-  refused_bytes_ = 0;
   paused_until_ = MonotonicTime::min();
 }
 

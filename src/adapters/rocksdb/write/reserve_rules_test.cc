@@ -80,7 +80,7 @@ class FullDisk : public testing::Test {
     return count;
   }
   bool takes(std::uint64_t bytes = 0) {
-    return write(footprint({pop}, 0, bytes), {Sender::connection, Pop::single}) == Admission::admitted;
+    return write(footprint({pop}, 0, bytes), {.sender = Sender::connection, .pop = Pop::single}) == Admission::admitted;
   }
 
   ReserveRules rules_{32'000};
@@ -125,6 +125,38 @@ TEST_F(FullDisk, TakingsPauseBeforeAdditionsAreRefusedAndEachRoomIsHalfOfTheRest
   EXPECT_TRUE(takes());
 }
 
+TEST_F(FullDisk, TheLastRoomNeedsALongerQuiet) {
+  for (int burst = 0; burst < 3; ++burst, now_ += 5s) {
+    EXPECT_TRUE(takes());
+    EXPECT_GT(count_admitted(footprint({push}, 750)), 0);
+  }
+  now_ += 24s;
+  EXPECT_FALSE(takes());
+  now_ += 1s;
+  EXPECT_TRUE(takes());
+}
+
+TEST_F(FullDisk, SlowProducersPauseNothingUntilTheyHaveFilledTheFirstRoom) {
+  EXPECT_TRUE(takes());
+  EXPECT_EQ(write(footprint({push}, 2'000)), Admission::overdrawn);
+  EXPECT_FALSE(takes());
+  now_ += 3s;
+  EXPECT_EQ(write(footprint({push})), Admission::overdrawn);
+  now_ += 2s;
+  while (takes()) {
+    ASSERT_EQ(write(footprint({push})), Admission::overdrawn);
+    ASSERT_LT(rules_.sums.overdraft, 7'000);
+    now_ += 3s;
+  }
+  EXPECT_GT(rules_.sums.overdraft, 6'000);
+}
+
+TEST_F(FullDisk, AJobReturnsAfterAnyTimeWhileItsConnectionIsOpen) {
+  EXPECT_TRUE(takes());
+  now_ += 1h;
+  EXPECT_EQ(write(footprint({push}), {Sender::connection, 100}), Admission::overdrawn);
+}
+
 TEST_F(FullDisk, AWriteThatCanNeverFitPausesNothing) {
   EXPECT_TRUE(takes());
   EXPECT_EQ(write(footprint({push}, 7'000)), Admission::refused);
@@ -146,16 +178,18 @@ TEST_F(FullDisk, WithLittleSpaceTakingsPauseEarlier) {
   EXPECT_FALSE(takes());
 }
 
-TEST_F(FullDisk, AJobThatIsLargerThanTheRoomCanReturn) {
-  EXPECT_TRUE(takes(7'000));
-  EXPECT_EQ(write(footprint({push}, 7'000)), Admission::overdrawn);
-  EXPECT_EQ(write(footprint({pop}, 10), {Sender::connection, Pop::blocking, 7'000}), Admission::admitted);
-  EXPECT_EQ(write(footprint({push}, 7'000)), Admission::overdrawn);
+TEST_F(FullDisk, TheRoomGrowsByTheJobsThatAreOutUpToHalfOfTheReserve) {
+  EXPECT_TRUE(takes());
+  EXPECT_EQ(write(footprint({push}, 7'001), {Sender::connection, 1'000}), Admission::refused);
+  EXPECT_EQ(write(footprint({push}, 7'000), {Sender::connection, 1'000}), Admission::overdrawn);
+  EXPECT_EQ(write(footprint({push}, 9'001), {Sender::connection, 30'000}), Admission::refused);
+  EXPECT_EQ(write(footprint({push}, 9'000), {Sender::connection, 30'000}), Admission::overdrawn);
 }
 
 TEST_F(FullDisk, ABlockingPopOfASortedSetGoesOnWhileItsShareHasRoom) {
   const auto waits_for_member = [this] {
-    return write(footprint({members(Shape::sorted_set, 1, 0)}, 0), {Sender::connection, Pop::blocking});
+    return write(footprint({members(Shape::sorted_set, 1, 0)}, 0),
+                 {.sender = Sender::connection, .pop = Pop::blocking});
   };
   EXPECT_TRUE(takes());
   EXPECT_EQ(count_admitted(footprint({push}, 1'000)), 6);
