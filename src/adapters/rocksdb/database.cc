@@ -90,21 +90,26 @@ void Database::wait_for_flush() {
   disk_.measure(*engine_);
 }
 
-// RocksDB counts a compaction as running while it tries it again each second for lack of room.
+// RocksDB counts a compaction as running while it tries it again each second for lack of room. Each try takes the whole
+// disk for a moment, so a shortage that has only just begun may still pass.
 bool Database::is_compacting() {
   const std::uint64_t failures = engine_->property(default_at, rocksdb::DB::Properties::kBackgroundErrors);
   if (std::exchange(background_failures_, failures) < failures) background_failed_at_ = time_.now();
-  return time_.now() >= background_failed_at_ + compaction_retry_max &&
+  if (!short_since_) short_since_ = time_.now();
+  return (time_.now() >= background_failed_at_ + compaction_retry_max ||
+          time_.now() < *short_since_ + flush_wait_max) &&
          engine_->property(records_at, rocksdb::DB::Properties::kNumRunningCompactions) > 0;
 }
 
 Room Database::room_for(std::uint64_t bytes) {
-  if (disk_.has_room_for(bytes)) return Room::granted;
-  if (!fault()) reclaimer_->merge_newest_tables();
-  const bool is_working = is_flushing() || is_compacting();
-  disk_.measure(*engine_);
-  if (disk_.has_room_for(bytes)) return Room::granted;
-  return is_working ? Room::coming : Room::refused;
+  if (!disk_.has_room_for(bytes)) {
+    if (!fault()) reclaimer_->merge_newest_tables();
+    const bool is_working = is_flushing() || is_compacting();
+    disk_.measure(*engine_);
+    if (!disk_.has_room_for(bytes)) return is_working ? Room::coming : Room::refused;
+  }
+  short_since_.reset();
+  return Room::granted;
 }
 
 bool Database::wait_for_room(std::uint64_t bytes, Deadline deadline) {
