@@ -110,7 +110,7 @@ class RecordSource {
   virtual void load_page(PageSlot& /*page*/) {}
   // Returns one page of keys as they are stored. The range is not locked.
   virtual std::optional<KeyListing> list_keys(const KeyQuery& /*query*/) { return std::nullopt; }
-  // Returns the Unix microsecond at which a shared store read its clock, after it had locked the keys of this pass.
+  // Returns the Unix microsecond at which a shared store read its clock, after it had locked the declared keys.
   [[nodiscard]] virtual std::optional<std::uint64_t> clock_us() const noexcept { return std::nullopt; }
 
   // Returns true if it keeps no copy and no lock for what it has loaded, and would load the same again.

@@ -64,7 +64,7 @@ class Workspace {
   // beyond which they stay unloaded. Check `is_usable()`.
   PageSlot& peek(const PageName& name);
   [[nodiscard]] std::optional<KeyListing> list_stored_keys(const KeyQuery& query);
-  // Counts on from RecordSource::clock_us, so a repeated pass gets the same numbers.
+  // Counts on from RecordSource::clock_us. A repeated pass gets the same numbers, unless the store has moved that on.
   [[nodiscard]] std::uint64_t next_microsecond() noexcept;
 
   // ---- releasing. These free memory only if the source is local, and the transaction has loaded much.

@@ -5,9 +5,10 @@ from typing import Any
 
 import pytest
 
+from support.metrics import fetch_metrics
 from support.pubsub import Sides
 from support.resp import RespConnection
-from support.resp_checks import Connect
+from support.resp_checks import Connect, fill
 
 LIMITER = """
 local key = KEYS[1] or ARGV[1]
@@ -71,6 +72,25 @@ def test_a_script_can_name_a_key_by_its_time(either: Sides, key: str) -> None:
     """On SQL, it runs again for that key, and must then see the same time."""
     script = "local now = redis.call('TIME') return redis.call('INCR', ARGV[1] .. now[1] .. ':' .. now[2])"
     assert either.at_once(1, lambda redis, _: redis.pipeline([("EVAL", script, 0, key)] * 50)) == [[1] * 50]
+
+
+def test_a_script_that_picks_stored_keys_by_its_time_needs_few_passes(
+    own_pair: Sides, connect_redis: Connect, key: str
+) -> None:
+    """On SQL, each pass locks further keys. If that always moved the time, the next pass would want others."""
+    script = """
+        math.randomseed(tonumber(redis.call('TIME')[2]))
+        for i = 1, 5 do redis.call('INCR', ARGV[1] .. math.random(2000)) end
+        return 1"""
+    redis = connect_redis(own_pair.sending)
+    fill(redis, [f"{key}{number}" for number in range(1, 2001)])
+
+    def void_passes() -> float:
+        return 0 if own_pair.is_one else fetch_metrics(own_pair.sending.address).total("armazem_sql_void_passes_total")
+
+    before = void_passes()
+    assert redis("EVAL", script, 0, key) == 1
+    assert void_passes() - before <= 10
 
 
 def test_it_stands_still_in_a_script_and_is_the_clock_of_expiry(

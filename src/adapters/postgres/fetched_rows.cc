@@ -120,6 +120,7 @@ void FetchedRows::take_rows(const PgResult& rows, const PgResult* locked, Round&
       keep(wanted, {Slot::State::locked});
     } else if (!rows.is_null(row, RecordColumn::value)) {  // Otherwise it had no room, and is asked for again.
       Result<Record> record = decode_record(rows, row);
+      if (record && record->live_at(pass_ms()) && !record->live_at(round.now_us / 1000)) round.met_expiry = true;
       const bool is_announced = is_expiry_announced(rows, row, RecordColumn::others + 1);
       keep(wanted, record ? Row{Slot::State::loaded, std::move(*record), is_announced} : Row{Slot::State::damaged});
     }

@@ -44,6 +44,7 @@ class FetchedRows final : public RecordSource {
     std::uint64_t now_us = 0;  // It is the database's time after the rows were read.
     bool met_lock = false;  // Somebody else holds a key. It is loaded as `locked`.
     bool took_lock = false;  // It has locked a further row.
+    bool met_expiry = false;  // A value has expired between `pass_us` and `now_us`.
   };
   // Also sends what the connection has gathered.
   Task<Round> fetch(PgConnection& connection, Deadline deadline);

@@ -38,6 +38,9 @@ constexpr std::chrono::seconds unhealthy_after_disk_full{5};
 constexpr int shared_passes_max = 8;
 // The first one may go on for this long. A large one gets two thirds of the batch's time.
 constexpr MonotonicClock::duration ordinary_passes_time = std::chrono::seconds(1);
+// A script may choose its keys by TIME, and then wants others whenever the time moves. So only this many rounds of
+// further locks move it.
+constexpr int time_moves_max = 3;
 constexpr std::uint64_t schema_with_new_forms = 3;
 
 // Part of a batch: some of its `step_order`.
@@ -200,6 +203,7 @@ class PostgresStore::BatchWriter {
     FetchedRows& fetched = fetched_.emplace(FetchedRows::Use::write, store_.takes_new_forms_.load(),
                                             has_large ? large->large_bytes_max : batch_.bytes_max);
     fetched.pass_us = now_us;
+    time_moves_ = 0;
     std::size_t transactions_max = std::numeric_limits<std::size_t>::max();
     const MonotonicTime begun = MonotonicClock::now();
     const MonotonicTime passes_end = begun + (has_large ? (deadline_.time() - begun) / 3 * 2 : ordinary_passes_time);
@@ -253,8 +257,12 @@ class PostgresStore::BatchWriter {
     const FetchedRows::Round round = co_await fetched_->fetch(connection, deadline_);
     if (round.failure) co_return after_failure(connection, *round.failure, part);
     if (round.met_lock && !skips_locked_) co_return begin_again_with_opened_keys();
-    // The time must lie after every lock. The row may have expired (renewals.h), or a later script may have written it.
-    if (round.took_lock) fetched_->pass_us = round.now_us;
+    // The time should lie after every lock, because a later script may have written the row. It must lie after the lock
+    // on a row that has expired since (renewals.h).
+    if (round.met_expiry || (round.took_lock && time_moves_ < time_moves_max)) {
+      fetched_->pass_us = round.now_us;
+      ++time_moves_;
+    }
     co_return std::nullopt;
   }
 
@@ -495,6 +503,7 @@ class PostgresStore::BatchWriter {
   std::vector<Key> expected_;  // Earlier attempts at this part have opened these keys.
   RunningFlushes flushes_;
   std::optional<FetchedRows> fetched_;
+  int time_moves_ = 0;  // The time of `fetched_` has moved this often.
   std::optional<WriteStep> step_;  // of the last attempt that read rows
   std::optional<PgPool::Claim> claim_;
   bool in_doubt_ = false;  // transactions of this part may have committed; `step_` and `result_` have their answers
