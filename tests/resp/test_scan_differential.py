@@ -48,6 +48,68 @@ def test_one_scan_finds_all_members(either: Sides, connect_redis: Connect, key: 
         assert (cursor, sorted(found[:: 1 if scan == "SSCAN" else 2])) == (b"0", members[::1000]), way
 
 
+@pytest.mark.parametrize("options", [("MATCH", "cache:*", "COUNT", 10_000), ("COUNT", 7500)], ids=["match", "all"])
+def test_a_script_can_unpack_each_page_of_keys(connect_redis: Connect, options: tuple[object, ...]) -> None:
+    script = """
+        local cursor, deleted = '0', 0
+        repeat
+            local page = redis.call('SCAN', cursor, unpack(ARGV))
+            cursor = page[1]
+            if #page[2] > 0 then deleted = deleted + redis.call('DEL', unpack(page[2])) end
+        until cursor == '0'
+        return deleted"""
+    with own_sides("--script-time", "30s") as sides:
+        redis = connect_redis(sides.sending)
+        fill(redis, [f"cache:{number}" for number in range(10_000)])
+        assert redis("EVAL", script, 0, *options) == 10_000
+
+
+def test_only_a_script_gets_a_shorter_page_of_keys(own_pair: Sides, connect_redis: Connect, key: str) -> None:
+    redis = connect_redis(own_pair.sending)
+    names = [f"{key}:{number:04}".encode() for number in range(9000)]
+    fill(redis, names)
+    options = ("MATCH", f"{key}:*", "COUNT", 1_000_000)
+    for way in ("alone", "multi", "EVAL_RO"):
+        assert ask(redis, way, "SCAN", 0, *options) == [b"0", names], way
+    cursor, first = ask(redis, "EVAL", "SCAN", 0, *options)
+    assert first == names[:7900]
+    assert ask(redis, "EVAL", "SCAN", cursor, *options) == [b"0", names[7900:]]
+
+
+@pytest.mark.parametrize("scan", ADDING)
+def test_a_script_can_unpack_each_page_of_members(own_pair: Sides, connect_redis: Connect, key: str, scan: str) -> None:
+    """A pattern leaves few enough of 10,000 members, but too many of all."""
+    script = "local page = redis.call(unpack(ARGV)) return {page[1], {unpack(page[2])}}"
+    redis = connect_redis(own_pair.sending)
+    members = [b"%05d" % number for number in range(30_000)]
+    add(redis, scan, key, members)
+    cursor, found = 0, []
+    while cursor != b"0":
+        answer = redis("EVAL", script, 0, scan, key, cursor, "MATCH", "*[012]", "COUNT", 1_000_000)
+        assert isinstance(answer, list), answer
+        cursor = answer[0]
+        found += answer[1][:: 1 if scan == "SSCAN" else 2]
+    assert sorted(found) == [member for member in members if member[-1] in b"012"]
+
+
+@pytest.mark.parametrize("scan", ADDING)
+def test_a_page_fits_the_limit_of_answers(connect_redis: Connect, scan: str) -> None:
+    members = [b"%0200d" % number for number in range(15_000)]
+    with own_sides("--answer-bytes", "4MiB", "--value-max", "1MiB") as sides:
+        redis = connect_redis(sides.sending)
+        add(redis, scan, "large", members)
+        for way in WAYS:
+            cursor, found = 0, []
+            while cursor != b"0":
+                answer = ask(redis, way, scan, "large", cursor, "COUNT", 1_000_000)
+                assert isinstance(answer, list), (way, answer)
+                cursor = answer[0]
+                found += answer[1][:: 1 if scan == "SSCAN" else 2]
+            assert sorted(found) == members, way
+        pages = redis.pipeline([("MULTI",), *[(scan, "large", 0, "COUNT", 1_000_000)] * 4, ("EXEC",)])[-1]
+        assert isinstance(pages, list) and all(page for _, page in pages)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("scan", ["SCAN", "SSCAN"])
 def test_a_count_beyond_the_budget_gives_shorter_pages(connect_redis: Connect, scan: str) -> None:

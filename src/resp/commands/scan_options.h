@@ -34,4 +34,7 @@ struct ScanOptions {
 // A scan inside a transaction ends its page at this size, whatever COUNT says.
 [[nodiscard]] std::size_t scan_page_bytes_max(const Call& call) noexcept;
 
+// Lua's `unpack` fails near 8,000 elements, and scripts pass whole pages to it.
+inline constexpr std::size_t unpacked_elements_max = 7'900;
+
 }  // namespace armazem::resp

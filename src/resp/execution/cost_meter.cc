@@ -156,6 +156,10 @@ bool CostMeter::claim_memory() noexcept {
   return true;
 }
 
+std::size_t CostMeter::answer_bytes_max() const noexcept {
+  return limits_.answer_share != nullptr ? limits_.answer_share->max() : SIZE_MAX;
+}
+
 bool CostMeter::claim_answer(std::size_t bytes) noexcept {
   const std::size_t granted = bytes + claimed_step_bytes;
   if (!hold(Memory::answer, 2 * granted) || !claim(limits_.answer_share, limits_.unsent_bytes + granted)) return false;

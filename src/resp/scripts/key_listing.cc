@@ -52,7 +52,8 @@ bool take_names(Call& call, const KeyListing& listing, const NameSearch& search,
   return call.spend(passed * listed_key_work) && (!next || is_in_redis_database(search.database, *next));
 }
 
-// With a count, it stops after the page of the store that reaches it. Otherwise it goes to the end.
+// With a count, it stops after the page of the store that reaches it, and gives a script no more names than `unpack`
+// takes. Otherwise it goes to the end.
 ListedNames list_names(Call& call, const NameSearch& search, const std::string& after = {},
                        std::optional<std::size_t> count = {}) {
   ListedNames listed;
@@ -64,7 +65,13 @@ ListedNames list_names(Call& call, const NameSearch& search, const std::string& 
     if (prefix + '\xFF' <= after) continue;  // Keys are UTF-8, so none with this prefix is greater.
     for (std::optional<std::string> next = after.starts_with(prefix) ? after : ""; next;) {
       KeyListing listing = call.view.list_keys(prefix, *next);
-      if (!take_names(call, listing, search, listed.names)) return listed;
+      const bool goes_on = take_names(call, listing, search, listed.names);
+      if (count && call.script->script && listed.names.size() > unpacked_elements_max) {
+        listed.names.resize(unpacked_elements_max);
+        listed.position = key_of_redis_name(search.database, listed.names.back(), name_digest).text();
+        return listed;
+      }
+      if (!goes_on) return listed;
       next = std::move(listing.next_after);
       looked_at += listing.entries.size();
       if (!next || !count || (looked_at < *count && call.view.workspace().loaded_bytes() < loaded_max)) continue;
