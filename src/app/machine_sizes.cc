@@ -22,9 +22,13 @@ std::size_t fifteenth_of_rest() { return (std::max(usable_memory(), memory_bytes
 
 }  // namespace
 
-std::size_t usable_memory() {
+std::size_t physical_memory() {
   const auto installed = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
-  std::uint64_t least = std::min(installed, read_cgroup_limits().memory_bytes);
+  return std::min(installed, read_cgroup_limits().memory_bytes);
+}
+
+std::size_t usable_memory() {
+  std::uint64_t least = physical_memory();
   for (const auto resource : {RLIMIT_DATA, RLIMIT_AS}) {
     if (rlimit limit{}; ::getrlimit(resource, &limit) == 0) least = std::min<std::uint64_t>(least, limit.rlim_cur);
   }

@@ -10,7 +10,9 @@ inline constexpr std::size_t memory_bytes_min = std::size_t{128} << 20;
 
 // A container, its quota of processor time, or taskset may give this process fewer cores than the machine has.
 [[nodiscard]] std::size_t usable_cores();
-// A container or ulimit may give it less memory.
+// Returns the memory of the machine, or of the container if that has less.
+[[nodiscard]] std::size_t physical_memory();
+// A ulimit may give it less than that.
 [[nodiscard]] std::size_t usable_memory();
 // This is an eighth of a large memory, so that a large store needs no setting, and up to a quarter of a small one.
 [[nodiscard]] std::size_t automatic_block_cache();

@@ -34,8 +34,8 @@ void complete_memory(Settings& settings) {
   if (settings.value_bytes_max == 0) settings.value_bytes_max = default_value_max(settings);
   memory.request_bytes_min = 2 * settings.value_bytes_max;  // Imports and exports have it in base64.
   memory.wait_max = settings.store_timeout + settings.group_commit.large_extra_time;
-  memory.release_freed_memory = [half = usable_memory() / 2] { release_free_memory_above(half); };
-  memory.measure_free_bytes = [limit = usable_memory()] { return measure_free_memory(limit); };
+  memory.release_freed_memory = release_free_memory_if_half_full;
+  memory.measure_free_bytes = measure_free_memory;
 }
 
 // No budget counts these buffers, so below 1 GiB they shrink with the memory.
