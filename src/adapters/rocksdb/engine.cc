@@ -85,6 +85,13 @@ std::shared_ptr<rocksdb::FileSystem> file_system_for(const RocksdbOptions& optio
 
 // ---- settings: the one place with tuning in it
 
+// A compaction holds a block of each table of level 0 that it reads, and a block may be a whole large value. Some
+// versions of RocksDB add tables beyond `max_compaction_bytes` unless this option forbids it.
+void keep_compactions_bounded(auto& family) {
+  if constexpr (requires { family.ignore_max_compaction_bytes_for_input; })
+    family.ignore_max_compaction_bytes_for_input = false;
+}
+
 rocksdb::ColumnFamilyOptions family_options(const RocksdbOptions& options,
                                             const rocksdb::BlockBasedTableOptions& table) {
   rocksdb::ColumnFamilyOptions family;
@@ -101,6 +108,7 @@ rocksdb::ColumnFamilyOptions family_options(const RocksdbOptions& options,
   family.target_file_size_base = std::uint64_t{16} << 20;
   family.max_bytes_for_level_base = std::uint64_t{32} << 20;
   family.max_compaction_bytes = std::uint64_t{48} << 20;
+  keep_compactions_bounded(family);
   family.level_compaction_dynamic_level_bytes = true;
   return family;
 }
