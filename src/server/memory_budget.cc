@@ -16,6 +16,8 @@ constexpr std::chrono::seconds shortage_remembered{5};
 // Waiting connections poll, and a measurement takes a few system calls. So it holds for this time, or this much growth.
 constexpr std::chrono::milliseconds measurement_life{10};
 constexpr std::size_t unmeasured_bytes_max = std::size_t{1} << 20;
+// The smallest container has this much free once its store has caught up.
+constexpr std::size_t five_largest_values = std::size_t{40} << 20;
 
 std::unique_ptr<Budget> own_pool(std::optional<std::size_t> bytes, std::size_t request_bytes_min) {
   // NOLINTNEXTLINE(modernize-make-unique): A budget cannot be moved.
@@ -35,7 +37,6 @@ constexpr std::size_t reserve_for(std::size_t request_bytes) noexcept { return r
 // container takes the next large request only when the store has caught up. Returns how much must be free for it.
 constexpr std::size_t room_of_store(MemoryUse use, std::size_t bytes) noexcept {
   constexpr std::size_t large_above = std::size_t{2} << 20;
-  constexpr std::size_t five_largest_values = std::size_t{40} << 20;
   return use == MemoryUse::requests && bytes > large_above ? five_largest_values : 0;
 }
 
@@ -222,7 +223,8 @@ bool MemoryShare::take_reserve(std::size_t bytes, std::size_t unallocated_bytes)
   const bool is_sure = bytes == held_ || budget_.reserve_used_ + bytes - held_ <= budget_.sure_reserve_bytes_;
   if (!is_sure && !budget_.has_free(std::max(bytes - held_, unallocated_bytes))) {
     refused_bytes_ = bytes;
-    limit_of_one_ = held_;
+    // A share that holds nothing has not caused the shortage, so it waits for the store.
+    limit_of_one_ = held_ == 0 && bytes <= five_largest_values ? max() : held_;
     return false;
   }
   const std::size_t part = std::min(bytes, budget_.reserve_bytes_ - budget_.reserve_used_ + of_reserve_);

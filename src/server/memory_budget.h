@@ -4,12 +4,12 @@
 // - The reserve is half of the budget. One connection has it at a time, and the others wait in line.
 // - The last eighth has a room for each MemoryUse, for what is small or cannot wait. Nobody waits for a room.
 //
-// The rule: whoever waits for memory stands in the line for the reserve, and the reserve's holder never does. So waiting
+// The rule: whoever waits for others stands in the line for the reserve, and the reserve's holder never does. So waiting
 // connections may keep what they hold, because the first of them needs nothing from the others. `check_rule` asserts
 // this, and server/memory_wait.h has the only code that waits.
 //
 // A small container is sure to hold only a part of the budget. Beyond that part, the pool and the reserve give memory only
-// while the container has it free. The pool leaves room for the reserve, so the line always moves.
+// while the container has it free. The pool leaves room for the reserve, and its holder waits only for the store.
 //
 // Thread rule: the budget from any thread; a share from one thread at a time.
 #pragma once

@@ -95,6 +95,13 @@ TEST_F(SmallContainerTest, OthersWaitWhileOneConnectionHasAllThatIsFree) {
   EXPECT_TRUE(other.claim(2 * mib));
 }
 
+TEST_F(SmallContainerTest, ACommandThatHoldsNothingMayWaitForTheStore) {
+  EXPECT_FALSE(command_.claim(30 * mib));
+  EXPECT_TRUE(command_.may_wait_for(30 * mib));
+  EXPECT_FALSE(command_.claim(41 * mib));
+  EXPECT_FALSE(command_.may_wait_for(41 * mib));
+}
+
 TEST(MemoryBudget, ReleasesFreedMemoryAsSharesGrow) {
   int releases = 0;
   MemoryBudget budget({.bytes = 800, .release_freed_memory = [&] { ++releases; }});

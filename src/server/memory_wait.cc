@@ -1,5 +1,6 @@
 #include "server/memory_wait.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -13,6 +14,8 @@ constexpr std::chrono::milliseconds poll_near_front{1};
 constexpr std::chrono::milliseconds poll_further_back{16};
 // Stalled clients get the reserve one after the other. Once the line has waited for one, the others get less time.
 constexpr int impatience = 6;
+// The holder of the reserve waits only for the store of a small container. The whole line waits behind it meanwhile.
+constexpr std::chrono::milliseconds holder_wait_max{10'000};
 
 }  // namespace
 
@@ -20,9 +23,10 @@ Task<bool> MemoryWait::wait(MemoryShare& share, std::size_t bytes, bool (MemoryS
   ARMAZEM_ASSERT(!is_waiting_ && (share.connection_ == this || share.has_own_pool()));
   if ((share.*take)(bytes)) co_return true;
   const MonotonicTime begun = MonotonicClock::now();
-  if (!share.may_wait_for(bytes) || !budget_.join_line(this, begun)) co_return false;
+  if (!share.may_wait_for(bytes)) co_return false;
+  const bool is_in_line = budget_.join_line(this, begun);
   is_waiting_ = true;
-  end_ = begun + budget_.wait_max_;
+  end_ = begun + (is_in_line ? budget_.wait_max_ : std::min(budget_.wait_max_, holder_wait_max));
   waits_in_vain_since_ = begun;
   const auto goes_on = [&] { return !stops_ && MonotonicClock::now() < end_; };
   bool has_memory = false;
@@ -31,7 +35,7 @@ Task<bool> MemoryWait::wait(MemoryShare& share, std::size_t bytes, bool (MemoryS
     co_await sleep_until(MonotonicClock::now() + pause);
     has_memory = goes_on() && (share.*take)(bytes);
   }
-  budget_.leave_line(this);
+  if (is_in_line) budget_.leave_line(this);
   is_waiting_ = false;
   co_return has_memory;
 }

@@ -1,6 +1,6 @@
 // All waiting of one connection for memory, and the deadlines that belong to it (server/memory_budget.h has the rule).
 //
-// The holder of the reserve never waits for memory, but it may wait for its client. `sweep` bounds that time.
+// The holder of the reserve never waits for other connections. It may wait for its client, which `sweep` bounds.
 //
 // Thread rule: the connection's loop.
 #pragma once

@@ -12,7 +12,7 @@ from support.client import Client
 from support.contained_server import contained_server, entering, memory_group
 from support.http_raw import RawConnection, request_bytes
 from support.resp import NULL, RespConnection, encode
-from support.resp_checks import Connect, MiB, assert_error, is_error, log_lines
+from support.resp_checks import REDIS_PORT, Connect, MiB, assert_error, is_error, log_lines
 from support.server import Server, run_to_exit
 
 MEMORY_WAIT_SECONDS = 190
@@ -279,3 +279,25 @@ def test_socket_buffers_fit_beside_the_server(connect_redis: Connect) -> None:
             assert queued_in_sockets(server.redis_address[1]) < 24 * MiB
         for client in clients:
             client.result()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("ulimit", ["--as", "--data"])
+def test_the_addresses_of_a_ulimit_do_not_count_for_the_container(connect_redis: Connect, ulimit: str) -> None:
+    with memory_group(256) as group:
+        prefix = [*entering(group), "prlimit", f"{ulimit}={16 << 30}"]
+        with contextlib.closing(Server(*REDIS_PORT, prefix=prefix)) as server:
+            redis = connect_redis(server.start())
+            fill_cache(redis, 40)
+            assert [redis("SET", number, os.urandom(8 * MiB)) for number in range(8)] == ["OK"] * 8
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["SET", "SETBIT"])
+def test_large_writes_wait_while_the_store_catches_up(connect_redis: Connect, command: str) -> None:
+    arguments, answer = ((bytes(7_500_000),), "OK") if command == "SET" else ((60_000_000, 1), 0)
+    with contained_server(128) as server:
+        redis = connect_redis(server)
+        redis.socket.settimeout(MEMORY_WAIT_SECONDS)
+        fill_cache(redis, 32)
+        assert redis.pipeline([(command, number, *arguments) for number in range(40)]) == [answer] * 40
