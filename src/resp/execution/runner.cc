@@ -21,6 +21,8 @@ constexpr std::size_t ordinary_read_bytes_max = std::size_t{4} << 20;
 // A push waits this long for the pops of its waiters.
 constexpr std::chrono::seconds serving_time_max{1};
 constexpr std::chrono::seconds logged_script_time{1};
+constexpr std::chrono::milliseconds pop_memory_pause{200};
+constexpr int pop_memory_pauses_max = 50;
 
 std::size_t middle_unit(const Run& run) noexcept {
   std::size_t step = run.end_of_unit(0);
@@ -91,6 +93,7 @@ struct Runner::Advance {
   StoreWait wait;
   std::size_t slots = 0;  // A large run has this many different keys.
   Progress progress = {};
+  int memory_pauses = 0;
 
   [[nodiscard]] bool has_held() const noexcept { return held != nullptr && !held->empty(); }
   void keep_first(std::size_t steps) {
@@ -322,7 +325,7 @@ Task<bool> Runner::act_on(NextAttempt next, Advance& state, const RunDone& done)
       progress.awaits_client = true;
       return Task<bool>(false);
     case NextAttempt::after_memory_is_free: return wait_for_memory(state);
-    case NextAttempt::refuse_first_unit: state.refuse_first_unit(); return Task<bool>(false);
+    case NextAttempt::refuse_first_unit: return pause_or_refuse(state);
   }
   return Task<bool>(true);
 }
@@ -359,8 +362,23 @@ Task<bool> Runner::wait_for_memory(Advance& state) {
   share->release();
   const std::size_t bytes = std::max(lacking, std::min(2 * lacking, share->guaranteed() / 2));
   const bool has_memory = co_await session_.shares.wait_for(*share, bytes);
-  if (!has_memory) state.refuse_first_unit();
-  co_return has_memory;
+  if (has_memory) co_return true;
+  co_return co_await pause_or_refuse(state);
+}
+
+// A job that a small container has taken fits again when the store has caught up, and an error would end its worker.
+Task<bool> Runner::pause_or_refuse(Advance& state) {
+  Run& run = *state.run;
+  const auto [share, bytes] = run.meter.shortage();
+  const bool may_fit = run.blocking && run.meter.exceeded() == Exceeded::memory && bytes <= share->max();
+  if (may_fit && ++state.memory_pauses <= pop_memory_pauses_max && session_.outlet->stays_open()) {
+    state.progress.waited = true;
+    run.shares->command.release();
+    co_await sleep_until(MonotonicClock::now() + pop_memory_pause);
+    if (session_.outlet->stays_open()) co_return true;
+  }
+  state.refuse_first_unit();
+  co_return false;
 }
 
 // The client's cache may depend on other connections of its pool.

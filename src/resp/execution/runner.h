@@ -83,6 +83,7 @@ class Runner {
   Task<bool> act_on(NextAttempt next, Advance& state, const RunDone& done);
   Task<bool> wait_for_store(Advance& state, const Error& failure);
   Task<bool> wait_for_memory(Advance& state);
+  Task<bool> pause_or_refuse(Advance& state);
   Task<bool> catch_up_and_finish(Advance& state);
   void finish(Advance& state);
   void note_last_pop(std::size_t bytes) noexcept;
