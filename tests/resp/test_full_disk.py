@@ -215,8 +215,8 @@ def test_so_does_a_large_one_whose_worker_keeps_copies_of_its_jobs(serve, disk, 
     """The copies reach the tables, and a compaction with the list has no room."""
     server = serve(free=None, jobs=[os.urandom(80_000) for _ in range(300)])
     server.stop()
+    leave_free(disk, 20 * MiB)  # A running server could be compacting, and change the free space meanwhile.
     redis = connect_redis(server.start())
-    leave_free(disk, 20 * MiB)
     for number in range(300):
         _, job = redis("BRPOP", "jobs", 1)
         assert redis.pipeline([("HSET", "running", number, job), ("HDEL", "running", number - 12)])[0] == 1

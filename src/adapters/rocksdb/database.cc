@@ -90,14 +90,14 @@ void Database::wait_for_flush() {
   disk_.measure(*engine_);
 }
 
-// RocksDB counts a compaction as running while it tries it again each second for lack of room. Each try takes the whole
-// disk for a moment, so a shortage that has only just begun may still pass.
+// RocksDB counts a compaction as running while it tries it again each second for lack of room. A try keeps the whole
+// disk for that second, so a shortage that has only just begun may still pass.
 bool Database::is_compacting() {
   const std::uint64_t failures = engine_->property(default_at, rocksdb::DB::Properties::kBackgroundErrors);
   if (std::exchange(background_failures_, failures) < failures) background_failed_at_ = time_.now();
   if (!short_since_) short_since_ = time_.now();
-  return (time_.now() >= background_failed_at_ + compaction_retry_max ||
-          time_.now() < *short_since_ + flush_wait_max) &&
+  const bool is_failing = time_.now() < background_failed_at_ + compaction_retry_max;
+  return (!is_failing || time_.now() < *short_since_ + compaction_retry_max) &&
          engine_->property(records_at, rocksdb::DB::Properties::kNumRunningCompactions) > 0;
 }
 

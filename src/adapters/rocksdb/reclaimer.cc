@@ -145,10 +145,12 @@ bool Reclaimer::is_worth_compacting(bool is_quiet) const {
 // and has no room for that.
 void Reclaimer::merge_newest_tables() {
   std::vector<std::string> names;
-  std::uint64_t bytes = compaction_margin_bytes;
+  std::uint64_t bytes = 0;
   for (const rocksdb::SstFileMetaData& table : newest_tables(engine_)) {
     bytes += table.size;
-    if (table.being_compacted || bytes > std::min(disk_.free_bytes(), merged_bytes_max)) break;
+    // Once the disk has been full, RocksDB demands room for twice the input.
+    const bool fits = bytes <= merged_bytes_max && 2 * bytes + compaction_margin_bytes <= disk_.free_bytes();
+    if (table.being_compacted || !fits) break;
     names.push_back(table.name);
   }
   if (names.size() < 2 || names.front() == merged_up_to_) return;
