@@ -102,6 +102,11 @@ bool MemoryBudget::has_free(std::size_t bytes) noexcept {
 // Requests and commands will be copied, but the other uses need no more than they have asked for.
 bool MemoryBudget::holds_pool(MemoryUse use, std::size_t more) noexcept {
   if (pool_.used() <= sure_half_bytes_ / 4 * 3 && reserve_used_ <= sure_reserve_bytes_) return true;
+  // A subscription cannot wait for a large command to end, so it leaves little beside the unused reserve.
+  if (use == MemoryUse::standing) {
+    const std::size_t unused_reserve = sure_reserve_bytes_ - std::min<std::size_t>(reserve_used_, sure_reserve_bytes_);
+    return has_free(sure_half_bytes_ / 4 + unused_reserve + more);
+  }
   const bool is_copied = use == MemoryUse::requests || use == MemoryUse::commands;
   return has_free(sure_half_bytes_ + sure_reserve_bytes_ + (is_copied ? 2 * pool_.used() : more));
 }

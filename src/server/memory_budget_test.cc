@@ -80,9 +80,15 @@ TEST_F(SmallContainerTest, OneConnectionGetsWhatIsFreeButForItsCommit) {
 
 TEST_F(SmallContainerTest, ThePoolLeavesRoomForTheReserve) {
   MemoryShare subscriptions(budget_, MemoryUse::standing);
-  EXPECT_FALSE(subscriptions.grow_to(13 * mib));
-  EXPECT_TRUE(subscriptions.grow_to(12 * mib));
+  EXPECT_FALSE(subscriptions.grow_to(16 * mib));
+  EXPECT_TRUE(subscriptions.grow_to(15 * mib));
   EXPECT_TRUE(command_.claim(4 * mib));
+}
+
+TEST_F(SmallContainerTest, ASubscriptionFitsBesideALargeCommand) {
+  MemoryShare subscriptions(budget_, MemoryUse::standing);
+  EXPECT_TRUE(command_.claim(16 * mib));
+  EXPECT_TRUE(subscriptions.grow_to(2 * mib));
 }
 
 TEST_F(SmallContainerTest, OthersWaitWhileOneConnectionHasAllThatIsFree) {
