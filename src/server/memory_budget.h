@@ -4,7 +4,7 @@
 // - The reserve is half of the budget. One connection has it at a time, and the others wait in line.
 // - The last eighth has a room for each MemoryUse, for what is small or cannot wait. Nobody waits for a room.
 //
-// The rule: whoever waits for others stands in the line for the reserve, and the reserve's holder never does. So waiting
+// Connections that wait for each other queue for the reserve. Its holder is never in that queue. So waiting
 // connections may keep what they hold, because the first of them needs nothing from the others. `check_rule` asserts
 // this, and server/memory_wait.h has the only code that waits.
 //

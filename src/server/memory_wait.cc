@@ -14,7 +14,7 @@ constexpr std::chrono::milliseconds poll_near_front{1};
 constexpr std::chrono::milliseconds poll_further_back{16};
 // Stalled clients get the reserve one after the other. Once the line has waited for one, the others get less time.
 constexpr int impatience = 6;
-// The holder of the reserve waits only for the store of a small container. The whole line waits behind it meanwhile.
+// In a small container, the holder may wait for the store. No other connection gets the reserve meanwhile.
 constexpr std::chrono::milliseconds holder_wait_max{10'000};
 
 }  // namespace
