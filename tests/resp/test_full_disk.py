@@ -223,8 +223,11 @@ def test_so_does_a_large_one_whose_worker_keeps_copies_of_its_jobs(serve, disk, 
     server.stop()
 
 
-def test_with_no_room_a_pop_says_so_and_keys_can_be_deleted(serve, connect_redis):
-    redis = connect_redis(serve("--store-timeout", "1s", free=9 * MiB))
+def test_with_no_room_a_pop_says_so_and_keys_can_be_deleted(serve, disk, connect_redis):
+    server = serve("--store-timeout", "1s", free=None)
+    server.stop()  # DEL needs 8 MiB beside what has not been flushed.
+    leave_free(disk, 9 * MiB + MiB // 2)
+    redis = connect_redis(server.start())
     assert_error(redis("BLPOP", "jobs", 0.1), "TRYAGAIN", "no room", "make room")
     assert redis("DEL", "jobs") == 1
 
