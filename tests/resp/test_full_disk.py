@@ -112,6 +112,14 @@ def test_a_job_that_was_taken_before_the_disk_filled_returns(serve, disk, connec
     assert connect_redis(server)("LPUSH", "jobs", job) == 200
 
 
+@pytest.mark.parametrize("end", ["stop", "kill"])
+def test_so_does_one_that_was_taken_before_a_restart(serve, connect_redis, end):
+    server = serve()
+    job = connect_redis(server)("RPOP", "jobs")
+    getattr(server, end)()
+    assert connect_redis(server.start())("LPUSH", "jobs", job) == 200
+
+
 @pytest.mark.parametrize("take", [("RPOP", "jobs"), ("BRPOP", "jobs", 1)])
 def test_so_does_a_job_that_is_larger_than_the_overdraft(serve, connect_redis, take):
     job = os.urandom(26 * MiB)

@@ -3,6 +3,7 @@
 #include <boost/container/static_vector.hpp>
 
 #include <algorithm>
+#include <filesystem>
 #include <limits>
 #include <utility>
 
@@ -19,7 +20,12 @@ RecordWriter::RecordWriter(Committer& committer, Stager& stager, Burial& burial,
       batch_clock_(batch_clock),
       time_(time),
       checks_absent_keys_(options.checks_key_filter),
-      pages_(options.writer_page_bytes()) {}
+      pages_(options.writer_page_bytes()),
+      pop_mark_(options.path + "/POPPED") {
+  // Jobs of the last run may still be out.
+  std::error_code ignored;
+  if (std::filesystem::exists(pop_mark_, ignored)) stager_.reserve.note_pop(time_.now());
+}
 
 // It loads an opened key as it loads a declared one, so that the writer knows how the key was stored.
 class RecordWriter::Source final : public RecordSource {
@@ -87,13 +93,13 @@ Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Dea
     if (!written) co_return fail(written.error());
     if (*written) {
       stager_.reserve.reset();
-      const auto pops = [](const auto& transaction) { return transaction->reserve.pop != ReserveClaim::Pop::none; };
-      if (std::ranges::any_of(batch.transactions, pops)) stager_.reserve.note_pop(time_.now());
+      note_pops(batch);
       outcomes_.add(result);
       co_return result;
     }
   }
   Result<BatchResult> result = write_in_reserve(batch, guard, deadline);
+  note_pops(batch);
   if (result) outcomes_.add(*result);
   co_return result;
 }

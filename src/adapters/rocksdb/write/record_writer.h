@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "adapters/common/store_rules.h"
@@ -48,6 +49,7 @@ class RecordWriter {
   [[nodiscard]] Result<bool> write_admitted(StepRequest request, BatchResult& result);
   [[nodiscard]] bool claim_room();
   [[nodiscard]] Error refusal();
+  void note_pops(const Batch& batch);
   void report_paused_pops(std::uint64_t count);
 
   Committer& committer_;
@@ -61,6 +63,8 @@ class RecordWriter {
   const SeededHash hash_;
   std::vector<Before> before_;  // by Slot::index
   ReservePass* reserve_pass_ = nullptr;  // It is set during a step that uses the reserve.
+  const std::string pop_mark_;  // This file exists if the store has ever served a pop.
+  bool has_pop_mark_ = false;
   MonotonicTime next_pause_warning_ = MonotonicTime::min();
 
   OutcomeMetrics outcomes_;

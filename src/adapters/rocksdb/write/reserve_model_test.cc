@@ -1,6 +1,7 @@
 // Random producers and workers meet the rules of a full disk, with the default reserve.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <random>
 #include <vector>
 
@@ -21,7 +22,7 @@ class DiskModel {
       now_ += std::chrono::milliseconds(100);
       for (std::int64_t i = 0; i < jobs_per_step; ++i) queued_ += add(draw(0, 9) == 0 ? Shape::hash : Shape::list);
       for (Worker& worker : workers_) worker.is_busy ? end_job(worker) : take_job(worker);
-      EXPECT_LE(rules_.sums.shares + rules_.sums.overdraft, reserve / 2) << "compactions need the other half";
+      EXPECT_LE(rules_.sums.overdraft, reserve / 2) << "compactions need the other half";
       EXPECT_EQ(rules_.sums.shares + rules_.sums.overdraft, grown_);
     }
   }
@@ -62,10 +63,11 @@ class DiskModel {
     Footprint footprint;
     footprint.add_key(ValueOutline{Shape::list, 2}, ValueOutline{Shape::list, 1});
     footprint.add_bytes(static_cast<std::uint64_t>(job_bytes_), 0);
+    const std::int64_t overdraft = rules_.sums.overdraft;
     if (queued_ == 0 || !write(footprint, ReserveClaim::Pop::single)) return;
     --queued_;
-    // These are three quarters of the room, which are 18 MiB until takings have paused.
-    const std::int64_t promised_bytes = (reserve / 8 * 3 - rules_.sums.base) / 8 * 3;
+    // Once producers are far ahead, only half of what they have left is promised.
+    const std::int64_t promised_bytes = std::min(std::int64_t{18} << 20, (reserve / 2 - overdraft) / 2);
     worker = {true, now_ + std::chrono::milliseconds(draw(0, 3'000)), added_, promised_bytes};
   }
 
@@ -76,7 +78,6 @@ class DiskModel {
     const int returned = add(Shape::list);
     queued_ += returned;
     lost_ += 1 - returned;
-    // Takings may resume for other workers meanwhile, but each new room ends above the old one.
     if (returned == 0) {
       EXPECT_GT(added_ + job_bytes_ - worker.added_before, worker.promised_bytes);
     }

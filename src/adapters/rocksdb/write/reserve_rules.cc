@@ -16,11 +16,18 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   using Sender = ReserveClaim::Sender;
   const std::int64_t growth = footprint.growth();
   const bool blocks = claim.pop == ReserveClaim::Pop::blocking;
+  if (now >= period_end_) {
+    period_end_ = now + pause;
+    period_base_ = sums.overdraft - credit();
+  }
   if (claim.pop != ReserveClaim::Pop::none) note_pop(now);
   // A member of a sorted set returns to one, which needs no overdraft while its share is almost unused. Workers also wait
   // for signals in this way, while their jobs stay in the store.
   const bool can_return = blocks && footprint.shrinks_sorted_set() && sums.shares <= reserve_ / 32;
-  if (is_taking(footprint, claim) && !can_return && !resume_takings(now)) return Admission::refused;
+  if (is_taking(footprint, claim) && !can_return) {
+    if (is_paused(now)) return Admission::refused;
+    overdraft_max_ = sums.overdraft + next_room();
+  }
   // A blocking pop grows only by the frame of its copy in the hand-over.
   if (growth <= 0 || blocks || claim.sender == Sender::hand_over) return Admission::admitted;
   const Footprint::Kind kind = footprint.kind();
@@ -29,6 +36,11 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   const bool overdraws = claim.sender != Sender::other &&
                          admits_overdraft(growth, static_cast<std::int64_t>(claim.jobs_out_bytes), writable, now);
   return overdraws ? Admission::overdrawn : Admission::refused;
+}
+
+// The first pop gives a room even if it is refused. Producers that use the room are slowed down, and so may end the pause.
+void ReserveRules::note_pop(MonotonicTime now) noexcept {
+  if (now >= std::exchange(open_until_, now + job_time_max)) overdraft_max_ = sums.overdraft + next_room();
 }
 
 // A new connection gets a little more, so that a worker can register although others have used up the share.
@@ -42,54 +54,41 @@ std::int64_t ReserveRules::share_of(Footprint::Kind kind, ReserveClaim::Sender s
   return 0;
 }
 
-bool ReserveRules::resume_takings(MonotonicTime now) noexcept {
-  const bool needs_new_room = sums.overdraft - sums.base > room_above(sums.base) / 4;
-  const std::int64_t base = needs_new_room ? sums.overdraft : sums.base;
-  if (is_paused(now) || (room_above(base) < reserve_ / 32 && now < asked_at_ + long_pause)) return false;
-  sums.base = base;
-  return true;
+// Compactions need the other half of the reserve.
+std::int64_t ReserveRules::next_room() const noexcept {
+  return std::min(full_room(), (reserve_ / 2 - sums.overdraft) / 2);
 }
 
-// This is a leaky bucket that holds `quarter_bytes`, and empties within a pause.
-bool ReserveRules::is_fast(std::int64_t growth, std::int64_t quarter_bytes, MonotonicTime now) noexcept {
-  const double leaked = std::chrono::duration<double>(now - std::exchange(asked_at_, now)) / pause;
-  bucket_ = std::max(std::min(bucket_, 1.0) - leaked, 0.0) +
-            static_cast<double>(growth) / static_cast<double>(std::max<std::int64_t>(quarter_bytes, 1));
-  return bucket_ > 1;
-}
-
-// Fast producers pause the takings also while the overdraft is closed. So they show their speed before a job is out.
 bool ReserveRules::admits_overdraft(std::int64_t growth, std::int64_t jobs_out_bytes, std::int64_t writable_bytes,
                                     MonotonicTime now) noexcept {
-  const std::int64_t room = room_above(sums.base);
-  std::int64_t used = sums.overdraft + std::min<std::int64_t>(sums.shares, 0) - sums.base;
+  const std::int64_t wanted = sums.overdraft - credit() + growth;
   const bool is_open = now < open_until_ || jobs_out_bytes > 0;
-  // Large jobs need more than the room to return. Compactions need the other half of the reserve.
-  const bool is_admitted = is_open && used + growth <= std::min(room + jobs_out_bytes, reserve_ / 2 - sums.base);
-  if (is_admitted) used += growth;
-  const std::int64_t quarter = std::min(room, writable_bytes) / 4;
-  const bool is_ahead = is_fast(growth, quarter, now) || sums.overdraft > room_above(0);
-  if (is_ahead && (!is_open || used > quarter)) paused_until_ = now + pause;
+  const bool is_admitted = is_open && wanted <= std::min(overdraft_max_ + jobs_out_bytes, reserve_ / 2);
+  if (!is_admitted && growth > full_room()) return false;  // No room will ever hold it, so it says nothing of the pace.
+  const std::int64_t pace = wanted - period_base_;
+  if (!is_admitted) period_base_ -= growth;
+  const std::int64_t needed = std::min(pace + full_room() / 4 * 3, pace * (job_time_max / pause));
+  if (needed > std::min(next_room() + credit(), writable_bytes)) paused_until_ = now + pause;
   return is_admitted;
 }
 
 void ReserveRules::charge(std::int64_t growth, Admission admission) noexcept {
   (admission == Admission::overdrawn ? sums.overdraft : sums.shares) += growth;
-  const std::int64_t repaid = std::clamp<std::int64_t>(-sums.shares, 0, sums.overdraft);
+  const std::int64_t repaid = std::min(credit(), sums.overdraft);
   sums.shares += repaid;
   sums.overdraft -= repaid;
-  sums.base = std::min(sums.base, sums.overdraft);
 }
 
 void ReserveRules::limit_growth(std::uint64_t used_reserve_bytes) noexcept {
-  for (std::int64_t* const sum : {&sums.shares, &sums.overdraft, &sums.base}) {
+  for (std::int64_t* const sum : {&sums.shares, &sums.overdraft}) {
     *sum = std::min(*sum, static_cast<std::int64_t>(used_reserve_bytes));
   }
 }
 
 void ReserveRules::reset() noexcept {
   sums = {};
-  paused_until_ = MonotonicTime::min();
+  overdraft_max_ = full_room();
+  paused_until_ = period_end_ = MonotonicTime::min();
 }
 
 }  // namespace armazem::rocks

@@ -3,13 +3,13 @@
 // Shares. Workers must be able to drain a queue, and they write, too. So each kind of write may make the data grow by its
 // share of the reserve. Pushes have none.
 //
-// Overdraft. A job that was popped returns with a write that looks like any producer's. So for five minutes after a pop,
-// even a refused one, and while a connection that has popped is open, what the shares refuse may use the overdraft.
+// Overdraft. A job that was popped returns with a write that looks like any producer's. So while jobs may be out, what the
+// shares refuse may use the overdraft: the present room, and the size of those jobs.
 //
-// Pause. A *taking* is a pop that leaves no trace of its job in the store. Takings pause for five seconds after each write
-// that finds or leaves more than a quarter of the overdraft's room in use. The other three quarters are for the jobs that
-// are out. Slow producers pause nothing until they have filled the first room, because the workers may overtake them.
-// When takings resume, half of what is left becomes the new room. If that is little, they wait for a longer quiet.
+// Takings. A *taking* is a pop that leaves no trace of its job in the store. Each one gives the writers a new room: half
+// of what is left of the overdraft, and at most three sixteenths of the reserve. Takings pause while that room would be too
+// small for a job to return. It is large enough if three quarters of a full room are left after what the overdraft has grown
+// by in five seconds, or if it lasts five minutes at that pace. Refused writes count as growth.
 #pragma once
 
 #include <cstdint>
@@ -24,13 +24,11 @@ class ReserveRules {
  public:
   static constexpr std::chrono::minutes job_time_max{5};
   static constexpr std::chrono::seconds pause{5};
-  static constexpr std::chrono::seconds long_pause{30};
 
   // These count what has been written, so a pass that is dropped must put the old ones back.
   struct Sums {
     std::int64_t shares = 0;  // The data has grown by this much since the disk became full, without the overdraft.
     std::int64_t overdraft = 0;
-    std::int64_t base = 0;  // The overdraft was this high when takings last resumed.
   };
   enum class Admission : std::uint8_t { refused, admitted, overdrawn };
 
@@ -42,10 +40,12 @@ class ReserveRules {
                                 MonotonicTime now) noexcept;
   // Freed bytes repay the shares first, because workers need those.
   void charge(std::int64_t growth, Admission admission = Admission::admitted) noexcept;
-  [[nodiscard]] bool is_paused(MonotonicTime now) const noexcept { return now < paused_until_; }
+  [[nodiscard]] bool is_paused(MonotonicTime now) const noexcept { return now < paused_until_ || is_used_up(); }
+  // Takings then pause even without producers.
+  [[nodiscard]] bool is_used_up() const noexcept { return next_room() < reserve_ / 32; }
 
   // Call it also while the disk is not full.
-  void note_pop(MonotonicTime now) noexcept { open_until_ = now + job_time_max; }
+  void note_pop(MonotonicTime now) noexcept;
   // Data is charged in full, but may be stored and credited in compressed form. So the disk has the last word.
   void limit_growth(std::uint64_t used_reserve_bytes) noexcept;
   // Call it while the disk is not full.
@@ -55,17 +55,20 @@ class ReserveRules {
 
  private:
   [[nodiscard]] std::int64_t share_of(Footprint::Kind kind, ReserveClaim::Sender sender) const noexcept;
-  [[nodiscard]] std::int64_t room_above(std::int64_t base) const noexcept { return (reserve_ / 8 * 3 - base) / 2; }
-  [[nodiscard]] bool resume_takings(MonotonicTime now) noexcept;
-  [[nodiscard]] bool is_fast(std::int64_t growth, std::int64_t quarter_bytes, MonotonicTime now) noexcept;
+  [[nodiscard]] std::int64_t full_room() const noexcept { return reserve_ / 16 * 3; }
+  // Returns how much more has been freed than added.
+  [[nodiscard]] std::int64_t credit() const noexcept { return sums.shares < 0 ? -sums.shares : 0; }
+  [[nodiscard]] std::int64_t next_room() const noexcept;
   [[nodiscard]] bool admits_overdraft(std::int64_t growth, std::int64_t jobs_out_bytes, std::int64_t writable_bytes,
                                       MonotonicTime now) noexcept;
 
   std::int64_t reserve_;
+  std::int64_t overdraft_max_ = full_room();  // The present room ends here.
   MonotonicTime open_until_ = MonotonicTime::min();
   MonotonicTime paused_until_ = MonotonicTime::min();
-  MonotonicTime asked_at_;  // A write has last asked for the overdraft at this time.
-  double bucket_ = 0;
+  // The pace of the writers is measured in periods as long as a pause.
+  MonotonicTime period_end_ = MonotonicTime::min();
+  std::int64_t period_base_ = 0;  // The overdraft was this high before the period, less what has been refused in it.
 };
 
 }  // namespace armazem::rocks

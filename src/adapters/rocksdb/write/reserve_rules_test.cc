@@ -111,44 +111,52 @@ TEST_F(FullDisk, APopOpensTheOverdraftForFiveMinutes) {
 }
 
 TEST_F(FullDisk, TakingsPauseBeforeAdditionsAreRefusedAndEachRoomIsHalfOfTheRest) {
-  for (const int room : {6'000, 3'000, 1'500}) {
+  for (const std::uint64_t room : {6'000U, 5'000U, 2'500U, 1'250U}) {
     EXPECT_TRUE(takes());
-    EXPECT_EQ(write(footprint({push}, static_cast<std::uint64_t>(room / 4))), Admission::overdrawn);
-    EXPECT_TRUE(takes());
-    EXPECT_EQ(count_admitted(footprint({push}, static_cast<std::uint64_t>(room / 4))), 3);
+    EXPECT_EQ(count_admitted(footprint({push}, room / 5)), 5);
     now_ += 4s;
     EXPECT_FALSE(takes());
     now_ += 1s;
   }
+  EXPECT_TRUE(rules_.is_used_up());
   EXPECT_FALSE(takes());
   rules_.charge(-1'000);
   EXPECT_TRUE(takes());
 }
 
-TEST_F(FullDisk, TheLastRoomNeedsALongerQuiet) {
-  for (int burst = 0; burst < 3; ++burst, now_ += 5s) {
-    EXPECT_TRUE(takes());
-    EXPECT_GT(count_admitted(footprint({push}, 750)), 0);
-  }
-  now_ += 24s;
-  EXPECT_FALSE(takes());
-  now_ += 1s;
-  EXPECT_TRUE(takes());
+TEST_F(FullDisk, ProducersPauseNothingWhileThreeQuartersOfAFullRoomAreLeft) {
+  for (; takes(); now_ += 1s) ASSERT_EQ(write(footprint({push}, 20)), Admission::overdrawn);
+  EXPECT_NEAR(static_cast<double>(rules_.sums.overdraft), 7'000, 200);
+  EXPECT_GE(count_admitted(footprint({push}, 100)), 45);
 }
 
-TEST_F(FullDisk, SlowProducersPauseNothingUntilTheyHaveFilledTheFirstRoom) {
-  EXPECT_TRUE(takes());
-  EXPECT_EQ(write(footprint({push}, 2'000)), Admission::overdrawn);
-  EXPECT_FALSE(takes());
-  now_ += 3s;
-  EXPECT_EQ(write(footprint({push})), Admission::overdrawn);
-  now_ += 2s;
-  while (takes()) {
-    ASSERT_EQ(write(footprint({push})), Admission::overdrawn);
-    ASSERT_LT(rules_.sums.overdraft, 7'000);
-    now_ += 3s;
+TEST_F(FullDisk, NorWhileTheRoomLastsFiveMinutesAtTheirPace) {
+  for (int burst = 0; burst < 2; ++burst, now_ += 5s) {
+    EXPECT_TRUE(takes());
+    EXPECT_GT(count_admitted(footprint({push}, 1'000)), 0);
   }
-  EXPECT_GT(rules_.sums.overdraft, 6'000);
+  for (int second = 0; second < 60; ++second, now_ += 1s) {
+    ASSERT_TRUE(takes());
+    ASSERT_EQ(write(footprint({push}, 7)), Admission::overdrawn);
+  }
+  EXPECT_EQ(write(footprint({push}, 50)), Admission::overdrawn);
+  EXPECT_FALSE(takes());
+}
+
+TEST_F(FullDisk, WorkersThatKeepUpAreNotPaused) {
+  for (int job = 0; job < 1'000; ++job, now_ += 100ms) {
+    ASSERT_TRUE(takes(500));
+    ASSERT_EQ(write(footprint({push}, 500)), Admission::overdrawn);
+  }
+}
+
+TEST_F(FullDisk, WorkersThatReturnAfterALongTimeGetANewRoom) {
+  EXPECT_TRUE(takes());
+  EXPECT_EQ(count_admitted(footprint({push}, 1'000)), 6);
+  now_ += 1h;
+  EXPECT_EQ(write(footprint({push}, 1'000)), Admission::refused);
+  EXPECT_FALSE(takes());
+  EXPECT_EQ(write(footprint({push})), Admission::overdrawn);
 }
 
 TEST_F(FullDisk, AJobReturnsAfterAnyTimeWhileItsConnectionIsOpen) {
@@ -174,7 +182,9 @@ TEST_F(FullDisk, FastProducersAreAdmittedBeforeTheFirstJobIsOut) {
 TEST_F(FullDisk, WithLittleSpaceTakingsPauseEarlier) {
   writable_bytes_ = 2'000;
   EXPECT_TRUE(takes());
-  EXPECT_EQ(write(footprint({push}, 501)), Admission::overdrawn);
+  EXPECT_EQ(write(footprint({push}, 33)), Admission::overdrawn);
+  EXPECT_TRUE(takes());
+  EXPECT_EQ(write(footprint({push}, 1)), Admission::overdrawn);
   EXPECT_FALSE(takes());
 }
 

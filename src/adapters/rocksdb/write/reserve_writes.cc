@@ -1,5 +1,6 @@
 // How RecordWriter writes a batch that needs the reserve of the disk (reserve_pass.h).
 #include <algorithm>
+#include <fstream>
 #include <thread>
 #include <utility>
 
@@ -67,10 +68,20 @@ Result<bool> RecordWriter::write_admitted(StepRequest request, BatchResult& resu
 
 Error RecordWriter::refusal() {
   Error error = committer_.space().disk().full_error();
-  error.message += stager_.reserve.is_paused(time_.now())
-                       ? "; pops are paused, too: stop the producers for 5 s, or make room"
-                       : "; delete keys, or make room";
+  const ReserveRules& rules = stager_.reserve;
+  const bool is_paused = rules.is_paused(time_.now());
+  error.message += is_paused ? "; pops are paused, too: " : "; ";
+  error.message += is_paused && !rules.is_used_up() ? "stop the producers for 5 s" : "delete keys";
+  error.message += ", or make room";
   return error;
+}
+
+// The mark is only a hint for the next start, so it is not synced, and a failure is ignored.
+void RecordWriter::note_pops(const Batch& batch) {
+  const auto pops = [](const auto& transaction) { return transaction->reserve.pop != ReserveClaim::Pop::none; };
+  if (std::ranges::none_of(batch.transactions, pops)) return;
+  stager_.reserve.note_pop(time_.now());
+  if (!std::exchange(has_pop_mark_, true)) std::ofstream(pop_mark_).close();
 }
 
 void RecordWriter::report_paused_pops(std::uint64_t count) {
