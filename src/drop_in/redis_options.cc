@@ -37,14 +37,15 @@ class GivenDirectives {
     return names;
   }
 
-  // Returns those that CONFIG SET would take.
-  [[nodiscard]] resp::SettingValues live_settings() const {
+  // Returns those that CONFIG SET would take. The last one wins, also under an alias.
+  [[nodiscard]] static resp::SettingValues live_settings(const Directives& all) {
     resp::SettingValues values;
-    for (const auto& [name, directive] : last_) {
-      const std::optional<resp::SettingForm>& form = find_rule(name)->form;
-      if (!form) continue;
-      if (const Result<std::string> value = resp::parse_setting(*form, joined(*directive)))
-        values.emplace(name, *value);
+    for (const Directive& one : all) {
+      const DirectiveRule& rule = *find_rule(one.name);
+      if (!rule.form) continue;
+      const Result<std::string> value = resp::parse_setting(*rule.form, joined(one));
+      if (!value) continue;
+      for (const std::string_view name : rule.spellings_of(one.name)) values[std::string(name)] = *value;
     }
     return values;
   }
@@ -204,7 +205,7 @@ Result<RedisOptions> options_of(const Directives& directives) {
                 "these directives stop the start, and no file was changed:" + given.problems() +
                     "\nHere, Armazém's own flags are variables: --keys is ARMAZEM_KEYS.");
   }
-  options.live_settings = given.live_settings();
+  options.live_settings = GivenDirectives::live_settings(directives);
   options.ignored = given.ignored_names();
   return options;
 }

@@ -428,7 +428,9 @@ void Connection::sweep(MonotonicTime now) {
                        now >= session_.activity.last_input + idle_before_shrinking;
   const std::chrono::seconds timeout = session_.services.broker->settings().idle_timeout();
   const bool may_time_out = timeout.count() > 0 && !session_.subscriber && !session_.monitor && deliveries_.empty();
-  if (is_idle && may_time_out && now > std::max(session_.activity.last_input, last_progress_) + timeout) return abort();
+  if (written_at_sweep_ != written_before_sweep_) last_output_ = now;
+  const MonotonicTime last_traffic = std::max({session_.activity.last_input, last_progress_, last_output_});
+  if (is_idle && may_time_out && now > last_traffic + timeout) return abort();
   if (is_idle && in_.capacity() > Input::first_capacity) {
     phase_ = Phase::shrinking;
     socket_.cancel();

@@ -176,6 +176,7 @@ class Connection final : public ClientConnection,
   Event output_event_;  // It is signalled when the output has drained, and at each sweep.
   std::uint64_t written_at_sweep_ = 0;
   std::uint64_t written_before_sweep_ = 0;  // It is that of the sweep before the last one.
+  MonotonicTime last_output_;  // A sweep has last found then that the socket took bytes, such as a push.
   std::uint64_t received_bytes_ = 0;
   int last_read_error_ = 0;
   MonotonicTime last_progress_;  // Commands were last answered then, or read while none was held.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "resp/connection.h"
+#include "resp/session_commands/config.h"
 #include "resp/tracking/inbox.h"
 
 namespace armazem::resp {
@@ -59,6 +60,9 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
     begun = MonotonicClock::now();
   }
   run_->clear();
+  if (session_.queued_settings.empty()) co_return;
+  const bool are_applied = co_await apply_queued_settings(session_);
+  if (!are_applied) abort();  // The answer would say OK.
 }
 
 void Connection::answer_held(const HeldRuns::Held& held, const Result<void>& committed) {

@@ -91,6 +91,12 @@ decltype(Command::exclusive) Command::exclusive_for(Arguments arguments) const n
   return subcommand != nullptr && fits_arity(subcommand->arity, arguments.size()) ? subcommand->exclusive : nullptr;
 }
 
+bool Command::has_form_for_exec(Arguments arguments) const {
+  if (in_transaction != nullptr) return true;
+  const Subcommand* const subcommand = arguments.size() > 1 ? find_subcommand(arguments[1]) : nullptr;
+  return subcommand != nullptr && subcommand->may_queue != nullptr && subcommand->may_queue(arguments);
+}
+
 const Subcommand* Command::find_subcommand(std::string_view given) const noexcept {
   const auto found = std::ranges::find_if(subcommands, [given](const auto& one) { return is_word(given, one.name); });
   return found == subcommands.end() ? nullptr : &*found;

@@ -66,7 +66,7 @@ inline constexpr Flags names_script = 1 << 2;
 inline constexpr Flags before_auth = 1 << 3;
 // It may change the API key, so earlier commands must finish first: they count against the old key's limits.
 inline constexpr Flags changes_api_key = 1 << 4;
-// It changes the connection's database or names. Inside MULTI, that lasts only if EXEC succeeds.
+// It changes the ConnectionChoices. Inside MULTI, that lasts only if EXEC succeeds.
 inline constexpr Flags changes_connection = 1 << 5;
 // It runs at once, also between MULTI and EXEC.
 inline constexpr Flags not_queued = 1 << 6;
@@ -111,6 +111,8 @@ struct Subcommand {
   Task<void> (*exclusive)(Session&, Arguments, Reply&) = nullptr;
   Flags flags = 0;
   void (*on_data)(Call&) = nullptr;  // Beside one of the other functions, it is for scripts.
+  // One with `exclusive` is queued by MULTI if this returns true. EXEC then calls `on_session`.
+  bool (*may_queue)(Arguments) = nullptr;
 };
 
 struct Command {
@@ -164,6 +166,8 @@ struct Command {
   }
   // Returns the function of the third kind that runs this call, or null. A subcommand may have one on its own.
   [[nodiscard]] decltype(exclusive) exclusive_for(Arguments arguments) const noexcept;
+  // Returns true if MULTI can queue this call, although it is of the third kind.
+  [[nodiscard]] bool has_form_for_exec(Arguments arguments) const;
   // The number of arguments must fit.
   [[nodiscard]] KeyUses key_uses(Arguments arguments) const;
   // The name may be in any letter case. Returns null if there is no such subcommand.

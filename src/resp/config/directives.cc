@@ -1,5 +1,6 @@
 #include "resp/config/directives.h"
 
+#include <algorithm>
 #include <array>
 
 #include "algorithms/pattern.h"
@@ -18,6 +19,7 @@ constexpr std::string_view own_tls = "use --tls-certificate FILE and --tls-key F
 
 constexpr SettingForm any_count{};
 constexpr SettingForm any_size{SettingForm::Kind::memory};
+constexpr SettingForm any_text{SettingForm::Kind::text};
 constexpr SettingForm number_from(std::int64_t least, std::int64_t most = INT32_MAX) {
   return {SettingForm::Kind::number, least, most};
 }
@@ -25,15 +27,14 @@ constexpr SettingForm one_of(std::string_view words) { return {.kind = SettingFo
 
 constexpr DirectiveRule settable(std::string_view names, SettingForm form, std::string_view advice = {},
                                  Treatment treatment = harmless) {
-  const bool takes_several =
-      form.kind == SettingForm::Kind::save_points || form.kind == SettingForm::Kind::buffer_limits;
-  return {names, treatment, advice, {}, takes_several, form};
+  return {names, treatment, advice, {}, form.has_several_words(), form};
 }
 
 // The first row with a name decides. drop_in/redis_options.cc reads the values of those that are mapped.
 constexpr auto directive_rules = std::to_array<DirectiveRule>({
     {"requirepass", mapped, "use --redis-password-file FILE, or the variable ARMAZEM_REDIS_PASSWORD"},
-    {"port aof-load-truncated", mapped},
+    {"port", mapped},
+    settable("aof-load-truncated", one_of(yes_or_no), {}, mapped),
     {"bind", mapped, "use --listen ADDRESS", {}, true},
     {"protected-mode", mapped, "to serve other machines without a password, use --without-keys"},
     {"unixsocket", mapped, "use --redis-socket PATH"},
@@ -56,10 +57,10 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
      "'user default' that CONFIG REWRITE has added can go, if requirepass has its password"},
     {"redis-password", stops, "use --redis-password-file FILE, or the variable ARMAZEM_REDIS_PASSWORD"},
     {"rename-command", stops, "commands cannot be renamed or hidden. Leave it out if clients may use that command"},
-    {"replicaof slaveof", stops, no_replication, "no one"},
+    {"replicaof|slaveof", stops, no_replication, "no one"},
     {"sentinel", stops, no_replication},
     {"cluster-enabled", stops, no_replication, "no"},
-    {"min-replicas-to-write min-slaves-to-write", stops, no_replication, "0"},
+    {"min-replicas-to-write|min-slaves-to-write", stops, no_replication, "0"},
     {"loadmodule", stops, "there are no modules. Leave it out if your application uses none, or else keep Redis"},
     {"tls-port", stops, own_tls, "0"},
     {"daemonize", stops, in_foreground, "no"},
@@ -74,62 +75,109 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
     {"io-threads", harmless, "use --threads NUMBER"},
     settable("tcp-keepalive", number_from(0), "leave it out; idle Redis clients get keepalive probes"),
     {"logfile supervised pidfile", harmless, in_foreground},
-    settable("lua-time-limit busy-reply-threshold", any_count, "use --script-time DURATION"),
+    settable("busy-reply-threshold|lua-time-limit", any_count, "use --script-time DURATION"),
     {"proto-max-bulk-len", harmless, "use --value-max SIZE"},
     {"tls-cert-file tls-key-file", harmless, own_tls},
-    {"masterauth", harmless, no_replication},
+    {"masterauth masteruser", harmless, no_replication, ""},
+    {"slowlog-max-len", harmless, "leave it out; the length is fixed, and CONFIG GET slowlog-max-len shows it"},
+    {"locale-collate", harmless, "leave it out; texts are ordered by their bytes", ""},
     settable("client-output-buffer-limit", {SettingForm::Kind::buffer_limits}),
-    {"oom-score-adj-values latency-tracking-info-percentiles shutdown-on-sig* ignore-warnings", harmless, {}, {}, true},
-    // These tune encodings, memory, files, logs and replication, and Redis can change them while it runs.
-    settable("hash-max-listpack-entries hash-max-ziplist-entries zset-max-listpack-entries zset-max-ziplist-entries "
+    {"ignore-warnings", harmless, {}, {}, true, any_text},
+    // These tune encodings, memory, files and logs, or matter only with replicas, Redis Cluster or ACL users. They are all
+    // the others that Redis 7.2 can change while it runs, except those of TLS.
+    settable("hash-max-listpack-entries|hash-max-ziplist-entries zset-max-listpack-entries|zset-max-ziplist-entries "
              "set-max-listpack-entries set-max-listpack-value set-max-intset-entries stream-node-max-entries "
-             "tracking-table-max-keys slowlog-max-len latency-monitor-threshold acllog-max-len repl-backlog-ttl",
+             "tracking-table-max-keys latency-monitor-threshold acllog-max-len repl-backlog-ttl cluster-node-timeout",
              any_count),
-    settable("hash-max-listpack-value hash-max-ziplist-value zset-max-listpack-value zset-max-ziplist-value "
-             "hll-sparse-max-bytes stream-node-max-bytes auto-aof-rewrite-min-size",
+    settable("hash-max-listpack-value|hash-max-ziplist-value zset-max-listpack-value|zset-max-ziplist-value "
+             "hll-sparse-max-bytes stream-node-max-bytes auto-aof-rewrite-min-size cluster-link-sendbuf-limit",
              any_size),
     settable("active-defrag-ignore-bytes repl-backlog-size", {SettingForm::Kind::memory, 1}),
     settable("client-query-buffer-limit", {SettingForm::Kind::memory, 1 << 20}),
-    settable("list-max-listpack-size list-max-ziplist-size", number_from(INT32_MIN)),
+    settable("maxmemory-clients", {SettingForm::Kind::memory_or_percent}),
+    settable("list-max-listpack-size|list-max-ziplist-size", number_from(INT32_MIN)),
     settable("list-compress-depth lfu-decay-time lfu-log-factor hz auto-aof-rewrite-percentage shutdown-timeout "
-             "repl-diskless-sync-delay replica-priority slave-priority",
+             "repl-diskless-sync-delay repl-diskless-sync-max-replicas replica-priority|slave-priority "
+             "min-replicas-max-lag|min-slaves-max-lag cluster-migration-barrier "
+             "cluster-replica-validity-factor|cluster-slave-validity-factor",
              number_from(0)),
-    settable("maxmemory-samples repl-timeout", number_from(1)),
+    settable("maxmemory-samples repl-timeout repl-ping-replica-period|repl-ping-slave-period", number_from(1)),
     settable("maxmemory-eviction-tenacity", number_from(0, 100)),
     settable("active-expire-effort", number_from(1, 10)),
     settable("active-defrag-cycle-min active-defrag-cycle-max", number_from(1, 99)),
     settable("active-defrag-threshold-lower active-defrag-threshold-upper", number_from(0, 1000)),
+    settable("active-defrag-max-scan-fields", number_from(1, INT64_MAX)),
+    settable("replica-announce-port|slave-announce-port cluster-announce-port cluster-announce-bus-port "
+             "cluster-announce-tls-port",
+             number_from(0, UINT16_MAX)),
     settable(
         "lazyfree-lazy-eviction lazyfree-lazy-expire lazyfree-lazy-server-del lazyfree-lazy-user-del "
         "lazyfree-lazy-user-flush activedefrag activerehashing jemalloc-bg-thread dynamic-hz rdbcompression "
         "rdb-del-sync-files rdb-save-incremental-fsync aof-rewrite-incremental-fsync aof-use-rdb-preamble "
-        "aof-timestamp-enabled no-appendfsync-on-rewrite crash-log-enabled crash-memcheck-enabled latency-tracking "
-        "repl-diskless-sync replica-read-only slave-read-only replica-lazy-flush replica-serve-stale-data",
+        "aof-disable-auto-gc aof-timestamp-enabled no-appendfsync-on-rewrite crash-log-enabled crash-memcheck-enabled latency-tracking "
+        "repl-diskless-sync repl-disable-tcp-nodelay replica-read-only|slave-read-only replica-announced "
+        "replica-lazy-flush|slave-lazy-flush replica-serve-stale-data|slave-serve-stale-data "
+        "replica-ignore-maxmemory|slave-ignore-maxmemory replica-ignore-disk-write-errors "
+        "cluster-replica-no-failover|cluster-slave-no-failover cluster-require-full-coverage "
+        "cluster-allow-reads-when-down cluster-allow-pubsubshard-when-down cluster-allow-replica-migration",
         one_of(yes_or_no)),
-    // The others of that kind, and those of later versions.
-    {"*-max-listpack-* *-max-ziplist-* stream-node-max-* stream-idmp-* array-s* hash-seed maxmemory-clients "
-     "lazyfree-lazy-* lfu-* active-defrag-* disable-thp oom-score-adj io-threads-do-reads events-per-io-thread *cpulist "
-     "lookahead prefetch-batch-max-size tcp-backlog max-new-*-per-cycle locale-collate rdbchecksum rdb-version-check "
-     "*-incremental-fsync aof-load-corrupt-tail-max-size auto-aof-rewrite-* sanitize-dump-payload always-show-logo "
-     "set-proc-title proc-title-template syslog-* log-format log-timestamp-format hide-user-data-from-log "
+    settable("oom-score-adj", one_of("no, yes, relative, absolute")),
+    settable("sanitize-dump-payload", one_of("no, yes, clients")),
+    settable("acl-pubsub-default", one_of("allchannels, resetchannels")),
+    settable("repl-diskless-load", one_of("disabled, on-empty-db, swapdb")),
+    settable("propagation-error-behavior", one_of("ignore, panic, panic-on-replicas")),
+    settable("cluster-preferred-endpoint-type", one_of("ip, hostname, unknown-endpoint")),
+    settable("shutdown-on-sigint shutdown-on-sigterm",
+             {.kind = SettingForm::Kind::words, .words = "default, save, nosave, now, force"}),
+    settable("oom-score-adj-values", {SettingForm::Kind::oom_scores}),
+    settable("latency-tracking-info-percentiles", {SettingForm::Kind::percentiles}),
+    settable("proc-title-template bind-source-addr replica-announce-ip|slave-announce-ip cluster-announce-ip "
+             "cluster-announce-hostname cluster-announce-human-nodename",
+             any_text),
+    // Those of that kind that Redis reads only at its start, and those of later versions.
+    {"*-max-listpack-* *-max-ziplist-* stream-node-max-* stream-idmp-* array-s* hash-seed "
+     "lazyfree-lazy-* lfu-* active-defrag-* disable-thp io-threads-do-reads events-per-io-thread *cpulist "
+     "lookahead prefetch-batch-max-size tcp-backlog max-new-*-per-cycle rdbchecksum rdb-version-check "
+     "*-incremental-fsync aof-load-corrupt-tail-max-size auto-aof-rewrite-* always-show-logo "
+     "set-proc-title syslog-* log-format log-timestamp-format hide-user-data-from-log "
      "crash-*-enabled slowlog-entry-* commandlog-* key-memory-histograms extended-redis-compatibility",
      harmless},
     // These matter only with a feature that we lack, and whose own directive stops the start.
-    {"repl-* replica-* slave-* masteruser primaryauth primaryuser min-*-max-lag dual-channel-replication-enabled "
-     "propagation-error-behavior lua-replicate-commands bind-source-addr availability-zone cluster-* tls-* "
-     "acl-pubsub-default enable-*-command enable-protected-configs",
+    {"repl-* replica-* slave-* primaryauth primaryuser min-*-max-lag dual-channel-replication-enabled "
+     "lua-replicate-commands availability-zone cluster-* tls-* enable-*-command enable-protected-configs",
      harmless},
 });
+
+// Returns the entry of the rule's names that has this one, as its spellings. It is empty if there is none.
+std::vector<std::string_view> entry_with_name(const DirectiveRule& rule, std::string_view name) {
+  for (const std::string_view entry : split(rule.names, ' ')) {
+    std::vector<std::string_view> spellings = split(entry, '|');
+    if (std::ranges::any_of(spellings, [name](auto pattern) { return matches_pattern(pattern, name); }))
+      return spellings;
+  }
+  return {};
+}
 
 }  // namespace
 
 const DirectiveRule* find_rule(std::string_view name) {
   for (const DirectiveRule& rule : directive_rules) {
-    for (const std::string_view pattern : split(rule.names, ' ')) {
-      if (matches_pattern(pattern, name)) return &rule;
-    }
+    if (!entry_with_name(rule, name).empty()) return &rule;
   }
   return nullptr;
+}
+
+std::optional<std::string_view> harmless_value_of(std::string_view name) {
+  for (const DirectiveRule& rule : directive_rules) {
+    if (rule.harmless_value && !entry_with_name(rule, name).empty()) return rule.harmless_value;
+  }
+  return std::nullopt;
+}
+
+std::vector<std::string_view> DirectiveRule::spellings_of(std::string_view name) const {
+  std::vector<std::string_view> spellings = entry_with_name(*this, name);
+  std::erase_if(spellings, [](std::string_view one) { return one.find('*') != std::string_view::npos; });
+  return spellings;
 }
 
 std::string advice_for_redis_setting(std::string_view name) {

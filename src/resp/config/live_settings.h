@@ -9,22 +9,19 @@
 #include <array>
 #include <atomic>
 #include <chrono>
-#include <map>
 #include <span>
 #include <string>
 #include <string_view>
 
 #include "core/mutex.h"
 #include "resp/commands/event_classes.h"
+#include "resp/config/setting_forms.h"
 #include "resp/store_calls.h"
 
 namespace armazem::resp {
 
 inline constexpr std::string_view notification_setting = "notify-keyspace-events";
 inline constexpr std::string_view timeout_setting = "timeout";
-
-// The names are in lower case, and the values as `parse_setting` returns them.
-using SettingValues = std::map<std::string, std::string, std::less<>>;
 
 class LiveSettings {
  public:

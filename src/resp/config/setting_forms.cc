@@ -1,6 +1,8 @@
 #include "resp/config/setting_forms.h"
 
 #include <algorithm>
+#include <charconv>
+#include <cmath>
 #include <map>
 #include <utility>
 #include <vector>
@@ -31,9 +33,54 @@ Result<std::string> parse_word_setting(std::string_view words, std::string_view 
                                         : "argument(s) must be one of the following: " + std::string(words));
 }
 
+std::vector<std::string_view> words_of_setting(std::string_view value) {
+  return value.empty() ? std::vector<std::string_view>() : split(value, ' ');
+}
+
+Result<std::string> parse_words_setting(std::string_view words, std::string_view value) {
+  for (const std::string_view one : split(value, ' ')) {
+    if (Result<std::string> known = parse_word_setting(words, one); !known) return known;
+  }
+  return in_lower_case(value);
+}
+
+Result<std::string> parse_memory_or_percent(const SettingForm& form, std::string_view value) {
+  if (const std::optional<std::uint64_t> bytes = parse_memory(value)) return setting_within(form, *bytes);
+  const auto percent =
+      value.ends_with('%') ? parse_digits<std::uint64_t>(value.substr(0, value.size() - 1)) : std::nullopt;
+  if (!percent) return bad_setting("argument must be a memory or percent value");
+  if (*percent > 100) return bad_setting("percentage argument must be less or equal to 100");
+  return std::to_string(*percent) + "%";
+}
+
+// There is one for each of three kinds of process.
+Result<std::string> parse_oom_scores(std::string_view value) {
+  constexpr std::int64_t score_max = 2'000;
+  const std::vector<std::string_view> words = words_of_setting(value);
+  if (words.size() != 3) return bad_setting("wrong number of arguments");
+  for (const std::string_view word : words) {
+    const std::optional<std::int64_t> score = parse_counter(word);
+    if (score && *score >= -score_max && *score <= score_max) continue;
+    return bad_setting("Invalid oom-score-adj-values, elements must be between -2000 and 2000.");
+  }
+  return std::string(value);
+}
+
+Result<std::string> parse_percentiles(std::string_view value) {
+  for (const std::string_view word : words_of_setting(value)) {
+    double percent = 0;
+    const auto [end, error] = std::from_chars(word.begin(), word.end(), percent);
+    if (error != std::errc() || end != word.end() || std::isnan(percent))
+      return bad_setting("Invalid latency-tracking-info-percentiles parameters");
+    if (percent < 0 || percent > 100)
+      return bad_setting("latency-tracking-info-percentiles parameters should sit between [0.0,100.0]");
+  }
+  return std::string(value);
+}
+
 // These are pairs of seconds and changes.
 Result<std::string> parse_save_points(std::string_view value) {
-  const std::vector<std::string_view> words = value.empty() ? std::vector<std::string_view>() : split(value, ' ');
+  const std::vector<std::string_view> words = words_of_setting(value);
   const bool has_numbers = std::ranges::all_of(words, [](auto word) { return parse_counter(word).value_or(-1) >= 0; });
   if (has_numbers && words.size() % 2 == 0) return std::string(value);
   return bad_setting("Invalid save parameters");
@@ -71,7 +118,14 @@ Result<std::string> parse_setting(const SettingForm& form, std::string_view valu
     case SettingForm::Kind::memory:
       if (const std::optional<std::uint64_t> bytes = parse_memory(value)) return setting_within(form, *bytes);
       return bad_setting("argument must be a memory value");
+    case SettingForm::Kind::memory_or_percent: return parse_memory_or_percent(form, value);
     case SettingForm::Kind::word: return parse_word_setting(form.words, value);
+    case SettingForm::Kind::text:  // A cluster stores each setting as a line.
+      if (value.find('\n') == std::string_view::npos) return std::string(value);
+      return bad_setting("argument must be one line");
+    case SettingForm::Kind::words: return parse_words_setting(form.words, value);
+    case SettingForm::Kind::oom_scores: return parse_oom_scores(value);
+    case SettingForm::Kind::percentiles: return parse_percentiles(value);
     case SettingForm::Kind::save_points: return parse_save_points(value);
     case SettingForm::Kind::buffer_limits: return parse_buffer_limits(value);
     case SettingForm::Kind::event_classes: break;

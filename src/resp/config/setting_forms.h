@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <limits>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,13 +13,31 @@
 namespace armazem::resp {
 
 struct SettingForm {
-  enum class Kind : std::uint8_t { number, memory, word, save_points, buffer_limits, event_classes };
+  enum class Kind : std::uint8_t {
+    number,
+    memory,
+    memory_or_percent,
+    word,
+    text,
+    event_classes,
+    // The rest have several words.
+    words,
+    save_points,
+    buffer_limits,
+    oom_scores,
+    percentiles,
+  };
 
   Kind kind = Kind::number;
   std::int64_t least = 0;
   std::int64_t most = std::numeric_limits<std::int64_t>::max();
   std::string_view words = {};  // A comma and a blank separate them.
+
+  [[nodiscard]] constexpr bool has_several_words() const noexcept { return kind >= Kind::words; }
 };
+
+// The names are in lower case, and the values as `parse_setting` returns them. An alias has its own entry.
+using SettingValues = std::map<std::string, std::string, std::less<>>;
 
 inline constexpr std::string_view yes_or_no = "yes, no";
 

@@ -61,7 +61,7 @@ bool Planner::plan(Request& request, Run& run) {
     note_if_refused(run.steps.back().answer, arguments);
     return true;
   }
-  const bool is_queued_as_it_is = multi.queues(*command) && command->in_transaction != nullptr;
+  const bool is_queued_as_it_is = multi.queues(*command) && command->has_form_for_exec(arguments);
   if (command->exclusive_for(arguments) != nullptr && !is_queued_as_it_is) return false;
   if (command->prepare != nullptr || is_bulk(*command, request)) return false;
   if (command->has(flags::blocks) && !multi.queues(*command)) return false;

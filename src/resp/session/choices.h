@@ -3,6 +3,8 @@
 
 #include <string>
 
+#include "resp/config/setting_forms.h"
+
 namespace armazem::resp {
 
 struct ConnectionChoices {
@@ -10,6 +12,7 @@ struct ConnectionChoices {
   std::string name;
   std::string library_name;
   std::string library_version;
+  SettingValues queued_settings = {};
 };
 
 }  // namespace armazem::resp

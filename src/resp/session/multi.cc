@@ -27,7 +27,7 @@ bool Watched::has_changed(const TransactionView& view, std::size_t index) const 
 
 std::optional<std::string> Multi::admit(const Command& command, const Request& request, std::size_t step_bytes) {
   const Arguments arguments = request.arguments();
-  const bool has_a_way = command.exclusive_for(arguments) == nullptr || command.in_transaction != nullptr ||
+  const bool has_a_way = command.exclusive_for(arguments) == nullptr || command.has_form_for_exec(arguments) ||
                          command.has(flags::runs_when_queued, arguments);
   if (!has_a_way || command.has(flags::not_in_multi)) return "ERR Command not allowed inside a transaction";
   if (state_ != State::queuing) return std::nullopt;

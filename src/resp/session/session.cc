@@ -15,6 +15,7 @@ void Session::choose(ConnectionChoices chosen) noexcept {
   name = std::move(chosen.name);
   library_name = std::move(chosen.library_name);
   library_version = std::move(chosen.library_version);
+  queued_settings = std::move(chosen.queued_settings);
 }
 
 void Session::reset() {

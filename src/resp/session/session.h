@@ -48,6 +48,7 @@ class Session {
   std::string name;
   std::string library_name;
   std::string library_version;
+  SettingValues queued_settings;  // CONFIG SET has changed them inside an EXEC, and they are not applied yet.
   Replies replies = Replies::on;
   bool quits = false;
   Outlet* outlet = nullptr;  // The connection sets it.
@@ -65,7 +66,9 @@ class Session {
     return replies == Replies::on && !subscriber && !monitor && !inbox && !tracker;
   }
 
-  [[nodiscard]] ConnectionChoices choices() const { return {database, name, library_name, library_version}; }
+  [[nodiscard]] ConnectionChoices choices() const {
+    return {database, name, library_name, library_version, queued_settings};
+  }
   void choose(ConnectionChoices chosen) noexcept;
   // Does what RESET does.
   void reset();

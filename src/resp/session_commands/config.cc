@@ -26,10 +26,12 @@ namespace armazem::resp {
 namespace {
 
 // Returns what was set, and for the settings that clients ask for, what is true here.
-SettingValues shown_settings(const Services& services) {
+SettingValues shown_settings(const Session& session) {
+  const Services& services = session.services;
   const IntrospectionOptions& options = services.introspection->options;
   const std::int64_t slow_us = options.slow_time / std::chrono::microseconds(1);
-  SettingValues shown = services.broker->settings().values();
+  SettingValues shown = session.queued_settings;
+  shown.merge(services.broker->settings().values());
   shown.insert({
       {"appendfsync", "always"},
       {"appendonly", "yes"},
@@ -50,10 +52,15 @@ SettingValues shown_settings(const Services& services) {
   return shown;
 }
 
-bool already_holds(const DirectiveRule& rule, const SettingValues& shown, std::string_view name,
-                   std::string_view value) {
-  const auto found = shown.find(name);
-  const std::optional<std::string_view> present = found != shown.end() ? found->second : rule.harmless_value;
+// Returns the value of any setting, if that is known.
+std::optional<std::string_view> present_value(const Session& session, const SettingValues& shown,
+                                              std::string_view name) {
+  if (const auto found = shown.find(name); found != shown.end()) return found->second;
+  if (name == "requirepass" && !session.services.access.needs_keys()) return "";
+  return harmless_value_of(name);
+}
+
+bool is_same_setting(std::string_view value, std::optional<std::string_view> present) {
   if (!present) return false;
   const std::optional<std::uint64_t> bytes = parse_memory(value);
   return value == *present || is_word(value, *present) || (bytes && bytes == parse_memory(*present));
@@ -64,31 +71,50 @@ std::string failed_setting_error(std::string_view name, std::string_view why) {
 }
 
 // Returns the settings to change. Otherwise it has answered with an error.
-std::optional<SettingValues> parse_config_set(Arguments pairs, const SettingValues& shown, Reply& reply) {
+std::optional<SettingValues> parse_config_set(Session& session, Arguments pairs, Reply& reply) {
   const auto refuse = [&reply](std::string_view error) {
     reply.error(error);
     return std::nullopt;
   };
   if (pairs.size() % 2 != 0) return refuse(syntax_error);
   if (pairs.size() > 2 * names_asked_max) return refuse(arity_error("config|set"));
+  const SettingValues shown = shown_settings(session);
   SettingValues changed;
   std::set<std::string> named;
   for (; !pairs.empty(); pairs = pairs.subspan(2)) {
     const std::string given = excerpt(pairs[0]);
     const std::string name = in_lower_case(given);
     const DirectiveRule* const rule = find_rule(name);
-    if (rule == nullptr) return refuse("ERR Unknown option or number of arguments for CONFIG SET - '" + given + "'");
+    const auto spellings = rule != nullptr ? rule->spellings_of(name) : std::vector<std::string_view>();
+    if (spellings.empty()) return refuse("ERR Unknown option or number of arguments for CONFIG SET - '" + given + "'");
     if (!named.insert(name).second) return refuse(failed_setting_error(given, "duplicate parameter"));
     if (rule->form) {
-      Result<std::string> value = parse_setting(*rule->form, pairs[1]);
+      const Result<std::string> value = parse_setting(*rule->form, pairs[1]);
       if (!value) return refuse(failed_setting_error(name, value.error().message));
-      changed.emplace(name, std::move(*value));
-    } else if (!already_holds(*rule, shown, name, pairs[1])) {
+      for (const std::string_view spelling : spellings) changed[std::string(spelling)] = *value;
+    } else if (!is_same_setting(pairs[1], present_value(session, shown, name))) {
       const std::string_view advice = rule->advice.empty() ? "leave it out" : rule->advice;
       return refuse("ERR CONFIG SET is not supported for this value of '" + name + "': " + std::string(advice));
     }
   }
-  return changed;
+  if (session.identity.may_somewhere(Right::admin, "config")) return changed;
+  return refuse(no_permission_for_command("config|set", "'admin'"));
+}
+
+// Returns the error if nothing was changed, or if that is unknown.
+Task<std::optional<std::string>> change_settings(Session& session, SettingValues changed, RetryUntil retry) {
+  session.identity.log_operation("config set");
+  LiveSettings& settings = session.services.broker->settings();
+  const SettingValues before = settings.values();
+  const Result<bool> done =
+      co_await call_store(session, [&](Deadline until) { return settings.change(changed, until); }, retry);
+  if (!done) co_return store_error(session, done.error());
+  if (!*done) co_return std::string(upgrade_before_messages);
+  for (const auto& [name, value] : changed) {
+    if (before.contains(name) || name == notification_setting || name == timeout_setting) continue;
+    log::info("this setting of CONFIG SET has no effect here", {{"setting", name}});
+  }
+  co_return std::optional<std::string>();
 }
 
 }  // namespace
@@ -96,7 +122,12 @@ std::optional<SettingValues> parse_config_set(Arguments pairs, const SettingValu
 void config_get(Session& session, Arguments arguments, Reply& reply) {
   const Arguments patterns = arguments.subspan(2);
   if (patterns.size() > names_asked_max) return reply.error(arity_error("config|get"));
-  const SettingValues all = shown_settings(session.services);
+  SettingValues all = shown_settings(session);
+  // Like the hidden settings of Redis, those that never change appear only under their exact name.
+  for (const std::string_view pattern : patterns) {
+    const std::string name = in_lower_case(excerpt(pattern));
+    if (const auto value = present_value(session, all, name)) all.emplace(name, *value);
+  }
   std::vector<std::pair<std::string_view, std::string_view>> settings(all.begin(), all.end());
   // Programs for 0.5.0 may read the values by their position.
   std::ranges::stable_partition(settings,
@@ -114,23 +145,31 @@ void config_get(Session& session, Arguments arguments, Reply& reply) {
 }
 
 Task<void> config_set(Session& session, Arguments arguments, Reply& reply) {
-  const auto changed = parse_config_set(arguments.subspan(2), shown_settings(session.services), reply);
+  std::optional<SettingValues> changed = parse_config_set(session, arguments.subspan(2), reply);
   if (!changed) co_return;
-  if (!session.identity.may_somewhere(Right::admin, "config")) {
-    co_return reply.error(no_permission_for_command("config|set", "'admin'"));
-  }
-  session.identity.log_operation("config set");
-  LiveSettings& settings = session.services.broker->settings();
-  const SettingValues before = settings.values();
-  const Result<bool> done =
-      co_await call_store(session, [&](Deadline until) { return settings.change(*changed, until); });
-  if (!done) co_return reply.error(store_error(session, done.error()));
-  if (!*done) co_return reply.error(upgrade_before_messages);
-  for (const auto& [name, value] : *changed) {
-    if (before.contains(name) || name == notification_setting || name == timeout_setting) continue;
-    log::info("this setting of CONFIG SET has no effect here", {{"setting", name}});
-  }
+  const std::optional<std::string> error =
+      co_await change_settings(session, std::move(*changed), RetryUntil::client_closes);
+  error ? reply.error(*error) : reply.ok();
+}
+
+// The later writes of the EXEC would lack their events.
+bool may_queue_config_set(Arguments arguments) {
+  return std::ranges::none_of(arguments, [](std::string_view word) { return is_word(word, notification_setting); });
+}
+
+void config_set_in_exec(Session& session, Arguments arguments, Reply& reply) {
+  std::optional<SettingValues> changed = parse_config_set(session, arguments.subspan(2), reply);
+  if (!changed) return;
+  changed->merge(session.queued_settings);
+  session.queued_settings = std::move(*changed);
   reply.ok();
+}
+
+Task<bool> apply_queued_settings(Session& session) {
+  SettingValues changed = std::exchange(session.queued_settings, {});
+  const std::optional<std::string> error = co_await change_settings(session, std::move(changed), RetryUntil::deadline);
+  if (error) log::warn("the settings of an EXEC could not be stored, so it got no answer", {{"error", *error}});
+  co_return !error;
 }
 
 }  // namespace armazem::resp

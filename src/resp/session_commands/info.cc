@@ -131,7 +131,10 @@ void persistence_section(const InfoReader& reader, InfoLines& lines) {
     lines.add("rdb_last_bgsave_time_sec", dump.last_duration_seconds);
     lines.add("rdb_saves", dump.saves);
   }
-  lines.add("aof_enabled", 1);
+  // It agrees with CONFIG GET, because programs set that and then wait for this. Writes are durable either way.
+  const SettingValues settings = reader.services.broker->settings().values();
+  const auto append_only = settings.find("appendonly");
+  lines.add("aof_enabled", append_only == settings.end() || append_only->second == "yes" ? 1 : 0);
   const std::function<bool()>& accepts_writes = reader.services.introspection->options.accepts_writes;
   if (accepts_writes) lines.add("aof_last_write_status", accepts_writes() ? "ok" : "err");
 }

@@ -27,7 +27,13 @@ void time_of_store(Call& call) {
 
 constexpr auto config_rows = std::to_array<Subcommand>({
     {"get", -3, "GET <pattern> [<pattern> ...]", config_get},
-    {"set", -4, "SET <setting> <value> [<setting> <value> ...]", nullptr, config_set},
+    {.name = "set",
+     .arity = -4,
+     .usage = "SET <setting> <value> [<setting> <value> ...]",
+     .on_session = config_set_in_exec,
+     .exclusive = config_set,
+     .flags = flags::changes_connection,
+     .may_queue = may_queue_config_set},
 });
 
 // ---- COMMAND
