@@ -2,10 +2,11 @@
 
 import pytest
 
+from support.metrics import fetch_metrics
 from support.pubsub import Sides
 from support.real_redis import RealRedis
 from support.resp import NULL, Error
-from support.resp_checks import Connect, assert_error
+from support.resp_checks import REDIS_PORT, Connect, Start, assert_error, is_error
 
 ALL_NAMES = """
 local names = {}
@@ -80,19 +81,80 @@ def test_a_command_may_fill_the_stack(either: Sides, connect_redis: Connect, key
     assert (0 if isinstance(answer, Error) else answer, redis("HLEN", key)) == (stored, stored)
 
 
+WRITE = "redis.call('SADD', KEYS[1], 1) "
+# Redis completes each of these.
+ONLY_WE_FAIL = [
+    "redis.call('SRANDMEMBER', KEYS[1], -200000)",
+    "redis.call('KEYS', ('x'):rep(2000))",
+    "redis.call('SSCAN', KEYS[1], 0, 'MATCH', ('x'):rep(2000))",
+    "redis.call('DUMP', KEYS[1])",
+    "redis.call('MEMORY', 'STATS')",
+    "redis.call('OBJECT', 'IDLETIME', KEYS[1])",
+    "string.find('', ('a*'):rep(300))",
+    "table.insert({}, -70000, 1)",
+    "collectgarbage()",
+    "loadstring('return 1')",
+    "local dump = string.dump dump(function() end)",
+    "cjson.decode_max_depth()",
+    "redis.acl_check_cmd('get', KEYS[1])",
+    "local ok, why = pcall(redis.call, 'DUMP', KEYS[1]) if not ok then error('no copy: ' .. why .. '!') end",
+    "local t = {} for i = 1, 100 do t = {t} end return t",
+]
+
+
+@pytest.mark.parametrize("source", ONLY_WE_FAIL)
+def test_an_error_that_redis_lacks_drops_the_writes(
+    own_pair: Sides, real_peer: RealRedis, connect_redis: Connect, key: str, source: str
+) -> None:
+    assert not is_error(connect_redis(real_peer)("EVAL", WRITE + source, 1, key))
+    redis = connect_redis(own_pair.sending)
+    assert_error(redis("EVAL", WRITE + source, 1, key), "ERR", "writes were dropped")
+    assert_error(redis.pipeline([("MULTI",), ("EVAL", WRITE + source, 1, key), ("EXEC",)])[-1], "EXECABORT")
+    assert redis("EXISTS", key) == 0
+
+
+def test_so_does_each_name_that_only_redis_has(
+    own_pair: Sides, real_peer: RealRedis, connect_redis: Connect, key: str
+) -> None:
+    ours, theirs = connect_redis(own_pair.sending), connect_redis(real_peer)
+    names = [name.decode() for name in theirs("EVAL", ALL_NAMES, 0) if not name.startswith(b"__")]
+    functions = [name for name in names if theirs("EVAL", f"return type({name})", 0) == b"function"]
+    lacking = [name for name in functions if ours("EVAL", f"return type({name})", 0) != b"function"]
+    assert "string.dump" in lacking
+    for name in lacking:
+        assert_error(ours("EVAL", f"{WRITE} {name}()", 1, key), "ERR", "writes were dropped")
+    assert ours("EXISTS", key) == 0
+
+
 @pytest.mark.parametrize(
     "source",
     [
-        "redis.call('SRANDMEMBER', KEYS[1], -200000)",
-        "redis.call('KEYS', ('x'):rep(2000))",
-        "redis.call('SSCAN', KEYS[1], 0, 'MATCH', ('x'):rep(2000))",
-        "collectgarbage()",
-        "loadstring('return 1')",
+        "redis.call('NO-SUCH-COMMAND')",
+        "table.unpack({})",
+        "return no_such_name",
+        "redis.pcall('DUMP', KEYS[1]) error('its own')",
+        "pcall(string.find, '', ('a*'):rep(300)) error('its own')",
+        "if string.dump then end error('its own')",
+        "return redis.pcall('OBJECT', 'FREQ', KEYS[1])",
     ],
 )
-def test_an_error_that_redis_lacks_drops_the_writes(
-    own_pair: Sides, connect_redis: Connect, key: str, source: str
-) -> None:
+def test_any_other_error_keeps_the_writes(either: Sides, connect_redis: Connect, key: str, source: str) -> None:
+    redis = connect_redis(either.sending)
+    assert is_error(redis("EVAL", WRITE + source, 1, key))
+    assert redis("EXISTS", key) == 1
+
+
+def test_a_script_without_writes_does_not_undo_its_exec(own_pair: Sides, connect_redis: Connect, key: str) -> None:
     redis = connect_redis(own_pair.sending)
-    assert_error(redis("EVAL", f"redis.call('SADD', KEYS[1], 1) {source}", 1, key), "ERR", "writes were dropped")
-    assert redis("EXISTS", key) == 0
+    commands = [("MULTI",), ("INCR", key), ("EVAL", "redis.call('DUMP', KEYS[1])", 1, key), ("EXEC",)]
+    count, error = redis.pipeline(commands)[-1]
+    assert_error(error, "ERR Unknown Redis command")
+    assert (count, redis("GET", key)) == (1, b"1")
+
+
+def test_the_log_names_the_missing_command_that_dropped_the_writes(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT)
+    commands = [("SET", "before", 1), ("EVAL", WRITE + "redis.call('DUMP', KEYS[1])", 1, "set")]
+    assert_error(connect_redis(server).pipeline(commands)[-1], "ERR", "writes were dropped", "Command 'DUMP'")
+    metrics = fetch_metrics(server.address)
+    assert metrics.value("armazem_resp_command_refusals_total", command="dump", reason="unknown") == 1

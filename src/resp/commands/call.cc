@@ -63,9 +63,13 @@ bool Call::expects(std::uint64_t elements) noexcept {
   return meter.affords(elements, element_work);
 }
 
-void Call::refuse(std::string error) {
+void Call::decline(std::string_view error) {
   reply.error(error);
   is_refused = true;
+}
+
+void Call::refuse(std::string error) {
+  decline(error);
   // A script can meet a limit again and again.
   if (meter.answered_refusals.size() < run_steps_max) meter.answered_refusals.push_back(std::move(error));
 }

@@ -70,7 +70,7 @@ class Call {
   KeyLog* key_log = nullptr;  // If it is set, a script notes the keys of its commands there.
   UnitEffects* effects = nullptr;  // If it is set, `execute` adds to it.
   std::string unexpected_error;  // It is set by `fail_unlike_redis`.
-  bool is_refused = false;  // It is set by that, and by `refuse`.
+  bool is_refused = false;  // It is set by that, by `refuse` and by `decline`.
 
   // An exception stops the command like a limit, so nothing of it is committed, and Lua never sees one.
   void execute(const Command& command, void (*function)(Call&)) noexcept;
@@ -92,7 +92,9 @@ class Call {
   [[nodiscard]] bool affords(std::uint64_t count, std::size_t each = Tree::operation_work) noexcept;
   [[nodiscard]] bool expects(std::uint64_t elements) noexcept;
 
-  // Answers with the error of a limit that Redis does not have. If that ends a script, its writes are undone.
+  // Answers with an error that Redis does not have. If that ends a script, its writes are undone.
+  void decline(std::string_view error);
+  // The same for a limit, which is counted.
   void refuse(std::string error);
   // The same for a write. A program for Redis does not expect it, and would leave
   // half of its work behind. So the whole EXEC, or the script that this error ends, is undone.

@@ -97,7 +97,7 @@ void object_refcount(Call& call) { call.entry().live ? call.reply.integer(1) : c
 // The time since the last write would not do: tools delete keys that seem idle.
 void object_access(Call& call) {
   if (!call.entry().live) return call.reply.null();
-  call.reply.error("ERR Armazem does not record reads, so a key has no idle time and no access frequency");
+  call.decline("ERR Armazem does not record reads, so a key has no idle time and no access frequency");
 }
 
 constexpr auto object_rows = std::to_array<Subcommand>({

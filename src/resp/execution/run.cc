@@ -92,7 +92,7 @@ void Run::run(TransactionView& view) {
       step.has_succeeded = false;
       answers.resize(answers_before);
       lookups = lookups_before;
-      refusals.resize(refusals_before);
+      if (steps_done > 0) refusals.resize(refusals_before);  // A later unit runs again, in the next run.
       // A lock that stops the first unit becomes the transaction's Ending.
       if (steps_done > 0 || view.workspace().obstacle() != Obstacle::locked) view.roll_back();
       return;

@@ -136,7 +136,9 @@ void reply_with_value(lua_State* lua, Call& call, int depth) {
   const int below = lua_gettop(lua) - 1;
   const int type = lua_type(lua, -1);
   if (depth > answer_depth_max || lua_checkstack(lua, stack_needed) == 0) {
-    call.reply.error("ERR reached lua stack limit");
+    const std::string error =
+        "ERR the script exceeded its limit of " + std::to_string(answer_depth_max) + " nested tables";
+    if (!drop_writes(usage_of(lua), error)) call.reply.error("ERR reached lua stack limit");
   } else if (type == LUA_TSTRING) {
     call.reply.bulk(lua_text(lua, -1));
   } else if (type == LUA_TNUMBER) {

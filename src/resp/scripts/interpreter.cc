@@ -49,6 +49,16 @@ std::string_view name_of_other_error(lua_State* lua) {
   return lua_toboolean(lua, -1) != 0 ? "true" : "false";
 }
 
+// Returns the error that Redis does not have, if this message of a script's end comes from one. Lua and the script may
+// have added words.
+std::optional<std::string> unexpected_error_in(std::string_view message, const ScriptUsage& usage) {
+  const auto has = [message](std::string_view words) { return message.find(words) != std::string_view::npos; };
+  const std::string_view error = usage.unexpected_error;
+  if (!error.empty() && has(error.substr(error.find(' ') + 1))) return usage.unexpected_error;
+  if (usage.missing_function.empty() || !has("attempt to call") || !has("a nil value")) return std::nullopt;
+  return "ERR attempt to call a nil value: Armazem has no " + std::string(usage.missing_function);
+}
+
 class Interpreter {
  public:
   Interpreter() {
@@ -179,9 +189,7 @@ class Interpreter {
     const bool has_code = lua_istable(lua, -1) && push_member(lua, -1, "err") == LUA_TSTRING;
     const std::string_view message = lua_isstring(lua, -1) != 0 ? lua_text(lua, -1) : name_of_other_error(lua);
     const bool is_of_command = !usage_.error_of_command.empty() && message.ends_with(usage_.error_of_command);
-    const std::string_view unexpected = usage_.unexpected_error;
-    if (!unexpected.empty() && message.ends_with(unexpected.substr(unexpected.find(' ') + 1))) {
-      call.meter.refuse(usage_.unexpected_error + "; the script's writes were dropped.");
+    if (const auto unexpected = unexpected_error_in(message, usage_); unexpected && drop_writes(usage_, *unexpected)) {
       return call.meter.explain(is_of_command ? usage_.failed_command : "");
     }
     call.reply.error((has_code ? "" : "ERR ") + std::string(message) + " script: " + script.sha + ", on @user_script:" +

@@ -8,6 +8,7 @@
 #include <limits>
 #include <random>
 
+#include "resp/protocol/words.h"
 #include "resp/scripts/lua_state.h"
 #include "resp/scripts/step_meter.h"
 
@@ -108,7 +109,7 @@ int guarded_insert(lua_State* lua) {
   const std::size_t length = checked_length(lua);
   if (lua_gettop(lua) == 3) {
     const int position = luaL_checkint(lua, 2);
-    luaL_argcheck(lua, position >= position_min, 2, "position out of bounds");
+    if (position < position_min) raise_unlike_redis(lua, "bad argument #2 to 'insert' (position out of bounds)");
     StepMeter(lua).count(length + static_cast<std::size_t>(std::max(-position, 0)));
   }
   return unless_read_only(lua);
@@ -132,7 +133,8 @@ int guarded_unpack(lua_State* lua) {
   const lua_Integer last =
       lua_isnoneornil(lua, 3) ? static_cast<lua_Integer>(lua_objlen(lua, 1)) : luaL_checkint(lua, 3);
   if (last - first >= LUAI_MAXCSTACK) return luaL_error(lua, "too many results to unpack");
-  if (last >= std::numeric_limits<int>::max()) return luaL_argerror(lua, 3, "position out of bounds");
+  if (last >= std::numeric_limits<int>::max())
+    raise_unlike_redis(lua, "bad argument #3 to 'unpack' (position out of bounds)");
   return call_original(lua);
 }
 
@@ -204,13 +206,49 @@ int own_random(lua_State* lua) {
   return 1;
 }
 
-// A script for Redis does not expect this error for a name that Redis has, and would leave half of its work behind.
+// Scripts of Redis or Valkey have these names, and ours do not. A test compares the list with theirs.
+constexpr auto missing_names = std::to_array<std::string_view>({
+    "collectgarbage",
+    "coroutine",
+    "gcinfo",
+    "load",
+    "loadstring",
+    "os",
+    "server",
+    "cjson.decode_array_with_array_mt",
+    "cjson.decode_invalid_numbers",
+    "cjson.decode_max_depth",
+    "cjson.encode_invalid_numbers",
+    "cjson.encode_max_depth",
+    "cjson.new",
+    "redis.acl_check_cmd",
+    "redis.breakpoint",
+    "redis.debug",
+    "string.dump",
+});
+
 int refuse_unknown_global(lua_State* lua) {
-  constexpr std::array<std::string_view, 5> of_redis{"collectgarbage", "coroutine", "gcinfo", "load", "loadstring"};
   const std::string name = lua_isstring(lua, 2) != 0 ? lua_tostring(lua, 2) : "?";
   const std::string error = "Script attempted to access nonexistent global variable '" + name + "'";
-  if (std::ranges::find(of_redis, name) != of_redis.end()) usage_of(lua).unexpected_error = "ERR " + error;
+  if (std::ranges::find(missing_names, name) != missing_names.end()) raise_unlike_redis(lua, error);
   raise_error(lua, error);
+}
+
+// Its upvalue is the library's name. The member stays nil, because a script may ask whether it exists.
+int note_unknown_member(lua_State* lua) {
+  if (lua_type(lua, 2) != LUA_TSTRING) return 0;
+  const std::string name = std::string(lua_text(lua, lua_upvalueindex(1))) + "." + excerpt(lua_text(lua, 2));
+  const auto* const found = std::ranges::find(missing_names, name);
+  if (found != missing_names.end()) usage_of(lua).missing_function = *found;
+  return 0;
+}
+
+// The function at the top of the stack then answers for the members that the table below it lacks.
+void set_fallback(lua_State* lua) {
+  lua_createtable(lua, 0, 1);
+  lua_insert(lua, -2);
+  lua_setfield(lua, -2, "__index");
+  lua_setmetatable(lua, -2);
 }
 
 // Of the table at the top of the stack. Scripts can neither read nor set its metatable.
@@ -255,6 +293,9 @@ void push_functions(lua_State* lua, std::initializer_list<luaL_Reg> functions) {
 
 // Takes the table from the top of the stack, and gives the one below it a view of it.
 void add_library(lua_State* lua, const char* name) {
+  lua_pushstring(lua, name);
+  lua_pushcclosure(lua, note_unknown_member, 1);
+  set_fallback(lua);
   push_read_only_view(lua);
   lua_setfield(lua, -3, name);
   lua_pop(lua, 1);
@@ -335,10 +376,8 @@ void push_globals(lua_State* lua) {
   push_redis_table(lua);
   add_library(lua, "redis");
 
-  lua_createtable(lua, 0, 1);
   lua_pushcfunction(lua, refuse_unknown_global);
-  lua_setfield(lua, -2, "__index");
-  lua_setmetatable(lua, -2);
+  set_fallback(lua);
   push_read_only_view(lua);
   lua_pushvalue(lua, -1);
   lua_setfield(lua, -3, "_G");

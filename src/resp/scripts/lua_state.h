@@ -40,7 +40,11 @@ struct ScriptUsage {
   // it may compare them.
   std::string failed_command;  // It is a sentence that begins with a blank.
   std::string error_of_command;
-  std::string unexpected_error;  // This is the last one. See Call::fail_unlike_redis.
+  // A script for Redis does not expect a limit or a gap that only we have, and would leave half of its work behind. So if
+  // such an error ends it, its writes are dropped. These are the last such error, and the last function that it missed.
+  std::string unexpected_error;
+  std::string_view missing_function;
+  bool has_written = false;
   Dialect dialect = Dialect::resp2;  // of the answers that the script gets; it may choose
   int database = 0;  // SELECT changes it for the script alone.
   bool forbids_writes = false;  // by its first line
@@ -77,6 +81,18 @@ void count_buffer(lua_State* lua, std::size_t old_size, std::size_t size);
 [[noreturn]] inline void raise_error(lua_State* lua, const std::string& message) {
   luaL_error(lua, "%s", message.c_str());
   std::abort();  // Lua does not declare that it never returns
+}
+
+// The same for an error that Redis does not have. The message is logged, so it must hold no value of the script.
+[[noreturn]] inline void raise_unlike_redis(lua_State* lua, const std::string& message) {
+  usage_of(lua).unexpected_error = "ERR " + message;
+  raise_error(lua, message);
+}
+
+// Stops the script for this error, which is logged. Returns false if there are no writes to drop.
+inline bool drop_writes(ScriptUsage& usage, const std::string& error) {
+  if (usage.has_written) usage.meter->refuse(error + "; the script's writes were dropped.");
+  return usage.has_written;
 }
 
 [[nodiscard]] inline std::string_view lua_text(lua_State* lua, int index) {

@@ -86,7 +86,7 @@ int PatternMatcher::push_captures() const {
 }
 
 PatternMatcher::End PatternMatcher::match(std::string_view pattern, std::size_t at) {
-  if (++depth_ > pattern_depth_max) raise_error(lua_, "pattern too complex");
+  if (++depth_ > pattern_depth_max) raise_unlike_redis(lua_, "pattern too complex");
   meter_.count(1);
   const End end = match_items(pattern, at);
   --depth_;

@@ -8,6 +8,7 @@
 #include "core/text.h"
 #include "resp/commands/command.h"
 #include "resp/commands/key_log.h"
+#include "resp/commands/missing_commands.h"
 #include "resp/commands/refusals.h"
 #include "resp/commands/subcommands.h"
 #include "resp/name_digest.h"
@@ -157,6 +158,7 @@ void run_command(lua_State* lua, std::string& answer) {
   };
   if (const auto error = admit_command(usage, command, arguments, keys)) {
     reply.error(*error);
+    if (*error == unknown_in_script && find_missing_command(arguments)) usage.unexpected_error = *error;
     return keep_if_refused();
   }
 
@@ -172,6 +174,8 @@ void run_command(lua_State* lua, std::string& answer) {
   usage.database = call.database;
   script.view.close_opened();
   if (call.is_refused) usage.unexpected_error = without_line_ends(std::string_view(answer).substr(1));
+  // A write that is too large also undoes the EXEC around the script.
+  if (command->writes() && (!answer.starts_with('-') || !call.unexpected_error.empty())) usage.has_written = true;
   // In a void pass, the script may be waiting for a change that was ignored.
   if (script.view.workspace().is_stuck()) script.meter.exceed("round trips to the database (--script-time)");
   if (!may_commit(script.view, script.meter) || !call.spend(reply.size())) {

@@ -84,7 +84,7 @@ void flush_in_transaction(Call& call, Flush flush) {
     return call.reply.error(no_permission_for_key);
   }
   if (meets_guard(flush, *script.services, api_key)) {
-    if (has_removable_key(call, 0)) return call.reply.error(database_0_is_shared);
+    if (has_removable_key(call, 0)) return call.decline(database_0_is_shared);
     if (++flush.first_database > flush.last_database) return call.reply.ok();
   }
   script.audited_command = flush.name;
