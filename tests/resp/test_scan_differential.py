@@ -1,6 +1,7 @@
 """A large COUNT is honoured on every path that scans, as far as the memory allows."""
 
 import hashlib
+import itertools
 from typing import Any
 
 import pytest
@@ -110,6 +111,29 @@ def test_a_page_fits_the_limit_of_answers(connect_redis: Connect, scan: str) -> 
         assert isinstance(pages, list) and all(page for _, page in pages)
 
 
+@pytest.mark.parametrize("count", [10, 1_000_000])
+def test_a_page_of_keys_fits_the_limit_of_answers(connect_redis: Connect, count: int) -> None:
+    """As in 0.5.0, a transaction that only reads gets all remaining keys if they fit."""
+    names = [b"%0200d" % number for number in range(15_000)]
+    with own_sides("--answer-bytes", "2MiB", "--value-max", "1MiB") as sides:
+        redis = connect_redis(sides.sending)
+        for at in range(0, len(names), 1000):
+            fill(redis, names[at : at + 1000])
+        for way in ("multi", "EVAL_RO"):
+            assert ask(redis, way, "SCAN", 0, "MATCH", "*0", "COUNT", count) == [b"0", names[::10]], way
+        for ways in (["multi"], ["EVAL_RO"], WAYS[::-1]):
+            cursor, found = 0, []
+            for way in itertools.cycle(ways):
+                cursor, page = ask(redis, way, "SCAN", cursor, "COUNT", count)
+                found += page
+                assert found == names[: len(found)] and (cursor == b"0" or len(page) >= min(count, 2000)), way
+                if cursor == b"0":
+                    break
+            assert found == names, ways
+        once = redis.pipeline([("MULTI",), ("INCR", "once"), ("SCAN", 0, "COUNT", count), ("EXEC",), ("GET", "once")])
+        assert once[-2][0] == 1 and once[-1] == b"1"
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("scan", ["SCAN", "SSCAN"])
 def test_a_count_beyond_the_budget_gives_shorter_pages(connect_redis: Connect, scan: str) -> None:
@@ -119,7 +143,7 @@ def test_a_count_beyond_the_budget_gives_shorter_pages(connect_redis: Connect, s
         for at in range(0, len(names), 1000):
             part = names[at : at + 1000]
             fill(redis, part) if scan == "SCAN" else add(redis, scan, "set", part)
-        for way in ("alone", "EVAL"):
+        for way in WAYS:
             cursor, pages = 0, []
             while cursor != b"0":
                 cursor, page = ask(redis, way, scan, *["set"] * (scan != "SCAN"), cursor, "COUNT", 2**62)

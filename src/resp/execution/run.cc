@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/text.h"
+#include "resp/session/shares.h"
 
 namespace armazem::resp {
 namespace {
@@ -231,6 +232,22 @@ void Run::refuse(std::string_view error, std::string& out) const {
       Reply(out, steps[i].dialect).error(error);
     }
   }
+}
+
+bool Run::shorten_scans() noexcept {
+  if (meter.exceeded() != Exceeded::memory) return false;
+  const std::span<Step> unit = std::span(steps).first(end_of_unit(0));
+  const auto can_be_shorter = [](const Step& step) {
+    return step.script && step.script->has_scanned_all && !step.script->scans_in_pages;
+  };
+  if (std::ranges::none_of(unit, can_be_shorter)) return false;
+  for (Step& step : unit) {
+    if (step.script) step.script->scans_in_pages = true;
+  }
+  // What the whole scan has claimed would leave no room for the answer. No unsent answers wait at a refusal.
+  shares->command.release();
+  shares->answers.release();
+  return true;
 }
 
 void Run::clear() {

@@ -325,7 +325,7 @@ Task<bool> Runner::act_on(NextAttempt next, Advance& state, const RunDone& done)
       progress.awaits_client = true;
       return Task<bool>(false);
     case NextAttempt::after_memory_is_free: return wait_for_memory(state);
-    case NextAttempt::refuse_first_unit: return pause_or_refuse(state);
+    case NextAttempt::refuse_first_unit: return run.shorten_scans() ? Task<bool>(true) : pause_or_refuse(state);
   }
   return Task<bool>(true);
 }

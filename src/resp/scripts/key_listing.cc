@@ -17,6 +17,7 @@
 #include "resp/name_digest.h"
 #include "resp/permissions.h"
 #include "resp/scripts/script.h"
+#include "resp/session/services.h"
 
 namespace armazem::resp {
 namespace {
@@ -111,9 +112,29 @@ Key key_of_cursor(const Call& call, std::uint64_t cursor) {
   return cursor_key(api_key ? std::string_view(api_key->id) : "", cursor);
 }
 
-std::string position_of_cursor(Call& call, std::uint64_t cursor) {
+struct ScanStart {
+  std::string after;
+  bool is_spare = false;  // Only this process has the cursor.
+};
+
+ScanStart start_of_cursor(Call& call, std::uint64_t cursor) {
   if (cursor == 0) return {};
-  return position_in(call.database, call.view.get(call.view.open(key_of_cursor(call, cursor))).bytes);
+  const Key key = key_of_cursor(call, cursor);
+  if (const auto spare = call.script->services->spare_cursors->find(key))
+    return {position_in(call.database, *spare), true};
+  return {position_in(call.database, call.view.get(call.view.open(key)).bytes)};
+}
+
+// The store takes a cursor only from a transaction that may write.
+void keep_position(Call& call, std::uint64_t cursor, const std::string& position) {
+  const Key key = key_of_cursor(call, cursor);
+  if (!call.script->read_only) {
+    const auto life_ms = static_cast<std::uint64_t>(std::chrono::milliseconds(cursor_life).count());
+    call.view.put(call.view.open(key), {position, "application/octet-stream", ValueForm::bytes},
+                  call.view.now_ms() + life_ms, Call::Write::replacement);
+  } else {
+    call.script->services->spare_cursors->keep(key, position);
+  }
 }
 
 // Returns the first page that has a key.
@@ -134,17 +155,14 @@ void scan_in_transaction(Call& call) {
   const std::optional<std::uint64_t> given = parse_cursor(call.arguments[1], call.reply);
   const auto options = given ? parse_scan_options(call.arguments.subspan(2), Scanned::keys, call.reply) : std::nullopt;
   if (!given || !options || !is_usable_pattern(options->pattern, call) || !may_list(call)) return;
-  const std::string after = position_of_cursor(call, *given);
-  // A cursor needs a write.
-  const auto count = call.script->read_only ? std::nullopt : std::optional(options->count.value_or(0));
-  const ListedNames listed = list_names(call, {call.database, *options}, after, count);
+  const ScriptContext& script = *call.script;
+  const ScanStart start = start_of_cursor(call, *given);
+  const bool scans_all = script.read_only && !script.scans_in_pages && !start.is_spare;
+  if (scans_all) script.has_scanned_all = true;
+  const auto count = scans_all ? std::nullopt : std::optional(options->count.value_or(0));
+  const ListedNames listed = list_names(call, {call.database, *options}, start.after, count);
   const std::uint64_t cursor = listed.position.empty() ? 0 : cursor_at(listed.position);
-  if (cursor != 0) {
-    const auto life_ms = static_cast<std::uint64_t>(std::chrono::milliseconds(cursor_life).count());
-    call.view.put(call.view.open(key_of_cursor(call, cursor)),
-                  {listed.position, "application/octet-stream", ValueForm::bytes}, call.view.now_ms() + life_ms,
-                  Call::Write::replacement);
-  }
+  if (cursor != 0) keep_position(call, cursor, listed.position);
   call.reply.array(2);
   call.reply.bulk(std::to_string(cursor));
   reply_listed(call, listed);
