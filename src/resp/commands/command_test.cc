@@ -55,7 +55,8 @@ TEST(CommandTable, EachSubcommandHasOneFunctionThatItsCommandCanRun) {
   for (const Command& command : all_commands()) {
     for (const Subcommand& one : command.subcommands) {
       EXPECT_EQ(command.find_subcommand(one.name), &one) << command.name << " " << one.name;
-      EXPECT_EQ((one.on_session != nullptr) + (one.exclusive != nullptr) + (command.on_data != nullptr), 1) << one.name;
+      const int functions = (one.on_session != nullptr) + (one.exclusive != nullptr) + (command.on_data != nullptr);
+      EXPECT_EQ(functions, one.may_queue != nullptr ? 2 : 1) << one.name;  // EXEC calls the second.
       EXPECT_EQ(one.on_data != nullptr, command.for_script() != nullptr) << command.name << " " << one.name;
       std::vector<std::string_view> call{command.name, one.name};
       call.resize(static_cast<std::size_t>(std::abs(one.arity)));
