@@ -52,7 +52,8 @@ SHAPES = {
         EVAL "local old = redis.call('HMGET', KEYS[1], 'revision', 'ack') \
               redis.call('HSET', KEYS[1], 'ack', cjson.encode({status = ARGV[1], revision = tonumber(ARGV[2]), \
               at = tonumber(old[1])})) return redis.call('HINCRBY', KEYS[2], 'job', -1)" 2 stats track Done 1700000000
-        HGET stats ack
+        EVAL "local ack = cjson.decode(redis.call('HGET', KEYS[1], 'ack')) return {ack.status, ack.revision, ack.at}" \
+            1 stats
         EVAL "local job = redis.call('RPOPLPUSH', KEYS[1], KEYS[2]) return job and {job} or nil" 2 busy queue""",
     "Laravel Horizon": """
         EVAL "redis.call('HSETNX', KEYS[1], 'count', 0) local old = redis.call('HMGET', KEYS[1], 'count', 'mean') \
