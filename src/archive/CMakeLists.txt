@@ -6,6 +6,7 @@ armazem_layer(archive
     claim.cc
     inventory.cc
     marks.cc
+    note.cc
     object.cc
     outbox.cc
     ownership.cc

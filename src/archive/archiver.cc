@@ -45,6 +45,8 @@ Result<void> Archiver::start(bool was_replaced) {
   if (Result<void> begun = packer_.begin(); !begun) return begun;
   for (bool must_reach = was_replaced || outbox_.state().sent.number == 0; must_reach;) {
     const Result<bool> sent = sender_.step();
+    const bool is_in_doubt = !sent && !means_replaced(sent.error()) && sender_.role() == ClaimAnswerer::Role::stranger;
+    if (is_in_doubt) break;
     if (!sent) return fail(sent.error());
     has_uploaded_ = *sent;
     must_reach = !sender_.is_owner();

@@ -6,20 +6,11 @@
 #include "io/log.h"
 
 namespace armazem::archive {
-namespace {
-
-constexpr std::string_view claim_note = "armazem-claim";
-constexpr std::string_view answer_note = "armazem-answer";
-constexpr std::string_view candidate_note = "armazem-candidate";
-
-}  // namespace
 
 Result<Ownership::State> Claim::step() {
   Result<void> done = observe();
   if (done && ownership_.state() == Ownership::State::claiming) {
-    // An owner answers each text once, and a server may make several claims with the same random number.
-    const std::string time = std::to_string(time_.now().time_since_epoch().count());
-    done = bucket_.write_note(claim_note, std::to_string(next_text_++) + "-" + time);
+    done = notes_.claim.write(name_ + std::to_string(++texts_));
     if (done) ownership_.note_claim(time_.now());
   }
   if (done) return ownership_.state();
@@ -28,28 +19,30 @@ Result<Ownership::State> Claim::step() {
 }
 
 Result<void> Claim::observe() {
-  Result<std::string> answer = bucket_.read_note(answer_note);
+  Result<std::string> answer = notes_.answer.read();
   if (!answer) return fail(std::move(answer.error()));
   if (by_ == By::empty_newcomer) {
-    const Result<std::string> of_candidate = bucket_.read_note(candidate_note);
+    const Result<std::string> of_candidate = notes_.of_candidate.read();
     if (!of_candidate) return fail(of_candidate.error());
     answer->append(" ").append(*of_candidate);
   }
-  const Result<std::uint64_t> newest = newest_number(bucket_, seen_.newest);
+  const Result<std::uint64_t> newest = newest_number(notes_.bucket, seen_.newest);
   if (!newest) return fail(newest.error());
   if (*newest != seen_.newest) {
-    const FoundHead end = find_head(bucket_, *newest);
+    const FoundHead end = find_head(notes_.bucket, *newest);
     if (!end) return fail(end.error());
     seen_.has_stopped = *end && (*end)->occasion == Occasion::stop;
   }
   seen_.newest = *newest;
+  // The last process of a candidate's directory may still have uploads on their way, but it cannot know this claim.
+  seen_.is_of_rival = by_ == By::empty_newcomer || answer->find(name_) != std::string::npos;
   seen_.answer = std::move(*answer);
   ownership_.observe(seen_, time_.now());
   return {};
 }
 
 Result<void> ClaimAnswerer::step(const std::function<Role()>& current_role) {
-  Result<std::string> claim = bucket_.read_note(claim_note);
+  Result<std::string> claim = notes_.claim.read();
   if (!claim) return fail(std::move(claim.error()));
   const Role role = current_role();
   if (role == Role::stranger) return {};
@@ -58,7 +51,7 @@ Result<void> ClaimAnswerer::step(const std::function<Role()>& current_role) {
   const bool is_open = !claim->empty() && (*claim != answered_ || is_owner != was_owner_);
   reading.unlock();
   if (is_open) {
-    if (auto written = bucket_.write_note(is_owner ? answer_note : candidate_note, *claim); !written) return written;
+    if (auto written = (is_owner ? notes_.answer : notes_.of_candidate).write(*claim); !written) return written;
   }
   const MutexLock writing(mutex_);
   // The claim that a new owner finds is an old one, or its own.

@@ -11,11 +11,19 @@
 #include <functional>
 #include <string>
 
+#include "archive/note.h"
 #include "archive/ownership.h"
 #include "core/mutex.h"
 #include "ports/bucket.h"
 
 namespace armazem::archive {
+
+struct ClaimNotes {
+  Bucket& bucket;
+  Note claim{bucket, "armazem-claim"};
+  Note answer{bucket, "armazem-answer"};
+  Note of_candidate{bucket, "armazem-candidate"};
+};
 
 class Claim {
  public:
@@ -27,10 +35,10 @@ class Claim {
 
   // `bucket` and `time` must outlive it. `end` is the newest object that the caller knows.
   Claim(Bucket& bucket, const TimeSource& time, const ObjectHead& end, std::uint64_t random, By by)
-      : bucket_(bucket),
+      : notes_{bucket},
         time_(time),
         by_(by),
-        next_text_(random),
+        name_(std::to_string(random) + "-" + std::to_string(time.now().time_since_epoch().count()) + "-"),
         seen_{end.number, end.occasion == Occasion::stop, ""},
         ownership_(time.now() + (by == By::empty_newcomer ? wait_for_stop : std::chrono::seconds(0))) {}
 
@@ -41,10 +49,11 @@ class Claim {
  private:
   [[nodiscard]] Result<void> observe();
 
-  Bucket& bucket_;
+  ClaimNotes notes_;
   const TimeSource& time_;
   const By by_;
-  std::uint64_t next_text_;
+  const std::string name_;  // Each of its texts begins with it. A server may make several claims.
+  std::uint64_t texts_ = 0;  // An owner answers each text once.
   Ownership::Observation seen_;
   Ownership ownership_;
 };
@@ -54,13 +63,13 @@ class ClaimAnswerer {
   enum class Role : std::uint8_t { owner, candidate, stranger };
 
   // `bucket` must outlive it.
-  explicit ClaimAnswerer(Bucket& bucket) noexcept : bucket_(bucket) {}
+  explicit ClaimAnswerer(Bucket& bucket) noexcept : notes_{bucket} {}
 
   // A running server calls it every `answer_interval`. The role is asked after the claim was read, which may be its own.
   [[nodiscard]] Result<void> step(const std::function<Role()>& current_role);
 
  private:
-  Bucket& bucket_;
+  ClaimNotes notes_;
   Mutex mutex_;
   std::string answered_ GUARDED_BY(mutex_);
   bool was_owner_ GUARDED_BY(mutex_) = false;

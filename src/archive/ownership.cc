@@ -30,7 +30,7 @@ Standing standing_of(const ObjectHead& end, const ObjectHead& own, bool holds_en
 void Ownership::observe(const Observation& seen, MonotonicTime now) {
   if (state_ == State::won || state_ == State::refused) return;
   if (std::exchange(last_, seen).value_or(seen) != seen) {
-    state_ = now >= waits_until_ && !seen.has_stopped ? State::refused : State::claiming;
+    state_ = seen.is_of_rival && now >= waits_until_ && !seen.has_stopped ? State::refused : State::claiming;
   }
   if (state_ != State::listening) return;
   // A slow call may hide an outage, so it counts no more than a quick one.

@@ -4,7 +4,7 @@
 //
 //   claiming --claim written--> listening --silence--> won
 //       ^                           |
-//       +-- the owner is alive, ----+-- the owner is alive, and the time to wait for its stop is over --> refused
+//       +-- something has changed, -+-- a rival is alive, and the time to wait for its stop is over --> refused
 //           or a call has failed
 //
 // An empty newcomer also yields to a candidate: a running server that has the data, but is not the owner yet.
@@ -53,11 +53,12 @@ enum class Standing : std::uint8_t {
 class Ownership {
  public:
   enum class State : std::uint8_t { claiming, listening, won, refused };
-  // Every change shows that an owner was alive.
+  // Every change ends the silence.
   struct Observation {
     std::uint64_t newest = 0;
     bool has_stopped = false;  // The newest object says so.
     std::string answer;
+    bool is_of_rival = true;  // The claimant's own directory cannot have written it.
 
     bool operator==(const Observation&) const = default;
   };

@@ -39,7 +39,8 @@ Result<std::uint64_t> oldest_number(Bucket& bucket) {
 }
 
 Result<void> note_oldest_number(Bucket& bucket, std::uint64_t number) {
-  return bucket.write_note(oldest_note, object_name(number));
+  const Result<bool> written = bucket.write_note(oldest_note, object_name(number));
+  return written ? Result<void>() : fail(written.error());
 }
 
 // The step doubles until it finds nothing, and is halved from then on.

@@ -77,23 +77,16 @@ bool Sender::may_be_elsewhere() {
 }
 
 Result<void> Sender::pursue_claim() {
+  const std::uint64_t newest = claim_->newest();
   const Result<Ownership::State> state = claim_->step();
   if (!state) return fail(state.error());
   has_claimed_ = true;
   if (*state == Ownership::State::refused) {
-    const FoundHead end = find_head(bucket_, claimed_end_.number);
-    if (!end) return fail(end.error());
-    // If the mount has gone, what looks like a rival may be this server's own objects below it.
-    if (!*end || (*end)->hash != claimed_end_.hash) {
-      claim_.reset();
-      claimed_end_ = {};
-      return check();
-    }
     return fail(ErrorCode::precondition,
                 "another server still writes to the archive, so this data directory is a copy");
   }
-  if (*state != Ownership::State::won) return {};
-  // An owner that has stopped meanwhile is silent, too, but it has left this directory behind.
+  // The check finds out whose a new object is. An owner that has stopped is silent, but has left this directory behind.
+  if (*state != Ownership::State::won) return claim_->newest() == newest ? Result<void>() : check();
   if (Result<void> checked = check(); !checked) return checked;
   claim_.reset();
   is_owner_ = true;
@@ -154,10 +147,10 @@ Result<void> Sender::check_end(const Outbox::State& state, std::uint64_t from) {
   switch (standing) {
     case Standing::other_store: return fail(code, "the archive belongs to another store");
     case Standing::branched:
-      return fail(
-          code,
-          "this data directory has left the archive and has used another one since, so it may be a copy. If it is "
-          "production, create the empty file outbox/CONTINUE in it, and start the server again");
+      return fail(ErrorCode::unavailable,
+                  "this data directory has left the archive and has used another one since, so it may be a copy, and "
+                  "sends nothing. If it is production, create the empty file outbox/CONTINUE in it, and start the "
+                  "server again");
     case Standing::replaced: return replaced_at(end.number);
     case Standing::must_claim:
       if (claim_ || end.hash == claimed_end_.hash) break;

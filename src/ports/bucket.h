@@ -46,7 +46,10 @@ class Bucket {
   virtual Result<void> remove(std::uint64_t number) = 0;
   // The name of a note begins with a letter. An absent note reads as empty, and a written one must not be empty.
   virtual Result<std::string> read_note(std::string_view name) = 0;
-  virtual Result<void> write_note(std::string_view name, std::string_view text) = 0;
+  // Returns false, and changes nothing, if the storage forbids a write that could replace something.
+  virtual Result<bool> write_note(std::string_view name, std::string_view text) = 0;
+  // It works wherever `create` does. Returns false, and changes nothing, if the name is taken.
+  virtual Result<bool> create_note(std::string_view name, std::string_view text) = 0;
   // Returns whether an earlier call has shown that the storage keeps versions of objects.
   [[nodiscard]] virtual bool keeps_versions() const noexcept { return false; }
   // Returns whether a mount can put other content in its place, without any call failing.

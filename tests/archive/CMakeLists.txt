@@ -5,7 +5,7 @@ armazem_test(archive_store_test
 
 # The simulation gets one copy of these sources, with bugs that planted.h switches on.
 set(code "#include \"archive/planted.h\"\n")
-foreach(name auditor chain_reader claim inventory marks object outbox ownership packer pruner publish restore search
+foreach(name auditor chain_reader claim inventory marks note object outbox ownership packer pruner publish restore search
              sender takeover verification)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${CMAKE_SOURCE_DIR}/src/archive/${name}.cc")
   file(READ "${CMAKE_SOURCE_DIR}/src/archive/${name}.cc" source)
@@ -26,6 +26,8 @@ plant(overlooks_a_gap "source_.read(request)" "source_.read(source_.read(request
 plant(old_server_goes_on "*lost != 0 || !is_owner_" "!is_owner_")
 plant(ignores_claims "!claim->empty()" "false")
 plant(overlooks_candidates "by_ == By::empty_newcomer" "false")
+plant(any_change_is_rival "seen.is_of_rival" "true")
+plant(overlooks_numbered_notes "later->empty()" "true")
 plant(forgets_inheritance "end.time_ms <= own.inherited_ms" "false")
 plant(trusts_empty_objects "bytes < bytes_min_" "false")
 plant(ignores_address "end.address != own.address" "false")

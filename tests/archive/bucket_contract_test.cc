@@ -72,8 +72,10 @@ TEST_P(BucketContract, AListHasTheSizesAfterAReplacement) {
 TEST_P(BucketContract, ANoteChangesAndIsNoObject) {
   EXPECT_EQ(bucket_->read_note("note").value(), "");
   for (const char* const text : {"first", "2"}) {
-    ASSERT_TRUE(bucket_->write_note("note", text));
+    ASSERT_TRUE(bucket_->write_note("note", text).value());
     EXPECT_EQ(bucket_->read_note("note").value(), text);
+    EXPECT_EQ(bucket_->create_note("once", text).value(), text[0] == 'f');
+    EXPECT_EQ(bucket_->read_note("once").value(), "first");
   }
   EXPECT_EQ(bucket_->first_after(0).value(), std::nullopt);
 }

@@ -42,8 +42,11 @@ class FaultyBucket final : public Bucket {
   Result<std::string> read_note(std::string_view name) override {
     return attempt([&] { return mounted().read_note(name); });
   }
-  Result<void> write_note(std::string_view name, std::string_view text) override {
+  Result<bool> write_note(std::string_view name, std::string_view text) override {
     return attempt([&] { return mounted().write_note(name, text); });
+  }
+  Result<bool> create_note(std::string_view name, std::string_view text) override {
+    return attempt([&] { return mounted().create_note(name, text); });
   }
 
   MemoryBucket stored;

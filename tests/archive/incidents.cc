@@ -27,6 +27,22 @@ void Simulation::drill_during_reboot() {
   demand(take_over(options_, meanwhile) == nullptr, "a drill takes the archive");
 }
 
+// The storage still works on an upload and on an answer when the machine is back.
+void Simulation::late_upload_after_reboot() {
+  write(*server_);
+  time_.pass(1s);
+  std::ignore = server_->packer->step();
+  const SealedObject late = server_->outbox->next().value();
+  server_->identity.site = random_();
+  server_->start(link_);
+  for (auto count = 1 + random_() % 15; count > 0; --count) moment();
+  std::ignore = bucket_.create(late.head.number, late.bytes);
+  for (auto count = random_() % 15; count > 0; --count) moment();
+  demand(ClaimNotes{bucket_}.answer.write(std::to_string(random_())).has_value(), "an answer is refused");
+  for (int i = 0; i < 50; ++i) moment();
+  demand(server_->sender->is_owner(), "a late upload keeps the archive from its owner");
+}
+
 void Simulation::late_mount_after_reboot() {
   link_.bare_mount_point.emplace();
   server_->identity.site = random_();
@@ -85,7 +101,8 @@ void Simulation::staging_gets_the_url() {
   }
   --staging->identity.address;
   staging->start(link_);
-  expect_exit(*staging, production_runs);
+  expect_no_upload(*staging, production_runs);
+  demand(production_runs || !staging->has_exited, "a doubt stops a store");
   server_->start(link_);
 }
 

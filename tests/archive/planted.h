@@ -11,6 +11,8 @@ enum class Bug {
   overlooks_candidates,
   forgets_inheritance,
   trusts_empty_objects,
+  any_change_is_rival,
+  overlooks_numbered_notes,
   // These were the rules of 0.4.0.
   ignores_claims,
   ignores_address,

@@ -26,7 +26,9 @@ Simulation::Simulation(std::uint64_t seed) : random_(seed), is_busy_(seed % 2 ==
   options_.pass_after_bytes_min = (20 + random_() % 100) * options_.object_bytes_min;
   options_.outbox_bytes_max = 150'000;
   link_.fails = [this] { return !is_calm_ && (is_down_ || one_in(200)); };
-  link_.tears = link_.is_versioned = true;
+  bucket_.forbids_overwriting = seed % 3 == 0;
+  link_.tears = !bucket_.forbids_overwriting;
+  link_.is_versioned = true;
   server_ = new_server(ModelStore(time_));
   server_->start(link_);
   demand(server_->send(), "the chain does not begin");
@@ -49,8 +51,8 @@ void Simulation::run_days(int days, const std::vector<Incident>& incidents) {
   pass_ticks(3 * ticks_per_day);
   demand(bucket_.objects.begin()->first > old, "old objects are not removed");
   link_.crossed_markers = 0;
-  demand(choose_state(link_, {.time_ms = time_.wall_ms()}) && link_.crossed_markers < 10,
-         "a restore lists delete markers");
+  demand(choose_state(link_, {.time_ms = time_.wall_ms()}).has_value(), "the newest state is not found");
+  demand(link_.crossed_markers < 10 || bucket_.forbids_overwriting, "a restore lists delete markers");
   pass_ticks(2, false);
   server_->audit();
   double bytes = 0;
@@ -188,7 +190,7 @@ void Simulation::recover() {
 }
 
 // It also tries to prune with a short retention, which the next tick would notice.
-void Simulation::expect_exit(ModelServer& second, bool first_runs) {
+void Simulation::expect_no_upload(ModelServer& second, bool first_runs) {
   for (int i = 0; i < 100 && !second.has_exited; ++i) {
     write(second);
     const auto before = bucket_.objects;
@@ -197,6 +199,10 @@ void Simulation::expect_exit(ModelServer& second, bool first_runs) {
     second.prune();
     first_runs ? moment() : time_.pass(Claim::step_interval);
   }
+}
+
+void Simulation::expect_exit(ModelServer& second, bool first_runs) {
+  expect_no_upload(second, first_runs);
   demand(second.has_exited, "a second server goes on");
 }
 

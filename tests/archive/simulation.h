@@ -18,7 +18,7 @@ class Simulation {
  public:
   using Incident = void (Simulation::*)();
 
-  // With an even seed, the store is almost idle.
+  // With an even seed, the store is almost idle. With every third, the bucket forbids overwriting, and tears nothing.
   explicit Simulation(std::uint64_t seed);
 
   // Each day has random faults, and ends with one of the incidents.
@@ -26,6 +26,7 @@ class Simulation {
 
   void drill();
   void drill_during_reboot();
+  void late_upload_after_reboot();
   void late_mount_after_reboot();
   void archive_loses_a_takeover();
   void rolling_deployment();
@@ -64,6 +65,8 @@ class Simulation {
   void strike();
   void lose_disk();
   void let_old_server_return();
+  // Lets a second server work until it exits, or for a while. It must leave the archive as it is.
+  void expect_no_upload(ModelServer& second, bool first_runs);
   void expect_exit(ModelServer& second, bool first_runs);
   void forget_promises();
   // Ends the faults, and checks that the archive gets all writes.

@@ -31,6 +31,7 @@ TEST(ArchiveSimulation, KeepsItsPromises) {
   const char* const seeds = std::getenv("ARMAZEM_ARCHIVE_SEEDS");
   const std::vector all{&Simulation::drill,
                         &Simulation::drill_during_reboot,
+                        &Simulation::late_upload_after_reboot,
                         &Simulation::late_mount_after_reboot,
                         &Simulation::archive_loses_a_takeover,
                         &Simulation::rolling_deployment,
@@ -41,7 +42,7 @@ TEST(ArchiveSimulation, KeepsItsPromises) {
                         &Simulation::flush_and_wrong_clock,
                         &Simulation::quota,
                         &Simulation::lost_object};
-  EXPECT_EQ(first_violation(Bug::none, all, seeds != nullptr ? std::stoull(seeds) : 4), "");
+  EXPECT_EQ(first_violation(Bug::none, all, seeds != nullptr ? std::stoull(seeds) : 6), "");
 }
 
 TEST(ArchiveSimulation, FindsPlantedBugs) {
@@ -56,7 +57,10 @@ TEST(ArchiveSimulation, FindsWrongOwners) {
   EXPECT_THAT(first_violation(Bug::overlooks_candidates, {&Simulation::drill_during_reboot}),
               HasSubstr("a drill takes"));
   EXPECT_THAT(first_violation(Bug::forgets_inheritance, {&Simulation::archive_loses_a_takeover}),
+              HasSubstr("does not catch up"));
+  EXPECT_THAT(first_violation(Bug::any_change_is_rival, {&Simulation::late_upload_after_reboot}),
               HasSubstr("the owner stops"));
+  EXPECT_THAT(first_violation(Bug::overlooks_numbered_notes, {&Simulation::drill}), HasSubstr("not catch up"));
   EXPECT_THAT(first_violation(Bug::torn_object_is_rival), HasSubstr("the owner stops"));
   EXPECT_THAT(first_violation(Bug::gives_up_at_once, {&Simulation::rolling_deployment}), HasSubstr("with no server"));
 }

@@ -196,4 +196,7 @@ def test_the_endpoint_tells_staging_from_production(mocked: Archive, fake_server
     mocked.start_server("--archive", mocked.url, data=copy, env=of_production).stop()
     staging = shutil.copytree(copy, mocked.new_path())
     mocked.start_server("--archive", mocked.url, data=staging, env=of_staging).stop()
-    assert "may be a copy" in mocked.refusal(staging, code=2, env=of_production)
+    in_doubt = mocked.start_server("--archive", mocked.url, data=staging, env=of_production)
+    logged(in_doubt, "may be a copy")
+    assert metric(in_doubt, "sent_objects_total") == 0
+    in_doubt.kill()

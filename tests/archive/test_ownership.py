@@ -2,8 +2,10 @@
 
 import contextlib
 import os
+import re
 import shutil
 import signal
+import subprocess
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -48,13 +50,25 @@ def test_drills_never_stop_production(archive: Archive, load: str) -> None:
     def drill(_: int) -> None:
         data = archive.new_path()
         assert "another server still writes" in archive.refusal(data, "--restore-if-empty", code=2)
-        assert not list(data.iterdir())
+        assert [path.name for path in data.iterdir()] == ["REFUSED"]
 
     with writing(production) if load == "busy" else contextlib.nullcontext(), ThreadPoolExecutor(10) as pool:
         list(pool.map(drill, range(ROUNDS)))
     logged(production, "another server has asked")
     ask(production, "SET", "later", "write")
     archive.assert_equals(production)
+
+
+@pytest.mark.slow
+def test_a_refused_drill_stays_refused_until_it_is_confirmed(directory: Archive) -> None:
+    production, data = production_of(directory), directory.new_path()
+    directory.refusal(data, "--restore-if-empty", code=2)
+    production.stop()
+    before = directory.names()
+    [command] = re.findall(r"run: (rm '.*?')", directory.refusal(data, "--restore-if-empty", code=2))
+    assert directory.names() == before
+    subprocess.run(["sh", "-ec", command], check=True)
+    assert ask(directory.serve("--restore-if-empty", data=data), "GET", "key") == b"production"
 
 
 def test_rolling_deployments_end_with_one_server_that_has_all(archive: Archive) -> None:
@@ -104,7 +118,11 @@ def test_staging_cannot_write_into_the_history_of_production(archive: Archive) -
         ask(staging, "SET", "key", "staging")
         until_archived(staging)
     staging.stop()
-    assert "has used another one since" in archive.refusal(copy, code=2)
+    before = archive.names()
+    in_doubt = archive.serve(data=copy)
+    logged(in_doubt, "has used another one since")
+    in_doubt.kill()
+    assert archive.names() == before
     production.restart()
     (copy / "outbox/CONTINUE").touch()
     assert "another server still writes" in archive.refusal(copy, code=2)
@@ -126,7 +144,13 @@ def test_a_moved_directory_returns_from_another_archive_as_the_error_says(direct
     moved = shutil.copytree(production.data, directory.new_path())
     (typo := directory.new_path()).mkdir()
     directory.start_server("--archive", typo, data=moved).stop()
-    assert "create the empty file outbox/CONTINUE" in directory.refusal(moved, code=2)
+    before = directory.names()
+    ask(in_doubt := directory.serve(data=moved), "SET", "written", "in doubt")
+    logged(in_doubt, "create the empty file outbox/CONTINUE")
+    lag = metric(in_doubt, "lag_seconds")
+    until(lambda: metric(in_doubt, "lag_seconds") > lag + 1, 60, "the lag, which raises the alert")
+    in_doubt.kill()
+    assert directory.names() == before
     (confirmation := moved / "outbox/CONTINUE").touch()
     ask(server := directory.serve(data=moved), "SET", "key", "moved")
     directory.assert_equals(server)

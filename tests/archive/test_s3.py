@@ -1,6 +1,7 @@
 """What only S3 has: certificates, credentials, and storage that does not keep to the protocol."""
 
 import re
+import shutil
 import signal
 import subprocess
 from pathlib import Path
@@ -61,7 +62,7 @@ class CarelessStorage:
         name = target.removeprefix("/bucket/")
         if query := parse_qs(urlsplit(target).query):
             after = "" if self.ignored == "start-after" else query["start-after"][0]
-            keys = "".join(f"<Key>{key}</Key>" for key in sorted(self.objects) if key > after)
+            keys = "".join(f"<Key>{key}</Key>" for key in sorted(self.objects) if after < key < "x/a")
             return answer(200, f"<ListBucketResult><IsTruncated>false</IsTruncated>{keys}</ListBucketResult>".encode())
         if method == "GET":
             return answer(200, self.objects[name]) if name in self.objects else answer(404, b"<Code>NoSuchKey</Code>")
@@ -81,6 +82,26 @@ def test_careless_storage_is_refused_at_every_start(archive_at, ignored):
         archive.url += "&exclusive=no"
         ask(server := archive.serve(data=data), "SET", "key", "value")
         archive.assert_equals(server)
+
+
+@pytest.mark.slow
+def test_a_bucket_that_forbids_overwriting_and_deleting(archive_at):
+    storage = CarelessStorage(None)
+
+    def guarded(request):
+        head = request.partition(b"\r\n\r\n")[0].lower()
+        is_allowed = head.startswith(b"get ") or (head.startswith(b"put ") and b"if-none-match" in head)
+        return storage(request) if is_allowed else answer(403, b"<Error><Code>AccessDenied</Code></Error>")
+
+    archive = archive_at(guarded)
+    ask(crashed := archive.serve(), "SET", "key", "before")
+    until_archived(crashed)
+    crashed.kill()
+    ask(rebooted := archive.serve(data=shutil.copytree(crashed.data, archive.new_path())), "SET", "key", "after")
+    archive.assert_equals(rebooted)
+    assert "another server still writes" in archive.refusal(archive.new_path(), "--restore-if-empty", code=2)
+    rebooted.stop()
+    assert ask(archive.serve("--restore-if-empty"), "GET", "key") == b"after"
 
 
 def test_a_restore_waits_through_a_passing_error(archive_at):

@@ -13,6 +13,7 @@ class MemoryBucket : public Bucket {
     return objects.emplace(number, bytes).second;
   }
   Result<void> replace(std::uint64_t number, std::string_view bytes) override {
+    if (forbids_overwriting) return fail(ErrorCode::unavailable, "access denied");
     objects[number] = bytes;
     return {};
   }
@@ -35,11 +36,15 @@ class MemoryBucket : public Bucket {
     const auto found = notes.find(name);
     return found == notes.end() ? "" : found->second;
   }
-  Result<void> write_note(std::string_view name, std::string_view text) override {
-    notes[std::string(name)] = text;
-    return {};
+  Result<bool> write_note(std::string_view name, std::string_view text) override {
+    if (!forbids_overwriting) notes[std::string(name)] = text;
+    return !forbids_overwriting;
+  }
+  Result<bool> create_note(std::string_view name, std::string_view text) override {
+    return notes.emplace(name, text).second;
   }
 
+  bool forbids_overwriting = false;
   std::map<std::uint64_t, std::string> objects;
   std::map<std::string, std::string, std::less<>> notes;
 };

@@ -83,6 +83,20 @@ Result<void> overwrite_file(const fs::path& path, std::string_view bytes, mode_t
   return file_error("write", path, code);
 }
 
+// Returns false if the name is taken.
+Result<bool> create_file(const fs::path& path, std::string_view bytes, mode_t mode) {
+  std::string unfinished = path.string().append(unfinished_mark).append("XXXXXX");
+  const io::FileDescriptor file(::mkostemp(unfinished.data(), O_CLOEXEC));
+  if (!file.is_open()) return file_error("create", path);
+  ::fchmod(file.get(), mode);
+  const bool is_created = write_and_sync(file.get(), bytes) && name_without_replacing(unfinished, path);
+  const int code = errno;
+  ::unlink(unfinished.c_str());
+  if (!is_created && ::access(path.c_str(), F_OK) != 0) return file_error("write", path, code);
+  if (Result<void> synced = sync_folder(path.parent_path()); !synced) return fail(std::move(synced.error()));
+  return is_created;
+}
+
 class DirectoryBucket final : public Bucket {
  public:
   explicit DirectoryBucket(std::string path) : root_(std::move(path)) {}
@@ -92,15 +106,8 @@ class DirectoryBucket final : public Bucket {
   Result<bool> create(std::uint64_t number, std::string_view bytes) override {
     const fs::path path = root_ / object_name(number);
     if (Result<void> made = make_folder(path.parent_path()); !made) return fail(std::move(made.error()));
-    std::string unfinished = path.string().append(unfinished_mark).append("XXXXXX");
-    const io::FileDescriptor file(::mkostemp(unfinished.data(), O_CLOEXEC));
-    if (!file.is_open()) return file_error("create", path);
-    const bool is_created = write_and_sync(file.get(), bytes) && name_without_replacing(unfinished, path);
-    const int code = errno;
-    ::unlink(unfinished.c_str());
-    if (!is_created && ::access(path.c_str(), F_OK) != 0) return file_error("write", path, code);
-    if (!has_cleaned_.exchange(true)) remove_unfinished(path);
-    if (Result<void> synced = sync_folder(path.parent_path()); !synced) return fail(std::move(synced.error()));
+    Result<bool> is_created = create_file(path, bytes, 0600);
+    if (is_created && !has_cleaned_.exchange(true)) remove_unfinished(path);
     return is_created;
   }
 
@@ -150,8 +157,13 @@ class DirectoryBucket final : public Bucket {
   }
 
   // The server must be able to read what a drill by root has written.
-  Result<void> write_note(std::string_view name, std::string_view text) override {
-    return overwrite_file(root_ / name, text, 0644);
+  Result<bool> write_note(std::string_view name, std::string_view text) override {
+    if (Result<void> written = overwrite_file(root_ / name, text, 0644); !written) return fail(written.error());
+    return true;
+  }
+
+  Result<bool> create_note(std::string_view name, std::string_view text) override {
+    return create_file(root_ / name, text, 0644);
   }
 
  private:

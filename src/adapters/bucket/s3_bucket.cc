@@ -61,6 +61,10 @@ bool says_absent(const Result<S3Client::Answer>& answer) {
   return answer && answer->status == 404 && xml_text(answer->body, "Code") == "NoSuchKey";
 }
 
+bool says_denied(const Result<S3Client::Answer>& answer) {
+  return answer && answer->status == 403 && xml_text(answer->body, "Code") == "AccessDenied";
+}
+
 bool says_removed(const Result<S3Client::Answer>& answer) {
   if (says_absent(answer)) return true;
   return answer && (answer->status == 200 || answer->status == 204) && xml_text(answer->body, "Code").empty();
@@ -83,18 +87,12 @@ class S3Bucket final : public Bucket {
   explicit S3Bucket(S3Options options) : options_(std::move(options)) {}
 
   Result<bool> create(std::uint64_t number, std::string_view bytes) override {
-    if (!options_.is_exclusive) {
-      const auto stored = read(number, 1);
-      if (!stored) return fail(stored.error());
-      if (*stored) return false;
-    }
-    const auto answer = client_.call({"PUT", path_of(number), options_.is_exclusive ? "If-None-Match: *" : "", bytes});
-    if (answer && answer->status == 412) return false;
-    if (Result<void> stored = confirm(path_of(number), bytes, answer); !stored) return fail(std::move(stored.error()));
-    return true;
+    return put_if_absent(path_of(number), bytes);
   }
 
-  Result<void> replace(std::uint64_t number, std::string_view bytes) override { return put(path_of(number), bytes); }
+  Result<void> replace(std::uint64_t number, std::string_view bytes) override {
+    return confirm(path_of(number), bytes, client_.call({"PUT", path_of(number), "", bytes}));
+  }
 
   Result<std::optional<std::string>> read(std::uint64_t number, std::size_t bytes_max) override {
     return get(path_of(number), bytes_max);
@@ -140,8 +138,16 @@ class S3Bucket final : public Bucket {
     return text.error().code == ErrorCode::data_damaged ? Result<std::string>("") : fail(text.error());
   }
 
-  Result<void> write_note(std::string_view name, std::string_view text) override {
-    return put(path_of(name), text, Pace::urgent);
+  // If the key may not write at all, the next call says so.
+  Result<bool> write_note(std::string_view name, std::string_view text) override {
+    const auto answer = client_.call({"PUT", path_of(name), "", text, Pace::urgent});
+    if (says_denied(answer)) return false;
+    if (Result<void> stored = confirm(path_of(name), text, answer); !stored) return fail(std::move(stored.error()));
+    return true;
+  }
+
+  Result<bool> create_note(std::string_view name, std::string_view text) override {
+    return put_if_absent(path_of(name), text, Pace::urgent);
   }
 
   [[nodiscard]] bool keeps_versions() const noexcept override { return client_.has_seen_version(); }
@@ -155,8 +161,7 @@ class S3Bucket final : public Bucket {
     const std::string range = bytes_max == whole ? "" : "Range: bytes=0-" + std::to_string(bytes_max - 1);
     auto answer = client_.call({"GET", path, range, "", pace});
     if (says_absent(answer)) return std::nullopt;
-    const bool is_denied = answer && answer->status == 403 && xml_text(answer->body, "Code") == "AccessDenied";
-    if (is_denied && is_unlisted(path)) return std::nullopt;
+    if (says_denied(answer) && is_unlisted(path)) return std::nullopt;
     if (answer && answer->status == 416) return std::string();  // The object is empty.
     if (!answer || (answer->status != 200 && answer->status != 206)) return failure("read", path, answer);
     answer->body.resize(std::min(answer->body.size(), bytes_max));
@@ -170,8 +175,16 @@ class S3Bucket final : public Bucket {
            xml_text(answer->body, "Key").empty();
   }
 
-  Result<void> put(const std::string& path, std::string_view bytes, Pace pace = Pace::usual) {
-    return confirm(path, bytes, client_.call({"PUT", path, "", bytes, pace}));
+  Result<bool> put_if_absent(const std::string& path, std::string_view bytes, Pace pace = Pace::usual) {
+    if (!options_.is_exclusive) {
+      const auto stored = get(path, 1, pace);
+      if (!stored) return fail(stored.error());
+      if (*stored) return false;
+    }
+    const auto answer = client_.call({"PUT", path, options_.is_exclusive ? "If-None-Match: *" : "", bytes, pace});
+    if (answer && answer->status == 412) return false;
+    if (Result<void> stored = confirm(path, bytes, answer); !stored) return fail(std::move(stored.error()));
+    return true;
   }
 
   // A status of 200 proves nothing. Without an ETag, which some proxies drop, the object is read back.

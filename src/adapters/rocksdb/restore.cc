@@ -68,7 +68,7 @@ Result<bool> is_unused_directory(const std::string& path) {
   const auto names = names_in_directory(path);
   if (!names) return fail(names.error());
   return std::ranges::all_of(*names, [](const std::string& name) {
-    return name == "lost+found" || name == fs::path(restored_folder).concat(partial_suffix);
+    return name == "lost+found" || name == refused_file || name == fs::path(restored_folder).concat(partial_suffix);
   });
 }
 

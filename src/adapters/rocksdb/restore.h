@@ -21,7 +21,10 @@ struct RestoreSteps {
 // The rules of `back_up` apply to `to`: it must be new or empty, and appears only when all is well. Blocks.
 [[nodiscard]] Result<void> restore_to(const RocksdbOptions& options, const std::string& to, const RestoreSteps& steps);
 
-// Returns whether the directory is missing, or holds only what a new volume or an interrupted restore has.
+// This empty file in a data directory says that a running owner has refused it the archive.
+inline constexpr const char* refused_file = "REFUSED";
+
+// Returns whether the directory is missing, or holds only what a new volume, or an interrupted or refused restore has.
 [[nodiscard]] Result<bool> is_unused_directory(const std::string& path);
 
 // Restores into the unused directory of `options`, which may be a mount point. It builds the database in a folder

@@ -1,0 +1,53 @@
+#include "archive/note.h"
+
+#include <utility>
+
+namespace armazem::archive {
+namespace {
+
+constexpr int note_names_tried_max = 16;  // Each one that is taken means that another server writes at this moment.
+
+}  // namespace
+
+Result<std::string> Note::read() {
+  const Result<std::string> overwritten = bucket_.read_note(name_);
+  const Result<std::string> created = overwritten ? read_newest() : overwritten;
+  return created ? *overwritten + *created : created;
+}
+
+Result<void> Note::write(std::string_view text) {
+  Result<bool> is_written = bucket_.write_note(name_, text);
+  if (is_written && !*is_written) {
+    if (const Result<std::string> found = read_newest(); !found) return fail(found.error());
+  }
+  const std::uint64_t newest = newest_;
+  for (int tried = 1; is_written && !*is_written; ++tried) {
+    if (tried > note_names_tried_max) return fail(ErrorCode::unavailable, "no name is free for " + std::string(name_));
+    is_written = bucket_.create_note(numbered(newest + static_cast<std::uint64_t>(tried)), text);
+  }
+  return is_written ? Result<void>() : fail(std::move(is_written.error()));
+}
+
+std::string Note::numbered(std::uint64_t number) const { return std::string(name_) + "-" + std::to_string(number); }
+
+// The step doubles while it finds a note. The search begins anew if the archive was emptied.
+Result<std::string> Note::read_newest() {
+  std::uint64_t newest = newest_;
+  Result<std::string> text = newest == 0 ? std::string() : bucket_.read_note(numbered(newest));
+  if (!text) return text;
+  if (text->empty()) newest = 0;
+  for (std::uint64_t step = 1; step > 0;) {
+    Result<std::string> later = bucket_.read_note(numbered(newest + step));
+    if (!later) return later;
+    if (later->empty()) {
+      step /= 2;
+    } else {
+      text = std::move(later);
+      newest += std::exchange(step, 2 * step);
+    }
+  }
+  newest_ = newest;
+  return text;
+}
+
+}  // namespace armazem::archive

@@ -1,0 +1,37 @@
+// A text that servers leave for each other in the archive. It needs no more of the storage than the objects do.
+//
+// It is written over its last text, where 0.5.0 looks for it. If the storage forbids that, each text is created under the
+// next free name: NAME-1, NAME-2, and so on. A reader gets both.
+//
+// Thread rule: any thread, several at once.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "ports/bucket.h"
+
+namespace armazem::archive {
+
+class Note {
+ public:
+  // `bucket` and `name` must outlive it.
+  Note(Bucket& bucket, std::string_view name) noexcept : bucket_(bucket), name_(name) {}
+
+  // The result contains the text that was written last, and is empty if there is none.
+  [[nodiscard]] Result<std::string> read();
+  [[nodiscard]] Result<void> write(std::string_view text);
+
+ private:
+  [[nodiscard]] std::string numbered(std::uint64_t number) const;
+  // Sets `newest_`, and returns its text.
+  [[nodiscard]] Result<std::string> read_newest();
+
+  Bucket& bucket_;
+  const std::string_view name_;
+  std::atomic<std::uint64_t> newest_{0};  // The next search begins here.
+};
+
+}  // namespace armazem::archive
