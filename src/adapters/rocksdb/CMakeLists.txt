@@ -20,6 +20,7 @@ armazem_layer(rocksdb
     held_files.cc
     hot_records.cc
     info_log.cc
+    known_logs.cc
     log_checker.cc
     log_files.cc
     log_reader.cc

@@ -9,7 +9,9 @@
 #include <ranges>
 
 #include "adapters/rocksdb/engine.h"
+#include "adapters/rocksdb/known_logs.h"
 #include "adapters/rocksdb/opened_into.h"
+#include "adapters/rocksdb/restore.h"
 #include "core/text.h"
 #include "io/socket.h"
 
@@ -34,7 +36,7 @@ tl::unexpected<Error> damaged_directory(const fs::path& path, const std::string&
 bool harmless_before_creation(std::string_view name) {
   return name == "LOCK" || name == "IDENTITY" || name.starts_with("SYNCED") || name == "lost+found" ||
          name.starts_with("LOG") || name.starts_with("MANIFEST-") || name.starts_with("OPTIONS-") ||
-         name.ends_with(".dbtmp");
+         name.ends_with(".dbtmp") || name.starts_with(known_logs_file) || name == refused_file;
 }
 
 struct SilentLogger final : rocksdb::Logger {
@@ -201,8 +203,12 @@ Result<bool> open_and_check(const std::string& path, Engine& found) {
   const bool has_meta = found.wanted.size() > changes_at && found.wanted.back().name == meta;
   const bool has_others = found.wanted.size() < existing.size();
   if (has_others && !has_meta) return not_ours(path);
-  status = rocksdb::DB::OpenForReadOnly(found.settings, path, found.wanted, &found.families, OpenedInto(found.db));
+  ReplayedLogs replayed;
+  rocksdb::DBOptions watched = found.settings;
+  watched.wal_filter = &replayed;  // RocksDB calls it only while it opens.
+  status = rocksdb::DB::OpenForReadOnly(watched, path, found.wanted, &found.families, OpenedInto(found.db));
   if (!status.ok()) return fail(open_error(path, with_damaged_files(status, path, found)));
+  if (auto of_one_time = replayed.check(path, *found.env); !of_one_time) return fail(std::move(of_one_time.error()));
   // Without a format number and without a key it is a creation of ours that was interrupted. But that has no tables.
   if (!has_others && holds_no_key(found)) {
     if (!has_file_like(path, found, ".sst")) return true;

@@ -17,6 +17,7 @@
 #include "adapters/rocksdb/commit/batch_operations.h"
 #include "adapters/rocksdb/hash_memtable.h"
 #include "adapters/rocksdb/info_log.h"
+#include "adapters/rocksdb/known_logs.h"
 #include "adapters/rocksdb/log_files.h"
 #include "adapters/rocksdb/opened_into.h"
 #include "core/assert.h"
@@ -80,7 +81,7 @@ class TableFiles final : public rocksdb::FileSystemWrapper {
 std::shared_ptr<rocksdb::FileSystem> file_system_for(const RocksdbOptions& options) {
   const auto files =
       options.test_file_system ? with_padded_logs(options.test_file_system) : std::make_shared<TableFiles>();
-  return options.keeps_logs ? with_kept_logs(files) : files;
+  return with_known_logs(options.keeps_logs ? with_kept_logs(files) : files);
 }
 
 // ---- settings: the one place with tuning in it

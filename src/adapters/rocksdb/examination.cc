@@ -175,6 +175,11 @@ Findings examine_rocksdb(const RocksdbOptions& options, const TimeSource& time, 
   return findings;
 }
 
+Result<void> check_data_directory(const RocksdbOptions& options) {
+  const Result<bool> prepared = rocks::prepare_directory(options);
+  return prepared ? Result<void>() : fail(prepared.error());
+}
+
 bool is_in_use(const std::string& path) {
   const io::FileDescriptor file(::open((path + "/LOCK").c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
   struct flock lock{};

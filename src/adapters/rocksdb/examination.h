@@ -14,6 +14,9 @@ namespace armazem {
 [[nodiscard]] Findings examine_rocksdb(const RocksdbOptions& options, const TimeSource& time,
                                        std::chrono::milliseconds timeout);
 
+// Makes the checks of a start on a data directory that exists. The same rule applies.
+[[nodiscard]] Result<void> check_data_directory(const RocksdbOptions& options);
+
 // Returns whether a server has this data directory open. The same rule applies.
 [[nodiscard]] bool is_in_use(const std::string& path);
 

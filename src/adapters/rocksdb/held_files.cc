@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "adapters/rocksdb/engine.h"
+#include "adapters/rocksdb/known_logs.h"
 #include "adapters/rocksdb/log_checker.h"
 #include "adapters/rocksdb/log_files.h"
 #include "io/socket.h"
@@ -187,7 +188,7 @@ Result<std::vector<std::string>> database_files(const std::string& directory) {
   }
   if (error) return fail(ErrorCode::precondition, "data directory '" + directory + "': " + error.message());
   // A listing may miss a file that is being replaced.
-  names.insert(names.end(), {"CURRENT", "IDENTITY", "SYNCED"});
+  names.insert(names.end(), {"CURRENT", "IDENTITY", "SYNCED", known_logs_file});
   return names;
 }
 

@@ -1,0 +1,45 @@
+// Keeps a data directory to one time.
+//
+// RocksDB replays every log that it finds. If a backup is unpacked over the directory, later logs survive beside the
+// backup's tables, and the result is a state that never existed. So the file KNOWN-LOGS names the database, its manifest
+// and its logs. It is durable before a new log exists, so no crash leaves a log that it lacks.
+//
+// The logs that a start replays must be those of that manifest, and each batch must begin where the last one ended.
+#pragma once
+
+#include <rocksdb/file_system.h>
+#include <rocksdb/wal_filter.h>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "core/result.h"
+
+namespace armazem::rocks {
+
+inline constexpr const char* known_logs_file = "KNOWN-LOGS";
+
+// Writes that file before each new log, and after each new manifest.
+[[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_known_logs(const std::shared_ptr<rocksdb::FileSystem>& base);
+
+// Watches the replay of a database that is being opened.
+class ReplayedLogs final : public rocksdb::WalFilter {
+ public:
+  [[nodiscard]] const char* Name() const override { return "ReplayedLogs"; }
+  WalProcessingOption LogRecordFound(unsigned long long number, const std::string& name,
+                                     const rocksdb::WriteBatch& batch, rocksdb::WriteBatch* other,
+                                     bool* is_changed) override;
+
+  // Fails with data_damaged if a log is of another time than the manifest.
+  [[nodiscard]] Result<void> check(const std::string& path, rocksdb::Env& env) const;
+
+ private:
+  std::set<std::string> with_content_;
+  std::set<std::string> after_gap_;
+  std::optional<std::uint64_t> next_sequence_;
+};
+
+}  // namespace armazem::rocks

@@ -1,0 +1,68 @@
+"""A backup is unpacked over the data directory, whose later logs survive that."""
+
+import json
+import shutil
+import subprocess
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from support.archives import ask
+from support.doctor import doctor
+from support.server import Server, run_to_exit
+
+Start = Callable[..., Server]
+
+
+def files_of(folder: Path) -> dict[Path, bytes]:
+    return {path: path.read_bytes() for path in folder.iterdir()}
+
+
+def back_up(server: Server, way: str, backup: Path) -> None:
+    if way.startswith("stopped"):
+        server.stop()
+    if way.startswith("command"):
+        assert run_to_exit("backup", "--data", server.data, "--to", backup)[0] == 0
+    else:
+        shutil.copytree(server.data, backup)
+    if way.endswith("0.5.0"):
+        (backup / "KNOWN-LOGS").unlink()
+    if way.startswith("stopped"):
+        server.restart()
+
+
+@pytest.mark.parametrize("way", ["running", "stopped", "command", "stopped, of 0.5.0", "command, of 0.5.0"])
+@pytest.mark.parametrize("crashes", [True, False], ids=["killed", "stopped"])
+def test_a_directory_is_of_one_time(start_server: Start, tmp_path: Path, way: str, crashes: bool) -> None:
+    server, backup = start_server("--redis-port", 0), tmp_path / "backup"
+    ask(server, "MSET", "balance", 100, "jobs", "a")
+    back_up(server, way, backup)
+    ask(server, "MSET", "balance", 50, "jobs", "ab")
+    server.stop()
+    ask(server.restart(), "APPEND", "jobs", "c")
+    server.kill() if crashes else server.stop()
+    shutil.copytree(backup, server.data, dirs_exist_ok=True)
+    if not crashes and way.startswith("command"):
+        (server.data / "SYNCED").unlink()  # The start would miss the later writes, and say so.
+
+    if crashes:
+        before = files_of(server.data)
+        assert "two times" in doctor("--data", server.data).text("problem store database")
+        assert run_to_exit("backup", "--data", server.data, "--to", tmp_path / "other")[0] == 1
+        code, printed = run_to_exit("serve", "--port", 0, "--data", server.data)
+        reason = json.loads(printed.splitlines()[-1])["reason"]
+        assert code != 0 and max(server.data.glob("*.log")).name in reason and files_of(server.data) == before
+        subprocess.run(["sh", "-ec", reason.partition("run: ")[2]], check=True)
+    assert ask(server.restart(), "MGET", "balance", "jobs") == [b"100", b"a"]
+
+
+def test_an_older_release_has_crashed_since(start_server: Start) -> None:
+    """It leaves the note as it was."""
+    server = start_server("--redis-port", 0)
+    server.stop()
+    note = (server.data / "KNOWN-LOGS").read_bytes()
+    ask(server.restart(), "SET", "key", "value")
+    server.kill()
+    (server.data / "KNOWN-LOGS").write_bytes(note)
+    assert ask(server.restart(), "GET", "key") == b"value"
