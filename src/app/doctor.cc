@@ -13,6 +13,7 @@
 #include "app/archive_checks.h"
 #include "app/credentials.h"
 #include "app/doctor_report.h"
+#include "app/open_ports.h"
 #include "app/redundancy.h"
 #include "cli/server_commands.h"
 #include "io/log.h"
@@ -37,12 +38,27 @@ void check_tier_settings(const Settings& settings, bool of_worker, Findings& fin
   }
 }
 
+void check_open_ports(const OpenPorts& ports, Findings& findings) {
+  std::string where;
+  for (const io::HostPort& one : ports.addresses) where.append(where.empty() ? "" : ", ").append(one.text());
+  where = "; the running server listens on " + (where.empty() ? "no port" : where);
+  if (ports.authenticates) return findings.ok("access", "clients need the password or an API key" + where);
+  if (std::ranges::none_of(ports.addresses, is_beyond_loopback, &io::HostPort::host)) {
+    return findings.ok("access", "no API keys, and only this machine can connect" + where);
+  }
+  findings.note("access", "no API keys: everybody who can reach the port can read and write" + where,
+                "Set a password, or make sure that only trusted clients can reach it");
+}
+
 void check_api_keys(const Settings& settings, const TimeSource& time, Findings& findings) {
   if (const Result<void> allowed = check_access_settings(settings); !allowed) {
     return findings.problem("access", allowed.error().message, "'armazem serve' refuses to start until then");
   }
   if (const auto password = open_password(settings); !password) {
     return findings.problem("access", password.error().message, "'armazem serve' refuses to start until then");
+  }
+  if (const auto ports = find_open_ports(settings); ports && (settings.keys_file.empty() || !ports->authenticates)) {
+    return check_open_ports(*ports, findings);
   }
   if (settings.keys_file.empty()) {
     if (settings.has_password()) return findings.ok("access", "clients need the password");

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <filesystem>
 #include <thread>
 #include <utility>
 
@@ -15,6 +16,7 @@
 #include "app/housekeeping.h"
 #include "app/length_metrics.h"
 #include "app/machine_sizes.h"
+#include "app/open_ports.h"
 #include "app/redis_server.h"
 #include "app/redis_server_settings.h"
 #include "app/redundancy_watch.h"
@@ -184,6 +186,7 @@ struct ServerNode {
   resp::TrackingHub tracking{runtime.loops, *tiers.feed, transactor, introspection.connections};
   resp::Server redis{redis_services(), redis_options(), redis_metrics};
   std::unique_ptr<Ticker> ticker = nullptr;
+  OpenPorts open_ports{settings.authenticates(), {}};
   std::vector<std::unique_ptr<Listener>> redis_listeners = {};
   std::unique_ptr<http::Server> admin_server = nullptr;
   std::unique_ptr<http::Server> server = nullptr;  // See RedisServerSettings::serves_http.
@@ -314,6 +317,7 @@ struct ServerNode {
     redis_listeners.push_back(std::move(*started));
     if (!options.socket_path.empty()) log::info("Redis socket", {{"path", options.socket_path}});
     if (!options.has_port) return {};
+    open_ports.addresses.push_back({options.address, redis_listeners.back()->port()});
     log::info("Redis protocol", {{"address", options.address}, {"port", redis_listeners.back()->port()}});
     return {};
   }
@@ -342,6 +346,7 @@ struct ServerNode {
       if (!started) return fail(std::move(started.error()).with_context("--admin-listen"));
       admin_server = std::move(*started);
       admin_port = admin_server->listener().port();
+      open_ports.addresses.push_back({admin.address, admin_port});
       log::info("administration", {{"address", settings.admin_address}, {"port", admin_server->listener().port()}});
     }
     if (auto listening = settings.speaks_redis() ? listen_for_redis() : Result<void>(); !listening) {
@@ -353,7 +358,9 @@ struct ServerNode {
       if (!started) return fail(std::move(started.error()));
       server = std::move(*started);
       main_port = server->listener().port();
+      open_ports.addresses.push_back({options.address, main_port});
     }
+    note_open_ports(settings, open_ports);
     note_http_port(settings, main_port);
     ticker = std::make_unique<Ticker>(runtime.loops[0], runtime.time,
                                       [this](TaskScope& scope, MonotonicTime now) { tick(scope, now); });
@@ -441,6 +448,10 @@ Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end) {
   if (!keys) return fail(keys.error());
   const Result<std::unique_ptr<Password>> password = open_password(settings);
   if (!password) return fail(password.error());
+  // An empty directory has nothing to convert, and may restore while its predecessor still has the ports.
+  if (std::error_code unknown; std::filesystem::exists(settings.rocksdb.path + "/CURRENT", unknown)) {
+    if (Result<void> free = check_ports_are_free(settings); !free) return free;
+  }
   warn_about_little_memory();
   Runtime runtime(settings, "http");
   Result<Tiers> tiers = open_for_server(settings, runtime);

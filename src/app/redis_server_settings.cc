@@ -6,6 +6,7 @@
 #include <fstream>
 
 #include "access/password.h"
+#include "io/saved_text.h"
 #include "io/socket.h"
 #include "resp/protocol/request_parser.h"
 
@@ -25,6 +26,36 @@ bool is_given(const SettingTexts& texts, const std::string& name) {
   return texts.contains(name) && texts.at(name) != "none" && texts.at(name) != "false";
 }
 
+// Bitnami's images read these files unasked, and any of them may restrict access.
+void add_unread_files(const drop_in::Directives& read, std::vector<std::string>& guards) {
+  for (const char* const folder : {"redis/etc", "redis/mounted-etc", "valkey/etc", "valkey/mounted-etc"}) {
+    std::error_code error;
+    std::filesystem::directory_iterator at(std::filesystem::path("/opt/bitnami") / folder, error);
+    for (const std::filesystem::directory_iterator end; !error && at != end; at.increment(error)) {
+      const std::string file = at->path();
+      const auto is_of_file = [&](const drop_in::Directive& one) { return one.place.starts_with(file + ", line"); };
+      if (file.ends_with(".conf") && std::ranges::none_of(read, is_of_file)) guards.push_back(file);
+    }
+  }
+}
+
+// Bitnami's images restrict access by these variables, and the official ones ignore them.
+void add_ignored_variables(char** environment, std::vector<std::string>& guards) {
+  for (const std::string prefix : {"REDIS_", "VALKEY_"}) {
+    const auto value = [&](const char* name) { return io::lower_case(variable_in(environment, prefix + name)); };
+    const auto is_on = [&](const char* name) {
+      return value(name) == "yes" || value(name) == "true" || value(name) == "1";
+    };
+    const auto is_off = [&](const char* name) { return !value(name).empty() && !is_on(name); };
+    for (const char* const name : {"PASSWORD", "PASSWORD_FILE", "ACLFILE", "DISABLE_COMMANDS", "OVERRIDES_FILE"}) {
+      if (!value(name).empty()) guards.push_back(prefix + name);
+    }
+    if (is_on("TLS_ENABLED") && !is_off("TLS_AUTH_CLIENTS")) guards.push_back(prefix + "TLS_ENABLED");
+    if (is_off("ALLOW_REMOTE_CONNECTIONS")) guards.push_back(prefix + "ALLOW_REMOTE_CONNECTIONS");
+  }
+  if (!variable_in(environment, "REDIS_EXTRA_FLAGS").empty()) guards.emplace_back("REDIS_EXTRA_FLAGS");
+}
+
 // The images of Valkey and of Redis Stack take further arguments from variables.
 Result<drop_in::RedisOptions> read_redis_options(std::span<char*> given, char** environment) {
   std::vector<std::string> arguments(given.begin(), given.end());
@@ -35,20 +66,27 @@ Result<drop_in::RedisOptions> read_redis_options(std::span<char*> given, char** 
   }
   Result<drop_in::Directives> directives = drop_in::parse_arguments(arguments);
   if (directives) directives = drop_in::with_included_files(std::move(*directives));
-  return directives ? drop_in::options_of(*directives) : fail(directives.error());
+  Result<drop_in::RedisOptions> options = directives ? drop_in::options_of(*directives) : fail(directives.error());
+  if (!options) return options;
+  add_ignored_variables(environment, options->unkept_guards);
+  if (variable_in(environment, image_variable) == "true") add_unread_files(*directives, options->unkept_guards);
+  return options;
 }
 
-// Bitnami's images take their password from these variables, and the official ones ignore them.
-Result<void> check_no_password_is_meant(char** environment) {
-  for (const std::string name : {"REDIS_PASSWORD", "REDIS_PASSWORD_FILE", "VALKEY_PASSWORD", "VALKEY_PASSWORD_FILE",
-                                 "REDIS_ACLFILE", "REDIS_EXTRA_FLAGS"}) {
-    if (variable_in(environment, name).empty()) continue;
-    return fail(ErrorCode::invalid_argument,
-                name +
-                    " is set, but has no effect, so the server would have no password. Give it with --requirepass or "
-                    "ARMAZEM_REDIS_PASSWORD. To serve without one, set ARMAZEM_WITHOUT_KEYS=true");
+// Without a password, nothing would take the place of a guard that we cannot keep.
+Result<void> judge_unkept_guards(RedisServerSettings& redis, bool is_answered) {
+  std::string names;
+  for (const std::string& guard : redis.unkept_guards) names.append(names.empty() ? "" : ", ").append(guard);
+  if (names.empty()) return {};
+  const std::string text = "these can restrict who may use Redis, but have no effect here: " + names;
+  if (is_answered) {
+    redis.warnings.push_back(text);
+    return {};
   }
-  return {};
+  return fail(ErrorCode::invalid_argument,
+              text +
+                  ". So everybody could connect. Give a password with --requirepass or ARMAZEM_REDIS_PASSWORD, or keep "
+                  "Redis. To serve without one, set ARMAZEM_WITHOUT_KEYS=true");
 }
 
 // Resolves names, and leaves out the optional addresses that this machine lacks.
@@ -133,9 +171,8 @@ Result<void> add_redis_server_settings(std::span<char*> arguments, char** enviro
     }
   }
   const bool authenticates = has_own_password || settings.password || is_given(texts, "keys");
-  if (!authenticates && !is_given(texts, "without-keys")) {
-    if (auto checked = check_no_password_is_meant(environment); !checked) return checked;
-  }
+  if (auto judged = judge_unkept_guards(*redis, authenticates || is_given(texts, "without-keys")); !judged)
+    return judged;
   return choose_listeners(*redis, texts, authenticates);
 }
 

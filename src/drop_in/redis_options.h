@@ -32,6 +32,7 @@ struct RedisOptions {
   std::string password;  // If it is empty, there is none.
   std::vector<BindAddress> addresses{{"0.0.0.0"}, {"::", true}};
   std::optional<bool> is_protected;
+  std::vector<std::string> unkept_guards;  // By these the old server refused clients, and this one cannot.
   unsigned socket_mode = 0700;
   resp::SettingValues live_settings;
   std::uint64_t memory_bytes_max = 0;

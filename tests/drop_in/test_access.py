@@ -1,0 +1,59 @@
+"""The server admits nobody whom the old one refused, and `doctor` says who can connect."""
+
+from pathlib import Path
+
+import pytest
+
+from support.doctor import doctor
+from support.redis_volume import Volume
+from support.small_disk import small_disk
+
+
+@pytest.mark.parametrize("line", ["--tls-auth-clients yes", "--tls-ca-cert-file ca.pem", "--tls-ca-cert-dir ca"])
+def test_client_certificates_need_a_password_in_their_place(volume: Volume, line: str) -> None:
+    assert "tls-auth-clients. So everybody" in volume.refusal(*line.split())
+    with volume.ours(*line.split(), "--requirepass", "s3cret") as redis:
+        assert redis("GET", "a").text.startswith("NOAUTH") and "tls-auth-clients" in volume.log()
+    with volume.ours(*line.split(), "--tls-auth-clients", "optional") as redis:
+        assert redis("GET", "a") is None
+
+
+@pytest.mark.parametrize("prefix", ["REDIS", "VALKEY"])
+@pytest.mark.parametrize(
+    "setting", ["PASSWORD_FILE=/x", "ACLFILE=/x", "TLS_ENABLED=yes", "ALLOW_REMOTE_CONNECTIONS=no", "DISABLE_COMMANDS=DEL"]
+)
+def test_a_variable_of_bitnami(volume: Volume, prefix: str, setting: str) -> None:
+    name, value = f"{prefix}_{setting}".split("=")
+    said = volume.refusal(**{name: value})
+    assert name in said and "ARMAZEM_WITHOUT_KEYS" in said and not list(volume.path.iterdir())
+
+
+def test_variables_that_refuse_nobody(volume: Volume) -> None:
+    variables = {"REDIS_TLS_ENABLED": "no", "VALKEY_TLS_ENABLED": "yes", "VALKEY_TLS_AUTH_CLIENTS": "no"}
+    with volume.ours(**variables, REDIS_ALLOW_REMOTE_CONNECTIONS="yes") as redis:
+        assert redis("PING") == "PONG"
+
+
+def test_a_file_that_bitnami_reads_unasked(volume: Volume) -> None:
+    file = "/opt/bitnami/redis/mounted-etc/overrides.conf"
+    with small_disk(Path("/opt"), 64) as disk:
+        volume.prefix = disk.enter
+        (seen := disk.seen / Path(file).relative_to("/opt")).parent.mkdir(parents=True)
+        seen.write_text("requirepass s3cret\n")
+        assert file in volume.refusal("--dir", str(volume.path), ARMAZEM_REDIS_IMAGE="true")
+
+
+@pytest.mark.parametrize(
+    ("line", "status", "words"),
+    [
+        ("--bind 127.0.0.1", "ok", "only this machine"),
+        ("--bind 0.0.0.0 --requirepass s3cret", "ok", "need the password"),
+        ("--bind 0.0.0.0 --protected-mode no", "note", "everybody"),
+    ],
+)
+def test_doctor_reports_the_open_ports(volume: Volume, line: str, status: str, words: str) -> None:
+    volume.prefix = ["unshare", "-rn"] if "0.0.0.0" in line else []
+    with volume.starting(*line.split()):
+        volume.wait_until_ready()
+        found = doctor(env={"ARMAZEM_DATA": str(volume.path / "armazem")}).text(f"{status} server access")
+    assert words in found and f"{line.split()[1]}:{volume.address[1]}" in found, found
