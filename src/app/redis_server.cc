@@ -6,7 +6,9 @@
 #include <fstream>
 #include <thread>
 
+#include "adapters/rocksdb/examination.h"
 #include "app/archiving.h"
+#include "app/open_ports.h"
 #include "app/redis_server_settings.h"
 #include "app/tiers.h"
 #include "core/metrics.h"
@@ -42,6 +44,7 @@ Result<io::File> prepare_redis_folder(const Settings& settings) {
       .store = (std::filesystem::weakly_canonical(std::filesystem::absolute(settings.rocksdb.path)) / "").parent_path(),
       .maker = embedded_store_maker(settings),
       .restore = restore,
+      .check = [&settings] { return check_data_directory(settings.rocksdb); },
       .replay = {settings.value_bytes_max, settings.group_commit.page_bytes, redis.files.may_be_torn},
       .accepts_losses = redis.accepts_losses,
       .keep = redis.keep,
@@ -66,6 +69,7 @@ Result<void> serve_as_redis(const Settings& settings, const WaitForEnd& wait_for
   const RedisServerSettings& redis = *settings.as_redis;
   if (!redis.ignored.empty()) log::info("these directives have no effect here", {{"directives", redis.ignored}});
   for (const std::string& warning : redis.warnings) log::warn(warning);
+  if (Result<void> free = check_ports_are_free(settings); !free) return free;
   const Result<io::File> lock = prepare_redis_folder(settings);
   if (!lock) return fail(lock.error());
   log::warn(

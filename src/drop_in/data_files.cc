@@ -37,7 +37,7 @@ std::string manifest_value(const Directive& line, std::string_view name) {
 Result<std::vector<fs::path>> files_of_manifest(const fs::path& path) {
   const auto unusable = [](const std::string& why) {
     return fail(ErrorCode::data_damaged,
-                why + ". Restore the folder from a backup, or examine it with redis-check-aof");
+                why + ". Restore the folder from a backup, or examine it with your old server's redis-check-aof");
   };
   const Result<std::string> text = io::read_plain_text(path, manifest_bytes_max);
   const Result<Directives> lines = text ? parse_config(*text, path) : fail(text.error());
@@ -56,6 +56,34 @@ Result<std::vector<fs::path>> files_of_manifest(const fs::path& path) {
   }
   if (files.empty()) return unusable(path.string() + " names no file");
   return files;
+}
+
+// A part is called LOG.3.base.rdb or LOG.3.incr.aof. The file of Redis 6 keeps its name when Redis 7 moves it here.
+bool is_part_of_log(std::string_view name, std::string_view log) {
+  if (!name.starts_with(log)) return false;
+  name.remove_prefix(log.size());
+  const std::string_view end = name.substr(std::min(name.size(), name.find_first_not_of("0123456789", 1)));
+  return name.empty() || (name.starts_with('.') && (end == ".base.rdb" || end == ".base.aof" || end == ".incr.aof"));
+}
+
+Result<DataFiles> names_of_logs(const FileOptions& options) {
+  const fs::path folder = options.folder / options.log_folder;
+  const auto has_folder = stamp_of(folder);
+  if (!has_folder) return fail(has_folder.error());
+  DataFiles names;
+  if (*has_folder) {
+    const std::string prefix = options.log_folder + "/";
+    std::error_code error;
+    for (fs::directory_iterator at(folder, error), end; !error && at != end; at.increment(error)) {
+      const std::string name = at->path().filename();
+      if (is_part_of_log(name, options.log)) names.push_back({prefix + name, FileKind::log_folder});
+    }
+    if (error) return fail(io::file_result(error, "list", folder).error());
+    std::ranges::sort(names, {}, &DataFile::name);
+    names.insert(names.begin(), DataFile{prefix + options.log + ".manifest", FileKind::log_folder});
+  }
+  names.push_back({options.log, FileKind::single_log});
+  return names;
 }
 
 bool looks_like_data(const fs::path& path) {
@@ -82,24 +110,11 @@ Result<std::optional<FileStamp>> stamp_of(const fs::path& path) {
 }
 
 Result<DataFiles> find_data_files(const FileOptions& options) {
-  DataFiles candidates;
-  const fs::path log_folder = options.folder / options.log_folder;
-  const auto has_folder = stamp_of(log_folder);
-  if (!has_folder) return fail(has_folder.error());
-  if (*has_folder) {
-    std::error_code error;
-    for (fs::directory_iterator at(log_folder, error), end; !error && at != end; at.increment(error)) {
-      const std::string name = at->path().filename();
-      if (name.starts_with(options.log)) candidates.push_back({options.log_folder + "/" + name, FileKind::log_folder});
-    }
-    if (error) return fail(io::file_result(error, "list", log_folder).error());
-    std::ranges::sort(candidates, {}, &DataFile::name);
-  }
-  candidates.push_back({options.log, FileKind::single_log});
-  candidates.push_back({options.dump, FileKind::dump});
-
+  Result<DataFiles> candidates = options.is_append_only ? names_of_logs(options) : DataFiles();
+  if (!candidates) return candidates;
+  candidates->push_back({options.dump, FileKind::dump});
   DataFiles files;
-  for (const DataFile& one : candidates) {
+  for (const DataFile& one : *candidates) {
     const auto stamp = stamp_of(options.folder / one.name);
     if (!stamp) return fail(stamp.error());
     if (const std::optional<FileStamp>& found = *stamp) files.push_back({one.name, one.kind, *found});

@@ -10,7 +10,7 @@
 
 namespace armazem::drop_in {
 
-// Of the two kinds of log, Redis prefers the first.
+// Redis 7 and later write the first kind of log, and earlier versions the second.
 enum class FileKind : std::uint8_t { log_folder, single_log, dump };
 
 // This is what the file system says of a file. All are 0 if that is not known.
@@ -24,11 +24,7 @@ struct FileStamp {
 };
 
 struct DataFile {
-  enum class Origin : char {
-    redis = 'r',
-    passed_over = 'p',  // It is of a log that was not loaded, although it was newer than the dump.
-    saved = 's',
-  };
+  enum class Origin : char { redis = 'r', saved = 's' };
 
   std::string name;  // It is relative to the folder.
   FileKind kind = FileKind::dump;
@@ -38,7 +34,8 @@ struct DataFile {
 };
 using DataFiles = std::vector<DataFile>;
 
-// Returns those of all kinds, in the order of the kinds, and without their digests.
+// Returns the files that Redis would write with these settings. Any other may belong to another server. They come in the
+// order of the kinds, with a manifest before its parts, and without their digests.
 [[nodiscard]] Result<DataFiles> find_data_files(const FileOptions& options);
 // Returns nullopt if the file does not exist.
 [[nodiscard]] Result<std::optional<FileStamp>> stamp_of(const std::filesystem::path& path);

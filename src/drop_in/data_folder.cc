@@ -53,6 +53,11 @@ const DataFile& newest_of(const DataFiles& files) {
   return *std::ranges::max_element(files, {}, [](const DataFile& file) { return file.stamp.written_ns; });
 }
 
+DataFiles of_kind(DataFiles files, FileKind kind) {
+  std::erase_if(files, [kind](const DataFile& file) { return file.kind != kind; });
+  return files;
+}
+
 std::string date_of(const DataFile& file) { return rfc3339(file.stamp.written_ns / 1'000'000); }
 
 tl::unexpected<Error> stop_start(std::string why) { return fail(ErrorCode::precondition, std::move(why)); }
@@ -69,17 +74,18 @@ class Preparation {
 
   Result<void> run() {
     Result<void> done = remove_folder(beside(".loading"));
-    if (done && fs::exists(beside(".loaded"))) done = adopt_loaded();
+    if (done && fs::exists(beside(".loaded"))) done = adopt_loaded(false);
     if (done && !fs::exists(store_ / "CURRENT")) done = options_.restore();
     if (done) done = check_no_other_store();
     if (done) done = compare_files();
-    if (done) done = fs::exists(store_) && !fs::is_empty(store_) ? start_again() : start_first();
+    if (done) done = has_store() ? start_again() : start_first();
     if (done) note_location();
     return done;
   }
 
  private:
   [[nodiscard]] fs::path beside(std::string_view suffix) const { return fs::path(store_).concat(suffix); }
+  [[nodiscard]] bool has_store() const { return fs::exists(store_) && !fs::is_empty(store_); }
   [[nodiscard]] std::string path_of(const DataFile& file) const { return folder_ / file.name; }
 
   Result<void> compare_files() {
@@ -92,31 +98,70 @@ class Preparation {
     return {};
   }
 
-  // Returns the kind that Redis would load with these settings, if that is there.
-  [[nodiscard]] std::optional<FileKind> configured_kind() const {
-    for (const DataFile& file : present_) {
-      if ((file.kind != FileKind::dump) == options_.files.is_append_only) return file.kind;
+  [[nodiscard]] std::string names() const {
+    const FileOptions& files = options_.files;
+    return "--dbfilename " + files.dump + " --appendfilename " + files.log + " --appenddirname " + files.log_folder;
+  }
+
+  // Returns the kind that every version of Redis would load with these settings, if there is one.
+  [[nodiscard]] std::optional<FileKind> certain_kind() const {
+    const auto has = [this](FileKind kind) { return !of_kind(present_, kind).empty(); };
+    if (!options_.files.is_append_only) return has(FileKind::dump) ? std::optional(FileKind::dump) : std::nullopt;
+    if (has(FileKind::log_folder) == has(FileKind::single_log)) return std::nullopt;
+    return present_.front().kind;
+  }
+
+  [[nodiscard]] std::string why_no_kind_is_certain() const {
+    if (present_.front().kind == FileKind::dump) return "Redis loads a dump only with --appendonly no";
+    return "there are two logs, one as Redis 7 writes it and one as Redis 6 does";
+  }
+
+  struct Question {
+    std::string doubt;
+    DataFiles files;  // Each kind among them is offered.
+    std::string_view otherwise = {};  // It describes the choice of none of them, if that is possible.
+    StoreMark end = {};
+  };
+
+  // Does what ARMAZEM_KEEP says, if that answers this very question. Otherwise the start stops.
+  Result<void> ask(const Question& question) {
+    const std::string state = note_.text() + names() + StoreNote{question.end, unstamped(question.files)}.text();
+    const auto answer = [&](const std::string& side, const std::string& subject) {
+      return side + "-" + std::to_string(key_hash(state + subject) >> 32U);
+    };
+    std::string text = question.doubt;
+    if (!question.otherwise.empty()) {
+      const std::string own = answer("armazem", "");
+      if (options_.keep == own) return has_store() ? keep_store({}) : load(std::nullopt);
+      text.append(". To ").append(question.otherwise).append(", set ARMAZEM_KEEP=" + own);
     }
-    return std::nullopt;
+    for (const FileKind kind : {FileKind::log_folder, FileKind::single_log, FileKind::dump}) {
+      const DataFiles files = of_kind(question.files, kind);
+      if (files.empty()) continue;
+      const DataFile& file = newest_of(files);
+      if (options_.keep == answer("redis", file.name)) return load(kind);
+      text += ". To load " + path_of(file) + " of " + date_of(file) +
+              (has_store() ? " and keep the store as " + free_name().string() : "") +
+              ", set ARMAZEM_KEEP=" + answer("redis", file.name);
+    }
+    return stop_start(text);
   }
 
   // ---- without a store
 
   Result<void> start_first() {
-    if (const std::optional<FileKind> kind = configured_kind()) return load(kind);
-    if (!present_.empty()) {
-      return stop_start("there is only " + path_of(newest_of(present_)) +
-                        ", which Redis ignores with these settings. " + "To load it, start with --appendonly " +
-                        (options_.files.is_append_only ? "no" : "yes") + ". To start empty, move it away");
-    }
+    if (const std::optional<FileKind> kind = certain_kind()) return load(kind);
+    if (!present_.empty()) return ask({why_no_kind_is_certain(), present_});
     fs::path other = find_any_data(folder_, 0);
     for (const fs::path& usual : options_.usual_folders) {
       if (other.empty()) other = find_any_data(usual, 3);
     }
     if (!other.empty()) {
-      return stop_start("the settings name no data in " + folder_.string() + ", but there is " + other.string() +
-                        ". Name it with --dir, --dbfilename and --appendonly, or a store with ARMAZEM_DATA. To start "
-                        "empty, move it away");
+      return ask({"the settings name no data in " + folder_.string() + ", but there is " + other.string() +
+                      ". If it is this server's, name it with --dir, --dbfilename, --appendfilename and "
+                      "--appendonly yes, or a store with ARMAZEM_DATA",
+                  {},
+                  "start empty"});
     }
     log::warn("there is no store and no file of Redis, so the server starts empty", {{"dir", folder_.string()}});
     return load(std::nullopt);
@@ -124,15 +169,14 @@ class Preparation {
 
   // The files of Redis are older than any store that was made of them, and a copy of the store may be older, too.
   [[nodiscard]] Result<void> check_no_other_store() const {
-    const bool has_store = fs::exists(store_ / "CURRENT");
     const bool is_noted = fs::exists(folder_ / location_name);
     const fs::path sign = folder_ / (is_noted ? location_name : "armazem");
     const std::string last = is_noted ? io::read_plain_text(sign, PATH_MAX).value_or("?") : sign.string();
     if (!is_noted && !fs::exists(sign / "CURRENT")) return {};
-    if (std::error_code missing; has_store && fs::equivalent(last, store_, missing)) return {};
+    if (std::error_code missing; has_store() && fs::equivalent(last, store_, missing)) return {};
     return stop_start(folder_.string() + " was served from the store " + last +
                       ". Mount that, and name it in ARMAZEM_DATA. To go on with " +
-                      (has_store ? store_.string() : "the files of Redis") + " instead, move " + sign.string() +
+                      (has_store() ? store_.string() : "the files of Redis") + " instead, move " + sign.string() +
                       " away");
   }
 
@@ -147,33 +191,31 @@ class Preparation {
   // ---- with a store
 
   Result<void> start_again() {
+    if (Result<void> whole = options_.check(); !whole) {
+      if (whole.error().code != ErrorCode::data_damaged || present_.empty()) return whole;
+      return ask({whole.error().message + " . Or go back to the last SAVE", present_});
+    }
     if (!fs::exists(store_ / "CURRENT")) {
       return stop_start(store_.string() + " has files, but no store. Restore it, or name a new folder in ARMAZEM_DATA");
     }
+    if (!note_.names.empty() && note_.names != names()) {
+      return ask({"the store " + store_.string() + " was made for " + note_.names +
+                      ". If this is another server, move its files to a dir of its own",
+                  present_, "serve the store under the new names"});
+    }
+    // The store never had the data of the files that count now.
+    if (!note_.names.empty() && note_.is_append_only != options_.files.is_append_only) note_.equal_at = {};
     if (changed_.empty()) {
       warn_that_files_are_not_loaded();
       return keep_store(note_.equal_at);
     }
     const Result<StoreHistory> history = history_of(store_, note_.equal_at);
     if (!history) return fail(history.error());
-    const std::optional<FileKind> configured = configured_kind();
-    const bool is_configured = configured && std::ranges::count(changed_, *configured, &DataFile::kind) > 0;
-    if (is_configured && !history->is_written) return load(configured);
-
-    const FileKind kind = is_configured ? *configured : newest_of(changed_).kind;
-    const std::string id =
-        std::to_string(key_hash(note_.text() + StoreNote{history->end, unstamped(changed_)}.text()) >> 32U);
-    if (options_.keep == "redis-" + id) return load(kind);
-    if (options_.keep == "armazem-" + id) return keep_store({});
-    std::erase_if(changed_, [kind](const DataFile& file) { return file.kind != kind; });
-    const DataFile& file = newest_of(changed_);
-    const std::string doubt = history->is_written
-                                  ? "The store has data of its own, last written at " + history->last_write
-                                  : "With this setting of appendonly, Redis would ignore it";
-    return stop_start(path_of(file) + " of " + date_of(file) + " is new to the store " + store_.string() +
-                      ", or was put back. " + doubt + ". To serve the store, set ARMAZEM_KEEP=armazem-" + id +
-                      ". To load the file, and keep the store as " + beside(".previous").string() +
-                      ", set ARMAZEM_KEEP=redis-" + id);
+    const std::optional<FileKind> kind = certain_kind();
+    if (kind == changed_.front().kind && !history->is_written) return load(kind, note_.equal_at.position == 0);
+    return ask({path_of(newest_of(changed_)) + " is new to the store " + store_.string() +
+                    ", or was put back. The store was last written at " + history->last_write,
+                changed_, "serve the store", history->end});
   }
 
   // A backup with the same bytes can be put back without any trace.
@@ -192,8 +234,10 @@ class Preparation {
     return files;
   }
 
-  Result<void> keep_store(const StoreMark& equal_at) {
-    return StoreNote{equal_at, present_, {}, note_.item_sizes}.write(store_);
+  Result<void> keep_store(const StoreMark& equal_at) { return write_note(store_, equal_at, note_.item_sizes); }
+
+  Result<void> write_note(const fs::path& store, const StoreMark& equal_at, redis_files::ItemSizes sizes) const {
+    return StoreNote{equal_at, present_, {}, sizes, names(), options_.files.is_append_only}.write(store);
   }
 
   [[nodiscard]] Result<StoreHistory> history_of(const fs::path& folder, const StoreMark& mark) const {
@@ -205,13 +249,13 @@ class Preparation {
 
   // ---- loading
 
-  Result<void> load(std::optional<FileKind> kind) {
+  Result<void> load(std::optional<FileKind> kind, bool was_never_written = false) {
     if (Result<void> made = make_store(kind, beside(".loading")); !made) {
       std::ignore = remove_folder(beside(".loading"));  // Redis may need the room.
       return fail(made.error().code, made.error().message + ". The files of Redis are unchanged");
     }
     const Result<void> renamed = io::rename_durably(beside(".loading"), beside(".loaded"));
-    return renamed ? adopt_loaded() : renamed;
+    return renamed ? adopt_loaded(was_never_written) : renamed;
   }
 
   Result<void> make_store(std::optional<FileKind> kind, const fs::path& into) {
@@ -220,12 +264,11 @@ class Preparation {
     LoadRequest request{*files, kind != FileKind::dump, into, options_.replay, options_.accepts_losses};
     request.options.is_before_redis_7 = kind == FileKind::single_log;
     if (auto loaded = load_store(request, options_.maker); !loaded) return loaded;
-    if (kind == FileKind::dump && !options_.files.is_append_only) note_newer_logs();
+    if (kind == FileKind::dump && !options_.files.is_append_only) warn_about_newer_logs();
     const Result<StoreHistory> history = history_of(into, {});
     if (!history) return fail(history.error());
     // If Redis would load other files, a change of those says nothing about the data that is loaded here.
-    return StoreNote{kind == configured_kind() ? history->end : StoreMark(), present_, {}, item_sizes_of(*files)}.write(
-        into);
+    return write_note(into, kind == certain_kind() ? history->end : StoreMark(), item_sizes_of(*files));
   }
 
   // A dump that SAVE has written names no server.
@@ -236,20 +279,29 @@ class Preparation {
     return head.find("-ver") == std::string::npos ? note_.item_sizes : redis_files::item_sizes_of_dump(head);
   }
 
-  void note_newer_logs() {
-    for (DataFile& file : present_) {
-      if (file.stamp.written_ns <= present_.back().stamp.written_ns || file.origin == DataFile::Origin::saved) continue;
-      file.origin = DataFile::Origin::passed_over;
-      log::warn("a file is newer than the dump, but only --appendonly yes loads it", {{"file", path_of(file)}});
-    }
+  void warn_about_newer_logs() const {
+    FileOptions with_logs = options_.files;
+    with_logs.is_append_only = true;
+    const DataFiles all = find_data_files(with_logs).value_or(present_);
+    if (all.empty() || newest_of(all).stamp.written_ns <= present_.back().stamp.written_ns) return;
+    log::warn("a file is newer than the dump, but only --appendonly yes loads it", {{"file", path_of(newest_of(all))}});
   }
 
-  Result<void> adopt_loaded() {
-    if (fs::exists(store_ / "CURRENT")) {
-      if (auto removed = remove_folder(beside(".previous")); !removed) return removed;
-      if (auto renamed = io::rename_durably(store_, beside(".previous")); !renamed) return renamed;
-      log::warn("the files of Redis have changed, and were loaded again",
-                {{"old_store", beside(".previous").string()}});
+  [[nodiscard]] fs::path free_name() const {
+    fs::path name = beside(".previous");
+    for (int number = 2; fs::exists(name); ++number) name = beside(".previous." + std::to_string(number));
+    return name;
+  }
+
+  // A server that only serves a nightly dump must not fill its disk with old stores.
+  Result<void> adopt_loaded(bool was_never_written) {
+    if (has_store()) {
+      const fs::path kept = was_never_written ? beside(".unwritten") : free_name();
+      if (auto removed = remove_folder(kept); !removed) return removed;
+      if (auto renamed = io::rename_durably(store_, kept); !renamed) return renamed;
+      std::ignore = StoreNote().write(kept);  // If it is moved back, the start asks.
+      log::warn("the files of Redis were loaded again. Delete the old store when you no longer need it",
+                {{"old_store", kept.string()}});
     }
     const Result<void> renamed = io::rename_durably(beside(".loaded"), store_);
     if (renamed) return {};

@@ -1,10 +1,9 @@
 // Decides at each start whether the store or the files of Redis have the data (docs/adr/0057).
 //
-//   files of Redis         store                             what happens
-//   any                    none                              they are loaded
-//   unchanged or deleted   any                               the store is served
-//   changed                not written since load or SAVE    they are loaded, and the store becomes STORE.previous
-//   changed                written, or from a backup         the start stops until ARMAZEM_KEEP names one of them
+// Only the files that Redis would write with these settings count. If none is new to the store, the store is served. They
+// are loaded without a question only if every Redis would load them, and the store has no write that they lack. In every
+// other case, also if the store is damaged or was made for other names, the start stops until ARMAZEM_KEEP chooses. A
+// store that a client has written is never deleted.
 //
 // Order of effects: a load fills STORE.loading, adds the note, and renames that to STORE.loaded. From then on it counts,
 // and the next start completes the other renames. No load changes a file of Redis.
@@ -28,6 +27,8 @@ struct FolderOptions {
   StoreMaker maker;
   // It is called if there is no store, and may make one of an archive.
   std::function<Result<void>()> restore;
+  // It is called if the store's folder has files, and changes nothing. A mixed or damaged store is data_damaged.
+  std::function<Result<void>()> check;
   ReplayOptions replay;
   bool accepts_losses = false;
   std::string keep;  // It is the operator's answer to a conflict.

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <tuple>
@@ -26,12 +27,10 @@ class NewFiles {
  public:
   explicit NewFiles(const SaverOptions& options) noexcept : options_(options) {}
 
-  // A log that is there is replaced whatever the settings say, so that no stale one is left.
   Result<void> open() {
     const Result<DataFiles> old = find_data_files(options_.files);
     if (!old) return fail(old.error());
-    const bool has_log = options_.files.is_append_only || (!old->empty() && old->front().kind != FileKind::dump);
-    if (has_log) names_.push_back(options_.files.log);
+    if (options_.files.is_append_only) names_.push_back(options_.files.log);
     names_.push_back(options_.files.dump);
     for (const std::string& name : names_) {
       Result<io::File> file = io::File::open(unfinished_path(options_.files, name), O_WRONLY | O_CREAT | O_EXCL);
@@ -68,7 +67,9 @@ class NewFiles {
     StoreNote during = StoreNote::read(options_.store);
     const Result<DataFiles> originals = find_originals(during);
     if (!originals) return fail(originals.error());
-    StoreNote after{mark, {}, {}, during.item_sizes};
+    StoreNote after = during;
+    after.equal_at = mark;
+    after.files.clear();
     for (const std::string& name : names_) {
       after.files.push_back({.name = name, .digest = *digest, .origin = DataFile::Origin::saved});
       during.files.push_back(after.files.back());
@@ -90,7 +91,7 @@ class NewFiles {
     return files;
   }
 
-  // Redis prefers its folder of logs, so that goes last, in one step. No name is ever without a file.
+  // No name is ever without a file. Redis prefers a log with a manifest, so that goes when the new files are in place.
   Result<void> replace(const DataFiles& originals) const {
     fs::path kept = folder_ / "before-armazem";
     std::error_code error;
@@ -109,7 +110,13 @@ class NewFiles {
       }
     }
     if (!done || originals.empty() || originals.front().kind != FileKind::log_folder) return done;
-    return io::rename_durably(folder_ / options_.files.log_folder, kept / options_.files.log_folder);
+    fs::create_directory(kept / options_.files.log_folder, error);
+    done = error ? io::file_result(error, "create", kept / options_.files.log_folder) : io::sync_path(kept);
+    for (const DataFile& file : originals) {
+      if (done && file.kind == FileKind::log_folder) done = io::rename_durably(folder_ / file.name, kept / file.name);
+    }
+    ::rmdir((folder_ / options_.files.log_folder).c_str());  // It stays if another server has files in it.
+    return done;
   }
 
   static Result<void> keep_copy(const fs::path& file, const fs::path& copy) {

@@ -64,7 +64,13 @@ StoreNote StoreNote::read(const std::filesystem::path& store) {
     in >> std::quoted(file.name) >> origin >> file.digest >> file.stamp;
     file.origin = static_cast<DataFile::Origin>(origin);
   }
-  return in && format == note_format ? note : StoreNote();
+  if (!in || format != note_format) return {};
+  // 0.5.0 also noted logs that it had not loaded, with a third origin.
+  std::erase_if(note.files, [](const DataFile& file) {
+    return file.origin != DataFile::Origin::redis && file.origin != DataFile::Origin::saved;
+  });
+  in >> std::quoted(note.names) >> note.is_append_only;
+  return note;
 }
 
 std::string StoreNote::text() const {
@@ -75,6 +81,7 @@ std::string StoreNote::text() const {
     out << std::quoted(file.name) << ' ' << static_cast<char>(file.origin) << ' ' << file.digest << ' ' << file.stamp
         << '\n';
   }
+  out << std::quoted(names) << ' ' << is_append_only << '\n';
   return out.str();
 }
 
@@ -124,7 +131,6 @@ Result<DataFiles> StoreNote::find_changed(DataFiles& present, const FileOptions&
     bool is_known = false;
     for (const DataFile& noted : files) {
       if (noted.name != file.name || noted.digest != file.digest) continue;
-      if (noted.origin == DataFile::Origin::passed_over && options.is_append_only) continue;
       file.origin = noted.origin;
       is_known = is_known || !was_put_back(noted.stamp, file.stamp);
     }

@@ -1,6 +1,7 @@
 """Whatever happens to the volume between two starts, the server is never silently empty or stale."""
 
 import os
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -8,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from support.redis_volume import Volume, send
-from support.resp import RespConnection
+from support.resp import RespConnection, encode
 from support.wait import until
 
 AOF = ("--appendonly", "yes")
@@ -159,7 +160,7 @@ def test_appendonly_was_forgotten(volume: Volume) -> None:
     volume.fill("SET a new", *AOF, "--dbfilename", "other")
     visit(volume, "old")
     assert "newer than the dump" in volume.log()
-    visit(volume, "new", "PING", *AOF)
+    visit(volume, "new", "PING", *AOF, ARMAZEM_KEEP=volume.choice("redis", *AOF))
 
 
 def test_the_store_is_elsewhere(volume: Volume, tmp_path: Path) -> None:
@@ -197,3 +198,61 @@ def test_an_old_dump_does_not_replace_the_archive(volume: Volume, tmp_path_facto
     assert "ARMAZEM_RESTORE_IF_EMPTY" in volume.refusal(**variables)
     variables["ARMAZEM_RESTORE_IF_EMPTY"] = "true"
     visit(volume, "2", "RENAME loaded b", ARMAZEM_KEEP=volume.choice("armazem", **variables), **variables)
+
+
+def test_a_volume_is_restored_after_a_crash(volume: Volume, tmp_path: Path) -> None:
+    with volume.ours() as redis:
+        send(redis, "SET a saved; SAVE; SET a copied")
+        backup = shutil.copytree(volume.path, tmp_path / "backup")
+    with volume.ours() as redis:
+        send(redis, "SET a later")
+        crashed = shutil.copytree(volume.path, tmp_path / "crashed")
+    shutil.rmtree(volume.path)
+    shutil.copytree(backup, crashed.rename(volume.path), dirs_exist_ok=True)
+    choice = volume.choice("redis")
+    assert "two times" in volume.log() and str(volume.dump) in volume.log()
+    visit(volume, "saved", ARMAZEM_KEEP=choice)
+
+
+def test_a_store_without_its_tables_leads_to_the_dump(volume: Volume) -> None:
+    with volume.ours() as redis:
+        send(redis, "SET a saved; SAVE; SET a later")
+    max(volume.path.glob("armazem/*.sst")).unlink()
+    visit(volume, "saved", ARMAZEM_KEEP=volume.choice("redis"))
+
+
+@pytest.mark.parametrize(("kind", "log"), [(AOF, "cache.aof"), (AOF, "appendonly.aof.2"), ((), "appendonly.aof")])
+def test_a_neighbour_keeps_its_files(volume: Volume, kind: tuple[str, ...], log: str) -> None:
+    neighbour = (*AOF, "--appendfilename", log, "--dbfilename", "cache.rdb")
+    volume.fill("SET a ours", *kind)
+    for _ in range(2):
+        volume.fill("APPEND a +", *neighbour)
+        visit(volume, "ours", "SAVE", *kind)
+    assert "was made for --dbfilename dump.rdb" in volume.refusal(*neighbour)
+    for arguments, value in (kind, b"ours"), (neighbour, b"++"):
+        with volume.theirs(*arguments) as redis:
+            assert redis("GET", "a") == value
+
+
+def test_two_logs_need_a_choice(volume: Volume) -> None:
+    volume.fill("SET a spring", *AOF)
+    (volume.path / "appendonly.aof").write_bytes(encode("SET", "a", "autumn"))
+    [choice] = re.findall(r"volume/appendonly.aof of 2\S+ set ARMAZEM_KEEP=([\w-]+)", volume.refusal(*AOF))
+    visit(volume, "autumn", "PING", *AOF, ARMAZEM_KEEP=choice)
+    visit(volume, "autumn", "PING", *AOF)
+
+
+@pytest.mark.parametrize("saves", [False, True])
+def test_a_second_restore_keeps_the_writes_of_today(volume: Volume, saves: bool) -> None:
+    dumps = {}
+    for day in "monday", "tuesday":
+        volume.fill(f"SET a {day}")
+        dumps[day] = volume.dump.read_bytes()
+    visit(volume, "tuesday", "SET a today; SAVE" if saves else "SET a today")
+    for count, day in enumerate(["tuesday", "monday", "tuesday", "monday"]):
+        volume.dump.write_bytes(dumps[day])
+        visit(volume, day, ARMAZEM_KEEP="" if saves or count > 0 else volume.choice("redis"))
+    assert sorted(path.parent.suffix for path in volume.path.glob("armazem.*/CURRENT")) == [".previous", ".unwritten"]
+    shutil.rmtree(volume.path / "armazem")
+    (volume.path / "armazem.previous").rename(volume.path / "armazem")
+    visit(volume, "today", ARMAZEM_KEEP=volume.choice("armazem"))

@@ -91,11 +91,17 @@ class Volume:
         with self.starting(*arguments, **variables), self._connected() as redis:
             yield redis
 
+    def their_start(
+        self, *arguments: str, server: str = "debian"
+    ) -> contextlib.AbstractContextManager["subprocess.Popen[bytes]"]:
+        """The real server is killed at the end of the block."""
+        options = ["--bind", "127.0.0.1", "--maxmemory", "512mb", "--save", "3600 1", "--sanitize-dump-payload", "yes"]
+        return self._started([real_server(server), *options, *arguments], {"LC_ALL": "C"})
+
     @contextlib.contextmanager
     def theirs(self, *arguments: str, server: str = "debian") -> Iterator[RespConnection]:
         """It writes a dump when it stops."""
-        options = ["--bind", "127.0.0.1", "--maxmemory", "512mb", "--save", "3600 1", "--sanitize-dump-payload", "yes"]
-        with self._started([real_server(server), *options, *arguments], {"LC_ALL": "C"}), self._connected() as redis:
+        with self.their_start(*arguments, server=server), self._connected() as redis:
             yield redis
 
     def fill(self, commands: str, *arguments: str, server: str = "debian") -> None:
