@@ -11,5 +11,6 @@ armazem_layer(drop_in
     redis_options.cc
     store_dump.cc
     store_note.cc
+    string_edits.cc
   USES armazem_files armazem_redis_files armazem_resp
   PRIVATE_USES armazem_algorithms armazem_saved_text OpenSSL::Crypto)

@@ -8,10 +8,12 @@
 #include "core/redis_names.h"
 #include "core/text.h"
 #include "drop_in/newer_commands.h"
+#include "drop_in/string_edits.h"
 #include "drop_in/wait_for.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
 #include "resp/commands/streams.h"
+#include "resp/commands/strings.h"
 #include "resp/name_digest.h"
 #include "resp/protocol/words.h"
 
@@ -23,12 +25,6 @@ using redis_files::Words;
 // A transaction ends when its commands, or the records and pages that they use, have this size.
 constexpr std::size_t replay_step_bytes = std::size_t{4} << 20;
 constexpr std::size_t bytes_per_word = 128;
-
-struct LoggedCommand {
-  std::uint64_t offset = 0;
-  int database = 0;
-  Words words;
-};
 
 // The store's clock has made these times, so every consumer and pending entry would look idle since 1970. A delivery is
 // logged as XCLAIM key group consumer 0 id TIME ms RETRYCOUNT count.
@@ -133,19 +129,25 @@ class ReplayStep final : public Transaction {
     for (const resp::KeyUse& use : command->key_uses(arguments_)) opened_.push_back(open(use.argument, use.database));
     const bool is_first_use = !opened_.empty() && !view.is_uncommitted(opened_[0]);
     if (is_before_redis_7_ && words[0] == "xsetid") forget_deleted_entries(view, opened_[0]);
-    std::string failure = execute(view, *command, logged.database);
+    std::string failure = execute(view, *command, logged);
     if (!failure.empty() || opened_.empty()) return failure;
     if (is_first_use) value_bytes += view.get(opened_[0]).bytes.size();
     correct_stream_times(view, opened_[0], words, not_before.ms(), is_before_redis_7_);
     return {};
   }
 
-  std::string execute(TransactionView& view, const resp::Command& command, int database) {
+  std::string execute(TransactionView& view, const resp::Command& command, const LoggedCommand& logged) {
     std::string answer;
     resp::Reply reply(answer, resp::Dialect::resp2);
     resp::Call call(arguments_, opened_, view, reply, meter_);
-    call.database = database;
+    call.database = logged.database;
     call.execute(command, command.on_data);
+    if (!logged.later_edits.empty() && !answer.starts_with('-')) {
+      std::string bytes(call.entry().bytes);
+      apply_string_edits(logged.later_edits, bytes);
+      answer.clear();
+      if (call.fits(bytes.size())) resp::edit_string(call, call.entry(), std::move(bytes));
+    }
     if (!resp::may_commit(view, meter_)) return "it was stopped: " + meter_.error();
     return answer.starts_with('-') ? std::string(resp::without_line_ends(answer).substr(1)) : std::string();
   }
@@ -159,6 +161,7 @@ class ReplayStep final : public Transaction {
 
 Result<void> run_all(std::deque<LoggedCommand>& commands, Store& store, io::IoLoop& loop,
                      const ReplayOptions& options) {
+  gather_string_edits(commands, options.value_bytes_max);
   while (!commands.empty()) {
     const auto step = std::make_shared<ReplayStep>(commands, options);
     Batch batch{.mutations = {}, .transactions = {step}, .page_bytes = options.page_bytes};
@@ -185,6 +188,7 @@ struct CommandBacklog {
   std::size_t bytes = 0;
   int database = 0;
   bool is_in_multi = false;
+  std::uint64_t now_ms = SystemTime().wall_ms();
 
   void add(std::uint64_t offset, Words words, redis_files::Losses& losses) {
     for (const std::string& word : words) bytes += word.size() + bytes_per_word;
@@ -197,7 +201,7 @@ struct CommandBacklog {
     } else if (database >= redis_databases && words[0] != "flushall") {
       losses.add("all keys of database " + std::to_string(database));
     } else {
-      for (Words& known : in_known_commands(std::move(words), database, losses)) {
+      for (Words& known : in_known_commands(std::move(words), database, now_ms, losses)) {
         commands.push_back({offset, database, std::move(known)});
       }
     }

@@ -69,7 +69,11 @@ class Load {
       if (auto added = records.add(**part); !added) in.refuse(added.error().message, added.error().code);
       if ((*part)->is_last) ++keys;
     }
-    if (!request_.is_log && !in.is_at_end()) in.refuse("more follows the end of the dump");
+    if (!request_.is_log && !redis_files::is_end_of_dump(in)) in.refuse("more follows the end of the dump");
+    if (in.ok() && !reader.skipped_modules().empty()) {
+      log::warn("the records of these modules were left out; they are no keys",
+                {{"modules", reader.skipped_modules()}});
+    }
     if (in.ok()) log::info("the dump is read, and the store is being written", {{"keys", keys}});
     return in.status();
   }
@@ -105,7 +109,7 @@ class Load {
     if (error.message.ends_with("start again")) return {};  // The store has given the remedy.
     if (code == ErrorCode::storage_full) return ". Make room on that disk, and start again";
     if (code == ErrorCode::data_damaged) {
-      return std::string(". Restore it from a backup, or examine it with redis-check-") +
+      return std::string(". Restore it from a backup, or examine it with your old server's redis-check-") +
              (request_.is_log ? "aof" : "rdb");
     }
     if (code != ErrorCode::precondition) return {};

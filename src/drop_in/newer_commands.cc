@@ -43,8 +43,31 @@ std::vector<Words> single_sets(Words words) {
   return sets;
 }
 
-// The trim of XADD and XTRIM is logged as an exact one, but keeps its LIMIT. Returns whether it has named a producer.
-bool drop_stream_options(Words& words) {
+// Returns false, and leaves the word to the command, if it is no positive span or ends in thousands of years.
+bool make_absolute(std::string& span, std::uint64_t unit_ms, std::uint64_t now_ms) {
+  const std::uint64_t count = parse_digits<std::uint64_t>(span).value_or(0);
+  if (count == 0 || count > (std::uint64_t{1} << 50) / unit_ms) return false;
+  span = std::to_string(now_ms + count * unit_ms);
+  return true;
+}
+
+// No server logs a relative time, but a script may. Redis counts it from the load, and the replay's clock is in 1970.
+void make_expiry_absolute(Words& words, std::uint64_t now_ms) {
+  if ((words[0] == "setex" || words[0] == "psetex") && words.size() == 4) {
+    words = Words{"set", words[1], words[3], words[0] == "setex" ? "ex" : "px", words[2]};
+  }
+  if ((words[0] == "expire" || words[0] == "pexpire") && words.size() > 2) {
+    if (make_absolute(words[2], words[0] == "expire" ? 1000 : 1, now_ms)) words[0] = "pexpireat";
+  } else if (words[0] == "set" || words[0] == "getex") {
+    const std::size_t at = find_keyword(words, words[0] == "set" ? 3 : 2, {"ex", "px"});
+    if (at + 1 >= words.size()) return;
+    if (make_absolute(words[at + 1], resp::is_word(words[at], "ex") ? 1000 : 1, now_ms)) words[at] = "pxat";
+  }
+}
+
+// The trim of XADD and XTRIM is logged as an exact one, but keeps its LIMIT. An id that is left to the server gets the
+// time of the load. Returns whether the command has named a producer.
+bool rewrite_stream_options(Words& words, std::uint64_t now_ms) {
   bool has_producer = false;
   for (std::size_t at = 2; at < words.size();) {
     const std::string option = resp::in_lower_case(words[at]);
@@ -58,6 +81,7 @@ bool drop_stream_options(Words& words) {
       erase_words(words, at, option == "idmp" ? 3 : 2);
       has_producer = true;
     } else {
+      if (option == "*") words[at] = std::to_string(now_ms) + "-*";
       break;
     }
   }
@@ -66,7 +90,7 @@ bool drop_stream_options(Words& words) {
 
 }  // namespace
 
-std::vector<Words> in_known_commands(Words words, int database, redis_files::Losses& losses) {
+std::vector<Words> in_known_commands(Words words, int database, std::uint64_t now_ms, redis_files::Losses& losses) {
   if (words.size() < 2) return {words};
   const std::string name = words[0];
   const auto lose = [&](std::string_view what) {
@@ -79,12 +103,16 @@ std::vector<Words> in_known_commands(Words words, int database, redis_files::Los
   if (name.find('.') != std::string::npos || is_among(name, {"vadd", "vrem", "vsetattr"})) {
     return lose("what a module has written");
   }
-  if (name == "msetex") return single_sets(std::move(words));
+  if (name == "msetex") {
+    std::vector<Words> sets = single_sets(std::move(words));
+    for (Words& one : sets) make_expiry_absolute(one, now_ms);
+    return sets;
+  }
 
   if (name == "set") {
     erase_words(words, find_keyword(words, 3, {"ifeq", "ifne", "ifdeq", "ifdne"}), 2);
   } else if (name == "xadd" || name == "xtrim") {
-    if (drop_stream_options(words)) lose(redis_files::lost_producers);
+    if (rewrite_stream_options(words, now_ms)) lose(redis_files::lost_producers);
   } else if (name == "hsetex" || name == "hgetdel") {
     const std::size_t fields = find_keyword(words, 2, {"fields"});
     Words plain = with_rest({name == "hsetex" ? "hset" : "hdel", words[1]}, words, fields + 2);
@@ -94,6 +122,7 @@ std::vector<Words> in_known_commands(Words words, int database, redis_files::Los
     if (find_keyword(words, 2, {"ex", "px", "exat", "pxat"}) < words.size()) lose(redis_files::lost_field_expiry);
     words = std::move(plain);
   }
+  make_expiry_absolute(words, now_ms);
   std::vector<Words> one;
   one.push_back(std::move(words));
   return one;

@@ -3,6 +3,7 @@
 // A command is logged only if it has changed something. So its conditions, such as IFEQ, have held, and can be dropped.
 #pragma once
 
+#include <cstdint>
 #include <vector>
 
 #include "redis_files/command_log.h"
@@ -10,8 +11,8 @@
 
 namespace armazem::drop_in {
 
-// The name must be in lower case. What it does not know comes back as it is.
+// The name must be in lower case. What it does not know comes back as it is. Relative times count from `now_ms`.
 [[nodiscard]] std::vector<redis_files::Words> in_known_commands(redis_files::Words words, int database,
-                                                                redis_files::Losses& losses);
+                                                                std::uint64_t now_ms, redis_files::Losses& losses);
 
 }  // namespace armazem::drop_in

@@ -122,7 +122,11 @@ bool DumpReader::find_key() {
         skip_string(in_);
         skip_string(in_);
         break;
-      case DumpRecord::module_data: skip_module_value(in_); break;  // The image of Redis 8 loads modules unasked.
+      case DumpRecord::module_data:  // The image of Redis 8 loads modules unasked.
+        if (const std::string name = skip_module_value(in_); skipped_modules_.find(name) == std::string::npos) {
+          skipped_modules_.append(skipped_modules_.empty() ? "" : " ").append(name);
+        }
+        break;
       case DumpRecord::frequency: in_.skip(1); break;
       case DumpRecord::idle_time: skip_numbers(in_, 1); break;
       case DumpRecord::table_sizes: skip_numbers(in_, 2); break;
@@ -230,6 +234,13 @@ void DumpReader::lose_large_value() {
   const bool can_be_raised = value_bytes_max_ < limits::value_bytes_max;
   lose("a value of more than " + std::to_string(value_bytes_max_) + " bytes" +
        (can_be_raised ? " (ARMAZEM_VALUE_MAX raises this limit)" : ""));
+}
+
+bool is_end_of_dump(FileInput& in) {
+  constexpr std::size_t mark_bytes = 40;
+  const std::string_view rest = in.peek(mark_bytes + 1);
+  if (rest.size() == mark_bytes && rest.find_first_not_of("0123456789abcdef") == rest.npos) in.skip(mark_bytes);
+  return in.is_at_end();
 }
 
 }  // namespace armazem::redis_files

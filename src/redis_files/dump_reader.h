@@ -26,6 +26,8 @@ class DumpReader {
   // The part is valid until the next call. It is null after the checksum, where the input then stands. Errors:
   // data_damaged, precondition for an unknown record, and those of the input.
   [[nodiscard]] Result<const DumpPart*> next();
+  // Returns the names of the modules whose own records it has passed over, with blanks between them.
+  [[nodiscard]] const std::string& skipped_modules() const noexcept { return skipped_modules_; }
 
  private:
   // A value is a sequence of pieces. Each is one member, or a packed string of several.
@@ -71,10 +73,14 @@ class DumpReader {
   std::uint64_t pieces_left_ = 0;
   StreamId last_entry_;
   DumpPart part_;
+  std::string skipped_modules_;
   // These are kept for their memory.
   std::string name_;
   std::string value_;
   std::string packed_;
 };
+
+// Call it after the checksum. It passes over the mark with which `redis-cli --rdb -` ends a dump.
+[[nodiscard]] bool is_end_of_dump(FileInput& in);
 
 }  // namespace armazem::redis_files

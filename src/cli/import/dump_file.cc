@@ -26,7 +26,7 @@ class DumpSource final : public EntrySource {
                   part.error().message + ". If Redis can load it, run 'armazem import --from redis://HOST:PORT'");
     }
     if (*part != nullptr) return entry_of(**part);
-    if (!in_.is_at_end()) {
+    if (!redis_files::is_end_of_dump(in_)) {
       return fail(ErrorCode::invalid_argument, "more follows the dump in it, " + std::string(append_only_advice));
     }
     if (!in_.ok()) return fail(in_.status().error());

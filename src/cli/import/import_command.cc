@@ -3,6 +3,7 @@
 #include <boost/json/monotonic_resource.hpp>
 #include <boost/json/parse.hpp>
 #include <boost/json/value.hpp>
+#include <filesystem>
 #include <functional>
 #include <new>
 #include <random>
@@ -531,6 +532,14 @@ Result<const ImportFormat*> format_of(const ClientOptions& options, const TextIn
   return find_import_format(options.format);
 }
 
+bool is_of_append_only_folder(const std::filesystem::path& path) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(path, error), end; !error && at != end; at.increment(error)) {
+    if (at->path().string().ends_with(".aof.manifest")) return true;
+  }
+  return path.string().ends_with(".aof.manifest");
+}
+
 Task<int> import_from_redis(ClientSession& session) {
   const ClientOptions& options = session.options;
   const OrFailure<RedisAddress> address = redis_address_of(options);
@@ -562,6 +571,10 @@ Task<int> import_from_redis(ClientSession& session) {
 Task<int> import_entries(ClientSession& session) {
   const ClientOptions& options = session.options;
   if (is_redis_url(options.path)) co_return co_await import_from_redis(session);
+  if (is_of_append_only_folder(options.path)) {
+    const Error error{ErrorCode::invalid_argument, "it is or has a manifest, " + std::string(append_only_advice)};
+    co_return report(unreadable(options, error), options.json);
+  }
   const Result<std::unique_ptr<TextInput>> opened = TextInput::open(options.path, options.encoding);
   if (!opened) {
     Failure failure = unreadable(options, opened.error());
