@@ -161,3 +161,72 @@ def test_job_queues_move_in_mid_work(image: str, images: dict[str, str], tmp_pat
         queues.finish(redis)
     finally:
         project.type("docker compose down --volumes")
+
+
+def first_words(container: str) -> str:
+    """Returns the log when the server is ready or has ended."""
+    until(lambda: "Ready" in docker("logs", container).stderr or not state_of(container)["Running"], 120, "a start", 0.2)
+    return str(docker("logs", container).stderr)
+
+
+@pytest.mark.slow
+def test_a_volume_is_restored_after_a_crash(image: str, name: str, tmp_path: Path) -> None:
+    options = ["--network=none", f"-v={name}:/data", f"-v={tmp_path}:/backup"]
+
+    def start(*more: str) -> str:
+        docker("rm", "--force", name, check=False)
+        docker("run", "--detach", f"--name={name}", *options, *more, image)
+        return first_words(name)
+
+    def send(commands: str) -> str:
+        return str(docker("exec", name, "sh", "-c", f"printf '{commands}' | redis-cli -p 6379").stdout)
+
+    start()
+    send(r"SET balance 100\nRPUSH jobs a\nSAVE\n")
+    docker("run", "--rm", *options, image, "tar", "-cf", "/backup/volume.tar", ".")
+    send(r"MULTI\nSET balance 50\nRPUSH jobs b\nEXEC\n")
+    docker("stop", "--time=60", name)
+    start()
+    send(r"RPUSH jobs c\n")
+    docker("kill", name)
+    docker("run", "--rm", *options, image, "tar", "-xf", "/backup/volume.tar")
+    assert "two times" in docker("run", "--rm", *options, image, "armazem", "doctor", check=False).stdout
+    [choice] = re.findall(r"/data/dump.rdb of .*? set (ARMAZEM_KEEP=[\w-]+)", start())
+    start(f"--env={choice}")
+    assert send(r"GET balance\nLRANGE jobs 0 -1\n") == "100\na\n"
+
+
+@pytest.mark.slow
+def test_nobody_gets_in_whom_the_old_server_refused(image: str, name: str, tmp_path: Path) -> None:
+    (file := tmp_path / "overrides.conf").write_text(f"requirepass {PASSWORD}\n")
+    file.chmod(0o644)
+    inside = "/opt/bitnami/redis/mounted-etc/overrides.conf"
+    bitnami = ["--env=ALLOW_EMPTY_PASSWORD=yes", f"-v={file}:{inside}:ro", image]
+    for arguments, guard in (bitnami, inside), ([image, "--tls-ca-cert-file", "ca.pem"], "tls-auth-clients"):
+        done = docker("run", "--rm", "--network=none", *arguments, check=False)
+        assert done.returncode == 2 and guard in done.stderr, done
+    for arguments, access in ([*bitnami, inside], "need the password"), ([image], "everybody"):
+        docker("rm", "--force", "--volumes", name, check=False)
+        docker("run", "--detach", "--network=none", f"--name={name}", *arguments)
+        first_words(name)
+        assert re.search(f"{access}.*0.0.0.0:6379", docker("exec", name, "armazem", "doctor", check=False).stdout)
+
+
+@pytest.mark.slow
+def test_a_flushall_is_undone(image: str, images: dict[str, str], tmp_path: Path) -> None:
+    project = Project(tmp_path, image, images["REDIS_IMAGE"])
+    volumes = "    volumes: ['data:/data', 'old:/old', 'new:/new']\nvolumes:\n  data:\n  old:\n  new:\n"
+    project.write(f"services:\n  redis:\n    image: {image}\n{block_of(PAGE, 'ARMAZEM_ARCHIVE:')}{volumes}")
+    (tmp_path / ".env").write_text("ARCHIVE_URL=/old\n")
+    client = "docker compose exec redis redis-cli -p 6379"
+    try:
+        project.start_real_redis("redis")
+        drill = "docker compose exec redis armazem restore --to /tmp/drill || true"
+        until(lambda: "restored" in project.type(drill), 120, "the first copy", 0.2)
+        project.type(f"{client} set a kept; {client} save; {client} flushall")
+        [point] = re.findall(r'"restore_at":"(.*?)"', project.type("docker compose logs redis"))
+        project.type(f"AT={point} NEW_URL=/new\n" + block_of(PAGE, "compose stop"))
+        project.start_real_redis("redis")
+        assert project.type(f"{client} get a") == "kept\n"
+    finally:
+        project.type("docker compose down --volumes")

@@ -187,6 +187,24 @@ def test_the_service_in_place_of_redis(system, package):
     system.run("apt-get", "purge", "-y", "armazem", "redis-server")
 
 
+def test_a_flushall_is_undone_in_place_of_redis(system, package):
+    install(system, package, "systemd", "sudo", "redis-server")
+    old, new = "/var/backups/armazem/redis-before", "/var/backups/armazem/redis-after"
+    system.run("install", "-d", "-o", "redis", old, new)
+    page = "use/replace-redis.md"
+    with system.booted():
+        system.run("sh", "-ec", block_of(page, "enable --now") + f"NEW_URL={old}\n" + block_of(page, "archive.conf"))
+        drill = f"armazem restore --archive {old} --to /tmp/drill"
+        system.run("timeout", "120", "sh", "-c", f"until {drill}; do sleep 0.2; done")
+        system.run("sh", "-ec", "redis-cli -p 6379 set a kept; redis-cli -p 6379 flushall; journalctl --sync")
+        [point] = re.findall(r'"restore_at":"(.*?)"', system.run("journalctl", "-u", "armazem-redis"))
+        steps = block_of(page, "systemctl stop") + block_of(page, "archive.conf")
+        system.run("sh", "-ec", f"AT={point} URL={old} NEW_URL={new}\n{steps}")
+        assert system.run("redis-cli", "-p", "6379", "get", "a") == "kept\n" and system.run("ls", new)
+        system.run("sh", "-ec", block_of(page, "unmask") + "rm -r /etc/systemd/system/armazem-redis.service.d")
+    system.run("apt-get", "purge", "-y", "armazem", "redis-server")
+
+
 def test_the_settings_for_other_machines_work_as_they_say(system, package):
     install(system, package, "systemd", "sudo", "redis-tools")
     settings = system.root / SETTINGS
