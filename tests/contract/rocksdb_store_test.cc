@@ -167,7 +167,9 @@ TEST_F(RocksdbStoreTest, LogsDoNotGrowWithoutBound) {
   const auto logs_are_small = [&] {
     std::uintmax_t bytes = 0;
     for (const auto& entry : std::filesystem::directory_iterator(data())) {
-      if (entry.path().extension() == ".log") bytes += entry.file_size();
+      std::error_code is_deleted;
+      const std::uintmax_t size = entry.file_size(is_deleted);
+      if (entry.path().extension() == ".log" && !is_deleted) bytes += size;
     }
     return bytes <= 6 * options.write_buffer_bytes;
   };
