@@ -171,6 +171,9 @@ Result<void> add_redis_server_settings(std::span<char*> arguments, char** enviro
     }
   }
   const bool authenticates = has_own_password || settings.password || is_given(texts, "keys");
+  // Such a variable is how most services pass the password to their command.
+  if (authenticates)
+    std::erase_if(redis->unkept_guards, [](const std::string& name) { return name.ends_with("PASSWORD"); });
   if (auto judged = judge_unkept_guards(*redis, authenticates || is_given(texts, "without-keys")); !judged)
     return judged;
   return choose_listeners(*redis, texts, authenticates);

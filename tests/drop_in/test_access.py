@@ -11,16 +11,18 @@ from support.small_disk import small_disk
 
 @pytest.mark.parametrize("line", ["--tls-auth-clients yes", "--tls-ca-cert-file ca.pem", "--tls-ca-cert-dir ca"])
 def test_client_certificates_need_a_password_in_their_place(volume: Volume, line: str) -> None:
+    assert "client certificates" in volume.refusal(*line.split(), "--tls-port", "1")
     assert "tls-auth-clients. So everybody" in volume.refusal(*line.split())
     with volume.ours(*line.split(), "--requirepass", "s3cret") as redis:
         assert redis("GET", "a").text.startswith("NOAUTH") and "tls-auth-clients" in volume.log()
     with volume.ours(*line.split(), "--tls-auth-clients", "optional") as redis:
-        assert redis("GET", "a") is None
+        assert redis("EXISTS", "a") == 0
 
 
 @pytest.mark.parametrize("prefix", ["REDIS", "VALKEY"])
 @pytest.mark.parametrize(
-    "setting", ["PASSWORD_FILE=/x", "ACLFILE=/x", "TLS_ENABLED=yes", "ALLOW_REMOTE_CONNECTIONS=no", "DISABLE_COMMANDS=DEL"]
+    "setting",
+    ["PASSWORD_FILE=/x", "ACLFILE=/x", "TLS_ENABLED=yes", "ALLOW_REMOTE_CONNECTIONS=no", "DISABLE_COMMANDS=DEL"],
 )
 def test_a_variable_of_bitnami(volume: Volume, prefix: str, setting: str) -> None:
     name, value = f"{prefix}_{setting}".split("=")

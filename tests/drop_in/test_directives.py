@@ -100,3 +100,11 @@ def test_a_socket_is_the_only_door(volume: Volume) -> None:
             client.sendall(b"PING\r\n")
             assert client.recv(100) == b"+PONG\r\n"
     assert '"port"' not in volume.log()
+
+
+@pytest.mark.slow
+def test_every_setting_of_valkey_is_known(volume: Volume) -> None:
+    with volume.theirs(server="valkey-9.1") as redis:
+        names = redis("CONFIG", "GET", "*")[::2]
+    (volume.path / "all.conf").write_bytes(b"".join(name + b" 1\n" for name in names))
+    assert len(names) > 200 and "it is unknown" not in volume.refusal("all.conf")

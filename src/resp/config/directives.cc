@@ -62,7 +62,12 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
     {"cluster-enabled", stops, no_replication, "no"},
     {"min-replicas-to-write|min-slaves-to-write", stops, no_replication, "0"},
     {"loadmodule", stops, "there are no modules. Leave it out if your application uses none, or else keep Redis"},
-    {"tls-port", stops, own_tls, "0"},
+    {"tls-port", stops,
+     "use --tls-certificate FILE and --tls-key FILE, which apply to all ports. They check no client certificates, so set "
+     "a password if your clients had to show one",
+     "0"},
+    {"rdma-port", stops, "there is no RDMA; clients must use TCP", "0"},
+    {"import-mode", stops, "leave it out; keys always expire", "no"},
     {"daemonize", stops, in_foreground, "no"},
     {"unixsocketgroup", stops, "leave it out; give the socket's directory that group and the setgid bit", ""},
 
@@ -82,6 +87,7 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
     {"slowlog-max-len", harmless, "leave it out; the length is fixed, and CONFIG GET slowlog-max-len shows it"},
     {"locale-collate", harmless, "leave it out; texts are ordered by their bytes", ""},
     settable("client-output-buffer-limit", {SettingForm::Kind::buffer_limits}),
+    {"rdma-bind", harmless, {}, {}, true},
     {"ignore-warnings", harmless, {}, {}, true, any_text},
     // These tune encodings, memory, files and logs, or matter only with replicas, Redis Cluster or ACL users. They are all
     // the others that Redis 7.2 can change while it runs, except those of TLS.
@@ -140,11 +146,13 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
      "lookahead prefetch-batch-max-size tcp-backlog max-new-*-per-cycle rdbchecksum rdb-version-check "
      "*-incremental-fsync aof-load-corrupt-tail-max-size auto-aof-rewrite-* always-show-logo "
      "set-proc-title syslog-* log-format log-timestamp-format hide-user-data-from-log "
-     "crash-*-enabled slowlog-entry-* commandlog-* key-memory-histograms extended-redis-compatibility",
+     "crash-*-enabled slowlog-entry-* commandlog-* key-memory-histograms extended-redis-compatibility mptcp "
+     "socket-mark-id",
      harmless},
     // These matter only with a feature that we lack, and whose own directive stops the start.
     {"repl-* replica-* slave-* primaryauth primaryuser min-*-max-lag dual-channel-replication-enabled "
-     "lua-replicate-commands availability-zone cluster-* tls-* enable-*-command enable-protected-configs",
+     "lua-replicate-commands availability-zone cluster-* tls-* enable-*-command enable-protected-configs rdma-* "
+     "slot-migration-*",
      harmless},
 });
 

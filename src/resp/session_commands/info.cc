@@ -135,6 +135,7 @@ void persistence_section(const InfoReader& reader, InfoLines& lines) {
   const SettingValues settings = reader.services.broker->settings().values();
   const auto append_only = settings.find("appendonly");
   lines.add("aof_enabled", append_only == settings.end() || append_only->second == "yes" ? 1 : 0);
+  lines.add("aof_rewrite_in_progress", 0);
   const std::function<bool()>& accepts_writes = reader.services.introspection->options.accepts_writes;
   if (accepts_writes) lines.add("aof_last_write_status", accepts_writes() ? "ok" : "err");
 }
