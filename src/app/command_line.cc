@@ -304,13 +304,13 @@ Result<Texts> read_file(const std::string& path) {
   return texts;
 }
 
-// A reserve that is larger than its volume would refuse every write.
+// The default reserve would leave a small volume little or no room for writes.
 void fit_reserve_to_volume(RocksdbOptions& options) {
   std::error_code error;
   std::filesystem::path at = std::filesystem::absolute(options.path, error);
   while (at.has_relative_path() && !std::filesystem::exists(at, error)) at = at.parent_path();
   const std::uint64_t capacity = std::filesystem::space(at, error).capacity;
-  if (!error && capacity > 0) options.reserve_bytes = std::min<std::uint64_t>(options.reserve_bytes, capacity / 2);
+  if (!error && capacity > 0 && capacity < options.reserve_bytes * 3 / 2) options.reserve_bytes = capacity / 2;
 }
 
 // From flags, environment, configuration file and defaults: the first that has a setting wins.

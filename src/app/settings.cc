@@ -425,7 +425,7 @@ constexpr Setting table[] = {
      "128MiB, and less in a small container."},
     {"store-reserve", "128MiB", "size", for_serve, PUT { return put_size(s.rocksdb.reserve_bytes, v, 0, TiB); },
      "With less free disk space than this, writes that add data get 503 store-full or TRYAGAIN. Workers can "
-     "still drain a queue. By default, it is at most half of the volume."},
+     "still drain a queue. On a volume below 192MiB, the default is half of it."},
     {"max-connections", "16384", "number", for_both,
      PUT { return put_number(s.server.connections_max, v, 1, 1'000'000); },
      "Client connections at the same time. Further ones get 503."},

@@ -111,8 +111,8 @@ class Preparation {
     return present_.front().kind;
   }
 
-  [[nodiscard]] std::string why_no_kind_is_certain() const {
-    if (present_.front().kind == FileKind::dump) return "Redis loads a dump only with --appendonly no";
+  [[nodiscard]] std::string why_it_is_not_certain() const {
+    if (changed_.front().kind == FileKind::dump) return "Redis loads a dump only with --appendonly no";
     return "there are two logs, one as Redis 7 writes it and one as Redis 6 does";
   }
 
@@ -131,7 +131,7 @@ class Preparation {
     };
     std::string text = question.doubt;
     if (!question.otherwise.empty()) {
-      const std::string own = answer("armazem", "");
+      const std::string own = answer("armazem", has_store() ? "" : question.doubt);
       if (options_.keep == own) return has_store() ? keep_store({}) : load(std::nullopt);
       text.append(". To ").append(question.otherwise).append(", set ARMAZEM_KEEP=" + own);
     }
@@ -151,7 +151,7 @@ class Preparation {
 
   Result<void> start_first() {
     if (const std::optional<FileKind> kind = certain_kind()) return load(kind);
-    if (!present_.empty()) return ask({why_no_kind_is_certain(), present_});
+    if (!present_.empty()) return ask({why_it_is_not_certain(), present_});
     fs::path other = find_any_data(folder_, 0);
     for (const fs::path& usual : options_.usual_folders) {
       if (other.empty()) other = find_any_data(usual, 3);
@@ -193,7 +193,9 @@ class Preparation {
   Result<void> start_again() {
     if (Result<void> whole = options_.check(); !whole) {
       if (whole.error().code != ErrorCode::data_damaged || present_.empty()) return whole;
-      return ask({whole.error().message + " . Or go back to the last SAVE", present_});
+      const Result<void> loaded = ask({"the store cannot be opened, but the files of Redis are there", present_});
+      return loaded ? loaded
+                    : fail(whole.error().code, loaded.error().message + ". Otherwise: " + whole.error().message);
     }
     if (!fs::exists(store_ / "CURRENT")) {
       return stop_start(store_.string() + " has files, but no store. Restore it, or name a new folder in ARMAZEM_DATA");
@@ -213,9 +215,11 @@ class Preparation {
     if (!history) return fail(history.error());
     const std::optional<FileKind> kind = certain_kind();
     if (kind == changed_.front().kind && !history->is_written) return load(kind, note_.equal_at.position == 0);
-    return ask({path_of(newest_of(changed_)) + " is new to the store " + store_.string() +
-                    ", or was put back. The store was last written at " + history->last_write,
-                changed_, "serve the store", history->end});
+    const std::string doubt =
+        history->is_written ? "the store was last written at " + history->last_write : why_it_is_not_certain();
+    return ask(
+        {path_of(newest_of(changed_)) + " is new to the store " + store_.string() + ", or was put back, but " + doubt,
+         changed_, "serve the store", history->end});
   }
 
   // A backup with the same bytes can be put back without any trace.

@@ -114,7 +114,7 @@ def test_a_clock_that_was_set_back(data: Path) -> None:
 
 def test_a_small_disk_in_memory(tmp_path: Path) -> None:
     with small_disk(tmp_path, 4096) as disk:
-        full = doctor("--data", tmp_path / "data", prefix=disk.enter)
+        full = doctor("--data", tmp_path / "data", "--store-reserve", "128MiB", prefix=disk.enter)
         tight = doctor("--data", tmp_path / "data", "--store-reserve", "1MiB", prefix=disk.enter)
     assert full.wrong == {"problem store space", "problem store file-system"}
     assert tight.wrong == {"warning store space", "problem store file-system"}

@@ -165,7 +165,9 @@ def test_job_queues_move_in_mid_work(image: str, images: dict[str, str], tmp_pat
 
 def first_words(container: str) -> str:
     """Returns the log when the server is ready or has ended."""
-    until(lambda: "Ready" in docker("logs", container).stderr or not state_of(container)["Running"], 120, "a start", 0.2)
+    until(
+        lambda: "Ready" in docker("logs", container).stderr or not state_of(container)["Running"], 120, "a start", 0.2
+    )
     return str(docker("logs", container).stderr)
 
 

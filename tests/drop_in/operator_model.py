@@ -1,7 +1,7 @@
 """An operator who does ordinary things to a volume in a random order, and what each start of the server owes them.
 
 A start serves one true past state that is no older than what Redis would serve, or it stops with advice that works. It
-asks nothing about a volume that nobody else has touched. It changes no file of a neighbour, and deletes no unsaved write.
+asks nothing about a volume that nobody else has touched. It changes no neighbour's file, and deletes no unsaved write.
 """
 
 import contextlib
@@ -71,7 +71,9 @@ class Operator:
             for _ in range(starts):
                 while_stopped = [self.back_up, self.visit, self.neighbour]
                 while_stopped += [self.visit_of_redis_6] if self.has_log else []
-                while_stopped += [self.unpack, self.unpack, self.put_dump_back, self.put_dump_back] if self.backups else []
+                while_stopped += (
+                    [self.unpack, self.unpack, self.put_dump_back, self.put_dump_back] if self.backups else []
+                )
                 steps = [*self.random.choices(while_stopped, k=self.random.randrange(3)), self.start]
                 steps += self.random.choices(while_running, k=self.random.randrange(5))
                 for step in *steps, self.random.choice([self.stop, self.kill]):
@@ -231,7 +233,10 @@ class Operator:
         self.known.may_ask |= not self.known.store
 
     def read_neighbour(self) -> dict[Path, bytes]:
-        files = [*self.volume.path.glob(f"appendonlydir/{self.log_of_neighbour}.*"), *self.volume.path.glob("cache.rdb")]
+        files = [
+            *self.volume.path.glob(f"appendonlydir/{self.log_of_neighbour}.*"),
+            *self.volume.path.glob("cache.rdb"),
+        ]
         return {path: path.read_bytes() for path in files}
 
     def what_redis_serves(self, is_redis_6: bool) -> State | None:

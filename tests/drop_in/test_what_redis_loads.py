@@ -57,7 +57,12 @@ def test_many_small_edits_give_the_same_strings(volume: Volume, seeded: random.R
         key, other, number = seeded.choice("abc"), seeded.choice("abc"), seeded.randrange(400)
         edits = [f"SETBIT {key} {number} {number % 2}", f"SETRANGE {key} {number} xy", f"APPEND {key} {number}"]
         edits += [f"BITFIELD {key} {seeded.choice(['', 'OVERFLOW SAT'])} INCRBY u4 {number % 3} 7"] * 2
-        others = [f"DEL {key}", f"COPY {key} {other}2 REPLACE", f"BITOP XOR {key} {other} {key}", f"SELECT {number % 2}"]
+        others = [
+            f"DEL {key}",
+            f"COPY {key} {other}2 REPLACE",
+            f"BITOP XOR {key} {other} {key}",
+            f"SELECT {number % 2}",
+        ]
         others += [f"PEXPIREAT {key} 9999999999999", f"PFMERGE union{number} counter-{key}", "FLUSHDB"]
         return seeded.choice([*edits, f"PFADD counter-{key} {number}"] if seeded.random() < 0.9 else others)
 

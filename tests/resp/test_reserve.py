@@ -83,7 +83,8 @@ def test_a_queue_of_several_times_the_reserve_gives_its_space_back(
 @pytest.mark.usefixtures("owns_process")
 def test_values_that_expire_give_their_part_back(start_server: Start, connect_redis: Connect, tmp_path: Path) -> None:
     with small_disk(tmp_path, 120 * 1024) as disk:  # This is less than the reserve.
-        redis = connect_redis(start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter))
+        reserve = ("--store-reserve", "128MiB")
+        redis = connect_redis(start_server(*REDIS_PORT, *reserve, data=disk.folder / "data", prefix=disk.enter))
         assert_error(redis("LPUSH", "jobs", "job"), "TRYAGAIN")
         for _ in range(10):  # Four fit at a time.
             until(lambda: redis("SET", os.urandom(8), bytes(1_000_000), "PX", 1) == "OK", 30, "room", every=0.1)

@@ -147,7 +147,9 @@ Result<bool> holds_database(const std::string& path) {
     }
   }
   if (error) return unfit(path, "cannot be read: " + error.message());
-  if (!foreign.empty()) {
+  // A server leaves files of its own beside the database, such as PORTS.
+  const bool was_served = data && fs::exists(fs::path(path) / known_logs_file, error);
+  if (!foreign.empty() && !was_served) {
     return unfit(path, "holds other files (such as '" + foreign +
                            "') and no Armazém database. Choose an empty directory or one that does not exist yet");
   }
