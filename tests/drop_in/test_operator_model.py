@@ -9,7 +9,8 @@ import pytest
 from drop_in.operator_model import Operator
 
 # With these, 0.5.0 mixes two times, takes a neighbour's files, prefers an old log, and deletes unsaved writes.
-SEEDS = [2, 8, 10, 16, 21, 25, 33, 35]
+# The last one has logs of two stores with the same sequence numbers, on which RocksDB aborts.
+SEEDS = [2, 8, 10, 16, 21, 25, 35, 387]
 if asked := os.environ.get("ARMAZEM_OPERATOR_SEEDS"):
     first, last = map(int, asked.split("-"))
     SEEDS = list(range(first, last + 1))

@@ -205,12 +205,12 @@ Result<bool> open_and_check(const std::string& path, Engine& found) {
   const bool has_meta = found.wanted.size() > changes_at && found.wanted.back().name == meta;
   const bool has_others = found.wanted.size() < existing.size();
   if (has_others && !has_meta) return not_ours(path);
-  ReplayedLogs replayed;
+  ReplayedLogs replayed(path, *found.env);
   rocksdb::DBOptions watched = found.settings;
   watched.wal_filter = &replayed;  // RocksDB calls it only while it opens.
   status = rocksdb::DB::OpenForReadOnly(watched, path, found.wanted, &found.families, OpenedInto(found.db));
+  if (auto of_one_time = replayed.check(); !of_one_time) return fail(std::move(of_one_time.error()));
   if (!status.ok()) return fail(open_error(path, with_damaged_files(status, path, found)));
-  if (auto of_one_time = replayed.check(path, *found.env); !of_one_time) return fail(std::move(of_one_time.error()));
   // Without a format number and without a key it is a creation of ours that was interrupted. But that has no tables.
   if (!has_others && holds_no_key(found)) {
     if (!has_file_like(path, found, ".sst")) return true;

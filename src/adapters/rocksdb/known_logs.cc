@@ -123,6 +123,19 @@ std::shared_ptr<rocksdb::FileSystem> with_known_logs(const std::shared_ptr<rocks
   return std::make_shared<NotingFiles>(base);
 }
 
+ReplayedLogs::ReplayedLogs(std::string path, rocksdb::Env& env) : path_(std::move(path)), env_(env) {
+  std::optional<KnownLogs> known = KnownLogs::read(path_, env);
+  if (!known) return;
+  const LogBase base = LogBase::of(path_, env);
+  const bool is_same_database =
+      base.database == known->base.database || base.database.empty() || known->base.database.empty();
+  // Releases before 0.6.0 note nothing, and one of them may have run since.
+  if (is_same_database && base.manifest > known->base.manifest) return;
+  // Otherwise a backup of such a release has replaced the tables, and the noted logs are the foreign ones.
+  is_their_base_ = is_same_database && base.manifest == known->base.manifest;
+  noted_ = std::move(known->names);
+}
+
 // A batch begins with its sequence number, in eight bytes.
 rocksdb::WalFilter::WalProcessingOption ReplayedLogs::LogRecordFound(unsigned long long /*number*/,
                                                                      const std::string& name,
@@ -133,37 +146,30 @@ rocksdb::WalFilter::WalProcessingOption ReplayedLogs::LogRecordFound(unsigned lo
   const std::uint64_t sequence =
       std::uint64_t{little_endian(bytes.substr(4, 4))} << 32 | little_endian(bytes.substr(0, 4));
   const std::string log = name.substr(name.rfind('/') + 1);
-  with_content_.insert(log);
-  if (!after_gap_.empty() || sequence > next_sequence_.value_or(sequence)) after_gap_.insert(log);
+  const bool follows = sequence == next_sequence_.value_or(sequence);
+  if (noted_ && (noted_->contains(log) != is_their_base_ || !follows)) {
+    withheld_.insert(log);
+    return WalProcessingOption::kIgnoreCurrentRecord;
+  }
   next_sequence_ = sequence + batch.Count();
   return WalProcessingOption::kContinueProcessing;
 }
 
-Result<void> ReplayedLogs::check(const std::string& path, rocksdb::Env& env) const {
-  const fs::path directory = path;
-  const std::optional<KnownLogs> known = KnownLogs::read(directory, env);
-  if (!known) return {};
-  const LogBase base = LogBase::of(directory, env);
-  const bool is_same_database =
-      base.database == known->base.database || base.database.empty() || known->base.database.empty();
-  // Releases before 0.6.0 note nothing. One of them has run since, or its backup has replaced the manifest.
-  if (is_same_database && base.manifest > known->base.manifest) return {};
-  const bool is_their_base = is_same_database && base.manifest == known->base.manifest;
-
+Result<void> ReplayedLogs::check() const {
+  if (withheld_.empty()) return {};
+  const fs::path directory = path_;
   std::string dated;
   std::string to_move;
-  for (const std::string& log : with_content_) {
-    if (known->names.contains(log) == is_their_base && !after_gap_.contains(log)) continue;
-    dated.append(dated.empty() ? "" : ", ").append(log + " of " + date_of_file(directory / log, env));
+  for (const std::string& log : withheld_) {
+    dated.append(dated.empty() ? "" : ", ").append(log + " of " + date_of_file(directory / log, env_));
     to_move.append(log).append(" ");
   }
-  if (dated.empty()) return {};
-  if (env.FileExists(directory / "SYNCED").ok()) to_move.append("SYNCED ");
-  const std::string manifest = current_manifest(env, path);
+  if (env_.FileExists(directory / "SYNCED").ok()) to_move.append("SYNCED ");
+  const std::string manifest = current_manifest(env_, path_);
   return fail(ErrorCode::data_damaged,
-              "data directory '" + path + "' has files of two times, as after a backup was unpacked over it: " +
-                  manifest + " of " + date_of_file(directory / manifest, env) + " does not lead to " + dated +
-                  ". Nothing was changed. To go on without those later writes, run: cd '" + path + "' && mv " +
+              "data directory '" + path_ + "' has files of two times, as after a backup was unpacked over it: " +
+                  manifest + " of " + date_of_file(directory / manifest, env_) + " does not lead to " + dated +
+                  ". Nothing was changed. To go on without those later writes, run: cd '" + path_ + "' && mv " +
                   to_move + "$(mktemp -d later.XXXXXX)");
 }
 

@@ -25,20 +25,27 @@ inline constexpr const char* known_logs_file = "KNOWN-LOGS";
 // Writes that file before each new log, and after each new manifest.
 [[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_known_logs(const std::shared_ptr<rocksdb::FileSystem>& base);
 
-// Watches the replay of a database that is being opened.
+// Watches the replay of a database that is being opened for reading. It withholds the logs of another time, on which
+// RocksDB could abort.
 class ReplayedLogs final : public rocksdb::WalFilter {
  public:
+  // `env` must outlive it.
+  ReplayedLogs(std::string path, rocksdb::Env& env);
+
   [[nodiscard]] const char* Name() const override { return "ReplayedLogs"; }
   WalProcessingOption LogRecordFound(unsigned long long number, const std::string& name,
                                      const rocksdb::WriteBatch& batch, rocksdb::WriteBatch* other,
                                      bool* is_changed) override;
 
-  // Fails with data_damaged if a log is of another time than the manifest.
-  [[nodiscard]] Result<void> check(const std::string& path, rocksdb::Env& env) const;
+  // Fails with data_damaged if it has withheld a log.
+  [[nodiscard]] Result<void> check() const;
 
  private:
-  std::set<std::string> with_content_;
-  std::set<std::string> after_gap_;
+  const std::string path_;
+  rocksdb::Env& env_;
+  std::optional<std::set<std::string>> noted_;  // Without it, nothing is checked.
+  bool is_their_base_ = false;  // The noted logs were written on these tables.
+  std::set<std::string> withheld_;
   std::optional<std::uint64_t> next_sequence_;
 };
 
