@@ -196,6 +196,8 @@ class Operator:
             self.shell("find . -mindepth 1 -delete")
         elif known.store:
             known.may_ask, known.kept_stores = True, set()
+            if known.may_be_torn:
+                known.store |= self.true_states  # It may know a log that it lacks. If that survives, it is replayed.
         else:
             known = dataclasses.replace(self.known, may_ask=True)
         self.story.append(f"({backup.name})")
