@@ -138,6 +138,10 @@ class Preparation {
     for (const FileKind kind : {FileKind::log_folder, FileKind::single_log, FileKind::dump}) {
       const DataFiles files = of_kind(question.files, kind);
       if (files.empty()) continue;
+      if (const auto whole = files_to_load(options_.files, kind); !whole) {
+        text += ". One log is no choice: " + whole.error().message;
+        continue;
+      }
       const DataFile& file = newest_of(files);
       if (options_.keep == answer("redis", file.name)) return load(kind);
       text += ". To load " + path_of(file) + " of " + date_of(file) +

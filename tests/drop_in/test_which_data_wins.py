@@ -256,3 +256,10 @@ def test_a_second_restore_keeps_the_writes_of_today(volume: Volume, saves: bool)
     shutil.rmtree(volume.path / "armazem")
     (volume.path / "armazem.previous").rename(volume.path / "armazem")
     visit(volume, "today", ARMAZEM_KEEP=volume.choice("armazem"))
+
+
+def test_a_log_without_its_manifest_is_not_offered(volume: Volume) -> None:
+    volume.fill("SET a torn", *AOF)
+    next(volume.path.glob("appendonlydir/*.manifest")).unlink()
+    (volume.path / "appendonly.aof").write_bytes(encode("SET", "a", "whole"))
+    visit(volume, "whole", "PING", *AOF, ARMAZEM_KEEP=volume.choice("redis", *AOF))
