@@ -55,6 +55,21 @@ def test_the_scripts_of_a_key_see_increasing_times(
     assert_increasing(times)
 
 
+def test_so_do_those_that_find_the_key_through_a_long_chain(either: Sides, connect_redis: Connect, key: str) -> None:
+    script = f"for _ = 1, 6 do ARGV[1] = redis.call('GET', ARGV[1]) end {NOTE_TIME}"
+
+    def follow_own_chains(redis: RespConnection, client: int) -> None:
+        for turn in range(30):
+            links = [f"{key}:{client}:{turn}:{depth}" for depth in range(6)]
+            redis("MSET", *(word for pair in zip(links, [*links[1:], key], strict=True) for word in pair))
+            redis("EVAL", script, 0, links[0])
+
+    either.at_once(8, follow_own_chains)
+    times = [int(one) for one in connect_redis(either.sending)("LRANGE", key, 0, -1)]
+    assert len(times) == 240
+    assert_increasing(times)
+
+
 def test_one_client_sees_increasing_times_in_every_way(either: Sides, connect_redis: Connect) -> None:
     connections = connect_redis(either.listening), connect_redis(either.sending)
     ways = [("TIME",), ("EVAL", "return redis.call('TIME')", 0), ("EVAL_RO", "return redis.call('TIME')", 0)]

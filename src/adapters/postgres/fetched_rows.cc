@@ -106,6 +106,11 @@ void FetchedRows::ask_for_rows(PgConnection& connection) const {
   connection.send(sql::get_rows_within, {keys.whole(), with_values.whole(), pg_bigint(bytes_max)});
 }
 
+// A script's TIME can lie in the millisecond after its version.
+bool FetchedRows::has_changed(const Record& record, std::uint64_t since_ms, std::uint64_t now_ms) noexcept {
+  return record.version.ms() + 1 >= since_ms || (record.live_at(since_ms) && !record.live_at(now_ms));
+}
+
 void FetchedRows::take_rows(const PgResult& rows, const PgResult* locked, Round& round) {
   std::unordered_set<std::string_view> held;
   for (int row = 0; locked != nullptr && row < locked->rows(); ++row) held.insert(locked->bytes(row, 0));
@@ -120,7 +125,7 @@ void FetchedRows::take_rows(const PgResult& rows, const PgResult* locked, Round&
       keep(wanted, {Slot::State::locked});
     } else if (!rows.is_null(row, RecordColumn::value)) {  // Otherwise it had no room, and is asked for again.
       Result<Record> record = decode_record(rows, row);
-      if (record && record->live_at(pass_ms()) && !record->live_at(round.now_us / 1000)) round.met_expiry = true;
+      if (record && has_changed(*record, pass_ms(), round.now_us / 1000)) round.met_change = true;
       const bool is_announced = is_expiry_announced(rows, row, RecordColumn::others + 1);
       keep(wanted, record ? Row{Slot::State::loaded, std::move(*record), is_announced} : Row{Slot::State::damaged});
     }

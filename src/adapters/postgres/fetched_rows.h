@@ -44,7 +44,7 @@ class FetchedRows final : public RecordSource {
     std::uint64_t now_us = 0;  // It is the database's time after the rows were read.
     bool met_lock = false;  // Somebody else holds a key. It is loaded as `locked`.
     bool took_lock = false;  // It has locked a further row.
-    bool met_expiry = false;  // A value has expired between `pass_us` and `now_us`.
+    bool met_change = false;  // A value was written or has expired between `pass_us` and `now_us`.
   };
   // Also sends what the connection has gathered.
   Task<Round> fetch(PgConnection& connection, Deadline deadline);
@@ -70,6 +70,7 @@ class FetchedRows final : public RecordSource {
   };
 
   void ask_for_rows(PgConnection& connection) const;
+  [[nodiscard]] static bool has_changed(const Record& record, std::uint64_t since_ms, std::uint64_t now_ms) noexcept;
   void take_rows(const PgResult& rows, const PgResult* locked, Round& round);
   void keep(std::size_t wanted, Row row);
   Task<void> fetch_listings(PgConnection& connection, KeyQuery query, Deadline deadline, Round& round);

@@ -257,9 +257,9 @@ class PostgresStore::BatchWriter {
     const FetchedRows::Round round = co_await fetched_->fetch(connection, deadline_);
     if (round.failure) co_return after_failure(connection, *round.failure, part);
     if (round.met_lock && !skips_locked_) co_return begin_again_with_opened_keys();
-    // The time should lie after every lock, because a later script may have written the row. It must lie after the lock
-    // on a row that has expired since (renewals.h).
-    if (round.met_expiry || (round.took_lock && time_moves_ < time_moves_max)) {
+    // The time should lie after every lock, because a later script may have read the row. It must lie after the lock on a
+    // row that has been written or has expired since (renewals.h).
+    if (round.met_change || (round.took_lock && time_moves_ < time_moves_max)) {
       fetched_->pass_us = round.now_us;
       ++time_moves_;
     }
