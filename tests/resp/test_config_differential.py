@@ -19,7 +19,8 @@ from support.wait import until
 NOT_SUPPORTED = "ERR CONFIG SET is not supported"
 EVENTS = b"notify-keyspace-events"
 # Like those of TLS, these would change what the server does, so they take only our value.
-PROMISES = "bind port protected-mode maxclients maxmemory proto-max-bulk-len slowlog-log-slower-than"
+PROMISES = """bind port protected-mode maxclients maxmemory proto-max-bulk-len slowlog-log-slower-than
+    client-output-buffer-limit client-query-buffer-limit maxmemory-clients"""
 HOST_NAMES = (b"cluster-announce-hostname", b"cluster-announce-human-nodename")  # Only Redis checks their letters.
 
 Pair = tuple[RespConnection, RespConnection, RealRedis]
@@ -43,7 +44,6 @@ def redis(either: Sides, connect_redis: Connect) -> RespConnection:
         ("maxmemory-policy", "noeviction", b"noeviction"),
         ("requirepass", "", b""),
         ("masterauth", "", b""),
-        ("maxmemory-clients", "50%", b"50%"),
         ("latency-tracking-info-percentiles", "50 99.5", b"50 99.5"),
         ("acl-pubsub-default", "AllChannels", b"allchannels"),
     ],
@@ -62,7 +62,6 @@ def test_every_process_shows_what_was_set(
     [
         ("no-such 1", "ERR Unknown option or number of arguments for CONFIG SET - 'no-such'"),
         ("repl-no-such 1", "ERR Unknown option or number of arguments for CONFIG SET - 'repl-no-such'"),
-        ("maxmemory-clients 101%", "percentage argument must be less or equal to 100"),
         ("timeout soon", "argument 'timeout') - argument couldn't be parsed into an integer"),
         ("timeout -1", "argument must be between 0 and 2147483647 inclusive"),
         ("LFU-LOG-FACTOR 3", "argument 'LFU-LOG-FACTOR') - duplicate parameter"),

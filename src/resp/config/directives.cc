@@ -14,6 +14,7 @@ using enum Treatment;
 constexpr std::string_view always_on_disk = "leave it out; every write is on disk before its answer";
 constexpr std::string_view in_foreground =
     "leave it out; the server stays in the foreground and logs to standard error";
+constexpr std::string_view one_budget = "leave it out; --memory-budget bounds what clients hold";
 constexpr std::string_view no_replication = "there is no replication; several servers share a database; see --store";
 constexpr std::string_view own_tls = "use --tls-certificate FILE and --tls-key FILE, which apply to all ports";
 
@@ -86,7 +87,8 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
     {"masterauth masteruser", harmless, no_replication, ""},
     {"slowlog-max-len", harmless, "leave it out; the length is fixed, and CONFIG GET slowlog-max-len shows it"},
     {"locale-collate", harmless, "leave it out; texts are ordered by their bytes", ""},
-    settable("client-output-buffer-limit", {SettingForm::Kind::buffer_limits}),
+    {"client-output-buffer-limit", harmless, one_budget, {}, true},
+    {"client-query-buffer-limit maxmemory-clients", harmless, one_budget},
     {"rdma-bind", harmless, {}, {}, true},
     {"ignore-warnings", harmless, {}, {}, true, any_text},
     // These tune encodings, memory, files and logs, or matter only with replicas, Redis Cluster or ACL users. They are all
@@ -99,8 +101,6 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
              "hll-sparse-max-bytes stream-node-max-bytes auto-aof-rewrite-min-size cluster-link-sendbuf-limit",
              any_size),
     settable("active-defrag-ignore-bytes repl-backlog-size", {SettingForm::Kind::memory, 1}),
-    settable("client-query-buffer-limit", {SettingForm::Kind::memory, 1 << 20}),
-    settable("maxmemory-clients", {SettingForm::Kind::memory_or_percent}),
     settable("list-max-listpack-size|list-max-ziplist-size", number_from(INT32_MIN)),
     settable("list-compress-depth lfu-decay-time lfu-log-factor hz auto-aof-rewrite-percentage shutdown-timeout "
              "repl-diskless-sync-delay repl-diskless-sync-max-replicas replica-priority|slave-priority "

@@ -44,15 +44,6 @@ Result<std::string> parse_words_setting(std::string_view words, std::string_view
   return in_lower_case(value);
 }
 
-Result<std::string> parse_memory_or_percent(const SettingForm& form, std::string_view value) {
-  if (const std::optional<std::uint64_t> bytes = parse_memory(value)) return setting_within(form, *bytes);
-  const auto percent =
-      value.ends_with('%') ? parse_digits<std::uint64_t>(value.substr(0, value.size() - 1)) : std::nullopt;
-  if (!percent) return bad_setting("argument must be a memory or percent value");
-  if (*percent > 100) return bad_setting("percentage argument must be less or equal to 100");
-  return std::to_string(*percent) + "%";
-}
-
 // There is one for each of three kinds of process.
 Result<std::string> parse_oom_scores(std::string_view value) {
   constexpr std::int64_t score_max = 2'000;
@@ -86,26 +77,6 @@ Result<std::string> parse_save_points(std::string_view value) {
   return bad_setting("Invalid save parameters");
 }
 
-// Each class of clients has two sizes and a time.
-Result<std::string> parse_buffer_limits(std::string_view value) {
-  const std::vector<std::string_view> words = split(value, ' ');
-  if (words.size() % 4 != 0) {
-    return bad_setting("Wrong number of arguments in buffer limit configuration.");
-  }
-  std::string shown;
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    if (i % 4 == 0 && !parse_word_setting("normal, replica, slave, pubsub", words[i])) {
-      return bad_setting("Invalid client class specified in buffer limit configuration.");
-    }
-    const std::optional<std::uint64_t> number = parse_memory(words[i]);
-    if (i % 4 != 0 && !number) {
-      return bad_setting("Error in hard, soft or soft_seconds setting in buffer limit configuration.");
-    }
-    shown.append(i == 0 ? "" : " ").append(number ? std::to_string(*number) : in_lower_case(words[i]));
-  }
-  return shown;
-}
-
 }  // namespace
 
 Result<std::string> parse_setting(const SettingForm& form, std::string_view value) {
@@ -118,7 +89,6 @@ Result<std::string> parse_setting(const SettingForm& form, std::string_view valu
     case SettingForm::Kind::memory:
       if (const std::optional<std::uint64_t> bytes = parse_memory(value)) return setting_within(form, *bytes);
       return bad_setting("argument must be a memory value");
-    case SettingForm::Kind::memory_or_percent: return parse_memory_or_percent(form, value);
     case SettingForm::Kind::word: return parse_word_setting(form.words, value);
     case SettingForm::Kind::text:  // A cluster stores each setting as a line.
       if (value.find('\n') == std::string_view::npos) return std::string(value);
@@ -127,7 +97,6 @@ Result<std::string> parse_setting(const SettingForm& form, std::string_view valu
     case SettingForm::Kind::oom_scores: return parse_oom_scores(value);
     case SettingForm::Kind::percentiles: return parse_percentiles(value);
     case SettingForm::Kind::save_points: return parse_save_points(value);
-    case SettingForm::Kind::buffer_limits: return parse_buffer_limits(value);
     case SettingForm::Kind::event_classes: break;
   }
   if (const std::optional<EventClasses> classes = parse_event_classes(value)) return event_classes_text(*classes);

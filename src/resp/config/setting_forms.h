@@ -16,14 +16,12 @@ struct SettingForm {
   enum class Kind : std::uint8_t {
     number,
     memory,
-    memory_or_percent,
     word,
     text,
     event_classes,
     // The rest have several words.
     words,
     save_points,
-    buffer_limits,
     oom_scores,
     percentiles,
   };
