@@ -97,7 +97,10 @@ void object_refcount(Call& call) { call.entry().live ? call.reply.integer(1) : c
 // The time since the last write would not do: tools delete keys that seem idle.
 void object_access(Call& call) {
   if (!call.entry().live) return call.reply.null();
-  call.decline("ERR Armazem does not record reads, so a key has no idle time and no access frequency");
+  constexpr std::string_view error =
+      "ERR Armazem does not record reads, so a key has no idle time and no access frequency";
+  // By default, Redis has no frequency either.
+  is_word(call.arguments[1], "freq") ? call.reply.error(error) : call.decline(error);
 }
 
 constexpr auto object_rows = std::to_array<Subcommand>({
