@@ -187,20 +187,18 @@ Collection Container::all_names() {
 }
 
 // Names with the same hash are never divided between two pages, because a cursor could not point between them.
-MemberPage Container::scan_names(std::uint64_t cursor, std::size_t count, std::size_t bytes_max) {
+MemberPage Container::scan_names(std::uint64_t cursor, std::size_t count) {
   if (!head_) return {flat_};
   MemberPage page;
   if (cursor >= name_hash_end) cursor = 0;  // Another server has given it.
   std::uint64_t last_hash = cursor;
-  std::size_t bytes = 0;
   names().walk_from(key_of_name_hash(cursor), Extent::may_stop_early, [&](PageEntry entry) {
     const std::uint64_t hash = get_u64(entry.key.substr(0, name_hash_bytes));
-    if (std::exchange(last_hash, hash) != hash && (page.members.size() >= count || bytes >= bytes_max)) {
+    if (std::exchange(last_hash, hash) != hash && page.members.size() >= count) {
       page.cursor = hash;
       return false;
     }
     page.members.push_back(named_member(entry));
-    bytes += sizeof(CollectionMember) + entry.key.size() + entry.value.size();
     return true;
   });
   return page;

@@ -82,7 +82,7 @@ class Container {
   void add_names(const Collection& members);
 
   // These two are for a hash, set or sorted set. A flat one is one page.
-  [[nodiscard]] MemberPage scan_names(std::uint64_t cursor, std::size_t count, std::size_t bytes_max);
+  [[nodiscard]] MemberPage scan_names(std::uint64_t cursor, std::size_t count);
   // Returns different members, as far as there are any. With a negative count it returns that many, with repetitions.
   [[nodiscard]] Collection pick_names(std::int64_t count, const Picker& pick_one);
   [[nodiscard]] Collection all_names();

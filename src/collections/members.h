@@ -25,11 +25,9 @@ class Members : public Container {
   [[nodiscard]] Collection all_in_order() { return in_order(all_names()); }
   // Returns the same, or nullopt if it is paged and its flat form exceeds `bytes_max`. At most about that much is read.
   [[nodiscard]] std::optional<Collection> all_within(std::size_t bytes_max);
-  // Returns about `count` members, or fewer that take about `bytes_max` of memory. The first page has the cursor 0.
-  [[nodiscard]] MemberPage scan(std::uint64_t cursor, std::size_t count, std::size_t bytes_max = SIZE_MAX) {
-    return scan_names(cursor, count, bytes_max);
-  }
-  // They come in random order. If the count covers all, they are ordered as by `all_in_order`.
+  // Returns about `count` members. The first page has the cursor 0.
+  [[nodiscard]] MemberPage scan(std::uint64_t cursor, std::size_t count) { return scan_names(cursor, count); }
+  // Without repetitions, they are ordered as by `all_in_order`.
   [[nodiscard]] Collection pick(std::int64_t count);
 
   // Adds or replaces. Of equal names, the last one counts. Returns how many are new.

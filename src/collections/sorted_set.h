@@ -38,9 +38,7 @@ class SortedSet : public Container {
 
   [[nodiscard]] Collection read(RankRange range, Direction direction = Direction::forward);
   // Returns about `count` members. The first page has the cursor 0.
-  [[nodiscard]] MemberPage scan(std::uint64_t cursor, std::size_t count, std::size_t bytes_max = SIZE_MAX) {
-    return scan_names(cursor, count, bytes_max);
-  }
+  [[nodiscard]] MemberPage scan(std::uint64_t cursor, std::size_t count) { return scan_names(cursor, count); }
   [[nodiscard]] Collection pick(std::int64_t count);
 
   // `old` is what `score(name)` has returned.

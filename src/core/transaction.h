@@ -179,7 +179,6 @@ class TransactionView {
   // Whether the transaction has written more than it may. Then it must not commit.
   [[nodiscard]] bool writes_too_much() const noexcept;
   [[nodiscard]] std::size_t bytes_max() const noexcept { return bytes_max_; }
-  [[nodiscard]] std::size_t large_bytes_max() const noexcept { return transaction_->large_bytes_max; }
   // Gives each key that was written one new version and one entry in the change log. A transaction may commit several
   // times; others see all of it at once.
   void commit();

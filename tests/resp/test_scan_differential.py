@@ -1,7 +1,6 @@
 """A large COUNT is honoured on every path that scans, as far as the memory allows."""
 
 import hashlib
-import itertools
 from typing import Any
 
 import pytest
@@ -9,7 +8,7 @@ import pytest
 from support.metrics import fetch_metrics
 from support.pubsub import Sides, own_sides
 from support.resp import RespConnection
-from support.resp_checks import Connect, fill, log_lines
+from support.resp_checks import Connect, assert_error, fill, log_lines
 
 WAYS = ["alone", "multi", "EVAL", "EVAL_RO"]
 ADDING = {"SSCAN": ("SADD",), "HSCAN": ("HSET",), "ZSCAN": ("ZADD",)}
@@ -65,16 +64,50 @@ def test_a_script_can_unpack_each_page_of_keys(connect_redis: Connect, options: 
         assert redis("EVAL", script, 0, *options) == 10_000
 
 
-def test_only_a_script_gets_a_shorter_page_of_keys(own_pair: Sides, connect_redis: Connect, key: str) -> None:
+def test_a_script_can_pass_several_arguments_for_each_key(own_pair: Sides, connect_redis: Connect, key: str) -> None:
+    script = """
+        local cursor, added = '0', 0
+        repeat
+            local page, words = redis.call('SCAN', cursor, 'MATCH', KEYS[1] .. ':*', 'COUNT', ARGV[1]), {}
+            cursor = page[1]
+            for i, name in ipairs(page[2]) do words[2 * i - 1], words[2 * i] = 0, name end
+            if #words > 0 then added = added + select(2, pcall(redis.call, 'ZADD', KEYS[1], unpack(words))) end
+        until cursor == '0'
+        return added"""
     redis = connect_redis(own_pair.sending)
-    names = [f"{key}:{number:04}".encode() for number in range(9000)]
+    fill(redis, [f"{key}:{number}" for number in range(9000)])
+    for count in 3500, 1_000_000:
+        assert redis.pipeline([("EVAL", script, 1, key, count), ("DEL", key)]) == [9000, 1]
+
+
+def test_unpack_takes_all_elements_of_a_table_and_no_more(own_pair: Sides, connect_redis: Connect) -> None:
+    redis, table = connect_redis(own_pair.sending), "local t = {} for i = 1, ARGV[1] + 0 do t[i] = i end"
+    for count in *range(7995, 8003), 100_000:
+        script = f"{table} for _ = 1, 20 do t = {{unpack(t)}} end return {{select('#', unpack(t)), t[#t]}}"
+        assert redis("EVAL", script, 0, count) == [count, count]
+    assert_error(redis("EVAL", f"{table} return unpack(t, 1, 9001)", 0, 9000), "ERR", "too many results")
+
+
+def test_every_path_covers_its_count(either: Sides, connect_redis: Connect, key: str) -> None:
+    redis = connect_redis(either.sending)
+    names = [f"{key}:{number:05}".encode() for number in range(12_000)]
     fill(redis, names)
-    options = ("MATCH", f"{key}:*", "COUNT", 1_000_000)
-    for way in ("alone", "multi", "EVAL_RO"):
-        assert ask(redis, way, "SCAN", 0, *options) == [b"0", names], way
-    cursor, first = ask(redis, "EVAL", "SCAN", 0, *options)
-    assert first == names[:7900]
-    assert ask(redis, "EVAL", "SCAN", cursor, *options) == [b"0", names[7900:]]
+    add(redis, "SSCAN", key, names)
+    for way in WAYS:
+        for scan in ("SCAN",), ("SSCAN", key):
+            cursor, found = ask(redis, way, *scan, 0, "MATCH", f"{key}:*", "COUNT", 1_000_000)
+            assert (cursor, sorted(found)) == (b"0", names), (way, scan)
+
+
+@pytest.mark.slow
+def test_a_page_that_fits_is_not_shortened(connect_redis: Connect) -> None:
+    with own_sides("--memory-budget", "256MiB") as sides:
+        redis = connect_redis(sides.sending)
+        for at in range(0, 6000, 500):
+            assert redis("HSET", "h", *(word for field in range(at, at + 500) for word in (field, bytes(5000)))) == 500
+        for way in "alone", "multi":
+            cursor, page = ask(redis, way, "HSCAN", "h", 0, "COUNT", 10_000)
+            assert (cursor, len(page)) == (b"0", 12_000), way
 
 
 @pytest.mark.parametrize("scan", ADDING)
@@ -111,29 +144,6 @@ def test_a_page_fits_the_limit_of_answers(connect_redis: Connect, scan: str) -> 
         assert isinstance(pages, list) and all(page for _, page in pages)
 
 
-@pytest.mark.parametrize("count", [10, 1_000_000])
-def test_a_page_of_keys_fits_the_limit_of_answers(connect_redis: Connect, count: int) -> None:
-    """As in 0.5.0, a transaction that only reads gets all remaining keys if they fit."""
-    names = [b"%0200d" % number for number in range(15_000)]
-    with own_sides("--answer-bytes", "2MiB", "--value-max", "1MiB") as sides:
-        redis = connect_redis(sides.sending)
-        for at in range(0, len(names), 1000):
-            fill(redis, names[at : at + 1000])
-        for way in ("multi", "EVAL_RO"):
-            assert ask(redis, way, "SCAN", 0, "MATCH", "*0", "COUNT", count) == [b"0", names[::10]], way
-        for ways in (["multi"], ["EVAL_RO"], WAYS[::-1]):
-            cursor, found = 0, []
-            for way in itertools.cycle(ways):
-                cursor, page = ask(redis, way, "SCAN", cursor, "COUNT", count)
-                found += page
-                assert found == names[: len(found)] and (cursor == b"0" or len(page) >= min(count, 2000)), way
-                if cursor == b"0":
-                    break
-            assert found == names, ways
-        once = redis.pipeline([("MULTI",), ("INCR", "once"), ("SCAN", 0, "COUNT", count), ("EXEC",), ("GET", "once")])
-        assert once[-2][0] == 1 and once[-1] == b"1"
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("scan", ["SCAN", "SSCAN"])
 def test_a_count_beyond_the_budget_gives_shorter_pages(connect_redis: Connect, scan: str) -> None:
@@ -143,7 +153,7 @@ def test_a_count_beyond_the_budget_gives_shorter_pages(connect_redis: Connect, s
         for at in range(0, len(names), 1000):
             part = names[at : at + 1000]
             fill(redis, part) if scan == "SCAN" else add(redis, scan, "set", part)
-        for way in WAYS:
+        for way in ("alone", "EVAL"):
             cursor, pages = 0, []
             while cursor != b"0":
                 cursor, page = ask(redis, way, scan, *["set"] * (scan != "SCAN"), cursor, "COUNT", 2**62)

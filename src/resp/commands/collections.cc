@@ -22,8 +22,6 @@ constexpr std::size_t pattern_step_work = 16;
 // an ordinary one.
 constexpr std::size_t matched_members_max = 10'000;
 constexpr std::size_t matching_steps_max = std::size_t{4} << 20;
-// Scripts for 0.5.0 may rely on this: its pages covered at most so many members, whatever COUNT said.
-constexpr std::size_t script_page_members = 10'000;
 
 template <class Kind>
 std::optional<Kind> if_usable(Call& call, Kind collection) {
@@ -63,10 +61,6 @@ bool keep_matching(Call& call, Collection& members, std::string_view pattern, st
   return steps_left > 0 || !call.meter.goes_on();
 }
 
-bool can_be_unpacked(const Collection& members, Shape shape) noexcept {
-  return members.size() * (shape == Shape::set ? 1 : 2) <= unpacked_elements_max;
-}
-
 // Programs for 0.2.0 may read only the first page. So that has all matches, unless COUNT asks for fewer members, or a
 // limit is in the way that smaller pages avoid. As in Redis, COUNT does not divide a small collection.
 std::optional<Collection> all_matches(Call& call, Members& members, const ScanOptions& options) {
@@ -75,34 +69,22 @@ std::optional<Collection> all_matches(Call& call, Members& members, const ScanOp
   std::optional<Collection> all =
       members.all_within(wants_pages ? limits::flat_bytes_max : limits::ordered_collection_bytes_max);
   if (!all || !keep_matching(call, *all, options.pattern, matching_steps_max / 2)) return std::nullopt;
-  if (call.script != nullptr && !can_be_unpacked(*all, members.shape())) return std::nullopt;
   return all;
 }
 
-template <class Kind>
-MemberPage matching_page(Call& call, Kind& members, std::uint64_t cursor, std::size_t count, std::string_view pattern) {
-  MemberPage page = members.scan(cursor, count, scan_page_bytes_max(call));
-  if (!keep_matching(call, page.members, pattern, matching_steps_max)) {
-    call.meter.refuse("ERR the pattern needs more than " + std::to_string(matching_steps_max) + " steps for one page");
-  }
-  return page;
-}
-
-// A script's page grows beyond `script_page_members` only as far as `unpack` can take it.
 template <class Kind>
 MemberPage scanned_page(Call& call, Kind& members, std::uint64_t cursor, const ScanOptions& options) {
   if constexpr (std::is_same_v<Kind, Members>) {
     if (auto all = cursor == 0 ? all_matches(call, members, options) : std::nullopt) return {std::move(*all)};
   }
   constexpr std::size_t count_default = 10;  // Redis has the same.
-  const std::size_t count = options.count.value_or(count_default);
-  std::size_t covered = call.script != nullptr ? std::min(count, script_page_members) : count;
-  MemberPage page = matching_page(call, members, cursor, covered, options.pattern);
-  while (covered < count && page.cursor != 0 && can_be_unpacked(page.members, members.shape()) && call.spend()) {
-    covered = std::min(count, 2 * covered);
-    MemberPage longer = matching_page(call, members, cursor, covered, options.pattern);
-    if (longer.cursor == page.cursor || !can_be_unpacked(longer.members, members.shape())) break;
-    page = std::move(longer);
+  const std::size_t count =
+      call.meter.scans.allowed(std::min<std::size_t>(options.count.value_or(count_default), members.size()));
+  call.meter.scans.note_page(count);
+  if (!call.expects(count)) return {};
+  MemberPage page = members.scan(cursor, count);
+  if (!keep_matching(call, page.members, options.pattern, matching_steps_max)) {
+    call.meter.refuse("ERR the pattern needs more than " + std::to_string(matching_steps_max) + " steps for one page");
   }
   return page;
 }

@@ -1,7 +1,5 @@
 #include "resp/commands/scan_options.h"
 
-#include <algorithm>
-
 #include "algorithms/pattern.h"
 #include "core/counter_text.h"
 #include "core/limits.h"
@@ -73,14 +71,6 @@ bool matches_key(std::string_view pattern, std::string_view name, std::string_vi
                  std::to_string(limits::key_bytes_max) + " bytes, so that key may be missing from the answer");
   }
   return matches;
-}
-
-// The rest of the budget is for what a SQL store reads ahead, for the answer, and for its copies in a script. Half of
-// the room for answers stays free for the later commands of an EXEC.
-std::size_t scan_page_bytes_max(const Call& call) noexcept {
-  const std::size_t answers_max = call.meter.answer_bytes_max();
-  const std::size_t room = answers_max - std::min(answers_max, call.reply.size());
-  return std::min(call.view.large_bytes_max() / 16, room / 2);
 }
 
 }  // namespace armazem::resp

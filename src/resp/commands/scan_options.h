@@ -31,10 +31,4 @@ struct ScanOptions {
 // log and the metric of limits say so.
 [[nodiscard]] bool matches_key(std::string_view pattern, std::string_view name, std::string_view key);
 
-// A scan inside a transaction ends its page at this size, whatever COUNT says.
-[[nodiscard]] std::size_t scan_page_bytes_max(const Call& call) noexcept;
-
-// Lua's `unpack` fails near 8,000 elements, and scripts pass whole pages to it.
-inline constexpr std::size_t unpacked_elements_max = 7'900;
-
 }  // namespace armazem::resp

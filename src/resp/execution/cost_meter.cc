@@ -78,6 +78,7 @@ void CostMeter::begin_pass() noexcept {
   exceeded_ = Exceeded::nothing;
   detail_.clear();
   answered_refusals.clear();
+  scans.begin_pass();
   work_ = 0;
   next_check_ = work_between_checks;
 }
@@ -154,10 +155,6 @@ bool CostMeter::claim_memory() noexcept {
   if (!claim(limits_.command_share, memory_ + claimed_step_bytes)) return false;
   memory_granted_ = memory_ + claimed_step_bytes;
   return true;
-}
-
-std::size_t CostMeter::answer_bytes_max() const noexcept {
-  return limits_.answer_share != nullptr ? limits_.answer_share->max() : SIZE_MAX;
 }
 
 bool CostMeter::claim_answer(std::size_t bytes) noexcept {

@@ -23,6 +23,7 @@
 #include "core/limits.h"
 #include "core/memory_meter.h"
 #include "core/time.h"
+#include "resp/execution/scan_bound.h"
 #include "resp/limits.h"
 
 namespace armazem {
@@ -97,8 +98,7 @@ class CostMeter final : public MemoryMeter {
     if (phase_ == Phase::command_of_script) return hold(Memory::answer_to_script, 2 * bytes);
     return bytes <= answer_granted_ || claim_answer(bytes);
   }
-  // Returns the size that the answers of this attempt can never exceed.
-  [[nodiscard]] std::size_t answer_bytes_max() const noexcept;
+  ScanBound scans;
 
   // ---- scripts
 

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "core/text.h"
-#include "resp/session/shares.h"
 
 namespace armazem::resp {
 namespace {
@@ -234,22 +233,6 @@ void Run::refuse(std::string_view error, std::string& out) const {
   }
 }
 
-bool Run::shorten_scans() noexcept {
-  if (meter.exceeded() != Exceeded::memory) return false;
-  const std::span<Step> unit = std::span(steps).first(end_of_unit(0));
-  const auto can_be_shorter = [](const Step& step) {
-    return step.script && step.script->has_scanned_all && !step.script->scans_in_pages;
-  };
-  if (std::ranges::none_of(unit, can_be_shorter)) return false;
-  for (Step& step : unit) {
-    if (step.script) step.script->scans_in_pages = true;
-  }
-  // What the whole scan has claimed would leave no room for the answer. No unsent answers wait at a refusal.
-  shares->command.release();
-  shares->answers.release();
-  return true;
-}
-
 void Run::clear() {
   keys.clear();
   steps.clear();
@@ -260,6 +243,7 @@ void Run::clear() {
   lookups = {};
   refusals = std::vector<RefusedCommand>();
   argument_bytes = 0;
+  meter.scans = {};
   is_closed = is_divided = is_large = goes_last = is_pipelined = is_sent_ahead = false;
   if (answers.capacity() > answers_kept_bytes) free_buffer(answers);
   if (steps.capacity() > steps_kept) steps.shrink_to_fit();

@@ -89,8 +89,6 @@ class Run final : public Transaction {
   [[nodiscard]] std::shared_ptr<Run> split_off(std::size_t step);
   // Appends the answers of steps that the store did not run. It may still do so, so this changes nothing.
   void refuse(std::string_view error, std::string& out) const;
-  // Returns true if the first unit has lacked memory, and can try again with shorter pages of SCAN.
-  [[nodiscard]] bool shorten_scans() noexcept;
   // For the next commands of the same connection.
   void clear();
 

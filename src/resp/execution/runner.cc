@@ -325,7 +325,7 @@ Task<bool> Runner::act_on(NextAttempt next, Advance& state, const RunDone& done)
       progress.awaits_client = true;
       return Task<bool>(false);
     case NextAttempt::after_memory_is_free: return wait_for_memory(state);
-    case NextAttempt::refuse_first_unit: return run.shorten_scans() ? Task<bool>(true) : pause_or_refuse(state);
+    case NextAttempt::refuse_first_unit: return pause_or_refuse(state);
   }
   return Task<bool>(true);
 }
@@ -366,9 +366,14 @@ Task<bool> Runner::wait_for_memory(Advance& state) {
   co_return co_await pause_or_refuse(state);
 }
 
-// A job that a small container has taken fits again when the store has caught up, and an error would end its worker.
+// A scan may fit with a shorter page. A job that a small container has taken fits again when the store has caught up, and an error would end its worker.
 Task<bool> Runner::pause_or_refuse(Advance& state) {
   Run& run = *state.run;
+  if (run.meter.exceeded() != Exceeded::final_limit && run.meter.scans.shrink()) {
+    run.shares->command.release();
+    if (state.unsent == 0) run.shares->answers.release();
+    co_return true;
+  }
   const auto [share, bytes] = run.meter.shortage();
   const bool may_fit = run.blocking && run.meter.exceeded() == Exceeded::memory && bytes <= share->max();
   if (may_fit && ++state.memory_pauses <= pop_memory_pauses_max && session_.outlet->stays_open()) {

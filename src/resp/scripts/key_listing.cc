@@ -17,7 +17,6 @@
 #include "resp/name_digest.h"
 #include "resp/permissions.h"
 #include "resp/scripts/script.h"
-#include "resp/session/services.h"
 
 namespace armazem::resp {
 namespace {
@@ -27,6 +26,7 @@ constexpr std::size_t listed_key_work = 512;
 struct ListedNames {
   std::vector<std::string> names;
   std::string position;  // It is empty at the end.
+  std::size_t looked_at = 0;
 };
 
 struct NameSearch {
@@ -53,29 +53,20 @@ bool take_names(Call& call, const KeyListing& listing, const NameSearch& search,
   return call.spend(passed * listed_key_work) && (!next || is_in_redis_database(search.database, *next));
 }
 
-// With a count, it stops after the page of the store that reaches it, and gives a script no more names than `unpack`
-// takes. Otherwise it goes to the end.
+// With a count, it stops after the page of the store that reaches it. Otherwise it goes to the end.
 ListedNames list_names(Call& call, const NameSearch& search, const std::string& after = {},
                        std::optional<std::size_t> count = {}) {
   ListedNames listed;
-  std::size_t looked_at = 0;
-  const std::size_t loaded_max = call.view.workspace().loaded_bytes() + scan_page_bytes_max(call);
   const std::string beginning = literal_beginning(search.options.pattern);
   for (const std::string& prefix :
        permitted_prefixes(call.script->api_key.get(), search.wanted, search.database, beginning)) {
     if (prefix + '\xFF' <= after) continue;  // Keys are UTF-8, so none with this prefix is greater.
     for (std::optional<std::string> next = after.starts_with(prefix) ? after : ""; next;) {
       KeyListing listing = call.view.list_keys(prefix, *next);
-      const bool goes_on = take_names(call, listing, search, listed.names);
-      if (count && call.script->script && listed.names.size() > unpacked_elements_max) {
-        listed.names.resize(unpacked_elements_max);
-        listed.position = key_of_redis_name(search.database, listed.names.back(), name_digest).text();
-        return listed;
-      }
-      if (!goes_on) return listed;
+      listed.looked_at += listing.entries.size();
+      if (!take_names(call, listing, search, listed.names)) return listed;
       next = std::move(listing.next_after);
-      looked_at += listing.entries.size();
-      if (!next || !count || (looked_at < *count && call.view.workspace().loaded_bytes() < loaded_max)) continue;
+      if (!next || !count || listed.looked_at < *count) continue;
       listed.position = std::move(*next);
       return listed;
     }
@@ -112,29 +103,9 @@ Key key_of_cursor(const Call& call, std::uint64_t cursor) {
   return cursor_key(api_key ? std::string_view(api_key->id) : "", cursor);
 }
 
-struct ScanStart {
-  std::string after;
-  bool is_spare = false;  // Only this process has the cursor.
-};
-
-ScanStart start_of_cursor(Call& call, std::uint64_t cursor) {
+std::string position_of_cursor(Call& call, std::uint64_t cursor) {
   if (cursor == 0) return {};
-  const Key key = key_of_cursor(call, cursor);
-  if (const auto spare = call.script->services->spare_cursors->find(key))
-    return {position_in(call.database, *spare), true};
-  return {position_in(call.database, call.view.get(call.view.open(key)).bytes)};
-}
-
-// The store takes a cursor only from a transaction that may write.
-void keep_position(Call& call, std::uint64_t cursor, const std::string& position) {
-  const Key key = key_of_cursor(call, cursor);
-  if (!call.script->read_only) {
-    const auto life_ms = static_cast<std::uint64_t>(std::chrono::milliseconds(cursor_life).count());
-    call.view.put(call.view.open(key), {position, "application/octet-stream", ValueForm::bytes},
-                  call.view.now_ms() + life_ms, Call::Write::replacement);
-  } else {
-    call.script->services->spare_cursors->keep(key, position);
-  }
+  return position_in(call.database, call.view.get(call.view.open(key_of_cursor(call, cursor))).bytes);
 }
 
 // Returns the first page that has a key.
@@ -155,14 +126,19 @@ void scan_in_transaction(Call& call) {
   const std::optional<std::uint64_t> given = parse_cursor(call.arguments[1], call.reply);
   const auto options = given ? parse_scan_options(call.arguments.subspan(2), Scanned::keys, call.reply) : std::nullopt;
   if (!given || !options || !is_usable_pattern(options->pattern, call) || !may_list(call)) return;
-  const ScriptContext& script = *call.script;
-  const ScanStart start = start_of_cursor(call, *given);
-  const bool scans_all = script.read_only && !script.scans_in_pages && !start.is_spare;
-  if (scans_all) script.has_scanned_all = true;
-  const auto count = scans_all ? std::nullopt : std::optional(options->count.value_or(0));
-  const ListedNames listed = list_names(call, {call.database, *options}, start.after, count);
+  const std::string after = position_of_cursor(call, *given);
+  // A cursor needs a write.
+  const auto count =
+      call.script->read_only ? std::nullopt : std::optional(call.meter.scans.allowed(options->count.value_or(0)));
+  const ListedNames listed = list_names(call, {call.database, *options}, after, count);
+  if (count && listed.looked_at > limits::scan_entries_max) call.meter.scans.note_page(listed.looked_at);
   const std::uint64_t cursor = listed.position.empty() ? 0 : cursor_at(listed.position);
-  if (cursor != 0) keep_position(call, cursor, listed.position);
+  if (cursor != 0) {
+    const auto life_ms = static_cast<std::uint64_t>(std::chrono::milliseconds(cursor_life).count());
+    call.view.put(call.view.open(key_of_cursor(call, cursor)),
+                  {listed.position, "application/octet-stream", ValueForm::bytes}, call.view.now_ms() + life_ms,
+                  Call::Write::replacement);
+  }
   call.reply.array(2);
   call.reply.bulk(std::to_string(cursor));
   reply_listed(call, listed);

@@ -32,10 +32,6 @@ struct ScriptContext {
   const Services* services = nullptr;
   std::uint16_t local_port = 0;
 
-  // Where it may not write, SCAN first tries to give all remaining keys. If they do not fit, it runs again with pages.
-  mutable bool has_scanned_all = false;
-  bool scans_in_pages = false;
-
   // The last thing that the API key did not allow. The connection logs it, because the write step knows no caller.
   struct Forbidden {
     Needs wanted;
