@@ -34,17 +34,22 @@ std::uint64_t ulimit_of(int resource) noexcept {
 
 // A container counts the pages in use, of which it can drop those of files. A ulimit counts addresses. If nothing can
 // be measured, nothing counts as free.
-std::array<Measure, 2> measure_process(std::uint64_t socket_bytes) {
+std::array<Measure, 3> measure_process(std::uint64_t socket_bytes) {
   static const std::uint64_t pages_limit = physical_memory();
-  static const std::uint64_t addresses_limit = std::min(ulimit_of(RLIMIT_AS), ulimit_of(RLIMIT_DATA));
+  static const std::uint64_t addresses_limit = ulimit_of(RLIMIT_AS);
+  static const std::uint64_t data_limit = ulimit_of(RLIMIT_DATA);
   std::uint64_t mapped = 0;
   std::uint64_t resident = 0;
   std::uint64_t of_files = 0;
-  if (!(std::ifstream("/proc/self/statm") >> mapped >> resident >> of_files)) return {};
+  std::uint64_t skipped = 0;
+  std::uint64_t of_data = 0;
+  if (!(std::ifstream("/proc/self/statm") >> mapped >> resident >> of_files >> skipped >> skipped >> of_data))
+    return {};
   const auto page = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
   const Measure pages{.used = (resident - of_files) * page + socket_bytes, .limit = pages_limit};
   const Measure addresses{.used = mapped * page, .limit = addresses_limit};
-  return {pages, addresses};
+  const Measure data{.used = of_data * page, .limit = data_limit};
+  return {pages, addresses, data};
 }
 
 // Returns all free memory at once, if the process has reached this fraction of one of its limits.

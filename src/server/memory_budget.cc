@@ -49,7 +49,7 @@ constexpr MemoryUse counted_as(MemoryUse use) noexcept {
 
 }  // namespace
 
-MemoryBudget::MemoryBudget(const MemoryOptions& options)
+MemoryBudget::MemoryBudget(const MemoryOptions& options, std::function<bool()> is_store_catching_up)
     : half_bytes_(std::max(options.bytes / 2, 3 * options.request_bytes_min)),
       sure_half_bytes_(options.sure_bytes ? *options.sure_bytes / 2 : half_bytes_),
       rooms_(rooms_within(sure_half_bytes_ / 4)),
@@ -60,7 +60,8 @@ MemoryBudget::MemoryBudget(const MemoryOptions& options)
       sure_reserve_bytes_(options.sure_bytes ? std::max(sure_half_bytes_, options.request_bytes_min) : reserve_bytes_),
       wait_max_(options.wait_max),
       release_freed_memory_(options.release_freed_memory),
-      measure_free_bytes_(options.sure_bytes ? options.measure_free_bytes : nullptr) {
+      measure_free_bytes_(options.sure_bytes ? options.measure_free_bytes : nullptr),
+      is_store_catching_up_(std::move(is_store_catching_up)) {
   publish_refusal_counters();
 }
 
@@ -93,6 +94,7 @@ bool MemoryBudget::has_free(std::size_t bytes) noexcept {
   if (unmeasured_bytes_ > unmeasured_bytes_max || now >= next_measurement_.load()) {
     unmeasured_bytes_ = 0;
     next_measurement_ = now + measurement_life;
+    will_get_more_ = is_store_catching_up_();
     free_bytes_ = measure_free_bytes_();
   }
   return bytes <= free_bytes_;
@@ -224,12 +226,12 @@ bool MemoryShare::take_reserve(std::size_t bytes, std::size_t unallocated_bytes)
   const bool is_next =
       budget_.holder_ == nullptr && (budget_.line_.empty() || budget_.line_.front().connection == connection_);
   if (!is_next && budget_.holder_ != connection_) return false;
-  if (is_next && !budget_.has_free(room_of_store(use_, bytes))) return false;
+  if (is_next && !budget_.has_free(room_of_store(use_, bytes)) && budget_.will_get_more_) return false;
   const bool is_sure = bytes == held_ || budget_.reserve_used_ + bytes - held_ <= budget_.sure_reserve_bytes_;
   if (!is_sure && !budget_.has_free(std::max(bytes - held_, unallocated_bytes))) {
     refused_bytes_ = bytes;
     // A share that holds nothing has not caused the shortage, so it waits for the store.
-    limit_of_one_ = held_ == 0 && bytes <= five_largest_values ? max() : held_;
+    limit_of_one_ = held_ == 0 && bytes <= five_largest_values && budget_.will_get_more_ ? max() : held_;
     return false;
   }
   const std::size_t part = std::min(bytes, budget_.reserve_bytes_ - budget_.reserve_used_ + of_reserve_);

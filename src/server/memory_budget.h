@@ -58,7 +58,9 @@ struct MemoryOptions {
 
 class MemoryBudget {
  public:
-  explicit MemoryBudget(const MemoryOptions& options);
+  // Any thread calls `is_store_catching_up` in a small container. Only then can free memory grow without a release.
+  explicit MemoryBudget(
+      const MemoryOptions& options, std::function<bool()> is_store_catching_up = [] { return false; });
 
   // Returns the size of all pools, the rooms and the reserve.
   [[nodiscard]] std::size_t max() const noexcept;
@@ -101,6 +103,7 @@ class MemoryBudget {
   const std::chrono::milliseconds wait_max_;
   const std::function<void()> release_freed_memory_;
   const std::function<std::size_t()> measure_free_bytes_;  // It is empty if the container holds the whole budget.
+  const std::function<bool()> is_store_catching_up_;
   std::array<std::atomic<std::size_t>, 3> used_{};
   std::atomic<std::size_t> waiting_{0};
   std::atomic<std::size_t> grown_bytes_{0};
@@ -112,6 +115,7 @@ class MemoryBudget {
   std::deque<Waiting> line_ GUARDED_BY(mutex_);
 
   std::atomic<std::size_t> free_bytes_{0};
+  std::atomic<bool> will_get_more_{false};  // The store was catching up at the last measurement.
   std::atomic<std::size_t> unmeasured_bytes_{0};  // Shares have grown by this much since the last measurement.
   std::atomic<MonotonicTime> next_measurement_{MonotonicTime::min()};
 

@@ -62,8 +62,10 @@ class SmallContainerTest : public testing::Test {
     return 20 * mib - budget_.used(MemoryUse::requests) - budget_.used(MemoryUse::commands);
   }
 
+  bool is_catching_up_ = true;
   MemoryBudget budget_{
-      {.bytes = 256 * mib, .sure_bytes = 8 * mib, .measure_free_bytes = [this] { return free_bytes(); }}};
+      {.bytes = 256 * mib, .sure_bytes = 8 * mib, .measure_free_bytes = [this] { return free_bytes(); }},
+      [this] { return is_catching_up_; }};
   bool stops_ = false;
   MemoryWait wait_{budget_, stops_};
   MemoryShare command_{budget_, MemoryUse::commands, &wait_};
@@ -106,6 +108,14 @@ TEST_F(SmallContainerTest, ACommandThatHoldsNothingMayWaitForTheStore) {
   EXPECT_TRUE(command_.may_wait_for(30 * mib));
   EXPECT_FALSE(command_.claim(41 * mib));
   EXPECT_FALSE(command_.may_wait_for(41 * mib));
+}
+
+TEST_F(SmallContainerTest, NothingWaitsForAStoreThatIsIdle) {
+  is_catching_up_ = false;
+  EXPECT_FALSE(command_.claim(30 * mib));
+  EXPECT_FALSE(command_.may_wait_for(30 * mib));
+  MemoryShare request(budget_, MemoryUse::requests, &wait_);
+  EXPECT_TRUE(request.claim(3 * mib));
 }
 
 TEST(MemoryBudget, ReleasesFreedMemoryAsSharesGrow) {

@@ -100,6 +100,17 @@ def test_idle_connections_keep_no_large_buffers(connect_redis: Connect, subscrib
 
 
 @pytest.mark.slow
+def test_a_large_write_does_not_wait_for_memory_that_nobody_will_free(connect_redis: Connect) -> None:
+    with contained_server(128) as server:
+        redis = connect_redis(server)
+        fill_cache(redis, 40)
+        for first in range(0, 60_000, 1_000):
+            redis.send(encode("SUBSCRIBE", *range(first, first + 1_000)))
+            assert [redis.read()[2] for _ in range(1_000)][-1] == first + 1_000
+        assert connect_redis(server)("SET", "large", os.urandom(3_000_000)) == "OK"
+
+
+@pytest.mark.slow
 def test_many_connections_work_beside_long_pipelines(connect_redis: Connect) -> None:
     key, value, count = "k" * 200, os.urandom(2_500), 40_000
 

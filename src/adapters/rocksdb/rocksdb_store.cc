@@ -212,6 +212,15 @@ class EmbeddedStore final : public RocksdbStore {
   }
 
   // Also opens the database again. A server that is not ready gets no writes, which would do it.
+  bool is_catching_up() override {
+    const auto jobs = [](const Engine& engine) {
+      return engine.property(records_at, Property::kNumImmutableMemTable) +
+             engine.property(records_at, Property::kNumRunningFlushes) +
+             engine.property(records_at, Property::kNumRunningCompactions);
+    };
+    return of_engine(jobs)() > 0;
+  }
+
   Task<TierHealth> health(Deadline) override {
     if (database_.recovery_due()) {
       (void)co_await run_at(strand_, recover());  // `trouble` says the result
