@@ -5,7 +5,7 @@ import pytest
 from support.metrics import fetch_metrics
 from support.pubsub import Sides
 from support.real_redis import RealRedis
-from support.resp import NULL, Error
+from support.resp import NULL
 from support.resp_checks import REDIS_PORT, Connect, Start, assert_error, is_error
 
 ALL_NAMES = """
