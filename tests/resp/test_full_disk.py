@@ -3,6 +3,7 @@
 import contextlib
 import os
 import random
+import shutil
 import threading
 import time
 from collections import Counter
@@ -74,9 +75,11 @@ def producers(server, count, size):
 
 @contextlib.contextmanager
 def paused(server, redis):
-    assert redis("RPOP", "jobs") == JOB
+    """The producers fill two rooms."""
     with producers(server, 8, MiB) as answers:
-        until(lambda: answers["refused"], 30, "the overdraft is used up")
+        for stored in 22, 38:
+            assert redis("RPOP", "jobs") == JOB
+            until(lambda least=stored: answers["stored"] >= least, 30, "the room is used up")
         yield
 
 
@@ -191,7 +194,7 @@ def test_pops_pause_until_the_producers_stop(serve, connect_redis):
         for take in TAKINGS:
             assert_error(redis(*take), "TRYAGAIN", "no room", "pops are paused", "stop the producers")
         popped, length, trimmed = redis.pipeline([("RPOP", "jobs"), ("LLEN", "jobs"), ("LTRIM", "jobs", 1, -1)])
-        assert (is_error(popped, "TRYAGAIN"), length, trimmed) == (True, 199, "OK")
+        assert (is_error(popped, "TRYAGAIN"), length, trimmed) == (True, 198, "OK")
         worker.send(encode("BRPOP", "jobs", 0.1))
         assert redis("BRPOP", "empty", 1) == NULL_ARRAY
         assert not has_answer(worker)
@@ -212,6 +215,38 @@ def test_a_paused_pop_ends_with_an_error_and_never_with_nil(serve, connect_redis
         assert redis("BRPOP", "empty", 2) == NULL_ARRAY
         assert not has_answer(endless)
     assert endless.read() == [b"jobs", JOB]
+
+
+@pytest.mark.parametrize("free", [20 * MiB, 30 * MiB])
+def test_producers_leave_the_space_that_pops_and_deletes_need(serve, disk, connect_redis, free):
+    server = serve(free=None)
+    server.stop()
+    leave_free(disk, free)
+    redis = connect_redis(server.start())
+    assert redis("RPOP", "jobs") == JOB
+    with producers(server, 32, 30_000) as answers:
+        until(lambda: answers["refused"] > 100, 60, "the room is used up")
+    assert redis("BRPOP", "jobs", 30) == [b"jobs", JOB]
+    assert redis("DEL", "jobs", "produced") == 2
+
+
+@pytest.mark.slow
+def test_restarts_do_not_give_the_reserve_away(serve, disk, connect_redis):
+    server = serve(free=125 * MiB)
+    assert connect_redis(server)("RPOP", "jobs") == JOB
+    for _ in range(4):
+        server.stop()
+        with producers(server.start(), 8, MiB) as answers:
+            until(lambda: answers["refused"], 30, "the producers are refused")
+    server.stop()
+    assert shutil.disk_usage(disk.seen).free > 64 * MiB
+
+
+def test_refused_producers_do_not_keep_the_first_job_from_a_worker(serve, connect_redis):
+    server = serve()
+    with producers(server, 8, MiB) as answers:
+        until(lambda: answers["refused"] > 100, 30, "the producers are refused")
+        assert connect_redis(server)("RPOP", "jobs") == JOB
 
 
 def test_a_list_drains_with_20_mib_free(serve, connect_redis):
@@ -270,7 +305,7 @@ def count_lost_jobs(server, seconds_of_job, rounds):
     [
         pytest.param(140 * MiB, 10, MiB // 2, 0.3, 15, id="the disk fills quickly under short jobs"),
         pytest.param(130 * MiB, 5, 100_000, 3, 4, id="it fills slowly under long jobs"),
-        pytest.param(120 * MiB, 10, MiB, 3, 3, id="it is full before the workers start"),
+        pytest.param(120 * MiB, 10, MiB // 8, 3, 3, id="it is full before the workers start"),
         pytest.param(120 * MiB, 20, 10_000, 0.5, 10, id="twenty busy producers"),
     ],
 )

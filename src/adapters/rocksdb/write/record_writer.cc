@@ -22,9 +22,11 @@ RecordWriter::RecordWriter(Committer& committer, Stager& stager, Burial& burial,
       checks_absent_keys_(options.checks_key_filter),
       pages_(options.writer_page_bytes()),
       pop_mark_(options.path + "/POPPED") {
-  // Jobs of the last run may still be out.
+  // Jobs of the last run may still be out. But one start after the other must not give the reserve away.
   std::error_code ignored;
-  if (std::filesystem::exists(pop_mark_, ignored)) stager_.reserve.note_pop(time_.now());
+  if (std::filesystem::exists(pop_mark_, ignored) &&
+      committer.space().disk().has_room_for(options.reserve_bytes / 4 * 3))
+    stager_.reserve.note_pop(time_.now());
 }
 
 // It loads an opened key as it loads a declared one, so that the writer knows how the key was stored.

@@ -16,6 +16,8 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   using Sender = ReserveClaim::Sender;
   const std::int64_t growth = footprint.growth();
   const bool blocks = claim.pop == ReserveClaim::Pop::blocking;
+  const auto writable = static_cast<std::int64_t>(std::min(writable_bytes, static_cast<std::uint64_t>(reserve_)));
+  full_room_ = std::max(full_room_, std::min(reserve_ / 16 * 3, writable / 5));
   if (now >= period_end_) {
     period_end_ = now + pause;
     period_base_ = sums.overdraft - credit();
@@ -26,21 +28,15 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   const bool can_return = blocks && footprint.shrinks_sorted_set() && sums.shares <= reserve_ / 32;
   if (is_taking(footprint, claim) && !can_return) {
     if (is_paused(now)) return Admission::refused;
-    overdraft_max_ = sums.overdraft + next_room();
+    room_base_ = sums.overdraft;
   }
   // A blocking pop grows only by the frame of its copy in the hand-over.
   if (growth <= 0 || blocks || claim.sender == Sender::hand_over) return Admission::admitted;
   const Footprint::Kind kind = footprint.kind();
   if (kind != Footprint::Kind::push && sums.shares + growth <= share_of(kind, claim.sender)) return Admission::admitted;
-  const auto writable = static_cast<std::int64_t>(std::min(writable_bytes, static_cast<std::uint64_t>(reserve_)));
-  const bool overdraws = claim.sender != Sender::other &&
-                         admits_overdraft(growth, static_cast<std::int64_t>(claim.jobs_out_bytes), writable, now);
+  const bool overdraws =
+      claim.sender != Sender::other && admits_overdraft(growth, static_cast<std::int64_t>(claim.jobs_out_bytes), now);
   return overdraws ? Admission::overdrawn : Admission::refused;
-}
-
-// The first pop gives a room even if it is refused. Producers that use the room are slowed down, and so may end the pause.
-void ReserveRules::note_pop(MonotonicTime now) noexcept {
-  if (now >= std::exchange(open_until_, now + job_time_max)) overdraft_max_ = sums.overdraft + next_room();
 }
 
 // A new connection gets a little more, so that a worker can register although others have used up the share.
@@ -54,21 +50,20 @@ std::int64_t ReserveRules::share_of(Footprint::Kind kind, ReserveClaim::Sender s
   return 0;
 }
 
-// Compactions need the other half of the reserve.
-std::int64_t ReserveRules::next_room() const noexcept {
-  return std::min(full_room(), (reserve_ / 2 - sums.overdraft) / 2);
+std::int64_t ReserveRules::room_above(std::int64_t overdraft) const noexcept {
+  return std::min(full_room_, (full_room_ / 3 * 8 - overdraft) / 2);
 }
 
-bool ReserveRules::admits_overdraft(std::int64_t growth, std::int64_t jobs_out_bytes, std::int64_t writable_bytes,
-                                    MonotonicTime now) noexcept {
+bool ReserveRules::admits_overdraft(std::int64_t growth, std::int64_t jobs_out_bytes, MonotonicTime now) noexcept {
   const std::int64_t wanted = sums.overdraft - credit() + growth;
   const bool is_open = now < open_until_ || jobs_out_bytes > 0;
-  const bool is_admitted = is_open && wanted <= std::min(overdraft_max_ + jobs_out_bytes, reserve_ / 2);
-  if (!is_admitted && growth > full_room()) return false;  // No room will ever hold it, so it says nothing of the pace.
-  const std::int64_t pace = wanted - period_base_;
+  // Compactions need the other half of the reserve.
+  const bool is_admitted =
+      is_open && wanted <= std::min(room_base_ + room_above(room_base_) + jobs_out_bytes, reserve_ / 2);
+  if (!is_admitted && growth > full_room_) return false;  // No room will ever hold it, so it says nothing of the pace.
+  const std::int64_t needed = std::min(full_room_ / 4 * 3, (wanted - period_base_) * (job_time_max / pause));
+  if (needed > room_above(is_admitted ? wanted : wanted - growth)) paused_until_ = now + pause;
   if (!is_admitted) period_base_ -= growth;
-  const std::int64_t needed = std::min(pace + full_room() / 4 * 3, pace * (job_time_max / pause));
-  if (needed > std::min(next_room() + credit(), writable_bytes)) paused_until_ = now + pause;
   return is_admitted;
 }
 
@@ -87,7 +82,7 @@ void ReserveRules::limit_growth(std::uint64_t used_reserve_bytes) noexcept {
 
 void ReserveRules::reset() noexcept {
   sums = {};
-  overdraft_max_ = full_room();
+  full_room_ = room_base_ = 0;
   paused_until_ = period_end_ = MonotonicTime::min();
 }
 

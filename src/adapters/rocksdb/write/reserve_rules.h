@@ -7,9 +7,10 @@
 // shares refuse may use the overdraft: the present room, and the size of those jobs.
 //
 // Takings. A *taking* is a pop that leaves no trace of its job in the store. Each one gives the writers a new room: half
-// of what is left of the overdraft, and at most three sixteenths of the reserve. Takings pause while that room would be too
-// small for a job to return. It is large enough if three quarters of a full room are left after what the overdraft has grown
-// by in five seconds, or if it lasts five minutes at that pace. Refused writes count as growth.
+// of what is left of the overdraft, and at most a full room. Takings pause only when less than three quarters of a full
+// room are left, and that would not last five minutes at the writers' pace. Refused writes count for the pace.
+//
+// A full room is three sixteenths of the reserve, or a fifth of what the disk can really take. The overdraft is 8/3 of it.
 #pragma once
 
 #include <cstdint>
@@ -42,10 +43,10 @@ class ReserveRules {
   void charge(std::int64_t growth, Admission admission = Admission::admitted) noexcept;
   [[nodiscard]] bool is_paused(MonotonicTime now) const noexcept { return now < paused_until_ || is_used_up(); }
   // Takings then pause even without producers.
-  [[nodiscard]] bool is_used_up() const noexcept { return next_room() < reserve_ / 32; }
+  [[nodiscard]] bool is_used_up() const noexcept { return next_room() < full_room_ / 6; }
 
   // Call it also while the disk is not full.
-  void note_pop(MonotonicTime now) noexcept;
+  void note_pop(MonotonicTime now) noexcept { open_until_ = now + job_time_max; }
   // Data is charged in full, but may be stored and credited in compressed form. So the disk has the last word.
   void limit_growth(std::uint64_t used_reserve_bytes) noexcept;
   // Call it while the disk is not full.
@@ -55,15 +56,15 @@ class ReserveRules {
 
  private:
   [[nodiscard]] std::int64_t share_of(Footprint::Kind kind, ReserveClaim::Sender sender) const noexcept;
-  [[nodiscard]] std::int64_t full_room() const noexcept { return reserve_ / 16 * 3; }
   // Returns how much more has been freed than added.
   [[nodiscard]] std::int64_t credit() const noexcept { return sums.shares < 0 ? -sums.shares : 0; }
-  [[nodiscard]] std::int64_t next_room() const noexcept;
-  [[nodiscard]] bool admits_overdraft(std::int64_t growth, std::int64_t jobs_out_bytes, std::int64_t writable_bytes,
-                                      MonotonicTime now) noexcept;
+  [[nodiscard]] std::int64_t room_above(std::int64_t overdraft) const noexcept;
+  [[nodiscard]] std::int64_t next_room() const noexcept { return room_above(sums.overdraft); }
+  [[nodiscard]] bool admits_overdraft(std::int64_t growth, std::int64_t jobs_out_bytes, MonotonicTime now) noexcept;
 
   std::int64_t reserve_;
-  std::int64_t overdraft_max_ = full_room();  // The present room ends here.
+  std::int64_t full_room_ = 0;  // It only grows, because compactions make the free space swing.
+  std::int64_t room_base_ = 0;  // The overdraft was this high at the last taking.
   MonotonicTime open_until_ = MonotonicTime::min();
   MonotonicTime paused_until_ = MonotonicTime::min();
   // The pace of the writers is measured in periods as long as a pause.

@@ -76,7 +76,7 @@ class FullDisk : public testing::Test {
   }
   int count_admitted(const Footprint& one, Sender sender = Sender::connection) {
     int count = 0;
-    while (count < 100 && write(one, {sender}) != Admission::refused) ++count;
+    while (count < 1'000 && write(one, {sender}) != Admission::refused) ++count;
     return count;
   }
   bool takes(std::uint64_t bytes = 0) {
@@ -94,7 +94,7 @@ TEST_F(FullDisk, EachKindLeavesRoomForTheNext) {
   EXPECT_EQ(count_admitted(footprint({new_hash}, 1'000)), 3);
   EXPECT_EQ(count_admitted(footprint({new_hash}, 1'000), Sender::new_connection), 1);
   EXPECT_EQ(count_admitted(footprint({pop, push}, 1'000)), 3);
-  EXPECT_EQ(count_admitted(footprint({pop}, 0, 60)), 100);
+  EXPECT_EQ(count_admitted(footprint({pop}, 0, 6)), 1'000);
   EXPECT_EQ(count_admitted(footprint({new_hash}, 1'000)), 2);
   rules_.reset();
   EXPECT_EQ(count_admitted(footprint({new_hash}, 1'000)), 4);
@@ -111,7 +111,9 @@ TEST_F(FullDisk, APopOpensTheOverdraftForFiveMinutes) {
 }
 
 TEST_F(FullDisk, TakingsPauseBeforeAdditionsAreRefusedAndEachRoomIsHalfOfTheRest) {
-  for (const std::uint64_t room : {6'000U, 5'000U, 2'500U, 1'250U}) {
+  EXPECT_TRUE(takes());
+  EXPECT_EQ(count_admitted(footprint({push}, 1'000)), 6);
+  for (const std::uint64_t room : {5'000U, 2'500U, 1'250U}) {
     EXPECT_TRUE(takes());
     EXPECT_EQ(count_admitted(footprint({push}, room / 5)), 5);
     now_ += 4s;
@@ -127,7 +129,7 @@ TEST_F(FullDisk, TakingsPauseBeforeAdditionsAreRefusedAndEachRoomIsHalfOfTheRest
 TEST_F(FullDisk, ProducersPauseNothingWhileThreeQuartersOfAFullRoomAreLeft) {
   for (; takes(); now_ += 1s) ASSERT_EQ(write(footprint({push}, 20)), Admission::overdrawn);
   EXPECT_NEAR(static_cast<double>(rules_.sums.overdraft), 7'000, 200);
-  EXPECT_GE(count_admitted(footprint({push}, 100)), 45);
+  EXPECT_NEAR(count_admitted(footprint({push}, 10)), 450, 10);
 }
 
 TEST_F(FullDisk, NorWhileTheRoomLastsFiveMinutesAtTheirPace) {
@@ -150,15 +152,6 @@ TEST_F(FullDisk, WorkersThatKeepUpAreNotPaused) {
   }
 }
 
-TEST_F(FullDisk, WorkersThatReturnAfterALongTimeGetANewRoom) {
-  EXPECT_TRUE(takes());
-  EXPECT_EQ(count_admitted(footprint({push}, 1'000)), 6);
-  now_ += 1h;
-  EXPECT_EQ(write(footprint({push}, 1'000)), Admission::refused);
-  EXPECT_FALSE(takes());
-  EXPECT_EQ(write(footprint({push})), Admission::overdrawn);
-}
-
 TEST_F(FullDisk, AJobReturnsAfterAnyTimeWhileItsConnectionIsOpen) {
   EXPECT_TRUE(takes());
   now_ += 1h;
@@ -166,26 +159,23 @@ TEST_F(FullDisk, AJobReturnsAfterAnyTimeWhileItsConnectionIsOpen) {
 }
 
 TEST_F(FullDisk, AWriteThatCanNeverFitPausesNothing) {
-  EXPECT_TRUE(takes());
+  for (int burst = 0; burst < 2; ++burst, now_ += 5s) {
+    EXPECT_TRUE(takes());
+    EXPECT_GT(count_admitted(footprint({push}, 1'000)), 0);
+  }
   EXPECT_EQ(write(footprint({push}, 7'000)), Admission::refused);
   EXPECT_TRUE(takes());
 }
 
-TEST_F(FullDisk, FastProducersAreAdmittedBeforeTheFirstJobIsOut) {
-  for (int i = 0; i < 16; ++i) EXPECT_EQ(write(footprint({push})), Admission::refused);
-  EXPECT_FALSE(takes());
-  EXPECT_EQ(write(footprint({push})), Admission::overdrawn);
-  now_ += 5s;
+TEST_F(FullDisk, WorkersGetTheirChanceBesideProducersOfAnySpeed) {
+  for (int i = 0; i < 1'000; ++i) EXPECT_EQ(write(footprint({push})), Admission::refused);
   EXPECT_TRUE(takes());
 }
 
-TEST_F(FullDisk, WithLittleSpaceTakingsPauseEarlier) {
-  writable_bytes_ = 2'000;
-  EXPECT_TRUE(takes());
-  EXPECT_EQ(write(footprint({push}, 33)), Admission::overdrawn);
-  EXPECT_TRUE(takes());
-  EXPECT_EQ(write(footprint({push}, 1)), Admission::overdrawn);
-  EXPECT_FALSE(takes());
+TEST_F(FullDisk, WithLittleSpaceTheRoomsTogetherTakeAboutHalfOfIt) {
+  writable_bytes_ = 3'000;
+  for (; takes(); now_ += 5s) ASSERT_GT(count_admitted(footprint({push}, 50)), 0);
+  EXPECT_NEAR(static_cast<double>(rules_.sums.overdraft), 1'500, 100);
 }
 
 TEST_F(FullDisk, TheRoomGrowsByTheJobsThatAreOutUpToHalfOfTheReserve) {
@@ -203,6 +193,8 @@ TEST_F(FullDisk, ABlockingPopOfASortedSetGoesOnWhileItsShareHasRoom) {
   };
   EXPECT_TRUE(takes());
   EXPECT_EQ(count_admitted(footprint({push}, 1'000)), 6);
+  EXPECT_TRUE(takes());
+  EXPECT_EQ(count_admitted(footprint({push}, 1'000)), 5);
   EXPECT_EQ(waits_for_member(), Admission::admitted);
   EXPECT_EQ(write(footprint({new_hash}, 1'001)), Admission::admitted);
   EXPECT_EQ(waits_for_member(), Admission::refused);
