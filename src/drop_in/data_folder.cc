@@ -211,6 +211,9 @@ class Preparation {
     }
     // The store never had the data of the files that count now.
     if (!note_.names.empty() && note_.is_append_only != options_.files.is_append_only) note_.equal_at = {};
+    const Result<bool> is_behind = is_behind_its_note();
+    if (!is_behind) return fail(is_behind.error());
+    if (*is_behind) changed_ = present_;
     if (changed_.empty()) {
       warn_that_files_are_not_loaded();
       return keep_store(note_.equal_at);
@@ -224,6 +227,18 @@ class Preparation {
     return ask(
         {path_of(newest_of(changed_)) + " is new to the store " + store_.string() + ", or was put back, but " + doubt,
          changed_, "serve the store", history->end});
+  }
+
+  // A copy of a running server can have the files of a SAVE, and a store from before it.
+  [[nodiscard]] Result<bool> is_behind_its_note() const {
+    if (note_.equal_at.position == 0) return false;
+    const SystemTime time;
+    const io::LoopGroup loops("history", 1);
+    const Result<OpenedStore> opened = options_.maker.open(store_, time);
+    if (!opened) return fail(opened.error());
+    const Result<ChangeLogState> state = wait_for(loops[0], opened->changes->change_log_state(Deadline::none()));
+    if (!state) return fail(state.error());
+    return state->id == note_.equal_at.log_id && state->newest.position < note_.equal_at.position;
   }
 
   // A backup with the same bytes can be put back without any trace.

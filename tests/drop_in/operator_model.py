@@ -125,6 +125,7 @@ class Operator:
         """Returns the value for ARMAZEM_KEEP."""
         said = self.volume.log()
         offers = re.findall(r"ARMAZEM_KEEP=(\w+-\d+)", said) + re.findall(r"run: (cd .*?\))", said)
+        offers += [f"rm {path}" for path in re.findall(r"delete (/\S+/SYNCED)", said)]
         if not offers and "Restore the whole directory" in said and self.known.may_be_torn:
             assert not self.volume.dump.exists(), "it does not offer the dump"
             offers = ["rm -r armazem"]  # The copy of a busy server is all that there is.

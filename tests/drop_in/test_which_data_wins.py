@@ -263,3 +263,14 @@ def test_a_log_without_its_manifest_is_not_offered(volume: Volume) -> None:
     next(volume.path.glob("appendonlydir/*.manifest")).unlink()
     (volume.path / "appendonly.aof").write_bytes(encode("SET", "a", "whole"))
     visit(volume, "whole", "PING", *AOF, ARMAZEM_KEEP=volume.choice("redis", *AOF))
+
+
+def test_a_copy_whose_store_is_older_than_its_dump(volume: Volume, tmp_path: Path) -> None:
+    with volume.ours() as redis:
+        send(redis, "SET a old")
+    early = shutil.copytree(volume.path / "armazem", tmp_path / "early")
+    visit(volume, "old", "SET a saved; SAVE")
+    shutil.copy2(volume.path / "armazem/REDIS-FILES", early)
+    shutil.rmtree(volume.path / "armazem")
+    early.rename(volume.path / "armazem")
+    visit(volume, "saved", ARMAZEM_KEEP=volume.choice("redis"))
