@@ -2,11 +2,12 @@
 import argparse
 import contextlib
 import os
+import shutil
 import signal
 import sys
 
 from arguments import Parser, add_spelling, host_names, not_empty, one_server_as, or_none, path
-from cluster import backup, checksums, cockroach, dumps, operator_settings, server_path, upgrade
+from cluster import backup, checksums, cockroach, copies, dumps, operator_settings, server_path, upgrade
 from cluster.archive import options as archive_options
 from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
@@ -116,6 +117,7 @@ def start(options):
     names = options.only.split(",") if options.only else []
     given = operator_settings.given_options(options)
     at = times.of_options(options)
+    copies.require_own_processes(options.data)
     if options.at and options.backup:
         return back_up_from_archive(options, given, at)
     if given and (options.status or options.rolling_restart or options.backup or options.enable_checksums):
@@ -149,6 +151,8 @@ def start(options):
     before = Cluster.load(options.data)
     if before is None:  # later, the cluster's own processes may have the ports
         require_ports(cluster.select(names))
+    elif before.settings.ports.base != cluster.settings.ports.base:
+        require_no_twin(before)
     if options.restore:
         server = backup.any_server(cluster)
         if not options.check_options:  # PostgreSQL's programs may not be installed yet
@@ -170,6 +174,16 @@ def start(options):
         if past:
             dumps.check(backup.any_server(cluster), past.file)
         return bring_up(cluster, before, names, options, past)
+
+
+def require_no_twin(before: Cluster) -> None:
+    """The nodes of a store keep each other's ports in their data. Those of a copy would call the original's."""
+    nodes = before.tiers["sql"].components
+    try:
+        require_ports([part for part in nodes if len(nodes) > 1 and not part.running()])
+    except PortTaken:
+        raise RuntimeError(f"the store in {before.settings.data} would call the ports from {before.settings.ports.base} on, "
+                           f"which another program has. {copies.STAGING}") from None
 
 
 def bring_up(cluster, before, names, options, past):
@@ -335,7 +349,13 @@ def stop(options):
     if cluster is None:
         print(f"no cluster was ever started in {options.data}")
         return 0
-    cluster.stop(*options.components, notify=tell_stopped)
+    try:
+        copies.require_own_processes(options.data)
+        cluster.stop(*options.components, notify=tell_stopped)
+    except copies.RunsElsewhere as elsewhere:
+        print(elsewhere.fact)
+        if options.wipe:
+            shutil.rmtree(options.data / "pids")
     if options.wipe:
         cluster.wipe()
         print(f"removed {options.data}")

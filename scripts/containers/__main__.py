@@ -13,7 +13,7 @@ import time
 from pathlib import Path
 
 from arguments import Parser, add_spelling, host_names, one_server_as, or_none, path
-from cluster import dumps, operator_settings, upgrade
+from cluster import copies, dumps, operator_settings, upgrade
 from cluster.archive import options as archive_options
 from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
@@ -408,6 +408,8 @@ def start(options):
     check_ports(deployment, containers)
     check_changes(before, deployment, containers)
     check_brokers(deployment, containers)
+    if deployment.is_new():
+        print_conditions(deployment.choices.store)
     if options.at or archive_options.is_set(deployment.choices.values):
         tool = archive.Tool(deployment)
         build_store_image(deployment)
@@ -458,12 +460,19 @@ def stop(options):
         print(f"nothing was ever started in {options.data}")
         return 0
     compose.engine()
-    archive.send_last_writes(deployment)
-    take_down(deployment)
+    images = list(map(deployment.variables().get, ("ARMAZEM_IMAGE", "PATRONI_IMAGE")))
+    try:
+        compose.Compose(deployment.variables()).containers()
+    except copies.RunsElsewhere as elsewhere:
+        print(elsewhere.fact)
+        images = []
+    else:
+        archive.send_last_writes(deployment)
+        take_down(deployment)
     if options.wipe:
         shutil.rmtree(deployment.data)
         print(f"removed {deployment.data}")
-        for image in filter(compose.has_image, map(deployment.variables().get, ("ARMAZEM_IMAGE", "PATRONI_IMAGE"))):
+        for image in filter(compose.has_image, images):
             subprocess.run(["docker", "image", "rm", image], check=True, stdout=subprocess.DEVNULL, timeout=120)
             print(f"removed the image {image}")
     return 0

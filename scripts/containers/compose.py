@@ -4,6 +4,9 @@ import os
 import re
 import shutil
 import subprocess
+from pathlib import Path
+
+from cluster import copies
 
 
 class Unusable(Exception):
@@ -54,17 +57,21 @@ class Compose:
         return done
 
     def containers(self):
-        """[{'service', 'name', 'id', 'state', 'health', 'exit', 'restarts', 'started', 'ports'}, …], including ended containers."""
+        """[{'service', 'name', 'id', 'state', 'health', 'exit', 'restarts', 'started', 'ports'}, …], including ended containers.
+        Raises copies.RunsElsewhere if they are those of another folder."""
         mine = f"label=com.docker.compose.project={self.variables['COMPOSE_PROJECT_NAME']}"
         identifiers = subprocess.run(["docker", "ps", "-aq", "--filter", mine], capture_output=True, text=True, timeout=60, check=True).stdout.split()
         if not identifiers:
             return []
         shown = subprocess.run(["docker", "inspect", *identifiers], capture_output=True, text=True, timeout=60)
+        found = json.loads(shown.stdout or "[]")
+        copies.require_own(Path(self.variables["ARMAZEM_DATA"]), "deployment.json",
+                           {Path(mount["Source"]) for one in found for mount in one["Mounts"] if mount["Type"] == "bind"})
         return [{"service": one["Config"]["Labels"]["com.docker.compose.service"], "name": one["Name"].lstrip("/"), "id": one["Id"],
                  "state": one["State"]["Status"], "health": one["State"].get("Health", {}).get("Status"),
                  "exit": one["State"]["ExitCode"], "restarts": one["RestartCount"], "started": one["State"]["StartedAt"],
                  "ports": [int(binding["HostPort"]) for bindings in (one["HostConfig"]["PortBindings"] or {}).values() for binding in bindings]}
-                for one in json.loads(shown.stdout or "[]")]
+                for one in found]
 
 
 def log_tail(container, lines=25):

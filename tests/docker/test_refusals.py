@@ -2,6 +2,7 @@
 tests/start has the cases that need no engine."""
 import os
 import re
+import shutil
 import socket
 
 from cluster.settings import ROOT
@@ -46,3 +47,17 @@ def test_image_that_cannot_be_pulled(docker_engine, tmp_path):
 def test_compose_v2_has_no_reason_to_refuse_the_limits():
     """It refuses 'pids_limit' together with limits under 'deploy'. Compose 1.29, which Debian 12 has, does not notice."""
     assert not re.search(r"^ *deploy:", (ROOT / "deploy/compose.yaml").read_text(), re.MULTILINE)
+
+
+def test_a_folder_with_the_same_name_leaves_the_system_alone(stack, tmp_path):
+    twin = tmp_path / stack.data.name
+    before = {one["id"] for one in stack.containers()}
+    assert f"belongs to the cluster in {stack.data}" in refused("--data", twin)
+    for name in "config", "secrets":
+        shutil.copytree(stack.data / name, twin / name)
+    shutil.copy(stack.data / "deployment.json", twin)
+    for options in [], ["--status"], ["--backup", tmp_path / "dump"]:
+        assert f"belongs to the cluster in {stack.data}" in refused("--data", twin, *options)
+    code, text = run_script("stop.sh", "--data", twin, "--wipe")
+    assert code == 0 and "nothing runs in" in text and "image" not in text, text
+    assert {one["id"] for one in stack.containers()} == before and not stack.unwell()
