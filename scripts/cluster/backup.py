@@ -1,25 +1,27 @@
 """./start.sh --cluster --backup and --restore, and the steps that several machines and the containers share with it.
 
 A restore fills a second database while the service runs. Only when that one has proved whole do the two swap their
-names, in one transaction. So an error or an interruption at any moment leaves either the old data or the new.
+names, in one transaction. So an error or an interruption at any moment leaves either the old data or the new. Queued writes
+that a restore undoes go into the old database before that, so the queue needs no step of its own.
 """
 
 from __future__ import annotations
 
 import contextlib
 import http.client
+import math
 import subprocess
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 from cluster import dumps, spare_standby
-from cluster.archive.restoring import permission_to_continue
+from cluster.archive import restoring
 from cluster.archive.tool import PastState
 from cluster.armazem import MIGRATE_SECONDS, binary
-from cluster.cluster import Cluster
+from cluster.cluster import Cluster, StartFailed
 from cluster.component import base_environment
 from cluster.postgres import DATABASE, Postgres, PostgresTier
 from cluster.rabbitmq import RabbitMQ
@@ -38,6 +40,7 @@ FindPrimary = Callable[[], dumps.Server]
 STAGING = f"{DATABASE}_restoring"
 DEAD_LETTERS = "store-events.dead"
 DRAIN_SECONDS = 300
+STALL_SECONDS = 90  # A failover takes less.
 NO_WORKER = "no API and no worker runs, so the backup could lack writes that are still in the queue"
 PRIMARY_SECONDS = 60
 ONLY_POSTGRES = (
@@ -85,18 +88,47 @@ def queued(cluster: Cluster) -> dict[str, int] | None:
     return counts_of(partial(ask_broker, cluster))
 
 
-def await_no_messages(count_messages: Queued) -> None:
-    """The broker counts every 5 s, so an empty queue must be seen for longer than that. Raises TimedOut."""
-    last_seen_busy = time.monotonic()
+def waiting_in(counts: dict[str, int] | None) -> float:
+    return math.inf if counts is None else sum(count for name, count in counts.items() if name != DEAD_LETTERS)
+
+
+def await_no_messages(count_messages: Queued, stall_seconds: int = DRAIN_SECONDS) -> None:
+    """The broker counts every 5 s, so an empty queue must be seen for longer than that. Raises TimedOut if the queue does
+    not get shorter."""
+    last_seen_busy, least = time.monotonic(), math.inf
 
     def stays_empty() -> bool:
-        nonlocal last_seen_busy
-        counts = count_messages()
-        if counts is None or any(count for name, count in counts.items() if name != DEAD_LETTERS):
-            last_seen_busy = time.monotonic()
         return time.monotonic() - last_seen_busy > 11
 
-    until(stays_empty, DRAIN_SECONDS, "an empty queue", every=0.5)
+    def has_progress() -> bool:
+        nonlocal last_seen_busy, least
+        if waiting := waiting_in(count_messages()):
+            last_seen_busy = time.monotonic()
+        is_shorter, least = waiting < least, min(waiting, least)
+        return is_shorter or stays_empty()
+
+    while not stays_empty():
+        until(has_progress, stall_seconds, "an empty queue", every=0.5)
+
+
+def apply_queued_writes(ask: AskBroker, start_workers: Callable[[], None], say: Say) -> bool:
+    """No API may run. Returns false if the store does not take them, which may be the reason for the restore."""
+    has_started = False
+
+    def count_and_work() -> dict[str, int] | None:
+        nonlocal has_started
+        counts = counts_of(ask)
+        if counts and waiting_in(counts) and not has_started:
+            say("Writing the queue to the earlier data …")
+            has_started = True
+            with contextlib.suppress(StartFailed, RuntimeError, subprocess.SubprocessError):
+                start_workers()
+        return counts
+
+    with contextlib.suppress(TimedOut):
+        await_no_messages(count_and_work, STALL_SECONDS)
+        return True
+    return False
 
 
 def discard_queued_writes(ask: AskBroker, say: Say) -> None:
@@ -112,12 +144,26 @@ def discard_queued_writes(ask: AskBroker, say: Say) -> None:
             return None
         return counts
 
-    say("Discarding the writes that wait in the queue …")
+    say("The earlier data does not take the writes that wait in the queue. Discarding them …")
     try:
         await_no_messages(purge)
     except TimedOut as late:
-        raise RuntimeError(f"nothing was restored, and queued writes may be gone: {late}. Try again.") from None
-    if dead := (counts_of(ask) or {}).get(DEAD_LETTERS):
+        raise RuntimeError(f"a start would apply queued writes to the restored data: {late}. Try again.") from None
+
+
+@contextlib.contextmanager
+def without_apis(ask: AskBroker, start_workers: Callable[[], None], say: Say, past: PastState | None) -> Iterator[None]:
+    """The block stops the workers and swaps the databases. Afterwards, the queue has no write that is undone."""
+    undoes = past is not None and not past.is_newest
+    try:
+        must_discard = undoes and not apply_queued_writes(ask, start_workers, say)
+        yield
+        if must_discard:
+            discard_queued_writes(ask, say)
+    except BaseException:
+        say("The APIs are stopped. Repeat the command, or start the cluster without a restore to keep the data that it has.")
+        raise
+    if undoes and (dead := (counts_of(ask) or {}).get(DEAD_LETTERS)):
         say(f"The dead letters ({dead}) stay. Replaying them can bring back writes that are now undone.")
 
 
@@ -226,21 +272,25 @@ def restore(cluster: Cluster, file: Path, say: Say, past: PastState | None = Non
     """The caller has checked the file, and starts the cluster afterwards."""
     with cluster.locked():
         cluster.start("sql", *(["rabbitmq"] if past else []))
-        say(f"Loading {past or file} into a second database …")
         server = primary(cluster)
+        if past and not restoring.confirm(server, past):
+            return
+        say(f"Loading {past or file} into a second database …")
         fill_staging(server, migration_of(cluster, server), file)
         say("It is whole. Stopping the APIs, the workers and the cache …")
         # Redis keeps nothing on disk, so it returns without the values that the store no longer has. Watches end with
         # their API. When they resume, the change log tells whether they have seen changes that are now undone.
-        cluster.stop("api", "worker", "redis", say=say)
-        if past:
-            discard_queued_writes(partial(ask_broker, cluster), say)
-        swap_in(primary(cluster), say, past)
+        cluster.stop("api", say=say)
+        with without_apis(partial(ask_broker, cluster), partial(cluster.start, "redis", "haproxy", "worker"), say, past):
+            cluster.stop("worker", "redis", say=say)
+            swap_in(primary(cluster), say, past)
 
 
 def swap_in(server: dumps.Server, say: Say, past: PastState | None = None) -> None:
     kept_as = time.strftime(f"{DATABASE}_before_%Y%m%d_%H%M%S", time.gmtime())
-    swap(server, kept_as, permission_to_continue(past) if past else "")
+    if past and past.is_newest:
+        restoring.refuse_newer_writes(server, past)
+    swap(server, kept_as, restoring.permission_to_continue(past) if past else "")
     result = f"Restored {past}." if past else "Restored. Writes that wait in the queue are applied on top."
     say(f"{result} The earlier data is in the database {kept_as}.")
     say(

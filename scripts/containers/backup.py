@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster import backup, dumps
+from cluster.archive import restoring
 from cluster.archive.tool import PastState
 from cluster.armazem import write_config
 from cluster.ports import LOOPBACK
@@ -137,13 +138,16 @@ def restore(deployment: Deployment, composer: Compose, file: Path, past: PastSta
     store, first = Store(deployment), FirstStart(deployment.data)
     with only_restore(deployment):
         store.wait_for_primary()
+        if past and not restoring.confirm(store, past):
+            return
         say(f"Loading {past or file} into a second database …")
         backup.fill_staging(store, migration_of(deployment), file)
         say("It is whole. Stopping the APIs, the workers and the cache …")
-        composer.run("stop", "api", "worker", quiet=True)
-        composer.run("stop", *REDIS, quiet=True)  # It keeps nothing on disk, and returns empty.
-        if first.needs_check():
-            first.stores_writes()
-        if past:
-            backup.discard_queued_writes(partial(ask_broker, deployment), say)
-        backup.swap_in(store, say, past)
+        composer.run("stop", "api", quiet=True)
+        start_workers = partial(composer.run, "up", "-d", "worker", quiet=True)
+        with backup.without_apis(partial(ask_broker, deployment), start_workers, say, past):
+            composer.run("stop", "worker", quiet=True)
+            composer.run("stop", *REDIS, quiet=True)  # It keeps nothing on disk, and returns empty.
+            if first.needs_check():
+                first.stores_writes()
+            backup.swap_in(store, say, past)

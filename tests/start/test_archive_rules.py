@@ -78,6 +78,16 @@ def test_a_cluster_that_returns_is_an_owner_again():
     assert records.owners(clusters) == ["1", "2"]
 
 
+def test_another_version_of_postgres_is_named(tmp_path):
+    (tmp_path / "PG_VERSION").write_text("9\n")
+    (tmp_path / "postgres").write_text("#!/bin/sh\necho 'postgres (PostgreSQL) 17.2 (Debian 17.2-9)'\n")
+    (tmp_path / "postgres").chmod(0o755)
+    with pytest.raises(RuntimeError, match="Install postgresql-9"):
+        extraction.programs_for(tmp_path, tmp_path)
+    (tmp_path / "PG_VERSION").write_text("17\n")
+    assert (extraction.programs_for(tmp_path, tmp_path) / "postgres").exists()
+
+
 def test_a_time_belongs_to_the_cluster_that_had_it():
     clusters = {"1": Record(until=50), "2": Record(until=90, continues={"1": 50})}
     copies = {"1": [copy_in(10), copy_in(30)], "2": [copy_in(70)]}

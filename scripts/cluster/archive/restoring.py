@@ -4,17 +4,26 @@ from __future__ import annotations
 
 import contextlib
 import json
+import re
 import shutil
+import sys
+import time
 from collections.abc import Mapping
+from functools import partial
 from pathlib import Path
 
 from cluster import dumps
 from cluster.archive import options, state
 from cluster.archive.tool import PastState, Tool, system_of
-from cluster.guard.archive.progress import PREDECESSORS
+from cluster.guard.archive.progress import DAMAGED, PREDECESSORS, TEXT, Progress
+from cluster.guard.archive.records import utc
+from cluster.postgres import DATABASE
+from cluster.spare_standby import FAILURES
+from first_start.check import PREFIX
 from first_start.state import FirstStart
 
 CONTINUE = "If that cluster is lost, start a new one with --at now"
+CANCEL_SECONDS = 10
 
 
 def check_before_start(tool: Tool, earlier: Mapping[str, str], restores: bool) -> None:
@@ -31,7 +40,49 @@ def past_state(
     """A running primary first sends its last writes."""
     if primary is not None and not state.catch_up(primary):
         print("warning: the archive lacks the last writes of this cluster; its status says why.", flush=True)
-    return tool.past_state(at, will_write)
+    return tool.past_state(at, will_write, partial(report_damage, primary))
+
+
+def report_damage(primary: dumps.Server | None, label: str) -> None:
+    """The primary's guard then stops counting on that full copy, and makes a new one."""
+    remedy = "Repeat this where its cluster runs, so that it is replaced."
+    if primary is not None and re.fullmatch(r"[\w-]+", label):
+        with contextlib.suppress(*FAILURES):
+            primary.sql(f"CREATE TABLE IF NOT EXISTS {DAMAGED} (label text); INSERT INTO {DAMAGED} VALUES ('{label}');")
+            remedy = "The cluster replaces it."
+    print(f"warning: the full copy {label} is damaged. {remedy}", flush=True)
+
+
+def has_records(server: dumps.Server) -> bool:
+    return bool(server.sql("SELECT to_regclass('armazem_records')", DATABASE).strip())
+
+
+def confirm(server: dumps.Server, past: PastState) -> bool:
+    """Returns false if there is nothing to restore. The newest state never replaces a write that it lacks."""
+    if past.is_newest and Progress.parse(server.sql(f"SELECT {TEXT}").strip()).has_made(past.run, past.round):
+        print("Nothing is restored: this cluster has all that its archive has. To replace its data, name a time.")
+        return False
+    if past.is_newest:
+        refuse_newer_writes(server, past)
+    elif has_records(server):
+        local = time.strftime("%Y-%m-%d %H:%M:%S %Z", time.localtime(past.time))
+        print(f"Going back to {past}, which is {local}. This undoes all later writes, also queued ones.", flush=True)
+        if sys.stdin.isatty() and sys.stdout.isatty():
+            print(f"Press Ctrl-C within {CANCEL_SECONDS} s to keep the data as it is.", flush=True)
+            time.sleep(CANCEL_SECONDS)
+    return True
+
+
+def refuse_newer_writes(server: dumps.Server, past: PastState) -> None:
+    """A version begins with its milliseconds. The check of a first start writes nothing of value."""
+    is_newer = f"version > '\\x{int(past.time * 1000) + 1:012x}' AND position('{PREFIX}' IN key) <> 1"
+    question = f"SET statement_timeout = '50s'; SELECT 1 FROM armazem_records WHERE {is_newer} LIMIT 1"
+    with contextlib.suppress(*FAILURES):
+        if not has_records(server) or not server.sql(question, DATABASE).strip():
+            return
+    raise RuntimeError(
+        f"this cluster may have writes that the archive lacks, so nothing is restored. To undo them, use --at {utc(past.named)}"
+    )
 
 
 def write_backup(tool: Tool, at: float | None, primary: dumps.Server | None, reader: dumps.Server, file: Path) -> None:

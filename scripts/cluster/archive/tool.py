@@ -11,7 +11,7 @@ import shutil
 import struct
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import asdict, dataclass
 from datetime import timedelta
 from pathlib import Path
@@ -29,11 +29,15 @@ DUMP = "archive.dump"
 @dataclass(frozen=True)
 class PastState:
     file: Path
-    time: float
+    time: float  # The replay has reached this time.
+    named: float  # This time can be given to --at.
+    is_newest: bool
+    run: str  # The guard of the archive's cluster had made this round.
+    round: int
     predecessors: dict[str, float]  # It is empty unless the archive is that of another cluster.
 
     def __str__(self) -> str:
-        return f"the state of {utc(self.time)} (age {timedelta(seconds=round(time.time() - self.time))})"
+        return f"the state of {utc(self.time)} (age {timedelta(seconds=max(0, round(time.time() - self.time)))})"
 
 
 def system_of(data: Path) -> str:
@@ -97,7 +101,7 @@ class Tool:
         if also_empty_data and not any(self.data.iterdir()):
             self.data.rmdir()
 
-    def ask(self, **question: Any) -> dict[str, Any]:
+    def ask(self, on_damage: Callable[[str], None] = print, **question: Any) -> dict[str, Any]:
         """Each step of the process has its own deadline."""
         command, environment, request = self.command()
         pipes: dict[str, Any] = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
@@ -105,6 +109,8 @@ class Tool:
             assert process.stdin and process.stdout
             print(json.dumps({**request, **question, "system": system_of(self.data)}), file=process.stdin, flush=True)
             answer = json.loads(process.stdout.readline() or '{"error": "its reader has ended without an answer"}')
+        for label in answer.pop("damaged", []):
+            on_damage(label)
         if "error" in answer:
             raise self.refusal(answer["error"])
         return dict(answer)
@@ -123,8 +129,8 @@ class Tool:
                 raise self.refusal(f"it belongs to another cluster, {owners}. Choose an empty one. {advice}")
 
     @contextlib.contextmanager
-    def past_state(self, at: float | None, will_write: bool) -> Iterator[PastState]:
+    def past_state(self, at: float | None, will_write: bool, on_damage: Callable[[str], None] = print) -> Iterator[PastState]:
         """With `will_write`, this cluster is going to continue the archive, so no other one may be using it."""
         with self.working():
-            answer = self.ask(dump=DUMP, at=at, will_write=will_write)
-            yield PastState(self.scratch / DUMP, answer["time"], answer["predecessors"])
+            answer = self.ask(on_damage, dump=DUMP, at=at, will_write=will_write)
+            yield PastState(self.scratch / DUMP, is_newest=at is None, **answer)

@@ -140,15 +140,16 @@ def restore(machine: Machine, file: Path, past: PastState | None = None) -> None
     require_servers(machine)
     dumps.check(machine.store.own, file)
     require_no_processes(machine)
-    print(f"Loading {past or file} into a second database …", flush=True)
     server = machine.store.require_primary()
-    backup.fill_staging(server, backup.migration_of(machine, server), file)
-    require_no_processes(machine)
-    machine.cache.empty()
-    if past:
-        backup.discard_queued_writes(partial(backup.ask_broker, machine), print)
-    # Machines whose first start is not complete keep setting the database up, which would fail the swap.
-    with machine.store.turn():
-        backup.swap_in(machine.store.require_primary(), print, past)
+    if not past or restoring.confirm(server, past):
+        print(f"Loading {past or file} into a second database …", flush=True)
+        backup.fill_staging(server, backup.migration_of(machine, server), file)
+        require_no_processes(machine)
+        with backup.without_apis(partial(backup.ask_broker, machine), partial(machine.start, "worker"), print, past):
+            machine.stop("worker")
+            machine.cache.empty()
+            # Machines whose first start is not complete keep setting the database up, which would fail the swap.
+            with machine.store.turn():
+                backup.swap_in(machine.store.require_primary(), print, past)
     archive_state.print_after_start(machine.store.primary(), machine.settings.choices.values)
     print("Now run on every machine: armazem-cluster start")

@@ -22,7 +22,6 @@ from .repository import Place, Repository
 
 # A running owner writes its record within this time, also if it has a failover just then.
 SILENCE_SECONDS = 3 * ROUND_SECONDS
-CLOCKS_DIFFER_SECONDS_MAX = 600
 
 
 def only_owner(clusters: dict[str, Record]) -> str:
@@ -35,7 +34,7 @@ def only_owner(clusters: dict[str, Record]) -> str:
 
 
 def require_silence(owner: Repository, record: Record) -> None:
-    if time.time() - record.seen_at > CLOCKS_DIFFER_SECONDS_MAX:
+    if time.time() - record.seen_at > extraction.CLOCKS_DIFFER_SECONDS_MAX:
         return
     extraction.tell(f"Watching for {SILENCE_SECONDS} s whether the archive's cluster still runs …")
     end = time.monotonic() + SILENCE_SECONDS
@@ -45,7 +44,7 @@ def require_silence(owner: Repository, record: Record) -> None:
             raise OSError(f"it belongs to another cluster, which is running. For a drill or a copy, see {GUIDE}")
 
 
-def answer(request: dict[str, Any]) -> dict[str, Any]:
+def answer(request: dict[str, Any], damaged: list[str]) -> dict[str, Any]:
     repository = Repository(Place(**request["place"]), Path(request["scratch"]), request["system"])
     repository.require_directory("-w" if request["will_write"] else "-r")
     clusters = records.of_all(repository)
@@ -54,12 +53,18 @@ def answer(request: dict[str, Any]) -> dict[str, Any]:
         return {"owners": records.describe(clusters, records.owners(clusters)) if is_foreign else ""}
     if repository.system not in clusters:
         repository = repository.of(only_owner(clusters))
-    extraction.choose(repository, clusters, request["at"])  # A wrong time is refused before the wait.
+    system, named, copies = extraction.choose(repository, clusters, request["at"])  # It refuses before the wait.
     if is_foreign and request["will_write"]:
         require_silence(repository, clusters[repository.system])
-    file = repository.scratch / request["dump"]
-    at = extraction.dump(repository, clusters, request["at"], Path(request["programs"]), file)
-    return {"time": at, "predecessors": {name: each.seen_at for name, each in clusters.items() if is_foreign}}
+    record = clusters[system]
+    replay = extraction.Replay(repository.of(system), record, request["at"], Path(request["programs"]))
+    return {
+        "time": replay.dump(copies, repository.scratch / request["dump"], damaged),
+        "named": named,
+        "run": record.run,
+        "round": record.round,
+        "predecessors": {name: each.seen_at for name, each in clusters.items() if is_foreign},
+    }
 
 
 def end_with_input() -> None:
@@ -73,10 +78,12 @@ def main() -> None:
         become(request["user"])
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     threading.Thread(target=end_with_input, daemon=True).start()
+    damaged: list[str] = []
     try:
-        print(json.dumps(answer(request)))
+        result = answer(request, damaged)
     except (OSError, RuntimeError) as error:
-        print(json.dumps({"error": str(error)}))
+        result = {"error": str(error)}
+    print(json.dumps({**result, "damaged": damaged}))
 
 
 if __name__ == "__main__":

@@ -13,11 +13,12 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
+from dataclasses import dataclass
 from pathlib import Path
 
 from . import records
-from .records import Record, utc
-from .repository import LONG_CALL_SECONDS, Copy, Repository, run
+from .records import GUIDE, Record, utc
+from .repository import LONG_CALL_SECONDS, Copy, Damaged, Repository, run
 
 COPIES_TRIED_MAX = 3
 # The temporary server may share its disk with a primary.
@@ -31,10 +32,12 @@ autovacuum = off
 log_timezone = UTC
 timezone = UTC
 restore_command = 'pgbackrest --no-config --archive-async --process-max=4 archive-get %f "%p"'
-recovery_target_time = '{time}'
 recovery_target_timeline = '{timeline}'
 recovery_target_action = promote
 """
+REACHED = """SELECT extract(epoch FROM pg_last_xact_replay_timestamp()),
+  ceil((pg_last_wal_replay_lsn() - '0/0') / setting::numeric) FROM pg_settings WHERE name = 'wal_segment_size'"""
+CLOCKS_DIFFER_SECONDS_MAX = 600
 
 
 def tell(text: str) -> None:
@@ -52,7 +55,8 @@ def choose(repository: Repository, clusters: dict[str, Record], at: float | None
         if at is None and not record.until:
             raise OSError(f"it does not say where it ends; name a time from {utc(copies[0].time)} on")
         wanted = record.until if at is None else at
-        before = [copy for copy in reversed(copies) if copy.time <= wanted]
+        # The newest state does not depend on a clock.
+        before = [copy for copy in reversed(copies) if copy.time <= wanted or (at is None and copy.label <= record.base)]
         if before and wanted <= (record.until or wanted):
             return system, wanted, before
         spans.append(f"from {utc(copies[0].time)}" + f" to {utc(record.until)}" * bool(record.until))
@@ -75,61 +79,89 @@ def failure_in(log: str) -> str:
     return "its log has a gap or is damaged ({}); the last time before that is {}T{}Z".format(cause, *reached[-1])
 
 
-@contextlib.contextmanager
-def replayed(repository: Repository, programs: Path, data: Path, at: float, timeline: int) -> Iterator[str]:
-    """Yields the folder of the server's socket. PostgreSQL fails unless it finds a commit after that time."""
-    log = repository.scratch / "postgres.log"
-    # A socket's path must be short.
-    with tempfile.TemporaryDirectory(dir="/tmp") as sockets, log.open("w") as output:
-        target = datetime.datetime.fromtimestamp(at, datetime.UTC).isoformat(" ")
-        files = {
-            "postgresql.conf": CONFIGURATION.format(sockets=sockets, time=target, timeline=timeline or "latest"),
-            "postgresql.auto.conf": "",
-            "pg_hba.conf": "local all all trust\n",
-        }
-        for name, text in files.items():
-            (data / name).write_text(text)
-        command = ["setpriv", "--pdeathsig=QUIT", str(programs / "postgres"), "-D", str(data)]
-        variables = {"PATH": os.environ["PATH"], **repository.environment(), "PGBACKREST_PG1_PATH": str(data)}
-        with subprocess.Popen(command, env=variables, stdin=subprocess.DEVNULL, stdout=output, stderr=output) as server:
+def programs_for(data: Path, usual: Path) -> Path:
+    major = (data / "PG_VERSION").read_text().strip()
+    for programs in Path(f"/usr/lib/postgresql/{major}/bin"), usual:
+        if (programs / "postgres").exists() and re.search(rf"\) {major}\b", run([str(programs / "postgres"), "-V"], {})):
+            return programs
+    raise RuntimeError(f"only PostgreSQL {major} can read it. Install postgresql-{major}, or write a backup where it is: {GUIDE}")
+
+
+@dataclass
+class Replay:
+    """Replays one cluster's log up to the first commit after `at`, or to its end."""
+
+    repository: Repository
+    record: Record
+    at: float | None
+    programs: Path
+
+    def dump(self, copies: list[Copy], file: Path, damaged: list[str]) -> float:
+        """Returns the time of the last commit in the state. An older copy stands in for one that is damaged."""
+        errors = []
+        for copy in copies[:COPIES_TRIED_MAX]:
             try:
-                end = time.monotonic() + LONG_CALL_SECONDS
-                while subprocess.run([programs / "pg_isready", "-q", "-h", sockets], env={}, check=False).returncode:
-                    if server.poll() is not None or time.monotonic() > end:
-                        raise OSError(failure_in(log.read_text(errors="replace")))
-                    require_room(data, 0)
-                    time.sleep(0.5)
-                yield sockets
-            finally:
-                server.send_signal(signal.SIGQUIT)
+                return self.dump_from(copy, file)
+            except OSError as error:
+                errors.append(error)
+                damaged += [copy.label] * isinstance(error, Damaged)
+        raise errors[0]
 
-
-def dump_from(repository: Repository, copy: Copy, at: float, timeline: int, programs: Path, file: Path) -> None:
-    data = repository.scratch / copy.label
-    require_room(repository.scratch, 2 * copy.data_bytes)
-    tell(f"Reading the full copy of {utc(copy.time)}, and the log up to {utc(at)} …")
-    try:
-        options = f"--set={copy.label}", f"--pg1-path={data}", "--process-max=4"
-        repository.call("restore", *options, seconds=LONG_CALL_SECONDS)
-        major = (data / "PG_VERSION").read_text().strip()
-        if (of_debian := Path(f"/usr/lib/postgresql/{major}/bin")).joinpath("postgres").exists():
-            programs = of_debian
-        with replayed(repository, programs, data, at, timeline) as sockets:
-            dump = [str(programs / "pg_dump"), "--format=custom", "--file", str(file), "-h", sockets, "-U", "armazem"]
-            run(dump, {}, seconds=LONG_CALL_SECONDS)
-    finally:
-        shutil.rmtree(data, ignore_errors=True)
-
-
-def dump(repository: Repository, clusters: dict[str, Record], at: float | None, programs: Path, file: Path) -> float:
-    """Returns the time of the state. An older copy stands in for one that is damaged."""
-    system, wanted, copies = choose(repository, clusters, at)
-    errors = []
-    for copy in copies[:COPIES_TRIED_MAX]:
+    def dump_from(self, copy: Copy, file: Path) -> float:
+        data = self.repository.scratch / copy.label
+        require_room(self.repository.scratch, 2 * copy.data_bytes)
+        tell(f"Reading the full copy of {utc(copy.time)}, and the log up to {utc(self.at or self.record.until)} …")
         try:
-            dump_from(repository.of(system), copy, wanted, clusters[system].timeline, programs, file)
-        except OSError as error:
-            errors.append(error)
-        else:
-            return wanted
-    raise errors[0]
+            options = f"--set={copy.label}", f"--pg1-path={data}", "--process-max=4"
+            self.repository.call("restore", *options, seconds=LONG_CALL_SECONDS)
+            programs = programs_for(data, self.programs)
+            with self.server(programs, data) as sockets:
+                login = "-h", sockets, "-U", "armazem"
+                last_commit, segments = run([str(programs / "psql"), *login, "-XAtc", REACHED], {}).split("|")
+                reached = float(last_commit or copy.time)
+                self.require_whole(reached, int(segments))
+                dump = [str(programs / "pg_dump"), "--format=custom", "--compress=1", "--file", str(file), *login]
+                run(dump, {}, seconds=LONG_CALL_SECONDS)
+            return reached
+        finally:
+            shutil.rmtree(data, ignore_errors=True)
+
+    @property
+    def log(self) -> Path:
+        return self.repository.scratch / "postgres.log"
+
+    def require_whole(self, reached: float, segments: int) -> None:
+        """Without a target, PostgreSQL takes any missing file for the end. With one, it trusts the times of commits."""
+        if self.at is None:
+            if segments < self.record.next_segment if self.record.base else reached < self.record.until:
+                raise OSError(f"its log has a gap or is damaged; the last time before that is {utc(reached)}")
+        elif stop := re.search(r"stopping before .* time (\S+ [\d:]+)", self.log.read_text(errors="replace")):
+            if datetime.datetime.fromisoformat(f"{stop[1]}Z").timestamp() > time.time() + CLOCKS_DIFFER_SECONDS_MAX:
+                wrong = f"the primary's clock was wrong after {utc(reached)}"
+                raise RuntimeError(f"{wrong}; name that time, one after the next full copy, or now")
+
+    @contextlib.contextmanager
+    def server(self, programs: Path, data: Path) -> Iterator[str]:
+        """Yields the folder of its socket. With a time, PostgreSQL fails unless it finds a later commit."""
+        # A socket's path must be short.
+        with tempfile.TemporaryDirectory(dir="/tmp") as sockets, self.log.open("w") as output:
+            configuration = CONFIGURATION.format(sockets=sockets, timeline=self.record.timeline or "latest")
+            if self.at is not None:
+                target = datetime.datetime.fromtimestamp(self.at, datetime.UTC).isoformat(" ")
+                configuration += f"recovery_target_time = '{target}'\n"
+            files = {"postgresql.conf": configuration, "postgresql.auto.conf": "", "pg_hba.conf": "local all all trust\n"}
+            for name, text in files.items():
+                (data / name).write_text(text)
+            command = ["setpriv", "--pdeathsig=QUIT", str(programs / "postgres"), "-D", str(data)]
+            variables = {"PATH": os.environ["PATH"], **self.repository.environment(), "PGBACKREST_PG1_PATH": str(data)}
+            with subprocess.Popen(command, env=variables, stdin=subprocess.DEVNULL, stdout=output, stderr=output) as server:
+                try:
+                    end = time.monotonic() + LONG_CALL_SECONDS
+                    while subprocess.run([programs / "pg_isready", "-q", "-h", sockets], env={}, check=False).returncode:
+                        if server.poll() is not None or time.monotonic() > end:
+                            raise OSError(failure_in(self.log.read_text(errors="replace")))
+                        require_room(data, 0)
+                        time.sleep(0.5)
+                    yield sockets
+                finally:
+                    server.send_signal(signal.SIGQUIT)

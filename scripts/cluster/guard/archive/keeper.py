@@ -31,6 +31,7 @@ class Keeper:
         self.copies_in_vain = 0
         self.wants_copy = self.is_outdated = False
         self.problem = self.copy_problem = ""
+        self.flaws = upkeep.Flaws()
         self.doubts = False  # A new cluster might not be able to restore it, so the lag grows and raises its alert.
 
     def has_news(self) -> bool:
@@ -39,6 +40,11 @@ class Keeper:
     def forget(self) -> None:
         """The archive has changed, so a survey that is under way says nothing."""
         self.is_outdated, self.next_survey = True, 0.0
+
+    def note(self, flaws: upkeep.Flaws) -> None:
+        if flaws != self.flaws:
+            self.flaws = flaws
+            self.forget()
 
     def take_survey(self) -> upkeep.Survey | None:
         if self.job is None or not self.job.done():
@@ -70,7 +76,7 @@ class Keeper:
     def survey(self, repository: Repository, log: LogFiles, record: Record) -> upkeep.Survey:
         begun = time.monotonic()
         repository.write_missing_lists(self.node.name)
-        found = upkeep.survey(repository, log, record)
+        found = upkeep.survey(repository, log, record, self.flaws)
         pause = max(BETWEEN_SURVEYS_SECONDS_MIN, (time.monotonic() - begun) / SURVEY_SHARE_OF_TIME)
         self.next_survey = time.monotonic() + (pause if found.base else ROUND_SECONDS)
         return found

@@ -14,6 +14,8 @@ TEXT = f"shobj_description(to_regrole('{ROLE}'), 'pg_authid')"
 NOW = "extract(epoch FROM clock_timestamp())::float8"
 # A restore into a new cluster notes here, as for Record.continues, whose archive the guard may continue.
 PREDECESSORS = "armazem_archive_predecessors"
+# A restore or a drill notes here the labels of the full copies that it has found damaged.
+DAMAGED = "armazem_archive_damaged"
 # These are names of sessions. The first asks for a round at once, and a standby's guard has the second.
 WANTED, UNSEEN = "armazem archive wanted", "armazem archive unseen"
 RUNS_MAX = 200
@@ -29,6 +31,7 @@ class Progress:
     problem: str = ""
     gaps: list[list[float]] = field(default_factory=list)
     gap_count: int = 0
+    clock_step: int = 0  # The clock has last gone back before this segment, and a replay to a time cannot cross that.
     runs: dict[str, int] = field(default_factory=dict)  # It has the last round of each, the newest last.
 
     @classmethod

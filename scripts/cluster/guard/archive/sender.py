@@ -12,6 +12,7 @@ import secrets
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Any
 
 from .. import wal
 from ..duty import Duty, say
@@ -19,14 +20,16 @@ from ..node import Node
 from . import records, upkeep
 from .keeper import AFTER_FAILURE_SECONDS, Keeper
 from .log_files import LogFiles
-from .progress import NOW, PREDECESSORS, ROLE, TEXT, UNSEEN, WANTED, Progress
+from .progress import DAMAGED, NOW, PREDECESSORS, ROLE, TEXT, UNSEEN, WANTED, Progress
 from .records import ROUND_SECONDS, Record
 from .repository import OFF, SETTINGS_FILE, Place, Repository
 from .site import Site
 
-IS_WANTED = f"SELECT pg_is_in_recovery(), EXISTS (SELECT FROM pg_stat_activity WHERE application_name = '{WANTED}')"
+IS_WANTED = f"""SELECT pg_is_in_recovery(), EXISTS (SELECT FROM pg_stat_activity WHERE application_name = '{WANTED}'),
+                CASE WHEN pg_is_in_recovery() THEN 0 ELSE pg_current_wal_lsn() - '0/0' END"""
 POSITION = """SELECT pg_walfile_name(pg_current_wal_lsn()), pg_current_wal_lsn()::text, bytes_per_wal_segment
               FROM pg_control_init()"""
+ROUND_BYTES = 64 << 20  # PostgreSQL keeps eight times as much.
 UPLOADS_AT_ONCE = 4
 FILES_PER_RECORD = 64
 GAPS_SHOWN = 10
@@ -42,19 +45,21 @@ class Sender(Duty):
         self.first_seen: float | None = None
         self.place, self.is_standby = Place(), True
         self.next_round = 0.0
+        self.round_position = 0
 
     def look(self) -> None:
         file = self.node.config_file.with_name(SETTINGS_FILE)
         place = Place(**json.loads(file.read_text())) if file.exists() else Place()
         if not place.url:
             return
-        ((is_standby, is_wanted),) = self.session.rows(IS_WANTED)
+        ((is_standby, is_wanted, position),) = self.session.rows(IS_WANTED)
         if (place, is_standby) != (self.place, self.is_standby):
             self.place, self.is_standby, self.keeper, self.next_round = place, is_standby, Keeper(self.node), 0.0
             self.session.close()  # That ends its name UNSEEN.
-        if not (is_wanted or self.keeper.has_news() or time.monotonic() >= self.next_round):
+        is_due = time.monotonic() >= self.next_round or position >= self.round_position + ROUND_BYTES
+        if not (is_wanted or is_due or self.keeper.has_news()):
             return
-        begun = time.monotonic()
+        begun, self.round_position = time.monotonic(), position
         self.next_round = begun + AFTER_FAILURE_SECONDS
         ((text, now),) = self.session.rows(f"SELECT {TEXT}, {NOW}")
         progress, self.first_seen = Progress.parse(text), self.first_seen or now
@@ -133,7 +138,14 @@ class Sender(Duty):
             self.send(repository, log, record, progress)
             has_sent = True
         finally:
+            damaged = frozenset(label for (label,) in self.rows_of(DAMAGED))
+            self.keeper.note(upkeep.Flaws(damaged, progress.clock_step))
             self.keeper.begin(repository, log, record, may_copy=has_sent)  # Pruning may make room in a full archive.
+
+    def rows_of(self, table: str) -> list[tuple[Any, ...]]:
+        """The start scripts create it when they have something to say."""
+        ((exists,),) = self.session.rows("SELECT to_regclass(%s) IS NOT NULL", table)
+        return self.session.rows(f"SELECT * FROM {table}") if exists else []
 
     def require_ownership(self, repository: Repository, record: Record | None, progress: Progress) -> None:
         site = Site(self.scratch, self.place.url)
@@ -162,8 +174,7 @@ class Sender(Duty):
         """Begins this cluster's part of the archive, or begins it again after its record was lost."""
         self.note_gap(progress)
         self.keeper.forget()
-        ((may_continue,),) = self.session.rows("SELECT to_regclass(%s) IS NOT NULL", PREDECESSORS)
-        earlier = self.session.rows(f"SELECT clusters FROM {PREDECESSORS}")[0][0] if may_continue else {}
+        ((earlier,),) = self.rows_of(PREDECESSORS) or [({},)]
         clusters = records.of_all(repository)
         if repository.system not in clusters and (strangers := [name for name in clusters if name not in earlier]):
             raise OSError(f"it belongs to another cluster: {records.describe(clusters, strangers)}")
@@ -187,7 +198,12 @@ class Sender(Duty):
 
     def send(self, repository: Repository, log: LogFiles, record: Record, progress: Progress) -> None:
         # A restore to `seen_at` ends at the first later commit, so the files must have this one.
-        ((record.seen_at,),) = self.session.rows(f"SELECT {NOW}")
+        ((now,),) = self.session.rows(f"SELECT {NOW}")
+        if now < record.seen_at:
+            say("the clock has gone back; newer times can be named for a restore only after a new full copy")
+            progress.clock_step = self.position()[1] + 1
+            progress.gap_count += 1
+        record.seen_at = now
         progress.begin_round(self.run)
         self.commit(progress)
         record.run, record.round = self.run, progress.runs[self.run]

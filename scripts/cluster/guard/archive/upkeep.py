@@ -16,6 +16,14 @@ LOG_PER_DATA = 4
 BETWEEN_COPIES_SECONDS_MIN = 3600
 
 
+@dataclass(frozen=True)
+class Flaws:
+    """The lists of the archive's files do not show these."""
+
+    damaged: frozenset[str] = frozenset()
+    clock_step: int = 0
+
+
 @dataclass
 class Survey:
     usable: list[Copy] = field(default_factory=list)
@@ -90,11 +98,13 @@ def prune(repository: Repository, copies: list[Copy], first: Copy, earlier_clust
         earlier.call("stanza-delete", "--force", seconds=LONG_CALL_SECONDS)
 
 
-def survey(repository: Repository, log: LogFiles, record: Record) -> Survey:
+def survey(repository: Repository, log: LogFiles, record: Record, flaws: Flaws) -> Survey:
     copies, clusters = repository.copies(), records.of_all(repository)
     sound = [copy for copy in copies if not copy.is_damaged]
-    whole = [copy for copy in sound if is_whole(repository, copy)]
+    whole = [copy for copy in sound if copy.label not in flaws.damaged and is_whole(repository, copy)]
     found = judge(whole, ArchivedLog(repository, log), log, record)
+    if sound and (sound[-1] not in whole or sound[-1].start < flaws.clock_step * log.segment_bytes):
+        found.wants_copy = True
     if strangers := [system for system in records.owners(clusters) if system != repository.system]:
         found.is_shared = True
         found.problem = f"another cluster uses it, too: {records.describe(clusters, strangers)}"

@@ -1,0 +1,138 @@
+"""Only a finished restore to a named time removes acknowledged writes, and it has the state that it reports."""
+
+import contextlib
+import os
+import pty
+import re
+import shutil
+import signal
+import subprocess
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from cluster.archive import times
+from faults.clock_kinds import with_variables
+from support.archived_cluster import CONTINUE, DRILL, GO_BACK, TURN_ON, Site
+from support.client import Client
+from support.cluster_view import ClusterView
+from support.fake_clock import FakeClock, library
+from support.wait import until
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(scope="module")
+def site(module_scratch):
+    (module_scratch / "archive").mkdir()
+    with contextlib.closing(Site(module_scratch, "data", module_scratch / "archive")) as made:
+        made.succeeds(f"{TURN_ON} {made.options}")
+        yield made
+
+
+def reported_time(text):
+    return times.parse(re.search(r"the state of (\S+)", text)[1])
+
+
+def test_a_damaged_full_copy_is_replaced(site):
+    (file,) = site.folder.glob("archive/backup/*/*F/bundle/1")
+    content = bytearray(file.read_bytes())
+    content[len(content) // 2] ^= 1
+    file.write_bytes(content)
+    assert "is damaged. The cluster replaces it" in site.fails(DRILL)
+    until(lambda: site.progress().gap_count == 1, 120, "the alert", every=1)
+    site.catch_up()
+    assert "Wrote and checked" in site.succeeds(DRILL)
+
+
+def test_the_drill_without_its_file_loses_nothing(site):
+    stop = threading.Event()
+
+    def count():
+        counted = 0
+        while not stop.wait(0.02):
+            counted = site.call("INCR", "count")
+            assert isinstance(counted, int), counted
+        return counted
+
+    with ThreadPoolExecutor(1) as pool:
+        counting = pool.submit(count)
+        try:
+            assert "Nothing is restored" in site.succeeds("--at now")
+        finally:
+            stop.set()
+        assert int(site.call("GET", "count")) == counting.result() > 0
+
+
+def test_a_terminal_has_time_to_cancel(site):
+    at = time.time()
+    site.call("SET", "later", "kept")
+    screen, terminal = pty.openpty()
+    with open(screen) as lines, site.begin(GO_BACK, at, stdin=terminal, stdout=terminal) as restore:
+        os.close(terminal)
+        announcement = next(line for line in lines if "undoes all later writes" in line)
+        assert "Ctrl-C" in next(lines)
+        restore.send_signal(signal.SIGINT)
+    assert restore.returncode == 128 + signal.SIGINT
+    assert at - 25 < reported_time(announcement) <= at
+    assert site.call("GET", "later") == b"kept"
+
+
+@pytest.mark.parametrize(
+    ("words", "is_undone"), [("Stopping the APIs", False), ("Writing the queue", False), ("Restored the state", True)]
+)
+def test_an_interrupted_restore_leaves_one_whole_state(site, words, is_undone):
+    keys = [f"{words[:7]}-{number}" for number in range(20)]
+    at = time.time()
+    site.call("SET", keys[0], "applied")
+    site.cluster.stop("worker")
+    with contextlib.closing(Client(ClusterView(site.cluster).front())) as http:
+        assert {http.put(key, b"queued", {"Prefer": "respond-async"}).status for key in keys[1:]} == {202}
+    with site.begin(GO_BACK, at) as restore:
+        assert any(words in line for line in restore.stdout)
+        restore.send_signal(signal.SIGINT)
+        restore.communicate(timeout=120)
+    site.succeeds("")
+    ClusterView(site.cluster).wait_until_drained()
+    assert site.call("EXISTS", *keys) == (0 if is_undone else len(keys))
+
+
+@pytest.mark.skipif(not library(), reason="a clock that jumps needs the Debian package libfaketime")
+def test_a_clock_that_was_ahead_hides_no_write(site):
+    cluster, clock = site.cluster, FakeClock(site.folder / "clock")
+    for node in cluster.tiers["sql"].servers:
+        node.command = lambda usual=node.command: with_variables(usual(), clock.variables())
+    cluster.stop("sql")
+    cluster.start("sql")
+    gaps = site.progress().gap_count
+    clock.set(60)
+    until(lambda: site.progress().until > time.time() + 600, 120, "a round in the future", every=1)
+    clock.set(0)
+    until(lambda: site.progress().gap_count > gaps, 120, "the report", every=0.2)
+    site.call("SET", "after", "the jump")
+    written = time.time()
+    assert reported_time(site.succeeds("--at now --backup newest.dump")) >= int(written)
+    until(lambda: len(list(site.folder.glob("archive/backup/*/*F/backup.manifest"))) > 2, 120, "a new copy", every=1)
+    site.catch_up()
+    site.call("SET", "after", "the copy")
+    written = time.time()
+    assert reported_time(site.succeeds(f"{GO_BACK} --backup named.dump", written)) >= int(written) - 1
+
+
+def test_disks_that_were_rolled_back_get_the_newest_state_unless_they_have_newer_writes(site):
+    site.cluster.stop()
+    subprocess.run(["cp", "-a", site.data, site.folder / "snapshot"], check=True, timeout=600)
+    site.succeeds("")
+    site.call("SET", "of", "the archive")
+    site.cluster.stop()
+    shutil.rmtree(site.data)
+    (site.folder / "snapshot").rename(site.data)
+    assert "Restored the state" in site.succeeds(CONTINUE)
+    assert site.call("SET", "of", "the disks", "GET") == b"the archive"
+    refusal = site.fails(CONTINUE)
+    assert "may have writes that the archive lacks" in refusal
+    assert site.call("GET", "of") == b"the disks"
+    assert "Restored the state" in site.succeeds(refusal[refusal.rindex("--at") :])
+    assert site.call("GET", "of") != b"the disks"
