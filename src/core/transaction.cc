@@ -279,6 +279,12 @@ void TransactionView::commit() {
   clear_staged();
 }
 
+std::uint64_t TransactionView::next_microsecond() noexcept {
+  const std::uint64_t us = workspace_.next_microsecond();
+  seen_time_ = Tick::from_ms(us / 1000);
+  return us;
+}
+
 void TransactionView::commit(Staged& staged) {
   ARMAZEM_ASSERT(changes_ != nullptr);
   Slot& slot = *staged.slot;
@@ -288,7 +294,7 @@ void TransactionView::commit(Staged& staged) {
   const Effect effect = unread ? Effect::created_or_replaced
                                : effect_of(staged.removes ? Mutation::Kind::remove : Mutation::Kind::put, was_live);
   Record& written = slot.record ? *slot.record : slot.record.emplace();
-  const Tick tick = std::max(transaction_->not_before, unread.value_or(written.version.tick()).next());
+  const Tick tick = std::max({transaction_->not_before, seen_time_, unread.value_or(written.version.tick()).next()});
   written.version =
       staged.restored.value_or(Version::make(tick, stamps::op_for(transaction_->op, staged.replaces, tick)));
   transaction_->newest = std::max(transaction_->newest, tick);

@@ -136,6 +136,8 @@ class TransactionView {
 
   // The store's time, in Unix milliseconds.
   [[nodiscard]] std::uint64_t now_ms() const noexcept { return now_ms_; }
+  // Returns the next microsecond of a shared store's clock. The versions that follow are not older.
+  [[nodiscard]] std::uint64_t next_microsecond() noexcept;
   // Returns the index of any key, which is loaded with its value.
   [[nodiscard]] std::size_t open(Key key);
   // The same for a text that is Key::is_plain. It is copied only if the key is new to the batch.
@@ -215,6 +217,7 @@ class TransactionView {
 
   Workspace& workspace_;
   const std::uint64_t now_ms_;
+  Tick seen_time_;
   ChangeSink* const changes_;
   const std::size_t page_bytes_;
   std::size_t bytes_max_ = 0;

@@ -106,9 +106,9 @@ void FetchedRows::ask_for_rows(PgConnection& connection) const {
   connection.send(sql::get_rows_within, {keys.whole(), with_values.whole(), pg_bigint(bytes_max)});
 }
 
-// A script's TIME can lie in the millisecond after its version.
+// A version is not older than the TIME that its script saw.
 bool FetchedRows::has_changed(const Record& record, std::uint64_t since_ms, std::uint64_t now_ms) noexcept {
-  return record.version.ms() + 1 >= since_ms || (record.live_at(since_ms) && !record.live_at(now_ms));
+  return record.version.ms() >= since_ms || (record.live_at(since_ms) && !record.live_at(now_ms));
 }
 
 void FetchedRows::take_rows(const PgResult& rows, const PgResult* locked, Round& round) {

@@ -16,7 +16,6 @@
 #include "core/mutex.h"
 #include "core/time.h"
 #include "core/transaction.h"
-#include "core/workspace.h"
 
 namespace armazem::resp {
 
@@ -27,7 +26,7 @@ class Microseconds {
     const MutexLock lock(mutex_);
     while (MonotonicClock::now() < next_call_) {
     }
-    const std::uint64_t us = is_shared ? view.workspace().next_microsecond() : next_own(view.now_ms(), time);
+    const std::uint64_t us = is_shared ? view.next_microsecond() : next_own(view.now_ms(), time);
     next_call_ = MonotonicClock::now() + std::chrono::microseconds(1);
     return us;
   }
