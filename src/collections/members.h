@@ -27,7 +27,7 @@ class Members : public Container {
   [[nodiscard]] std::optional<Collection> all_within(std::size_t bytes_max);
   // Returns about `count` members. The first page has the cursor 0.
   [[nodiscard]] MemberPage scan(std::uint64_t cursor, std::size_t count) { return scan_names(cursor, count); }
-  // Without repetitions, they are ordered as by `all_in_order`.
+  // They come in random order. If the count covers all, they are ordered as by `all_in_order`.
   [[nodiscard]] Collection pick(std::int64_t count);
 
   // Adds or replaces. Of equal names, the last one counts. Returns how many are new.

@@ -99,6 +99,22 @@ def test_every_path_covers_its_count(either: Sides, connect_redis: Connect, key:
             assert (cursor, sorted(found)) == (b"0", names), (way, scan)
 
 
+def test_a_script_that_meets_a_limit_with_a_long_page_gets_shorter_ones(connect_redis: Connect) -> None:
+    script = """
+        local page = redis.call(unpack(ARGV))
+        redis.call('INCR', 'runs')
+        redis.call('SET', 'joined', table.concat(page[2]))
+        return #page[2]"""
+    names = [b"%0100d" % number for number in range(12_000)]
+    with own_sides("--value-max", "1MiB") as sides:
+        redis = connect_redis(sides.sending)
+        fill(redis, names)
+        add(redis, "SSCAN", "set", names)
+        assert redis("EVAL", script, 0, "SCAN", 0, "COUNT", 1_000_000) == 1000
+        assert redis("EVAL", script, 0, "SSCAN", "set", 0, "COUNT", 1_000_000) == 10_000
+        assert redis("GET", "runs") == b"2"
+
+
 @pytest.mark.slow
 def test_a_page_that_fits_is_not_shortened(connect_redis: Connect) -> None:
     with own_sides("--memory-budget", "256MiB") as sides:
@@ -140,7 +156,7 @@ def test_a_page_fits_the_limit_of_answers(connect_redis: Connect, scan: str) -> 
                 cursor = answer[0]
                 found += answer[1][:: 1 if scan == "SSCAN" else 2]
             assert sorted(found) == members, way
-        pages = redis.pipeline([("MULTI",), *[(scan, "large", 0, "COUNT", 1_000_000)] * 4, ("EXEC",)])[-1]
+        pages = redis.pipeline([("MULTI",), *[(scan, "large", 0, "COUNT", 1_000_000)] * 14, ("EXEC",)])[-1]
         assert isinstance(pages, list) and all(page for _, page in pages)
 
 

@@ -79,7 +79,7 @@ MemberPage scanned_page(Call& call, Kind& members, std::uint64_t cursor, const S
   }
   constexpr std::size_t count_default = 10;  // Redis has the same.
   const std::size_t count =
-      call.meter.scans.allowed(std::min<std::size_t>(options.count.value_or(count_default), members.size()));
+      std::min<std::size_t>({options.count.value_or(count_default), members.size(), call.meter.scans.members_max()});
   call.meter.scans.note_page(count);
   if (!call.expects(count)) return {};
   MemberPage page = members.scan(cursor, count);

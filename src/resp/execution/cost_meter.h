@@ -111,6 +111,7 @@ class CostMeter final : public MemoryMeter {
   // Returns true if a script was running. Its writes will be dropped.
   bool kill_script() noexcept;
   void interrupt() noexcept { state_ = State::killed; }
+  [[nodiscard]] bool is_killed() const noexcept { return state_ == State::killed; }
 
   // ---- refusals
 

@@ -369,7 +369,7 @@ Task<bool> Runner::wait_for_memory(Advance& state) {
 // A scan may fit with a shorter page. A job that a small container has taken fits again when the store has caught up, and an error would end its worker.
 Task<bool> Runner::pause_or_refuse(Advance& state) {
   Run& run = *state.run;
-  if (run.meter.exceeded() != Exceeded::final_limit && run.meter.scans.shrink()) {
+  if (!run.meter.is_killed() && run.meter.scans.shrink(run.meter.exceeded() == Exceeded::memory)) {
     run.shares->command.release();
     if (state.unsent == 0) run.shares->answers.release();
     co_return true;

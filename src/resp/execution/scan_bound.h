@@ -1,5 +1,5 @@
-// Bounds the pages of SCAN and its relatives inside a transaction. A page covers what COUNT says. It shrinks only after the
-// transaction has been refused for its size, to the next power of ten.
+// Bounds the pages of SCAN and its relatives inside a transaction. A page covers what COUNT says. If the transaction is then
+// refused for any limit, it runs again with the pages of 0.5.0. If those lack memory, each further run gets a tenth.
 #pragma once
 
 #include <algorithm>
@@ -10,27 +10,26 @@ namespace armazem::resp {
 
 class ScanBound {
  public:
-  [[nodiscard]] std::size_t allowed(std::size_t count) const noexcept { return std::min(count, count_max_); }
+  // A page of keys is a tenth of one of members.
+  static constexpr std::size_t members_per_key = 10;
 
-  void begin_pass() noexcept { largest_ = total_ = 0; }
-  void note_page(std::size_t count) noexcept {
-    largest_ = std::max(largest_, allowed(count));
-    total_ += allowed(count);
-  }
+  [[nodiscard]] std::size_t members_max() const noexcept { return members_max_; }
 
-  // Returns false if shorter pages would not help. That is so for a script that has gathered many of them.
-  [[nodiscard]] bool shrink() noexcept {
-    if (largest_ <= 1 || total_ > factor * largest_) return false;
-    for (count_max_ = 1; count_max_ * factor < largest_;) count_max_ *= factor;
-    return true;
+  void begin_pass() noexcept { longest_ = 0; }
+  void note_page(std::size_t members) noexcept { longest_ = std::max(longest_, std::min(members, members_max_)); }
+
+  // Returns false if no page would get shorter.
+  [[nodiscard]] bool shrink(bool lacks_memory) noexcept {
+    const std::size_t next = longest_ > usual_members ? usual_members : lacks_memory ? longest_ / 10 : 0;
+    if (next > 0) members_max_ = next;
+    return next > 0;
   }
 
  private:
-  static constexpr std::size_t factor = 10;
+  static constexpr std::size_t usual_members = 10'000;
 
-  std::size_t count_max_ = SIZE_MAX;
-  std::size_t largest_ = 0;
-  std::size_t total_ = 0;
+  std::size_t members_max_ = SIZE_MAX;
+  std::size_t longest_ = 0;
 };
 
 }  // namespace armazem::resp

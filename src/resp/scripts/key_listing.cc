@@ -128,10 +128,12 @@ void scan_in_transaction(Call& call) {
   if (!given || !options || !is_usable_pattern(options->pattern, call) || !may_list(call)) return;
   const std::string after = position_of_cursor(call, *given);
   // A cursor needs a write.
-  const auto count =
-      call.script->read_only ? std::nullopt : std::optional(call.meter.scans.allowed(options->count.value_or(0)));
+  ScanBound& bound = call.meter.scans;
+  const std::size_t wanted = std::min(options->count.value_or(0), bound.members_max() / ScanBound::members_per_key);
+  const auto count = call.script->read_only ? std::nullopt : std::optional(wanted);
   const ListedNames listed = list_names(call, {call.database, *options}, after, count);
-  if (count && listed.looked_at > limits::scan_entries_max) call.meter.scans.note_page(listed.looked_at);
+  if (count && listed.looked_at > limits::scan_entries_max)
+    bound.note_page(listed.looked_at * ScanBound::members_per_key);
   const std::uint64_t cursor = listed.position.empty() ? 0 : cursor_at(listed.position);
   if (cursor != 0) {
     const auto life_ms = static_cast<std::uint64_t>(std::chrono::milliseconds(cursor_life).count());
