@@ -18,7 +18,7 @@ KEPT = (
 )
 # The last release whose pages were all in docs/ itself: 0.2.0.
 FLAT_RELEASE = "a593ab0"
-SOURCES = {path.stem: path for path in (ROOT / "docs").rglob("*.md") if path.parent.name != "adr"}
+SOURCES = {path.stem: path for path in (ROOT / "docs").rglob("*.md") if path.parent.name not in ("adr", "design")}
 MOVED_TO_PERFORMANCE = (
     "benchmarks",
     *(f"benchmarks-{name}" for name in ("cluster", "list", "tls", "transfer", "watch")),
