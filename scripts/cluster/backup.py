@@ -1,8 +1,8 @@
 """./start.sh --cluster --backup and --restore, and the steps that several machines and the containers share with it.
 
 A restore fills a second database while the service runs. Only when that one has proved whole do the two swap their
-names, in one transaction. So an error or an interruption at any moment leaves either the old data or the new. Queued writes
-that a restore undoes go into the old database before that, so the queue needs no step of its own.
+names, in one transaction. So an error or an interruption at any moment leaves either the old data or the new. Queued
+writes that a restore undoes go into the old database before that, so the queue needs no step of its own.
 """
 
 from __future__ import annotations
@@ -93,8 +93,8 @@ def waiting_in(counts: dict[str, int] | None) -> float:
 
 
 def await_no_messages(count_messages: Queued, stall_seconds: int = DRAIN_SECONDS) -> None:
-    """The broker counts every 5 s, so an empty queue must be seen for longer than that. Raises TimedOut if the queue does
-    not get shorter."""
+    """The broker counts every 5 s, so an empty queue must be seen for longer than that. Raises TimedOut if the queue
+    does not get shorter."""
     last_seen_busy, least = time.monotonic(), math.inf
 
     def stays_empty() -> bool:
@@ -161,7 +161,7 @@ def without_apis(ask: AskBroker, start_workers: Callable[[], None], say: Say, pa
         if must_discard:
             discard_queued_writes(ask, say)
     except BaseException:
-        say("The APIs are stopped. Repeat the command, or start the cluster without a restore to keep the data that it has.")
+        say("The APIs are stopped. Repeat the command, or start without a restore to keep the present data.")
         raise
     if undoes and (dead := (counts_of(ask) or {}).get(DEAD_LETTERS)):
         say(f"The dead letters ({dead}) stay. Replaying them can bring back writes that are now undone.")
@@ -281,7 +281,8 @@ def restore(cluster: Cluster, file: Path, say: Say, past: PastState | None = Non
         # Redis keeps nothing on disk, so it returns without the values that the store no longer has. Watches end with
         # their API. When they resume, the change log tells whether they have seen changes that are now undone.
         cluster.stop("api", say=say)
-        with without_apis(partial(ask_broker, cluster), partial(cluster.start, "redis", "haproxy", "worker"), say, past):
+        start_workers = partial(cluster.start, "redis", "haproxy", "worker")
+        with without_apis(partial(ask_broker, cluster), start_workers, say, past):
             cluster.stop("worker", "redis", say=say)
             swap_in(primary(cluster), say, past)
 

@@ -1,7 +1,7 @@
 """Keeps a command on one folder from acting on the cluster of another one.
 
-A copy of a folder names the original's processes, and folders with the same name share Compose's project. So what runs is
-asked which files it uses. That needs no mark, and so also holds for clusters of earlier releases.
+A copy of a folder names the original's processes, and folders with the same name share Compose's project. So what runs
+is asked which files it uses. That needs no mark, and so also holds for clusters of earlier releases.
 """
 
 from __future__ import annotations

@@ -81,7 +81,8 @@ def refuse_newer_writes(server: dumps.Server, past: PastState) -> None:
         if not has_records(server) or not server.sql(question, DATABASE).strip():
             return
     raise RuntimeError(
-        f"this cluster may have writes that the archive lacks, so nothing is restored. To undo them, use --at {utc(past.named)}"
+        "this cluster may have writes that the archive lacks, so nothing is restored. "
+        f"To undo them, use --at {utc(past.named)}"
     )
 
 

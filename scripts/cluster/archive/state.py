@@ -16,7 +16,8 @@ LAG_SECONDS_MAX = 60  # It is that of the alert ArmazemArchiveBehind.
 STATE = f"SELECT pg_is_in_recovery(), {has_session(UNSEEN)}, {NOW}, {TEXT}"
 CATCH_UP = f"""SET application_name = '{WANTED}'; SET statement_timeout = '%ds';
 DO $$ DECLARE asked float8 := {NOW}; BEGIN
-  WHILE (({TEXT}::json->>'until')::float8 BETWEEN asked AND {NOW} AND ({TEXT}::json->>'is_restorable')::bool) IS NOT TRUE LOOP
+  WHILE (({TEXT}::json->>'until')::float8 BETWEEN asked AND {NOW}
+         AND ({TEXT}::json->>'is_restorable')::bool) IS NOT TRUE LOOP
     PERFORM pg_sleep(0.1);
     COMMIT;
   END LOOP;

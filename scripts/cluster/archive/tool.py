@@ -129,7 +129,9 @@ class Tool:
                 raise self.refusal(f"it belongs to another cluster, {owners}. Choose an empty one. {advice}")
 
     @contextlib.contextmanager
-    def past_state(self, at: float | None, will_write: bool, on_damage: Callable[[str], None] = print) -> Iterator[PastState]:
+    def past_state(
+        self, at: float | None, will_write: bool, on_damage: Callable[[str], None] = print
+    ) -> Iterator[PastState]:
         """With `will_write`, this cluster is going to continue the archive, so no other one may be using it."""
         with self.working():
             answer = self.ask(on_damage, dump=DUMP, at=at, will_write=will_write)

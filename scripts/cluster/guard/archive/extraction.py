@@ -56,7 +56,9 @@ def choose(repository: Repository, clusters: dict[str, Record], at: float | None
             raise OSError(f"it does not say where it ends; name a time from {utc(copies[0].time)} on")
         wanted = record.until if at is None else at
         # The newest state does not depend on a clock.
-        before = [copy for copy in reversed(copies) if copy.time <= wanted or (at is None and copy.label <= record.base)]
+        before = [
+            copy for copy in reversed(copies) if copy.time <= wanted or (at is None and copy.label <= record.base)
+        ]
         if before and wanted <= (record.until or wanted):
             return system, wanted, before
         spans.append(f"from {utc(copies[0].time)}" + f" to {utc(record.until)}" * bool(record.until))
@@ -82,9 +84,10 @@ def failure_in(log: str) -> str:
 def programs_for(data: Path, usual: Path) -> Path:
     major = (data / "PG_VERSION").read_text().strip()
     for programs in Path(f"/usr/lib/postgresql/{major}/bin"), usual:
-        if (programs / "postgres").exists() and re.search(rf"\) {major}\b", run([str(programs / "postgres"), "-V"], {})):
+        server = programs / "postgres"
+        if server.exists() and re.search(rf"\) {major}\b", run([str(server), "-V"], {})):
             return programs
-    raise RuntimeError(f"only PostgreSQL {major} can read it. Install postgresql-{major}, or write a backup where it is: {GUIDE}")
+    raise RuntimeError(f"only PostgreSQL {major} can read it. Install postgresql-{major}; see {GUIDE}")
 
 
 @dataclass
@@ -149,15 +152,23 @@ class Replay:
             if self.at is not None:
                 target = datetime.datetime.fromtimestamp(self.at, datetime.UTC).isoformat(" ")
                 configuration += f"recovery_target_time = '{target}'\n"
-            files = {"postgresql.conf": configuration, "postgresql.auto.conf": "", "pg_hba.conf": "local all all trust\n"}
+            files = {
+                "postgresql.conf": configuration,
+                "postgresql.auto.conf": "",
+                "pg_hba.conf": "local all all trust\n",
+            }
             for name, text in files.items():
                 (data / name).write_text(text)
             command = ["setpriv", "--pdeathsig=QUIT", str(programs / "postgres"), "-D", str(data)]
             variables = {"PATH": os.environ["PATH"], **self.repository.environment(), "PGBACKREST_PG1_PATH": str(data)}
-            with subprocess.Popen(command, env=variables, stdin=subprocess.DEVNULL, stdout=output, stderr=output) as server:
+            with subprocess.Popen(
+                command, env=variables, stdin=subprocess.DEVNULL, stdout=output, stderr=output
+            ) as server:
                 try:
                     end = time.monotonic() + LONG_CALL_SECONDS
-                    while subprocess.run([programs / "pg_isready", "-q", "-h", sockets], env={}, check=False).returncode:
+                    while subprocess.run(
+                        [programs / "pg_isready", "-q", "-h", sockets], env={}, check=False
+                    ).returncode:
                         if server.poll() is not None or time.monotonic() > end:
                             raise OSError(failure_in(self.log.read_text(errors="replace")))
                         require_room(data, 0)
