@@ -51,7 +51,7 @@ def serve(disk, start_server, connect_redis):
 
 
 @contextlib.contextmanager
-def producers(server, count, size):
+def producers(server, count, size, command=("LPUSH", "produced")):
     """They push as fast as they can, also after a refusal."""
     stop = threading.Event()
     answers = Counter()
@@ -59,7 +59,7 @@ def producers(server, count, size):
     def produce():
         with RespConnection(server.redis_address) as redis:
             while not stop.is_set():
-                refused = is_error(redis("LPUSH", "produced", os.urandom(size)), "TRYAGAIN")
+                refused = is_error(redis(*command, os.urandom(size)), "TRYAGAIN")
                 answers["refused" if refused else "stored"] += 1
                 stop.wait(0.05 if refused else 0)
 
@@ -230,6 +230,17 @@ def test_producers_leave_the_space_that_pops_and_deletes_need(serve, disk, conne
     assert redis("DEL", "jobs", "produced") == 2
 
 
+@pytest.mark.parametrize("command", [("LPUSH", "produced"), ("ZADD", "produced", 1)])
+def test_keys_can_be_deleted_after_another_program_has_taken_the_reserve(serve, disk, connect_redis, command):
+    server = serve()
+    redis = connect_redis(server)
+    assert redis("RPOP", "jobs") == JOB
+    leave_free(disk, 20 * MiB)
+    with producers(server, 32, 100_000, command) as answers:
+        until(lambda: answers["refused"] > 100, 60, "the disk has no room")
+    assert redis("DEL", "jobs", "produced") == 2
+
+
 @pytest.mark.slow
 def test_restarts_do_not_give_the_reserve_away(serve, disk, connect_redis):
     server = serve(free=125 * MiB)
@@ -268,7 +279,7 @@ def test_so_does_a_large_one_whose_worker_keeps_copies_of_its_jobs(serve, disk, 
 
 def test_with_no_room_a_pop_says_so_and_keys_can_be_deleted(serve, disk, connect_redis):
     server = serve("--store-timeout", "1s", free=None)
-    server.stop()  # DEL needs 8 MiB beside what has not been flushed.
+    server.stop()  # Now nothing is unflushed.
     leave_free(disk, 9 * MiB + MiB // 2)
     redis = connect_redis(server.start())
     assert_error(redis("BLPOP", "jobs", 0.1), "TRYAGAIN", "no room", "make room")

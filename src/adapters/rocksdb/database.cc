@@ -170,7 +170,7 @@ void Database::reopen(std::uint64_t needed_bytes) {
   next_recovery_ =
       time_.now() + std::min(recovery_pause_max, recovery_pause_min * (1 << std::min(recoveries_tried_++, 6)));
   if (engine_) disk_.measure(*engine_);
-  if (!disk_.has_room_for(needed_bytes)) return;  // readers would be stopped for nothing
+  if (!disk_.has_room_for(needed_bytes + deletes_bytes)) return;  // readers would be stopped for nothing
 
   reclaimer_.reset();
   shut_ = true;

@@ -10,7 +10,7 @@
 namespace armazem::rocks {
 namespace {
 
-constexpr std::uint64_t slack_bytes = std::uint64_t{8} << 20;  // It is for a new log, a manifest and table indexes.
+constexpr std::uint64_t slack_bytes = std::uint64_t{4} << 20;  // It is for a new log, a manifest and table indexes.
 constexpr std::chrono::milliseconds look_interval{100};
 constexpr std::uint64_t plenty_bytes = std::uint64_t{1} << 30;  // The fastest disk takes less in that time.
 
@@ -32,7 +32,7 @@ std::uint64_t backlog_bytes(const Engine& engine) {
   const std::uint64_t base = engine.property(records_at, rocksdb::DB::Properties::kBaseLevel);
   if (base == 0 || base >= levels.size()) return 0;
   levels.erase(levels.begin() + 1, levels.begin() + static_cast<std::ptrdiff_t>(base));  // Level 0 skips these.
-  const std::uint64_t bytes = largest_compaction_bytes(levels) + slack_bytes;
+  const std::uint64_t bytes = largest_compaction_bytes(levels) + slack_bytes + deletes_bytes;
   return bytes > RocksdbOptions().reserve_bytes ? bytes : 0;
 }
 
@@ -86,7 +86,7 @@ bool DiskSpace::has_room_for(std::uint64_t bytes) const { return free_bytes() >=
 
 std::uint64_t DiskSpace::writable_bytes() const {
   const std::uint64_t free = free_bytes();
-  return free - std::min(free, flush_bytes_ + slack_bytes);
+  return free - std::min(free, flush_bytes_ + slack_bytes + deletes_bytes);
 }
 
 Error DiskSpace::full_error() const {

@@ -23,6 +23,9 @@ using TableLevel = std::vector<TableOutline>;  // From level 1 on, the tables ar
 // be at least two levels.
 [[nodiscard]] std::uint64_t largest_compaction_bytes(const std::vector<TableLevel>& levels);
 
+// Writes that make the data grow leave this much free, so that keys can still be deleted.
+inline constexpr std::uint64_t deletes_bytes = std::uint64_t{4} << 20;
+
 class DiskSpace {
  public:
   // Both must outlive it.
@@ -39,7 +42,7 @@ class DiskSpace {
   [[nodiscard]] std::uint64_t used_reserve_bytes() const;
   // Returns whether this much can be written, with the reserve, and the write buffers can still be flushed.
   [[nodiscard]] bool has_room_for(std::uint64_t bytes) const;
-  // Returns the most for which that holds.
+  // Returns by how much the data can grow.
   [[nodiscard]] std::uint64_t writable_bytes() const;
   [[nodiscard]] Error full_error() const;
 

@@ -211,7 +211,6 @@ class EmbeddedStore final : public RocksdbStore {
     return run_at(strand_, sweep_.purge(request, deadline));
   }
 
-  // Also opens the database again. A server that is not ready gets no writes, which would do it.
   bool is_catching_up() override {
     const auto jobs = [](const Engine& engine) {
       return engine.property(records_at, Property::kNumImmutableMemTable) +
@@ -221,6 +220,7 @@ class EmbeddedStore final : public RocksdbStore {
     return of_engine(jobs)() > 0;
   }
 
+  // Also opens the database again. A server that is not ready gets no writes, which would do it.
   Task<TierHealth> health(Deadline) override {
     if (database_.recovery_due()) {
       (void)co_await run_at(strand_, recover());  // `trouble` says the result

@@ -25,7 +25,7 @@ RecordWriter::RecordWriter(Committer& committer, Stager& stager, Burial& burial,
   // Jobs of the last run may still be out. But one start after the other must not give the reserve away.
   std::error_code ignored;
   if (std::filesystem::exists(pop_mark_, ignored) &&
-      committer.space().disk().has_room_for(options.reserve_bytes / 4 * 3))
+      committer.space().disk().writable_bytes() >= options.reserve_bytes / 4 * 3)
     stager_.reserve.note_pop(time_.now());
 }
 

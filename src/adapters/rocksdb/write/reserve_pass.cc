@@ -7,8 +7,6 @@ namespace {
 
 // A taking leaves the room for its own job, and this much for the jobs that are out and for what their workers write.
 constexpr std::uint64_t workers_bytes = std::uint64_t{2} << 20;
-// The overdraft leaves this much, so that keys can still be deleted.
-constexpr std::uint64_t deletes_bytes = std::uint64_t{512} << 10;
 
 }  // namespace
 
@@ -49,8 +47,9 @@ Room ReservePass::claim_room(std::uint32_t item, const Footprint& footprint) {
   ReserveClaim& claim = transaction_at(item)->reserve;
   const ReserveRules::Admission admission = rules_.judge(footprint, claim, space_.disk().writable_bytes(), now_);
   if (admission == ReserveRules::Admission::refused) return Room::refused;
-  std::uint64_t kept_free_bytes = admission == ReserveRules::Admission::overdrawn ? deletes_bytes : 0;
-  if (ReserveRules::is_taking(footprint, claim)) kept_free_bytes = copies_on_disk * claim.popped_bytes + workers_bytes;
+  std::uint64_t kept_free_bytes = footprint.growth() > 0 ? deletes_bytes : 0;
+  if (ReserveRules::is_taking(footprint, claim))
+    kept_free_bytes = deletes_bytes + workers_bytes + copies_on_disk * claim.popped_bytes;
   const auto growth = static_cast<std::uint64_t>(std::max<std::int64_t>(footprint.growth(), 0));
   const Room room = find_room(item, copies_on_disk * growth + kept_free_bytes);
   if (room != Room::granted) return room;
