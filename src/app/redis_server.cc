@@ -69,7 +69,9 @@ Result<void> serve_as_redis(const Settings& settings, const WaitForEnd& wait_for
   const RedisServerSettings& redis = *settings.as_redis;
   if (!redis.ignored.empty()) log::info("these directives have no effect here", {{"directives", redis.ignored}});
   for (const std::string& warning : redis.warnings) log::warn(warning);
-  if (Result<void> free = check_ports_are_free(settings); !free) return free;
+  // One that restores may do so while its predecessor still has the ports.
+  if (Result<void> free = settings.restores_if_empty ? Result<void>() : check_ports_are_free(settings); !free)
+    return free;
   const Result<io::File> lock = prepare_redis_folder(settings);
   if (!lock) return fail(lock.error());
   log::warn(

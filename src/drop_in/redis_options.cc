@@ -143,9 +143,11 @@ std::vector<BindAddress> parse_addresses(std::string_view text) {
 void read_access(GivenDirectives& given, RedisOptions& options) {
   options.password = given.text("requirepass").value_or("");
   // Redis demands a client's certificate by default, and needs an authority for that.
-  const bool has_authority = given.text("tls-ca-cert-file") || given.text("tls-ca-cert-dir");
+  const auto is_set = [&given](std::string_view name) { return !given.text(name).value_or("").empty(); };
+  const bool has_authority = is_set("tls-ca-cert-file") || is_set("tls-ca-cert-dir");
   const std::string demands = given.text("tls-auth-clients").value_or(has_authority ? "yes" : "no");
-  if (io::lower_case(demands) == "yes") options.unkept_guards.emplace_back("tls-auth-clients");
+  if (io::lower_case(demands) == "yes" && given.text("tls-port") != "0")
+    options.unkept_guards.emplace_back("tls-auth-clients");
   options.is_protected = given.flag("protected-mode");
   if (const auto bind = given.text("bind")) options.addresses = parse_addresses(*bind);
   const std::int64_t port = given.number("port", 0, 65535).value_or(6379);

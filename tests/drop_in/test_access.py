@@ -9,6 +9,12 @@ from support.redis_volume import Volume
 from support.small_disk import small_disk
 
 
+@pytest.mark.parametrize("words", [("--tls-ca-cert-file", ""), ("--tls-port", "0", "--tls-auth-clients", "yes")])
+def test_tls_that_is_turned_off_guards_nothing(volume, words):
+    with volume.ours(*words) as redis:
+        assert redis("PING") == "PONG"
+
+
 @pytest.mark.parametrize("line", ["--tls-auth-clients yes", "--tls-ca-cert-file ca.pem", "--tls-ca-cert-dir ca"])
 def test_client_certificates_need_a_password_in_their_place(volume: Volume, line: str) -> None:
     assert "client certificates" in volume.refusal(*line.split(), "--tls-port", "1")
