@@ -1,4 +1,4 @@
-"""A large COUNT is honoured on every path that scans, as far as the memory allows."""
+"""A large COUNT is honoured outside of scripts, as far as the memory allows."""
 
 import hashlib
 from typing import Any
@@ -10,7 +10,7 @@ from support.pubsub import Sides, own_sides
 from support.resp import RespConnection
 from support.resp_checks import Connect, assert_error, fill, log_lines
 
-WAYS = ["alone", "multi", "EVAL", "EVAL_RO"]
+WAYS = ["alone", "multi"]
 ADDING = {"SSCAN": ("SADD",), "HSCAN": ("HSET",), "ZSCAN": ("ZADD",)}
 
 
@@ -99,20 +99,14 @@ def test_every_path_covers_its_count(either: Sides, connect_redis: Connect, key:
             assert (cursor, sorted(found)) == (b"0", names), (way, scan)
 
 
-def test_a_script_that_meets_a_limit_with_a_long_page_gets_shorter_ones(connect_redis: Connect) -> None:
-    script = """
-        local page = redis.call(unpack(ARGV))
-        redis.call('INCR', 'runs')
-        redis.call('SET', 'joined', table.concat(page[2]))
-        return #page[2]"""
-    names = [b"%0100d" % number for number in range(12_000)]
-    with own_sides("--value-max", "1MiB") as sides:
-        redis = connect_redis(sides.sending)
-        fill(redis, names)
-        add(redis, "SSCAN", "set", names)
-        assert redis("EVAL", script, 0, "SCAN", 0, "COUNT", 1_000_000) == 1000
-        assert redis("EVAL", script, 0, "SSCAN", "set", 0, "COUNT", 1_000_000) == 10_000
-        assert redis("GET", "runs") == b"2"
+def test_a_script_gets_the_pages_of_0_5_0(own_pair: Sides, connect_redis: Connect, key: str) -> None:
+    redis = connect_redis(own_pair.sending)
+    names = [f"{key}:{number:05}".encode() for number in range(12_000)]
+    fill(redis, names)
+    add(redis, "SSCAN", key, names)
+    assert len(ask(redis, "EVAL", "SCAN", 0, "MATCH", f"{key}:*", "COUNT", 1_000_000)[1]) == 1000
+    assert 10_000 <= len(ask(redis, "EVAL", "SSCAN", key, 0, "COUNT", 1_000_000)[1]) < 10_010
+    assert len(ask(redis, "EVAL", "SSCAN", key, 0)[1]) < 20
 
 
 @pytest.mark.slow
@@ -169,7 +163,7 @@ def test_a_count_beyond_the_budget_gives_shorter_pages(connect_redis: Connect, s
         for at in range(0, len(names), 1000):
             part = names[at : at + 1000]
             fill(redis, part) if scan == "SCAN" else add(redis, scan, "set", part)
-        for way in ("alone", "EVAL"):
+        for way in ["alone"] if scan == "SCAN" else WAYS:
             cursor, pages = 0, []
             while cursor != b"0":
                 cursor, page = ask(redis, way, scan, *["set"] * (scan != "SCAN"), cursor, "COUNT", 2**62)

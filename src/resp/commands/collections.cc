@@ -22,6 +22,8 @@ constexpr std::size_t pattern_step_work = 16;
 // an ordinary one.
 constexpr std::size_t matched_members_max = 10'000;
 constexpr std::size_t matching_steps_max = std::size_t{4} << 20;
+// A script that has asked for a small page gets no more than Redis's `unpack` could take.
+constexpr std::size_t whole_page_elements_max = 7'900;
 
 template <class Kind>
 std::optional<Kind> if_usable(Call& call, Kind collection) {
@@ -69,6 +71,8 @@ std::optional<Collection> all_matches(Call& call, Members& members, const ScanOp
   std::optional<Collection> all =
       members.all_within(wants_pages ? limits::flat_bytes_max : limits::ordered_collection_bytes_max);
   if (!all || !keep_matching(call, *all, options.pattern, matching_steps_max / 2)) return std::nullopt;
+  const std::size_t elements = all->size() * (members.shape() == Shape::set ? 1 : 2);
+  if (call.script != nullptr && elements > whole_page_elements_max) return std::nullopt;
   return all;
 }
 
@@ -78,9 +82,9 @@ MemberPage scanned_page(Call& call, Kind& members, std::uint64_t cursor, const S
     if (auto all = cursor == 0 ? all_matches(call, members, options) : std::nullopt) return {std::move(*all)};
   }
   constexpr std::size_t count_default = 10;  // Redis has the same.
+  const std::size_t wanted = std::min<std::size_t>(options.count.value_or(count_default), members.size());
   const std::size_t count =
-      std::min<std::size_t>({options.count.value_or(count_default), members.size(), call.meter.scans.members_max()});
-  call.meter.scans.note_page(count);
+      call.script != nullptr ? std::min(wanted, ScanBound::usual_members) : call.meter.scans.grant(wanted);
   if (!call.expects(count)) return {};
   MemberPage page = members.scan(cursor, count);
   if (!keep_matching(call, page.members, options.pattern, matching_steps_max)) {

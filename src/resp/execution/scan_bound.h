@@ -1,5 +1,5 @@
-// Bounds the pages of SCAN and its relatives inside a transaction. A page covers what COUNT says. If the transaction is then
-// refused for any limit, it runs again with the pages of 0.5.0. If those lack memory, each further run gets a tenth.
+// Bounds the pages of HSCAN and its relatives. Outside of scripts, a page covers what COUNT says. If its command or its EXEC
+// is then refused, it runs again with the pages of 0.5.0. If those lack memory, each further run gets a tenth.
 #pragma once
 
 #include <algorithm>
@@ -10,13 +10,16 @@ namespace armazem::resp {
 
 class ScanBound {
  public:
-  // A page of keys is a tenth of one of members.
-  static constexpr std::size_t members_per_key = 10;
-
-  [[nodiscard]] std::size_t members_max() const noexcept { return members_max_; }
+  // Scripts never get more. Their work on a page has limits of time and size, and on SQL it can cost a pass for each key.
+  static constexpr std::size_t usual_members = 10'000;
 
   void begin_pass() noexcept { longest_ = 0; }
-  void note_page(std::size_t members) noexcept { longest_ = std::max(longest_, std::min(members, members_max_)); }
+  // Returns how many members the page may have.
+  [[nodiscard]] std::size_t grant(std::size_t wanted) noexcept {
+    const std::size_t members = std::min(wanted, members_max_);
+    longest_ = std::max(longest_, members);
+    return members;
+  }
 
   // Returns false if no page would get shorter.
   [[nodiscard]] bool shrink(bool lacks_memory) noexcept {
@@ -26,8 +29,6 @@ class ScanBound {
   }
 
  private:
-  static constexpr std::size_t usual_members = 10'000;
-
   std::size_t members_max_ = SIZE_MAX;
   std::size_t longest_ = 0;
 };

@@ -26,7 +26,6 @@ constexpr std::size_t listed_key_work = 512;
 struct ListedNames {
   std::vector<std::string> names;
   std::string position;  // It is empty at the end.
-  std::size_t looked_at = 0;
 };
 
 struct NameSearch {
@@ -53,9 +52,8 @@ bool take_names(Call& call, const KeyListing& listing, const NameSearch& search,
   return call.spend(passed * listed_key_work) && (!next || is_in_redis_database(search.database, *next));
 }
 
-// With a count, it stops after the page of the store that reaches it. Otherwise it goes to the end.
 ListedNames list_names(Call& call, const NameSearch& search, const std::string& after = {},
-                       std::optional<std::size_t> count = {}) {
+                       bool goes_to_the_end = true) {
   ListedNames listed;
   const std::string beginning = literal_beginning(search.options.pattern);
   for (const std::string& prefix :
@@ -63,10 +61,9 @@ ListedNames list_names(Call& call, const NameSearch& search, const std::string& 
     if (prefix + '\xFF' <= after) continue;  // Keys are UTF-8, so none with this prefix is greater.
     for (std::optional<std::string> next = after.starts_with(prefix) ? after : ""; next;) {
       KeyListing listing = call.view.list_keys(prefix, *next);
-      listed.looked_at += listing.entries.size();
       if (!take_names(call, listing, search, listed.names)) return listed;
       next = std::move(listing.next_after);
-      if (!next || !count || listed.looked_at < *count) continue;
+      if (!next || goes_to_the_end) continue;
       listed.position = std::move(*next);
       return listed;
     }
@@ -110,8 +107,8 @@ std::string position_of_cursor(Call& call, std::uint64_t cursor) {
 
 // Returns the first page that has a key.
 ListedNames first_names(Call& call, const NameSearch& search) {
-  ListedNames listed = list_names(call, search, {}, 0);
-  while (listed.names.empty() && !listed.position.empty()) listed = list_names(call, search, listed.position, 0);
+  ListedNames listed = list_names(call, search, {}, false);
+  while (listed.names.empty() && !listed.position.empty()) listed = list_names(call, search, listed.position, false);
   return listed;
 }
 
@@ -127,13 +124,7 @@ void scan_in_transaction(Call& call) {
   const auto options = given ? parse_scan_options(call.arguments.subspan(2), Scanned::keys, call.reply) : std::nullopt;
   if (!given || !options || !is_usable_pattern(options->pattern, call) || !may_list(call)) return;
   const std::string after = position_of_cursor(call, *given);
-  // A cursor needs a write.
-  ScanBound& bound = call.meter.scans;
-  const std::size_t wanted = std::min(options->count.value_or(0), bound.members_max() / ScanBound::members_per_key);
-  const auto count = call.script->read_only ? std::nullopt : std::optional(wanted);
-  const ListedNames listed = list_names(call, {call.database, *options}, after, count);
-  if (count && listed.looked_at > limits::scan_entries_max)
-    bound.note_page(listed.looked_at * ScanBound::members_per_key);
+  const ListedNames listed = list_names(call, {call.database, *options}, after, call.script->read_only);
   const std::uint64_t cursor = listed.position.empty() ? 0 : cursor_at(listed.position);
   if (cursor != 0) {
     const auto life_ms = static_cast<std::uint64_t>(std::chrono::milliseconds(cursor_life).count());
