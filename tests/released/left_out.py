@@ -438,16 +438,7 @@ OF_F91DFDF = [
     ),
 ]
 
-FROM_A593AB0_TO_EB32EC2A = [
-    LeftOut(
-        "resp/test_answers.py::test_scan_gives_each_key_once_also_through_another_connection",
-        Reason.WRONG_RESULT,
-        "that SCAN ignores COUNT 5000",
-    ),
-]
-
 FROM_A593AB0_TO_0028973 = [
-    *FROM_A593AB0_TO_EB32EC2A,
     LeftOut(
         "resp/test_api_keys.py::test_scan_tells_nothing_of_the_keys_of_others",
         Reason.LIFTED_LIMIT,
@@ -618,5 +609,5 @@ LEFT_OUT = {
     "a593ab0": OF_A593AB0 + OF_A593AB0_AND_F91DFDF + FROM_A593AB0_TO_0028973,
     "f91dfdf": OF_F91DFDF + OF_A593AB0_AND_F91DFDF + FROM_A593AB0_TO_0028973 + FROM_F91DFDF_TO_0028973,
     "0028973": OF_0028973 + FROM_0028973_TO_EB32EC2A + FROM_A593AB0_TO_0028973 + FROM_F91DFDF_TO_0028973,
-    "eb32ec2a": OF_EB32EC2A + FROM_0028973_TO_EB32EC2A + FROM_A593AB0_TO_EB32EC2A,
+    "eb32ec2a": OF_EB32EC2A + FROM_0028973_TO_EB32EC2A,
 }

@@ -67,7 +67,7 @@ def test_scan_gives_each_key_once_also_through_another_connection(server, connec
     assert connect_redis(server)("MSET", *(word for name in names for word in (name, 1))) == "OK"
     cursor, pages = 0, []
     while cursor != b"0":
-        cursor, page = connect_redis(server)("SCAN", cursor, "MATCH", f"{key}:*", "COUNT", 1000)
+        cursor, page = connect_redis(server)("SCAN", cursor, "MATCH", f"{key}:*", "COUNT", 5000)
         pages.append(page)
     assert [len(page) for page in pages] == [1000, 1000, 500]
     assert [name for page in pages for name in page] == names

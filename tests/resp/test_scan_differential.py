@@ -1,4 +1,4 @@
-"""A large COUNT is honoured outside of scripts, as far as the memory allows."""
+"""Outside of scripts, a scan looks as far as COUNT says. No page is longer than the longest of 0.5.0."""
 
 import hashlib
 from typing import Any
@@ -88,15 +88,19 @@ def test_unpack_takes_all_elements_of_a_table_and_no_more(own_pair: Sides, conne
     assert_error(redis("EVAL", f"{table} return unpack(t, 1, 9001)", 0, 9000), "ERR", "too many results")
 
 
-def test_every_path_covers_its_count(either: Sides, connect_redis: Connect, key: str) -> None:
-    redis = connect_redis(either.sending)
-    names = [f"{key}:{number:05}".encode() for number in range(12_000)]
-    fill(redis, names)
+@pytest.mark.parametrize(("pattern", "endings"), [("*", b"0123456789"), ("*[0-3]", b"0123")])
+def test_no_page_is_longer_than_in_0_5_0(own_pair: Sides, connect_redis: Connect, key: str, pattern: str, endings: bytes) -> None:
+    redis = connect_redis(own_pair.sending)
+    names = [f"{key}:{number:05}".encode() for number in range(30_000)]
+    fill(redis, names[:5000])
     add(redis, "SSCAN", key, names)
-    for way in WAYS:
-        for scan in ("SCAN",), ("SSCAN", key):
-            cursor, found = ask(redis, way, *scan, 0, "MATCH", f"{key}:*", "COUNT", 1_000_000)
-            assert (cursor, sorted(found)) == (b"0", names), (way, scan)
+    for scan, stored, most in (("SCAN",), names[:5000], 1000), (("SSCAN", key), names, 10_005):
+        cursor, pages = 0, []
+        while cursor != b"0":
+            cursor, page = redis(*scan, cursor, "MATCH", f"{key}:{pattern}", "COUNT", 1_000_000)
+            pages.append(page)
+        assert most // 2 < max(map(len, pages)) <= most, scan
+        assert sorted(name for page in pages for name in page) == [name for name in stored if name[-1] in endings]
 
 
 def test_a_script_gets_the_pages_of_0_5_0(own_pair: Sides, connect_redis: Connect, key: str) -> None:

@@ -1,6 +1,7 @@
 #include "resp/commands/collections.h"
 
 #include <algorithm>
+#include <iterator>
 #include <limits>
 #include <string>
 #include <utility>
@@ -76,19 +77,27 @@ std::optional<Collection> all_matches(Call& call, Members& members, const ScanOp
   return all;
 }
 
+// COUNT says how far it looks. It returns no more members than 0.5.0 did, because programs may pass them all to one command.
 template <class Kind>
 MemberPage scanned_page(Call& call, Kind& members, std::uint64_t cursor, const ScanOptions& options) {
   if constexpr (std::is_same_v<Kind, Members>) {
     if (auto all = cursor == 0 ? all_matches(call, members, options) : std::nullopt) return {std::move(*all)};
   }
   constexpr std::size_t count_default = 10;  // Redis has the same.
-  const std::size_t wanted = std::min<std::size_t>(options.count.value_or(count_default), members.size());
-  const std::size_t count =
-      call.script != nullptr ? std::min(wanted, ScanBound::usual_members) : call.meter.scans.grant(wanted);
-  if (!call.expects(count)) return {};
-  MemberPage page = members.scan(cursor, count);
-  if (!keep_matching(call, page.members, options.pattern, matching_steps_max)) {
-    call.meter.refuse("ERR the pattern needs more than " + std::to_string(matching_steps_max) + " steps for one page");
+  constexpr std::size_t step = ScanBound::usual_members;
+  const std::size_t wanted = std::min<std::size_t>(options.count.value_or(count_default), members.size() + 1);
+  const std::size_t count = call.script != nullptr ? std::min(wanted, step) : call.meter.scans.grant(wanted);
+  MemberPage page{{}, cursor};
+  for (std::size_t covered = 0; covered < count && page.members.size() < step && call.spend(); covered += step) {
+    MemberPage next = members.scan(page.cursor, std::min(count - covered, step));
+    if (!keep_matching(call, next.members, options.pattern, matching_steps_max)) {
+      call.meter.refuse("ERR the pattern needs more than " + std::to_string(matching_steps_max) +
+                        " steps for one page");
+    }
+    if (covered > 0 && page.members.size() + next.members.size() > step) break;
+    std::ranges::move(next.members, std::back_inserter(page.members));
+    page.cursor = next.cursor;
+    if (page.cursor == 0) break;
   }
   return page;
 }

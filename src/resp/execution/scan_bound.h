@@ -1,4 +1,4 @@
-// Bounds the pages of HSCAN and its relatives. Outside of scripts, a page covers what COUNT says. If its command or its EXEC
+// Bounds how far HSCAN and its relatives look. Outside of scripts, that is what COUNT says. If its command or its EXEC
 // is then refused, it runs again with the pages of 0.5.0. If those lack memory, each further run gets a tenth.
 #pragma once
 
@@ -14,7 +14,7 @@ class ScanBound {
   static constexpr std::size_t usual_members = 10'000;
 
   void begin_pass() noexcept { longest_ = 0; }
-  // Returns how many members the page may have.
+  // Returns how many members the page may cover.
   [[nodiscard]] std::size_t grant(std::size_t wanted) noexcept {
     const std::size_t members = std::min(wanted, members_max_);
     longest_ = std::max(longest_, members);

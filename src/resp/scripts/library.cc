@@ -128,7 +128,7 @@ int guarded_concat(lua_State* lua) {
   return call_original(lua);
 }
 
-// Programs for 0.5.0 pass whole pages of SCAN to a script, and those had at most 1,000 keys whatever COUNT said.
+// Programs for 0.5.0 pass whole pages of a scan to a script, and with MATCH those can now be longer.
 int unpack_many(lua_State* lua, lua_Integer first, lua_Integer last) {
   if (first < 1 || std::cmp_greater(last, checked_length(lua))) return luaL_error(lua, "too many results to unpack");
   const auto count = static_cast<int>(last - first + 1);

@@ -10,6 +10,7 @@
 
 #include "algorithms/pattern.h"
 #include "core/byte_codec.h"
+#include "core/limits.h"
 #include "io/log.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
@@ -39,6 +40,7 @@ struct Walked {
   std::string names;  // Each has its length before it.
   std::size_t count = 0;
   bool is_complete = false;
+  std::string position;  // SCAN goes on after it.
 
   // Claims the memory for these names and their answer.
   [[nodiscard]] bool fits(Session& session) const {
@@ -84,20 +86,22 @@ void log_first_restart() {
   log::info("SCAN began again at an unknown cursor", {{"remedy", "ask for each page within an hour of the last"}});
 }
 
-// Reads one page of the store, and more until COUNT keys were looked at or the memory has no room for them.
+// COUNT says how far it looks. It returns no more names than one page of the store has, because programs for 0.5.0 may
+// pass them all to one command.
 Task<Result<Walked>> scan_pages(Session& session, KeyPages& pages, const ScanOptions& options) {
   const MonotonicTime begun = MonotonicClock::now();
   Walked walked;
   for (bool goes_on = true; goes_on;) {
-    const auto found = co_await pages.next(options.pattern);
+    auto found = co_await pages.next(options.pattern);
     if (!found) co_return fail(found.error());
-    for (const KeyPages::Found& one : *found) {
-      if (options.type && options.type != row_of(one.shape).name) continue;
-      put_text(walked.names, one.name);
-      ++walked.count;
-    }
-    goes_on = !pages.ended() && pages.looked_at() < options.count.value_or(0) && !is_abandoned(session, begun) &&
-              walked.fits(session);
+    std::erase_if(*found, [&](const auto& one) { return options.type && options.type != row_of(one.shape).name; });
+    if (walked.count > 0 && walked.count + found->size() > limits::scan_entries_max) break;
+    for (const KeyPages::Found& one : *found) put_text(walked.names, one.name);
+    walked.count += found->size();
+    walked.position = pages.position();
+    walked.is_complete = pages.ended();
+    goes_on = !pages.ended() && pages.looked_at() < options.count.value_or(0) &&
+              walked.count < limits::scan_entries_max && !is_abandoned(session, begun);
   }
   co_return walked;
 }
@@ -116,9 +120,9 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   KeyPages pages(session, std::move(page));
   const Result<Walked> found = co_await scan_pages(session, pages, *options);
   if (!found) co_return reply.error(store_error(session, found.error()));
-  const std::uint64_t cursor = pages.ended() ? 0 : cursor_at(pages.position());
+  const std::uint64_t cursor = found->is_complete ? 0 : cursor_at(found->position);
   Result<void> kept;
-  if (cursor != 0) kept = co_await keep_cursor(session, cursor, pages.position());
+  if (cursor != 0) kept = co_await keep_cursor(session, cursor, found->position);
   if (*given != 0 && after->empty()) {
     // Processes that cannot share their cursors would begin again for ever.
     if (!kept && !session.services.is_alone) co_return reply.error(store_error(session, kept.error()));
