@@ -5,7 +5,7 @@ import pytest
 from support.metrics import fetch_metrics
 from support.pubsub import Sides
 from support.real_redis import RealRedis
-from support.resp import NULL
+from support.resp import NULL, Error
 from support.resp_checks import REDIS_PORT, Connect, Start, assert_error, is_error
 
 ALL_NAMES = """
@@ -72,11 +72,13 @@ def test_the_settings_of_cjson_end_with_their_script(own_pair: Sides, connect_re
         assert connect_redis(own_pair.sending).pipeline(scripts) == [NULL, b"0.33333333333333"]
 
 
-@pytest.mark.parametrize("values", [7994, 7996, 7998])
+@pytest.mark.parametrize("values", [7994, 7996, 7998, 8000])
 def test_a_command_may_fill_the_stack(either: Sides, connect_redis: Connect, key: str, values: int) -> None:
     redis = connect_redis(either.sending)
     script = "local t = {} for i = 1, ARGV[1] do t[i] = i end return redis.call('HSET', KEYS[1], unpack(t))"
-    assert (redis("EVAL", script, 1, key, values), redis("HLEN", key)) == (values // 2, values // 2)
+    answer = redis("EVAL", script, 1, key, values)
+    stored = values // 2 if values < 8000 else 0
+    assert (0 if isinstance(answer, Error) else answer, redis("HLEN", key)) == (stored, stored)
 
 
 WRITE = "redis.call('SADD', KEYS[1], 1) "

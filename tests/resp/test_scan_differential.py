@@ -1,4 +1,4 @@
-"""Outside of scripts, a scan looks as far as COUNT says. No page is longer than the longest of 0.5.0."""
+"""A first page looks as far as COUNT says, up to 1,000 matches. All other pages are those of 0.5.0."""
 
 import hashlib
 from typing import Any
@@ -8,7 +8,7 @@ import pytest
 from support.metrics import fetch_metrics
 from support.pubsub import Sides, own_sides
 from support.resp import RespConnection
-from support.resp_checks import Connect, assert_error, fill, log_lines
+from support.resp_checks import Connect, fill, log_lines
 
 WAYS = ["alone", "multi"]
 ADDING = {"SSCAN": ("SADD",), "HSCAN": ("HSET",), "ZSCAN": ("ZADD",)}
@@ -80,14 +80,6 @@ def test_a_script_can_pass_several_arguments_for_each_key(own_pair: Sides, conne
         assert redis.pipeline([("EVAL", script, 1, key, count), ("DEL", key)]) == [9000, 1]
 
 
-def test_unpack_takes_all_elements_of_a_table_and_no_more(own_pair: Sides, connect_redis: Connect) -> None:
-    redis, table = connect_redis(own_pair.sending), "local t = {} for i = 1, ARGV[1] + 0 do t[i] = i end"
-    for count in *range(7995, 8003), 100_000:
-        script = f"{table} for _ = 1, 20 do t = {{unpack(t)}} end return {{select('#', unpack(t)), t[#t]}}"
-        assert redis("EVAL", script, 0, count) == [count, count]
-    assert_error(redis("EVAL", f"{table} return unpack(t, 1, 9001)", 0, 9000), "ERR", "too many results")
-
-
 @pytest.mark.parametrize(("pattern", "endings"), [("*", b"0123456789"), ("*[0-3]", b"0123")])
 def test_no_page_is_longer_than_in_0_5_0(own_pair: Sides, connect_redis: Connect, key: str, pattern: str, endings: bytes) -> None:
     redis = connect_redis(own_pair.sending)
@@ -99,8 +91,16 @@ def test_no_page_is_longer_than_in_0_5_0(own_pair: Sides, connect_redis: Connect
         while cursor != b"0":
             cursor, page = redis(*scan, cursor, "MATCH", f"{key}:{pattern}", "COUNT", 1_000_000)
             pages.append(page)
-        assert most // 2 < max(map(len, pages)) <= most, scan
+        assert max(map(len, pages)) <= most and max(map(len, pages[1:])) <= most * (len(endings) + 1) / 10, scan
         assert sorted(name for page in pages for name in page) == [name for name in stored if name[-1] in endings]
+
+
+def test_later_pages_end_at_large_values(own_pair: Sides, connect_redis: Connect, key: str) -> None:
+    redis = connect_redis(own_pair.sending)
+    fill(redis, [f"{key}:a:{number}" for number in range(1000)])
+    assert [redis("SET", f"{key}:b:{number}", bytes(300_000)) for number in range(40)] == ["OK"] * 40
+    cursor, _ = redis("SCAN", 0, "MATCH", f"{key}:*", "COUNT", 1000)
+    assert len(redis("SCAN", cursor, "MATCH", f"{key}:*", "COUNT", 1000)[1]) < 20
 
 
 def test_a_script_gets_the_pages_of_0_5_0(own_pair: Sides, connect_redis: Connect, key: str) -> None:

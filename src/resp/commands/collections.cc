@@ -77,7 +77,8 @@ std::optional<Collection> all_matches(Call& call, Members& members, const ScanOp
   return all;
 }
 
-// COUNT says how far it looks. It returns no more members than 0.5.0 did, because programs may pass them all to one command.
+// Some programs scan only once, with a large COUNT. So a first page outside of scripts looks that far, while it has no more
+// matches than a page of SCAN. Programs that follow the cursor rely on the pages of 0.5.0.
 template <class Kind>
 MemberPage scanned_page(Call& call, Kind& members, std::uint64_t cursor, const ScanOptions& options) {
   if constexpr (std::is_same_v<Kind, Members>) {
@@ -86,15 +87,17 @@ MemberPage scanned_page(Call& call, Kind& members, std::uint64_t cursor, const S
   constexpr std::size_t count_default = 10;  // Redis has the same.
   constexpr std::size_t step = ScanBound::usual_members;
   const std::size_t wanted = std::min<std::size_t>(options.count.value_or(count_default), members.size() + 1);
-  const std::size_t count = call.script != nullptr ? std::min(wanted, step) : call.meter.scans.grant(wanted);
+  const std::size_t reach = cursor == 0 && call.script == nullptr ? wanted : std::min(wanted, step);
+  const std::size_t count = call.script != nullptr ? reach : call.meter.scans.grant(reach);
   MemberPage page{{}, cursor};
-  for (std::size_t covered = 0; covered < count && page.members.size() < step && call.spend(); covered += step) {
+  for (std::size_t covered = 0; covered < count && page.members.size() < limits::scan_entries_max && call.spend();
+       covered += step) {
     MemberPage next = members.scan(page.cursor, std::min(count - covered, step));
     if (!keep_matching(call, next.members, options.pattern, matching_steps_max)) {
       call.meter.refuse("ERR the pattern needs more than " + std::to_string(matching_steps_max) +
                         " steps for one page");
     }
-    if (covered > 0 && page.members.size() + next.members.size() > step) break;
+    if (covered > 0 && page.members.size() + next.members.size() > limits::scan_entries_max) break;
     std::ranges::move(next.members, std::back_inserter(page.members));
     page.cursor = next.cursor;
     if (page.cursor == 0) break;

@@ -7,10 +7,8 @@
 #include <initializer_list>
 #include <limits>
 #include <random>
-#include <utility>
 
 #include "resp/protocol/words.h"
-#include "resp/scripts/lua_internals.h"
 #include "resp/scripts/lua_state.h"
 #include "resp/scripts/step_meter.h"
 
@@ -128,23 +126,13 @@ int guarded_concat(lua_State* lua) {
   return call_original(lua);
 }
 
-// Programs for 0.5.0 pass whole pages of a scan to a script, and with MATCH those can now be longer.
-int unpack_many(lua_State* lua, lua_Integer first, lua_Integer last) {
-  if (first < 1 || std::cmp_greater(last, checked_length(lua))) return luaL_error(lua, "too many results to unpack");
-  const auto count = static_cast<int>(last - first + 1);
-  StepMeter(lua).count(static_cast<std::size_t>(count));
-  lua_internals::reserve_stack(lua, count + LUA_MINSTACK);
-  for (int i = 0; i < count; ++i) lua_rawgeti(lua, 1, static_cast<int>(first) + i);
-  return count;
-}
-
 // This version counts the elements of a huge range wrongly (CVE-2025-46817).
 int guarded_unpack(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TTABLE);
   const lua_Integer first = luaL_optint(lua, 2, 1);
   const lua_Integer last =
       lua_isnoneornil(lua, 3) ? static_cast<lua_Integer>(lua_objlen(lua, 1)) : luaL_checkint(lua, 3);
-  if (last - first + lua_gettop(lua) >= LUAI_MAXCSTACK) return unpack_many(lua, first, last);
+  if (last - first >= LUAI_MAXCSTACK) return luaL_error(lua, "too many results to unpack");
   if (last >= std::numeric_limits<int>::max())
     raise_unlike_redis(lua, "bad argument #3 to 'unpack' (position out of bounds)");
   return call_original(lua);

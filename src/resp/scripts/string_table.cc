@@ -3,17 +3,50 @@
 // Lua 5.1 keeps one copy of each string in a hash table, and hashes at most 32 bytes of it. Jobs differ in few bytes, so a
 // script that reads a backlog would compare each job with thousands of others. Redis has changed its own copy of Lua. We
 // use the distribution's, so the linker sends its calls for a new string here (cmake/dependencies.cmake).
+//
+// Lua does not install the headers with its structures. Version 5.1 has not changed since 2012, and
+// `has_known_string_table` checks the layout.
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <limits>
 #include <string_view>
 
-#include "resp/scripts/lua_internals.h"
 #include "resp/scripts/lua_state.h"
 
 namespace armazem::resp {
 namespace lua_internals {
+
+static_assert(LUA_VERSION_NUM == 501 && sizeof(void*) == sizeof(double));
+
+// Its bytes follow it, with a NUL at their end.
+struct String {
+  String* next;
+  std::uint8_t type;
+  std::uint8_t colour;
+  std::uint8_t keyword;
+  std::uint32_t hash;
+  std::size_t size;
+
+  [[nodiscard]] char* bytes() noexcept { return reinterpret_cast<char*>(this + 1); }
+};
+
+// These two are only the beginnings of Lua's structures.
+struct Globals {
+  String** buckets;
+  std::uint32_t strings;
+  int bucket_count;
+  lua_Alloc allocate;
+  void* allocator_state;
+  std::uint8_t white;
+};
+struct State {
+  void* next;
+  std::uint8_t type;
+  void* top;
+  void* base;
+  Globals* globals;
+};
 
 // The collector uses two whites in turn. A string with the older one is about to be freed.
 constexpr unsigned both_whites = 3;

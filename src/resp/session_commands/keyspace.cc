@@ -86,9 +86,8 @@ void log_first_restart() {
   log::info("SCAN began again at an unknown cursor", {{"remedy", "ask for each page within an hour of the last"}});
 }
 
-// COUNT says how far it looks. It returns no more names than one page of the store has, because programs for 0.5.0 may
-// pass them all to one command.
-Task<Result<Walked>> scan_pages(Session& session, KeyPages& pages, const ScanOptions& options) {
+// It reads one page of the store, and more until `count` keys were looked at, or the answer would exceed one page.
+Task<Result<Walked>> scan_pages(Session& session, KeyPages& pages, const ScanOptions& options, std::size_t count) {
   const MonotonicTime begun = MonotonicClock::now();
   Walked walked;
   for (bool goes_on = true; goes_on;) {
@@ -100,8 +99,8 @@ Task<Result<Walked>> scan_pages(Session& session, KeyPages& pages, const ScanOpt
     walked.count += found->size();
     walked.position = pages.position();
     walked.is_complete = pages.ended();
-    goes_on = !pages.ended() && pages.looked_at() < options.count.value_or(0) &&
-              walked.count < limits::scan_entries_max && !is_abandoned(session, begun);
+    goes_on = !pages.ended() && pages.looked_at() < count && walked.count < limits::scan_entries_max &&
+              !is_abandoned(session, begun);
   }
   co_return walked;
 }
@@ -118,7 +117,9 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   // Programs for 0.4.0 may read only the first page, so large values do not end it.
   if (*given == 0 && !session.services.has_quick_info) page.read_bytes_max = std::numeric_limits<std::size_t>::max();
   KeyPages pages(session, std::move(page));
-  const Result<Walked> found = co_await scan_pages(session, pages, *options);
+  // Some programs scan only once, with a large COUNT. Those that follow the cursor rely on the pages of 0.5.0.
+  const std::size_t count = *given == 0 ? options->count.value_or(0) : 0;
+  const Result<Walked> found = co_await scan_pages(session, pages, *options, count);
   if (!found) co_return reply.error(store_error(session, found.error()));
   const std::uint64_t cursor = found->is_complete ? 0 : cursor_at(found->position);
   Result<void> kept;
