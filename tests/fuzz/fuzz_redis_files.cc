@@ -23,7 +23,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       ARMAZEM_ASSERT(part.count == 0 || decode_collection(part.value().bytes, part.shape));
     }
   }
-  while (!in.is_at_end()) std::ignore = drop_in::in_known_commands(read_logged_command(in, value_bytes_max), 0, 0, losses);
+  while (!in.is_at_end())
+    std::ignore = drop_in::in_known_commands(read_logged_command(in, value_bytes_max), 0, 0, losses);
   ARMAZEM_ASSERT(in.offset() <= size);
   return 0;
 }

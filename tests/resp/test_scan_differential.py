@@ -81,7 +81,9 @@ def test_a_script_can_pass_several_arguments_for_each_key(own_pair: Sides, conne
 
 
 @pytest.mark.parametrize(("pattern", "endings"), [("*", b"0123456789"), ("*[0-3]", b"0123")])
-def test_no_page_is_longer_than_in_0_5_0(own_pair: Sides, connect_redis: Connect, key: str, pattern: str, endings: bytes) -> None:
+def test_no_page_is_longer_than_in_0_5_0(
+    own_pair: Sides, connect_redis: Connect, key: str, pattern: str, endings: bytes
+) -> None:
     redis = connect_redis(own_pair.sending)
     names = [f"{key}:{number:05}".encode() for number in range(30_000)]
     fill(redis, names[:5000])
