@@ -209,8 +209,9 @@ class Preparation {
                       ". If this is another server, move its files to a dir of its own",
                   present_, "serve the store under the new names"});
     }
-    // The store never had the data of the files that count now.
-    if (!note_.names.empty() && note_.is_append_only != options_.files.is_append_only) note_.equal_at = {};
+    // The files that count now lack the store's writes, also those that a SAVE has put into other files.
+    const bool has_other_files = !note_.names.empty() && note_.is_append_only != options_.files.is_append_only;
+    if (has_other_files && note_.equal_at.position != 0) note_.equal_at = {};
     const Result<bool> is_behind = is_behind_its_note();
     if (!is_behind) return fail(is_behind.error());
     if (*is_behind) changed_ = present_;

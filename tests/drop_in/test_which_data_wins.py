@@ -160,7 +160,7 @@ def test_appendonly_was_forgotten(volume: Volume) -> None:
     volume.fill("SET a new", *AOF, "--dbfilename", "other")
     visit(volume, "old")
     assert "newer than the dump" in volume.log()
-    visit(volume, "new", "PING", *AOF, ARMAZEM_KEEP=volume.choice("redis", *AOF))
+    visit(volume, "new", "PING", *AOF)
 
 
 def test_the_store_is_elsewhere(volume: Volume, tmp_path: Path) -> None:
