@@ -438,7 +438,16 @@ OF_F91DFDF = [
     ),
 ]
 
+FROM_A593AB0_TO_EB32EC2A = [
+    LeftOut(
+        "cli/test_doctor.py::test_a_small_disk_in_memory",
+        Reason.LIFTED_LIMIT,
+        "that the default reserve exceeds a small volume",
+    ),
+]
+
 FROM_A593AB0_TO_0028973 = [
+    *FROM_A593AB0_TO_EB32EC2A,
     LeftOut(
         "resp/test_api_keys.py::test_scan_tells_nothing_of_the_keys_of_others",
         Reason.LIFTED_LIMIT,
@@ -489,6 +498,11 @@ OF_0028973 = [
 ]
 
 FROM_0028973_TO_EB32EC2A = [
+    LeftOut(
+        "resp/test_reserve.py::test_values_that_expire_give_their_part_back",
+        Reason.LIFTED_LIMIT,
+        "that a volume below 128 MiB takes no push",
+    ),
     LeftOut(
         "resp/test_long_scripts.py::test_a_waiting_write_is_dropped_if_its_client_gives_up",
         Reason.WRONG_RESULT,
@@ -609,5 +623,5 @@ LEFT_OUT = {
     "a593ab0": OF_A593AB0 + OF_A593AB0_AND_F91DFDF + FROM_A593AB0_TO_0028973,
     "f91dfdf": OF_F91DFDF + OF_A593AB0_AND_F91DFDF + FROM_A593AB0_TO_0028973 + FROM_F91DFDF_TO_0028973,
     "0028973": OF_0028973 + FROM_0028973_TO_EB32EC2A + FROM_A593AB0_TO_0028973 + FROM_F91DFDF_TO_0028973,
-    "eb32ec2a": OF_EB32EC2A + FROM_0028973_TO_EB32EC2A,
+    "eb32ec2a": OF_EB32EC2A + FROM_0028973_TO_EB32EC2A + FROM_A593AB0_TO_EB32EC2A,
 }
