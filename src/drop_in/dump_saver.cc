@@ -110,12 +110,23 @@ class NewFiles {
       }
     }
     if (!done || originals.empty() || originals.front().kind != FileKind::log_folder) return done;
-    fs::create_directory(kept / options_.files.log_folder, error);
-    done = error ? io::file_result(error, "create", kept / options_.files.log_folder) : io::sync_path(kept);
+    return move_log_folder(originals, kept);
+  }
+
+  // Redis cannot start on some parts of a log without their manifest. So the folder goes in one step, unless another
+  // server has files in it.
+  Result<void> move_log_folder(const DataFiles& originals, const fs::path& kept) const {
+    const fs::path folder = folder_ / options_.files.log_folder;
+    const fs::path target = kept / options_.files.log_folder;
+    std::error_code error;
+    const auto entries = std::distance(fs::directory_iterator(folder, error), fs::directory_iterator());
+    const bool is_ours = !error && entries == std::ranges::count(originals, FileKind::log_folder, &DataFile::kind);
+    if (is_ours && io::rename_durably(folder, target)) return {};
+    fs::create_directory(target, error);
+    Result<void> done = error ? io::file_result(error, "create", target) : io::sync_path(kept);
     for (const DataFile& file : originals) {
       if (done && file.kind == FileKind::log_folder) done = io::rename_durably(folder_ / file.name, kept / file.name);
     }
-    ::rmdir((folder_ / options_.files.log_folder).c_str());  // It stays if another server has files in it.
     return done;
   }
 
