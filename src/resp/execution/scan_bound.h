@@ -1,5 +1,6 @@
-// Bounds how far HSCAN and its relatives look. Outside of scripts, a first page may look as far as COUNT says. If its command or its EXEC
-// is then refused, it runs again with the pages of 0.5.0. If those lack memory, each further run gets a tenth.
+// Bounds how far HSCAN and its relatives look. Outside of scripts, a first page may look as far as COUNT says. If its
+// command or its EXEC is then refused, it runs again with the pages of 0.5.0. If those lack memory, each further run
+// gets a tenth.
 #pragma once
 
 #include <algorithm>
