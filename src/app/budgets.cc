@@ -12,10 +12,14 @@
 
 namespace armazem {
 
-ConnectionBudget connection_budget(const Settings& settings, Clients& clients) {
+ConnectionBudget connection_budget(const Settings& settings, Clients& clients, MemoryBudget& memory) {
   const http::ServerOptions& server = settings.server;
-  return {clients, server.connections_max, server.connections_per_address_max, server.trusted_proxies,
-          automatic_socket_buffer()};
+  return {clients,
+          server.connections_max,
+          server.connections_per_address_max,
+          server.trusted_proxies,
+          automatic_socket_buffer(),
+          [&memory] { return memory.holds_another_connection(); }};
 }
 
 std::string memory_as_text(const Settings& settings) {

@@ -9,7 +9,7 @@
 namespace armazem {
 
 // The connections of all clients.
-[[nodiscard]] ConnectionBudget connection_budget(const Settings& settings, Clients& clients);
+[[nodiscard]] ConnectionBudget connection_budget(const Settings& settings, Clients& clients, MemoryBudget& memory);
 
 // For `armazem settings --memory`: a line for each part of the memory that a server may use, in bytes, and the total.
 [[nodiscard]] std::string memory_as_text(const Settings& settings);

@@ -122,8 +122,9 @@ struct ServerNode {
 
   // Shared by all listeners for values, so that one client has one share of every limit.
   Clients clients{runtime.loops};
-  ConnectionBudget connections = connection_budget(settings, clients);
-  MemoryBudget memory{settings.memory, [this] { return tiers.store->is_catching_up(); }};
+  MemoryBudget memory{settings.memory, [this] { return tiers.store->is_catching_up(); },
+                      [this] { return connections.places.used(); }};
+  ConnectionBudget connections = connection_budget(settings, clients, memory);
   // Apart, so that an administrator is served when an address has used up its share.
   Clients admin_clients{runtime.loops};
   ConnectionBudget admin_connections{admin_clients, admin_connections_max, 0, settings.server.trusted_proxies};

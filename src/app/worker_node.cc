@@ -32,8 +32,8 @@ Result<void> work(const Settings& settings, const WaitForEnd& wait_for_end) {
 
   const HostNames hosts(settings.hosts);
   Clients clients(runtime.loops);
-  ConnectionBudget connections = connection_budget(settings, clients);
   MemoryBudget memory{settings.memory};
+  ConnectionBudget connections = connection_budget(settings, clients, memory);
   http::ServerMetrics metrics(settings.server.threads);
   const Exposition exposition({[&metrics](std::vector<LabelledMetric>& to) { http::report_requests(metrics, to); }});
   Health health(health_checks(*tiers));

@@ -9,6 +9,7 @@
 #include <atomic>
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -168,13 +169,15 @@ struct ConnectionBudget {
 
   // `accounts` outlives it and is used by no other ConnectionBudget. If `per_address_max` is 0, an address may have a
   // quarter of `max`, and connections that are authenticated or from localhost do not count for it.
-  ConnectionBudget(Clients& accounts, std::size_t max, std::size_t per_address_max, NetworkList proxies,
-                   std::size_t socket_bytes = 0)
+  ConnectionBudget(
+      Clients& accounts, std::size_t max, std::size_t per_address_max, NetworkList proxies,
+      std::size_t socket_bytes = 0, std::function<bool()> holds_one_more = [] { return true; })
       : clients(accounts),
         places(max, per_address_max > 0 ? per_address_max : std::max<std::size_t>(1, max / 4)),
         trusted_proxies(std::move(proxies)),
         exempts_known_clients(per_address_max == 0),
-        socket_buffer_bytes(socket_bytes) {}
+        socket_buffer_bytes(socket_bytes),
+        has_memory(std::move(holds_one_more)) {}
 
   // Its connections inherit the limit.
   void limit_buffers(int listening_socket) const noexcept;
@@ -185,6 +188,7 @@ struct ConnectionBudget {
   const NetworkList trusted_proxies;  // each has many clients: of its connections only the total counts
   const bool exempts_known_clients;
   const std::size_t socket_buffer_bytes;  // It is for each direction. With 0, the kernel chooses.
+  const std::function<bool()> has_memory;  // Any thread asks it before it takes a place.
 };
 
 }  // namespace armazem

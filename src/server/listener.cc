@@ -12,6 +12,7 @@
 #include "io/io_handle.h"
 #include "io/log.h"
 #include "io/socket.h"
+#include "server/limit_refusals.h"
 
 namespace armazem {
 namespace {
@@ -115,12 +116,17 @@ class Listener::OnLoop {
     const bool is_exempt = budget.exempts_known_clients && is_localhost(peer);
     if (!is_exempt && !budget.trusted_proxies.contains(peer)) place.belong_to(&client->connections);
     std::optional<NoRoom> no_place;
-    if (!place.grow_to(1)) {
+    if (!budget.has_memory()) {
+      no_place = NoRoom{note_refusal("the container's memory limit leaves no room for more connections"),
+                        budget.places.used()};
+    } else if (!place.grow_to(1)) {
+      const std::string_view setting = place.client_is_full() ? "--connections-per-address" : "--max-connections";
+      no_place = place.refusal("connections", setting);
+    }
+    if (no_place) {
       owner_.protocol_.count_refusal(context_);
       refusal.belong_to(&client->refusals);
       if (!refusal.grow_to(1)) co_return;  // the socket closes here
-      const std::string_view setting = place.client_is_full() ? "--connections-per-address" : "--max-connections";
-      no_place = place.refusal("connections", setting);
     }
     const int on = 1;
     ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);

@@ -18,6 +18,11 @@ constexpr std::chrono::milliseconds measurement_life{10};
 constexpr std::size_t unmeasured_bytes_max = std::size_t{1} << 20;
 // The smallest container has this much free once its store has caught up.
 constexpr std::size_t five_largest_values = std::size_t{40} << 20;
+// A connection takes 10 KiB, or 30 KiB with TLS. The fixed memory of the smallest container covers a thousand of them.
+constexpr std::size_t connection_bytes = std::size_t{16} << 10;
+constexpr std::size_t kernel_bytes_of_connection = std::size_t{2} << 10;  // The measurement does not see these.
+// A new connection leaves this much for the requests of the others.
+constexpr std::size_t free_beside_connections_bytes = std::size_t{20} << 20;
 
 std::unique_ptr<Budget> own_pool(std::optional<std::size_t> bytes, std::size_t request_bytes_min) {
   // NOLINTNEXTLINE(modernize-make-unique): A budget cannot be moved.
@@ -49,7 +54,8 @@ constexpr MemoryUse counted_as(MemoryUse use) noexcept {
 
 }  // namespace
 
-MemoryBudget::MemoryBudget(const MemoryOptions& options, std::function<bool()> is_store_catching_up)
+MemoryBudget::MemoryBudget(const MemoryOptions& options, std::function<bool()> is_store_catching_up,
+                           std::function<std::size_t()> count_connections)
     : half_bytes_(std::max(options.bytes / 2, 3 * options.request_bytes_min)),
       sure_half_bytes_(options.sure_bytes ? *options.sure_bytes / 2 : half_bytes_),
       rooms_(rooms_within(sure_half_bytes_ / 4)),
@@ -61,7 +67,8 @@ MemoryBudget::MemoryBudget(const MemoryOptions& options, std::function<bool()> i
       wait_max_(options.wait_max),
       release_freed_memory_(options.release_freed_memory),
       measure_free_bytes_(options.sure_bytes ? options.measure_free_bytes : nullptr),
-      is_store_catching_up_(std::move(is_store_catching_up)) {
+      is_store_catching_up_(std::move(is_store_catching_up)),
+      count_connections_(std::move(count_connections)) {
   publish_refusal_counters();
 }
 
@@ -97,13 +104,22 @@ bool MemoryBudget::has_free(std::size_t bytes) noexcept {
     will_get_more_ = is_store_catching_up_();
     free_bytes_ = measure_free_bytes_();
   }
-  return bytes <= free_bytes_;
+  return bytes + count_connections_() * kernel_bytes_of_connection <= free_bytes_;
+}
+
+bool MemoryBudget::has_many_connections() const noexcept {
+  return measure_free_bytes_ && count_connections_() * connection_bytes > sure_half_bytes_;
+}
+
+bool MemoryBudget::holds_another_connection() noexcept {
+  return !has_many_connections() || has_free(free_beside_connections_bytes);
 }
 
 // The store's buffers and the reserve's holder may grow meanwhile, so the pool leaves as much free as the sure part has.
 // Requests and commands will be copied, but the other uses need no more than they have asked for.
 bool MemoryBudget::holds_pool(MemoryUse use, std::size_t more) noexcept {
-  if (pool_.used() <= sure_half_bytes_ / 4 * 3 && reserve_used_ <= sure_reserve_bytes_) return true;
+  const bool is_within_sure_part = pool_.used() <= sure_half_bytes_ / 4 * 3 && reserve_used_ <= sure_reserve_bytes_;
+  if (is_within_sure_part && !has_many_connections()) return true;
   // A subscription cannot wait for a large command to end, so it leaves little beside the unused reserve.
   if (use == MemoryUse::standing) {
     const std::size_t unused_reserve = sure_reserve_bytes_ - std::min<std::size_t>(reserve_used_, sure_reserve_bytes_);
@@ -227,7 +243,8 @@ bool MemoryShare::take_reserve(std::size_t bytes, std::size_t unallocated_bytes)
       budget_.holder_ == nullptr && (budget_.line_.empty() || budget_.line_.front().connection == connection_);
   if (!is_next && budget_.holder_ != connection_) return false;
   if (is_next && !budget_.has_free(room_of_store(use_, bytes)) && budget_.will_get_more_) return false;
-  const bool is_sure = bytes == held_ || budget_.reserve_used_ + bytes - held_ <= budget_.sure_reserve_bytes_;
+  const bool is_within_sure_part = budget_.reserve_used_ + bytes - held_ <= budget_.sure_reserve_bytes_;
+  const bool is_sure = bytes == held_ || (is_within_sure_part && !budget_.has_many_connections());
   if (!is_sure && !budget_.has_free(std::max(bytes - held_, unallocated_bytes))) {
     refused_bytes_ = bytes;
     // A share that holds nothing has not caused the shortage, so it waits for the store.

@@ -10,6 +10,7 @@
 //
 // A small container is sure to hold only a part of the budget. Beyond that part, the pool and the reserve give memory only
 // while the container has it free. The pool leaves room for the reserve, and its holder waits only for the store.
+// Connections take memory, too. So with very many of them no part is sure, and a further one also needs free memory.
 //
 // Thread rule: the budget from any thread; a share from one thread at a time.
 #pragma once
@@ -58,9 +59,11 @@ struct MemoryOptions {
 
 class MemoryBudget {
  public:
-  // Any thread calls `is_store_catching_up` in a small container. Only then can free memory grow without a release.
+  // Any thread calls the functions in a small container. Free memory can grow without a release only while the store is
+  // catching up.
   explicit MemoryBudget(
-      const MemoryOptions& options, std::function<bool()> is_store_catching_up = [] { return false; });
+      const MemoryOptions& options, std::function<bool()> is_store_catching_up = [] { return false; },
+      std::function<std::size_t()> count_connections = [] { return std::size_t{0}; });
 
   // Returns the size of all pools, the rooms and the reserve.
   [[nodiscard]] std::size_t max() const noexcept;
@@ -68,6 +71,7 @@ class MemoryBudget {
   [[nodiscard]] std::size_t sure_max() const noexcept;
   // Returns whether the container has room for this much more. It has if it holds the whole budget.
   [[nodiscard]] bool has_free(std::size_t bytes) noexcept;
+  [[nodiscard]] bool holds_another_connection() noexcept;
   [[nodiscard]] std::size_t used(MemoryUse use) const noexcept { return used_[static_cast<std::size_t>(use)]; }
   // Returns whether any share has lacked memory in the last few seconds. Slow transfers then get no further time.
   [[nodiscard]] bool is_short(MonotonicTime now) const noexcept { return now < short_until_.load(); }
@@ -82,6 +86,7 @@ class MemoryBudget {
 
   [[nodiscard]] Budget& pool_of(MemoryUse use) noexcept;
   void note_growth(std::size_t bytes) noexcept;
+  [[nodiscard]] bool has_many_connections() const noexcept;
   // Returns whether the container holds what the pool has just grown by.
   [[nodiscard]] bool holds_pool(MemoryUse use, std::size_t more) noexcept;
   // Returns false for the holder of the reserve.
@@ -104,6 +109,7 @@ class MemoryBudget {
   const std::function<void()> release_freed_memory_;
   const std::function<std::size_t()> measure_free_bytes_;  // It is empty if the container holds the whole budget.
   const std::function<bool()> is_store_catching_up_;
+  const std::function<std::size_t()> count_connections_;
   std::array<std::atomic<std::size_t>, 3> used_{};
   std::atomic<std::size_t> waiting_{0};
   std::atomic<std::size_t> grown_bytes_{0};

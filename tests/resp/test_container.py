@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import resource
 import uuid
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
@@ -14,6 +15,7 @@ from support.http_raw import RawConnection, request_bytes
 from support.resp import NULL, RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, MiB, assert_error, is_error, log_lines
 from support.server import Server, run_to_exit
+from support.wait import until
 
 MEMORY_WAIT_SECONDS = 190
 
@@ -97,6 +99,35 @@ def test_idle_connections_keep_no_large_buffers(connect_redis: Connect, subscrib
                 assert [(first("PUBLISH", number, value), redis.read()[2]) for _ in range(3)] == [(1, value)] * 3
             else:
                 assert [redis("GET", "value") for _ in range(3)] == [value] * 3
+
+
+@pytest.mark.slow
+def test_connections_that_do_not_fit_are_refused(connect_redis: Connect) -> None:
+    def work(redis: RespConnection) -> None:
+        redis.socket.settimeout(MEMORY_WAIT_SECONDS)
+        for _ in range(3):
+            answer = redis("SET", id(redis), value)
+            assert answer == "OK" or is_error(answer, "OOM")
+
+    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    if files < 12_000:
+        pytest.skip("it needs 12,000 open files")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
+    value = os.urandom(3_000_000)
+    with contained_server(128) as server, ThreadPoolExecutor(20) as pool:
+        links = [connect_redis(server)]
+        fill_cache(links[0], 40)
+        while (answer := links[-1]("GET", "key:0:0")) and not is_error(answer):
+            links.append(connect_redis(server))
+        assert_error(answer, "ERR max number of clients reached")
+        assert len(links) > 3_500
+        assert "no room for more connections" in server.log()
+        list(pool.map(work, links[:20]))
+        assert {redis("SET", "small", "value") for redis in links[:-1:20]} == {"OK"}
+        for redis in links[1_000:]:
+            redis.close()
+        until(lambda: connect_redis(server)("PING") == "PONG", 30, "it accepts connections again")
+        assert links[0]("SET", "large", value) == "OK"
 
 
 @pytest.mark.slow
