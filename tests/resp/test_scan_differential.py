@@ -116,6 +116,19 @@ def test_a_script_gets_the_pages_of_0_5_0(own_pair: Sides, connect_redis: Connec
 
 
 @pytest.mark.slow
+def test_a_first_page_on_sql_has_a_bounded_cost(own_pair: Sides, connect_redis: Connect, key: str) -> None:
+    redis = connect_redis(own_pair.sending)
+    members = [b"%040d" % number for number in range(150_000)]
+    add(redis, "SSCAN", key, members)
+    cursor, found = redis("SSCAN", key, 0, "MATCH", "*000", "COUNT", 10_000_000)
+    assert (cursor == b"0") == own_pair.is_one
+    while cursor != b"0":
+        cursor, page = redis("SSCAN", key, cursor, "MATCH", "*000", "COUNT", 10_000_000)
+        found += page
+    assert sorted(found) == members[::1000]
+
+
+@pytest.mark.slow
 def test_a_page_that_fits_is_not_shortened(connect_redis: Connect) -> None:
     with own_sides("--memory-budget", "256MiB") as sides:
         redis = connect_redis(sides.sending)

@@ -210,6 +210,7 @@ bool Runner::prepare(Run& run, std::size_t slot_bytes, std::size_t unsent) {
   std::size_t loaded_bytes = 0;
   if (run.is_large && writes) loaded_bytes = slot_bytes;
   if (!run.is_large && !writes && !run.keys.empty()) loaded_bytes = read_bytes_;
+  if (!services.is_alone) run.meter.scans.limit_to(ScanBound::members_on_sql_max);
   if (!run.meter.begin_attempt(limits, loaded_bytes)) return false;
   if (run.is_large && !writes && !run.meter.hold_data(slot_bytes)) return false;
   if (session_.tracker) {

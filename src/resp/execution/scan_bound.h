@@ -13,7 +13,10 @@ class ScanBound {
  public:
   // Scripts never get more. Their work on a page has limits of time and size, and on SQL it can cost a pass for each key.
   static constexpr std::size_t usual_members = 10'000;
+  // On SQL, each miss of pages repeats the scan from its beginning, so its cost grows with the square of its length.
+  static constexpr std::size_t members_on_sql_max = 100'000;
 
+  void limit_to(std::size_t members) noexcept { members_max_ = std::min(members_max_, members); }
   void begin_pass() noexcept { longest_ = 0; }
   // Returns how many members the page may cover.
   [[nodiscard]] std::size_t grant(std::size_t wanted) noexcept {
