@@ -1,6 +1,7 @@
 """On a full disk, pops pause before additions are refused, and reads go on. Names and values decide nothing."""
 
 import contextlib
+import itertools
 import os
 import random
 import shutil
@@ -239,6 +240,46 @@ def test_keys_can_be_deleted_after_another_program_has_taken_the_reserve(serve, 
     with producers(server, 32, 100_000, command) as answers:
         until(lambda: answers["refused"] > 100, 60, "the disk has no room")
     assert redis("DEL", "jobs", "produced") == 2
+
+
+@pytest.mark.slow
+def test_so_they_can_after_writes_that_add_nothing(serve, disk, connect_redis):
+    server = serve(free=None)
+    redis = connect_redis(server)
+    for first in range(0, 6000, 100):
+        assert set(redis.pipeline([("SET", key, os.urandom(10_000)) for key in range(first, first + 100)])) == {"OK"}
+    server.stop()
+    redis = connect_redis(server.start())
+    leave_free(disk, 20 * MiB)
+    draw = random.Random(1)
+    answers = (redis("EXPIRE", draw.randrange(6000), 86_400) for _ in range(5_000))
+    assert len(list(itertools.islice((answer for answer in answers if is_error(answer, "TRYAGAIN")), 3))) == 3
+    assert redis("DEL", *range(20)) == 20
+
+
+@pytest.mark.slow
+def test_overwrites_do_not_use_up_the_reserve(tmp_path, start_server, connect_redis):
+    """The old versions of a store of this size are more than the reserve, because they wait for the last level."""
+    with small_disk(tmp_path, 1150 * 1024) as disk:
+        redis = connect_redis(start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter))
+        redis.socket.settimeout(120)
+
+        def write(keys):
+            return redis.pipeline([("SET", key, os.urandom(20_000)) for key in keys]).count("OK")
+
+        def free():
+            room = os.statvfs(disk.seen)
+            return room.f_bavail * room.f_frsize
+
+        assert redis("RPUSH", "jobs", JOB) == 1
+        stored = sum(write(range(first, first + 50)) for first in range(0, 45_000, 50))
+        leave_free(disk, min(free(), 125 * MiB))
+        assert redis("RPOP", "jobs") == JOB
+        draw = random.Random(1)
+        assert sum(write(draw.sample(range(stored), 10)) for _ in range(1_000)) > 1_000
+        assert redis("LPUSH", "jobs", JOB) == 1
+        assert redis("DEL", *range(0, stored, 2)) > 20_000
+        until(lambda: redis("SET", "new", "value") == "OK" and free() > 300 * MiB, 120, "the space returns")
 
 
 @pytest.mark.slow

@@ -54,9 +54,18 @@ std::uint64_t largest_compaction_bytes(const std::vector<TableLevel>& levels) {
 
 void DiskSpace::measure(const Engine& engine) {
   flush_bytes_ = engine.memtable_bytes();
-  if (has_spare(plenty_bytes)) return;
-  const std::uint64_t version = engine.property(records_at, rocksdb::DB::Properties::kCurrentSuperVersionNumber);
-  if (std::exchange(measured_version_, version) != version) compaction_bytes_ = backlog_bytes(engine);
+  const bool has_plenty = has_spare(plenty_bytes);
+  if (!has_plenty) {
+    const std::uint64_t version = engine.property(records_at, rocksdb::DB::Properties::kCurrentSuperVersionNumber);
+    if (std::exchange(measured_version_, version) != version) {
+      compaction_bytes_ = backlog_bytes(engine);
+      table_bytes_ = engine.property(records_at, rocksdb::DB::Properties::kLiveSstFilesSize);
+    }
+  }
+  const std::uint64_t size = table_bytes_ + flush_bytes_;
+  smallest_size_ =
+      !has_plenty && is_full() ? std::optional(std::min(size, smallest_size_.value_or(size))) : std::nullopt;
+  grown_bytes_ = size - smallest_size_.value_or(size);
 }
 
 std::uint64_t DiskSpace::free_bytes() const {

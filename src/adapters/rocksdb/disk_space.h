@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,7 +24,7 @@ using TableLevel = std::vector<TableOutline>;  // From level 1 on, the tables ar
 // be at least two levels.
 [[nodiscard]] std::uint64_t largest_compaction_bytes(const std::vector<TableLevel>& levels);
 
-// Writes that make the data grow leave this much free, so that keys can still be deleted.
+// All other writes leave this much free, so that keys can still be deleted.
 inline constexpr std::uint64_t deletes_bytes = std::uint64_t{4} << 20;
 
 class DiskSpace {
@@ -40,6 +41,8 @@ class DiskSpace {
   [[nodiscard]] bool has_spare(std::uint64_t bytes) const;
   [[nodiscard]] bool is_full() const { return !has_spare(0); }
   [[nodiscard]] std::uint64_t used_reserve_bytes() const;
+  // Returns by how much the tables and write buffers have grown since the disk became full. That includes old versions.
+  [[nodiscard]] std::uint64_t grown_bytes() const noexcept { return grown_bytes_; }
   // Returns whether this much can be written, with the reserve, and the write buffers can still be flushed.
   [[nodiscard]] bool has_room_for(std::uint64_t bytes) const;
   // Returns by how much the data can grow.
@@ -55,6 +58,9 @@ class DiskSpace {
   mutable std::atomic<MonotonicTime> next_look_{MonotonicTime::min()};
   std::atomic<std::uint64_t> flush_bytes_{0};
   std::atomic<std::uint64_t> compaction_bytes_{0};
+  std::atomic<std::uint64_t> grown_bytes_{0};
+  std::uint64_t table_bytes_ = 0;
+  std::optional<std::uint64_t> smallest_size_;  // It is set while the disk is full.
   std::uint64_t measured_version_ = 0;  // RocksDB counts it up when its tables change.
 };
 

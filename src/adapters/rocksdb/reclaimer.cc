@@ -135,7 +135,8 @@ bool Reclaimer::is_worth_compacting(bool is_quiet) const {
   const bool has_rested = now >= compacted_at_ + long_compaction_pause;
   const bool has_much = garbage_bytes_ >= much_garbage_bytes;
   const bool has_some = garbage_bytes_ >= some_garbage_bytes;
-  if (disk_.is_full()) return !has_compacted_ || has_much || (has_some && (is_quiet || has_rested));
+  const bool has_old_versions = has_rested && disk_.grown_bytes() > options_.reserve_bytes / 4;
+  if (disk_.is_full()) return !has_compacted_ || has_much || has_old_versions || (has_some && (is_quiet || has_rested));
   // The end of a burst is cleaned up at once, but a trickle of deletes must not cause a flush every second.
   const bool is_due = is_quiet ? has_much || (has_some && (has_rested || !was_quiet_)) : has_much && has_rested;
   return is_due && 3 * garbage_bytes_ >= table_bytes(engine_, records_at);

@@ -47,7 +47,8 @@ Room ReservePass::claim_room(std::uint32_t item, const Footprint& footprint) {
   ReserveClaim& claim = transaction_at(item)->reserve;
   const ReserveRules::Admission admission = rules_.judge(footprint, claim, space_.disk().writable_bytes(), now_);
   if (admission == ReserveRules::Admission::refused) return Room::refused;
-  std::uint64_t kept_free_bytes = footprint.growth() > 0 ? deletes_bytes : 0;
+  const bool is_delete = footprint.kind() == Footprint::Kind::removal && footprint.growth() <= 0;
+  std::uint64_t kept_free_bytes = is_delete ? 0 : deletes_bytes;
   if (ReserveRules::is_taking(footprint, claim))
     kept_free_bytes = deletes_bytes + workers_bytes + copies_on_disk * claim.popped_bytes;
   const auto growth = static_cast<std::uint64_t>(std::max<std::int64_t>(footprint.growth(), 0));

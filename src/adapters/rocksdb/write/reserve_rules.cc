@@ -31,11 +31,13 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
     room_base_ = sums.overdraft;
   }
   // A blocking pop grows only by the frame of its copy in the hand-over.
-  if (growth <= 0 || blocks || claim.sender == Sender::hand_over) return Admission::admitted;
+  if (blocks || claim.sender == Sender::hand_over) return Admission::admitted;
   const Footprint::Kind kind = footprint.kind();
-  if (kind != Footprint::Kind::push && sums.shares + growth <= share_of(kind, claim.sender)) return Admission::admitted;
-  const bool overdraws =
-      claim.sender != Sender::other && admits_overdraft(growth, static_cast<std::int64_t>(claim.jobs_out_bytes), now);
+  const bool is_within_share =
+      growth <= 0 || (kind != Footprint::Kind::push && sums.shares + growth <= share_of(kind, claim.sender));
+  if (is_within_share && (kind == Footprint::Kind::removal || !has_many_old_versions_)) return Admission::admitted;
+  const bool overdraws = growth > 0 && claim.sender != Sender::other &&
+                         admits_overdraft(growth, static_cast<std::int64_t>(claim.jobs_out_bytes), now);
   return overdraws ? Admission::overdrawn : Admission::refused;
 }
 
@@ -74,7 +76,9 @@ void ReserveRules::charge(std::int64_t growth, Admission admission) noexcept {
   sums.overdraft -= repaid;
 }
 
-void ReserveRules::limit_growth(std::uint64_t used_reserve_bytes) noexcept {
+void ReserveRules::note_disk(std::uint64_t used_reserve_bytes, std::uint64_t grown_bytes) noexcept {
+  const std::int64_t added = std::max<std::int64_t>(sums.shares + sums.overdraft, 0);
+  has_many_old_versions_ = static_cast<std::int64_t>(grown_bytes) - added > reserve_ / 4;
   for (std::int64_t* const sum : {&sums.shares, &sums.overdraft}) {
     *sum = std::min(*sum, static_cast<std::int64_t>(used_reserve_bytes));
   }

@@ -1,7 +1,8 @@
 // Decides which transactions may use the reserve of a full disk (docs/adr/0038 and 0047). It does no I/O and reads no clock.
 //
 // Shares. Workers must be able to drain a queue, and they write, too. So each kind of write may make the data grow by its
-// share of the reserve. Pushes have none.
+// share of the reserve. Pushes have none. A write also leaves the old version of what it replaces on the disk. So while
+// those take a quarter of the reserve, only removals have a share, even for writes that add nothing.
 //
 // Overdraft. A job that was popped returns with a write that looks like any producer's. So while jobs may be out, what the
 // shares refuse may use the overdraft: the present room, and the size of those jobs.
@@ -48,7 +49,8 @@ class ReserveRules {
   // Call it also while the disk is not full.
   void note_pop(MonotonicTime now) noexcept { open_until_ = now + job_time_max; }
   // Data is charged in full, but may be stored and credited in compressed form. So the disk has the last word.
-  void limit_growth(std::uint64_t used_reserve_bytes) noexcept;
+  // `grown_bytes` is what the store has really gained since the disk became full.
+  void note_disk(std::uint64_t used_reserve_bytes, std::uint64_t grown_bytes) noexcept;
   // Call it while the disk is not full.
   void reset() noexcept;
 
@@ -63,6 +65,7 @@ class ReserveRules {
   [[nodiscard]] bool admits_overdraft(std::int64_t growth, std::int64_t jobs_out_bytes, MonotonicTime now) noexcept;
 
   std::int64_t reserve_;
+  bool has_many_old_versions_ = false;
   std::int64_t full_room_ = 0;  // It only grows, because compactions make the free space swing.
   std::int64_t room_base_ = 0;  // The overdraft was this high at the last taking.
   MonotonicTime open_until_ = MonotonicTime::min();

@@ -100,6 +100,21 @@ TEST_F(FullDisk, EachKindLeavesRoomForTheNext) {
   EXPECT_EQ(count_admitted(footprint({new_hash}, 1'000)), 4);
 }
 
+TEST_F(FullDisk, OldVersionsCloseAllSharesButThatOfRemovals) {
+  const Footprint overwrite = footprint({{ValueOutline(), ValueOutline()}}, 500, 500);
+  EXPECT_EQ(write(footprint({new_hash}, 1'000)), Admission::admitted);
+  rules_.note_disk(20'000, 9'000);
+  EXPECT_EQ(write(overwrite), Admission::admitted);
+  rules_.note_disk(20'000, 9'001);
+  EXPECT_EQ(write(footprint({new_hash})), Admission::refused);
+  EXPECT_EQ(write(footprint({pop, push})), Admission::admitted);
+  EXPECT_TRUE(takes());
+  EXPECT_EQ(write(overwrite), Admission::refused);
+  EXPECT_EQ(write(footprint({push})), Admission::overdrawn);
+  rules_.note_disk(20'000, 1'000);
+  EXPECT_EQ(write(overwrite), Admission::admitted);
+}
+
 TEST_F(FullDisk, APopOpensTheOverdraftForFiveMinutes) {
   EXPECT_EQ(write(footprint({push})), Admission::refused);
   EXPECT_TRUE(takes());

@@ -51,7 +51,8 @@ Result<bool> RecordWriter::write_admitted(StepRequest request, BatchResult& resu
   std::vector<std::uint32_t> admitted;
   while (!request.items.empty()) {
     ReserveRules& rules = stager_.reserve;
-    rules.limit_growth(committer_.space().disk().used_reserve_bytes());
+    const DiskSpace& disk = committer_.space().disk();
+    rules.note_disk(disk.used_reserve_bytes(), disk.grown_bytes());
     const ReserveRules::Sums sums_before = rules.sums;
     ReservePass pass(committer_.space(), rules, request.batch, result, request.deadline, time_.now());
     reserve_pass_ = &pass;
