@@ -162,7 +162,8 @@ Task<void> Connection::serve() {
     }
     // The share now covers the copy of a large request.
     const bool has_parsed = gathered == Gathered::exclusive || !run_->steps.empty();
-    if (has_parsed && (in_.capacity() > 2 * bulk_bytes_min || session_.shares.input.is_beyond_pool())) shrink_input();
+    const bool spares_memory = in_.capacity() > 2 * bulk_bytes_min || session_.services.memory.has_many_connections();
+    if (has_parsed && (spares_memory || session_.shares.input.is_beyond_pool())) shrink_input();
     if (!run_->steps.empty()) {
       co_await finish_run(begun);
       if (ahead_ == Ahead::nothing && socket_.has_new_input() && !socket_.hung_up()) ahead_ = Ahead::sent;
@@ -260,7 +261,7 @@ void Connection::shrink_input() {
 }
 
 std::size_t Connection::memory_of_input(std::size_t capacity) const noexcept {
-  if (capacity <= uncounted_bytes_max) return 0;
+  if (capacity <= session_.services.memory.allowance(uncounted_bytes_max)) return 0;
   const MemoryShare& share = session_.shares.input;
   std::size_t arguments = std::min(parser_.announced_arguments(), capacity / argument_bytes_min);
   const bool fits_anyway = share.has_own_pool() || arguments * argument_overhead_bytes <= share.max() / 32;

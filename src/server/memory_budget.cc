@@ -21,6 +21,7 @@ constexpr std::size_t five_largest_values = std::size_t{40} << 20;
 // A connection takes 10 KiB, or 30 KiB with TLS. The fixed memory of the smallest container covers a thousand of them.
 constexpr std::size_t connection_bytes = std::size_t{16} << 10;
 constexpr std::size_t kernel_bytes_of_connection = std::size_t{2} << 10;  // The measurement does not see these.
+constexpr std::size_t allowance_bytes_min = std::size_t{4} << 10;  // The first buffer of a connection has this size.
 // A new connection leaves this much for the requests of the others.
 constexpr std::size_t free_beside_connections_bytes = std::size_t{20} << 20;
 
@@ -112,7 +113,14 @@ bool MemoryBudget::has_many_connections() const noexcept {
 }
 
 bool MemoryBudget::holds_another_connection() noexcept {
-  return !has_many_connections() || has_free(free_beside_connections_bytes);
+  if (!has_many_connections()) return true;
+  return count_connections_() * allowance_bytes_min <= sure_half_bytes_ && has_free(free_beside_connections_bytes);
+}
+
+std::size_t MemoryBudget::allowance(std::size_t usual_bytes) const noexcept {
+  if (!measure_free_bytes_) return usual_bytes;
+  const std::size_t part = sure_half_bytes_ / std::max<std::size_t>(count_connections_(), 1);
+  return std::min(usual_bytes, std::max(part, allowance_bytes_min));
 }
 
 // The store's buffers and the reserve's holder may grow meanwhile, so the pool leaves as much free as the sure part has.

@@ -10,7 +10,8 @@
 //
 // A small container is sure to hold only a part of the budget. Beyond that part, the pool and the reserve give memory only
 // while the container has it free. The pool leaves room for the reserve, and its holder waits only for the store.
-// Connections take memory, too. So with very many of them no part is sure, and a further one also needs free memory.
+// Connections take memory, too. So with very many of them no part is sure, and a further one also needs free memory. Each
+// may hold a little without a share, but all together only about half as much as the sure part.
 //
 // Thread rule: the budget from any thread; a share from one thread at a time.
 #pragma once
@@ -71,7 +72,10 @@ class MemoryBudget {
   [[nodiscard]] std::size_t sure_max() const noexcept;
   // Returns whether the container has room for this much more. It has if it holds the whole budget.
   [[nodiscard]] bool has_free(std::size_t bytes) noexcept;
+  [[nodiscard]] bool has_many_connections() const noexcept;
   [[nodiscard]] bool holds_another_connection() noexcept;
+  // Returns what a connection may hold without a share. That is `usual_bytes`, unless there are very many connections.
+  [[nodiscard]] std::size_t allowance(std::size_t usual_bytes) const noexcept;
   [[nodiscard]] std::size_t used(MemoryUse use) const noexcept { return used_[static_cast<std::size_t>(use)]; }
   // Returns whether any share has lacked memory in the last few seconds. Slow transfers then get no further time.
   [[nodiscard]] bool is_short(MonotonicTime now) const noexcept { return now < short_until_.load(); }
@@ -86,7 +90,6 @@ class MemoryBudget {
 
   [[nodiscard]] Budget& pool_of(MemoryUse use) noexcept;
   void note_growth(std::size_t bytes) noexcept;
-  [[nodiscard]] bool has_many_connections() const noexcept;
   // Returns whether the container holds what the pool has just grown by.
   [[nodiscard]] bool holds_pool(MemoryUse use, std::size_t more) noexcept;
   // Returns false for the holder of the reserve.
@@ -165,6 +168,7 @@ class MemoryShare {
   [[nodiscard]] bool may_wait_for(std::size_t bytes) const noexcept;
   // A small rest moves from the reserve or its room to the pool, if that has space.
   void shrink_to(std::size_t bytes) noexcept;
+  [[nodiscard]] const MemoryBudget& budget() const noexcept { return budget_; }
   void release() noexcept { shrink_to(0); }
 
   [[nodiscard]] std::size_t held() const noexcept { return held_; }

@@ -101,7 +101,34 @@ def test_idle_connections_keep_no_large_buffers(connect_redis: Connect, subscrib
                 assert [redis("GET", "value") for _ in range(3)] == [value] * 3
 
 
+@pytest.fixture
+def many_files() -> None:
+    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    if files < 12_000:
+        pytest.skip("it needs 12,000 open files")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
+
+
 @pytest.mark.slow
+@pytest.mark.usefixtures("many_files")
+def test_thousands_of_connections_are_busy_at_once(connect_redis: Connect) -> None:
+    value = os.urandom(10_000)
+    with contained_server(128) as server:
+        first = connect_redis(server)
+        fill_cache(first, 40)
+        links = [connect_redis(server) for _ in range(3_000)]
+        for _ in range(3):
+            for number, redis in enumerate(links):
+                redis.socket.settimeout(MEMORY_WAIT_SECONDS)
+                redis.send(encode("SET", number % 200, value))
+            assert {redis.read() for redis in links} == {"OK"}
+        assert {redis("SUBSCRIBE", "all")[2] for redis in links} == {1}
+        assert first.pipeline([("PUBLISH", "all", value)] * 3) == [3_000] * 3
+        assert {redis.read()[2] for redis in links for _ in range(3)} == {value}
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("many_files")
 def test_connections_that_do_not_fit_are_refused(connect_redis: Connect) -> None:
     def work(redis: RespConnection) -> None:
         redis.socket.settimeout(MEMORY_WAIT_SECONDS)
@@ -109,10 +136,6 @@ def test_connections_that_do_not_fit_are_refused(connect_redis: Connect) -> None
             answer = redis("SET", id(redis), value)
             assert answer == "OK" or is_error(answer, "OOM")
 
-    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    if files < 12_000:
-        pytest.skip("it needs 12,000 open files")
-    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
     value = os.urandom(3_000_000)
     with contained_server(128) as server, ThreadPoolExecutor(20) as pool:
         links = [connect_redis(server)]

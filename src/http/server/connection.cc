@@ -287,7 +287,8 @@ Task<std::optional<Problem>> Connection::read_sized_body() {
     bool has_memory = true;
     if (dropped.empty() && got == request_.body.size()) {
       const std::size_t room = std::min(size, std::max(2 * got, body_first_bytes));
-      if (room > uncounted_bytes_max && !body_share_.claim(room)) has_memory = co_await wait_for_body_memory(room);
+      const bool is_counted = room > body_share_.budget().allowance(uncounted_bytes_max);
+      if (is_counted && !body_share_.claim(room)) has_memory = co_await wait_for_body_memory(room);
       if (has_memory) request_.body.resize(room);
     }
     if (!has_memory) {

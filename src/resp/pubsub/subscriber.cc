@@ -108,7 +108,8 @@ bool Subscriber::take(RenderedMessage& message) {
   }
   out_->append(bytes);
   bytes_since_send_ += bytes.size();
-  if (bytes_since_send_ >= gathered_message_bytes) send();
+  // The buffer doubles as it grows.
+  if (2 * bytes_since_send_ >= session_.services.memory.allowance(2 * gathered_message_bytes)) send();
   return !std::exchange(awaits_flush_, true);
 }
 
@@ -121,7 +122,7 @@ void Subscriber::send() {
   if (is_closed_) return;
   bytes_since_send_ = 0;
   const std::size_t unsent = session_.outlet->send_pushed() + held_.size();
-  counted_bytes_ = unsent > output_kept_bytes ? unsent : 0;
+  counted_bytes_ = unsent > session_.services.memory.allowance(output_kept_bytes) ? unsent : 0;
   const std::size_t unsent_max = std::max(subscriber_unsent_bytes_max, 2 * session_.services.value_bytes_max);
   for_messages_.shrink_to(counted_bytes_);
   if (unsent > unsent_max || !for_messages_.grow_to(counted_bytes_)) close(Closing::slow);

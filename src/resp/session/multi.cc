@@ -52,7 +52,8 @@ std::optional<std::string> Multi::enqueue(CheckedCommand checked) {
 // Until the end of the run, the share of the input covers what has been queued.
 std::optional<std::string> Multi::check_memory() {
   MemoryShare& share = shares_.queue;
-  if (bytes_ <= uncounted_bytes_max || share.claim(bytes_) || share.may_wait_for(bytes_)) return std::nullopt;
+  const bool is_counted = bytes_ > share.budget().allowance(uncounted_bytes_max);
+  if (!is_counted || share.claim(bytes_) || share.may_wait_for(bytes_)) return std::nullopt;
   memory_error_ = share.refusal().detail;
   return memory_error(share);
 }
@@ -83,7 +84,7 @@ void Multi::empty_queue() noexcept {
 bool Multi::settle_memory() noexcept {
   shares_.watches.shrink_to(watched_bytes_);
   shares_.queue.shrink_to(bytes_);
-  return bytes_ <= std::max(uncounted_bytes_max, shares_.queue.held());
+  return bytes_ <= std::max(shares_.queue.budget().allowance(uncounted_bytes_max), shares_.queue.held());
 }
 
 Task<void> Multi::wait_for_memory() {
