@@ -1,5 +1,8 @@
 #include "app/archiving.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
@@ -14,6 +17,8 @@
 #include "archive/archiver.h"
 #include "archive/search.h"
 #include "cli/server_commands.h"
+#include "core/calendar.h"
+#include "io/file.h"
 #include "io/log.h"
 
 namespace armazem {
@@ -38,9 +43,27 @@ class OmittedArchive final : public archive::SecondCopy {
                [this] { return std::chrono::duration<double>(MonotonicClock::now() - begun_).count(); }};
 };
 
+std::filesystem::path path_of_refusal(const std::string& data) { return std::filesystem::path(data) / refused_file; }
+
+// A container is started again whatever its exit code. Without the file, it would ask until the owner is down.
+[[noreturn]] void end_as_refused(const std::string& data, const std::string& reason) {
+  const std::filesystem::path note = path_of_refusal(data);
+  const Result<io::File> file = io::File::open(note, O_WRONLY | O_CREAT);
+  if (const Result<void> noted = file ? io::sync_path(data) : fail(file.error()); !noted) {
+    log::warn("the next start will ask again", {{"reason", noted.error().message}});
+  }
+  const std::string advice =
+      "for a drill, use 'armazem restore', which only reads. A copy keeps its data, and needs a new, empty archive. If "
+      "this server is to replace the other, stop that one, and run: rm '" +
+      note.string() + "'";
+  log::error("this server stops, because the archive is not its own", {{"reason", reason}, {"advice", advice}});
+  std::_Exit(exit_usage);
+}
+
 [[noreturn]] void end_as_replaced(const std::string& data, const Error& why) {
   set_outbox_flag(data, replaced_flag, true);
   set_outbox_flag(data, continue_flag, false);
+  if (archive::is_refusal(why)) end_as_refused(data, why.message);
   const std::string advice =
       "its data is kept; to use it, give it a new, empty archive. " + std::string(how_to_restore);
   log::error("this server stops, because the archive is not its own", {{"reason", why.message}, {"advice", advice}});
@@ -76,25 +99,39 @@ auto await_archive(const Settings& settings, Call call) {
 
 }  // namespace
 
-Result<void> prepare_for_archive(const Settings& settings, const TimeSource& time) {
-  if (settings.archive_url.empty()) return {};
-  const std::string& path = settings.rocksdb.path;
-  if (Result<void> outside = check_outside_of_data(settings, false); !outside) return outside;
-  if (Result<void> moved = finish_restore_in_place(path); !moved) return moved;
-  if (has_outbox(path)) return {};
-
+Result<bool> is_archive_empty(const Settings& settings) {
+  if (settings.archive_url.empty()) return true;
   const auto bucket = open_archive(settings, true);
   if (!bucket) return fail(bucket.error());
   const Result<std::uint64_t> oldest = await_archive(settings, [&] {
     const Result<void> outside = check_outside_of_data(settings, true);
     return outside ? archive::oldest_number(**bucket) : fail(outside.error());
   });
-  if (!oldest) return fail(oldest.error());
+  return oldest ? Result<bool>(*oldest == 0) : fail(oldest.error());
+}
+
+Result<void> prepare_for_archive(const Settings& settings, const TimeSource& time) {
+  if (settings.archive_url.empty()) return {};
+  const std::string& path = settings.rocksdb.path;
+  if (Result<void> outside = check_outside_of_data(settings, false); !outside) return outside;
+  if (Result<void> moved = finish_restore_in_place(path); !moved) return moved;
+  struct stat refusal{};
+  const bool was_refused = ::stat(path_of_refusal(path).c_str(), &refusal) == 0;
+  if (has_outbox(path) && !was_refused) return {};
+
+  const Result<bool> is_empty = is_archive_empty(settings);
+  if (!is_empty) return fail(is_empty.error());
   const Result<bool> is_unused = is_unused_directory(path);
   if (!is_unused) return fail(is_unused.error());
-  if (*oldest == 0) {
+  if (*is_empty) {
     if (*is_unused && settings.restores_if_empty) log::warn("the archive is empty, so a new, empty store begins");
-    return {};
+    std::error_code error;
+    if (was_refused) std::filesystem::remove(path_of_refusal(path), error);
+    return io::file_result(error, "remove", path_of_refusal(path));
+  }
+  if (was_refused) {
+    const std::string date = rfc3339(static_cast<std::uint64_t>(refusal.st_mtime) * 1000);
+    end_as_refused(path, "another server refused this data directory the archive at " + date);
   }
   if (!*is_unused) {
     return fail(ErrorCode::precondition, "it belongs to another store than the one in '" + path +
@@ -102,9 +139,13 @@ Result<void> prepare_for_archive(const Settings& settings, const TimeSource& tim
                                              "'armazem restore' needs one, too. " +
                                              std::string(how_to_restore));
   }
-  if (settings.restores_if_empty) return restore_and_take_over(settings, **bucket, time);
-  return fail(ErrorCode::precondition, "it holds a store, but the data directory '" + path +
-                                           "' is empty. To continue from the archive, add --restore-if-empty");
+  if (!settings.restores_if_empty) {
+    return fail(ErrorCode::precondition, "it holds a store, but the data directory '" + path +
+                                             "' is empty. To continue from the archive, add --restore-if-empty");
+  }
+  Result<void> restored = restore_and_take_over(settings, time);
+  if (!restored && archive::is_refusal(restored.error())) end_as_refused(path, restored.error().message);
+  return restored;
 }
 
 Result<std::unique_ptr<archive::SecondCopy>> start_archiver(const Settings& settings, ArchiveSource& source,

@@ -1,12 +1,7 @@
 #include "app/restoring.h"
 
-#include <fcntl.h>
-#include <sys/stat.h>
-
 #include <csignal>
 #include <cstdio>
-#include <cstdlib>
-#include <filesystem>
 #include <thread>
 #include <utility>
 
@@ -15,9 +10,7 @@
 #include "app/tiers.h"
 #include "archive/claim.h"
 #include "archive/takeover.h"
-#include "cli/server_commands.h"
 #include "core/calendar.h"
-#include "io/file.h"
 #include "io/log.h"
 
 namespace armazem {
@@ -85,42 +78,22 @@ std::string warning_of_age(const archive::ObjectHead& last, std::uint64_t now_ms
               : "If its server ran longer, the later writes are missing");
 }
 
-[[noreturn]] void end_as_refused(const std::string& reason, const std::filesystem::path& note) {
-  log::error("cannot start", {{"reason", reason},
-                              {"advice",
-                               "for a drill or a copy, use 'armazem restore', which only reads. If this server "
-                               "is to replace the other, stop that one, and run: rm '" +
-                                   note.string() + "'"}});
-  std::_Exit(exit_usage);
-}
-
 }  // namespace
 
-// A container is started again whatever its exit code. Without the note, it would ask until the owner is down for a moment.
-Result<void> restore_and_take_over(const Settings& settings, Bucket& bucket, const TimeSource& time) {
-  using Obstacle = archive::Takeover::Obstacle;
-  const std::filesystem::path note = std::filesystem::path(settings.rocksdb.path) / refused_file;
-  if (struct stat noted{}; ::stat(note.c_str(), &noted) == 0) {
-    const std::string date = rfc3339(static_cast<std::uint64_t>(noted.st_mtime) * 1000);
-    end_as_refused("another server refused this data directory the archive at " + date, note);
-  }
+Result<void> restore_and_take_over(const Settings& settings, const TimeSource& time) {
+  const auto bucket = open_archive(settings, true);
+  if (!bucket) return fail(bucket.error());
   const std::uint64_t begun_ms = time.wall_ms();
   for (int attempt = 1;; ++attempt) {
-    archive::Takeover takeover(bucket, settings.archive, time);
+    archive::Takeover takeover(**bucket, settings.archive, time);
     Result<void> restored = try_takeover(settings, takeover);
     if (restored) {
       const archive::ObjectHead& last = takeover.last();
       log::info("restored", {{"state_of", rfc3339(last.state_ms())}, {"object", object_name(last.number)}});
       const std::string warning = warning_of_age(last, begun_ms);
       if (!warning.empty()) log::warn("the restored state is old", {{"reason", warning}});
-    } else if (takeover.obstacle() == Obstacle::running_owner) {
-      const Result<io::File> file = io::File::open(note, O_WRONLY | O_CREAT);
-      Result<void> noted = file ? file->sync() : fail(file.error());
-      if (noted) noted = io::sync_path(note.parent_path());
-      if (!noted) log::warn("the next start will ask again", {{"reason", noted.error().message}});
-      end_as_refused(restored.error().message, note);
     }
-    if (takeover.obstacle() != Obstacle::outdated || attempt == takeovers_max) return restored;
+    if (!takeover.is_outdated() || attempt == takeovers_max) return restored;
     log::warn("the restore begins again", {{"reason", restored.error().message}});
   }
 }

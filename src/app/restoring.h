@@ -12,8 +12,7 @@ namespace armazem {
 [[nodiscard]] Result<void> restore_data(const Settings& settings, const std::string& to,
                                         const archive::RestorePoint& point);
 
-// Fills the unused data directory, and makes it the archive's owner. If the last owner still runs, the process ends with
-// `exit_usage`, and so does every later start, until the operator removes the directory's `refused_file`.
-[[nodiscard]] Result<void> restore_and_take_over(const Settings& settings, Bucket& bucket, const TimeSource& time);
+// Fills the unused data directory, and makes it the archive's owner. An owner that still runs causes `archive::refusal`.
+[[nodiscard]] Result<void> restore_and_take_over(const Settings& settings, const TimeSource& time);
 
 }  // namespace armazem

@@ -221,7 +221,7 @@ TEST_F(Chain, AnOwnerAlsoAnswersTheSecondClaimOfAServer) {
     EXPECT_EQ(claim.step(), Ownership::State::listening);
     ASSERT_TRUE(owner.step([] { return ClaimAnswerer::Role::owner; }));
     time.pass(Claim::step_interval);
-    EXPECT_EQ(claim.step(), Ownership::State::refused);
+    EXPECT_TRUE(is_refusal(claim.step().error()));
   }
 }
 

@@ -13,6 +13,7 @@ Result<Ownership::State> Claim::step() {
     done = notes_.claim.write(name_ + std::to_string(++texts_));
     if (done) ownership_.note_claim(time_.now());
   }
+  if (ownership_.state() == Ownership::State::refused) return fail(refusal());
   if (done) return ownership_.state();
   ownership_.note_failure();
   return fail(std::move(done.error()));

@@ -25,6 +25,10 @@ struct ClaimNotes {
   Note of_candidate{bucket, "armazem-candidate"};
 };
 
+// A directory that gets this error must not claim again, or it would win as soon as the owner is down for a moment.
+[[nodiscard]] inline Error refusal() { return {ErrorCode::precondition, "another server still writes to the archive"}; }
+[[nodiscard]] inline bool is_refusal(const Error& error) { return error.message == refusal().message; }
+
 class Claim {
  public:
   static constexpr std::chrono::milliseconds step_interval{500};
@@ -42,7 +46,7 @@ class Claim {
         seen_{end.number, end.occasion == Occasion::stop, ""},
         ownership_(time.now() + (by == By::empty_newcomer ? wait_for_stop : std::chrono::seconds(0))) {}
 
-  // Call it until the claim is won or refused. It may be called again after a failure.
+  // Call it until the claim is won, or it gives the `refusal`. It may be called again after any other failure.
   [[nodiscard]] Result<Ownership::State> step();
   [[nodiscard]] std::uint64_t newest() const noexcept { return seen_.newest; }
 

@@ -81,10 +81,6 @@ Result<void> Sender::pursue_claim() {
   const Result<Ownership::State> state = claim_->step();
   if (!state) return fail(state.error());
   has_claimed_ = true;
-  if (*state == Ownership::State::refused) {
-    return fail(ErrorCode::precondition,
-                "another server still writes to the archive, so this data directory is a copy");
-  }
   // The check finds out whose a new object is. An owner that has stopped is silent, but has left this directory behind.
   if (*state != Ownership::State::won) return claim_->newest() == newest ? Result<void>() : check();
   if (Result<void> checked = check(); !checked) return checked;

@@ -25,11 +25,8 @@ Result<void> Takeover::restore(const Steps& steps, std::uint64_t random) {
     const Result<Ownership::State> state = claim.step();
     if (!state) return fail(state.error());
     if (*state == Ownership::State::won) return catch_up(steps, claim.newest());
-    if (*state == Ownership::State::refused) break;
     if (Result<void> paused = steps.pause(); !paused) return paused;
   }
-  obstacle_ = Obstacle::running_owner;
-  return fail(ErrorCode::precondition, "another server still writes to the archive. Stop it first");
 }
 
 Result<void> Takeover::catch_up(const Steps& steps, std::uint64_t newest) {
@@ -40,7 +37,7 @@ Result<void> Takeover::catch_up(const Steps& steps, std::uint64_t newest) {
     if (!object && object.error().code != ErrorCode::data_damaged) return fail(object.error());
     // A copy that follows a gap does not delete the keys that were deleted in it.
     if (!object || object->head.restore_from == 0 || object->head.previous_hash != last_.hash) {
-      obstacle_ = Obstacle::outdated;
+      is_outdated_ = true;
       return fail(ErrorCode::unavailable, "the archive got a gap during the restore");
     }
     if (Result<void> applied = steps.apply(*object, goal); !applied) return applied;
@@ -74,7 +71,7 @@ Result<void> Takeover::finish(Bucket& outbox, std::uint64_t position, const Iden
   head.position = position;
   const SealedObject object = seal(std::move(head), "");
   if (Result<void> published = publish(bucket_, object); !published) {
-    if (means_replaced(published.error())) obstacle_ = Obstacle::outdated;
+    if (means_replaced(published.error())) is_outdated_ = true;
     return published;
   }
   // The sender probes again, so a passing failure need not cost the whole restore.

@@ -20,11 +20,6 @@ class Takeover {
     std::function<Result<void>()> pause;  // It waits for Claim::step_interval.
     std::launch launch = std::launch::async;
   };
-  enum class Obstacle : std::uint8_t {
-    none,
-    running_owner,
-    outdated,  // What was applied cannot be continued. A new takeover may succeed.
-  };
 
   // All must outlive it.
   Takeover(Bucket& bucket, const Options& options, const TimeSource& time)
@@ -36,8 +31,8 @@ class Takeover {
   // number in the archive, and then stores the object in the directory's `outbox`.
   [[nodiscard]] Result<void> finish(Bucket& outbox, std::uint64_t position, const Identity& identity);
 
-  // Returns whether another server has caused the failure of one of these.
-  [[nodiscard]] Obstacle obstacle() const noexcept { return obstacle_; }
+  // Returns whether one of these has failed because what was applied cannot be continued. A new takeover may succeed.
+  [[nodiscard]] bool is_outdated() const noexcept { return is_outdated_; }
   [[nodiscard]] const ObjectHead& last() const noexcept { return last_; }
 
  private:
@@ -48,7 +43,7 @@ class Takeover {
   const Options& options_;
   const TimeSource& time_;
   ObjectHead last_;
-  Obstacle obstacle_ = Obstacle::none;
+  bool is_outdated_ = false;
 };
 
 }  // namespace armazem::archive

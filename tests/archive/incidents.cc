@@ -82,6 +82,13 @@ void Simulation::copy_of_running_server() {
   copy->options.keep = 1s;
   copy->start(link_);
   expect_exit(*copy, true);
+  // Production crashes, and the copy's container is started again.
+  if (!copy->was_refused) {
+    copy->has_exited = false;
+    copy->start(link_);
+    expect_exit(*copy, false);
+  }
+  server_->start(link_);
 }
 
 void Simulation::staging_gets_the_url() {

@@ -39,6 +39,7 @@ struct ModelServer {
   bool send() {
     const Result<bool> sent = sender->step();
     has_exited = has_exited || (!sent && archive::means_replaced(sent.error()));
+    was_refused = was_refused || (!sent && archive::is_refusal(sent.error()));
     return sent.value_or(false);
   }
   void pack_and_send() {
@@ -67,6 +68,7 @@ struct ModelServer {
   archive::Options options;
   archive::Identity identity;
   bool has_exited = false;
+  bool was_refused = false;  // The program notes that in the data directory, and then starts no archiver.
 
   Bucket* bucket = nullptr;
   std::optional<archive::Outbox> outbox;

@@ -12,6 +12,7 @@ enum class Bug {
   forgets_inheritance,
   trusts_empty_objects,
   any_change_is_rival,
+  hides_a_refusal,
   overlooks_numbered_notes,
   // These were the rules of 0.4.0.
   ignores_claims,

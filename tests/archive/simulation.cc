@@ -94,7 +94,7 @@ Simulation::Server Simulation::take_over(const Options& flags, const std::functi
       next->start(link_);
       return next;
     }
-    if (takeover.obstacle() != Takeover::Obstacle::outdated) return nullptr;
+    if (!takeover.is_outdated()) return nullptr;
   }
 }
 

@@ -9,6 +9,7 @@ import subprocess
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 
@@ -69,6 +70,38 @@ def test_a_refused_drill_stays_refused_until_it_is_confirmed(directory: Archive)
     assert directory.names() == before
     subprocess.run(["sh", "-ec", command], check=True)
     assert ask(directory.serve("--restore-if-empty", data=data), "GET", "key") == b"production"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("then", ["it is confirmed", "it gets its own archive"])
+def test_a_refused_copy_stays_refused_when_production_crashes(directory: Archive, then: str) -> None:
+    production = production_of(directory)
+
+    def refused_copy() -> Path | None:
+        """An idle owner adds an object each minute, which would leave the copy behind anyway."""
+        production.process.send_signal(signal.SIGSTOP)
+        try:
+            before, copy = directory.names(), shutil.copytree(production.data, directory.new_path())
+        finally:
+            production.process.send_signal(signal.SIGCONT)
+        said = directory.refusal(copy, code=2)
+        return copy if "another server still writes" in said and directory.names() == before else None
+
+    copy = until(refused_copy, 120, "a copy that is refused")
+    production.kill()
+    before = directory.names()
+    [command] = re.findall(r"run: (rm '.*?')", directory.refusal(copy, code=2))
+    assert directory.names() == before
+    if then == "it is confirmed":
+        subprocess.run(["sh", "-ec", command], check=True)
+        directory.assert_equals(directory.serve(data=copy))
+    else:
+        (own := directory.new_path()).mkdir()
+        staging = directory.start_server("--redis-port", 0, "--archive", own, data=copy)
+        until_archived(staging)
+        staging.stop()
+        assert ask(staging.restart(), "GET", "key") == b"production"
+        directory.assert_equals(production.restart())
 
 
 def test_rolling_deployments_end_with_one_server_that_has_all(archive: Archive) -> None:
