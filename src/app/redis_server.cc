@@ -44,6 +44,7 @@ Result<io::File> prepare_redis_folder(const Settings& settings) {
       .store = (std::filesystem::weakly_canonical(std::filesystem::absolute(settings.rocksdb.path)) / "").parent_path(),
       .maker = embedded_store_maker(settings),
       .restore = restore,
+      .is_archive_empty = [&settings] { return is_archive_empty(settings).value_or(false); },
       .check = [&settings] { return check_data_directory(settings.rocksdb); },
       .replay = {settings.value_bytes_max, settings.group_commit.page_bytes, redis.files.may_be_torn},
       .accepts_losses = redis.accepts_losses,

@@ -135,6 +135,7 @@ class Preparation {
       if (options_.keep == own) return has_store() ? keep_store({}) : load(std::nullopt);
       text.append(". To ").append(question.otherwise).append(", set ARMAZEM_KEEP=" + own);
     }
+    const bool can_load = options_.is_archive_empty();
     for (const FileKind kind : {FileKind::log_folder, FileKind::single_log, FileKind::dump}) {
       const DataFiles files = of_kind(question.files, kind);
       if (files.empty()) continue;
@@ -143,10 +144,11 @@ class Preparation {
         continue;
       }
       const DataFile& file = newest_of(files);
-      if (options_.keep == answer("redis", file.name)) return load(kind);
+      if (can_load && options_.keep == answer("redis", file.name)) return load(kind);
       text += ". To load " + path_of(file) + " of " + date_of(file) +
               (has_store() ? " and keep the store as " + free_name().string() : "") +
-              ", set ARMAZEM_KEEP=" + answer("redis", file.name);
+              ", set ARMAZEM_KEEP=" + answer("redis", file.name) +
+              (can_load ? "" : " and ARMAZEM_ARCHIVE to a new, empty archive");
     }
     return stop_start(text);
   }
@@ -222,9 +224,11 @@ class Preparation {
     const Result<StoreHistory> history = history_of(store_, note_.equal_at);
     if (!history) return fail(history.error());
     const std::optional<FileKind> kind = certain_kind();
-    if (kind == changed_.front().kind && !history->is_written) return load(kind, note_.equal_at.position == 0);
-    const std::string doubt =
-        history->is_written ? "the store was last written at " + history->last_write : why_it_is_not_certain();
+    std::string doubt;
+    if (history->is_written) doubt = "the store was last written at " + history->last_write;
+    else if (kind != changed_.front().kind) doubt = why_it_is_not_certain();
+    else if (!options_.is_archive_empty()) doubt = "the archive is in use or does not answer";
+    else return load(kind, note_.equal_at.position == 0);
     return ask(
         {path_of(newest_of(changed_)) + " is new to the store " + store_.string() + ", or was put back, but " + doubt,
          changed_, "serve the store", history->end});

@@ -27,6 +27,8 @@ struct FolderOptions {
   StoreMaker maker;
   // It is called if there is no store, and may make one of an archive.
   std::function<Result<void>()> restore;
+  // A loaded store cannot continue the archive of the store that it replaces. It is true without an archive.
+  std::function<bool()> is_archive_empty;
   // It is called if the store's folder has files, and changes nothing. A mixed or damaged store is data_damaged.
   std::function<Result<void>()> check;
   ReplayOptions replay;

@@ -200,6 +200,27 @@ def test_an_old_dump_does_not_replace_the_archive(volume: Volume, tmp_path_facto
     visit(volume, "2", "RENAME loaded b", ARMAZEM_KEEP=volume.choice("armazem", **variables), **variables)
 
 
+@pytest.mark.parametrize("commands", ["SET a today; SAVE", "SET a today"])
+@pytest.mark.parametrize("side", ["redis", "armazem"])
+def test_a_dump_is_put_back_while_the_archive_is_on(volume: Volume, tmp_path: Path, commands: str, side: str) -> None:
+    (old := tmp_path / "old").mkdir()
+    (new := tmp_path / "new").mkdir()
+    volume.fill("SET a monday")
+    monday = volume.dump.read_bytes()
+    visit(volume, "monday", commands, ARMAZEM_ARCHIVE=str(old))
+    volume.dump.write_bytes(monday)
+    said = volume.refusal(ARMAZEM_ARCHIVE=str(old))
+    assert not list(volume.path.glob("armazem.*/CURRENT")) and "ARMAZEM_ARCHIVE to a new, empty archive" in said
+    choice = volume.choice(side, ARMAZEM_ARCHIVE=str(old))
+    if side == "armazem":
+        visit(volume, "today", ARMAZEM_KEEP=choice, ARMAZEM_ARCHIVE=str(old))
+        return
+    assert volume.choice(side, ARMAZEM_KEEP=choice, ARMAZEM_ARCHIVE=str(old)) == choice
+    assert not list(volume.path.glob("armazem.*/CURRENT"))
+    for _ in range(2):
+        visit(volume, "monday", ARMAZEM_KEEP=choice, ARMAZEM_ARCHIVE=str(new))
+
+
 def test_a_volume_is_restored_after_a_crash(volume: Volume, tmp_path: Path) -> None:
     with volume.ours() as redis:
         send(redis, "SET a saved; SAVE; SET a copied")
