@@ -7,6 +7,7 @@
 #include <array>
 #include <cerrno>
 #include <fstream>
+#include <utility>
 
 #include "core/text.h"
 #include "io/file.h"
@@ -120,6 +121,13 @@ Result<DataFiles> find_data_files(const FileOptions& options) {
     if (const std::optional<FileStamp>& found = *stamp) files.push_back({one.name, one.kind, *found});
   }
   return files;
+}
+
+DataFiles find_unused_logs(FileOptions options) {
+  if (std::exchange(options.is_append_only, true)) return {};
+  DataFiles logs = find_data_files(options).value_or(DataFiles());
+  std::erase_if(logs, [](const DataFile& file) { return file.kind == FileKind::dump; });
+  return logs;
 }
 
 // Each piece is hashed together with the digest of all before it.

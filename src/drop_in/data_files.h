@@ -37,6 +37,8 @@ using DataFiles = std::vector<DataFile>;
 // Returns the files that Redis would write with these settings. Any other may belong to another server. They come in the
 // order of the kinds, with a manifest before its parts, and without their digests.
 [[nodiscard]] Result<DataFiles> find_data_files(const FileOptions& options);
+// Returns the logs that would count with appendonly yes, if that is not set and they can be listed.
+[[nodiscard]] DataFiles find_unused_logs(FileOptions options);
 // Returns nullopt if the file does not exist.
 [[nodiscard]] Result<std::optional<FileStamp>> stamp_of(const std::filesystem::path& path);
 [[nodiscard]] Result<std::string> digest_of_file(const std::filesystem::path& path);

@@ -211,9 +211,6 @@ class Preparation {
                       ". If this is another server, move its files to a dir of its own",
                   present_, "serve the store under the new names"});
     }
-    // The files that count now lack the store's writes, also those that a SAVE has put into other files.
-    const bool has_other_files = !note_.names.empty() && note_.is_append_only != options_.files.is_append_only;
-    if (has_other_files && note_.equal_at.position != 0) note_.equal_at = {};
     const Result<bool> is_behind = is_behind_its_note();
     if (!is_behind) return fail(is_behind.error());
     if (*is_behind) changed_ = present_;
@@ -221,7 +218,8 @@ class Preparation {
       warn_that_files_are_not_loaded();
       return keep_store(note_.equal_at);
     }
-    const Result<StoreHistory> history = history_of(store_, note_.equal_at);
+    const bool lacks_save = options_.files.is_append_only && note_.log_lacks_save;
+    const Result<StoreHistory> history = history_of(store_, lacks_save ? StoreMark() : note_.equal_at);
     if (!history) return fail(history.error());
     const std::optional<FileKind> kind = certain_kind();
     std::string doubt;
@@ -262,10 +260,30 @@ class Preparation {
     return files;
   }
 
-  Result<void> keep_store(const StoreMark& equal_at) { return write_note(store_, equal_at, note_.item_sizes); }
+  Result<void> keep_store(const StoreMark& equal_at) {
+    StoreNote note = note_;
+    note.equal_at = equal_at;
+    note.files = known_files(0);
+    note.names = names();
+    return note.write(store_);
+  }
 
-  Result<void> write_note(const fs::path& store, const StoreMark& equal_at, redis_files::ItemSizes sizes) const {
-    return StoreNote{equal_at, present_, {}, sizes, names(), options_.files.is_append_only}.write(store);
+  // A start with appendonly no must not make the logs new to a later start. The store has the data of those that have
+  // not changed, and of those that were written no later than the dump that it was loaded from.
+  [[nodiscard]] DataFiles known_files(std::uint64_t dump_ns) const {
+    DataFiles known = find_unused_logs(options_.files);
+    const auto erase_newer = [&](const DataFiles& listed, bool is_listed) {
+      std::erase_if(known, [&](const DataFile& log) {
+        return log.stamp.written_ns > dump_ns &&
+               (std::ranges::count(listed, log.name, &DataFile::name) > 0) == is_listed;
+      });
+    };
+    erase_newer(note_.files, false);  // A neighbour's log is not read at every start.
+    const Result<DataFiles> changed = note_.find_changed(known, options_.files, store_);
+    if (!changed) return present_;
+    erase_newer(*changed, true);
+    known.insert(known.end(), present_.begin(), present_.end());
+    return known;
   }
 
   [[nodiscard]] Result<StoreHistory> history_of(const fs::path& folder, const StoreMark& mark) const {
@@ -292,11 +310,17 @@ class Preparation {
     LoadRequest request{*files, kind != FileKind::dump, into, options_.replay, options_.accepts_losses};
     request.options.is_before_redis_7 = kind == FileKind::single_log;
     if (auto loaded = load_store(request, options_.maker); !loaded) return loaded;
-    if (kind == FileKind::dump && !options_.files.is_append_only) warn_about_newer_logs();
+    const std::uint64_t dump_ns = kind == FileKind::dump ? present_.back().stamp.written_ns : 0;
+    if (const DataFiles logs = find_unused_logs(options_.files);
+        kind && !logs.empty() && newest_of(logs).stamp.written_ns > dump_ns) {
+      log::warn("a file is newer than the dump, but only --appendonly yes loads it",
+                {{"file", path_of(newest_of(logs))}});
+    }
     const Result<StoreHistory> history = history_of(into, {});
     if (!history) return fail(history.error());
     // If Redis would load other files, a change of those says nothing about the data that is loaded here.
-    return write_note(into, kind == certain_kind() ? history->end : StoreMark(), item_sizes_of(*files));
+    const StoreMark equal_at = kind == certain_kind() ? history->end : StoreMark();
+    return StoreNote{equal_at, known_files(dump_ns), {}, item_sizes_of(*files), names()}.write(into);
   }
 
   // A dump that SAVE has written names no server.
@@ -305,14 +329,6 @@ class Preparation {
     std::string head(head_bytes, '\0');
     if (!files.empty()) std::ifstream(files.front()).read(head.data(), head_bytes);
     return head.find("-ver") == std::string::npos ? note_.item_sizes : redis_files::item_sizes_of_dump(head);
-  }
-
-  void warn_about_newer_logs() const {
-    FileOptions with_logs = options_.files;
-    with_logs.is_append_only = true;
-    const DataFiles all = find_data_files(with_logs).value_or(present_);
-    if (all.empty() || newest_of(all).stamp.written_ns <= present_.back().stamp.written_ns) return;
-    log::warn("a file is newer than the dump, but only --appendonly yes loads it", {{"file", path_of(newest_of(all))}});
   }
 
   [[nodiscard]] fs::path free_name() const {

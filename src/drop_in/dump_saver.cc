@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <span>
 #include <tuple>
 #include <utility>
 
@@ -69,14 +70,16 @@ class NewFiles {
     if (!originals) return fail(originals.error());
     StoreNote after = during;
     after.equal_at = mark;
-    after.files.clear();
+    after.log_lacks_save = !find_unused_logs(options_.files).empty();
+    std::erase_if(after.files,
+                  [&](const DataFile& file) { return !after.log_lacks_save || file.name == names_.back(); });
     for (const std::string& name : names_) {
       after.files.push_back({.name = name, .digest = *digest, .origin = DataFile::Origin::saved});
       during.files.push_back(after.files.back());
     }
     if (auto noted = during.write(options_.store); !noted) return noted;
     if (auto replaced = replace(*originals); !replaced) return replaced;
-    for (DataFile& file : after.files)
+    for (DataFile& file : std::span(after.files).last(names_.size()))
       file.stamp = stamp_of(folder_ / file.name).value_or(std::nullopt).value_or(FileStamp());
     return after.write(options_.store);
   }

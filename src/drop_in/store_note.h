@@ -24,9 +24,9 @@ struct StoreNote {
   FileStamp volume = {};  // It is of a file that nothing writes, and shows that the whole volume was copied.
   // SAVE writes the form of the server that the data came from.
   redis_files::ItemSizes item_sizes = redis_files::ItemSizes::padded;
-  // These are the settings of the store's server, as flags. 0.5.0 did not note them.
-  std::string names = {};
-  bool is_append_only = false;
+  // 0.5.0 did not note the rest.
+  std::string names = {};  // These are the settings of the store's server, as flags.
+  bool log_lacks_save = false;  // The last SAVE has left a log as it was, so `equal_at` holds only for the dump.
 
   // A missing or damaged note is an empty one.
   [[nodiscard]] static StoreNote read(const std::filesystem::path& store);

@@ -163,6 +163,43 @@ def test_appendonly_was_forgotten(volume: Volume) -> None:
     visit(volume, "new", "PING", *AOF)
 
 
+@pytest.mark.parametrize("before", ["SET a 2", "SET a 2; SAVE"])
+@pytest.mark.parametrize("meanwhile", ["PING", "SET b 1", "SET b 1; SAVE"])
+def test_one_start_without_appendonly_raises_no_question(volume: Volume, before: str, meanwhile: str) -> None:
+    volume.fill("SET a 1", *AOF)
+    visit(volume, "1", before, *AOF)
+    shutil.copytree(volume.path.rename(volume.path.with_name("old")), volume.path)
+    visit(volume, "2", meanwhile)
+    visit(volume, "2", "PING", *AOF)
+    assert not list(volume.path.glob("armazem.*/CURRENT"))
+
+
+def test_a_first_start_without_appendonly_raises_no_question(volume: Volume) -> None:
+    volume.fill("SET a 1", *AOF)
+    visit(volume, "1", "SET a 2")
+    visit(volume, "2", "PING", *AOF)
+
+
+def test_a_visit_of_redis_is_loaded_after_a_change_of_appendonly(volume: Volume) -> None:
+    with volume.ours() as redis:
+        send(redis, "SET a 1; SAVE")
+    visit(volume, "1", "PING", *AOF)
+    volume.fill("SET a 2", *AOF)
+    visit(volume, "2", "SET a 3; SAVE", *AOF)
+    visit(volume, "3", "SAVE")
+    volume.fill("APPEND a 4", *AOF)
+    visit(volume, "34", "PING", *AOF)
+
+
+def test_a_log_that_has_missed_a_save_needs_a_choice(volume: Volume) -> None:
+    volume.fill("SET a 1", *AOF)
+    visit(volume, "1", "PING", *AOF)
+    visit(volume, "1", "SET a 2; SAVE")
+    visit(volume, "2", "PING", *AOF)
+    volume.fill("SET b 1", *AOF)
+    visit(volume, "2", "PING", *AOF, ARMAZEM_KEEP=volume.choice("armazem", *AOF))
+
+
 def test_the_store_is_elsewhere(volume: Volume, tmp_path: Path) -> None:
     elsewhere = str(tmp_path / "store")
     volume.fill("SET a 1")
