@@ -81,7 +81,7 @@ Result<DataFiles> names_of_logs(const FileOptions& options) {
     }
     if (error) return fail(io::file_result(error, "list", folder).error());
     std::ranges::sort(names, {}, &DataFile::name);
-    names.insert(names.begin(), DataFile{prefix + options.log + ".manifest", FileKind::log_folder});
+    names.insert(names.begin(), DataFile{manifest_name(options), FileKind::log_folder});
   }
   names.push_back({options.log, FileKind::single_log});
   return names;
@@ -147,8 +147,7 @@ Result<std::string> digest_of_file(const fs::path& path) {
 }
 
 Result<std::vector<fs::path>> files_to_load(const FileOptions& options, FileKind kind) {
-  if (kind == FileKind::log_folder)
-    return files_of_manifest(options.folder / options.log_folder / (options.log + ".manifest"));
+  if (kind == FileKind::log_folder) return files_of_manifest(options.folder / manifest_name(options));
   return std::vector{options.folder / (kind == FileKind::dump ? options.dump : options.log)};
 }
 

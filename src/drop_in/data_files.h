@@ -34,6 +34,10 @@ struct DataFile {
 };
 using DataFiles = std::vector<DataFile>;
 
+[[nodiscard]] inline std::string manifest_name(const FileOptions& options) {
+  return options.log_folder + "/" + options.log + ".manifest";
+}
+
 // Returns the files that Redis would write with these settings. Any other may belong to another server. They come in the
 // order of the kinds, with a manifest before its parts, and without their digests.
 [[nodiscard]] Result<DataFiles> find_data_files(const FileOptions& options);

@@ -5,7 +5,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <iomanip>
 #include <span>
+#include <sstream>
 #include <tuple>
 #include <utility>
 
@@ -19,8 +21,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-fs::path unfinished_path(const FileOptions& options, const std::string& name) {
-  return options.folder / ("temp-armazem-" + name);
+fs::path unfinished_path(const FileOptions& options, const fs::path& name) {
+  return options.folder / name.parent_path() / ("temp-armazem-" + name.filename().string());
 }
 
 // The files of one SAVE. The log is a copy and no link, because Redis appends to it.
@@ -31,16 +33,12 @@ class NewFiles {
   Result<void> open() {
     const Result<DataFiles> old = find_data_files(options_.files);
     if (!old) return fail(old.error());
+    if (!old->empty()) like_ = folder_ / old->back().name;
     if (options_.files.is_append_only) names_.push_back(options_.files.log);
     names_.push_back(options_.files.dump);
     for (const std::string& name : names_) {
-      Result<io::File> file = io::File::open(unfinished_path(options_.files, name), O_WRONLY | O_CREAT | O_EXCL);
+      Result<io::File> file = create_unfinished(name);
       if (!file) return fail(file.error());
-      // Redis, and the user of a backup script, must still be able to read it.
-      if (struct stat like{}; !old->empty() && ::stat((folder_ / old->back().name).c_str(), &like) == 0) {
-        ::fchmod(file->descriptor(), (like.st_mode & 0666U) | 0600U);
-        std::ignore = ::fchown(file->descriptor(), like.st_uid, like.st_gid);
-      }
       files_.push_back(std::move(*file));
     }
     return {};
@@ -79,22 +77,37 @@ class NewFiles {
     }
     if (auto noted = during.write(options_.store); !noted) return noted;
     if (auto replaced = replace(*originals); !replaced) return replaced;
+    if (!originals->empty() && originals->front().kind == FileKind::log_folder) {
+      if (auto removed = remove_log_folder(*originals, *digest, during); !removed) return removed;
+    }
     for (DataFile& file : std::span(after.files).last(names_.size()))
       file.stamp = stamp_of(folder_ / file.name).value_or(std::nullopt).value_or(FileStamp());
     return after.write(options_.store);
   }
 
  private:
-  // Returns the files whose bytes no SAVE has written.
+  // Redis, and the user of a backup script, must still be able to read it.
+  [[nodiscard]] Result<io::File> create_unfinished(const std::string& name) const {
+    Result<io::File> file = io::File::open(unfinished_path(options_.files, name), O_WRONLY | O_CREAT | O_EXCL);
+    if (struct stat like{}; file && ::stat(like_.c_str(), &like) == 0) {
+      ::fchmod(file->descriptor(), (like.st_mode & 0666U) | 0600U);
+      std::ignore = ::fchown(file->descriptor(), like.st_uid, like.st_gid);
+    }
+    return file;
+  }
+
+  // Returns the files whose bytes no SAVE has written, and whatever a crash has left in the folder of logs.
   [[nodiscard]] Result<DataFiles> find_originals(const StoreNote& note) const {
     Result<DataFiles> files = find_data_files(options_.files);
     if (auto compared = files ? note.find_changed(*files, options_.files, options_.store) : files; !compared)
       return compared;
-    std::erase_if(*files, [](const DataFile& file) { return file.origin == DataFile::Origin::saved; });
+    std::erase_if(*files, [](const DataFile& file) {
+      return file.origin == DataFile::Origin::saved && file.kind != FileKind::log_folder;
+    });
     return files;
   }
 
-  // No name is ever without a file. Redis prefers a log with a manifest, so that goes when the new files are in place.
+  // No name is ever without a file.
   Result<void> replace(const DataFiles& originals) const {
     fs::path kept = folder_ / "before-armazem";
     std::error_code error;
@@ -103,7 +116,7 @@ class NewFiles {
     }
     Result<void> done = io::file_result(error, "create", kept);
     for (const DataFile& file : originals) {
-      if (done && file.kind != FileKind::log_folder) done = keep_copy(folder_ / file.name, kept / file.name);
+      if (done) done = keep_copy(folder_ / file.name, kept / file.name);
     }
     for (const std::string& name : names_) {
       if (done) done = io::rename_durably(unfinished_path(options_.files, name), folder_ / name);
@@ -112,38 +125,60 @@ class NewFiles {
         fs::remove_all(kept, error);  // Nothing was replaced, and each new try would add another copy.
       }
     }
-    if (!done || originals.empty() || originals.front().kind != FileKind::log_folder) return done;
-    return move_log_folder(originals, kept);
+    return done;
   }
 
-  // Redis cannot start on some parts of a log without their manifest. So the folder goes in one step, unless another
-  // server has files in it.
-  Result<void> move_log_folder(const DataFiles& originals, const fs::path& kept) const {
-    const fs::path folder = folder_ / options_.files.log_folder;
-    const fs::path target = kept / options_.files.log_folder;
-    std::error_code error;
-    const auto entries = std::distance(fs::directory_iterator(folder, error), fs::directory_iterator());
-    const bool is_ours = !error && entries == std::ranges::count(originals, FileKind::log_folder, &DataFile::kind);
-    if (is_ours && io::rename_durably(folder, target)) return {};
-    fs::create_directory(target, error);
-    Result<void> done = error ? io::file_result(error, "create", target) : io::sync_path(kept);
-    for (const DataFile& file : originals) {
-      if (done && file.kind == FileKind::log_folder) done = io::rename_durably(folder_ / file.name, kept / file.name);
+  // Redis prefers a log with a manifest. It stops if a part of that is missing, and without a manifest it appends to a
+  // stray LOG.1.incr.aof and replays it. So the old parts go while the manifest names only a link to the new log.
+  // The link's number begins with 0, so Redis never takes its name for a new part.
+  Result<void> remove_log_folder(const DataFiles& originals, const std::string& digest, StoreNote& note) const {
+    const FileOptions& files = options_.files;
+    const std::string manifest = manifest_name(files);
+    const std::string stem = files.log_folder + "/" + files.log + ".";
+    std::string link = stem + "0.incr.aof";
+    while (std::ranges::count(originals, link, &DataFile::name) > 0) link.insert(stem.size(), "0");
+    std::ostringstream line;
+    line << "file " << std::quoted(fs::path(link).filename().string()) << " seq 1 type i\n";
+
+    const Result<io::File> file = create_unfinished(manifest);
+    Result<void> done = file ? file->write(line.str()) : fail(file.error());
+    if (done) done = file->sync();
+    const auto of_manifest = done ? digest_of_file(unfinished_path(files, manifest)) : fail(done.error());
+    if (!of_manifest) return fail(of_manifest.error());
+    note.files.push_back({.name = manifest, .digest = *of_manifest});
+    note.files.push_back({.name = link, .digest = digest, .origin = DataFile::Origin::saved});
+    done = note.write(options_.store);
+    if (done) done = keep_copy(folder_ / files.log, folder_ / link);
+    if (done) done = io::rename_durably(unfinished_path(files, manifest), folder_ / manifest);
+    for (const DataFile& old : originals) {
+      if (done && old.kind == FileKind::log_folder && old.name != manifest) done = remove_durably(folder_ / old.name);
     }
+    if (done) done = remove_durably(folder_ / manifest);
+    if (done) done = remove_durably(folder_ / link);
+    ::rmdir((folder_ / files.log_folder).c_str());  // It stays if another server has files in it.
     return done;
+  }
+
+  static Result<void> remove_durably(const fs::path& file) {
+    std::error_code error;
+    fs::remove(file, error);
+    return error ? io::file_result(error, "remove", file) : io::sync_path(file.parent_path());
   }
 
   static Result<void> keep_copy(const fs::path& file, const fs::path& copy) {
     std::error_code error;
+    const bool has_new_folder = fs::create_directory(copy.parent_path(), error);
     fs::create_hard_link(file, copy, error);
     if (error) fs::copy_file(file, copy, error);
     Result<void> done = io::file_result(error, "create", copy);
     if (done && !fs::is_symlink(copy, error)) done = io::sync_path(copy);
+    if (done && has_new_folder) done = io::sync_path(copy.parent_path().parent_path());
     return done ? io::sync_path(copy.parent_path()) : done;
   }
 
   const SaverOptions& options_;
   const fs::path& folder_ = options_.files.folder;
+  fs::path like_;  // New files get its owner and mode.
   std::vector<std::string> names_;
   std::vector<io::File> files_;
   bool has_written_ = false;
@@ -225,7 +260,7 @@ Task<Result<void>> DumpSaver::save(Progress& progress) {
 }
 
 void DumpSaver::remove_unfinished() const {
-  for (const std::string& name : {options_.files.dump, options_.files.log}) {
+  for (const std::string& name : {options_.files.dump, options_.files.log, manifest_name(options_.files)}) {
     ::unlink(unfinished_path(options_.files, name).c_str());
   }
 }

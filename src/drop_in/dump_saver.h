@@ -1,8 +1,9 @@
 // Writes one moment of the store as the files that Redis would load. Clients are served meanwhile.
 //
 // Order of effects: the new files are written and synced under other names. The store's note learns their digests. Files
-// that no SAVE has written are kept in before-armazem/. The new files get their names, and only then does the note say
-// that they equal the store. So after a crash Redis finds its old data or the new, and we serve the store.
+// that no SAVE has written are kept in before-armazem/. The new files get their names, and our part of the folder of
+// logs is removed. Only then does the note say that they equal the store. So after a crash at any step, Redis finds its
+// old data or the new, and we serve the store.
 #pragma once
 
 #include <atomic>

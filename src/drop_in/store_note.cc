@@ -105,8 +105,8 @@ Result<void> StoreNote::backdate_saved_files(const std::filesystem::path& folder
   Result<void> backdated;
   for (DataFile* file : saved) {
     if (backdated) backdated = backdate(folder / file->name);
-    file->stamp = stamp_or_none(folder / file->name);
   }
+  for (DataFile* file : saved) file->stamp = stamp_or_none(folder / file->name);  // Two names may be of one file.
   const Result<void> noted = write(store);
   return noted ? backdated : noted;
 }

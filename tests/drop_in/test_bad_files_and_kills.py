@@ -1,6 +1,7 @@
 """A bad file, a full disk or a kill stops a load or a SAVE, and loses nothing."""
 
 import contextlib
+import itertools
 import random
 import shutil
 import subprocess
@@ -142,3 +143,43 @@ def test_kills_at_random_moments(volume: Volume, seeded: random.Random, kind: tu
             send(redis, "SAVE")
             save_seconds = time.monotonic() - begun
         volume.fill("INCR 1", *kind)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("server", "is_shared"),
+    [("debian", True), ("valkey-9.1", False), pytest.param("redis-8.8", True, marks=pytest.mark.repeats)],
+)
+def test_a_kill_at_each_step_of_a_save(volume: Volume, tmp_path: Path, server: str, is_shared: bool) -> None:
+    """Redis may adopt a stray part of a log, which shows only at its second start."""
+    neighbour = (*AOF, "--appendfilename", "cache.aof", "--dbfilename", "cache.rdb")
+    volume.fill("RPUSH jobs old", *AOF, server=server)
+    if is_shared:
+        volume.fill("SET a neighbour", *neighbour, server=server)
+    with volume.ours(*AOF) as redis:
+        send(redis, "RPUSH jobs new")
+    begun = volume.path.rename(tmp_path / "begun")
+
+    def assert_redis_finds(*states: list[bytes]) -> None:
+        copy = shutil.copytree(volume.path, tmp_path / "copy", ignore=shutil.ignore_patterns("armazem*"))
+        with volume.theirs(*AOF, "--dir", str(copy), server=server) as redis:
+            assert (jobs := redis("LRANGE", "jobs", 0, -1)) in states
+            send(redis, "RPUSH jobs later")
+        with volume.theirs(*AOF, "--dir", str(copy), server=server) as redis:
+            assert redis("LRANGE", "jobs", 0, -1) == [*jobs, b"later"]
+        shutil.rmtree(copy)
+
+    for step in itertools.count(1):
+        shutil.copytree(begun, volume.path)
+        with volume.starting(*AOF):
+            volume.wait_until_ready()
+            if volume.save_until_sync(step):
+                break
+        assert_redis_finds([b"old"], [b"old", b"new"])
+        for commands in "RPUSH jobs newer", "SAVE":
+            with volume.ours(*AOF) as redis:
+                send(redis, commands)
+        assert_redis_finds([b"old", b"new", b"newer"])
+        assert all(path.name.startswith("cache.aof") for path in volume.path.glob("appendonlydir/*"))
+        shutil.rmtree(volume.path)
+    assert step > 10 and (volume.path / "appendonlydir").exists() == is_shared

@@ -96,6 +96,26 @@ class Volume:
         with self.starting(*arguments, **variables), self._connected() as redis:
             yield redis
 
+    def save_until_sync(self, number: int) -> bool:
+        """Sends SAVE to our server, and kills that at this sync of a file or a folder. Returns whether SAVE came first."""
+        if not shutil.which("strace"):
+            pytest.skip("strace is not installed")
+        threads = Path(f"/proc/{self.process.pid}/task").glob("*/comm")
+        [saver] = [name.parent.name for name in threads if name.read_text().startswith("save")]
+        command = ["strace", "-o", "/dev/null", "-e", f"inject=fsync:signal=KILL:when={number}", "-p", saver]
+        with subprocess.Popen(command, stderr=subprocess.PIPE) as tracer, RespConnection(self.address) as redis:
+            try:
+                assert tracer.stderr
+                if not (said := tracer.stderr.readline()).endswith(b"attached\n"):
+                    pytest.skip(f"strace may not attach here: {said!r}")
+                assert redis("SAVE") == "OK"
+                return True
+            except ConnectionError:
+                self.process.wait(STOP_SECONDS)
+                return False
+            finally:
+                tracer.terminate()
+
     def their_start(
         self, *arguments: str, server: str = "debian"
     ) -> contextlib.AbstractContextManager["subprocess.Popen[bytes]"]:
