@@ -12,6 +12,7 @@
 
 #include "app/drivers.h"
 #include "app/environment.h"
+#include "app/machine_sizes.h"
 #include "app/redis_server_settings.h"
 #include "app/restore_point.h"
 #include "cli/command.h"
@@ -304,15 +305,6 @@ Result<Texts> read_file(const std::string& path) {
   return texts;
 }
 
-// The default reserve would leave a small volume little or no room for writes.
-void fit_reserve_to_volume(RocksdbOptions& options) {
-  std::error_code error;
-  std::filesystem::path at = std::filesystem::absolute(options.path, error);
-  while (at.has_relative_path() && !std::filesystem::exists(at, error)) at = at.parent_path();
-  const std::uint64_t capacity = std::filesystem::space(at, error).capacity;
-  if (!error && capacity > 0 && capacity < options.reserve_bytes * 3 / 2) options.reserve_bytes = capacity / 2;
-}
-
 // From flags, environment, configuration file and defaults: the first that has a setting wins.
 Result<void> read_settings(Invocation& invocation, Texts texts, char** environment,
                            std::optional<std::span<char*>> redis_arguments = {}) {
@@ -346,8 +338,8 @@ Result<void> read_settings(Invocation& invocation, Texts texts, char** environme
     if (auto done = apply_setting(setting, value, settings); !done) return done;
   }
   settings.archive.is_keep_given = texts.contains("archive-keep");
-  const bool uses_reserve = command == Command::serve || command == Command::doctor;
-  if (uses_reserve && !texts.contains("store-reserve")) fit_reserve_to_volume(settings.rocksdb);
+  settings.is_reserve_given = texts.contains("store-reserve");
+  if (command == Command::serve || command == Command::doctor) fit_reserve_to_volume(settings);
   complete_settings(settings);
   invocation.given = std::move(texts);
   if (auto usable = check_drivers(command, settings); !usable) return usable;

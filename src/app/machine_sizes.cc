@@ -7,9 +7,12 @@
 #include <algorithm>
 #include <bit>
 #include <cstdint>
+#include <filesystem>
 
 #include "app/cgroup_limits.h"
+#include "app/settings.h"
 #include "core/limits.h"
+#include "drop_in/store_note.h"
 
 namespace armazem {
 namespace {
@@ -63,6 +66,19 @@ std::size_t automatic_socket_buffer() {
   constexpr std::uint64_t unlimited_from = std::uint64_t{2} << 30;
   const std::uint64_t container = read_cgroup_limits().memory_bytes;
   return container < unlimited_from ? std::max<std::uint64_t>(container, memory_bytes_min) / 1024 : 0;
+}
+
+// The present free space must not count, or each restart on a full disk would halve the reserve.
+void fit_reserve_to_volume(Settings& settings) {
+  if (settings.is_reserve_given) return;
+  std::error_code error;
+  std::filesystem::path at = std::filesystem::absolute(settings.rocksdb.path, error);
+  std::uint64_t room = drop_in::StoreNote::read(at).room_bytes;
+  while (at.has_relative_path() && !std::filesystem::exists(at, error)) at = at.parent_path();
+  const std::uint64_t capacity = std::filesystem::space(at, error).capacity;
+  if (room == 0 || room > capacity) room = capacity;
+  const std::uint64_t usual = RocksdbOptions().reserve_bytes;
+  settings.rocksdb.reserve_bytes = room > 0 && room < usual * 3 / 2 ? std::max(room / 2, reserve_bytes_min) : usual;
 }
 
 }  // namespace armazem

@@ -2,8 +2,11 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 
 namespace armazem {
+
+struct Settings;
 
 // With less memory, the server starts with the sizes for this much, and warns.
 inline constexpr std::size_t memory_bytes_min = std::size_t{128} << 20;
@@ -24,5 +27,9 @@ inline constexpr std::size_t memory_bytes_min = std::size_t{128} << 20;
 [[nodiscard]] std::size_t automatic_write_buffer(std::size_t block_cache_bytes);
 // A container of version 2 pays for socket buffers, so each gets a thousandth of it. With 0, the kernel chooses.
 [[nodiscard]] std::size_t automatic_socket_buffer();
+
+inline constexpr std::uint64_t reserve_bytes_min = std::uint64_t{6} << 20;  // With less, a full disk refuses DEL.
+// The default reserve would leave a small volume, or one that a load has nearly filled, no room for writes.
+void fit_reserve_to_volume(Settings& settings);
 
 }  // namespace armazem

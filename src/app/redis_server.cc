@@ -8,6 +8,7 @@
 
 #include "adapters/rocksdb/examination.h"
 #include "app/archiving.h"
+#include "app/machine_sizes.h"
 #include "app/open_ports.h"
 #include "app/redis_server_settings.h"
 #include "app/tiers.h"
@@ -47,6 +48,7 @@ Result<io::File> prepare_redis_folder(const Settings& settings) {
       .is_archive_empty = [&settings] { return is_archive_empty(settings).value_or(false); },
       .check = [&settings] { return check_data_directory(settings.rocksdb); },
       .replay = {settings.value_bytes_max, settings.group_commit.page_bytes, redis.files.may_be_torn},
+      .room_bytes_min = settings.is_reserve_given ? 0 : 2 * reserve_bytes_min,
       .accepts_losses = redis.accepts_losses,
       .keep = redis.keep,
       .usual_folders = {}};
@@ -79,7 +81,9 @@ Result<void> serve_as_redis(const Settings& settings, const WaitForEnd& wait_for
       "only SAVE and BGSAVE update the files of Redis. Send one before a backup copies them, and before you go "
       "back to Redis, which would otherwise get old data and repeat jobs");
   MonotonicTime next_warning;
-  return serve(settings, [&](const auto& look_after) {
+  Settings fitted = settings;
+  fit_reserve_to_volume(fitted);
+  return serve(fitted, [&](const auto& look_after) {
     log::info("Ready to accept connections");  // Scripts and test libraries wait for these words.
     wait_for_end([&](bool force) {
       look_after(force);

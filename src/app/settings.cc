@@ -111,7 +111,8 @@ Result<void> put_archive(Settings& settings, std::string_view value) {
   settings.archive_url = value;
   settings.rocksdb.keeps_logs = true;
   if (value.find("://") == value.npos) return {};
-  if (!value.starts_with("s3://")) return fail(ErrorCode::invalid_argument, "must be s3://BUCKET/PREFIX or a directory");
+  if (!value.starts_with("s3://"))
+    return fail(ErrorCode::invalid_argument, "must be s3://BUCKET/PREFIX or a directory");
   const Result<S3Options> parsed = parse_s3_url(value, [](const char*) { return std::string(); });
   return parsed ? Result<void>() : fail(parsed.error());
 }
@@ -425,7 +426,7 @@ constexpr Setting table[] = {
      "128MiB, and less in a small container."},
     {"store-reserve", "128MiB", "size", for_serve, PUT { return put_size(s.rocksdb.reserve_bytes, v, 0, TiB); },
      "With less free disk space than this, writes that add data get 503 store-full or TRYAGAIN. Workers can "
-     "still drain a queue. On a volume below 192MiB, the default is half of it."},
+     "still drain a queue. With less room than 192MiB, the default is half of the room, and at least 6MiB."},
     {"max-connections", "16384", "number", for_both,
      PUT { return put_number(s.server.connections_max, v, 1, 1'000'000); },
      "Client connections at the same time. Further ones get 503."},

@@ -68,6 +68,7 @@ struct Settings {
   bool redis_proxy_hand_over = false;
   resp::TimeLimits script_time;
   MemoryOptions memory;
+  bool is_reserve_given = false;
   bool fits_memory_budget = false;  // The automatic budget may be smaller than its usual minimum.
   std::vector<MeasuredKey> length_metrics;
   ExpirerOptions expirer;

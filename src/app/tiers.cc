@@ -1,4 +1,5 @@
 #include "app/tiers.h"
+#include "app/machine_sizes.h"
 
 #include <algorithm>
 #include <cstdio>
@@ -189,6 +190,7 @@ StoreMaker embedded_store_maker(const Settings& settings) {
   const auto open = [&settings](const std::string& folder, const TimeSource& time) -> Result<OpenedStore> {
     RocksdbOptions options = settings.rocksdb;
     options.path = folder;
+    options.reserve_bytes = std::min(options.reserve_bytes, reserve_bytes_min);  // A load has no workers to keep going.
     options.keeps_logs = options.keeps_logs && has_outbox(folder);
     Result<std::unique_ptr<RocksdbStore>> store = RocksdbStore::open(options, time);
     if (!store) return fail(std::move(store.error()));

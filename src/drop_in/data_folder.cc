@@ -265,6 +265,7 @@ class Preparation {
     note.equal_at = equal_at;
     note.files = known_files(0);
     note.names = names();
+    if (note.room_bytes != 0) note.room_bytes = std::max(note.room_bytes, fs::space(store_).available);
     return note.write(store_);
   }
 
@@ -318,9 +319,16 @@ class Preparation {
     }
     const Result<StoreHistory> history = history_of(into, {});
     if (!history) return fail(history.error());
+    const std::uint64_t room = fs::space(into).available;
+    if (room < options_.room_bytes_min) {
+      return fail(ErrorCode::storage_full, "the load leaves " + std::to_string(room >> 10) + " KiB free for " +
+                                               store_.string() + ", and writes need " +
+                                               std::to_string(options_.room_bytes_min >> 10) +
+                                               " KiB. Make room on that disk, or set ARMAZEM_STORE_RESERVE");
+    }
     // If Redis would load other files, a change of those says nothing about the data that is loaded here.
     const StoreMark equal_at = kind == certain_kind() ? history->end : StoreMark();
-    return StoreNote{equal_at, known_files(dump_ns), {}, item_sizes_of(*files), names()}.write(into);
+    return StoreNote{equal_at, known_files(dump_ns), {}, item_sizes_of(*files), names(), false, room}.write(into);
   }
 
   // A dump that SAVE has written names no server.

@@ -32,6 +32,7 @@ struct FolderOptions {
   // It is called if the store's folder has files, and changes nothing. A mixed or damaged store is data_damaged.
   std::function<Result<void>()> check;
   ReplayOptions replay;
+  std::uint64_t room_bytes_min = 0;  // A load fails if it leaves less free.
   bool accepts_losses = false;
   std::string keep;  // It is the operator's answer to a conflict.
   std::vector<std::filesystem::path> usual_folders;  // If one of these has data, the server does not start empty.

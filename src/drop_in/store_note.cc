@@ -69,7 +69,7 @@ StoreNote StoreNote::read(const std::filesystem::path& store) {
   std::erase_if(note.files, [](const DataFile& file) {
     return file.origin != DataFile::Origin::redis && file.origin != DataFile::Origin::saved;
   });
-  in >> std::quoted(note.names) >> note.log_lacks_save;
+  in >> std::quoted(note.names) >> note.log_lacks_save >> note.room_bytes;
   return note;
 }
 
@@ -81,7 +81,7 @@ std::string StoreNote::text() const {
     out << std::quoted(file.name) << ' ' << static_cast<char>(file.origin) << ' ' << file.digest << ' ' << file.stamp
         << '\n';
   }
-  out << std::quoted(names) << ' ' << log_lacks_save << '\n';
+  out << std::quoted(names) << ' ' << log_lacks_save << ' ' << room_bytes << '\n';
   return out.str();
 }
 

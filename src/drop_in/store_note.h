@@ -27,6 +27,7 @@ struct StoreNote {
   // 0.5.0 did not note the rest.
   std::string names = {};  // These are the settings of the store's server, as flags.
   bool log_lacks_save = false;  // The last SAVE has left a log as it was, so `equal_at` holds only for the dump.
+  std::uint64_t room_bytes = 0;  // It is the most that the load or a later start has found free on the store's disk.
 
   // A missing or damaged note is an empty one.
   [[nodiscard]] static StoreNote read(const std::filesystem::path& store);

@@ -1,6 +1,8 @@
 """What Redis loads, we load."""
 
+import os
 import random
+import shutil
 import socket
 import subprocess
 from pathlib import Path
@@ -8,11 +10,13 @@ from pathlib import Path
 import pytest
 
 from support.commands import url_of
+from support.doctor import doctor
 from support.redis_content import content_of
 from support.redis_volume import Volume, send
-from support.resp import encode
+from support.resp import Error, encode
 from support.server import Server, run_to_exit
 from support.small_disk import small_disk
+from support.wait import until
 
 AOF = ("--appendonly", "yes")
 
@@ -27,6 +31,37 @@ def test_a_small_volume_takes_writes(volume: Volume) -> None:
         with volume.ours("--dir", str(volume.path)) as redis:
             send(redis, "SET a 1; RPUSH jobs a; SAVE")
             assert redis("BLPOP", "jobs", 1) == [b"jobs", b"a"]
+
+
+@pytest.mark.parametrize("kind", [(), AOF], ids=["dump", "aof"])
+@pytest.mark.parametrize(("megabytes", "free"), [(64, 16), (300, 60)])
+def test_a_volume_that_the_load_fills_takes_writes(
+    volume: Volume, kind: tuple[str, ...], megabytes: int, free: int
+) -> None:
+    with volume.theirs(*kind) as redis:
+        redis.pipeline([("RPUSH", "jobs", os.urandom(10_000)) for _ in range(20)])
+    with small_disk(volume.path, megabytes * 1024) as disk:
+        volume.prefix, flags = disk.enter, ("--dir", str(volume.path), *kind)
+        shutil.copytree(volume.path, disk.seen, dirs_exist_ok=True)
+        (disk.seen / "other").write_bytes(bytes((megabytes - free) << 20))
+        with volume.ours(*flags) as redis:
+            assert redis("RPUSH", "jobs", os.urandom(1_000_000)) == 21
+            send(redis, "SET a 1; SET b 1; SAVE")
+        assert "problem store space" not in doctor("--data", volume.path / "armazem", prefix=disk.enter).wrong
+        # A restart on the full volume gives away none of the reserve.
+        for key in "ab":
+            with volume.ours(*flags) as redis:
+                until(lambda: isinstance(redis("RPUSH", "jobs", os.urandom(500_000)), Error), 60, "a full volume", 0)
+                assert redis("DEL", key) == 1 and shutil.disk_usage(disk.seen).free > free / 3 * 2**20
+
+
+def test_a_load_that_leaves_no_room_for_writes_stops(volume: Volume) -> None:
+    volume.fill("SET a 1")
+    with small_disk(volume.path, 6 * 1024) as disk:
+        volume.prefix = disk.enter
+        shutil.copy(volume.dump, disk.seen)
+        assert "Make room" in volume.refusal("--dir", str(volume.path))
+        assert sorted(path.name for path in disk.seen.iterdir()) == ["armazem.lock", "dump.rdb"]
 
 
 def test_a_piped_dump(volume: Volume, server: Server) -> None:
