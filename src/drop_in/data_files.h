@@ -1,6 +1,7 @@
 // Finds the files in which Redis keeps its data. All calls block.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <filesystem>
 #include <string>
@@ -34,6 +35,9 @@ struct DataFile {
 };
 using DataFiles = std::vector<DataFile>;
 
+[[nodiscard]] inline bool has_file(const DataFiles& files, const std::string& name) {
+  return std::ranges::find(files, name, &DataFile::name) != files.end();
+}
 [[nodiscard]] inline std::string manifest_name(const FileOptions& options) {
   return options.log_folder + "/" + options.log + ".manifest";
 }

@@ -273,16 +273,12 @@ class Preparation {
   // not changed, and of those that were written no later than the dump that it was loaded from.
   [[nodiscard]] DataFiles known_files(std::uint64_t dump_ns) const {
     DataFiles known = find_unused_logs(options_.files);
-    const auto erase_newer = [&](const DataFiles& listed, bool is_listed) {
-      std::erase_if(known, [&](const DataFile& log) {
-        return log.stamp.written_ns > dump_ns &&
-               (std::ranges::count(listed, log.name, &DataFile::name) > 0) == is_listed;
-      });
-    };
-    erase_newer(note_.files, false);  // A neighbour's log is not read at every start.
+    const auto is_newer = [&](const DataFile& log) { return log.stamp.written_ns > dump_ns; };
+    // So a neighbour's log is not read at every start.
+    std::erase_if(known, [&](const DataFile& log) { return is_newer(log) && !has_file(note_.files, log.name); });
     const Result<DataFiles> changed = note_.find_changed(known, options_.files, store_);
     if (!changed) return present_;
-    erase_newer(*changed, true);
+    std::erase_if(known, [&](const DataFile& log) { return is_newer(log) && has_file(*changed, log.name); });
     known.insert(known.end(), present_.begin(), present_.end());
     return known;
   }

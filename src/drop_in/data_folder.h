@@ -1,9 +1,9 @@
 // Decides at each start whether the store or the files of Redis have the data (docs/adr/0057).
 //
 // Only the files that Redis would write with these settings count. If none is new to the store, the store is served. They
-// are loaded without a question only if every Redis would load them, and the store has no write that they lack. In every
-// other case, also if the store is damaged or was made for other names, the start stops until ARMAZEM_KEEP chooses. A
-// store that a client has written is never deleted.
+// are loaded without a question only if every Redis would load them, the store has no write that they lack, and no archive
+// is in use. In every other case, also if the store is damaged or was made for other names, the start stops until
+// ARMAZEM_KEEP chooses. A store that a client has written is never deleted.
 //
 // Order of effects: a load fills STORE.loading, adds the note, and renames that to STORE.loaded. From then on it counts,
 // and the next start completes the other renames. No load changes a file of Redis.

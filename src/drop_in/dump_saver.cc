@@ -68,9 +68,9 @@ class NewFiles {
     if (!originals) return fail(originals.error());
     StoreNote after = during;
     after.equal_at = mark;
-    after.log_lacks_save = !find_unused_logs(options_.files).empty();
-    std::erase_if(after.files,
-                  [&](const DataFile& file) { return !after.log_lacks_save || file.name == names_.back(); });
+    const DataFiles unused = find_unused_logs(options_.files);
+    after.log_lacks_save = !unused.empty() && (during.log_lacks_save || mark != during.equal_at);
+    std::erase_if(after.files, [&](const DataFile& file) { return !has_file(unused, file.name); });
     for (const std::string& name : names_) {
       after.files.push_back({.name = name, .digest = *digest, .origin = DataFile::Origin::saved});
       during.files.push_back(after.files.back());
@@ -136,7 +136,7 @@ class NewFiles {
     const std::string manifest = manifest_name(files);
     const std::string stem = files.log_folder + "/" + files.log + ".";
     std::string link = stem + "0.incr.aof";
-    while (std::ranges::count(originals, link, &DataFile::name) > 0) link.insert(stem.size(), "0");
+    while (has_file(originals, link)) link.insert(stem.size(), "0");
     std::ostringstream line;
     line << "file " << std::quoted(fs::path(link).filename().string()) << " seq 1 type i\n";
 

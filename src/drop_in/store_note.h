@@ -16,6 +16,8 @@ namespace armazem::drop_in {
 struct StoreMark {
   std::string log_id;
   std::uint64_t position = 0;
+
+  friend bool operator==(const StoreMark&, const StoreMark&) = default;
 };
 
 struct StoreNote {
@@ -26,7 +28,7 @@ struct StoreNote {
   redis_files::ItemSizes item_sizes = redis_files::ItemSizes::padded;
   // 0.5.0 did not note the rest.
   std::string names = {};  // These are the settings of the store's server, as flags.
-  bool log_lacks_save = false;  // The last SAVE has left a log as it was, so `equal_at` holds only for the dump.
+  bool log_lacks_save = false;  // A SAVE has put writes only into the dump, so `equal_at` does not hold for the log.
   std::uint64_t room_bytes = 0;  // It is the most that the load or a later start has found free on the store's disk.
 
   // A missing or damaged note is an empty one.
