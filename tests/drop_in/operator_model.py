@@ -51,6 +51,7 @@ def state_of(redis: RespConnection) -> State:
 class Operator:
     def __init__(self, scratch: Path, seed: int) -> None:
         self.scratch, self.random = scratch, random.Random(seed)
+        self.mishaps = random.Random(f"mishaps {seed}")  # Their own numbers leave the story of a seed as it is.
         self.volume = Volume(scratch)
         self.has_log = self.random.random() < 0.5
         self.flags = ("--appendonly", "yes" if self.has_log else "no")
@@ -76,7 +77,12 @@ class Operator:
                 )
                 steps = [*self.random.choices(while_stopped, k=self.random.randrange(3)), self.start]
                 steps += self.random.choices(while_running, k=self.random.randrange(5))
-                for step in *steps, self.random.choice([self.stop, self.kill]):
+                steps.append(self.random.choice([self.stop, self.kill]))
+                if self.mishaps.random() < 0.15:
+                    steps[-1] = self.kill_a_save
+                if self.has_log and self.mishaps.random() < 0.25:
+                    steps.append(self.forget_appendonly)
+                for step in steps:
                     self.story.append(step.__name__)
                     step()
 
@@ -155,6 +161,25 @@ class Operator:
         self.running.close()
         self.redis = None
         assert self.read_neighbour() == self.files_of_neighbour, "it changes the files of a neighbour"
+
+    def kill_a_save(self) -> None:
+        self.story.append(f"(sync {(number := self.mishaps.randrange(1, 30))})")
+        self.volume.save_until_sync(number)
+        self.known.is_saved = True
+        self.kill()
+
+    def forget_appendonly(self) -> None:
+        flags, self.flags = self.flags, ("--appendonly", "no")
+        self.start()
+        if self.mishaps.random() < 0.5:
+            self.write()
+        if self.mishaps.random() < 0.5:
+            assert self.redis
+            send(self.redis, "SAVE")
+            logs = self.volume.path / "appendonly.aof", self.volume.path / "appendonlydir/appendonly.aof.manifest"
+            self.known.is_saved |= not any(log.exists() for log in logs)
+        self.stop()
+        self.flags = flags
 
     # ---- backups
 
