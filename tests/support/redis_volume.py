@@ -97,7 +97,7 @@ class Volume:
             yield redis
 
     def save_until_sync(self, number: int) -> bool:
-        """Sends SAVE to our server, and kills that at this sync of a file or a folder. Returns whether SAVE came first."""
+        """Sends SAVE to our server, and kills that at this sync. Returns whether the SAVE ended before."""
         if not shutil.which("strace"):
             pytest.skip("strace is not installed")
         threads = Path(f"/proc/{self.process.pid}/task").glob("*/comm")
