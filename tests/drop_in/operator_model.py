@@ -229,6 +229,9 @@ class Operator:
         self.story.append(f"({backup.name})")
         self.shell(self.random.choice([f"cp -a {backup}/. .", f"tar -cC {backup} . | tar -x"]))
         self.known = known
+        # A file system may give the mark its old inode again. Then the other files look as if they were put back.
+        mark, note = self.volume.path / "armazem/VOLUME-MARK", self.volume.path / "armazem/REDIS-FILES"
+        known.may_ask |= mark.exists() and note.exists() and str(mark.stat().st_ino) in note.read_text().split()[:5]
 
     def put_dump_back(self) -> None:
         dumps = [backup / "dump.rdb" for backup, _ in self.backups if (backup / "dump.rdb").exists()]
