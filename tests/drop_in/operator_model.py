@@ -244,6 +244,10 @@ class Operator:
     def visit(self) -> None:
         if self.what_redis_serves(False) is None:
             return
+        # On a torn copy, Redis itself appends to a stray part of a log, and so makes a state that never existed.
+        parts = {path.name for path in self.volume.path.glob("appendonlydir/*")}
+        if self.known.may_be_torn and "appendonly.aof.1.incr.aof" in parts and "appendonly.aof.manifest" not in parts:
+            return
         with self.volume.theirs(*self.flags) as redis:
             self.add_transaction(redis)
         self.known.may_ask, self.known.was_redis_6 = True, False
