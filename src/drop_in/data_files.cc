@@ -7,6 +7,7 @@
 #include <array>
 #include <cerrno>
 #include <fstream>
+#include <utility>
 
 #include "core/text.h"
 #include "io/file.h"
@@ -80,7 +81,7 @@ Result<DataFiles> names_of_logs(const FileOptions& options) {
     }
     if (error) return fail(io::file_result(error, "list", folder).error());
     std::ranges::sort(names, {}, &DataFile::name);
-    names.insert(names.begin(), DataFile{prefix + options.log + ".manifest", FileKind::log_folder});
+    names.insert(names.begin(), DataFile{manifest_name(options), FileKind::log_folder});
   }
   names.push_back({options.log, FileKind::single_log});
   return names;
@@ -122,6 +123,13 @@ Result<DataFiles> find_data_files(const FileOptions& options) {
   return files;
 }
 
+DataFiles find_unused_logs(FileOptions options) {
+  if (std::exchange(options.is_append_only, true)) return {};
+  DataFiles logs = find_data_files(options).value_or(DataFiles());
+  std::erase_if(logs, [](const DataFile& file) { return file.kind == FileKind::dump; });
+  return logs;
+}
+
 // Each piece is hashed together with the digest of all before it.
 Result<std::string> digest_of_file(const fs::path& path) {
   const Result<io::File> file = io::File::open(path, O_RDONLY);
@@ -139,8 +147,7 @@ Result<std::string> digest_of_file(const fs::path& path) {
 }
 
 Result<std::vector<fs::path>> files_to_load(const FileOptions& options, FileKind kind) {
-  if (kind == FileKind::log_folder)
-    return files_of_manifest(options.folder / options.log_folder / (options.log + ".manifest"));
+  if (kind == FileKind::log_folder) return files_of_manifest(options.folder / manifest_name(options));
   return std::vector{options.folder / (kind == FileKind::dump ? options.dump : options.log)};
 }
 

@@ -1,6 +1,7 @@
 // Finds the files in which Redis keeps its data. All calls block.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <filesystem>
 #include <string>
@@ -34,9 +35,18 @@ struct DataFile {
 };
 using DataFiles = std::vector<DataFile>;
 
+[[nodiscard]] inline bool has_file(const DataFiles& files, const std::string& name) {
+  return std::ranges::find(files, name, &DataFile::name) != files.end();
+}
+[[nodiscard]] inline std::string manifest_name(const FileOptions& options) {
+  return options.log_folder + "/" + options.log + ".manifest";
+}
+
 // Returns the files that Redis would write with these settings. Any other may belong to another server. They come in the
 // order of the kinds, with a manifest before its parts, and without their digests.
 [[nodiscard]] Result<DataFiles> find_data_files(const FileOptions& options);
+// Returns the logs that would count with appendonly yes, if that is not set and they can be listed.
+[[nodiscard]] DataFiles find_unused_logs(FileOptions options);
 // Returns nullopt if the file does not exist.
 [[nodiscard]] Result<std::optional<FileStamp>> stamp_of(const std::filesystem::path& path);
 [[nodiscard]] Result<std::string> digest_of_file(const std::filesystem::path& path);

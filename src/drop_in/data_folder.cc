@@ -135,6 +135,7 @@ class Preparation {
       if (options_.keep == own) return has_store() ? keep_store({}) : load(std::nullopt);
       text.append(". To ").append(question.otherwise).append(", set ARMAZEM_KEEP=" + own);
     }
+    const bool can_load = options_.is_archive_empty();
     for (const FileKind kind : {FileKind::log_folder, FileKind::single_log, FileKind::dump}) {
       const DataFiles files = of_kind(question.files, kind);
       if (files.empty()) continue;
@@ -143,10 +144,11 @@ class Preparation {
         continue;
       }
       const DataFile& file = newest_of(files);
-      if (options_.keep == answer("redis", file.name)) return load(kind);
+      if (can_load && options_.keep == answer("redis", file.name)) return load(kind);
       text += ". To load " + path_of(file) + " of " + date_of(file) +
               (has_store() ? " and keep the store as " + free_name().string() : "") +
-              ", set ARMAZEM_KEEP=" + answer("redis", file.name);
+              ", set ARMAZEM_KEEP=" + answer("redis", file.name) +
+              (can_load ? "" : " and ARMAZEM_ARCHIVE to a new, empty archive");
     }
     return stop_start(text);
   }
@@ -209,9 +211,6 @@ class Preparation {
                       ". If this is another server, move its files to a dir of its own",
                   present_, "serve the store under the new names"});
     }
-    // The files that count now lack the store's writes, also those that a SAVE has put into other files.
-    const bool has_other_files = !note_.names.empty() && note_.is_append_only != options_.files.is_append_only;
-    if (has_other_files && note_.equal_at.position != 0) note_.equal_at = {};
     const Result<bool> is_behind = is_behind_its_note();
     if (!is_behind) return fail(is_behind.error());
     if (*is_behind) changed_ = present_;
@@ -219,12 +218,15 @@ class Preparation {
       warn_that_files_are_not_loaded();
       return keep_store(note_.equal_at);
     }
-    const Result<StoreHistory> history = history_of(store_, note_.equal_at);
+    const bool lacks_save = options_.files.is_append_only && note_.log_lacks_save;
+    const Result<StoreHistory> history = history_of(store_, lacks_save ? StoreMark() : note_.equal_at);
     if (!history) return fail(history.error());
     const std::optional<FileKind> kind = certain_kind();
-    if (kind == changed_.front().kind && !history->is_written) return load(kind, note_.equal_at.position == 0);
-    const std::string doubt =
-        history->is_written ? "the store was last written at " + history->last_write : why_it_is_not_certain();
+    std::string doubt;
+    if (history->is_written) doubt = "the store was last written at " + history->last_write;
+    else if (kind != changed_.front().kind) doubt = why_it_is_not_certain();
+    else if (!options_.is_archive_empty()) doubt = "the archive is in use or does not answer";
+    else return load(kind, note_.equal_at.position == 0);
     return ask(
         {path_of(newest_of(changed_)) + " is new to the store " + store_.string() + ", or was put back, but " + doubt,
          changed_, "serve the store", history->end});
@@ -258,10 +260,27 @@ class Preparation {
     return files;
   }
 
-  Result<void> keep_store(const StoreMark& equal_at) { return write_note(store_, equal_at, note_.item_sizes); }
+  Result<void> keep_store(const StoreMark& equal_at) {
+    StoreNote note = note_;
+    note.equal_at = equal_at;
+    note.files = known_files(0);
+    note.names = names();
+    if (note.room_bytes != 0) note.room_bytes = std::max(note.room_bytes, fs::space(store_).available);
+    return note.write(store_);
+  }
 
-  Result<void> write_note(const fs::path& store, const StoreMark& equal_at, redis_files::ItemSizes sizes) const {
-    return StoreNote{equal_at, present_, {}, sizes, names(), options_.files.is_append_only}.write(store);
+  // A start with appendonly no must not make the logs new to a later start. The store has the data of those that have
+  // not changed, and of those that were written no later than the dump that it was loaded from.
+  [[nodiscard]] DataFiles known_files(std::uint64_t dump_ns) const {
+    DataFiles known = find_unused_logs(options_.files);
+    const auto is_newer = [&](const DataFile& log) { return log.stamp.written_ns > dump_ns; };
+    // So a neighbour's log is not read at every start.
+    std::erase_if(known, [&](const DataFile& log) { return is_newer(log) && !has_file(note_.files, log.name); });
+    const Result<DataFiles> changed = note_.find_changed(known, options_.files, store_);
+    if (!changed) return present_;
+    std::erase_if(known, [&](const DataFile& log) { return is_newer(log) && has_file(*changed, log.name); });
+    known.insert(known.end(), present_.begin(), present_.end());
+    return known;
   }
 
   [[nodiscard]] Result<StoreHistory> history_of(const fs::path& folder, const StoreMark& mark) const {
@@ -288,11 +307,24 @@ class Preparation {
     LoadRequest request{*files, kind != FileKind::dump, into, options_.replay, options_.accepts_losses};
     request.options.is_before_redis_7 = kind == FileKind::single_log;
     if (auto loaded = load_store(request, options_.maker); !loaded) return loaded;
-    if (kind == FileKind::dump && !options_.files.is_append_only) warn_about_newer_logs();
+    const std::uint64_t dump_ns = kind == FileKind::dump ? present_.back().stamp.written_ns : 0;
+    if (const DataFiles logs = find_unused_logs(options_.files);
+        kind && !logs.empty() && newest_of(logs).stamp.written_ns > dump_ns) {
+      log::warn("a file is newer than the dump, but only --appendonly yes loads it",
+                {{"file", path_of(newest_of(logs))}});
+    }
     const Result<StoreHistory> history = history_of(into, {});
     if (!history) return fail(history.error());
+    const std::uint64_t room = fs::space(into).available;
+    if (room < options_.room_bytes_min) {
+      return fail(ErrorCode::storage_full, "the load leaves " + std::to_string(room >> 10) + " KiB free for " +
+                                               store_.string() + ", and writes need " +
+                                               std::to_string(options_.room_bytes_min >> 10) +
+                                               " KiB. Make room on that disk, or set ARMAZEM_STORE_RESERVE");
+    }
     // If Redis would load other files, a change of those says nothing about the data that is loaded here.
-    return write_note(into, kind == certain_kind() ? history->end : StoreMark(), item_sizes_of(*files));
+    const StoreMark equal_at = kind == certain_kind() ? history->end : StoreMark();
+    return StoreNote{equal_at, known_files(dump_ns), {}, item_sizes_of(*files), names(), false, room}.write(into);
   }
 
   // A dump that SAVE has written names no server.
@@ -301,14 +333,6 @@ class Preparation {
     std::string head(head_bytes, '\0');
     if (!files.empty()) std::ifstream(files.front()).read(head.data(), head_bytes);
     return head.find("-ver") == std::string::npos ? note_.item_sizes : redis_files::item_sizes_of_dump(head);
-  }
-
-  void warn_about_newer_logs() const {
-    FileOptions with_logs = options_.files;
-    with_logs.is_append_only = true;
-    const DataFiles all = find_data_files(with_logs).value_or(present_);
-    if (all.empty() || newest_of(all).stamp.written_ns <= present_.back().stamp.written_ns) return;
-    log::warn("a file is newer than the dump, but only --appendonly yes loads it", {{"file", path_of(newest_of(all))}});
   }
 
   [[nodiscard]] fs::path free_name() const {

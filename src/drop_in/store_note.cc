@@ -69,7 +69,7 @@ StoreNote StoreNote::read(const std::filesystem::path& store) {
   std::erase_if(note.files, [](const DataFile& file) {
     return file.origin != DataFile::Origin::redis && file.origin != DataFile::Origin::saved;
   });
-  in >> std::quoted(note.names) >> note.is_append_only;
+  in >> std::quoted(note.names) >> note.log_lacks_save >> note.room_bytes;
   return note;
 }
 
@@ -81,7 +81,7 @@ std::string StoreNote::text() const {
     out << std::quoted(file.name) << ' ' << static_cast<char>(file.origin) << ' ' << file.digest << ' ' << file.stamp
         << '\n';
   }
-  out << std::quoted(names) << ' ' << is_append_only << '\n';
+  out << std::quoted(names) << ' ' << log_lacks_save << ' ' << room_bytes << '\n';
   return out.str();
 }
 
@@ -105,8 +105,8 @@ Result<void> StoreNote::backdate_saved_files(const std::filesystem::path& folder
   Result<void> backdated;
   for (DataFile* file : saved) {
     if (backdated) backdated = backdate(folder / file->name);
-    file->stamp = stamp_or_none(folder / file->name);
   }
+  for (DataFile* file : saved) file->stamp = stamp_or_none(folder / file->name);  // Two names may be of one file.
   const Result<void> noted = write(store);
   return noted ? backdated : noted;
 }

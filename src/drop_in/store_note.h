@@ -16,6 +16,8 @@ namespace armazem::drop_in {
 struct StoreMark {
   std::string log_id;
   std::uint64_t position = 0;
+
+  friend bool operator==(const StoreMark&, const StoreMark&) = default;
 };
 
 struct StoreNote {
@@ -24,9 +26,10 @@ struct StoreNote {
   FileStamp volume = {};  // It is of a file that nothing writes, and shows that the whole volume was copied.
   // SAVE writes the form of the server that the data came from.
   redis_files::ItemSizes item_sizes = redis_files::ItemSizes::padded;
-  // These are the settings of the store's server, as flags. 0.5.0 did not note them.
-  std::string names = {};
-  bool is_append_only = false;
+  // 0.5.0 did not note the rest.
+  std::string names = {};  // These are the settings of the store's server, as flags.
+  bool log_lacks_save = false;  // A SAVE has put writes only into the dump, so `equal_at` does not hold for the log.
+  std::uint64_t room_bytes = 0;  // It is the most that the load or a later start has found free on the store's disk.
 
   // A missing or damaged note is an empty one.
   [[nodiscard]] static StoreNote read(const std::filesystem::path& store);

@@ -51,6 +51,7 @@ def state_of(redis: RespConnection) -> State:
 class Operator:
     def __init__(self, scratch: Path, seed: int) -> None:
         self.scratch, self.random = scratch, random.Random(seed)
+        self.mishaps = random.Random(f"mishaps {seed}")  # Their own numbers leave the story of a seed as it is.
         self.volume = Volume(scratch)
         self.has_log = self.random.random() < 0.5
         self.flags = ("--appendonly", "yes" if self.has_log else "no")
@@ -76,7 +77,12 @@ class Operator:
                 )
                 steps = [*self.random.choices(while_stopped, k=self.random.randrange(3)), self.start]
                 steps += self.random.choices(while_running, k=self.random.randrange(5))
-                for step in *steps, self.random.choice([self.stop, self.kill]):
+                steps.append(self.random.choice([self.stop, self.kill]))
+                if self.mishaps.random() < 0.15:
+                    steps[-1] = self.kill_a_save
+                if self.has_log and self.mishaps.random() < 0.25:
+                    steps.append(self.forget_appendonly)
+                for step in steps:
                     self.story.append(step.__name__)
                     step()
 
@@ -156,6 +162,25 @@ class Operator:
         self.redis = None
         assert self.read_neighbour() == self.files_of_neighbour, "it changes the files of a neighbour"
 
+    def kill_a_save(self) -> None:
+        self.story.append(f"(sync {(number := self.mishaps.randrange(1, 30))})")
+        self.volume.save_until_sync(number)
+        self.known.is_saved = True
+        self.kill()
+
+    def forget_appendonly(self) -> None:
+        flags, self.flags = self.flags, ("--appendonly", "no")
+        self.start()
+        if self.mishaps.random() < 0.5:
+            self.write()
+        if self.mishaps.random() < 0.5:
+            assert self.redis
+            send(self.redis, "SAVE")
+            logs = self.volume.path / "appendonly.aof", self.volume.path / "appendonlydir/appendonly.aof.manifest"
+            self.known.is_saved |= not any(log.exists() for log in logs)
+        self.stop()
+        self.flags = flags
+
     # ---- backups
 
     def back_up(self) -> None:
@@ -204,6 +229,9 @@ class Operator:
         self.story.append(f"({backup.name})")
         self.shell(self.random.choice([f"cp -a {backup}/. .", f"tar -cC {backup} . | tar -x"]))
         self.known = known
+        # A file system may give the mark its old inode again. Then the other files look as if they were put back.
+        mark, note = self.volume.path / "armazem/VOLUME-MARK", self.volume.path / "armazem/REDIS-FILES"
+        known.may_ask |= mark.exists() and note.exists() and str(mark.stat().st_ino) in note.read_text().split()[:5]
 
     def put_dump_back(self) -> None:
         dumps = [backup / "dump.rdb" for backup, _ in self.backups if (backup / "dump.rdb").exists()]
@@ -215,6 +243,10 @@ class Operator:
 
     def visit(self) -> None:
         if self.what_redis_serves(False) is None:
+            return
+        # On a torn copy, Redis itself appends to a stray part of a log, and so makes a state that never existed.
+        parts = {path.name for path in self.volume.path.glob("appendonlydir/*")}
+        if self.known.may_be_torn and "appendonly.aof.1.incr.aof" in parts and "appendonly.aof.manifest" not in parts:
             return
         with self.volume.theirs(*self.flags) as redis:
             self.add_transaction(redis)

@@ -163,6 +163,43 @@ def test_appendonly_was_forgotten(volume: Volume) -> None:
     visit(volume, "new", "PING", *AOF)
 
 
+@pytest.mark.parametrize("before", ["SET a 2", "SET a 2; SAVE"])
+@pytest.mark.parametrize("meanwhile", ["PING", "SET b 1", "SET b 1; SAVE"])
+def test_one_start_without_appendonly_raises_no_question(volume: Volume, before: str, meanwhile: str) -> None:
+    volume.fill("SET a 1", *AOF)
+    visit(volume, "1", before, *AOF)
+    shutil.copytree(volume.path.rename(volume.path.with_name("old")), volume.path)
+    visit(volume, "2", meanwhile)
+    visit(volume, "2", "PING", *AOF)
+    assert not list(volume.path.glob("armazem.*/CURRENT"))
+
+
+def test_a_first_start_without_appendonly_raises_no_question(volume: Volume) -> None:
+    volume.fill("SET a 1", *AOF)
+    visit(volume, "1", "SET a 2")
+    visit(volume, "2", "PING", *AOF)
+
+
+def test_a_visit_of_redis_is_loaded_after_a_change_of_appendonly(volume: Volume) -> None:
+    with volume.ours() as redis:
+        send(redis, "SET a 1; SAVE")
+    visit(volume, "1", "PING", *AOF)
+    volume.fill("SET a 2", *AOF)
+    visit(volume, "2", "SET a 3; SAVE", *AOF)
+    visit(volume, "3", "SAVE")
+    volume.fill("APPEND a 4", *AOF)
+    visit(volume, "34", "PING", *AOF)
+
+
+def test_a_log_that_has_missed_a_save_needs_a_choice(volume: Volume) -> None:
+    volume.fill("SET a 1", *AOF)
+    visit(volume, "1", "PING", *AOF)
+    visit(volume, "1", "SET a 2; SAVE")
+    visit(volume, "2", "PING", *AOF)
+    volume.fill("SET b 1", *AOF)
+    visit(volume, "2", "PING", *AOF, ARMAZEM_KEEP=volume.choice("armazem", *AOF))
+
+
 def test_the_store_is_elsewhere(volume: Volume, tmp_path: Path) -> None:
     elsewhere = str(tmp_path / "store")
     volume.fill("SET a 1")
@@ -198,6 +235,27 @@ def test_an_old_dump_does_not_replace_the_archive(volume: Volume, tmp_path_facto
     assert "ARMAZEM_RESTORE_IF_EMPTY" in volume.refusal(**variables)
     variables["ARMAZEM_RESTORE_IF_EMPTY"] = "true"
     visit(volume, "2", "RENAME loaded b", ARMAZEM_KEEP=volume.choice("armazem", **variables), **variables)
+
+
+@pytest.mark.parametrize("commands", ["SET a today; SAVE", "SET a today"])
+@pytest.mark.parametrize("side", ["redis", "armazem"])
+def test_a_dump_is_put_back_while_the_archive_is_on(volume: Volume, tmp_path: Path, commands: str, side: str) -> None:
+    (old := tmp_path / "old").mkdir()
+    (new := tmp_path / "new").mkdir()
+    volume.fill("SET a monday")
+    monday = volume.dump.read_bytes()
+    visit(volume, "monday", commands, ARMAZEM_ARCHIVE=str(old))
+    volume.dump.write_bytes(monday)
+    said = volume.refusal(ARMAZEM_ARCHIVE=str(old))
+    assert not list(volume.path.glob("armazem.*/CURRENT")) and "ARMAZEM_ARCHIVE to a new, empty archive" in said
+    choice = volume.choice(side, ARMAZEM_ARCHIVE=str(old))
+    if side == "armazem":
+        visit(volume, "today", ARMAZEM_KEEP=choice, ARMAZEM_ARCHIVE=str(old))
+        return
+    assert volume.choice(side, ARMAZEM_KEEP=choice, ARMAZEM_ARCHIVE=str(old)) == choice
+    assert not list(volume.path.glob("armazem.*/CURRENT"))
+    for _ in range(2):
+        visit(volume, "monday", ARMAZEM_KEEP=choice, ARMAZEM_ARCHIVE=str(new))
 
 
 def test_a_volume_is_restored_after_a_crash(volume: Volume, tmp_path: Path) -> None:
