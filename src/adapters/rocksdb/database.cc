@@ -91,11 +91,14 @@ void Database::wait_for_flush() {
 }
 
 // RocksDB counts a compaction as running while it tries it again each second for lack of room. A try keeps the whole
-// disk for that second, so a shortage that has only just begun may still pass.
+// disk for that second, so a shortage that has only just begun may still pass. Each try begins a new one.
 bool Database::is_compacting() {
   const std::uint64_t failures = engine_->property(default_at, rocksdb::DB::Properties::kBackgroundErrors);
   if (std::exchange(background_failures_, failures) < failures) background_failed_at_ = time_.now();
-  if (!short_since_) short_since_ = time_.now();
+  const bool has_no_room = !disk_.has_room_for(0);
+  const bool is_new_try = has_no_room && time_.now() > had_no_room_at_ + compaction_retry_max;
+  if (has_no_room) had_no_room_at_ = time_.now();
+  if (!short_since_ || is_new_try) short_since_ = time_.now();
   const bool is_failing = time_.now() < background_failed_at_ + compaction_retry_max;
   return (!is_failing || time_.now() < *short_since_ + compaction_retry_max) &&
          engine_->property(records_at, rocksdb::DB::Properties::kNumRunningCompactions) > 0;

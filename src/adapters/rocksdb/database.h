@@ -102,6 +102,7 @@ class Database final : public WriteSpace {
   std::uint64_t background_failures_ = 0;
   MonotonicTime background_failed_at_ = MonotonicTime::min();
   std::optional<MonotonicTime> short_since_;
+  MonotonicTime had_no_room_at_ = MonotonicTime::min();
   bool has_waited_in_vain_ = false;  // This holds until the end of the flush.
   std::unique_ptr<Reclaimer> reclaimer_;  // It belongs to the engine, if that is open for writing.
 
