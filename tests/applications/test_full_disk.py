@@ -111,8 +111,8 @@ def test_workers_without_producers_finish_all_jobs_and_retries(start_server, tmp
         until(lambda: len(application.added) == jobs, SILENCE_SECONDS, "the jobs are added")
         server.stop()  # Now the data is in tables, and no pop is remembered.
         keep_redis_port(server)
-        server.start()
         (disk.seen / "ballast").write_bytes(bytes(shutil.disk_usage(disk.seen).free - free))
+        server.start()
 
         application.restart_worker()
         application.await_count(application.done, jobs)
