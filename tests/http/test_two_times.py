@@ -57,6 +57,20 @@ def test_a_directory_is_of_one_time(start_server: Start, tmp_path: Path, way: st
     assert ask(server.restart(), "MGET", "balance", "jobs") == [b"100", b"a"]
 
 
+def test_a_copy_has_the_note_of_a_later_start(start_server: Start, tmp_path: Path) -> None:
+    server, backup = start_server("--redis-port", 0), tmp_path / "backup"
+    ask(server, "SET", "balance", 100)
+    back_up(server, "stopped", backup)
+    shutil.copy(server.data / "KNOWN-LOGS", backup)
+    ask(server, "SET", "balance", 50)
+    server.stop()
+    ask(server.restart(), "SET", "jobs", "a")
+    server.kill()
+    shutil.copytree(backup, server.data, dirs_exist_ok=True)
+    code, printed = run_to_exit("serve", "--port", 0, "--data", server.data)
+    assert code != 0 and "two times" in printed
+
+
 def test_an_older_release_has_crashed_since(start_server: Start) -> None:
     """It leaves the note as it was."""
     server = start_server("--redis-port", 0)

@@ -134,11 +134,12 @@ ReplayedLogs::ReplayedLogs(std::string path, rocksdb::Env& env) : path_(std::mov
   // Otherwise a backup of such a release has replaced the tables, and the noted logs are the foreign ones.
   is_their_base_ = is_same_database && base.manifest == known->base.manifest;
   noted_ = std::move(known->names);
+  // A copy of a server that restarted meanwhile has older tables, too, and any later log may survive beside it.
+  if (is_same_database && !is_their_base_ && !noted_->empty()) first_later_log_ = log_number(*noted_->begin());
 }
 
 // A batch begins with its sequence number, in eight bytes.
-rocksdb::WalFilter::WalProcessingOption ReplayedLogs::LogRecordFound(unsigned long long /*number*/,
-                                                                     const std::string& name,
+rocksdb::WalFilter::WalProcessingOption ReplayedLogs::LogRecordFound(unsigned long long number, const std::string& name,
                                                                      const rocksdb::WriteBatch& batch,
                                                                      rocksdb::WriteBatch* /*other*/,
                                                                      bool* /*is_changed*/) {
@@ -147,7 +148,7 @@ rocksdb::WalFilter::WalProcessingOption ReplayedLogs::LogRecordFound(unsigned lo
       std::uint64_t{little_endian(bytes.substr(4, 4))} << 32 | little_endian(bytes.substr(0, 4));
   const std::string log = name.substr(name.rfind('/') + 1);
   const bool follows = sequence == next_sequence_.value_or(sequence);
-  if (noted_ && (noted_->contains(log) != is_their_base_ || !follows)) {
+  if (noted_ && (noted_->contains(log) != is_their_base_ || number >= first_later_log_ || !follows)) {
     withheld_.insert(log);
     return WalProcessingOption::kIgnoreCurrentRecord;
   }

@@ -45,6 +45,7 @@ class ReplayedLogs final : public rocksdb::WalFilter {
   rocksdb::Env& env_;
   std::optional<std::set<std::string>> noted_;  // Without it, nothing is checked.
   bool is_their_base_ = false;  // The noted logs were written on these tables.
+  std::uint64_t first_later_log_ = UINT64_MAX;
   std::set<std::string> withheld_;
   std::optional<std::uint64_t> next_sequence_;
 };
