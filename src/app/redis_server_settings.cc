@@ -174,6 +174,7 @@ Result<void> add_redis_server_settings(std::span<char*> arguments, char** enviro
   // Such a variable is how most services pass the password to their command.
   if (authenticates)
     std::erase_if(redis->unkept_guards, [](const std::string& name) { return name.ends_with("PASSWORD"); });
+  if (redis->is_tls_off && !is_given(texts, "tls-certificate")) std::erase(redis->unkept_guards, "tls-auth-clients");
   if (auto judged = judge_unkept_guards(*redis, authenticates || is_given(texts, "without-keys")); !judged)
     return judged;
   return choose_listeners(*redis, texts, authenticates);

@@ -50,6 +50,11 @@ class GivenDirectives {
     return values;
   }
 
+  // It also looks at those that a later one overrides.
+  [[nodiscard]] static bool has_other_than(const Directives& all, std::string_view name, std::string_view value) {
+    return std::ranges::any_of(all, [&](const Directive& one) { return one.name == name && joined(one) != value; });
+  }
+
   // Blanks separate several values.
   [[nodiscard]] std::optional<std::string> text(std::string_view name) const {
     const auto found = last_.find(name);
@@ -146,8 +151,7 @@ void read_access(GivenDirectives& given, RedisOptions& options) {
   const auto is_set = [&given](std::string_view name) { return !given.text(name).value_or("").empty(); };
   const bool has_authority = is_set("tls-ca-cert-file") || is_set("tls-ca-cert-dir");
   const std::string demands = given.text("tls-auth-clients").value_or(has_authority ? "yes" : "no");
-  if (io::lower_case(demands) == "yes" && given.text("tls-port") != "0")
-    options.unkept_guards.emplace_back("tls-auth-clients");
+  if (io::lower_case(demands) == "yes") options.unkept_guards.emplace_back("tls-auth-clients");
   options.is_protected = given.flag("protected-mode");
   if (const auto bind = given.text("bind")) options.addresses = parse_addresses(*bind);
   const std::int64_t port = given.number("port", 0, 65535).value_or(6379);
@@ -211,6 +215,7 @@ Result<RedisOptions> options_of(const Directives& directives) {
                 "these directives stop the start, and no file was changed:" + given.problems() +
                     "\nHere, Armazém's own flags are variables: --keys is ARMAZEM_KEYS.");
   }
+  options.is_tls_off = given.text("tls-port") && !GivenDirectives::has_other_than(directives, "tls-port", "0");
   options.live_settings = GivenDirectives::live_settings(directives);
   options.ignored = given.ignored_names();
   return options;

@@ -33,6 +33,7 @@ struct RedisOptions {
   std::vector<BindAddress> addresses{{"0.0.0.0"}, {"::", true}};
   std::optional<bool> is_protected;
   std::vector<std::string> unkept_guards;  // By these the old server refused clients, and this one cannot.
+  bool is_tls_off = false;  // The directives have `tls-port 0`, and it overrides no other port.
   unsigned socket_mode = 0700;
   resp::SettingValues live_settings;
   std::uint64_t memory_bytes_max = 0;

@@ -15,6 +15,13 @@ def test_tls_that_is_turned_off_guards_nothing(volume, words):
         assert redis("PING") == "PONG"
 
 
+def test_tls_that_was_turned_off_only_for_this_server_still_guards(volume, tmp_path):
+    words = ("--tls-auth-clients", "yes", "--tls-port", "0")
+    assert "tls-auth-clients. So everybody" in volume.refusal("--tls-port", "1", *words)
+    own = {"ARMAZEM_TLS_CERTIFICATE": str(tmp_path / "certificate"), "ARMAZEM_TLS_KEY": str(tmp_path / "key")}
+    assert "tls-auth-clients. So everybody" in volume.refusal(*words, **own)
+
+
 @pytest.mark.parametrize("line", ["--tls-auth-clients yes", "--tls-ca-cert-file ca.pem", "--tls-ca-cert-dir ca"])
 def test_client_certificates_need_a_password_in_their_place(volume: Volume, line: str) -> None:
     assert "client certificates" in volume.refusal(*line.split(), "--tls-port", "1")
