@@ -73,8 +73,9 @@ Result<void> serve_as_redis(const Settings& settings, const WaitForEnd& wait_for
   if (!redis.ignored.empty()) log::info("these directives have no effect here", {{"directives", redis.ignored}});
   for (const std::string& warning : redis.warnings) log::warn(warning);
   // One that restores may do so while its predecessor still has the ports.
-  if (Result<void> free = settings.restores_if_empty ? Result<void>() : check_ports_are_free(settings); !free)
-    return free;
+  const bool may_restore =
+      settings.restores_if_empty && !std::filesystem::exists(std::filesystem::path(settings.rocksdb.path) / "CURRENT");
+  if (Result<void> free = may_restore ? Result<void>() : check_ports_are_free(settings); !free) return free;
   const Result<io::File> lock = prepare_redis_folder(settings);
   if (!lock) return fail(lock.error());
   log::warn(

@@ -226,10 +226,16 @@ class Preparation {
     if (history->is_written) doubt = "the store was last written at " + history->last_write;
     else if (kind != changed_.front().kind) doubt = why_it_is_not_certain();
     else if (!options_.is_archive_empty()) doubt = "the archive is in use or does not answer";
-    else return load(kind, note_.equal_at.position == 0);
+    else return load(kind, has_only_loaded_files());
     return ask(
         {path_of(newest_of(changed_)) + " is new to the store " + store_.string() + ", or was put back, but " + doubt,
          changed_, "serve the store", history->end});
+  }
+
+  // A backup or a restored archive also begins at position 0, but only a SAVE makes that its mark.
+  [[nodiscard]] bool has_only_loaded_files() const {
+    const auto is_saved = [](const DataFile& file) { return file.origin == DataFile::Origin::saved; };
+    return note_.equal_at.position == 0 && std::ranges::none_of(note_.files, is_saved);
   }
 
   // A copy of a running server can have the files of a SAVE, and a store from before it.
@@ -263,22 +269,19 @@ class Preparation {
   Result<void> keep_store(const StoreMark& equal_at) {
     StoreNote note = note_;
     note.equal_at = equal_at;
-    note.files = known_files(0);
+    note.files = known_files();
     note.names = names();
     if (note.room_bytes != 0) note.room_bytes = std::max(note.room_bytes, fs::space(store_).available);
     return note.write(store_);
   }
 
-  // A start with appendonly no must not make the logs new to a later start. The store has the data of those that have
-  // not changed, and of those that were written no later than the dump that it was loaded from.
-  [[nodiscard]] DataFiles known_files(std::uint64_t dump_ns) const {
+  // A start with appendonly no must not make the logs new that the store has loaded or saved.
+  [[nodiscard]] DataFiles known_files() const {
     DataFiles known = find_unused_logs(options_.files);
-    const auto is_newer = [&](const DataFile& log) { return log.stamp.written_ns > dump_ns; };
-    // So a neighbour's log is not read at every start.
-    std::erase_if(known, [&](const DataFile& log) { return is_newer(log) && !has_file(note_.files, log.name); });
+    std::erase_if(known, [&](const DataFile& log) { return !has_file(note_.files, log.name); });
     const Result<DataFiles> changed = note_.find_changed(known, options_.files, store_);
     if (!changed) return present_;
-    std::erase_if(known, [&](const DataFile& log) { return is_newer(log) && has_file(*changed, log.name); });
+    std::erase_if(known, [&](const DataFile& log) { return has_file(*changed, log.name); });
     known.insert(known.end(), present_.begin(), present_.end());
     return known;
   }
@@ -307,10 +310,8 @@ class Preparation {
     LoadRequest request{*files, kind != FileKind::dump, into, options_.replay, options_.accepts_losses};
     request.options.is_before_redis_7 = kind == FileKind::single_log;
     if (auto loaded = load_store(request, options_.maker); !loaded) return loaded;
-    const std::uint64_t dump_ns = kind == FileKind::dump ? present_.back().stamp.written_ns : 0;
-    if (const DataFiles logs = find_unused_logs(options_.files);
-        kind && !logs.empty() && newest_of(logs).stamp.written_ns > dump_ns) {
-      log::warn("a file is newer than the dump, but only --appendonly yes loads it",
+    if (const DataFiles logs = find_unused_logs(options_.files); kind && !logs.empty()) {
+      log::warn("a file may be newer than the dump, but only --appendonly yes loads it",
                 {{"file", path_of(newest_of(logs))}});
     }
     const Result<StoreHistory> history = history_of(into, {});
@@ -324,7 +325,7 @@ class Preparation {
     }
     // If Redis would load other files, a change of those says nothing about the data that is loaded here.
     const StoreMark equal_at = kind == certain_kind() ? history->end : StoreMark();
-    return StoreNote{equal_at, known_files(dump_ns), {}, item_sizes_of(*files), names(), false, room}.write(into);
+    return StoreNote{equal_at, present_, {}, item_sizes_of(*files), names(), false, room}.write(into);
   }
 
   // A dump that SAVE has written names no server.

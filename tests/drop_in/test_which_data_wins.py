@@ -10,6 +10,7 @@ import pytest
 
 from support.redis_volume import Volume, send
 from support.resp import RespConnection, encode
+from support.server import run_to_exit
 from support.wait import until
 
 AOF = ("--appendonly", "yes")
@@ -174,10 +175,33 @@ def test_one_start_without_appendonly_raises_no_question(volume: Volume, before:
     assert not list(volume.path.glob("armazem.*/CURRENT"))
 
 
-def test_a_first_start_without_appendonly_raises_no_question(volume: Volume) -> None:
-    volume.fill("SET a 1", *AOF)
-    visit(volume, "1", "SET a 2")
-    visit(volume, "2", "PING", *AOF)
+@pytest.mark.parametrize("is_written", [False, True])
+def test_a_log_that_was_never_loaded_is_new_whatever_its_time(volume: Volume, is_written: bool) -> None:
+    volume.fill("SET a monday")
+    volume.fill("SET a friday", *AOF, "--dbfilename", "other")
+    volume.dump.touch()
+    visit(volume, "monday", "SET b 1" if is_written else "PING")
+    answer = {"ARMAZEM_KEEP": volume.choice("redis", *AOF)} if is_written else {}
+    visit(volume, "friday", "PING", *AOF, **answer)
+
+
+def test_a_restored_store_that_was_saved_is_kept(volume: Volume) -> None:
+    dumps = []
+    for day in "monday", "tuesday":
+        volume.fill(f"SET a {day}")
+        dumps.append(volume.dump.read_bytes())
+    visit(volume, "tuesday", "SET a today")
+    store, backup = volume.path / "armazem", volume.path.with_name("backup")
+    assert run_to_exit("backup", "--data", store, "--to", backup)[0] == 0
+    shutil.rmtree(store)
+    backup.rename(store)
+    visit(volume, "today", "SAVE", ARMAZEM_KEEP=volume.choice("armazem"))
+    for day, dump in zip(["monday", "tuesday"], dumps, strict=True):
+        volume.dump.write_bytes(dump)
+        visit(volume, day)
+    shutil.rmtree(store)
+    (volume.path / "armazem.previous").rename(store)
+    visit(volume, "today", ARMAZEM_KEEP=volume.choice("armazem"))
 
 
 def test_a_visit_of_redis_is_loaded_after_a_change_of_appendonly(volume: Volume) -> None:
