@@ -263,9 +263,10 @@ def test_overwrites_do_not_use_up_the_reserve(tmp_path, start_server, connect_re
     with small_disk(tmp_path, 1150 * 1024) as disk:
         redis = connect_redis(start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter))
         redis.socket.settimeout(120)
+        draw = random.Random(1)
 
         def write(keys):
-            return redis.pipeline([("SET", key, os.urandom(20_000)) for key in keys]).count("OK")
+            return redis.pipeline([("SET", key, os.urandom(20_000 + draw.randrange(50))) for key in keys]).count("OK")
 
         def free():
             room = os.statvfs(disk.seen)
@@ -275,8 +276,10 @@ def test_overwrites_do_not_use_up_the_reserve(tmp_path, start_server, connect_re
         stored = sum(write(range(first, first + 50)) for first in range(0, 45_000, 50))
         leave_free(disk, min(free(), 125 * MiB))
         assert redis("RPOP", "jobs") == JOB
-        draw = random.Random(1)
-        assert sum(write(draw.sample(range(stored), 10)) for _ in range(1_000)) > 1_000
+        assert redis("HSET", "worker", "state", "busy") == 1
+        for _ in range(30):
+            write(draw.sample(range(stored), 400))
+            assert redis.pipeline([("HSET", "worker", "state", "idle"), ("EXPIRE", "worker", 600)]) == [0, 1]
         assert redis("LPUSH", "jobs", JOB) == 1
         assert redis("DEL", *range(0, stored, 2)) > 20_000
         until(lambda: redis("SET", "new", "value") == "OK" and free() > 300 * MiB, 120, "the space returns")

@@ -32,13 +32,19 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   }
   // A blocking pop grows only by the frame of its copy in the hand-over.
   if (blocks || claim.sender == Sender::hand_over) return Admission::admitted;
+  if (!has_room_for_old_versions(footprint)) return Admission::refused;
+  if (growth <= 0) return Admission::admitted;
   const Footprint::Kind kind = footprint.kind();
-  const bool is_within_share =
-      growth <= 0 || (kind != Footprint::Kind::push && sums.shares + growth <= share_of(kind, claim.sender));
-  if (is_within_share && (kind == Footprint::Kind::removal || !has_many_old_versions_)) return Admission::admitted;
-  const bool overdraws = growth > 0 && claim.sender != Sender::other &&
-                         admits_overdraft(growth, static_cast<std::int64_t>(claim.jobs_out_bytes), now);
+  if (kind != Footprint::Kind::push && sums.shares + growth <= share_of(kind, claim.sender)) return Admission::admitted;
+  const bool overdraws =
+      claim.sender != Sender::other && admits_overdraft(growth, static_cast<std::int64_t>(claim.jobs_out_bytes), now);
   return overdraws ? Admission::overdrawn : Admission::refused;
+}
+
+bool ReserveRules::has_room_for_old_versions(const Footprint& footprint) const noexcept {
+  constexpr std::uint64_t small_write_bytes_max = std::uint64_t{8} << 10;  // These are a few pages of a collection.
+  if (footprint.kind() == Footprint::Kind::removal || footprint.adds_job()) return true;
+  return old_version_bytes_ <= reserve_ / 8 * (footprint.replaced() <= small_write_bytes_max ? 5 : 3);
 }
 
 // A new connection gets a little more, so that a worker can register although others have used up the share.
@@ -78,7 +84,7 @@ void ReserveRules::charge(std::int64_t growth, Admission admission) noexcept {
 
 void ReserveRules::note_disk(std::uint64_t used_reserve_bytes, std::uint64_t grown_bytes) noexcept {
   const std::int64_t added = std::max<std::int64_t>(sums.shares + sums.overdraft, 0);
-  has_many_old_versions_ = static_cast<std::int64_t>(grown_bytes) - added > reserve_ / 4;
+  old_version_bytes_ = static_cast<std::int64_t>(grown_bytes) - added;
   for (std::int64_t* const sum : {&sums.shares, &sums.overdraft}) {
     *sum = std::min(*sum, static_cast<std::int64_t>(used_reserve_bytes));
   }

@@ -1,8 +1,10 @@
 // Decides which transactions may use the reserve of a full disk (docs/adr/0038 and 0047). It does no I/O and reads no clock.
 //
 // Shares. Workers must be able to drain a queue, and they write, too. So each kind of write may make the data grow by its
-// share of the reserve. Pushes have none. A write also leaves the old version of what it replaces on the disk. So while
-// those take a quarter of the reserve, only removals have a share, even for writes that add nothing.
+// share of the reserve. Pushes have none.
+//
+// Old versions. A write leaves what it replaces on the disk until a compaction. Those bytes are measured, and have a limit,
+// too. It is higher for small writes, which workers need. Writes that remove something or may return a job have none.
 //
 // Overdraft. A job that was popped returns with a write that looks like any producer's. So while jobs may be out, what the
 // shares refuse may use the overdraft: the present room, and the size of those jobs.
@@ -58,6 +60,7 @@ class ReserveRules {
 
  private:
   [[nodiscard]] std::int64_t share_of(Footprint::Kind kind, ReserveClaim::Sender sender) const noexcept;
+  [[nodiscard]] bool has_room_for_old_versions(const Footprint& footprint) const noexcept;
   // Returns how much more has been freed than added.
   [[nodiscard]] std::int64_t credit() const noexcept { return sums.shares < 0 ? -sums.shares : 0; }
   [[nodiscard]] std::int64_t room_above(std::int64_t overdraft) const noexcept;
@@ -65,7 +68,7 @@ class ReserveRules {
   [[nodiscard]] bool admits_overdraft(std::int64_t growth, std::int64_t jobs_out_bytes, MonotonicTime now) noexcept;
 
   std::int64_t reserve_;
-  bool has_many_old_versions_ = false;
+  std::int64_t old_version_bytes_ = 0;
   std::int64_t full_room_ = 0;  // It only grows, because compactions make the free space swing.
   std::int64_t room_base_ = 0;  // The overdraft was this high at the last taking.
   MonotonicTime open_until_ = MonotonicTime::min();

@@ -100,19 +100,21 @@ TEST_F(FullDisk, EachKindLeavesRoomForTheNext) {
   EXPECT_EQ(count_admitted(footprint({new_hash}, 1'000)), 4);
 }
 
-TEST_F(FullDisk, OldVersionsCloseAllSharesButThatOfRemovals) {
-  const Footprint overwrite = footprint({{ValueOutline(), ValueOutline()}}, 500, 500);
-  EXPECT_EQ(write(footprint({new_hash}, 1'000)), Admission::admitted);
-  rules_.note_disk(20'000, 9'000);
-  EXPECT_EQ(write(overwrite), Admission::admitted);
-  rules_.note_disk(20'000, 9'001);
-  EXPECT_EQ(write(footprint({new_hash})), Admission::refused);
-  EXPECT_EQ(write(footprint({pop, push})), Admission::admitted);
+TEST_F(FullDisk, OldVersionsStopLargeWritesFirstAndNeverAJob) {
+  const Footprint session = footprint({{ValueOutline(), ValueOutline()}}, 10'001, 10'000);
+  const Footprint heartbeat = footprint({members(Shape::hash, 5, 5)}, 500, 500);
   EXPECT_TRUE(takes());
-  EXPECT_EQ(write(overwrite), Admission::refused);
-  EXPECT_EQ(write(footprint({push})), Admission::overdrawn);
-  rules_.note_disk(20'000, 1'000);
-  EXPECT_EQ(write(overwrite), Admission::admitted);
+  rules_.note_disk(30'000, 12'000);
+  EXPECT_NE(write(session), Admission::refused);
+  rules_.note_disk(30'000, 12'100);
+  EXPECT_EQ(write(session), Admission::refused);
+  EXPECT_EQ(write(heartbeat), Admission::admitted);
+  rules_.note_disk(30'000, 20'100);
+  EXPECT_EQ(write(heartbeat), Admission::refused);
+  EXPECT_TRUE(takes());
+  EXPECT_EQ(write(footprint({push}, 10'100, 10'000)), Admission::overdrawn);
+  rules_.note_disk(30'000, 1'000);
+  EXPECT_NE(write(session), Admission::refused);
 }
 
 TEST_F(FullDisk, APopOpensTheOverdraftForFiveMinutes) {
