@@ -182,6 +182,10 @@ Task<void> Connection::serve() {
     if (gathered == Gathered::all && out_.unsent() <= uncounted_bytes_max && on_.loop.has_more_events())
       co_await yield_now();
     if (gathered == Gathered::all || out_.unsent() > output_kept_bytes) send_answers();
+    if (session_.services.memory.has_many_connections()) {  // Otherwise their buffers serve the next commands.
+      run_ = std::make_shared<Run>();
+      out_.shrink();
+    }
     if (!session_.shares.hold_unsent(out_.unsent())) co_await wait_for_client(false);
   }
 }

@@ -122,9 +122,13 @@ def test_thousands_of_connections_are_busy_at_once(connect_redis: Connect) -> No
                 redis.socket.settimeout(MEMORY_WAIT_SECONDS)
                 redis.send(encode("SET", number % 200, value))
             assert {redis.read() for redis in links} == {"OK"}
+        for redis in links:
+            assert len(redis.pipeline([("GET", "key:0:0")] * 30 + [("HGET", "none", "field")])) == 31
         assert {redis("SUBSCRIBE", "all")[2] for redis in links} == {1}
         assert first.pipeline([("PUBLISH", "all", value)] * 3) == [3_000] * 3
         assert {redis.read()[2] for redis in links for _ in range(3)} == {value}
+        for _ in range(8):  # Nobody reads these, so subscribers are closed.
+            assert first("PUBLISH", "all", bytes(50_000)) <= 3_000
 
 
 @pytest.mark.slow

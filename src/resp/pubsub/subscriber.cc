@@ -100,9 +100,10 @@ bool Subscriber::may_get(const RenderedMessage& message) {
 bool Subscriber::take(RenderedMessage& message) {
   if (!may_get(message)) return false;
   const std::string_view bytes = message.in(session_.dialect);
-  if (counted_bytes_ > 0 && bytes.size() > output_kept_bytes) send();  // The client may have read since.
+  const bool needs_share = bytes.size() > session_.services.memory.allowance(output_kept_bytes);
+  if (counted_bytes_ > 0 && needs_share) send();  // The client may have read since.
   // The share comes first, because a closed connection frees its copy only after all others have got theirs.
-  if (bytes.size() > output_kept_bytes && !for_messages_.grow_to(counted_bytes_ + bytes.size())) {
+  if (needs_share && !for_messages_.grow_to(counted_bytes_ + bytes.size())) {
     close(Closing::slow);
     return false;
   }
