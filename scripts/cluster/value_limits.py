@@ -11,7 +11,7 @@ from cluster import operator_settings
 # The API gives its store more time at this rate (pg_time_for in src/adapters/postgres/connection.h).
 STORE_BYTES_PER_SECOND = 4_000_000
 # With these defaults, the API answers a small read within 12 s, and a small write within 30 s.
-DEFAULT_SECONDS = {"store-timeout": 10, "session-wait": 2, "queue-wait": 5, "confirm-timeout": 2, "failover-wait": 0}
+DEFAULT_SECONDS = {"store-timeout": 10, "session-wait": 2, "queue-wait": 5, "confirm-timeout": 2, "failover-wait": 9}
 READ_SECONDS, WRITE_SECONDS = 15, 40
 UNIT_SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86_400, "w": 604_800}
 # An API writes large values one after the other. The time is enough for this many, even at that rate.

@@ -360,9 +360,9 @@ constexpr Setting table[] = {
      "`always`: writes go through the queue. `slow`: only while the store is slow or unavailable; saves CPU time."},
     {"queue-wait", "5s", "duration", for_serve, PUT { return put_duration(s.writer.queue_wait, v); },
      "How long a queued write waits for a worker before the client gets 202. `Prefer: wait=N` overrides it."},
-    {"failover-wait", "0s", "duration", for_serve, PUT { return put_duration(s.writer.failover_wait, v); },
+    {"failover-wait", "9s", "duration", for_serve, PUT { return put_duration(s.writer.failover_wait, v); },
      "While queue and store are both unavailable, an HTTP write waits for the longer of this and --queue-wait, or for "
-     "its `Prefer: wait`. `15s` outlasts the election of the queue's leader."},
+     "its `Prefer: wait`. Keep it below your clients' timeout, which is 10s in our libraries."},
     {"confirm-timeout", "2s", "duration", for_serve, PUT { return put_timeout(s.enqueuer.confirm_timeout, v); },
      "How long to wait until the queue confirms a write. After that the write goes directly to the store."},
     {"session-wait", "2s", "duration", for_serve, PUT { return put_duration(s.reader.session_wait, v); },

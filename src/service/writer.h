@@ -75,7 +75,8 @@ struct WriterOptions {
   bool queue_when_slow = false;  // skip the queue while the store is fast
   std::chrono::milliseconds store_slow_after{500};
   std::chrono::milliseconds store_tried_every{1'000};  // while it is slow: by one write
-  std::chrono::milliseconds failover_wait{0};  // Without queue and store, a write waits this or `queue_wait`.
+  // Without queue and store, a write waits this or `queue_wait`. Our client libraries give up after 10 s.
+  std::chrono::milliseconds failover_wait{9'000};
 };
 
 class Writer {

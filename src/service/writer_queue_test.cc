@@ -431,10 +431,10 @@ TEST_F(WriterQueueTest, NeitherInTheQueueNorInTheStoreIsNoEffect) {
   broker_.refuse_publishes(1'000, no_queue);
   faulty_.fail_next(1'000, store_down);
   const Write& write = this->write(put_request("k", "v"));
-  pass(4'500);
+  pass(8'500);
   EXPECT_TRUE(write.waits()) << "one of them may come back";
   pass(500);
-  EXPECT_EQ(write.error().code, ErrorCode::unavailable);
+  EXPECT_EQ(write.error().code, ErrorCode::unavailable) << "our client libraries give up after 10 s";
   EXPECT_TRUE(write.error().retryable());
   EXPECT_EQ(broker_.depth(), 0U);
 }
@@ -445,13 +445,13 @@ TEST_F(WriterQueueTest, AFailoverOfBothTiersRefusesNoWrite) {
     broker_.refuse_publishes(1'000, no_queue);
     faulty_.fail_next(1'000, store_down);
     const Write& write = this->write(put_request(queue_first ? "q" : "s", "v"));
-    pass(4'000);
+    pass(8'000);
     EXPECT_TRUE(write.waits());
     if (queue_first) {
       broker_.refuse_publishes(0, no_queue);
       pass(600);
       apply(delivery());
-      EXPECT_EQ(write.answer().kind, Kind::created);
+      EXPECT_EQ(write.answer().kind, Kind::accepted) << "its time to wait for a worker is over";
     } else {
       faulty_.fail_next(0, store_down);
       pass(200);

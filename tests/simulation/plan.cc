@@ -78,6 +78,7 @@ Settings make_settings(Random random, unsigned size) {
   s.batcher.pending_mutations_max = random.chance(90) ? 16'384 : 1;
   s.batcher.store_timeout = ms(random.between(50, 400));
   s.writer.queue_wait = ms(random.between(20, 400));
+  s.writer.failover_wait = s.writer.queue_wait;
   s.writer.store_timeout = ms(random.between(50, 500));
   s.writer.ahead_for = ms(300);
   s.writer.queue_when_slow = s.writer.queue_wait.count() % 2 == 0;  // not drawn, so that old seeds stay the same

@@ -25,7 +25,7 @@ def test_the_buffers_follow_the_memory(gibibytes: int, nodes: int, buffers: str)
         ({"store-timeout": "auto"}, "32", "40"),
         ({"store-timeout": "1m10s"}, "92", "220"),
         ({"queue-wait": "45000ms"}, "32", "160"),
-        ({"failover-wait": "1m"}, "32", "100"),
+        ({"failover-wait": "1m"}, "32", "91"),
     ],
 )
 def test_nginx_waits_longer_than_the_api(values: dict[str, str], read: str, write: str) -> None:
