@@ -36,7 +36,7 @@ def outdated(cluster):
 
 def print_conditions(store: str) -> None:
     if store == "cockroach":
-        print(cockroach.CONDITIONS)
+        print(cockroach.CONDITIONS, flush=True)
 
 
 def print_status(cluster, names):
