@@ -55,7 +55,6 @@ def parse(arguments):
                "  ./start.sh --cluster                          on http://127.0.0.1:8000\n"
                "  ./start.sh --cluster --status                 processes, memory and health\n"
                "  ./start.sh --cluster --port 9000 --apis 5\n"
-               "  ./start.sh --cluster --redis-port 6379        also for Redis clients\n"
                "  ./start.sh --cluster --only redis,rabbitmq    some tiers, or components by name (redis-3)\n"
                "  ./start.sh --cluster --backup monday.dump     while it runs; --restore monday.dump goes back to it\n"
                "  ./stop.sh                                     stops it; see ./stop.sh --help\n"
@@ -63,7 +62,8 @@ def parse(arguments):
     start.add_argument("--data", **data)
     start.add_argument("--port", type=base, metavar="N", help=f"port of NGINX (default {DEFAULT_NGINX})")
     start.add_argument("--redis-port", type=or_none(base), metavar="N",
-                       help="also speak the Redis protocol, on this port; 'none' (the default) turns it off again")
+                       help="also speak the Redis protocol, on this port; 'none' (the default) turns it off again.\n"
+                            "Job queues need 'redis-proxy-hand-over = true' in the file of --config")
     start.add_argument("--port-base", type=base, metavar="N",
                        help=f"all other ports are this and up to 999 more (default {DEFAULT_BASE})")
     apis = start.add_argument("--apis", type=count, metavar="N", help="API processes (default: one per two cores, at most 3)")

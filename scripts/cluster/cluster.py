@@ -6,7 +6,7 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import checksums, log_rotation, redundancy_checks, server_path, spare_standby
+from cluster import checksums, log_rotation, redundancy, redundancy_checks, server_path, spare_standby
 from cluster.archive import options as archive_options
 from cluster.archive import state as archive_state
 from cluster.armazem import ArmazemTier, Migrate, binary
@@ -101,7 +101,9 @@ class Cluster:
 
     def all_risks(self, is_healthy):
         """These are for the status. Those of the archive keep no node from being restarted."""
-        return self.risks(is_healthy) + archive_state.risks(self.healthy_nodes(is_healthy), self.settings.choices.values)
+        choices = self.settings.choices
+        of_archive = archive_state.risks(self.healthy_nodes(is_healthy), choices.values)
+        return self.risks(is_healthy) + of_archive + redundancy.of_redis_port(choices.redis_port, choices.values)
 
     def risks(self, is_healthy=lambda name: True):
         """Returns why the loss of one more node may not be survived."""

@@ -60,7 +60,6 @@ def parse(arguments):
                "  ./start.sh --docker                       on http://127.0.0.1:8000\n"
                "  ./start.sh --docker --store patroni       PostgreSQL on three nodes instead of CockroachDB\n"
                "  ./start.sh --docker --api 5 --workers 5   scales a running system\n"
-               "  ./start.sh --docker --redis-port 6379     also for Redis clients\n"
                "  ./start.sh --docker --status              health, and whether the next failure is survived\n"
                "  ./start.sh --docker --backup monday.dump  while it runs; --restore monday.dump goes back to it\n"
                "  ./stop.sh --docker                        stops it; --wipe also deletes the data\n"
@@ -75,7 +74,8 @@ def parse(arguments):
     start.add_argument("--workers", type=count, metavar="N", help="worker containers (default 3)")
     start.add_argument("--port", type=port, metavar="N", help="port of the API (default 8000)")
     start.add_argument("--redis-port", type=or_none(port), metavar="N",
-                       help="also speak the Redis protocol, on this port; 'none' (the default) turns it off again")
+                       help="also speak the Redis protocol, on this port; 'none' (the default) turns it off again.\n"
+                            "Job queues need 'redis-proxy-hand-over = true' in the file of --config")
     start.add_argument("--hosts", type=host_names, metavar="NAMES",
                        help="host names that clients use besides localhost and IP addresses, separated by commas")
     start.add_argument("--rabbitmq-console", type=port, metavar="N", help="port of RabbitMQ's console (default 15672)")

@@ -216,6 +216,11 @@ def test_the_port_is_turned_off_and_on_and_the_data_stays(started: Started, key:
         assert redis("GET", key) == b"kept"
 
 
+def test_the_status_warns_of_blocking_pops(started: Started) -> None:
+    code, text = start(started.cluster.settings.data, "--status")
+    assert code == 0 and "note: Redis port: a blocking pop" in text, text
+
+
 @pytest.fixture
 def with_hand_over(started: Started, module_scratch: Path) -> None:
     config = module_scratch / "cluster.toml"
