@@ -58,6 +58,8 @@ Single stages:
   packages      the Debian package and the tarball in a newly installed Debian 12 and 13
   faults        one random fault after another on a whole cluster; armazem-check judges what clients saw.
                 --minutes N (default 3), --seed S, --report FILE, --only WORD…, --once, --list
+  operator      the manual's commands on a cluster under load: repeated, interrupted, with an option fewer, on a copy.
+                --minutes N (default 20), --seed S, --site native|docker|machines, --only WORD…, --once
   one_server    job queues and large clients on one server with little memory, under random faults that overlap.
                 --minutes N (default 3), --memory MIB (default 256), --seed S, --seeds S…, --program FILE
   extras        http over TLS, the examples, the JMeter plan, tests that install packages, and the benchmarks compile
@@ -76,14 +78,14 @@ stage=${1:-quick}
 [ "${1:-}" != --help ] || [ "$stage" = faults ] || { usage; exit 0; }
 stages=(check all ci step linters hygiene unit http resp web cli clients scripts compatibility crash archive asan tsan simulation
   cluster applications backlogs weekend weekend_1gib failover workers machines current released deploy docker
-  distributions packages faults one_server extras fuzz ageing soak)
+  distributions packages faults operator one_server extras fuzz ageing soak)
 case $stage in
   -h|--help) usage; exit 0 ;;
   quick) ;;
   *) [[ " ${stages[*]} " == *" $stage "* ]] || unknown_option ./test.sh "$stage" "${stages[@]}" ;;
 esac
 case $stage in
-  all|ci|step|check|simulation|fuzz|faults|one_server|ageing) ;;
+  all|ci|step|check|simulation|fuzz|faults|operator|one_server|ageing) ;;
   *) [ $# -eq 0 ] || unknown_option "./test.sh $stage" "$1" ;;
 esac
 trap 'exit 130' INT  # otherwise Ctrl-C would end one stage and start the next
@@ -342,6 +344,12 @@ stage_faults() {
   [ $# -gt 0 ] || set -- --minutes 3 --rate 300 ${ARMAZEM_TEST_SEED:+--seed "$ARMAZEM_TEST_SEED"}
   run "faults on a whole cluster" step env ARMAZEM_BIN="$PWD/build/release/bin/armazem" PYTHONDONTWRITEBYTECODE=1 \
     /usr/bin/python3 tests/faults/campaign.py "$@"
+}
+stage_operator() {
+  need_packages faults; build_release; stop_cluster
+  [ $# -gt 0 ] || set -- ${ARMAZEM_TEST_SEED:+--seed "$ARMAZEM_TEST_SEED"}
+  run "an operator on a whole cluster" step env ARMAZEM_BIN="$PWD/build/release/bin/armazem" \
+    /usr/bin/python3 -B tests/faults/operator_campaign.py "$@"
 }
 stage_one_server() {
   packages faults ruby-sidekiq e2fsprogs; build_release; stop_cluster

@@ -10,7 +10,7 @@ steps_of_ci=(check quick contracts slow_cases web_and_clients last_release overl
 # Three machines, or the cluster of Compose, need a whole core even while idle, so other tests would starve beside them.
 whole_steps=(machines docker)
 # The longest come first, so that none is left alone at the end.
-half_steps=(cluster fresh_systems earlier_releases failover current backlogs applications workers faults archive asan tsan
+half_steps=(cluster fresh_systems earlier_releases failover current backlogs applications workers faults operator archive asan tsan
   quick slow_cases extras overlapping_faults web_and_clients other_setups contracts scripts deploy)
 idle_steps=(sanitizer_builds simulation linters)
 steps_of_all=("${whole_steps[@]}" "${half_steps[@]}" "${idle_steps[@]}")

@@ -149,14 +149,19 @@ class Host:
     def reconnect(self) -> None:
         self.network.ip(f"link set between{self.number} master between")
 
-    def run(self, script: str) -> tuple[int, str]:
-        """(exit code, output). It runs in the machine's home."""
+    def command(self, script: str) -> tuple[list[str], dict[str, str]]:
+        """(command, environment) that run the script in the machine's home."""
         variables = {"PATH": f"{self.network.folder}/stand-ins:{PATH}", "HOME": str(self.home), "LANG": "C.UTF-8"}
         variables |= {
             name: os.environ[name] for name in ["ARMAZEM_SLOW"] if name in os.environ and "-cluster" in script
         }
+        return ["nsenter", "-t", str(self.pid), "-m", "-p", "-n", "-i", "bash", "-ec", f"cd\n{script}"], variables
+
+    def run(self, script: str) -> tuple[int, str]:
+        """(exit code, output)."""
+        command, variables = self.command(script)
         done = subprocess.run(
-            ["nsenter", "-t", str(self.pid), "-m", "-p", "-n", "-i", "bash", "-ec", f"cd\n{script}"],
+            command,
             env=variables,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
