@@ -1,6 +1,7 @@
 """Only a finished restore to a named time removes acknowledged writes, and it has the state that it reports."""
 
 import contextlib
+import fcntl
 import os
 import pty
 import re
@@ -14,12 +15,14 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from cluster.archive import times
+from cluster.archive.tool import system_of
+from cluster.guard.archive.records import ROUND_SECONDS
 from faults.clock_kinds import with_variables
 from support.archived_cluster import CONTINUE, DRILL, GO_BACK, TURN_ON, Site
 from support.client import Client
 from support.cluster_view import ClusterView
 from support.fake_clock import FakeClock, library
-from support.wait import until
+from support.wait import SCALE, until
 
 pytestmark = pytest.mark.slow
 
@@ -45,6 +48,31 @@ def test_a_damaged_full_copy_is_replaced(site):
     until(lambda: site.progress().gap_count == 1, 120, "the alert", every=1)
     site.catch_up()
     assert "Wrote and checked" in site.succeeds(DRILL)
+
+
+def test_a_drill_does_not_depend_on_reading_ahead(site):
+    """pgBackRest's background readers can race for their lock, and the loser's file never comes. Here, all lose."""
+    scratch = site.data / "archive-reading"
+    with site.begin("--at now --backup locked.dump") as drill:
+        assert "Reading the full copy" in drill.stdout.readline()
+        with open(scratch / f"{system_of(site.data)}-archive.lock", "w") as lock:
+            os.fchmod(lock.fileno(), 0o666)
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            print(0, "another-reader", sep="\n", file=lock, flush=True)
+            try:
+                said, _ = drill.communicate(timeout=45 * SCALE)
+            finally:
+                drill.kill()
+    assert "Wrote and checked" in said
+
+
+def test_a_bulk_load_does_not_wait_for_the_next_round(site):
+    """Otherwise PostgreSQL reuses files that were not sent. bench/cluster_restore.py runs a whole load."""
+    site.catch_up()
+    last = site.progress().until
+    site.primary().sql("SELECT pg_logical_emit_message(true, '', repeat('x', 65 << 20))")
+    until(lambda: site.progress().until > last, 120, "the next round", every=0.5)
+    assert site.progress().until - last < ROUND_SECONDS - 1
 
 
 def test_the_drill_without_its_file_loses_nothing(site):

@@ -23,6 +23,7 @@ from .repository import LONG_CALL_SECONDS, Copy, Damaged, Repository, run
 COPIES_TRIED_MAX = 3
 # The temporary server may share its disk with a primary.
 FREE_BYTES_MIN = 1 << 30
+# With --archive-async, a file after a failover can count as missing (github.com/pgbackrest/pgbackrest/pull/2806).
 CONFIGURATION = """listen_addresses = ''
 unix_socket_directories = '{sockets}'
 hot_standby = off
@@ -31,7 +32,7 @@ max_wal_size = 256MB
 autovacuum = off
 log_timezone = UTC
 timezone = UTC
-restore_command = 'pgbackrest --no-config --archive-async --process-max=4 archive-get %f "%p"'
+restore_command = 'pgbackrest --no-config archive-get %f "%p"'
 recovery_target_timeline = '{timeline}'
 recovery_target_action = promote
 """
