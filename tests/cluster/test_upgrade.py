@@ -1,5 +1,6 @@
 """A cluster that a release has made with its own scripts is upgraded under load, by the manual's command."""
 
+import contextlib
 import csv
 import re
 import shutil
@@ -14,6 +15,7 @@ import pytest
 from cluster import Cluster, processes
 from cluster.patroni import call
 from cluster.ports import Ports, pick_base
+from faults.slips.writes import Entrance, Mark, Writes, keys_in
 from released.conftest import program_0_2_0, program_0_3_0, program_0_4_0, program_0_5_0  # noqa: F401 (fixtures)
 from released.history import extract
 from support.cluster_view import ClusterView, converged
@@ -34,10 +36,16 @@ OF_POSTGRES = """SELECT name, setting FROM pg_settings WHERE source IN ('configu
     params=[*(pytest.param(older, marks=pytest.mark.repeats) for older in ("0_2_0", "0_3_0")), "0_4_0", "0_5_0"]
 )
 def cluster(request: pytest.FixtureRequest, scratch: Path) -> Iterator[Cluster]:
-    program, base, data = request.getfixturevalue(f"program_{request.param}"), pick_base(), scratch / "data"
-    extract(RELEASES[request.param], scratch, "scripts", "deploy")
+    with released_cluster(request.param, request.getfixturevalue(f"program_{request.param}"), scratch) as made:
+        yield made
+
+
+@contextlib.contextmanager
+def released_cluster(release: str, program: Path, scratch: Path, *more: object) -> Iterator[Cluster]:
+    base, data = pick_base(), scratch / "data"
+    extract(RELEASES[release], scratch, "scripts", "deploy")
     ports = ["--port-base", base, "--port", base, "--redis-port", Ports(base, base).of("haproxy-resp")]
-    options = map(str, ["--data", data, "--apis", 2, "--workers", 2, "--value-max", "3MiB", *ports])
+    options = map(str, ["--data", data, "--apis", 2, "--workers", 2, "--value-max", "3MiB", *ports, *more])
     environment = child_environment({"PYTHONPATH": str(scratch / "scripts"), "ARMAZEM_BIN": str(program)})
     try:
         command = [sys.executable, "-m", "cluster", "start", *options]
@@ -117,3 +125,25 @@ def test_the_configuration_becomes_that_of_a_new_cluster(cluster: Cluster, scrat
     cluster.start()
     make_own_settings(cluster)
     assert upgraded == configuration_of(cluster)
+
+
+def test_the_archive_of_0_5_0_continues(request: pytest.FixtureRequest, scratch: Path, tmp_path: Path) -> None:
+    (archive := scratch / "archive").mkdir()
+    with released_cluster("0_5_0", request.getfixturevalue("program_0_5_0"), scratch, "--archive", archive) as cluster:
+        shell, redis = Shell(tmp_path, cluster.settings), ("127.0.0.1", cluster.settings.choices.redis_port)
+        with contextlib.closing(Writes(Entrance(ClusterView(cluster).front(), redis))) as writes:
+            writes.await_more(100)
+            assert writes.judge() == []
+            before = Mark(frozenset(writes.kept), time.time())
+            shell.succeeds(guide("./start.sh --cluster --rolling-restart"))
+            writes.await_more(100)
+            assert writes.judge() == []
+            shell.succeeds("./start.sh --cluster --at now --backup drill.dump")
+            assert {write.key for write in writes.kept} <= keys_in(tmp_path / "drill.dump")
+            said = shell.succeeds(STATUS)
+            assert "archive: it restores" in said and "gap" not in said, said
+            assert len(list(archive.glob("backup/*/*F"))) == 1, "only the full copy of 0.5.0"
+            shell.succeeds(f"./start.sh --cluster --at {before.end}")
+            ended = time.time()
+            writes.await_more()
+            assert writes.judge_restore(before, ended, has_succeeded=True, undoes_queue=True) == []
