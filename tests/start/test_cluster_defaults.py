@@ -55,5 +55,7 @@ def test_the_status_warns_of_blocking_pops(port: int, values: dict[str, str], wa
 def test_each_example_with_a_redis_port_has_the_hand_over() -> None:
     pages = [ROOT / "README.md", *ROOT.glob("docs/**/*.md")]
     blocks = [block for page in pages for block in page.read_text().split("```")[1::2]]
-    opening = [one for one in blocks if re.search(r"--(cluster|docker) .*--redis-port|(?s:\[settings].*redis-port)", one)]
+    opening = [
+        one for one in blocks if re.search(r"--(cluster|docker) .*--redis-port|(?s:\[settings].*redis-port)", one)
+    ]
     assert opening and all(f"{HAND_OVER} = true" in block for block in opening)

@@ -65,7 +65,10 @@ class Typist:
         if is_restore(line):  # Then the queue has writes with a 202.
             self.site.stop_workers()
             self.writes.await_more()
-        self.type(line, (self.random.randint(0, LINES_BEFORE_CTRL_C_MAX), round(self.random.uniform(0, 3), 1)))
+        elif line == self.site.start:  # Otherwise it has nothing to do.
+            self.site.succeeds(self.site.stop)
+        # Most steps are short, so most delays are.
+        self.type(line, (self.random.randint(0, LINES_BEFORE_CTRL_C_MAX), round(3 * self.random.random() ** 4, 2)))
 
     def on_a_copy(self) -> None:
         lines = [self.filled(line) for line in self.site.commands()]
@@ -134,6 +137,7 @@ class Typist:
         print(f"    {what}: exit code {code} after {ended - begun:.0f} s; {said.strip()[-110:]!r}", flush=True)
         # Before its first line, Python may still be loading the command.
         found = ["it ended with a traceback"] * ("Traceback" in said and not (interruption and not interruption[0]))
+        found += ["it took a whole archive for damaged"] * ("is damaged" in said)
         if stated := re.search(r"(?:Restored|has) the state of (\S+)", said):
             reached = datetime.fromisoformat(stated[1]).timestamp()
             before = frozenset(write for write in before if write.applied_by < reached)
