@@ -25,6 +25,7 @@ from support.fake_clock import FakeClock, library
 from support.wait import SCALE, until
 
 pytestmark = pytest.mark.slow
+FULL_COPIES = "archive/backup/*/*F/backup.manifest"
 
 
 @pytest.fixture(scope="module")
@@ -134,7 +135,7 @@ def test_a_clock_that_was_ahead_hides_no_write(site):
         node.command = lambda usual=node.command: with_variables(usual(), clock.variables())
     cluster.stop("sql")
     cluster.start("sql")
-    gaps = site.progress().gap_count
+    gaps, copies = site.progress().gap_count, set(site.folder.glob(FULL_COPIES))
     clock.set(60)
     until(lambda: site.progress().until > time.time() + 600, 120, "a round in the future", every=1)
     clock.set(0)
@@ -142,7 +143,7 @@ def test_a_clock_that_was_ahead_hides_no_write(site):
     site.call("SET", "after", "the jump")
     written = time.time()
     assert reported_time(site.succeeds("--at now --backup newest.dump")) >= int(written)
-    until(lambda: len(list(site.folder.glob("archive/backup/*/*F/backup.manifest"))) > 2, 120, "a new copy", every=1)
+    until(lambda: set(site.folder.glob(FULL_COPIES)) - copies, 120, "a new copy", every=1)
     site.catch_up()
     site.call("SET", "after", "the copy")
     written = time.time()
