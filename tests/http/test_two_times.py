@@ -57,11 +57,15 @@ def test_a_directory_is_of_one_time(start_server: Start, tmp_path: Path, way: st
     assert ask(server.restart(), "MGET", "balance", "jobs") == [b"100", b"a"]
 
 
-def test_a_copy_has_the_note_of_a_later_start(start_server: Start, tmp_path: Path) -> None:
+@pytest.mark.parametrize("note_is", ["earlier", "later"])
+def test_a_copy_has_the_note_of_another_start(start_server: Start, tmp_path: Path, note_is: str) -> None:
     server, backup = start_server("--redis-port", 0), tmp_path / "backup"
-    ask(server, "SET", "balance", 100)
+    note = server.data / "KNOWN-LOGS"
+    earlier = note.read_bytes()
+    server.stop()
+    ask(server.restart(), "SET", "balance", 100)
     back_up(server, "stopped", backup)
-    shutil.copy(server.data / "KNOWN-LOGS", backup)
+    (backup / note.name).write_bytes(earlier if note_is == "earlier" else note.read_bytes())
     ask(server, "SET", "balance", 50)
     server.stop()
     ask(server.restart(), "SET", "jobs", "a")
@@ -69,6 +73,16 @@ def test_a_copy_has_the_note_of_a_later_start(start_server: Start, tmp_path: Pat
     shutil.copytree(backup, server.data, dirs_exist_ok=True)
     code, printed = run_to_exit("serve", "--port", 0, "--data", server.data)
     assert code != 0 and "two times" in printed
+
+
+def test_a_backup_without_a_note_has_a_log_that_the_note_knows(start_server: Start, tmp_path: Path) -> None:
+    server, backup = start_server("--redis-port", 0), tmp_path / "backup"
+    ask(server, "SET", "balance", 100)
+    back_up(server, "running, of 0.5.0", backup)
+    server.kill()
+    server.restart().stop()
+    shutil.copytree(backup, server.data, dirs_exist_ok=True)
+    assert ask(server.restart(), "GET", "balance") == b"100"
 
 
 def test_an_older_release_has_crashed_since(start_server: Start) -> None:

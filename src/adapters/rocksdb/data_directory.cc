@@ -205,7 +205,7 @@ Result<bool> open_and_check(const std::string& path, Engine& found) {
   const bool has_meta = found.wanted.size() > changes_at && found.wanted.back().name == meta;
   const bool has_others = found.wanted.size() < existing.size();
   if (has_others && !has_meta) return not_ours(path);
-  ReplayedLogs replayed(path, *found.env);
+  ReplayedLogs replayed(path, found);
   rocksdb::DBOptions watched = found.settings;
   watched.wal_filter = &replayed;  // RocksDB calls it only while it opens.
   status = rocksdb::DB::OpenForReadOnly(watched, path, found.wanted, &found.families, OpenedInto(found.db));

@@ -12,6 +12,7 @@
 #include "adapters/rocksdb/engine.h"
 #include "adapters/rocksdb/log_files.h"
 #include "adapters/rocksdb/log_format.h"
+#include "adapters/rocksdb/opened_into.h"
 #include "core/calendar.h"
 #include "core/mutex.h"
 #include "core/text.h"
@@ -112,6 +113,26 @@ class NotingFiles final : public rocksdb::FileSystemWrapper {
   Mutex mutex_;
 };
 
+class NoReplay final : public rocksdb::WalFilter {
+ public:
+  [[nodiscard]] const char* Name() const override { return "NoReplay"; }
+  WalProcessingOption LogRecordFound(unsigned long long /*number*/, const std::string& /*name*/,
+                                     const rocksdb::WriteBatch& /*batch*/, rocksdb::WriteBatch* /*other*/,
+                                     bool* /*is_changed*/) override {
+    return WalProcessingOption::kStopReplay;
+  }
+};
+
+// Returns nullopt if the database cannot be opened. The next try then reports why.
+std::optional<std::uint64_t> last_sequence_of_tables(const std::string& path, const Engine& unopened) {
+  NoReplay no_replay;
+  rocksdb::Options options(unopened.settings, unopened.wanted.front().options);
+  options.wal_filter = &no_replay;
+  rocksdb::DB* db = nullptr;
+  if (!rocksdb::DB::OpenForReadOnly(options, path, OpenedInto(db)).ok()) return std::nullopt;
+  return std::unique_ptr<rocksdb::DB>(db)->GetLatestSequenceNumber();
+}
+
 std::string date_of_file(const fs::path& path, rocksdb::Env& env) {
   std::uint64_t seconds = 0;
   return env.GetFileModificationTime(path, &seconds).ok() ? rfc3339(seconds * 1000) : "an unknown time";
@@ -123,23 +144,24 @@ std::shared_ptr<rocksdb::FileSystem> with_known_logs(const std::shared_ptr<rocks
   return std::make_shared<NotingFiles>(base);
 }
 
-ReplayedLogs::ReplayedLogs(std::string path, rocksdb::Env& env) : path_(std::move(path)), env_(env) {
-  std::optional<KnownLogs> known = KnownLogs::read(path_, env);
+ReplayedLogs::ReplayedLogs(std::string path, const Engine& unopened) : path_(std::move(path)), env_(*unopened.env) {
+  std::optional<KnownLogs> known = KnownLogs::read(path_, env_);
   if (!known) return;
-  const LogBase base = LogBase::of(path_, env);
-  const bool is_same_database =
-      base.database == known->base.database || base.database.empty() || known->base.database.empty();
-  // Releases before 0.6.0 note nothing, and one of them may have run since.
-  if (is_same_database && base.manifest > known->base.manifest) return;
-  // Otherwise a backup of such a release has replaced the tables, and the noted logs are the foreign ones.
-  is_their_base_ = is_same_database && base.manifest == known->base.manifest;
+  const LogBase base = LogBase::of(path_, env_);
   noted_ = std::move(known->names);
-  // A copy of a server that restarted meanwhile has older tables, too, and any later log may survive beside it.
-  if (is_same_database && !is_their_base_ && !noted_->empty()) first_later_log_ = log_number(*noted_->begin());
+  if (base.database != known->base.database && !base.database.empty() && !known->base.database.empty()) {
+    note_is_ = NoteIs::of_other_database;
+  } else if (base.manifest == known->base.manifest) {
+    note_is_ = NoteIs::of_these_tables;
+  } else {
+    note_is_ = NoteIs::of_other_time;
+    if (const auto last = last_sequence_of_tables(path_, unopened)) first_sequence_max_ = *last + 1;
+  }
 }
 
 // A batch begins with its sequence number, in eight bytes.
-rocksdb::WalFilter::WalProcessingOption ReplayedLogs::LogRecordFound(unsigned long long number, const std::string& name,
+rocksdb::WalFilter::WalProcessingOption ReplayedLogs::LogRecordFound(unsigned long long /*number*/,
+                                                                     const std::string& name,
                                                                      const rocksdb::WriteBatch& batch,
                                                                      rocksdb::WriteBatch* /*other*/,
                                                                      bool* /*is_changed*/) {
@@ -147,8 +169,9 @@ rocksdb::WalFilter::WalProcessingOption ReplayedLogs::LogRecordFound(unsigned lo
   const std::uint64_t sequence =
       std::uint64_t{little_endian(bytes.substr(4, 4))} << 32 | little_endian(bytes.substr(0, 4));
   const std::string log = name.substr(name.rfind('/') + 1);
-  const bool follows = sequence == next_sequence_.value_or(sequence);
-  if (noted_ && (noted_->contains(log) != is_their_base_ || number >= first_later_log_ || !follows)) {
+  const bool follows = next_sequence_ ? sequence == *next_sequence_ : sequence <= first_sequence_max_;
+  const bool is_foreign = note_is_ == (noted_.contains(log) ? NoteIs::of_other_database : NoteIs::of_these_tables);
+  if (note_is_ != NoteIs::missing && (is_foreign || !follows)) {
     withheld_.insert(log);
     return WalProcessingOption::kIgnoreCurrentRecord;
   }

@@ -4,7 +4,9 @@
 // backup's tables, and the result is a state that never existed. So the file KNOWN-LOGS names the database, its manifest
 // and its logs. It is durable before a new log exists, so no crash leaves a log that it lacks.
 //
-// The logs that a start replays must be those of that manifest, and each batch must begin where the last one ended.
+// Each batch that a start replays must begin where the last one ended. Its log must be one of that manifest. But a copy
+// can take the note at another time than the tables, and releases before 0.6.0 leave it as it is. Then the first batch
+// must continue the tables instead. The noted logs of another database are never replayed.
 #pragma once
 
 #include <rocksdb/file_system.h>
@@ -20,6 +22,8 @@
 
 namespace armazem::rocks {
 
+struct Engine;
+
 inline constexpr const char* known_logs_file = "KNOWN-LOGS";
 
 // Writes that file before each new log, and after each new manifest.
@@ -29,8 +33,8 @@ inline constexpr const char* known_logs_file = "KNOWN-LOGS";
 // RocksDB could abort.
 class ReplayedLogs final : public rocksdb::WalFilter {
  public:
-  // `env` must outlive it.
-  ReplayedLogs(std::string path, rocksdb::Env& env);
+  // `unopened` must outlive it.
+  ReplayedLogs(std::string path, const Engine& unopened);
 
   [[nodiscard]] const char* Name() const override { return "ReplayedLogs"; }
   WalProcessingOption LogRecordFound(unsigned long long number, const std::string& name,
@@ -41,11 +45,13 @@ class ReplayedLogs final : public rocksdb::WalFilter {
   [[nodiscard]] Result<void> check() const;
 
  private:
+  enum class NoteIs : std::uint8_t { missing, of_these_tables, of_other_time, of_other_database };
+
   const std::string path_;
   rocksdb::Env& env_;
-  std::optional<std::set<std::string>> noted_;  // Without it, nothing is checked.
-  bool is_their_base_ = false;  // The noted logs were written on these tables.
-  std::uint64_t first_later_log_ = UINT64_MAX;
+  NoteIs note_is_ = NoteIs::missing;
+  std::set<std::string> noted_;
+  std::uint64_t first_sequence_max_ = UINT64_MAX;
   std::set<std::string> withheld_;
   std::optional<std::uint64_t> next_sequence_;
 };
