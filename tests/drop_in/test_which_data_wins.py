@@ -176,13 +176,23 @@ def test_one_start_without_appendonly_raises_no_question(volume: Volume, before:
 
 
 @pytest.mark.parametrize("is_written", [False, True])
-def test_a_log_that_was_never_loaded_is_new_whatever_its_time(volume: Volume, is_written: bool) -> None:
+def test_a_log_that_was_never_loaded_needs_a_choice(volume: Volume, is_written: bool) -> None:
     volume.fill("SET a monday")
     volume.fill("SET a friday", *AOF, "--dbfilename", "other")
     volume.dump.touch()
     visit(volume, "monday", "SET b 1" if is_written else "PING")
-    answer = {"ARMAZEM_KEEP": volume.choice("redis", *AOF)} if is_written else {}
-    visit(volume, "friday", "PING", *AOF, **answer)
+    visit(volume, "friday", "PING", *AOF, ARMAZEM_KEEP=volume.choice("redis", *AOF))
+
+
+def test_a_dump_that_was_restored_without_appendonly_stays(volume: Volume) -> None:
+    volume.fill("SET a good", *AOF)
+    visit(volume, "good", "SAVE", *AOF)
+    backup = volume.dump.read_bytes()
+    visit(volume, "good", "SET a bad; SAVE", *AOF)
+    volume.dump.unlink()
+    volume.dump.write_bytes(backup)
+    visit(volume, "good", "CONFIG SET appendonly yes")
+    visit(volume, "good", "PING", *AOF)
 
 
 def test_a_restored_store_that_was_saved_is_kept(volume: Volume) -> None:
