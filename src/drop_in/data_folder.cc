@@ -223,22 +223,14 @@ class Preparation {
     if (!history) return fail(history.error());
     const std::optional<FileKind> kind = certain_kind();
     std::string doubt;
-    if (history->is_written) doubt = "the store was last written at " + history->last_write;
+    if (lacks_save) doubt = "the store has the data of a dump, which the log may lack";
+    else if (history->is_written) doubt = "the store was last written at " + history->last_write;
     else if (kind != changed_.front().kind) doubt = why_it_is_not_certain();
-    else if (is_log_older_than_own_dump()) doubt = "the store has the data of a dump that is no older";
     else if (!options_.is_archive_empty()) doubt = "the archive is in use or does not answer";
     else return load(kind, has_only_loaded_files());
     return ask(
         {path_of(newest_of(changed_)) + " is new to the store " + store_.string() + ", or was put back, but " + doubt,
          changed_, "serve the store", history->end});
-  }
-
-  // The log may be stale, or a copy of the volume may have changed the times.
-  [[nodiscard]] bool is_log_older_than_own_dump() const {
-    if (changed_.front().kind == FileKind::dump || note_.files.size() != 1) return false;
-    const DataFile& own = note_.files.front();
-    const std::uint64_t log_ns = newest_of(of_kind(changed_, changed_.front().kind)).stamp.written_ns;
-    return own.name == options_.files.dump && log_ns <= own.stamp.written_ns;
   }
 
   // A backup or a restored archive also begins at position 0, but only a SAVE makes that its mark.
@@ -319,10 +311,13 @@ class Preparation {
     LoadRequest request{*files, kind != FileKind::dump, into, options_.replay, options_.accepts_losses};
     request.options.is_before_redis_7 = kind == FileKind::single_log;
     if (auto loaded = load_store(request, options_.maker); !loaded) return loaded;
-    if (const DataFiles logs = find_unused_logs(options_.files); kind && !logs.empty()) {
+    const DataFiles logs = kind ? find_unused_logs(options_.files) : DataFiles();
+    if (!logs.empty()) {
       log::warn("a file may be newer than the dump, but only --appendonly yes loads it",
                 {{"file", path_of(newest_of(logs))}});
     }
+    // Such a log may be stale, or a copy of the volume may have changed the times. So it needs a question.
+    const bool is_log_older = !logs.empty() && newest_of(logs).stamp.written_ns <= newest_of(present_).stamp.written_ns;
     const Result<StoreHistory> history = history_of(into, {});
     if (!history) return fail(history.error());
     const std::uint64_t room = fs::space(into).available;
@@ -334,7 +329,7 @@ class Preparation {
     }
     // If Redis would load other files, a change of those says nothing about the data that is loaded here.
     const StoreMark equal_at = kind == certain_kind() ? history->end : StoreMark();
-    return StoreNote{equal_at, known_files(), {}, item_sizes_of(*files), names(), false, room}.write(into);
+    return StoreNote{equal_at, known_files(), {}, item_sizes_of(*files), names(), is_log_older, room}.write(into);
   }
 
   // A dump that SAVE has written names no server.

@@ -28,7 +28,7 @@ struct StoreNote {
   redis_files::ItemSizes item_sizes = redis_files::ItemSizes::padded;
   // 0.5.0 did not note the rest.
   std::string names = {};  // These are the settings of the store's server, as flags.
-  bool log_lacks_save = false;  // A SAVE has put writes only into the dump, so `equal_at` does not hold for the log.
+  bool log_lacks_save = false;  // Only the dump may have the store's data, so `equal_at` does not hold for the log.
   std::uint64_t room_bytes = 0;  // It is the most that the load or a later start has found free on the store's disk.
 
   // A missing or damaged note is an empty one.

@@ -195,6 +195,18 @@ def test_a_dump_that_was_restored_without_appendonly_stays(volume: Volume) -> No
     visit(volume, "good", "PING", *AOF)
 
 
+def test_a_restored_dump_is_not_undone_by_a_log_that_the_store_knows_in_part(volume: Volume) -> None:
+    volume.fill("SET a good; SAVE", *AOF)
+    backup = volume.dump.read_bytes()
+    visit(volume, "good", "PING", *AOF)
+    volume.fill("SET a bad", *AOF)
+    volume.dump.unlink()
+    volume.dump.write_bytes(backup)
+    volume.dump.touch()
+    visit(volume, "good")
+    visit(volume, "good", "PING", *AOF, ARMAZEM_KEEP=volume.choice("armazem", *AOF))
+
+
 def test_a_restored_store_that_was_saved_is_kept(volume: Volume) -> None:
     dumps = []
     for day in "monday", "tuesday":
