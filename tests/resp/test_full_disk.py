@@ -249,8 +249,8 @@ def test_so_they_can_after_writes_that_add_nothing(serve, disk, connect_redis):
     for first in range(0, 6000, 100):
         assert set(redis.pipeline([("SET", key, os.urandom(10_000)) for key in range(first, first + 100)])) == {"OK"}
     server.stop()
-    redis = connect_redis(server.start())
     leave_free(disk, 20 * MiB)
+    redis = connect_redis(server.start())
     draw = random.Random(1)
     answers = (redis("EXPIRE", draw.randrange(6000), 86_400) for _ in range(5_000))
     assert len(list(itertools.islice((answer for answer in answers if is_error(answer, "TRYAGAIN")), 3))) == 3
@@ -261,7 +261,8 @@ def test_so_they_can_after_writes_that_add_nothing(serve, disk, connect_redis):
 def test_overwrites_do_not_use_up_the_reserve(tmp_path, start_server, connect_redis):
     """The old versions of a store of this size are more than the reserve, because they wait for the last level."""
     with small_disk(tmp_path, 1150 * 1024) as disk:
-        redis = connect_redis(start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter))
+        server = start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter)
+        redis = connect_redis(server)
         redis.socket.settimeout(120)
         draw = random.Random(1)
 
@@ -274,7 +275,10 @@ def test_overwrites_do_not_use_up_the_reserve(tmp_path, start_server, connect_re
 
         assert redis("RPUSH", "jobs", JOB) == 1
         stored = sum(write(range(first, first + 50)) for first in range(0, 45_000, 50))
-        leave_free(disk, min(free(), 125 * MiB))
+        server.stop()  # A compaction would change the free space under the ballast.
+        leave_free(disk, 125 * MiB)
+        redis = connect_redis(server.start())
+        redis.socket.settimeout(120)
         assert redis("RPOP", "jobs") == JOB
         assert redis("HSET", "worker", "state", "busy") == 1
         for _ in range(30):
