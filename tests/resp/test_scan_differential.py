@@ -102,7 +102,8 @@ def test_later_pages_end_at_large_values(own_pair: Sides, connect_redis: Connect
     fill(redis, [f"{key}:a:{number}" for number in range(1000)])
     assert [redis("SET", f"{key}:b:{number}", bytes(300_000)) for number in range(40)] == ["OK"] * 40
     cursor, _ = redis("SCAN", 0, "MATCH", f"{key}:*", "COUNT", 1000)
-    assert len(redis("SCAN", cursor, "MATCH", f"{key}:*", "COUNT", 1000)[1]) < 20
+    found = redis("SCAN", cursor, "MATCH", f"{key}:*", "COUNT", 1000)[1]
+    assert len(found) < 20 if own_pair.is_one else len(found) == 40, "a SQL store lists keys without their values"
 
 
 def test_a_script_gets_the_pages_of_0_5_0(own_pair: Sides, connect_redis: Connect, key: str) -> None:
