@@ -1,5 +1,7 @@
 #include "adapters/rocksdb/write/footprint.h"
 
+#include <utility>
+
 namespace armazem::rocks {
 namespace {
 
@@ -22,6 +24,8 @@ void Footprint::add_key(const std::optional<ValueOutline>& before, const std::op
   enters_queue_ = enters_queue_ || (has_more && (after->shape == Shape::list || after->shape == Shape::sorted_set));
   pushes_ = pushes_ || (after->shape == Shape::list && has_more) || (is_set && !after->expires);
   sets_string_ = sets_string_ || is_set;
+  overwrites_string_ = overwrites_string_ ||
+                       (before && before->shape == Shape::string && std::cmp_greater(before->bytes, lock_bytes_max));
   creates_key_ = creates_key_ || !before;
   adds_to_stream_ = adds_to_stream_ || (after->shape == Shape::stream && has_more);
   changes_hash_ = changes_hash_ || after->shape == Shape::hash;

@@ -1,6 +1,7 @@
 // Sums up what one transaction does to the data, for the rules of a full disk (reserve_rules.h).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 
@@ -14,6 +15,7 @@ struct ValueOutline {
   std::uint64_t members = 0;
   bool expires = false;
   bool is_edit = false;  // It was made from the value before it, as a counter is.
+  std::size_t bytes = 0;
 };
 
 class Footprint {
@@ -30,27 +32,25 @@ class Footprint {
   // Call it for each changed key and page.
   void add_bytes(std::uint64_t before, std::uint64_t after) noexcept {
     growth_ += static_cast<std::int64_t>(after - before);
-    replaced_ += before;
   }
 
   [[nodiscard]] Kind kind() const noexcept;
   [[nodiscard]] std::int64_t growth() const noexcept { return growth_; }
-  // Returns the size of the old versions that it leaves on the disk.
-  [[nodiscard]] std::uint64_t replaced() const noexcept { return replaced_; }
-  [[nodiscard]] bool adds_job() const noexcept { return enters_queue_ || adds_to_stream_; }
+  // Returns true if it gives a new value or expiry to a string that is larger than a lock.
+  [[nodiscard]] bool overwrites_string() const noexcept { return overwrites_string_; }
   // Returns true if it adds to a list or a sorted set, or changes a hash. So it accounts for what it pops.
   [[nodiscard]] bool keeps_track() const noexcept { return enters_queue_ || changes_hash_ || deletes_hash_; }
   [[nodiscard]] bool shrinks_sorted_set() const noexcept { return shrinks_sorted_set_; }
 
  private:
   std::int64_t growth_ = 0;
-  std::uint64_t replaced_ = 0;
   bool has_keys_ = false;
   bool removes_ = false;
   bool shrinks_sorted_set_ = false;
   bool enters_queue_ = false;
   bool pushes_ = false;
   bool sets_string_ = false;
+  bool overwrites_string_ = false;
   bool creates_key_ = false;
   bool adds_to_stream_ = false;
   bool changes_hash_ = false;

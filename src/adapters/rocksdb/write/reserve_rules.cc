@@ -32,19 +32,13 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   }
   // A blocking pop grows only by the frame of its copy in the hand-over.
   if (blocks || claim.sender == Sender::hand_over) return Admission::admitted;
-  if (!has_room_for_old_versions(footprint)) return Admission::refused;
+  if (footprint.overwrites_string() && old_version_bytes_ > reserve_ / 8 * 3) return Admission::refused;
   if (growth <= 0) return Admission::admitted;
   const Footprint::Kind kind = footprint.kind();
   if (kind != Footprint::Kind::push && sums.shares + growth <= share_of(kind, claim.sender)) return Admission::admitted;
   const bool overdraws =
       claim.sender != Sender::other && admits_overdraft(growth, static_cast<std::int64_t>(claim.jobs_out_bytes), now);
   return overdraws ? Admission::overdrawn : Admission::refused;
-}
-
-bool ReserveRules::has_room_for_old_versions(const Footprint& footprint) const noexcept {
-  constexpr std::uint64_t small_write_bytes_max = std::uint64_t{8} << 10;  // These are a few pages of a collection.
-  if (footprint.kind() == Footprint::Kind::removal || footprint.adds_job()) return true;
-  return old_version_bytes_ <= reserve_ / 8 * (footprint.replaced() <= small_write_bytes_max ? 5 : 3);
 }
 
 // A new connection gets a little more, so that a worker can register although others have used up the share.

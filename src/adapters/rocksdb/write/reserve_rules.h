@@ -3,8 +3,8 @@
 // Shares. Workers must be able to drain a queue, and they write, too. So each kind of write may make the data grow by its
 // share of the reserve. Pushes have none.
 //
-// Old versions. A write leaves what it replaces on the disk until a compaction. Those bytes are measured, and have a limit,
-// too. It is higher for small writes, which workers need. Writes that remove something or may return a job have none.
+// Old versions. A write leaves what it replaces on the disk until a compaction. While those bytes take three eighths of
+// the reserve, no string may be overwritten, unless it is as small as a lock.
 //
 // Overdraft. A job that was popped returns with a write that looks like any producer's. So while jobs may be out, what the
 // shares refuse may use the overdraft: the present room, and the size of those jobs.
@@ -60,7 +60,6 @@ class ReserveRules {
 
  private:
   [[nodiscard]] std::int64_t share_of(Footprint::Kind kind, ReserveClaim::Sender sender) const noexcept;
-  [[nodiscard]] bool has_room_for_old_versions(const Footprint& footprint) const noexcept;
   // Returns how much more has been freed than added.
   [[nodiscard]] std::int64_t credit() const noexcept { return sums.shares < 0 ? -sums.shares : 0; }
   [[nodiscard]] std::int64_t room_above(std::int64_t overdraft) const noexcept;

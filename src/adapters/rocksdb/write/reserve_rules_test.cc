@@ -100,21 +100,20 @@ TEST_F(FullDisk, EachKindLeavesRoomForTheNext) {
   EXPECT_EQ(count_admitted(footprint({new_hash}, 1'000)), 4);
 }
 
-TEST_F(FullDisk, OldVersionsStopLargeWritesFirstAndNeverAJob) {
-  const Footprint session = footprint({{ValueOutline(), ValueOutline()}}, 10'001, 10'000);
-  const Footprint heartbeat = footprint({members(Shape::hash, 5, 5)}, 500, 500);
+TEST_F(FullDisk, OldVersionsStopOnlyWritesThatOverwriteALargeString) {
+  constexpr KeyChange session{ValueOutline{.bytes = 257}, ValueOutline{.bytes = 258}};
+  constexpr KeyChange lock{ValueOutline{.bytes = 256}, ValueOutline{.bytes = 256}};
   EXPECT_TRUE(takes());
   rules_.note_disk(30'000, 12'000);
-  EXPECT_NE(write(session), Admission::refused);
-  rules_.note_disk(30'000, 12'100);
-  EXPECT_EQ(write(session), Admission::refused);
-  EXPECT_EQ(write(heartbeat), Admission::admitted);
-  rules_.note_disk(30'000, 20'100);
-  EXPECT_EQ(write(heartbeat), Admission::refused);
-  EXPECT_TRUE(takes());
-  EXPECT_EQ(write(footprint({push}, 10'100, 10'000)), Admission::overdrawn);
+  EXPECT_EQ(write(footprint({session}, 257, 257)), Admission::admitted);
+  rules_.note_disk(30'000, 12'001);
+  EXPECT_EQ(write(footprint({session}, 258, 257)), Admission::refused);
+  EXPECT_EQ(write(footprint({session, push})), Admission::refused);
+  EXPECT_EQ(write(footprint({session, members(Shape::set, 2, 1)})), Admission::refused);
+  EXPECT_EQ(write(footprint({lock, members(Shape::hash, 5, 5)}, 500, 500)), Admission::admitted);
+  EXPECT_EQ(write(footprint({push})), Admission::overdrawn);
   rules_.note_disk(30'000, 1'000);
-  EXPECT_NE(write(session), Admission::refused);
+  EXPECT_EQ(write(footprint({session}, 257, 257)), Admission::admitted);
 }
 
 TEST_F(FullDisk, APopOpensTheOverdraftForFiveMinutes) {
