@@ -3,6 +3,7 @@ armazem_layer(postgres
     change_log.cc
     collections_check.cc
     connection.cc
+    counted_keys.cc
     disk_checks.cc
     examination.cc
     feed_cursor.cc

@@ -1,6 +1,7 @@
 #include "adapters/postgres/fetched_rows.h"
 
 #include <algorithm>
+#include <set>
 #include <string_view>
 #include <unordered_set>
 
@@ -14,6 +15,11 @@ namespace {
 constexpr std::size_t fetched_factor_max = 4;
 
 }  // namespace
+
+std::optional<Head> head_in(const Slot& slot) {
+  if (!slot.record || slot.record->value.form != ValueForm::paged) return std::nullopt;
+  return Head::decode(slot.record->value.bytes);
+}
 
 void FetchedRows::load_record(Slot& slot) {
   const auto found = records_.find(*slot.key);
@@ -75,7 +81,11 @@ Task<FetchedRows::Round> FetchedRows::fetch(PgConnection& connection, Deadline d
   Round round;
   const bool asks_for_rows = !wanted_keys_.empty() || !wanted_pages_.empty();
   const bool locks = use_ == Use::write && !wanted_keys_.empty();
-  if (asks_for_rows) ask_for_rows(connection);
+  if (asks_for_rows) {
+    const std::size_t expected_bytes = bytes_ + (has_stalled_ ? limits::value_bytes_max : 0);
+    connection.allow_time_for(wanted_keys_.size() + wanted_pages_.size(), expected_bytes);
+    ask_for_rows(connection);
+  }
   connection.send(sql::read_clock_us);
   PgReply reply = co_await connection.finish(deadline);
   round.failure = std::move(reply.failure);
@@ -90,11 +100,34 @@ Task<FetchedRows::Round> FetchedRows::fetch(PgConnection& connection, Deadline d
   co_return round;
 }
 
+std::size_t FetchedRows::ask_ahead(PgConnection& connection) const {
+  if (wanted_keys_.empty() && wanted_pages_.empty()) return 0;
+  ask_for_rows(connection);
+  return wanted_keys_.empty() ? 1 : 2;
+}
+
+void FetchedRows::take_ahead(std::span<const PgResult> results) {
+  Round round;
+  if (!results.empty()) take_rows(results.back(), results.size() > 1 ? &results.front() : nullptr, round);
+  std::erase_if(records_, [](const auto& row) { return row.second.state == Slot::State::locked; });
+  forget_misses();
+}
+
+void FetchedRows::keep_pages_of(std::span<const Slot> declared) {
+  if (pages_.empty()) return;
+  std::set<CollectionId> locked;
+  for (const Slot& slot : declared) {
+    if (const std::optional<Head> head = head_in(slot)) locked.insert(head->id);
+  }
+  std::erase_if(pages_, [&locked](const auto& page) {
+    const std::optional<PageName> name = PageName::of_key(page.first);
+    return !name || !locked.contains(name->collection);
+  });
+}
+
 // The transaction's memory is counted when it loads the rows, so a round at most doubles them. After a round without
 // progress, any one value fits.
 void FetchedRows::ask_for_rows(PgConnection& connection) const {
-  const std::size_t expected_bytes = bytes_ + (has_stalled_ ? limits::value_bytes_max : 0);
-  connection.allow_time_for(wanted_keys_.size() + wanted_pages_.size(), expected_bytes);
   PgArray keys;
   PgArray with_values;
   for (const Key& key : wanted_keys_) keys.add(key.text());

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -19,6 +20,9 @@
 #include "core/slot.h"
 
 namespace armazem {
+
+// Returns nullopt unless the slot has a paged collection.
+[[nodiscard]] std::optional<Head> head_in(const Slot& slot);
 
 class FetchedRows final : public RecordSource {
  public:
@@ -48,7 +52,14 @@ class FetchedRows final : public RecordSource {
   };
   // Also sends what the connection has gathered.
   Task<Round> fetch(PgConnection& connection, Deadline deadline);
-  void want(const Key& key) { wanted_keys_.push_back(key); }
+  // These are the halves of a fetch that shares the round trip of a batch's declared keys. The first gathers its
+  // statements, and returns their number. The second takes their results. It leaves out the rows that others hold.
+  [[nodiscard]] std::size_t ask_ahead(PgConnection& connection) const;
+  void take_ahead(std::span<const PgResult> results);
+  // Forgets the pages that none of these heads covers with its lock.
+  void keep_pages_of(std::span<const Slot> declared);
+  void allow_new_forms() noexcept { takes_new_forms_ = true; }
+  void want(Key key) { wanted_keys_.push_back(std::move(key)); }
   void want(const PageName& page) { wanted_pages_.push_back(page.key()); }
   void forget_misses() noexcept;
   // This is for a new SQL transaction.
@@ -76,7 +87,7 @@ class FetchedRows final : public RecordSource {
   Task<void> fetch_listings(PgConnection& connection, KeyQuery query, Deadline deadline, Round& round);
 
   const Use use_;
-  const bool takes_new_forms_;
+  bool takes_new_forms_;
   const std::size_t bytes_max_;
   std::map<Key, Row> records_;
   std::unordered_map<std::string, Row> pages_;

@@ -2,7 +2,9 @@
 // which the batch holds its locks. A wrong one costs a lookup, and a lock if the row exists.
 //
 // - Keys: a script that is given `jobs:17` opens `jobs:17:lock`. So one that is given `jobs:18` gets `jobs:18:lock`.
-// - Pages: a queue is used at its ends, so a batch needs the pages that the last one used, or the newest.
+//   One that has opened `jobs:17` and `jobs:18` gets `jobs:19` (counted_keys.h).
+// - Pages: a queue is used at its ends. So a batch needs the pages that the last ones used, those that follow the
+//   removed ones, or the newest.
 //
 // Thread rule: any thread.
 #pragma once
@@ -15,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "adapters/postgres/counted_keys.h"
 #include "core/mutex.h"
 #include "core/workspace.h"
 
@@ -26,19 +29,28 @@ class RowHints {
     std::vector<Key> keys;
     std::vector<PageName> pages;
   };
-  // `declared` is sorted by key, and loaded.
+  // `declared` is sorted by key. It need not be loaded.
   [[nodiscard]] Rows guess(std::span<const Slot> declared);
+  // Takes loaded slots. Returns the newest page of each known collection, if another process has added that.
+  [[nodiscard]] std::vector<PageName> newest_pages(std::span<const Slot> declared);
   // Takes the workspace of a complete pass.
   void learn(std::span<const Slot> declared, Workspace& workspace);
 
  private:
-  void guess_keys(std::span<const Slot> declared, const std::string& key, Rows& rows) REQUIRES(mutex_);
-  void guess_pages(const Value& value, Rows& rows) REQUIRES(mutex_);
+  struct UsedPages {
+    CollectionId collection{};
+    std::uint64_t next_page = 0;
+    std::map<std::uint64_t, int> ages;  // It has the number of each page, and how many batches have not used it.
+  };
+
+  void guess_keys(const std::string& key, std::vector<std::string>& names) REQUIRES(mutex_);
+  void learn_pages(const Key& key, const Head& head, std::span<const PageSlot* const> pages) REQUIRES(mutex_);
   void learn_key(std::span<const Slot> declared, std::string_view opened) REQUIRES(mutex_);
 
   Mutex mutex_;
   std::map<std::string, std::set<std::string>, std::less<>> suffixes_ GUARDED_BY(mutex_);  // by the folder of an id
-  std::map<CollectionId, std::set<std::uint64_t>> pages_ GUARDED_BY(mutex_);
+  CountedKeys counted_ GUARDED_BY(mutex_);
+  std::map<std::string, UsedPages> pages_ GUARDED_BY(mutex_);  // by the key of the head
   std::size_t batches_ GUARDED_BY(mutex_) = 0;
 };
 

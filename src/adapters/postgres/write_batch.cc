@@ -149,6 +149,8 @@ class PostgresStore::BatchWriter {
     if (large_of(part) != nullptr) connection.allow_idling(deadline_);
     const bool asks_schema = begin_step(part).has_transactions() && !store_.takes_new_forms_;
     const bool asks_values = ask_for_rows(connection, *step_);
+    const std::size_t hint_results = ask_for_hinted_rows(connection, part);
+    ask_for_flushes_and_time(connection);
     if (asks_schema) connection.send(sql::read_schema);
     const PgReply read = co_await connection.finish(deadline_);
     if (read.failure) co_return after_failure(connection, *read.failure, part);
@@ -161,6 +163,8 @@ class PostgresStore::BatchWriter {
     const PgResult& flushes = *result++;
     flushes_ = RunningFlushes(flushes.rows() == 1 ? flushes.bytes(0, RecordColumn::value) : "", now_us / 1000);
     order_after_flushes(part);
+    result += static_cast<std::ptrdiff_t>(hint_results);
+    fetched_->take_ahead({result.base(), hint_results});
     declared.values = asks_values ? &*result++ : nullptr;
     declared.all_keys = skips_locked_ ? &result[1] : nullptr;
     declared.rows = &result[skips_locked_ ? 2 : 0];
@@ -193,15 +197,14 @@ class PostgresStore::BatchWriter {
 
   void note_schema(const PgResult& schema) {
     if (schema.rows() == 1 && schema.integer(0, 1) >= schema_with_new_forms) store_.takes_new_forms_ = true;
+    if (store_.takes_new_forms_) fetched_->allow_new_forms();
   }
 
   // Runs passes until one is complete, and gathers its rows. Otherwise it returns how to go on.
   Task<std::optional<NextStep>> decide(PgConnection& connection, BatchPart part, DeclaredRows declared,
                                        std::uint64_t now_us, RowWrites& writes) {
-    const Transaction* const large = large_of(part);
-    const bool has_large = large != nullptr;
-    FetchedRows& fetched = fetched_.emplace(FetchedRows::Use::write, store_.takes_new_forms_.load(),
-                                            has_large ? large->large_bytes_max : batch_.bytes_max);
+    const bool has_large = large_of(part) != nullptr;
+    FetchedRows& fetched = *fetched_;
     fetched.pass_us = now_us;
     time_moves_ = 0;
     std::size_t transactions_max = std::numeric_limits<std::size_t>::max();
@@ -210,7 +213,7 @@ class PostgresStore::BatchWriter {
     for (int passes = 1;; ++passes) {
       WriteStep& step = passes == 1 ? *step_ : begin_step(part);
       if (Result<void> loaded = declared.load_into(step); !loaded) co_return give_up(std::move(loaded.error()));
-      if (passes == 1 && step.has_transactions() && want_hinted_rows()) {
+      if (passes == 1 && step.has_transactions() && settle_hinted_pages()) {
         if (const std::optional<NextStep> next = co_await fetch(connection, part)) co_return next;
       }
       step.run_at_most(transactions_max);
@@ -244,12 +247,24 @@ class PostgresStore::BatchWriter {
     }
   }
 
-  // Returns whether there is any.
-  bool want_hinted_rows() {
-    const RowHints::Rows rows = store_.row_hints_.guess(step_->slots());
-    for (const Key& key : rows.keys) fetched_->want(key);
+  // Returns the number of its statements.
+  std::size_t ask_for_hinted_rows(PgConnection& connection, BatchPart part) {
+    const Transaction* const large = large_of(part);
+    fetched_.emplace(FetchedRows::Use::write, store_.takes_new_forms_.load(),
+                     large != nullptr ? large->large_bytes_max : batch_.bytes_max);
+    if (!step_->has_transactions()) return 0;
+    RowHints::Rows rows = store_.row_hints_.guess(step_->slots());
+    for (Key& key : rows.keys) fetched_->want(std::move(key));
     for (const PageName& page : rows.pages) fetched_->want(page);
-    return !rows.keys.empty() || !rows.pages.empty();
+    return fetched_->ask_ahead(connection);
+  }
+
+  // Only now are the heads known. Returns whether they call for further pages.
+  bool settle_hinted_pages() {
+    fetched_->keep_pages_of(step_->slots());
+    const std::vector<PageName> newest = store_.row_hints_.newest_pages(step_->slots());
+    for (const PageName& page : newest) fetched_->want(page);
+    return !newest.empty();
   }
 
   // Returns nullopt if the next pass can begin.
@@ -343,11 +358,15 @@ class PostgresStore::BatchWriter {
     if (!wanted.empty()) {
       connection.send(sql::get_rows_within, {wanted_keys.whole(), with_values.whole(), pg_bigint(batch_.bytes_max)});
     }
+    return !wanted.empty();
+  }
+
+  // The time must lie after all locks.
+  static void ask_for_flushes_and_time(PgConnection& connection) {
     PgArray flushes;
     flushes.add(RunningFlushes::key().text());
     connection.send(sql::get_rows, {flushes.whole(), pg_bigint(limits::value_bytes_max)});
     connection.send(sql::read_clock_us);
-    return !wanted.empty();
   }
 
   // Such an outcome is as durable as those writes are, and their commits may have given up waiting for a standby. The
