@@ -9,8 +9,9 @@ import pytest
 
 from support.metrics import fetch_metrics
 from support.own_servers import Database
-from support.resp import RespConnection
+from support.resp import RespConnection, encode
 from support.server import Server, run_to_exit
+from support.wait import until
 
 ADD = """
     local id = redis.call('INCR', KEYS[1])
@@ -93,3 +94,21 @@ def test_guessed_pages_of_a_renamed_collection_are_not_used(servers: list[Server
                 stop.set()
             pushed = pushing.result()
             assert sorted(redis("LRANGE", name, 0, -1)) == [b"first"] * 101 + [b"late"] + [b"x"] * pushed
+
+
+def test_a_long_script_holds_no_key_that_was_only_guessed(database: Database, servers: list[Server]) -> None:
+    endless = "redis.call('SET', KEYS[1], 1) while true do end"
+    is_computing = (
+        "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND state = 'idle in transaction' "
+        "AND state_change < clock_timestamp() - INTERVAL '1 s'"
+    )
+    with RespConnection(servers[0].redis_address) as redis, RespConnection(servers[1].redis_address) as other:
+        assert [add(redis) for _ in range(5)] == [1] * 5
+        other("SET", "jobs:6", "of the other")
+        redis.send(encode("EVAL", endless, 1, "jobs:other"))
+        try:
+            until(lambda: database.sql(is_computing), 60, "the long script")
+            free = "SELECT 'free' FROM armazem_records WHERE key = 'jobs:6' FOR UPDATE SKIP LOCKED"
+            assert "free" in database.sql(free)
+        finally:
+            servers[0].kill()

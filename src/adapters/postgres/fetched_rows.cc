@@ -13,6 +13,8 @@ namespace {
 
 // Void passes ask for more than the last one needs. Beyond this multiple of its limit, a transaction does not converge.
 constexpr std::size_t fetched_factor_max = 4;
+// A wrong guess must stay cheap. Further values are fetched when a pass misses them.
+constexpr std::size_t ahead_bytes_max = std::size_t{512} << 10;
 
 }  // namespace
 
@@ -84,7 +86,7 @@ Task<FetchedRows::Round> FetchedRows::fetch(PgConnection& connection, Deadline d
   if (asks_for_rows) {
     const std::size_t expected_bytes = bytes_ + (has_stalled_ ? limits::value_bytes_max : 0);
     connection.allow_time_for(wanted_keys_.size() + wanted_pages_.size(), expected_bytes);
-    ask_for_rows(connection);
+    ask_for_rows(connection, round_bytes_max());
   }
   connection.send(sql::read_clock_us);
   PgReply reply = co_await connection.finish(deadline);
@@ -102,7 +104,7 @@ Task<FetchedRows::Round> FetchedRows::fetch(PgConnection& connection, Deadline d
 
 std::size_t FetchedRows::ask_ahead(PgConnection& connection) const {
   if (wanted_keys_.empty() && wanted_pages_.empty()) return 0;
-  ask_for_rows(connection);
+  ask_for_rows(connection, std::min(bytes_max_, ahead_bytes_max));
   return wanted_keys_.empty() ? 1 : 2;
 }
 
@@ -127,15 +129,18 @@ void FetchedRows::keep_pages_of(std::span<const Slot> declared) {
 
 // The transaction's memory is counted when it loads the rows, so a round at most doubles them. After a round without
 // progress, any one value fits.
-void FetchedRows::ask_for_rows(PgConnection& connection) const {
+std::size_t FetchedRows::round_bytes_max() const noexcept {
+  const std::size_t round_bytes = std::min(bytes_max_, std::max(bytes_, limits::transaction_bytes_max));
+  return has_stalled_ ? 2 * limits::value_bytes_max + round_bytes : round_bytes;
+}
+
+void FetchedRows::ask_for_rows(PgConnection& connection, std::size_t bytes_max) const {
   PgArray keys;
   PgArray with_values;
   for (const Key& key : wanted_keys_) keys.add(key.text());
   if (use_ == Use::write && !wanted_keys_.empty()) connection.send(sql::lock_opened_rows, {keys.whole()});
   for (const Key& key : wanted_pages_) keys.add(key.text());
   for (std::size_t i = 0; i < wanted_keys_.size() + wanted_pages_.size(); ++i) with_values.add(true);
-  const std::size_t round_bytes = std::min(bytes_max_, std::max(bytes_, limits::transaction_bytes_max));
-  const std::size_t bytes_max = has_stalled_ ? 2 * limits::value_bytes_max + round_bytes : round_bytes;
   connection.send(sql::get_rows_within, {keys.whole(), with_values.whole(), pg_bigint(bytes_max)});
 }
 

@@ -80,7 +80,8 @@ class FetchedRows final : public RecordSource {
     bool is_expiry_announced = false;
   };
 
-  void ask_for_rows(PgConnection& connection) const;
+  void ask_for_rows(PgConnection& connection, std::size_t bytes_max) const;
+  [[nodiscard]] std::size_t round_bytes_max() const noexcept;
   [[nodiscard]] static bool has_changed(const Record& record, std::uint64_t since_ms, std::uint64_t now_ms) noexcept;
   void take_rows(const PgResult& rows, const PgResult* locked, Round& round);
   void keep(std::size_t wanted, Row row);

@@ -253,7 +253,7 @@ class PostgresStore::BatchWriter {
     fetched_.emplace(FetchedRows::Use::write, store_.takes_new_forms_.load(),
                      large != nullptr ? large->large_bytes_max : batch_.bytes_max);
     if (!step_->has_transactions()) return 0;
-    RowHints::Rows rows = store_.row_hints_.guess(step_->slots());
+    RowHints::Rows rows = store_.row_hints_.guess(step_->slots(), large != nullptr);
     for (Key& key : rows.keys) fetched_->want(std::move(key));
     for (const PageName& page : rows.pages) fetched_->want(page);
     return fetched_->ask_ahead(connection);
