@@ -14,6 +14,7 @@ from cluster.archive import state as archive_state
 from cluster.archive.tool import Tool
 from cluster.armazem import binary
 from cluster.cluster import SQL_STORES, Cluster, StartFailed, require_ports
+from cluster.patroni import Etcd
 from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low
 from cluster.progress import Progress
 from cluster.settings import default_data, wanted_values
@@ -152,7 +153,7 @@ def start(options):
     if before is None:  # later, the cluster's own processes may have the ports
         require_ports(cluster.select(names))
     elif before.settings.ports.base != cluster.settings.ports.base:
-        require_no_twin(before)
+        require_no_peers(before)
     if options.restore:
         server = backup.any_server(cluster)
         if not options.check_options:  # PostgreSQL's programs may not be installed yet
@@ -176,14 +177,11 @@ def start(options):
         return bring_up(cluster, before, names, options, past)
 
 
-def require_no_twin(before: Cluster) -> None:
-    """The nodes of a store keep each other's ports in their data. Those of a copy would call the original's."""
-    nodes = before.tiers["sql"].components
-    try:
-        require_ports([part for part in nodes if len(nodes) > 1 and not part.running()])
-    except PortTaken:
+def require_no_peers(before: Cluster) -> None:
+    """The nodes of etcd keep each other's ports in their data. Those of a copy would call the original's."""
+    if any(isinstance(part, Etcd) and part.has_data() for part in before.tiers["sql"].components):
         raise RuntimeError(f"the store in {before.settings.data} would call the ports from {before.settings.ports.base} on, "
-                           f"which another program has. {copies.STAGING}") from None
+                           f"so its --port-base cannot change. {copies.STAGING}")
 
 
 def bring_up(cluster, before, names, options, past):

@@ -25,10 +25,10 @@ class RunsElsewhere(RuntimeError):
 
 
 def require_own(data: Path, settings_file: str, used: Iterable[Path]) -> None:
-    """`used` are paths that the running parts use. A folder that has been removed claims nothing."""
-    for folder in {folder for path in used for folder in path.parents}:
-        is_cluster = os.path.exists(folder / settings_file) and os.path.exists(folder / "secrets")
-        if is_cluster and not (data.exists() and folder.samefile(data)):
+    """`used` are paths that the running parts use. Each belongs to the nearest cluster above it, if one still exists."""
+    for path in used:
+        clusters = (up for up in path.parents if os.path.exists(up / settings_file) and os.path.exists(up / "secrets"))
+        if (folder := next(clusters, None)) and not (data.exists() and folder.samefile(data)):
             raise RunsElsewhere(data, folder)
 
 

@@ -9,7 +9,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from cluster import data_versions, server_path, templates
+from cluster import data_versions, queue_paths, server_path, templates
 from cluster.broker_disks import BrokerDisks, Disk
 from cluster.component import Component, Tier, base_environment, program
 from cluster.ports import LOOPBACK
@@ -141,6 +141,7 @@ class RabbitMQ(Component):
         self.give(erlang_home(self.settings))
         for name in ("db", "log", "generated"):
             (self.home / name).mkdir(mode=0o700, exist_ok=True)
+        queue_paths.point_at_own_files(self.database)
         self.tier.disks.write_start_script(self.disk, self.home)
         super().prepare()
 

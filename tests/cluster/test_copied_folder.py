@@ -1,5 +1,6 @@
 """No command on a copy of a cluster's folder acts on the original."""
 
+import contextlib
 import subprocess
 import sys
 
@@ -7,6 +8,8 @@ import pytest
 
 from cluster import Cluster
 from cluster.ports import pick_base
+from support.client import Client
+from support.cluster_view import ClusterView
 from support.server import ROOT, binary, child_environment
 
 
@@ -58,7 +61,6 @@ def test_a_copy_of_a_running_cluster(production, scratch):
 def test_a_copy_of_a_stopped_cluster_does_not_call_the_original(production):
     production.stop()
     copy = copy_of(production)
-    production.start("etcd-1", "etcd-2", "etcd-3")
     code, text = run("start", copy, "--port-base", base := pick_base(), "--port", base)
     assert code == 1 and "would call the ports" in text, text
     assert not list(copy.glob("pids/*.pid"))
@@ -74,3 +76,38 @@ def test_the_same_folder_is_found_under_another_name(production, scratch, way):
         if way == "move":
             other.rename(data)
     assert code == 0 and "etcd-1: stopped" in text, text
+
+
+def test_a_cluster_in_the_folder_of_another_one_is_stopped(production):
+    inner = Cluster.make(production.settings.data / "inner", free_ports=True)
+    try:
+        inner.start("etcd-1", "etcd-2", "etcd-3")
+        code, text = run("stop", inner.settings.data)
+    finally:
+        inner.stop()
+    assert code == 0 and "etcd-1: stopped" in text, text
+    assert production.is_running("etcd-1")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["staging", "cópia"])
+def test_the_queues_of_a_copy_have_their_own_files(scratch, name):
+    original = Cluster.make(scratch / "production", free_ports=True, apis=1, workers=1, sql="single")
+    try:
+        original.start()
+        original.stop("worker")
+        with contextlib.closing(Client(ClusterView(original).front())) as http:
+            assert http.put("queued", b"value", {"Prefer": "respond-async"}).status == 202
+    finally:
+        original.stop()
+    subprocess.run(["cp", "-a", original.settings.data, scratch / name], check=True, timeout=300)
+    original.settings.data.rename(scratch / "out-of-reach")
+    copy = Cluster.load(scratch / name)
+    try:
+        copy.start()
+        ClusterView(copy).wait_until_drained()
+        with contextlib.closing(Client(ClusterView(copy).front())) as http:
+            assert http.get("queued").status == 200
+    finally:
+        copy.stop()
+    assert not original.settings.data.exists()
