@@ -249,15 +249,19 @@ def fault_of_staging(server: dumps.Server, migration: Migration) -> str | None:
     return f"armazem migrate refuses it: {done.stdout.strip()}" if done.returncode else None
 
 
-def fill_staging(server: dumps.Server, migration: Migration, file: Path) -> None:
+def fill_staging(server: dumps.Server, migration: Migration, file: Path, past: PastState | None = None) -> None:
     drop = f"DROP DATABASE IF EXISTS {STAGING} WITH (FORCE);"
     server.sql(f"{drop} CREATE DATABASE {STAGING} OWNER armazem; REVOKE CONNECT ON DATABASE {STAGING} FROM PUBLIC;")
     options = ["--single-transaction", "--no-owner", "--no-privileges", "--no-comments", "--no-tablespaces"]
     done = dumps.run(server, "pg_restore", *options, f"--dbname={STAGING}", source=file)
-    if fault := dumps.complaint_of(done) if done.returncode else fault_of_staging(server, migration):
+    try:
+        if fault := dumps.complaint_of(done) if done.returncode else fault_of_staging(server, migration):
+            raise dumps.BadDump(file, fault)
+        restoring.refuse_other_writes(server, past, STAGING)
+    except RuntimeError:
         with contextlib.suppress(RuntimeError):  # The server may be the cause. The next restore drops it, too.
             server.sql(drop)
-        raise dumps.BadDump(file, fault)
+        raise
 
 
 def swap(server: dumps.Server, kept_as: str, also: str = "") -> None:
@@ -276,7 +280,7 @@ def restore(cluster: Cluster, file: Path, say: Say, past: PastState | None = Non
         if past and not restoring.confirm(server, past):
             return
         say(f"Loading {past or file} into a second database …")
-        fill_staging(server, migration_of(cluster, server), file)
+        fill_staging(server, migration_of(cluster, server), file, past)
         say("It is whole. Stopping the APIs, the workers and the cache …")
         # Redis keeps nothing on disk, so it returns without the values that the store no longer has. Watches end with
         # their API. When they resume, the change log tells whether they have seen changes that are now undone.
@@ -289,8 +293,7 @@ def restore(cluster: Cluster, file: Path, say: Say, past: PastState | None = Non
 
 def swap_in(server: dumps.Server, say: Say, past: PastState | None = None) -> None:
     kept_as = time.strftime(f"{DATABASE}_before_%Y%m%d_%H%M%S", time.gmtime())
-    if past and past.is_newest:
-        restoring.refuse_newer_writes(server, past)
+    restoring.refuse_other_writes(server, past, STAGING)
     swap(server, kept_as, restoring.permission_to_continue(past) if past else "")
     result = f"Restored {past}." if past else "Restored. Writes that wait in the queue are applied on top."
     say(f"{result} The earlier data is in the database {kept_as}.")

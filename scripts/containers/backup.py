@@ -141,7 +141,7 @@ def restore(deployment: Deployment, composer: Compose, file: Path, past: PastSta
         if past and not restoring.confirm(store, past):
             return
         say(f"Loading {past or file} into a second database …")
-        backup.fill_staging(store, migration_of(deployment), file)
+        backup.fill_staging(store, migration_of(deployment), file, past)
         say("It is whole. Stopping the APIs, the workers and the cache …")
         composer.run("stop", "api", quiet=True)
         start_workers = partial(composer.run, "up", "-d", "worker", quiet=True)

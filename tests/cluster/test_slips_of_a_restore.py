@@ -128,13 +128,61 @@ def test_an_interrupted_restore_leaves_one_whole_state(site, words, is_undone):
     assert site.call("EXISTS", *keys) == (0 if is_undone else len(keys))
 
 
-@pytest.mark.skipif(not library(), reason="a clock that jumps needs the Debian package libfaketime")
-def test_a_clock_that_was_ahead_hides_no_write(site):
-    cluster, clock = site.cluster, FakeClock(site.folder / "clock")
+@pytest.fixture(scope="module")
+def clock(site):
+    """It is that of PostgreSQL."""
+    if not library():
+        pytest.skip("a clock that jumps needs the Debian package libfaketime")
+    cluster, fake = site.cluster, FakeClock(site.folder / "clock")
     for node in cluster.tiers["sql"].servers:
-        node.command = lambda usual=node.command: with_variables(usual(), clock.variables())
+        node.command = lambda usual=node.command: with_variables(usual(), fake.variables())
     cluster.stop("sql")
     cluster.start("sql")
+    return fake
+
+
+def dump_has(site, file, key):
+    dumped = subprocess.run(
+        ["pg_restore", "-a", "-t", "armazem_records", "-f-", site.folder / file],
+        capture_output=True,
+        check=True,
+        timeout=120,
+    )
+    return f"\\x{key.encode().hex()}\t".encode() in dumped.stdout
+
+
+def test_a_clock_that_was_behind_does_not_move_later_writes_into_the_past(site, clock):
+    """It goes back to just after the newest full copy, so that the next one gets a time before `at`."""
+    newest = max(file.stat().st_mtime for file in site.folder.glob(FULL_COPIES))
+    until(lambda: time.time() > newest + 70, 120, "room for a copy", every=1)
+    site.call("SET", "before", "the time")
+    at = time.time()
+    site.call("SET", "behind", "the time")
+    site.catch_up()
+    copies = set(site.folder.glob(FULL_COPIES))
+    clock.set((newest + 3 - time.time()) / 60)
+    until(lambda: set(site.folder.glob(FULL_COPIES)) - copies, 120, "a new copy", every=1)
+    clock.set(0)
+    site.succeeds(f"{GO_BACK} --backup behind.dump", at)
+    assert dump_has(site, "behind.dump", "before") and not dump_has(site, "behind.dump", "behind")
+
+
+def test_a_clock_that_was_ahead_between_two_rounds_hides_no_write(site, clock):
+    site.catch_up()
+    gaps, copies = site.progress().gap_count, set(site.folder.glob(FULL_COPIES))
+    clock.set(8)
+    site.primary().sql("SELECT pg_sleep(3), pg_logical_emit_message(true, '', '')")
+    clock.set(0)
+    until(lambda: site.progress().gap_count > gaps, 120, "the report", every=0.2)
+    until(lambda: set(site.folder.glob(FULL_COPIES)) - copies, 120, "a new copy", every=1)
+    site.catch_up()
+    site.primary().sql("SELECT pg_sleep(1)")  # The time of a copy is rounded up.
+    site.call("SET", "after", "the short jump")
+    site.succeeds(f"{GO_BACK} --backup short.dump", time.time())
+    assert dump_has(site, "short.dump", "after")
+
+
+def test_a_clock_that_was_ahead_hides_no_write(site, clock):
     gaps, copies = site.progress().gap_count, set(site.folder.glob(FULL_COPIES))
     clock.set(60)
     until(lambda: site.progress().until > time.time() + 600, 120, "a round in the future", every=1)
@@ -148,6 +196,28 @@ def test_a_clock_that_was_ahead_hides_no_write(site):
     site.call("SET", "after", "the copy")
     written = time.time()
     assert reported_time(site.succeeds(f"{GO_BACK} --backup named.dump", written)) >= int(written) - 1
+
+
+def test_the_newest_state_does_not_replace_writes_that_are_older_than_it(site):
+    """The archive's cluster only runs for a moment after the other one has taken them."""
+    original, moved = site.data, site.folder / "moved"
+    site.cluster.stop()
+    subprocess.run(["cp", "-a", original, moved], check=True, timeout=600)
+    try:
+        site.data = moved
+        site.succeeds("")
+        assert site.call("SET", "of", "the moved") == "OK"
+        site.cluster.stop()
+        site.data = original
+        site.succeeds("")
+        site.cluster.stop()
+        site.data = moved
+        assert "may have writes that the archive lacks" in site.fails(CONTINUE)
+        site.succeeds("")
+        assert site.call("GET", "of") == b"the moved"
+    finally:
+        site.cluster.stop()
+        site.data = original
 
 
 def test_disks_that_were_rolled_back_get_the_newest_state_unless_they_have_newer_writes(site):

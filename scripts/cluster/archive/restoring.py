@@ -24,6 +24,11 @@ from first_start.state import FirstStart
 
 CONTINUE = "If that cluster is lost, start a new one with --at now"
 CANCEL_SECONDS = 10
+# Neither an expiry nor the check of a first start is a client's write. One that the log has dropped matches no change.
+LAST_WRITE = f"""SET statement_timeout = '50s';
+(SELECT position, version FROM armazem_changes WHERE NOT (removed AND expires_at_ms IS NOT NULL)
+ AND position('{PREFIX}' IN key) <> 1 ORDER BY position DESC LIMIT 1)
+UNION ALL SELECT 0, '' FROM armazem_meta WHERE name = 'changes' AND number > 0 ORDER BY 1 DESC LIMIT 1"""
 
 
 def check_before_start(tool: Tool, earlier: Mapping[str, str], restores: bool) -> None:
@@ -58,13 +63,11 @@ def has_records(server: dumps.Server) -> bool:
 
 
 def confirm(server: dumps.Server, past: PastState) -> bool:
-    """Returns false if there is nothing to restore. The newest state never replaces a write that it lacks."""
+    """Returns false if there is nothing to restore."""
     if past.is_newest and Progress.parse(server.sql(f"SELECT {TEXT}").strip()).has_made(past.run, past.round):
         print("Nothing is restored: this cluster has all that its archive has. To replace its data, name a time.")
         return False
-    if past.is_newest:
-        refuse_newer_writes(server, past)
-    elif has_records(server):
+    if not past.is_newest and has_records(server):
         local = time.strftime("%Y-%m-%d %H:%M:%S %Z", time.localtime(past.time))
         print(f"Going back to {past}, which is {local}. This undoes all later writes, also queued ones.", flush=True)
         if sys.stdin.isatty() and sys.stdout.isatty():
@@ -73,12 +76,17 @@ def confirm(server: dumps.Server, past: PastState) -> bool:
     return True
 
 
-def refuse_newer_writes(server: dumps.Server, past: PastState) -> None:
-    """A version begins with its milliseconds. The check of a first start writes nothing of value."""
-    is_newer = f"version > '\\x{int(past.time * 1000) + 1:012x}' AND position('{PREFIX}' IN key) <> 1"
-    question = f"SET statement_timeout = '50s'; SELECT 1 FROM armazem_records WHERE {is_newer} LIMIT 1"
+def refuse_other_writes(server: dumps.Server, past: PastState | None, staging: str) -> None:
+    """The newest state replaces only data whose last write is among its own changes. No clock is asked."""
+    if past is None or not past.is_newest:
+        return
     with contextlib.suppress(*FAILURES):
-        if not has_records(server) or not server.sql(question, DATABASE).strip():
+        last_write = server.sql(LAST_WRITE, DATABASE).strip() if has_records(server) else ""
+        if not last_write:
+            return
+        position, version = last_write.split("|")
+        same = f"SELECT 1 FROM armazem_changes WHERE position = {int(position)} AND version = '{version}'"
+        if server.sql(same, staging).strip():
             return
     raise RuntimeError(
         "this cluster may have writes that the archive lacks, so nothing is restored. "

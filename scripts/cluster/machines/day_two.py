@@ -143,7 +143,7 @@ def restore(machine: Machine, file: Path, past: PastState | None = None) -> None
     server = machine.store.require_primary()
     if not past or restoring.confirm(server, past):
         print(f"Loading {past or file} into a second database …", flush=True)
-        backup.fill_staging(server, backup.migration_of(machine, server), file)
+        backup.fill_staging(server, backup.migration_of(machine, server), file, past)
         require_no_processes(machine)
         with backup.without_apis(partial(backup.ask_broker, machine), partial(machine.start, "worker"), print, past):
             machine.stop("worker")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import datetime
+import math
 import os
 import re
 import shutil
@@ -16,7 +17,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from . import records
+from . import clock, records
 from .records import GUIDE, Record, utc
 from .repository import LONG_CALL_SECONDS, Copy, Damaged, Repository, run
 
@@ -37,12 +38,26 @@ recovery_target_timeline = '{timeline}'
 recovery_target_action = promote
 """
 REACHED = """SELECT extract(epoch FROM pg_last_xact_replay_timestamp()),
-  ceil((pg_last_wal_replay_lsn() - '0/0') / setting::numeric) FROM pg_settings WHERE name = 'wal_segment_size'"""
+  pg_last_wal_replay_lsn() - '0/0', setting FROM pg_settings WHERE name = 'wal_segment_size'"""
 CLOCKS_DIFFER_SECONDS_MAX = 600
 
 
 def tell(text: str) -> None:
     print(text, file=sys.stderr, flush=True)
+
+
+def copies_before(at: float, copies: list[Copy], record: Record) -> list[Copy]:
+    """Returns those from which a replay reaches that time."""
+    if len(twice := clock.showing(record.spans, at)) > 1:
+        first, last = max(span.first for span in twice), min(span.last for span in twice)
+        raise OSError(f"the primary's clock has twice shown the times from {utc(first)} to {utc(last)}; name another")
+    window = clock.window_of(record.spans, at)
+    if window.end == math.inf and at > (record.until or at):
+        return []
+    before = [copy for copy in copies if copy.time <= at and copy.stop <= window.end]
+    if before and before[-1].start < window.start:
+        raise OSError("the primary's clock was wrong; name a time before that, one after the next full copy, or now")
+    return [copy for copy in before if copy.start >= window.start]
 
 
 def choose(repository: Repository, clusters: dict[str, Record], at: float | None) -> tuple[str, float, list[Copy]]:
@@ -55,13 +70,12 @@ def choose(repository: Repository, clusters: dict[str, Record], at: float | None
             continue
         if at is None and not record.until:
             raise OSError(f"it does not say where it ends; name a time from {utc(copies[0].time)} on")
-        wanted = record.until if at is None else at
-        # The newest state does not depend on a clock.
-        before = [
-            copy for copy in reversed(copies) if copy.time <= wanted or (at is None and copy.label <= record.base)
-        ]
-        if before and wanted <= (record.until or wanted):
-            return system, wanted, before
+        if at is None:  # The newest state does not depend on a clock.
+            before = [copy for copy in copies if copy.time <= record.until or copy.label <= record.base]
+        else:
+            before = copies_before(at, copies, record)
+        if before:
+            return system, record.until if at is None else at, before[::-1]
         spans.append(f"from {utc(copies[0].time)}" + f" to {utc(record.until)}" * bool(record.until))
     if not spans or at is None:
         raise OSError("it has no full copy yet")
@@ -121,9 +135,9 @@ class Replay:
             programs = programs_for(data, self.programs)
             with self.server(programs, data) as sockets:
                 login = "-h", sockets, "-U", "armazem"
-                last_commit, segments = run([str(programs / "psql"), *login, "-XAtc", REACHED], {}).split("|")
+                last_commit, *sizes = run([str(programs / "psql"), *login, "-XAtc", REACHED], {}).split("|")
                 reached = float(last_commit or copy.time)
-                self.require_whole(reached, int(segments))
+                self.require_whole(reached, *map(int, sizes))
                 dump = [str(programs / "pg_dump"), "--format=custom", "--compress=1", "--file", str(file), *login]
                 run(dump, {}, seconds=LONG_CALL_SECONDS)
             return reached
@@ -134,12 +148,16 @@ class Replay:
     def log(self) -> Path:
         return self.repository.scratch / "postgres.log"
 
-    def require_whole(self, reached: float, segments: int) -> None:
+    def require_whole(self, reached: float, position: int, segment_bytes: int) -> None:
         """Without a target, PostgreSQL takes any missing file for the end. With one, it trusts the times of commits."""
         if self.at is None:
+            segments = math.ceil(position / segment_bytes)
             if segments < self.record.next_segment if self.record.base else reached < self.record.until:
                 raise OSError(f"its log has a gap or is damaged; the last time before that is {utc(reached)}")
+        elif (window := clock.window_of(self.record.spans, self.at)).would_pass_end and position > window.end:
+            raise RuntimeError("the primary's clock went back just then; name a time that is half a minute earlier")
         elif stop := re.search(r"stopping before .* time (\S+ [\d:]+)", self.log.read_text(errors="replace")):
+            # The archives of 0.5.0 have no spans.
             if datetime.datetime.fromisoformat(f"{stop[1]}Z").timestamp() > time.time() + CLOCKS_DIFFER_SECONDS_MAX:
                 wrong = f"the primary's clock was wrong after {utc(reached)}"
                 raise RuntimeError(f"{wrong}; name that time, one after the next full copy, or now")

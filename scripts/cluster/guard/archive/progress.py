@@ -9,6 +9,8 @@ from __future__ import annotations
 import json
 from dataclasses import asdict, dataclass, field, fields
 
+from .clock import Span
+
 ROLE = "armazem_archive"
 TEXT = f"shobj_description(to_regrole('{ROLE}'), 'pg_authid')"
 NOW = "extract(epoch FROM clock_timestamp())::float8"
@@ -31,8 +33,11 @@ class Progress:
     problem: str = ""
     gaps: list[list[float]] = field(default_factory=list)
     gap_count: int = 0
-    clock_step: int = 0  # The clock has last gone back before this segment, and a replay to a time cannot cross that.
+    spans: list[Span] = field(default_factory=list)
     runs: dict[str, int] = field(default_factory=dict)  # It has the last round of each, the newest last.
+
+    def __post_init__(self) -> None:
+        self.spans = [Span(*span) for span in self.spans]
 
     @classmethod
     def parse(cls, text: str | None) -> Progress:

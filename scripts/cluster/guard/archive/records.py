@@ -6,6 +6,7 @@ import json
 import time
 from dataclasses import asdict, dataclass, field
 
+from .clock import Span, last_step_back
 from .repository import Repository
 
 FORMAT = 1
@@ -27,6 +28,10 @@ class Record:
     until: float = 0  # It is the newest time that can be restored.
     keep_seconds: int = KEEP_SECONDS
     continues: dict[str, float] = field(default_factory=dict)  # It has the last `seen_at` of each earlier cluster.
+    spans: list[Span] = field(default_factory=list)
+
+    def __post_init__(self) -> None:
+        self.spans = [Span(*span) for span in self.spans]
 
 
 def utc(seconds: float) -> str:
@@ -49,7 +54,10 @@ def read(repository: Repository) -> Record | None:
 
 
 def write(repository: Repository, record: Record, node: str) -> None:
-    repository.write(name_of(repository), json.dumps({"format": FORMAT, **asdict(record)}), node)
+    fields = asdict(record)
+    if not last_step_back(record.spans):  # A restore does not need them then, and 0.5.0 cannot read them.
+        del fields["spans"]
+    repository.write(name_of(repository), json.dumps({"format": FORMAT, **fields}), node)
 
 
 def of_all(repository: Repository) -> dict[str, Record]:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 import secrets
 import time
+from collections import deque
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
@@ -17,7 +18,7 @@ from typing import Any
 from .. import wal
 from ..duty import Duty, say
 from ..node import Node
-from . import records, upkeep
+from . import clock, records, upkeep
 from .keeper import AFTER_FAILURE_SECONDS, Keeper
 from .log_files import LogFiles
 from .progress import DAMAGED, NOW, PREDECESSORS, ROLE, TEXT, UNSEEN, WANTED, Progress
@@ -26,13 +27,14 @@ from .repository import OFF, SETTINGS_FILE, Place, Repository
 from .site import Site
 
 IS_WANTED = f"""SELECT pg_is_in_recovery(), EXISTS (SELECT FROM pg_stat_activity WHERE application_name = '{WANTED}'),
-                CASE WHEN pg_is_in_recovery() THEN 0 ELSE pg_current_wal_lsn() - '0/0' END"""
+                CASE WHEN pg_is_in_recovery() THEN 0 ELSE pg_current_wal_lsn() - '0/0' END, {NOW}"""
 POSITION = """SELECT pg_walfile_name(pg_current_wal_lsn()), pg_current_wal_lsn()::text, bytes_per_wal_segment
               FROM pg_control_init()"""
 ROUND_BYTES = 64 << 20  # PostgreSQL keeps eight times as much.
 UPLOADS_AT_ONCE = 4
 FILES_PER_RECORD = 64
 GAPS_SHOWN = 10
+READINGS_MAX = 3600
 
 
 class Sender(Duty):
@@ -46,22 +48,26 @@ class Sender(Duty):
         self.place, self.is_standby = Place(), True
         self.next_round = 0.0
         self.round_position = 0
+        self.readings: deque[tuple[float, int]] = deque(maxlen=READINGS_MAX)  # The next round takes them.
 
     def look(self) -> None:
         file = self.node.config_file.with_name(SETTINGS_FILE)
         place = Place(**json.loads(file.read_text())) if file.exists() else Place()
         if not place.url:
             return
-        ((is_standby, is_wanted, position),) = self.session.rows(IS_WANTED)
+        ((is_standby, is_wanted, position, now),) = self.session.rows(IS_WANTED)
         if (place, is_standby) != (self.place, self.is_standby):
             self.place, self.is_standby, self.keeper, self.next_round = place, is_standby, Keeper(self.node), 0.0
             self.session.close()  # That ends its name UNSEEN.
+            self.readings.clear()
+        if not is_standby:
+            self.readings.append((now, int(position)))
         is_due = time.monotonic() >= self.next_round or position >= self.round_position + ROUND_BYTES
         if not (is_wanted or is_due or self.keeper.has_news()):
             return
         begun, self.round_position = time.monotonic(), position
         self.next_round = begun + AFTER_FAILURE_SECONDS
-        ((text, now),) = self.session.rows(f"SELECT {TEXT}, {NOW}")
+        ((text,),) = self.session.rows(f"SELECT {TEXT}")
         progress, self.first_seen = Progress.parse(text), self.first_seen or now
         self.scratch.mkdir(mode=0o700, exist_ok=True)
         site = Site(self.scratch, place.url)
@@ -113,6 +119,7 @@ class Sender(Duty):
             self.commit(progress)
         if url == OFF:
             return
+        self.note_clock(progress)
         try:
             self.make_round(progress, self.keeper.take_survey())
             progress.problem = self.keeper.copy_problem or self.keeper.problem
@@ -123,6 +130,15 @@ class Sender(Duty):
             raise
         self.commit(progress)
 
+    def note_clock(self, progress: Progress) -> None:
+        step = clock.last_step_back(progress.spans)
+        progress.spans = progress.spans or clock.extended([], progress.until or 0, 0)
+        while self.readings:
+            progress.spans = clock.extended(progress.spans, *self.readings.popleft())
+        if clock.last_step_back(progress.spans) > step:
+            say("the clock has gone back; newer times can be named for a restore only after a new full copy")
+            progress.gap_count += 1
+
     def make_round(self, progress: Progress, found: upkeep.Survey | None) -> None:
         repository = self.repository()
         log, segment = self.position()
@@ -131,6 +147,7 @@ class Sender(Duty):
         if record is None:
             record, found = self.claim(repository, progress, segment), None
         record.keep_seconds = self.place.keep_seconds or max(record.keep_seconds, records.KEEP_SECONDS)
+        record.spans = progress.spans
         if found:
             self.apply(found, record, progress)
         has_sent = False
@@ -139,7 +156,7 @@ class Sender(Duty):
             has_sent = True
         finally:
             damaged = frozenset(label for (label,) in self.rows_of(DAMAGED))
-            self.keeper.note(upkeep.Flaws(damaged, progress.clock_step))
+            self.keeper.note(upkeep.Flaws(damaged, clock.last_step_back(progress.spans)))
             self.keeper.begin(repository, log, record, may_copy=has_sent)  # Pruning may make room in a full archive.
 
     def rows_of(self, table: str) -> list[tuple[Any, ...]]:
@@ -198,12 +215,7 @@ class Sender(Duty):
 
     def send(self, repository: Repository, log: LogFiles, record: Record, progress: Progress) -> None:
         # A restore to `seen_at` ends at the first later commit, so the files must have this one.
-        ((now,),) = self.session.rows(f"SELECT {NOW}")
-        if now < record.seen_at:
-            say("the clock has gone back; newer times can be named for a restore only after a new full copy")
-            progress.clock_step = self.position()[1] + 1
-            progress.gap_count += 1
-        record.seen_at = now
+        ((record.seen_at,),) = self.session.rows(f"SELECT {NOW}")
         progress.begin_round(self.run)
         self.commit(progress)
         record.run, record.round = self.run, progress.runs[self.run]

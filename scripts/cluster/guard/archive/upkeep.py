@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 from dataclasses import dataclass, field
 
-from . import records
+from . import clock, records
 from .log_files import LogFiles
 from .records import Record
 from .repository import LONG_CALL_SECONDS, Copy, Repository
@@ -83,8 +83,12 @@ def judge(copies: list[Copy], archived: ArchivedLog | set[int], log: LogFiles, r
     return found
 
 
+def age_of(copy: Copy, record: Record) -> float:
+    return clock.age(record.spans or clock.extended([], record.seen_at, 0), copy.time, copy.stop)
+
+
 def is_outgrown(copy: Copy, end: int, record: Record) -> bool:
-    age = record.seen_at - copy.time
+    age = age_of(copy, record)
     has_much_log = end - copy.stop > max(LOG_PER_DATA * copy.data_bytes, LOG_BYTES_PER_COPY_MIN)
     return age > record.keep_seconds or (has_much_log and age > BETWEEN_COPIES_SECONDS_MIN)
 
@@ -103,7 +107,7 @@ def survey(repository: Repository, log: LogFiles, record: Record, flaws: Flaws) 
     sound = [copy for copy in copies if not copy.is_damaged]
     whole = [copy for copy in sound if copy.label not in flaws.damaged and is_whole(repository, copy)]
     found = judge(whole, ArchivedLog(repository, log), log, record)
-    if sound and (sound[-1] not in whole or sound[-1].start < flaws.clock_step * log.segment_bytes):
+    if sound and (sound[-1] not in whole or sound[-1].start < flaws.clock_step):
         found.wants_copy = True
     if strangers := [system for system in records.owners(clusters) if system != repository.system]:
         found.is_shared = True
@@ -114,7 +118,7 @@ def survey(repository: Repository, log: LogFiles, record: Record, flaws: Flaws) 
         found.gaps.insert(0, [sound[0].time, found.usable[0].time])
     earlier = [system for system in record.continues if system in clusters and system not in strangers]
     found.oldest = found.usable[0].time
-    if expired := [copy for copy in found.usable if copy.time <= record.seen_at - record.keep_seconds]:
+    if expired := [copy for copy in found.usable if age_of(copy, record) >= record.keep_seconds]:
         found.oldest = expired[-1].time
         found.gaps = [gap for gap in found.gaps if gap[1] > found.oldest]
         try:
