@@ -178,10 +178,15 @@ def start(options):
 
 
 def require_no_peers(before: Cluster) -> None:
-    """The nodes of etcd keep each other's ports in their data. Those of a copy would call the original's."""
-    if any(isinstance(part, Etcd) and part.has_data() for part in before.tiers["sql"].components):
-        raise RuntimeError(f"the store in {before.settings.data} would call the ports from {before.settings.ports.base} on, "
-                           f"so its --port-base cannot change. {copies.STAGING}")
+    """The nodes of a store keep each other's ports in their data. Those of a copy would call the original's, and etcd
+    never learns new ones."""
+    nodes = before.tiers["sql"].components
+    with contextlib.suppress(PortTaken):
+        require_ports([part for part in nodes if len(nodes) > 1 and not part.running()])
+        if not any(isinstance(part, Etcd) and part.has_data() for part in nodes):
+            return
+    raise RuntimeError(f"the store in {before.settings.data} would call the ports from {before.settings.ports.base} on, "
+                       f"so its --port-base cannot change. {copies.STAGING}")
 
 
 def bring_up(cluster, before, names, options, past):
