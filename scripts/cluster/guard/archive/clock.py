@@ -1,6 +1,6 @@
 """Relates the primary's clock to its log.
 
-The guard reads the clock each second. A span is a stretch of the log in which that clock ran without a jump or a pause.
+The guard reads the clock each second between its rounds. A span is a stretch of the log without a jump or a pause.
 A named time must belong to one span, and only the time within spans makes a full copy older.
 """
 
