@@ -92,7 +92,7 @@ def test_the_drill_without_its_file_loses_nothing(site):
             assert "Nothing is restored" in site.succeeds("--at now")
         finally:
             stop.set()
-        assert int(site.call("GET", "count")) == counting.result() > 0
+        assert 0 < counting.result() == int(site.call("GET", "count"))
 
 
 def test_a_terminal_has_time_to_cancel(site):

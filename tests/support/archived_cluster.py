@@ -33,8 +33,9 @@ class Site:
 
     def begin(self, line, at="", **streams):
         words = [{"$URL": self.url, "$AT": str(at)}.get(word, word) for word in shlex.split(line)]
+        hears_ctrl_c = "env", "--default-signal=INT"  # A shell's background job passes on that it ignores it.
         return subprocess.Popen(
-            [sys.executable, "-B", "-m", "cluster", "start", "--data", self.data, *words],
+            [*hears_ctrl_c, sys.executable, "-B", "-m", "cluster", "start", "--data", self.data, *words],
             env=child_environment({"PYTHONPATH": str(ROOT / "scripts"), "ARMAZEM_BIN": str(binary())}),
             cwd=self.folder,
             stderr=subprocess.STDOUT,
