@@ -1,5 +1,6 @@
 """One supervised process. It has its own session and a pid file. A stop sends a signal, and kills the process after
 a deadline."""
+import contextlib
 import os
 import signal
 import subprocess
@@ -67,9 +68,13 @@ class Daemon:
         polite = True
         if identity.runs():
             self._signal_family(signal.SIGCONT)
-            identity.signal(number)
             try:
+                identity.signal(number)
                 until(lambda: not self.running(), seconds, f"{self.name} to end")
+            except KeyboardInterrupt:  # The next start would take a process that is ending for a running one.
+                with contextlib.suppress(TimedOut):
+                    until(lambda: not self.running(), seconds, f"{self.name} to end")
+                raise
             except TimedOut:
                 polite = False
                 say(f"{self.name} did not end within {seconds} s of {signal.Signals(number).name}: SIGKILL")

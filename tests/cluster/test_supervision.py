@@ -155,3 +155,16 @@ def make_weak(scratch, starts_needed):
     weak = Weak(settings, "weak")
     weak.starts_needed = starts_needed
     return weak
+
+
+def test_ctrl_c_during_a_stop_leaves_no_process_that_is_ending(start):
+    """The next start would take it for a running one. This process presses Ctrl-C for us, and then needs a moment."""
+    ending = "lambda *_: (os.kill(os.getppid(), signal.SIGINT), time.sleep(0.5), os._exit(0))"
+    daemon = start(f"import os, signal, time; signal.signal(signal.SIGTERM, {ending}); {PATIENT}")
+    usual = signal.signal(signal.SIGINT, signal.default_int_handler)
+    try:
+        with pytest.raises(KeyboardInterrupt):
+            daemon.stop()
+    finally:
+        signal.signal(signal.SIGINT, usual)
+    assert not daemon.running()
