@@ -25,7 +25,7 @@ class RunsElsewhere(RuntimeError):
 
 
 def require_own(data: Path, settings_file: str, used: Iterable[Path]) -> None:
-    """`used` are paths that the running parts use. Each belongs to the nearest cluster above it, if one still exists."""
+    """`used` are paths that the running parts use. Each belongs to the nearest cluster above it, if there is one."""
     for path in used:
         clusters = (up for up in path.parents if os.path.exists(up / settings_file) and os.path.exists(up / "secrets"))
         if (folder := next(clusters, None)) and not (data.exists() and folder.samefile(data)):

@@ -51,8 +51,8 @@ def showing(spans: Sequence[Span], time: float) -> list[Span]:
 
 
 def window_of(spans: Sequence[Span], time: float) -> Window:
-    """A replay stops at the first later commit, so it must begin behind every other span that has one. A time in a pause
-    belongs to the span that has ended last before it."""
+    """A replay stops at the first later commit, so it must begin behind every other span that has one. A time in a
+    pause belongs to the span that has ended last before it."""
     begun = [index for index, span in enumerate(spans) if span.first <= time]
     if not begun:
         return Window()
