@@ -6,7 +6,6 @@ import pty
 import re
 import select
 import subprocess
-import threading
 
 import pytest
 
@@ -19,27 +18,21 @@ from support.wait import until
 
 @contextlib.contextmanager
 def full_pipe(server):
-    has_stopped, goes_on = threading.Event(), threading.Event()
-
-    class Lines(list):
-        def append(self, line):
-            has_stopped.set()
-            goes_on.wait()
-            if line:
-                super().append(line)
-
-    server.lines = Lines(server.lines)
-    pipe = os.open(f"/proc/{server.pid}/fd/2", os.O_WRONLY | os.O_NONBLOCK)
-    try:
-        os.write(pipe, b"\n")
-        assert has_stopped.wait(30)
+    with server.log_reader.paused():
+        pipe = os.open(f"/proc/{server.pid}/fd/2", os.O_WRONLY | os.O_NONBLOCK)
         with contextlib.suppress(BlockingIOError):
             while True:
-                os.write(pipe, b"\n")
-        yield
-    finally:
+                os.write(pipe, b"{}\n")
         os.close(pipe)
-        goes_on.set()
+        yield
+
+
+def test_a_line_is_in_the_log_before_its_answer_arrives(start_server, connect_redis):
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    with server.log_reader.paused():
+        assert is_error(redis("BGREWRITEAOF"))
+        assert "bgrewriteaof" in server.log().lower()
 
 
 def test_the_store_recovers_from_a_failed_write(start_server, connect_redis):

@@ -65,4 +65,4 @@ def held_bytes(address: tuple[str, int], of: str = "inflight_body") -> float:
 
 def log_lines(server: Server, **members: str) -> list[dict[str, Any]]:
     """Those that have these members."""
-    return [line for line in map(json.loads, list(server.lines)) if members.items() <= line.items()]
+    return [line for line in map(json.loads, server.lines) if members.items() <= line.items()]

@@ -13,6 +13,7 @@ from urllib.parse import urlsplit
 
 from support.certificate import Certificate
 from support.http_raw import SecureAddress
+from support.log_reader import LogReader
 from support.thread_times import busy_seconds
 from support.wait import SCALE
 
@@ -101,7 +102,7 @@ class Server:
         self.env = env
         self.prefix = list(prefix)
         self.process = None
-        self.lines = []
+        self.log_reader = LogReader(self._notice_line)
         self.address = None
         self.certificate = Certificate(self.scratch).make() if TLS else None
 
@@ -126,14 +127,19 @@ class Server:
         return self
 
     def _read_log(self, stream):
-        for line in stream:
-            text = line.decode("utf-8", "replace").rstrip("\n")
-            self.lines.append(text)
-            if self.address is None and '"listening"' in text:
-                self._notice_listening(text)
-            elif self.address is None and TEXT_LOG_LINE.match(text):
-                self.listening.set()  # The default for a pipe is JSON, so the start has failed.
+        self.log_reader.follow(stream)
         self.listening.set()  # the end of the log: the process is gone, nobody need wait longer
+
+    def _notice_line(self, text):
+        if self.address is None and '"listening"' in text:
+            self._notice_listening(text)
+        elif self.address is None and TEXT_LOG_LINE.match(text):
+            self.listening.set()  # The default for a pipe is JSON, so the start has failed.
+
+    @property
+    def lines(self):
+        """All that the server has logged by now."""
+        return self.log_reader.lines()
 
     def _notice_listening(self, text):
         try:
@@ -191,7 +197,6 @@ class Server:
             self.process.kill()
         self.process.wait()
         self.reader.join(timeout=5)
-        self.process.stderr.close()
 
     def terminate(self):
         os.kill(self.pid, signal.SIGTERM)
