@@ -37,7 +37,7 @@ struct StoreNote {
   Result<void> write(const std::filesystem::path& store);
   [[nodiscard]] std::string text() const;
 
-  // Makes the files that SAVE wrote a second older, and notes that. Call it when the server stops. A backup that is put
+  // Makes the files that SAVE wrote a little older, and notes that. Call it when the server stops. A backup that is put
   // back afterwards then shows, even if it has the same bytes and keeps its time.
   Result<void> backdate_saved_files(const std::filesystem::path& folder, const std::filesystem::path& store);
 
