@@ -249,7 +249,8 @@ stage_simulation() {
   esac
   build_release
   ctests release -R 'Property|Linearizability|PowerLoss'
-  run "simulation of $seeds seeds" step build/release/bin/simulation --seeds "$seeds" --jobs 2
+  run "simulation of $seeds seeds" step build/release/bin/simulation --seeds "$seeds" --jobs 2 \
+    --first $((1 + ${ARMAZEM_TEST_SEED:-0}))
   build planted
   run "planted bugs" step build/planted/bin/simulation --planted-bugs tests/simulation/planted_bugs.txt --jobs 2
 }
@@ -407,17 +408,15 @@ step_options() {
   done
 }
 
-stage_all() { step_options --continue "${steps_of_all[*]}" "$@"; plan_of_all "$has_option"; }
-
-# The commit decides the seeds.
-stage_ci() {
+# The commit decides the seeds, so a second attempt meets the failure of the first.
+choose_the_seed() {
   local commit
-  step_options "" "${steps_of_ci[*]}" "$@"
   commit=$(git rev-parse HEAD) || exit 1
   export ARMAZEM_TEST_SEED=${ARMAZEM_TEST_SEED:-$((16#${commit:0:7}))}
   summary="seed: ARMAZEM_TEST_SEED=$ARMAZEM_TEST_SEED"
-  plan_of_ci
 }
+stage_all() { step_options --continue "${steps_of_all[*]}" "$@"; choose_the_seed; plan_of_all "$has_option"; }
+stage_ci() { step_options "" "${steps_of_ci[*]}" "$@"; choose_the_seed; plan_of_ci; }
 
 stage_step() {
   local steps=("${steps_of_ci[@]}" "${steps_of_all[@]}")

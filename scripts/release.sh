@@ -33,12 +33,13 @@ problem() { echo "release.sh: $1" >&2; [ -n "$dry_run" ] || exit 1; }
 need_packages build package
 version=$(sed -n 's/^project(armazem VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)
 tag=v$version
+commit=$(git rev-parse HEAD || true)  # A dry run needs no repository.
 [ -z "$(git status --porcelain)" ] || problem "There are uncommitted changes."
 grep -qE "^## \[$version\] - [0-9]{4}-[0-9]{2}-[0-9]{2}$" CHANGELOG.md ||
   problem "CHANGELOG.md needs the date of this release: ## [$version] - $(date +%F)"
 tagged=$(git rev-parse -q --verify "refs/tags/$tag^{commit}" || true)
-[ -z "$tagged" ] || [ "$tagged" = "$(git rev-parse HEAD)" ] || problem "The tag $tag exists, and names another commit."
-[ -n "$dry_run$tagged" ] || grep -qsxF "$(git rev-parse HEAD)" build/steps/passed-commit ||
+[ -z "$tagged" ] || [ "$tagged" = "$commit" ] || problem "The tag $tag exists, and names another commit."
+[ -n "$dry_run$tagged" ] || grep -qsxF "$commit" build/steps/passed-commit ||
   problem "./test.sh all has not passed on this commit, or a step was absent."
 has_docker=1
 docker info >/dev/null 2>&1 || { has_docker=""; problem "No container image: Docker is not running."; }
@@ -63,6 +64,8 @@ if [ -n "$has_docker" ]; then
 fi
 (cd "$into" && sha256sum -- * >SHA256SUMS)
 ls -l "$into"
+[ -n "$dry_run" ] || [ "$(git rev-parse HEAD; git status --porcelain)" = "$commit" ] ||
+  problem "The sources have changed during the build."
 
 if [ -n "$dry_run" ]; then echo "Dry run: no tag."
 elif [ -n "$tagged" ]; then echo "This commit has the tag $tag already."

@@ -14,6 +14,7 @@ half_steps=(cluster fresh_systems earlier_releases failover current backlogs app
   quick slow_cases extras overlapping_faults web_and_clients other_setups contracts scripts deploy)
 idle_steps=(sanitizer_builds simulation linters)
 steps_of_all=("${whole_steps[@]}" "${half_steps[@]}" "${idle_steps[@]}")
+step_seconds_max=$((2 * 3600))  # CTest then takes the step for hung, and kills it.
 
 plan_of_ci() {
   limit=$((88 * 60)) times_file=${XDG_CACHE_HOME:-$HOME/.cache}/armazem/times-of-ci.txt
@@ -23,10 +24,12 @@ plan_of_ci() {
 
 # What the steps share is installed and built first.
 plan_of_all() {  # plan_of_all CONTINUES
-  packages lint sanitizers deploy machines faults
-  need_packages docker package-test "${software_for_redis[@]}" || true
-  build_release
   open_record build/steps "$1"
+  {
+    packages lint sanitizers deploy machines faults
+    need_packages docker package-test "${software_for_redis[@]}" || true
+    build_release
+  } 9>&-
   schedule whole "${whole_steps[@]}"
   schedule half "${half_steps[@]}"
   schedule idle "${idle_steps[@]}"
@@ -81,8 +84,11 @@ step_fresh_systems() {
   pytests "a build with current libraries" release tests/distributions
 }
 step_earlier_releases() {
+  local chosen=(-m "not (repeated or older_program or slow or repeats)") suites=tests/released/test_released.py
   build_release; wait_for_cluster
-  pytests "tests of earlier releases" release tests/released -m "not (repeated or older_program or slow or repeats)"
+  # The suites need the git history. The upgrades may find their programs in the cache, and must not hide that skip.
+  pytests "tests of earlier releases" release "$suites" "${chosen[@]}"
+  pytests "upgrades from earlier releases" release tests/released --ignore="$suites" "${chosen[@]}"
 }
 step_backlogs() { backlog_tests "large calls and the long weekend"; }
 step_other_setups() {

@@ -26,24 +26,29 @@ one_after_another() {
 
 result_line() { printf '%5d s  %-8s  %s\n' $((SECONDS - $1)) "$2" "$3"; }  # result_line SINCE RESULT STEP
 
-# The commit, and all that differs from it.
-state_of_the_sources() {
+# The results of 'all' belong to one run at a time, and to one state: the commit, the seed, and the time at which each
+# source file was last changed. No edit can restore that time, so an equal state proves that nothing has changed between.
+state_of_the_run() {
   {
-    git rev-parse HEAD &&
-      git diff HEAD | git hash-object --stdin &&
-      git ls-files -z --others --exclude-standard | xargs -0r sha256sum --
+    git rev-parse HEAD
+    echo "$ARMAZEM_TEST_SEED"
+    git ls-files -z --cached --others --exclude-standard | xargs -0r stat -c '%n %z' -- 2>&1
   } | git hash-object --stdin
 }
 
-# open_record FOLDER CONTINUES: FOLDER gets the state of the sources, and each step's output and result. If CONTINUES is
-# not empty and the state is the same, the steps that have passed do not run again.
+# open_record FOLDER CONTINUES: FOLDER gets the state, and each step's output and result. If CONTINUES is not empty and
+# the state is the same, the steps that have passed do not run again. Descriptor 9 holds the lock; close it for any
+# command that may leave a process behind.
 open_record() {
   record=$1 recorded_steps=()
-  if [ -z "$2" ] || ! grep -qsxF "$(state_of_the_sources)" "$record/sources"; then
+  mkdir -p "$record"
+  exec 9>"$record.lock"
+  flock -n 9 || { echo "test.sh: another run of 'all', or one of its steps, still uses $record" >&2; rm -f "$reports"; exit 1; }
+  if [ -z "$2" ] || ! grep -qsxF "$(state_of_the_run)" "$record/state"; then
     [ -z "$2" ] || say "No step has passed on these sources yet, so all of them run."
     rm -rf "$record"
     mkdir -p "$record"
-    state_of_the_sources >"$record/sources"
+    state_of_the_run >"$record/state"
   fi
   rm -rf "$record"/{Testing,passed-commit}
   : >"$record/CTestTestfile.cmake"
@@ -52,13 +57,14 @@ open_record() {
 # schedule KIND STEP…: makes the steps tests of CTest, which has five slots. Those that come first begin first.
 #   whole  needs the machine, and takes four slots
 #   half   takes two
-#   idle   takes the fifth, and gets only the CPU time that the others leave. It must not depend on timing
+#   idle   takes the fifth, and gets only the CPU time that the others leave. It must not depend on timing, and
+#          may take four times as long as the others
 schedule() {
-  local step niceness=0 properties allowance
+  local step niceness=0 seconds_max=$step_seconds_max properties allowance
   case $1 in
     whole) properties="PROCESSORS 4" ;;
     half) properties="PROCESSORS 2" ;;
-    idle) properties="RESOURCE_LOCK idle" niceness=19 ;;
+    idle) properties="RESOURCE_LOCK idle" niceness=19 seconds_max=$((4 * step_seconds_max)) ;;
   esac
   for step in "${@:2}"; do
     recorded_steps+=("$step")
@@ -69,7 +75,8 @@ schedule() {
     cat >>"$record/CTestTestfile.cmake" <<EOT
 add_test($step bash -c [[. "\$0" && take_step "\$@"]] [[${BASH_SOURCE[0]}]] [[$record]] $step
          nice -n $niceness ./test.sh step $step --built $allowance)
-set_tests_properties($step PROPERTIES WORKING_DIRECTORY [[$PWD]] COST $((1000 - ${#recorded_steps[@]})) $properties)
+set_tests_properties($step PROPERTIES WORKING_DIRECTORY [[$PWD]] COST $((1000 - ${#recorded_steps[@]}))
+                     TIMEOUT $seconds_max $properties)
 EOT
   done
 }
@@ -81,7 +88,7 @@ after() { echo "set_tests_properties(${*:2} PROPERTIES DEPENDS $1)" >>"$record/C
 take_step() {
   local folder=$1/$2 result=passed
   mkdir "$folder"
-  "${@:3}" >"$folder/log" 2>&1 </dev/null || result=failed
+  "${@:3}" >"$folder/log" 2>&1 </dev/null 9>&- || result=failed
   [ "$result" = failed ] || ! grep -q '^not tested, because' "$folder/log" || result=absent
   result_line 0 "$result" "$2" >"$folder/result"
   [ "$result" != failed ]
@@ -91,23 +98,26 @@ take_step() {
 run_the_scheduled() {
   local step
   say "The output of each step goes to $record/STEP/log."
-  ctest --test-dir "$record" -j 5 --no-tests=ignore
+  setpriv --pdeathsig TERM ctest --test-dir "$record" -j 5 --no-tests=ignore
   for step in "${recorded_steps[@]}"; do add_up "$step"; done
-  if [ $((failed + ${#untested[@]})) -eq 0 ] && [ -z "$(git status --porcelain)" ] &&
-    grep -qxF "$(state_of_the_sources)" "$record/sources"; then
+  grep -qxF "$(state_of_the_run)" "$record/state" ||
+    failed=$((failed + 1)) failures+=("the whole run, because the sources have changed meanwhile")
+  if [ $((failed + ${#untested[@]})) -eq 0 ] && [ -z "$(git status --porcelain)" ]; then
     git rev-parse HEAD >"$record/passed-commit"
   fi
 }
 
-add_up() {  # add_up STEP
+# add_up STEP: a step has failed unless its result says otherwise.
+add_up() {
   local log=$record/$1/log result counts
-  result=$(cat "$record/$1/result" 2>/dev/null) || result="         failed    $1"
+  result=$(grep -s . "$record/$1/result") || result="         failed    $1"
   summary+=$'\n'$result
   read -ra counts < <(sed -nE 's/^([0-9]+) passed, ([0-9]+) failed, ([0-9]+) skipped$/\1 \2 \3/p' "$log" | tail -n 1)
   passed=$((passed + counts[0])) skipped=$((skipped + counts[2]))
   case $result in
+    *" passed "*) ;;
     *" absent "*) untested+=("$1") ;;
-    *" failed "*)
+    *)
       failed=$((failed + (counts[1] > 0 ? counts[1] : 1))) failures+=("$1")
       { say "the end of $log"; tail -n 250 "$log"; } >>"$reports" ;;
   esac

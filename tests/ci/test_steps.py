@@ -1,5 +1,7 @@
 """What fails `./test.sh ci` and `all`, how `all` schedules and continues, and what a release demands of it."""
 
+import os
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -49,11 +51,12 @@ def test_a_mistyped_step_is_refused(checkout: Checkout, words: str) -> None:
     assert outcome.code == 2 and "Did you mean 'quick'?" in outcome.lines[-1]
 
 
-@pytest.mark.parametrize("folder", ["docker", "shipped"])
-def test_no_test_of_an_artifact_passes_without_its_tools(folder: str) -> None:
+@pytest.mark.parametrize("folder", ["docker", "shipped", "released", "distributions"])
+def test_no_test_of_a_folder_passes_without_its_tools(folder: str, tmp_path: Path) -> None:
     """One that did would let the step pass."""
     command = [sys.executable, "-B", "-m", "pytest", "-q", "-c", "tests/pytest.ini", f"tests/{folder}"]
-    printed = subprocess.check_output(command, cwd=ROOT, env={"PATH": "/nonexistent"}, text=True, timeout=120 * SCALE)
+    variables = {"PATH": "/nonexistent", "XDG_CACHE_HOME": str(tmp_path)}
+    printed = subprocess.check_output(command, cwd=ROOT, env=variables, text=True, timeout=120 * SCALE)
     assert printed.splitlines()[-1].split()[1:3] == ["skipped", "in"], printed
 
 
@@ -164,6 +167,73 @@ def test_other_sources_begin_anew(checkout: Checkout, change: str) -> None:
     checkout.run("./test.sh all")
     checkout.shell(change)
     assert checkout.run("./test.sh all --continue").begun == ["good"]
+
+
+@pytest.mark.parametrize("when", ["step", "build"])
+@pytest.mark.parametrize("change", [COMMIT, "echo other >> .gitignore; git checkout .gitignore"])
+def test_a_change_of_the_sources_voids_the_run(checkout: Checkout, when: str, change: str) -> None:
+    once = f"[ -e build/changed ] || {{ touch build/changed; {change}; }}"
+    checkout.plan(good=f"{once}; {GOOD}")
+    checkout.program("cmake", once if when == "build" else "true")
+    outcome = checkout.run("./test.sh all")
+    assert outcome.code == 1 and "the sources have changed" in outcome.lines[-2]
+    outcome = checkout.run("./test.sh all --continue")
+    assert (outcome.code, outcome.begun) == (0, ["good"])
+
+
+def test_all_continues_with_the_same_seed(checkout: Checkout) -> None:
+    checkout.plan(good=GOOD, bad="echo $ARMAZEM_TEST_SEED >>build/seeds; run bad step false")
+    assert checkout.run("./test.sh all; ./test.sh all --continue").begun.count("good") == 1
+    first, second = (checkout.folder / "build/seeds").read_text().split()
+    assert first == second
+    assert "good" in checkout.run("ARMAZEM_TEST_SEED=7 ./test.sh all --continue").begun
+
+
+@pytest.mark.parametrize("ending", [GOOD, "run bad step false"])
+def test_a_step_whose_result_cannot_be_written_fails(checkout: Checkout, ending: str) -> None:
+    checkout.plan(whole="good", good=GOOD, full=f"ln -s /dev/full build/steps/full/result; {ending}")
+    # Reading /dev/full would never end, so the link gives way to what a full disk leaves.
+    empties = "rm build/steps/full/result; touch build/steps/full/result"
+    checkout.program("ctest", f'{shutil.which("ctest")} "$@"; code=$?; {empties}; exit $code')
+    outcome = checkout.run("./test.sh all")
+    assert (outcome.code, outcome.lines[-2]) == (1, "failed in: full")
+
+
+def test_a_killed_run_begins_no_further_step_and_keeps_its_folder_meanwhile(checkout: Checkout) -> None:
+    checkout.shell("mkfifo build/runs build/ends")
+    waits = f"echo >build/runs; timeout 60 cat build/ends; {GOOD}"
+    checkout.plan(whole="first second", first=waits, second=GOOD)
+    killed = "./test.sh all >/dev/null 2>&1 & cat build/runs; kill $!; wait"
+    outcome = checkout.run(f"{killed}; ./test.sh all; code=$?; echo >build/ends; flock build/steps.lock true; exit $code")
+    assert (outcome.code, outcome.begun) == (1, ["first"]) and "another run" in outcome.lines[-1]
+
+
+def test_a_step_that_hangs_fails_all(checkout: Checkout) -> None:
+    checkout.shell("echo step_seconds_max=1 >>tests/ci/plans.sh")
+    checkout.plan(hangs="tail -f /dev/null")
+    outcome = checkout.run("./test.sh all")
+    assert (outcome.code, outcome.lines[-2]) == (1, "failed in: hangs")
+
+
+@both_plans
+def test_a_process_that_a_step_leaves_holds_up_no_run(checkout: Checkout, plan: str) -> None:
+    checkout.plan(leaks=f"run leaks step sh -c 'tail -f --pid={os.getpid()} /dev/null & echo $! >>build/left'")
+    assert checkout.run(f"./test.sh {plan} && ./test.sh {plan} && kill $(cat build/left)").code == 0
+
+
+def test_a_release_tags_no_commit_that_is_made_meanwhile(checkout: Checkout) -> None:
+    (checkout.folder / "CMakeLists.txt").write_text("project(armazem VERSION 1.2.3)\n")
+    (checkout.folder / "CHANGELOG.md").write_text("## [1.2.3] - 2024-01-01\n")
+    for name in "docker", "cpack", "packs":
+        checkout.program(name, "true")
+    checkout.shell("git config user.name a; git config user.email a@example.org; mkdir build/package")
+    checkout.shell("for name in sbom portable_archive; do cp build/programs/packs scripts/$name.py; done")
+    checkout.plan(good=GOOD)
+    checkout.program("cpack", f"cd ../..; {COMMIT}")
+    outcome = checkout.run("./test.sh all && scripts/release.sh")
+    assert outcome.code == 1 and "have changed" in outcome.lines[-1]
+    checkout.program("cpack", "true")
+    assert "Created the tag v1.2.3" in checkout.run("./test.sh all && scripts/release.sh").lines[-1]
 
 
 def test_a_release_needs_all_steps_on_its_commit_and_docker(checkout: Checkout) -> None:

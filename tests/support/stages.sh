@@ -65,12 +65,19 @@ report() {
   esac
 }
 
+# logged LOG COMMAND…: as with tee, but a process that the command leaves behind holds no pipe for which we would wait.
+logged() (
+  local own_pid=$BASHPID
+  tail -n +1 -f -s 0.05 --pid="$own_pid" "$1" &
+  bounded "${@:2}" >>"$1" 2>&1
+)
+
 # run NAME KIND COMMAND…: once. A test that fails only sometimes may have found a race, so it gets no second attempt.
 run() {
   local name=$1 kind=$2 since=$SECONDS failed_before=$failed log status; shift 2
   log=$(mktemp)
   say "$name"
-  bounded "$@" 2>&1 | tee "$log" | shown "$kind"
+  logged "$log" "$@" | shown "$kind"
   status=${PIPESTATUS[0]}
   count "$name" "$log" "$kind" "$status"
   [ "$failed" -eq "$failed_before" ] || report "$name" "$log" "$kind" >>"$reports"
