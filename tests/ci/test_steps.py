@@ -204,7 +204,8 @@ def test_a_killed_run_begins_no_further_step_and_keeps_its_folder_meanwhile(chec
     waits = f"echo >build/runs; timeout 60 cat build/ends; {GOOD}"
     checkout.plan(whole="first second", first=waits, second=GOOD)
     killed = "./test.sh all >/dev/null 2>&1 & cat build/runs; kill $!; wait"
-    outcome = checkout.run(f"{killed}; ./test.sh all; code=$?; echo >build/ends; flock build/steps.lock true; exit $code")
+    ends = "echo >build/ends; flock build/steps.lock true"
+    outcome = checkout.run(f"{killed}; ./test.sh all; code=$?; {ends}; exit $code")
     assert (outcome.code, outcome.begun) == (1, ["first"]) and "another run" in outcome.lines[-1]
 
 
