@@ -15,8 +15,8 @@ Usage: ./test.sh [STAGE] [OPTIONS]
   ci            what CI runs, until the first failure: a fixed list of steps, with check, the run without STAGE and
                 everything that we ship. ARMAZEM_CI_MINUTES is accepted, and has no effect
   all           every stage except fuzz, ageing and soak, without the cases that only repeat others. Run it before a
-                release or after a large change. It runs steps side by side, and keeps their output in build/steps.
-                --continue leaves out the steps that have passed on the same sources
+                release or after a large change. It runs steps side by side on a copy of the sources in build/sources, and
+                keeps their output in build/steps. --continue leaves out the steps that have passed on the same sources
   step NAME     one step of ci or all; without NAME, it lists them. --built takes build/release as it is
 
 In these three, a step fails if all tests of one of its commands skip. --absent NAME allows that for one step, and may
@@ -249,8 +249,7 @@ stage_simulation() {
   esac
   build_release
   ctests release -R 'Property|Linearizability|PowerLoss'
-  run "simulation of $seeds seeds" step build/release/bin/simulation --seeds "$seeds" --jobs 2 \
-    --first $((1 + ${ARMAZEM_TEST_SEED:-0}))
+  run "simulation of $seeds seeds" step build/release/bin/simulation --seeds "$seeds" --jobs 2
   build planted
   run "planted bugs" step build/planted/bin/simulation --planted-bugs tests/simulation/planted_bugs.txt --jobs 2
 }
@@ -427,5 +426,5 @@ stage_step() {
   run_step "$1"
 }
 
-"stage_$stage" "$@"
-finish
+# Bash reads one line at a time, and this file may be edited during a run.
+"stage_$stage" "$@"; finish

@@ -44,9 +44,16 @@ tagged=$(git rev-parse -q --verify "refs/tags/$tag^{commit}" || true)
 has_docker=1
 docker info >/dev/null 2>&1 || { has_docker=""; problem "No container image: Docker is not running."; }
 
+repository=$PWD into=$PWD/build/release/$version
+if [ -z "$dry_run" ]; then  # No edit during the build can reach this clone.
+  unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE
+  rm -rf build/tagged
+  git clone -q --no-checkout . build/tagged
+  cd build/tagged
+  git checkout -q "$commit"
+fi
 cmake --preset package >/dev/null
 cmake --build --preset package
-into=$PWD/build/release/$version
 rm -rf "$into"
 mkdir -p "$into"
 
@@ -64,9 +71,10 @@ if [ -n "$has_docker" ]; then
 fi
 (cd "$into" && sha256sum -- * >SHA256SUMS)
 ls -l "$into"
-[ -n "$dry_run" ] || [ "$(git rev-parse HEAD; git status --porcelain)" = "$commit" ] ||
-  problem "The sources have changed during the build."
 
 if [ -n "$dry_run" ]; then echo "Dry run: no tag."
 elif [ -n "$tagged" ]; then echo "This commit has the tag $tag already."
-else git tag -a "$tag" -F "$into/notes.md" --cleanup=verbatim && echo "Created the tag $tag. To publish it: git push origin $tag"; fi
+else
+  git -C "$repository" tag -a "$tag" "$commit" -F "$into/notes.md" --cleanup=verbatim
+  echo "Created the tag $tag. To publish it: git push origin $tag"
+fi

@@ -9,7 +9,7 @@ from pathlib import Path
 from support.server import ROOT
 
 COPIED = "test.sh", "scripts/options.sh", "scripts/packages.sh", "scripts/release.sh", "tests/support/stages.sh"
-COPIED += "tests/ci/steps.sh", "tests/ci/plans.sh"
+COPIED += "tests/ci/steps.sh", "tests/ci/plans.sh", ".gitignore"
 COMMIT = "git add -A && git -c user.name=a -c user.email=a@example.org commit -qm change --allow-empty"
 
 
@@ -26,9 +26,11 @@ class Checkout:
         for name in COPIED:
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / name, folder / name)
-        (folder / ".gitignore").write_text("build\n")
         self.program("cmake", "true")
         self.shell("git init -q")
+        # The steps of `all` run in a copy of the sources. With this link, they meet the test in the same `build`.
+        self.shell("mkdir build/sources; ln -s .. build/sources/build; git init -q build/sources")
+        self.shell("echo /build >>build/sources/.git/info/exclude")
 
     def program(self, name: str, script: str) -> None:
         """It stands in for the program of this name."""

@@ -22,9 +22,13 @@ plan_of_ci() {
   one_after_another "${steps_of_ci[@]}"
 }
 
-# What the steps share is installed and built first.
+# It runs on a copy of the sources, so no edit during its hours can change what it tests. What the steps share is
+# installed and built first.
 plan_of_all() {  # plan_of_all CONTINUES
-  open_record build/steps "$1"
+  lock_record build/steps
+  copy_the_sources build/sources 9>&- || { failed=1 failures+=("copying the sources"); finish; }
+  cd build/sources || exit 1
+  open_record "$1"
   {
     packages lint sanitizers deploy machines faults
     need_packages docker package-test "${software_for_redis[@]}" || true
@@ -97,6 +101,12 @@ step_other_setups() {
   run "micromamba, which installs Redis 7.2" optional_step sh -c 'micromamba --version || exit 77' && beside_redis_7_2
   wait_for_cluster
   through_nginx "client libraries on the cluster" tests/clients -m "not installs"
+}
+# The stage also fails if a path is too rare, so its seeds are fixed. These others change with each commit.
+step_simulation() {
+  stage_simulation
+  run "simulation of 10000 new seeds" step build/release/bin/simulation --first $((100001 + ${ARMAZEM_TEST_SEED:-0})) \
+    --seeds 10000 --jobs 2 --no-progress
 }
 # A step in which nothing passes has failed, so the builds are counted.
 step_sanitizer_builds() { build asan; build tsan; passed=$((passed + 2)); }

@@ -26,26 +26,41 @@ one_after_another() {
 
 result_line() { printf '%5d s  %-8s  %s\n' $((SECONDS - $1)) "$2" "$3"; }  # result_line SINCE RESULT STEP
 
-# The results of 'all' belong to one run at a time, and to one state: the commit, the seed, and the time at which each
-# source file was last changed. No edit can restore that time, so an equal state proves that nothing has changed between.
+# lock_record FOLDER: descriptor 9 holds the lock. Close it for any command that may leave a process behind.
+lock_record() {
+  record=$PWD/$1
+  mkdir -p "$record"
+  exec 9>"$record.lock"
+  flock -n 9 || { echo "test.sh: another run of 'all', or one of its steps, still uses $1" >&2; rm -f "$reports"; exit 1; }
+}
+
+# copy_the_sources FOLDER: it gets the commit with its history, and all that is not committed. It keeps its builds.
+copy_the_sources() {
+  unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE  # In a hook, they would turn these commands against the original.
+  git init -q "$1" &&
+    git -C "$1" fetch -q --update-shallow "$PWD" HEAD &&
+    git -C "$1" checkout -qf --detach FETCH_HEAD &&
+    git -C "$1" clean -qffd &&
+    git diff-index --patch --binary HEAD | git -C "$1" apply --index --allow-empty --whitespace=nowarn &&
+    git ls-files -z --others --exclude-standard | xargs -0r cp -RP --parents -t "$1" --
+}
+
+# The seed, the commit, and all that differs from it.
 state_of_the_run() {
   {
-    git rev-parse HEAD
-    echo "$ARMAZEM_TEST_SEED"
-    git ls-files -z --cached --others --exclude-standard | xargs -0r stat -c '%n %z' -- 2>&1
+    echo "$ARMAZEM_TEST_SEED" &&
+      git rev-parse HEAD &&
+      git diff HEAD | git hash-object --stdin &&
+      git ls-files -z --others --exclude-standard | xargs -0r sha256sum --
   } | git hash-object --stdin
 }
 
-# open_record FOLDER CONTINUES: FOLDER gets the state, and each step's output and result. If CONTINUES is not empty and
-# the state is the same, the steps that have passed do not run again. Descriptor 9 holds the lock; close it for any
-# command that may leave a process behind.
+# open_record CONTINUES: the record gets the state, and each step's output and result. If CONTINUES is not empty and the
+# state is the same, the steps that have passed do not run again.
 open_record() {
-  record=$1 recorded_steps=()
-  mkdir -p "$record"
-  exec 9>"$record.lock"
-  flock -n 9 || { echo "test.sh: another run of 'all', or one of its steps, still uses $record" >&2; rm -f "$reports"; exit 1; }
-  if [ -z "$2" ] || ! grep -qsxF "$(state_of_the_run)" "$record/state"; then
-    [ -z "$2" ] || say "No step has passed on these sources yet, so all of them run."
+  recorded_steps=() uncommitted=$(git status --porcelain)
+  if [ -z "$1" ] || ! grep -qsxF "$(state_of_the_run)" "$record/state"; then
+    [ -z "$1" ] || say "No step has passed on these sources yet, so all of them run."
     rm -rf "$record"
     mkdir -p "$record"
     state_of_the_run >"$record/state"
@@ -100,11 +115,7 @@ run_the_scheduled() {
   say "The output of each step goes to $record/STEP/log."
   setpriv --pdeathsig TERM ctest --test-dir "$record" -j 5 --no-tests=ignore
   for step in "${recorded_steps[@]}"; do add_up "$step"; done
-  grep -qxF "$(state_of_the_run)" "$record/state" ||
-    failed=$((failed + 1)) failures+=("the whole run, because the sources have changed meanwhile")
-  if [ $((failed + ${#untested[@]})) -eq 0 ] && [ -z "$(git status --porcelain)" ]; then
-    git rev-parse HEAD >"$record/passed-commit"
-  fi
+  [ $((failed + ${#untested[@]})) -gt 0 ] || [ -n "$uncommitted" ] || git rev-parse HEAD >"$record/passed-commit"
 }
 
 # add_up STEP: a step has failed unless its result says otherwise.

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from ci.checkout import COMMIT, Checkout
-from support.server import ROOT
+from support.server import ROOT, binary
 from support.wait import SCALE
 
 GOOD = "run good step true"
@@ -55,7 +55,7 @@ def test_a_mistyped_step_is_refused(checkout: Checkout, words: str) -> None:
 def test_no_test_of_a_folder_passes_without_its_tools(folder: str, tmp_path: Path) -> None:
     """One that did would let the step pass."""
     command = [sys.executable, "-B", "-m", "pytest", "-q", "-c", "tests/pytest.ini", f"tests/{folder}"]
-    variables = {"PATH": "/nonexistent", "XDG_CACHE_HOME": str(tmp_path)}
+    variables = {"PATH": "/nonexistent", "XDG_CACHE_HOME": str(tmp_path), "ARMAZEM_BIN": binary()}
     printed = subprocess.check_output(command, cwd=ROOT, env=variables, text=True, timeout=120 * SCALE)
     assert printed.splitlines()[-1].split()[1:3] == ["skipped", "in"], printed
 
@@ -170,15 +170,45 @@ def test_other_sources_begin_anew(checkout: Checkout, change: str) -> None:
 
 
 @pytest.mark.parametrize("when", ["step", "build"])
-@pytest.mark.parametrize("change", [COMMIT, "echo other >> .gitignore; git checkout .gitignore"])
-def test_a_change_of_the_sources_voids_the_run(checkout: Checkout, when: str, change: str) -> None:
-    once = f"[ -e build/changed ] || {{ touch build/changed; {change}; }}"
-    checkout.plan(good=f"{once}; {GOOD}")
-    checkout.program("cmake", once if when == "build" else "true")
-    outcome = checkout.run("./test.sh all")
-    assert outcome.code == 1 and "the sources have changed" in outcome.lines[-2]
-    outcome = checkout.run("./test.sh all --continue")
-    assert (outcome.code, outcome.begun) == (0, ["good"])
+@pytest.mark.parametrize("change", ["touch mended", f"touch mended; {COMMIT}", "echo mended >>source"])
+def test_a_change_during_the_run_has_no_effect_on_it(checkout: Checkout, when: str, change: str) -> None:
+    change = f"(cd {checkout.folder}; {change})"
+    checkout.shell("touch source")
+    checkout.program("cmake", change if when == "build" else "true")
+    checkout.plan(bad=f"{change}; run bad step test -e mended -o -s source")
+    assert checkout.run("./test.sh all").code == 1
+
+
+def test_all_tests_what_is_not_committed_and_allows_no_release_then(checkout: Checkout) -> None:
+    checkout.shell("touch changed removed")
+    checkout.plan(sees="run sees step test -s changed -a ! -e removed -a -e staged -a -e 'new folder/file'")
+    checkout.shell(
+        "echo >changed; rm removed; touch staged; git add staged; mkdir 'new folder'; touch 'new folder/file'"
+    )
+    assert checkout.run("./test.sh all").code == 0
+    assert not (checkout.folder / "build/steps/passed-commit").exists()
+    checkout.shell("rm -r 'new folder'")
+    assert checkout.run("./test.sh all --continue").code == 1
+
+
+def test_all_leaves_the_repository_alone_when_git_calls_it(checkout: Checkout) -> None:
+    checkout.plan(good=GOOD)
+    checkout.shell("touch new")
+    assert checkout.run("GIT_DIR=$PWD/.git GIT_WORK_TREE=$PWD ./test.sh all").code == 0
+    checkout.shell("git symbolic-ref -q HEAD && test -e new")
+
+
+def test_the_output_of_all_may_be_saved_beside_the_sources(checkout: Checkout) -> None:
+    checkout.plan(good=GOOD)
+    assert checkout.run("./test.sh all >all.log 2>nohup.out").code == 0
+    assert (checkout.folder / "build/steps/passed-commit").exists()
+
+
+@pytest.mark.parametrize("signal", ["INT", "HUP"])
+def test_ctrl_c_and_a_closed_terminal_end_the_command_that_ci_runs(checkout: Checkout, signal: str) -> None:
+    checkout.plan(waits=f'run waits step flock build/held sh -c "kill -{signal} -$$; sleep 90; touch build/went-on"')
+    assert checkout.run("exec ./test.sh ci").code in (130, -1)
+    checkout.shell("flock -w 30 build/held true && test ! -e build/went-on")
 
 
 def test_all_continues_with_the_same_seed(checkout: Checkout) -> None:
@@ -222,19 +252,18 @@ def test_a_process_that_a_step_leaves_holds_up_no_run(checkout: Checkout, plan: 
     assert checkout.run(f"./test.sh {plan} && ./test.sh {plan} && kill $(cat build/left)").code == 0
 
 
-def test_a_release_tags_no_commit_that_is_made_meanwhile(checkout: Checkout) -> None:
+def test_a_release_builds_and_tags_the_tested_commit_whatever_changes_meanwhile(checkout: Checkout) -> None:
     (checkout.folder / "CMakeLists.txt").write_text("project(armazem VERSION 1.2.3)\n")
     (checkout.folder / "CHANGELOG.md").write_text("## [1.2.3] - 2024-01-01\n")
-    for name in "docker", "cpack", "packs":
-        checkout.program(name, "true")
-    checkout.shell("git config user.name a; git config user.email a@example.org; mkdir build/package")
-    checkout.shell("for name in sbom portable_archive; do cp build/programs/packs scripts/$name.py; done")
+    checkout.program("docker", "true")
+    checkout.shell("git config user.name a; git config user.email a@example.org; echo tested >source")
+    checkout.shell("for name in sbom portable_archive; do cp build/programs/docker scripts/$name.py; done")
     checkout.plan(good=GOOD)
-    checkout.program("cpack", f"cd ../..; {COMMIT}")
-    outcome = checkout.run("./test.sh all && scripts/release.sh")
-    assert outcome.code == 1 and "have changed" in outcome.lines[-1]
-    checkout.program("cpack", "true")
-    assert "Created the tag v1.2.3" in checkout.run("./test.sh all && scripts/release.sh").lines[-1]
+    assert checkout.run("./test.sh all").code == 0
+    checkout.program("cmake", f"mkdir -p build/package; cd {checkout.folder}; echo other >source; {COMMIT}")
+    checkout.program("cpack", 'cp ../../source "$2"')
+    assert "Created the tag v1.2.3" in checkout.run("scripts/release.sh").lines[-1]
+    assert checkout.run("git show v1.2.3:source; cat build/release/1.2.3/source").lines == ["tested", "tested"]
 
 
 def test_a_release_needs_all_steps_on_its_commit_and_docker(checkout: Checkout) -> None:

@@ -18,7 +18,8 @@ took() { times+=("$(printf '%5d s  %s' $((SECONDS - $1)) "$2")"); }  # took SINC
 bounded() {
   if [ -z "$limit" ]; then "$@"; return; fi
   local left=$((limit - SECONDS))
-  timeout --signal=INT --kill-after=60 $((left > 1 ? left : 1)) "$@"
+  # The inner timeout leaves the terminal's process group, so the outer one passes Ctrl-C on to it.
+  timeout --foreground 0 timeout --signal=INT --kill-after=60 $((left > 1 ? left : 1)) "$@"
 }
 
 # shown KIND: what the screen shows of a test runner's output. CTest prints two lines per test, most of them about success.
