@@ -94,6 +94,7 @@ trap 'exit 130' INT  # otherwise Ctrl-C would end one stage and start the next
 . tests/ci/steps.sh
 . tests/ci/plans.sh
 . scripts/packages.sh
+. scripts/source_copy.sh
 
 # whole_number OPTION VALUE
 whole_number() { [[ $2 =~ ^[0-9]+$ ]] || { echo "test.sh: $1 needs a whole number" >&2; exit 2; }; }
@@ -407,9 +408,8 @@ step_options() {
   done
 }
 
-# The commit decides the seeds, so a second attempt meets the failure of the first.
+# The commit decides the seeds, so a second attempt meets the failure of the first. It also sets `commit`.
 choose_the_seed() {
-  local commit
   commit=$(git rev-parse HEAD) || exit 1
   export ARMAZEM_TEST_SEED=${ARMAZEM_TEST_SEED:-$((16#${commit:0:7}))}
   summary="seed: ARMAZEM_TEST_SEED=$ARMAZEM_TEST_SEED"

@@ -3,6 +3,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/options.sh
+. scripts/source_copy.sh
 
 usage() {
   cat <<'EOT'
@@ -45,12 +46,10 @@ has_docker=1
 docker info >/dev/null 2>&1 || { has_docker=""; problem "No container image: Docker is not running."; }
 
 repository=$PWD into=$PWD/build/release/$version
-if [ -z "$dry_run" ]; then  # No edit during the build can reach this clone.
-  unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE
+if [ -z "$dry_run" ]; then
   rm -rf build/tagged
-  git clone -q --no-checkout . build/tagged
+  copy_the_sources build/tagged "$commit" "$commit" >/dev/null
   cd build/tagged
-  git checkout -q "$commit"
 fi
 cmake --preset package >/dev/null
 cmake --build --preset package
@@ -64,9 +63,9 @@ scripts/portable_archive.py "$version" "$into" build/package/bin/armazem build/p
 # The section of this version, without its heading.
 awk -v heading="## [$version]" '/^## / { wanted = index($0, heading) == 1; next } wanted' CHANGELOG.md >"$into/notes.md"
 if [ -n "$has_docker" ]; then
-  docker build -f deploy/Dockerfile -t "armazem:$version" --build-arg "VERSION=$version" --build-arg "COMMIT=$(git rev-parse --short=12 HEAD)" .
+  docker build -f deploy/Dockerfile -t "armazem:$version" --build-arg "VERSION=$version" --build-arg "COMMIT=${commit:0:12}" .
   docker save "armazem:$version" | gzip >"$into/armazem-$version-image.tar.gz"
-  docker build -f deploy/Dockerfile --target redis -t "armazem-redis:$version" --build-arg "VERSION=$version" --build-arg "COMMIT=$(git rev-parse --short=12 HEAD)" .
+  docker build -f deploy/Dockerfile --target redis -t "armazem-redis:$version" --build-arg "VERSION=$version" --build-arg "COMMIT=${commit:0:12}" .
   docker save "armazem-redis:$version" | gzip >"$into/armazem-redis-$version-image.tar.gz"
 fi
 (cd "$into" && sha256sum -- * >SHA256SUMS)

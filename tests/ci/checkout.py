@@ -9,7 +9,7 @@ from pathlib import Path
 from support.server import ROOT
 
 COPIED = "test.sh", "scripts/options.sh", "scripts/packages.sh", "scripts/release.sh", "tests/support/stages.sh"
-COPIED += "tests/ci/steps.sh", "tests/ci/plans.sh", ".gitignore"
+COPIED += "tests/ci/steps.sh", "tests/ci/plans.sh", "scripts/source_copy.sh", ".gitignore"
 COMMIT = "git add -A && git -c user.name=a -c user.email=a@example.org commit -qm change --allow-empty"
 
 
@@ -29,8 +29,7 @@ class Checkout:
         self.program("cmake", "true")
         self.shell("git init -q")
         # The steps of `all` run in a copy of the sources. With this link, they meet the test in the same `build`.
-        self.shell("mkdir build/sources; ln -s .. build/sources/build; git init -q build/sources")
-        self.shell("echo /build >>build/sources/.git/info/exclude")
+        self.shell("mkdir build/sources; ln -s .. build/sources/build")
 
     def program(self, name: str, script: str) -> None:
         """It stands in for the program of this name."""

@@ -26,8 +26,7 @@ plan_of_ci() {
 # installed and built first.
 plan_of_all() {  # plan_of_all CONTINUES
   lock_record build/steps
-  copy_the_sources build/sources 9>&- || { failed=1 failures+=("copying the sources"); finish; }
-  cd build/sources || exit 1
+  enter_a_copy build/sources
   open_record "$1"
   {
     packages lint sanitizers deploy machines faults

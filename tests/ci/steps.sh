@@ -34,37 +34,33 @@ lock_record() {
   flock -n 9 || { echo "test.sh: another run of 'all', or one of its steps, still uses $1" >&2; rm -f "$reports"; exit 1; }
 }
 
-# copy_the_sources FOLDER: it gets the commit with its history, and all that is not committed. It keeps its builds.
-copy_the_sources() {
-  unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE  # In a hook, they would turn these commands against the original.
-  git init -q "$1" &&
-    git -C "$1" fetch -q --update-shallow "$PWD" HEAD &&
-    git -C "$1" checkout -qf --detach FETCH_HEAD &&
-    git -C "$1" clean -qffd &&
-    git diff-index --patch --binary HEAD | git -C "$1" apply --index --allow-empty --whitespace=nowarn &&
-    git ls-files -z --others --exclude-standard | xargs -0r cp -RP --parents -t "$1" --
+# enter_a_copy FOLDER: sets `tree` to the id of the sources that this run tests.
+enter_a_copy() {
+  local name status
+  tree=$(copy_the_sources "$1" "$commit" 9>&-)
+  status=$?  # In a condition, the function would not end at its first error.
+  [ "$status" -eq 0 ] || { failed=1 failures+=("copying the sources"); finish; }
+  for name in ARMAZEM_REDIS_{CASES,SAMPLES} "${!ARMAZEM_RELEASED_@}"; do
+    [ -z "${!name:-}" ] || export "$name=$(realpath -ms -- "${!name}")"
+  done
+  unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE
+  cd "$1" || exit 1
 }
 
-# The seed, the commit, and all that differs from it.
-state_of_the_run() {
-  {
-    echo "$ARMAZEM_TEST_SEED" &&
-      git rev-parse HEAD &&
-      git diff HEAD | git hash-object --stdin &&
-      git ls-files -z --others --exclude-standard | xargs -0r sha256sum --
-  } | git hash-object --stdin
-}
+is_committed() { [ "$tree" = "$(git rev-parse "$commit^{tree}")" ]; }
 
 # open_record CONTINUES: the record gets the state, and each step's output and result. If CONTINUES is not empty and the
 # state is the same, the steps that have passed do not run again.
 open_record() {
-  recorded_steps=() uncommitted=$(git status --porcelain)
-  if [ -z "$1" ] || ! grep -qsxF "$(state_of_the_run)" "$record/state"; then
+  local state="$commit $tree $ARMAZEM_TEST_SEED"
+  recorded_steps=()
+  if [ -z "$1" ] || ! grep -qsxF "$state" "$record/state"; then
     [ -z "$1" ] || say "No step has passed on these sources yet, so all of them run."
     rm -rf "$record"
     mkdir -p "$record"
-    state_of_the_run >"$record/state"
+    echo "$state" >"$record/state"
   fi
+  is_committed || say "The sources differ from the commit, so this run allows no release."
   rm -rf "$record"/{Testing,passed-commit}
   : >"$record/CTestTestfile.cmake"
 }
@@ -115,7 +111,7 @@ run_the_scheduled() {
   say "The output of each step goes to $record/STEP/log."
   setpriv --pdeathsig TERM ctest --test-dir "$record" -j 5 --no-tests=ignore
   for step in "${recorded_steps[@]}"; do add_up "$step"; done
-  [ $((failed + ${#untested[@]})) -gt 0 ] || [ -n "$uncommitted" ] || git rev-parse HEAD >"$record/passed-commit"
+  [ $((failed + ${#untested[@]})) -gt 0 ] || ! is_committed || echo "$commit" >"$record/passed-commit"
 }
 
 # add_up STEP: a step has failed unless its result says otherwise.

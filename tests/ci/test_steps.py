@@ -191,6 +191,40 @@ def test_all_tests_what_is_not_committed_and_allows_no_release_then(checkout: Ch
     assert checkout.run("./test.sh all --continue").code == 1
 
 
+def test_a_file_that_the_commit_lacks_allows_no_release(checkout: Checkout) -> None:
+    checkout.plan(needs="run needs step test -e helper")
+    checkout.shell("git config status.showUntrackedFiles no; touch helper")
+    outcome = checkout.run("./test.sh all")
+    assert outcome.code == 0 and any("allows no release" in line for line in outcome.lines)
+    assert not (checkout.folder / "build/steps/passed-commit").exists()
+    checkout.shell(f"rm helper; echo helper >>.gitignore; {COMMIT}")
+    assert checkout.run("./test.sh all").code == 1
+
+
+def test_the_copy_has_the_history_of_its_repository(checkout: Checkout) -> None:
+    checkout.shell(COMMIT)
+    checkout.plan(history="run history step git rev-parse HEAD~")
+    checkout.shell("git rev-parse HEAD >.git/shallow")
+    assert checkout.run("./test.sh all").code == 1
+    checkout.shell("rm .git/shallow")
+    assert checkout.run("./test.sh all").code == 0
+
+
+def test_all_works_with_a_linked_build_folder_and_relative_paths(checkout: Checkout) -> None:
+    checkout.plan(reads='run reads step test -e "$ARMAZEM_REDIS_CASES"')
+    checkout.shell("mv build .git/disk; ln -s .git/disk build; touch .git/cases")
+    assert checkout.run("ARMAZEM_REDIS_CASES=.git/cases ./test.sh all").code == 0
+    assert (checkout.folder / "build/steps/passed-commit").exists()
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to another user")
+def test_all_adds_nothing_to_the_repository_of_another_user(checkout: Checkout) -> None:
+    checkout.plan(good=GOOD)
+    checkout.shell("echo new >new; chown -R 12345 . && chown -R 0 build")
+    assert checkout.run('git config --global safe.directory "$PWD" && ./test.sh all').code == 0
+    assert checkout.run("find .git ! -uid 12345").lines == []
+
+
 def test_all_leaves_the_repository_alone_when_git_calls_it(checkout: Checkout) -> None:
     checkout.plan(good=GOOD)
     checkout.shell("touch new")
@@ -206,7 +240,15 @@ def test_the_output_of_all_may_be_saved_beside_the_sources(checkout: Checkout) -
 
 @pytest.mark.parametrize("signal", ["INT", "HUP"])
 def test_ctrl_c_and_a_closed_terminal_end_the_command_that_ci_runs(checkout: Checkout, signal: str) -> None:
-    checkout.plan(waits=f'run waits step flock build/held sh -c "kill -{signal} -$$; sleep 90; touch build/went-on"')
+    (checkout.folder / "waits.sh").write_text(f"""
+        exec 8>build/held; flock 8
+        # A timeout passes a signal on only once it waits for its child.
+        for pid in $PPID $(awk '/^PPid/ {{ print $2 }}' /proc/$PPID/status); do
+          until grep -q '^State:.S' /proc/$pid/status; do :; done
+        done
+        kill -{signal} -$1; sleep 90; touch build/went-on
+    """)
+    checkout.plan(waits="run waits step sh waits.sh $$")
     assert checkout.run("exec ./test.sh ci").code in (130, -1)
     checkout.shell("flock -w 30 build/held true && test ! -e build/went-on")
 
