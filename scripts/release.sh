@@ -49,6 +49,7 @@ repository=$PWD into=$PWD/build/release/$version
 if [ -z "$dry_run" ]; then
   rm -rf build/tagged
   copy_the_sources build/tagged "$commit" "$commit" >/dev/null
+  unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE
   cd build/tagged
 fi
 cmake --preset package >/dev/null
