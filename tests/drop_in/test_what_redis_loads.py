@@ -33,6 +33,7 @@ def test_a_small_volume_takes_writes(volume: Volume) -> None:
             assert redis("BLPOP", "jobs", 1) == [b"jobs", b"a"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [(), AOF], ids=["dump", "aof"])
 @pytest.mark.parametrize(("megabytes", "free"), [(64, 16), (300, 60)])
 def test_a_volume_that_the_load_fills_takes_writes(

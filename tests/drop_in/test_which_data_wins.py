@@ -164,6 +164,7 @@ def test_appendonly_was_forgotten(volume: Volume) -> None:
     visit(volume, "new", "PING", *AOF)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("before", ["SET a 2", "SET a 2; SAVE"])
 @pytest.mark.parametrize("meanwhile", ["PING", "SET b 1", "SET b 1; SAVE"])
 def test_one_start_without_appendonly_raises_no_question(volume: Volume, before: str, meanwhile: str) -> None:
@@ -283,6 +284,7 @@ def test_an_old_dump_does_not_replace_the_archive(volume: Volume, tmp_path_facto
     visit(volume, "2", "RENAME loaded b", ARMAZEM_KEEP=volume.choice("armazem", **variables), **variables)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("commands", ["SET a today; SAVE", "SET a today"])
 @pytest.mark.parametrize("side", ["redis", "armazem"])
 def test_a_dump_is_put_back_while_the_archive_is_on(volume: Volume, tmp_path: Path, commands: str, side: str) -> None:
@@ -346,6 +348,7 @@ def test_two_logs_need_a_choice(volume: Volume) -> None:
     visit(volume, "autumn", "PING", *AOF)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("saves", [False, True])
 def test_a_second_restore_keeps_the_writes_of_today(volume: Volume, saves: bool) -> None:
     dumps = {}

@@ -89,6 +89,7 @@ def test_the_order_holds_between_the_protocols(start_server, connect_redis, make
     assert [busy.read(), busy("GET", "first"), busy("INCR", "later"), busy("GET", "k")] == [1, b"old", 1, b"new"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ahead", ["", "INCR first", "RPOP jobs"])
 def test_a_job_that_is_put_back_during_a_stall_stays(start_server, connect_redis, ahead):
     server = start_server(*REDIS_PORT)
@@ -121,6 +122,7 @@ def test_no_write_runs_behind_a_removal_that_was_dropped(start_server, connect_r
     assert [busy("GET", "before"), busy("SCARD", "todo"), busy("SCARD", "done")] == [b"1", 1, 0]
 
 
+@pytest.mark.slow
 def test_closed_connections_share_their_syncs(start_server, connect_redis):
     """With one sync for each, most would be dropped, because newer writes wait only for a second."""
     server = start_server(*REDIS_PORT)
@@ -174,6 +176,7 @@ def test_reads_and_other_prefixes_do_not_wait(start_server, connect_redis, tmp_p
     assert same.read() == 5
 
 
+@pytest.mark.slow
 def test_closed_connections_hold_newer_writes_up_only_briefly(start_server, connect_redis):
     server = start_server(*REDIS_PORT)
     redis = connect_redis(server)

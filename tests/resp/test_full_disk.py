@@ -188,6 +188,7 @@ def test_a_pipeline_is_slowed_down_once(serve, connect_redis):
     assert answers == [answer for length in range(1, 201) for answer in (length, 199)]
 
 
+@pytest.mark.slow
 def test_pops_pause_until_the_producers_stop(serve, connect_redis):
     server = serve()
     redis, worker = connect_redis(server), connect_redis(server)
@@ -204,6 +205,7 @@ def test_pops_pause_until_the_producers_stop(serve, connect_redis):
     assert fetch_metrics(server.address).value("armazem_store_paused_pops_total") > 0
 
 
+@pytest.mark.slow
 def test_a_paused_pop_ends_with_an_error_and_never_with_nil(serve, connect_redis):
     server = serve("--store-timeout", "1s")
     redis, waiting, endless = (connect_redis(server) for _ in range(3))
@@ -218,6 +220,7 @@ def test_a_paused_pop_ends_with_an_error_and_never_with_nil(serve, connect_redis
     assert endless.read() == [b"jobs", JOB]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("free", [20 * MiB, 30 * MiB])
 def test_producers_leave_the_space_that_pops_and_deletes_need(serve, disk, connect_redis, free):
     server = serve(free=None)
@@ -231,6 +234,7 @@ def test_producers_leave_the_space_that_pops_and_deletes_need(serve, disk, conne
     assert redis("DEL", "jobs", "produced") == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [("LPUSH", "produced"), ("ZADD", "produced", 1)])
 def test_keys_can_be_deleted_after_another_program_has_taken_the_reserve(serve, disk, connect_redis, command):
     server = serve()
@@ -313,6 +317,7 @@ def test_a_list_drains_with_20_mib_free(serve, connect_redis):
     assert [redis("BLPOP", "jobs", 2) for _ in range(200)] == [[b"jobs", JOB]] * 200
 
 
+@pytest.mark.slow
 def test_so_does_a_large_one_whose_worker_keeps_copies_of_its_jobs(serve, disk, connect_redis):
     """The copies reach the tables, and a compaction with the list has no room."""
     server = serve(free=None, jobs=[os.urandom(80_000) for _ in range(300)])
