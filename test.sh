@@ -195,7 +195,7 @@ stage_hygiene() { stage_linters; }
 both_protocols_in_short() {
   through_nginx "$1" tests/http/test_{store_basics,conditional_writes,read_levels,async_writes}.py tests/resp/test_{both_protocols,exec}.py
 }
-quick_folders=(tests/{cli,http,resp,drop_in,crash})
+quick_folders=(tests/{drop_in,resp,http,cli,crash})  # The long files come first, so that none is left alone at the end.
 # stage_quick [CMAKE OPTION…]: it leaves ARMAZEM_WERROR as it is, so the program that ./start.sh built is not built again.
 stage_quick() {
   cat <<'EOT'
