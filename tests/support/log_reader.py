@@ -9,7 +9,7 @@ from typing import IO
 
 
 class LogReader:
-    """A thread keeps the pipe empty. It may lag, so whoever asks for the lines first takes what the pipe still has.
+    """A thread keeps the pipe empty. It may lag, so each caller first reads what is left in the pipe.
 
     So a line that the server wrote before an answer is there when the test has that answer.
     """
