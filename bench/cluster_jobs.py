@@ -47,6 +47,12 @@ def cpu_ticks(cluster: Cluster) -> int:
     return sum(stat.cpu_ticks for stat in stats if stat)
 
 
+def peak_mib(cluster: Cluster) -> float:
+    """Returns the highest resident memory that the API process has had."""
+    status = Path(f"/proc/{min(cluster.components['api-1'].daemon.family())}/status").read_text()
+    return int(status.partition("VmHWM:")[2].split()[0]) / 1024
+
+
 def rows_of(processes: Processes, clusters: list[Cluster], library: str, jobs: int, turns: int) -> list[list[str]]:
     """The first turn only warms up."""
     rates: dict[str, list[list[float]]] = {verb: [[], []] for verb in VERBS}
@@ -80,11 +86,12 @@ def measure(options: argparse.Namespace) -> str:
         for library in options.libraries:
             jobs = max(2, int(options.jobs * LIBRARIES[library]))
             rows += rows_of(processes, [ours, theirs], library, jobs, options.turns)
+        memory = f"The API process needed at most {peak_mib(ours):.0f} MiB, and the other's {peak_mib(theirs):.0f} MiB."
     method = (
         f"{options.jobs:,} jobs of 200 bytes (Sidekiq: a quarter, Celery: a twentieth), 50 at once (Sidekiq: 10, "
         f"Celery: 1).\nMedians of {options.turns} alternating turns. The CPU time is that of all servers of a cluster."
     )
-    return f"{method}\n\n{markdown(HEAD, rows)}"
+    return f"{method}\n\n{markdown(HEAD, rows)}\n\n{memory}"
 
 
 def main() -> None:
