@@ -182,6 +182,42 @@ def test_a_clock_that_was_ahead_between_two_rounds_hides_no_write(site, clock):
     assert dump_has(site, "short.dump", "after")
 
 
+@contextlib.contextmanager
+def guards_paused(site):
+    """A guard reads no clock while it uploads, and a failover loses its last readings."""
+    guards = [node.guard.identity() for node in site.cluster.tiers["sql"].servers]
+    for guard in guards:
+        guard.signal(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        for guard in guards:
+            guard.signal(signal.SIGCONT)
+
+
+def test_a_jump_that_no_guard_has_seen_hides_no_write(site, clock):
+    site.catch_up()
+    gaps = site.progress().gap_count
+    site.call("SET", "before", "the unseen jump")
+    primary = site.primary()
+    with guards_paused(site):
+        clock.set(8)
+        primary.sql("SELECT pg_sleep(3), pg_logical_emit_message(true, '', '')")
+        primary.sql("SELECT pg_switch_wal()")
+        clock.set(0)
+        # Each process of PostgreSQL keeps its offset for up to two seconds.
+        returned = time.monotonic()
+        until(lambda: time.monotonic() > returned + 2, 10, "all processes", every=0.5)
+    site.call("SET", "after", "the unseen jump")
+    written = time.time()
+    until(lambda: site.progress().until > written, 120, "the next round", every=1)
+    assert site.progress().gap_count == gaps
+    refusal = site.fails(f"{GO_BACK} --backup unseen.dump", written)
+    named = times.parse(re.search(r"clock was wrong after (\S+);", refusal)[1])
+    assert written - 30 < named < written - 3
+    assert "Wrote and checked" in site.succeeds(f"{GO_BACK} --backup unseen.dump", named)
+
+
 def test_a_clock_that_was_ahead_hides_no_write(site, clock):
     gaps, copies = site.progress().gap_count, set(site.folder.glob(FULL_COPIES))
     clock.set(60)

@@ -21,9 +21,10 @@ class History:
     spans: list[clock.Span] = field(default_factory=list)
     copies: list[Copy] = field(default_factory=list)
 
-    def run(self, begin, seconds):
+    def run(self, begin, seconds, is_seen=True):
         for now in range(begin, begin + seconds):
-            self.spans = clock.extended(self.spans, now, len(self.times))
+            if is_seen:
+                self.spans = clock.extended(self.spans, now, len(self.times))
             self.times.append(now)
 
     def copy(self):
@@ -42,7 +43,9 @@ class History:
         begin = copies[-1].stop if copies else len(self.times)
         stop = next((position for position in range(begin, len(self.times)) if self.times[position] > at), None)
         window = clock.window_of(self.spans, at)
-        return None if stop is None or (window.would_pass_end and stop > window.end) else stop - 1
+        if stop is None or (window.would_pass_end and stop > window.end):
+            return None
+        return None if clock.was_ahead(self.times[stop:], self.times[stop], at - self.times[stop - 1]) else stop - 1
 
 
 def drawn(seed):
@@ -66,6 +69,22 @@ def test_a_time_that_the_clock_has_shown_gives_its_state_or_an_error():
                 assert [position] == [index for index, time in enumerate(history.times) if time == at], seed
                 restored += 1
     assert restored > 900
+
+
+@pytest.mark.parametrize("jump", [10, 100, 400, 30 * DAY])
+@pytest.mark.parametrize("seconds", [1, 5, 50, 500])
+def test_a_jump_that_no_guard_has_seen_gives_no_older_state(jump, seconds):
+    history = History()
+    history.run(BEGIN, 2)
+    history.copy()
+    history.run(BEGIN + 2, 3)
+    history.run(BEGIN + 5 + jump, seconds, is_seen=False)
+    returned = len(history.times)
+    history.run(BEGIN + returned, 600)
+    assert history.restore(BEGIN + 3) == 3
+    for position in range(returned, returned + 599, 7):
+        if history.times.count(BEGIN + position) == 1:
+            assert history.restore(BEGIN + position) in (position, None)
 
 
 def test_a_time_in_a_pause_gives_the_state_before_it():

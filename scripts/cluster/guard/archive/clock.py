@@ -7,7 +7,7 @@ A named time must belong to one span, and only the time within spans makes a ful
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -61,6 +61,19 @@ def window_of(spans: Sequence[Span], time: float) -> Window:
     if own + 1 == len(spans):
         return Window(start)
     return Window(start, spans[own + 1].start, spans[own + 1].first <= time)
+
+
+def was_ahead(later: Iterable[float], stop: float, missing_seconds: float) -> bool:
+    """A replay has stopped at a commit of the time `stop`, that many seconds short of the named time. Either nothing
+    was written in them, or the clock had jumped over them. If it has returned since, the `later` commits show that."""
+    if missing_seconds < 1:
+        return False
+    for time in later:
+        if time < stop - SMALL_STEP_BACK_SECONDS:
+            return True
+        if time > stop + missing_seconds + SMALL_STEP_BACK_SECONDS:
+            break
+    return False
 
 
 def age(spans: Sequence[Span], time: float, position: int) -> float:

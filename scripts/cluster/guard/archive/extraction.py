@@ -18,6 +18,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from . import clock, records
+from .commits import commit_times
+from .log_files import LogFiles
 from .records import GUIDE, Record, utc
 from .repository import LONG_CALL_SECONDS, Copy, Damaged, Repository, run
 
@@ -137,7 +139,7 @@ class Replay:
                 login = "-h", sockets, "-U", "armazem"
                 last_commit, *sizes = run([str(programs / "psql"), *login, "-XAtc", REACHED], {}).split("|")
                 reached = float(last_commit or copy.time)
-                self.require_whole(reached, *map(int, sizes))
+                self.require_whole(programs, data, reached, *map(int, sizes))
                 dump = [str(programs / "pg_dump"), "--format=custom", "--compress=1", "--file", str(file), *login]
                 run(dump, {}, seconds=LONG_CALL_SECONDS)
             return reached
@@ -148,7 +150,7 @@ class Replay:
     def log(self) -> Path:
         return self.repository.scratch / "postgres.log"
 
-    def require_whole(self, reached: float, position: int, segment_bytes: int) -> None:
+    def require_whole(self, programs: Path, data: Path, reached: float, position: int, segment_bytes: int) -> None:
         """Without a target, PostgreSQL takes any missing file for the end. With one, it trusts the times of commits."""
         if self.at is None:
             segments = math.ceil(position / segment_bytes)
@@ -157,8 +159,12 @@ class Replay:
         elif (window := clock.window_of(self.record.spans, self.at)).would_pass_end and position > window.end:
             raise RuntimeError("the primary's clock went back just then; name a time that is half a minute earlier")
         elif stop := re.search(r"stopping before .* time (\S+ [\d:]+)", self.log.read_text(errors="replace")):
-            # The archives of 0.5.0 have no spans.
-            if datetime.datetime.fromisoformat(f"{stop[1]}Z").timestamp() > time.time() + CLOCKS_DIFFER_SECONDS_MAX:
+            # The spans lack a jump that no guard has seen, and the archives of 0.5.0 have none.
+            stop_time = datetime.datetime.fromisoformat(f"{stop[1]}Z").timestamp()
+            files = LogFiles(data / "pg_wal", self.record.timeline, segment_bytes)
+            later = commit_times(self.repository, programs, files, position, self.record.next_segment)
+            is_future = stop_time > time.time() + CLOCKS_DIFFER_SECONDS_MAX
+            if is_future or clock.was_ahead(later, stop_time, self.at - reached):
                 wrong = f"the primary's clock was wrong after {utc(reached)}"
                 raise RuntimeError(f"{wrong}; name that time, one after the next full copy, or now")
 
