@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support.metrics import fetch_metrics
-from support.own_servers import Database
-from support.resp import RespConnection, encode
+from support.own_servers import Database, own_database
+from support.resp import Error, RespConnection, encode
 from support.server import Server, run_to_exit
 from support.wait import until
 
@@ -96,19 +96,58 @@ def test_guessed_pages_of_a_renamed_collection_are_not_used(servers: list[Server
             assert sorted(redis("LRANGE", name, 0, -1)) == [b"first"] * 101 + [b"late"] + [b"x"] * pushed
 
 
-def test_a_long_script_holds_no_key_that_was_only_guessed(database: Database, servers: list[Server]) -> None:
+@pytest.mark.parametrize("guessed", ["jobs:6", "jobs:u2:lock"])
+def test_a_long_script_holds_no_key_that_was_only_guessed(
+    database: Database, servers: list[Server], guessed: str
+) -> None:
     endless = "redis.call('SET', KEYS[1], 1) while true do end"
     is_computing = (
         "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND state = 'idle in transaction' "
         "AND state_change < clock_timestamp() - INTERVAL '1 s'"
     )
     with RespConnection(servers[0].redis_address) as redis, RespConnection(servers[1].redis_address) as other:
+        redis("EVAL", "return redis.call('SET', KEYS[1] .. ':lock', 1)", 1, "jobs:u1")
         assert [add(redis) for _ in range(5)] == [1] * 5
-        other("SET", "jobs:6", "of the other")
-        redis.send(encode("EVAL", endless, 1, "jobs:other"))
+        other("SET", guessed, "of the other")
+        redis.send(encode("EVAL", endless, 1, "jobs:u2"))
         try:
             until(lambda: database.sql(is_computing), 60, "the long script")
-            free = "SELECT 'free' FROM armazem_records WHERE key = 'jobs:6' FOR UPDATE SKIP LOCKED"
+            free = f"SELECT 'free' FROM armazem_records WHERE key = '{guessed}' FOR UPDATE SKIP LOCKED"
             assert "free" in database.sql(free)
         finally:
             servers[0].kill()
+
+
+@pytest.fixture
+def alone() -> Iterator[tuple[Database, RespConnection]]:
+    """Other tests must not meet the damage."""
+    with own_database() as database:
+        code, printed = run_to_exit("migrate", "--store", database.url)
+        assert code == 0, printed
+        server = Server("--store", database.url, "--redis-port", "0", "--page-size", "256")
+        with contextlib.closing(server), RespConnection(server.start().redis_address) as redis:
+            yield database, redis
+
+
+@pytest.mark.slow
+def test_a_damaged_key_that_was_only_guessed_fails_no_command(alone: tuple[Database, RespConnection]) -> None:
+    database, redis = alone
+    redis("SET", "jobs:6", "damaged")
+    assert [add(redis) for _ in range(5)] == [1] * 5
+    database.damage_value(b"jobs:6")
+    assert [redis("INCR", "jobs:other") for _ in range(3)] == [1, 2, 3]
+    assert isinstance(add(redis), Error)
+
+
+@pytest.mark.slow
+def test_a_list_can_be_used_up_to_its_damaged_page(alone: tuple[Database, RespConnection]) -> None:
+    database, redis = alone
+    elements = [b"%050d" % number for number in range(100)]
+    redis("RPUSH", "list", *elements)
+    page = f"FROM armazem_records WHERE position('{elements[50].decode()}' IN value) > 0"
+    key, value = map(bytes.fromhex, database.sql(f"SELECT encode(key, 'hex'), encode(value, 'hex') {page}").split("|"))
+    healthy = elements[: next(place for place, element in enumerate(elements) if element in value)]
+    database.damage_value(key)
+    assert [redis("LPOP", "list") for _ in healthy] == healthy
+    assert isinstance(redis("LPOP", "list"), Error)
+    assert redis("RPUSH", "list", "last") == len(elements) - len(healthy) + 1

@@ -38,6 +38,15 @@ class Database:
         self.sql("ALTER DATABASE armazem RESET ALL")
         self.sql("DROP SCHEMA public CASCADE; CREATE SCHEMA public AUTHORIZATION armazem")
 
+    def damage_value(self, key: bytes) -> None:
+        """The value grows, so that PostgreSQL moves it to a block of its own. No other may be that large."""
+        self.sql(f"UPDATE armazem_records SET value = '\\x{os.urandom(3000).hex()}' WHERE key = '\\x{key.hex()}'")
+        file = self.sql("SELECT pg_relation_filepath(reltoastrelid) FROM pg_class WHERE relname = 'armazem_records'")
+        self._cluster.stop("postgres")
+        with (self._server.database / file).open("r+b") as blocks:
+            blocks.write(b"\xff" * 64)
+        self._cluster.start("postgres")
+
     def restart_as_standby(self) -> None:
         self._cluster.stop("postgres")
         (self._server.database / "standby.signal").touch()

@@ -31,11 +31,11 @@ bool is_among(std::span<const Slot> sorted, std::string_view key) {
 
 }  // namespace
 
-RowHints::Rows RowHints::guess(std::span<const Slot> declared, bool may_take_long) {
+RowHints::Rows RowHints::guess(std::span<const Slot> declared) {
   Rows rows;
   std::vector<std::string> names;
   MutexLock lock(mutex_);
-  if (!may_take_long) counted_.guess(declared, hinted_rows_max / 2, names);
+  counted_.guess(declared, hinted_rows_max / 2, names);
   for (const Slot& slot : declared) {
     if (!slot.wants_value || names.size() + rows.pages.size() >= hinted_rows_max) continue;
     guess_keys(slot.key->text(), names);

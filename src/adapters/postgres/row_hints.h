@@ -29,9 +29,8 @@ class RowHints {
     std::vector<Key> keys;
     std::vector<PageName> pages;
   };
-  // `declared` is sorted by key. It need not be loaded. A batch that may take long gets no numbered keys, because it would
-  // keep them locked.
-  [[nodiscard]] Rows guess(std::span<const Slot> declared, bool may_take_long = false);
+  // `declared` is sorted by key. It need not be loaded.
+  [[nodiscard]] Rows guess(std::span<const Slot> declared);
   // Takes loaded slots. Returns the newest page of each known collection, if another process has added that.
   [[nodiscard]] std::vector<PageName> newest_pages(std::span<const Slot> declared);
   // Takes the workspace of a complete pass.

@@ -83,6 +83,8 @@ class PostgresStore::BatchWriter {
       parts.pop_back();
       step_.reset();
       expected_.clear();
+      // A large transaction would keep the guessed keys locked for long.
+      guesses_ = part.back() >= batch_.mutations.size() && large_of(part) == nullptr;
       const NextStep next = co_await write(part);
       if (next == NextStep::give_up) co_return fail(std::move(error_));
       if (next != NextStep::halve) continue;
@@ -213,7 +215,7 @@ class PostgresStore::BatchWriter {
     for (int passes = 1;; ++passes) {
       WriteStep& step = passes == 1 ? *step_ : begin_step(part);
       if (Result<void> loaded = declared.load_into(step); !loaded) co_return give_up(std::move(loaded.error()));
-      if (passes == 1 && step.has_transactions() && settle_hinted_pages()) {
+      if (passes == 1 && guesses_ && settle_hinted_pages()) {
         if (const std::optional<NextStep> next = co_await fetch(connection, part)) co_return next;
       }
       step.run_at_most(transactions_max);
@@ -252,8 +254,8 @@ class PostgresStore::BatchWriter {
     const Transaction* const large = large_of(part);
     fetched_.emplace(FetchedRows::Use::write, store_.takes_new_forms_.load(),
                      large != nullptr ? large->large_bytes_max : batch_.bytes_max);
-    if (!step_->has_transactions()) return 0;
-    RowHints::Rows rows = store_.row_hints_.guess(step_->slots(), large != nullptr);
+    if (!guesses_) return 0;
+    RowHints::Rows rows = store_.row_hints_.guess(step_->slots());
     for (Key& key : rows.keys) fetched_->want(std::move(key));
     for (const PageName& page : rows.pages) fetched_->want(page);
     return fetched_->ask_ahead(connection);
@@ -482,6 +484,8 @@ class PostgresStore::BatchWriter {
     // An unanswered COMMIT of our own may hold the lock. Only the row can tell what became of it.
     if (kind == PgErrorKind::locked && (maybe_committed_ || !std::exchange(skips_locked_, true)))
       return NextStep::repeat;
+    // The cause may be a row that no command needs.
+    if (std::exchange(guesses_, false)) return NextStep::repeat;
     switch (kind) {
       case PgErrorKind::conflict:
       case PgErrorKind::ambiguous:
@@ -527,6 +531,7 @@ class PostgresStore::BatchWriter {
   std::optional<PgPool::Claim> claim_;
   bool in_doubt_ = false;  // transactions of this part may have committed; `step_` and `result_` have their answers
   bool maybe_committed_before_ = false;  // that doubt
+  bool guesses_ = false;  // The next attempt fetches the rows that its transactions will probably open.
   bool skips_locked_ = false;  // rows, in the part that is being written
   bool maybe_committed_ = false;  // a COMMIT was not answered
   bool some_committed_ = false;  // a part of the batch is durable
