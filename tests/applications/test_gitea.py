@@ -14,9 +14,9 @@ import pytest
 
 import toolchains
 from endpoint import Endpoint
+from support.held_port import held_port
 from support.introspection import info, numbers_in
 from support.pubsub import own_sides
-from support.real_redis import unused_port
 from support.resp import RespConnection
 from support.wait import SCALE, until
 from web_program import serving
@@ -73,7 +73,7 @@ def endpoint() -> Iterator[Endpoint]:
 
 def test_gitea_works_its_queues(endpoint: Endpoint, tmp_path: Path) -> None:
     """A new issue can be found only after the worker of the queue `issue_indexer` has taken it."""
-    port, password, settings = unused_port(), secrets.token_hex(12), tmp_path / "app.ini"
+    port, password, settings = held_port(), secrets.token_hex(12), tmp_path / "app.ini"
     settings.write_text(SETTINGS.format(user=pwd.getpwuid(os.getuid()).pw_name, port=port, url=endpoint.url))
     gitea = [toolchains.gitea(), f"--work-path={tmp_path}", f"--config={settings}"]
     account = ["--username=ana", f"--password={password}", "--email=ana@example.org", "--must-change-password=false"]

@@ -9,8 +9,8 @@ import pytest
 
 import toolchains
 from endpoint import Endpoint
+from support.held_port import held_port
 from support.pubsub import own_sides
-from support.real_redis import unused_port
 from support.server import Server
 from support.wait import SCALE, until
 from web_program import WebProgram, serving
@@ -54,7 +54,7 @@ def nchan(server: Server, home: Path, accurate: str) -> Iterator[WebProgram]:
     toolchains.need("nginx")
     if not MODULE.exists():
         pytest.skip("Nchan is not installed (Debian package libnginx-mod-nchan)")
-    endpoint, port = Endpoint(*server.redis_address), unused_port()
+    endpoint, port = Endpoint(*server.redis_address), held_port()
     home.mkdir()
     (home / "nginx.conf").write_text(SETTINGS.format(module=MODULE, url=endpoint.url, port=port, accurate=accurate))
     with serving(["nginx", "-e", "stderr", "-p", home, "-c", "nginx.conf"], port, endpoint.environment, home) as web:

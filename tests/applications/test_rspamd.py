@@ -11,8 +11,8 @@ import pytest
 
 import toolchains
 from endpoint import Endpoint
+from support.held_port import held_port
 from support.pubsub import own_sides
-from support.real_redis import unused_port
 from support.resp import RespConnection
 from support.wait import until
 from web_program import WebProgram, serving
@@ -56,7 +56,7 @@ def endpoint() -> Iterator[Endpoint]:
 @pytest.fixture
 def rspamd(endpoint: Endpoint, tmp_path: Path) -> Iterator[WebProgram]:
     toolchains.need("rspamd")
-    port, settings = unused_port(), tmp_path / "rspamd.conf"
+    port, settings = held_port(), tmp_path / "rspamd.conf"
     (tmp_path / "domains").write_text("org\n")  # Compiling the real list would take most of the test's time.
     with socket.socket(type=socket.SOCK_DGRAM) as dns:
         dns.bind(("127.0.0.1", 0))

@@ -14,9 +14,9 @@ import pytest
 import toolchains
 from endpoint import Endpoint
 from support import api_keys
+from support.held_port import held_port
 from support.metrics import parse
 from support.pubsub import own_sides, subscribed
-from support.real_redis import unused_port
 from support.resp import RespConnection, encode
 from support.resp_checks import fill, signed_in
 from support.wait import until
@@ -63,7 +63,7 @@ def test_redis_exporter(store: Store, redis: RespConnection, tmp_path: Path) -> 
     add_all_types(redis)
     redis.pipeline([("SELECT", 2), ("MSET", "a", 1, "b", 2), ("SELECT", 0), ("XGROUP", "CREATE", "events", "all", 0)])
     redis("XREADGROUP", "GROUP", "all", "reader", "COUNT", 4, "STREAMS", "events", ">")
-    port, endpoint = unused_port(), store.endpoint
+    port, endpoint = held_port(), store.endpoint
     command = ["prometheus-redis-exporter", f"-web.listen-address=127.0.0.1:{port}", "-export-client-list"]
     command += [f"-redis.addr={endpoint.host}:{endpoint.port}", "-check-keys=db0=jobs", "-check-streams=db0=events"]
     with (
@@ -106,7 +106,7 @@ def test_redis_cli_finds_the_largest_keys(store: Store, redis: RespConnection, m
 def test_redis_commander(store: Store, redis: RespConnection, tmp_path: Path) -> None:
     add_all_types(redis)
     until(lambda: b"db0:keys=1505," in redis("INFO", "keyspace"), 60, "the keys are counted")
-    port, endpoint = unused_port(), store.endpoint
+    port, endpoint = held_port(), store.endpoint
     command = toolchains.node_dashboard("node_modules/redis-commander/bin/redis-commander.js")
     command += ["--noload", "--nosave", "--address=127.0.0.1", f"--port={port}"]
     command += [f"--redis-host={endpoint.host}", f"--redis-port={endpoint.port}"]
@@ -125,7 +125,7 @@ def test_redis_commander(store: Store, redis: RespConnection, tmp_path: Path) ->
 
 
 def test_the_web_ui_of_sidekiq(store: Store, redis: RespConnection, tmp_path: Path) -> None:
-    port = unused_port()
+    port = held_port()
     with serving([*toolchains.sidekiq("web.rb"), port], port, store.endpoint.environment, tmp_path) as web:
         stats = web.json("/stats")
         assert stats["sidekiq"]["enqueued"] == redis("LLEN", "queue:mail") == 300
@@ -140,7 +140,7 @@ def test_the_web_ui_of_sidekiq(store: Store, redis: RespConnection, tmp_path: Pa
 
 
 def test_bull_board(store: Store, redis: RespConnection, tmp_path: Path) -> None:
-    port = unused_port()
+    port = held_port()
     command = [*toolchains.node_dashboard("bull-board.mjs"), port]
     with serving(command, port, store.endpoint.environment, tmp_path) as board:
         (queue,) = board.json("/api/queues?activeQueue=mail&status=failed")["queues"]
@@ -158,7 +158,7 @@ def test_bull_board(store: Store, redis: RespConnection, tmp_path: Path) -> None
 
 
 def test_rq_dashboard(store: Store, redis: RespConnection, tmp_path: Path) -> None:
-    python, port, endpoint = toolchains.python_dashboards(), unused_port(), store.endpoint
+    python, port, endpoint = toolchains.python_dashboards(), held_port(), store.endpoint
     endpoint.run(python, toolchains.PROGRAMS / "python-dashboards/enqueue.py")
     command = [python, "-m", "rq_dashboard", "--bind=127.0.0.1", f"--port={port}", f"--redis-url={endpoint.url}"]
     with serving(command, port, endpoint.environment, tmp_path) as dashboard:

@@ -4,7 +4,6 @@ import contextlib
 import os
 import shutil
 import signal
-import socket
 import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -13,16 +12,12 @@ import pytest
 
 from support.archives import Archive, ask, until_archived
 from support.commands import url_of
+from support.held_port import held_port
 from support.manual import block_of
 from support.minio import CREDENTIALS
 from support.resp import RespConnection
 from support.server import ROOT, Server, binary, child_environment, run_to_exit
 from support.wait import until
-
-
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return int(probe.getsockname()[1])
 
 
 @contextlib.contextmanager
@@ -44,7 +39,7 @@ def test_a_drill(archive: Archive, tmp_path: Path) -> None:
     production = archive.serve()
     ask(production, "SET", "key", "production")
     until_archived(production)
-    port = free_port()
+    port = held_port()
     lines = block_of("operate/archive.md", "--to drill").replace("8001", "0").replace("6380", str(port))
     # The shell has production's settings, as it has in production's container.
     variables = {"URL": archive.url, "ARMAZEM_ARCHIVE": archive.url, "ARMAZEM_RESTORE_IF_EMPTY": "true", **CREDENTIALS}
@@ -55,7 +50,7 @@ def test_a_drill(archive: Archive, tmp_path: Path) -> None:
 
 @pytest.mark.skipif(not shutil.which("redis-server"), reason="redis-server is not installed")
 def test_an_append_only_folder_is_imported_whole(start_server: Callable[..., Server], tmp_path: Path) -> None:
-    port = free_port()
+    port = held_port()
     line = f"redis-server --port {port} --bind 127.0.0.1 --appendonly yes --save '' --maxmemory 64mb"
     with typed(line, tmp_path, "Ready to accept"), RespConnection(("127.0.0.1", port)) as redis:
         redis.pipeline([["SET", key, "base"] for key in range(100)] + [["BGREWRITEAOF"]])
@@ -63,7 +58,7 @@ def test_an_append_only_folder_is_imported_whole(start_server: Callable[..., Ser
         redis.pipeline([["SET", key, "later"] for key in range(100, 150)])
     ours = "armazem redis-server --appendonly yes"
     assert f"`{ours}`" in (ROOT / "docs/use/moving-in.md").read_text("utf-8")
-    port = free_port()
+    port = held_port()
     with typed(f"{ours} --port {port}", tmp_path, "listening"), RespConnection(("127.0.0.1", port)) as loaded:
         loaded("SAVE")
     server = start_server("--redis-port", 0)

@@ -12,7 +12,8 @@ import pytest
 
 from support.certificate import Certificate
 from support.commands import finish, read_terminal, start, url_of
-from support.redis_server import RedisServer, free_port
+from support.held_port import held_port
+from support.redis_server import RedisServer
 from support.resp import Error, RespConnection
 from support.wait import SLOW, until
 
@@ -212,7 +213,7 @@ def test_passwords_are_taken_from_url_file_or_variable_and_never_shown(start_red
         (copy(f"redis://:s3cr@{host}/256"), 2, "from 0 to 255"),
         (copy(f"redis://{host}?password=s3cr"), 2, "has a query"),
         (copy(f"redis://:s3cr@{host}", "--skip", 1), 2, "are for files"),
-        (copy(f"redis://:s3cr@127.0.0.1:{free_port()}"), 4, "cannot connect"),
+        (copy(f"redis://:s3cr@127.0.0.1:{held_port()}"), 4, "cannot connect"),
         (copy(redis.url, "--from-password-file", tmp_path / "none"), 6, "cannot read a password"),
     ]
     for done, code, said in cases:
@@ -243,7 +244,7 @@ def test_tls_verifies_the_source(start_redis, copy, ours, tmp_path):
 
 @pytest.mark.slow
 def test_a_node_of_a_cluster_is_copied_only_when_asked(start_redis, copy, ours):
-    redis, theirs = start_redis("--cluster-enabled", "yes", "--cluster-port", free_port())
+    redis, theirs = start_redis("--cluster-enabled", "yes", "--cluster-port", held_port())
     fill(theirs, ("CLUSTER", "ADDSLOTSRANGE", 0, 16383))
     until(lambda: theirs("SET", "k", "v") == "OK", 30, "the cluster is up")
     done = copy(redis.url)

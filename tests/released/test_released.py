@@ -74,11 +74,17 @@ TIMED = {
 TIMED_SETTINGS = {"a593ab0": ["ARMAZEM_SCRIPT_TIME=10ms"]}
 # The generator of 0.3.0 draws the first number that is not a database. That was 16, and is 256 now.
 REPLACED = {"f91dfdf": [("tests/support/random_commands.py", '"16", "-1"', '"256", "-1"')]}
-# The harness of the releases fails if a thread of the server ends while it reads the threads' times.
-WITH_TODAYS_THREAD_TIMES = """
+# The harness of the releases fails if a thread of the server ends while it reads the threads' times, and if another
+# test takes a port between its choice and the server's start. These lines are appended to its files.
+TODAYS_HARNESS = ["thread_times.py", "held_port.py"]
+WITH_TODAYS_HARNESS = {
+    "server.py": """
 from support import thread_times
 Server.busy_seconds = lambda server, name: thread_times.busy_seconds(server.pid, name)
-"""
+""",
+    "real_redis.py": "from support.held_port import held_port as unused_port\n",
+    "redis_server.py": "from support.held_port import held_port as free_port\n",
+}
 # Their comparison with Redis allows only the refusal of a cursor that the server did not give. SCAN answers it now.
 REFUSING_CURSORS = ["a593ab0", "f91dfdf", "0028973"]
 WITH_ANY_CURSOR = """
@@ -95,9 +101,11 @@ def make_tree(release: str, folder: Path) -> None:
     shutil.rmtree(folder / TYPESCRIPT_TESTS)
     extract(release, folder, *OF_THE_RELEASE)
     shutil.copy(Path(__file__).with_name("selection.py"), folder)
-    shutil.copy(ROOT / "tests/support/thread_times.py", folder / "tests/support")
-    with (folder / "tests/support/server.py").open("a") as harness:
-        harness.write(WITH_TODAYS_THREAD_TIMES)
+    for name in TODAYS_HARNESS:
+        shutil.copy(ROOT / "tests/support" / name, folder / "tests/support")
+    for name, lines in WITH_TODAYS_HARNESS.items():
+        with (folder / "tests/support" / name).open("a") as harness:
+            harness.write(lines)
     if release in REFUSING_CURSORS:
         differences = folder / "tests/support/redis_differences.py"
         differences.write_text(differences.read_text("utf-8") + WITH_ANY_CURSOR, "utf-8")

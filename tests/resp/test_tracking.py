@@ -12,10 +12,10 @@ import pytest
 from support.api_keys import create, keys_command
 from support.client import Client
 from support.cutting_proxy import CuttingProxy
+from support.held_port import held_port
 from support.introspection import info
 from support.own_servers import own_database
 from support.pubsub import Sides, own_sides, read_to_the_end, subscribed
-from support.real_redis import unused_port
 from support.resp import RespConnection, encode
 from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, fill, held_bytes, signed_in
 from support.server import Server
@@ -196,7 +196,7 @@ def test_a_target_that_has_connected_again(start_server: Start, connect_redis: C
 @pytest.mark.slow
 def test_an_expiry_while_no_worker_runs(start_server: Start, connect_redis: Connect) -> None:
     with own_database() as database:
-        queue = f"amqp://guest:guest@127.0.0.1:{unused_port()}"
+        queue = f"amqp://guest:guest@127.0.0.1:{held_port()}"
         server = start_server(*REDIS_PORT, "--store", database.url, "--queue", queue)
         client = Tracking(connect_redis(server), "BCAST", "NOLOOP")
         assert client("SET", "a", 1, "PX", 500) == "OK"

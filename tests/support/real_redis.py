@@ -7,7 +7,6 @@ import contextlib
 import os
 import re
 import shutil
-import socket
 import subprocess
 from dataclasses import dataclass
 
@@ -15,6 +14,7 @@ import pytest
 
 from support import conda_forge
 from support.cache import CACHE
+from support.held_port import held_port
 from support.resp import RespConnection
 from support.wait import until
 
@@ -23,11 +23,6 @@ from support.wait import until
 class RealRedis:
     redis_address: tuple[str, int]
     version: tuple[int, int]
-
-
-def unused_port():
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return probe.getsockname()[1]
 
 
 def peer_program():
@@ -44,7 +39,7 @@ def peer_program():
 @contextlib.contextmanager
 def real_redis(folder):
     program = peer_program()
-    address = ("127.0.0.1", unused_port())
+    address = ("127.0.0.1", held_port())
     log = folder / "redis.log"
     options = ["--bind", address[0], "--port", str(address[1]), "--save", "", "--maxmemory", "64mb"]
     options += ["--hz", "200"]  # It looks at the timeouts of blocking commands only this often.

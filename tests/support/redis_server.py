@@ -1,19 +1,13 @@
 """A real redis-server on a free port of loopback, which keeps nothing on disk."""
 
 import shutil
-import socket
 import subprocess
 
 import pytest
 
+from support.held_port import held_port
 from support.resp import RespConnection
 from support.wait import until
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 class RedisServer:
@@ -23,10 +17,10 @@ class RedisServer:
         program = shutil.which("redis-server")
         if not program:
             pytest.skip("redis-server is not installed")
-        self.address = ("127.0.0.1", free_port())
+        self.address = ("127.0.0.1", held_port())
         self.url = f"redis://127.0.0.1:{self.address[1]}"
         if certificate:
-            self.tls_port = free_port()
+            self.tls_port = held_port()
             options += ("--tls-port", self.tls_port, "--tls-auth-clients", "no")
             options += ("--tls-cert-file", certificate.file, "--tls-key-file", certificate.key_file)
         self._log = folder / f"redis-{self.address[1]}.log"

@@ -3,7 +3,6 @@
 import contextlib
 import re
 import shutil
-import socket
 import subprocess
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -12,6 +11,7 @@ import pytest
 
 from support import conda_forge
 from support.cache import CACHE
+from support.held_port import held_port
 from support.resp import Error, RespConnection
 from support.server import STOP_SECONDS, assert_no_sanitizer_report, binary, child_environment
 from support.wait import until
@@ -54,11 +54,7 @@ class Volume:
 
     @contextlib.contextmanager
     def _started(self, command: Sequence[str], variables: dict[str, str]) -> Iterator["subprocess.Popen[bytes]"]:
-        # While this socket is bound, the kernel gives its port to nobody who asks for a free one. It does not listen.
-        holder = socket.socket()
-        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        holder.bind(("127.0.0.1", 0))
-        self.address = holder.getsockname()
+        self.address = ("127.0.0.1", held_port())
         port = [] if "--port" in command else ["--port", str(self.address[1])]
         with self._log.open("w") as log:
             self.process = subprocess.Popen(
@@ -69,7 +65,6 @@ class Volume:
         finally:
             self.process.kill()
             self.process.wait()
-            holder.close()
         assert_no_sanitizer_report(self.log())
 
     def wait_until_ready(self) -> None:
