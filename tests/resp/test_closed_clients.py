@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support.api_keys import create
+from support.metrics import fetch_metrics
 from support.resp import NULL, RespConnection, encode
 from support.resp_checks import REDIS_PORT, assert_error, signed_in
 from support.slow_disk import slow_syncs
@@ -194,6 +195,22 @@ def test_closed_connections_hold_newer_writes_up_only_briefly(start_server, conn
     done = redis("INCRBY", "done", 0)
     until_alone(redis)
     assert done < 100 and redis("INCRBY", "done", 0) == done
+
+
+@pytest.mark.slow
+def test_so_do_many_that_share_their_syncs(start_server, connect_redis):
+    """They close at once, as `nc` does, so none of their writes is dropped."""
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    closing = [connect_redis(server) for _ in range(800)]
+    with slow_syncs(server, 200):
+        for one in closing:
+            one.socket.sendall(commands("INCR done"), socket.MSG_MORE)
+            one.socket.shutdown(socket.SHUT_WR)
+        before = fetch_metrics(server.address).value("armazem_store_batches_total")
+        assert redis("SET", "newer", 1) == "OK"
+        assert fetch_metrics(server.address).value("armazem_store_batches_total") - before < 16
+    assert sorted(one.read() for one in closing) == list(range(1, 801))
 
 
 @pytest.mark.slow
