@@ -8,6 +8,7 @@ armazem_layer(rocksdb
     commit/commit_group.cc
     commit/committer.cc
     commit/staged_batch.cc
+    compaction_room.cc
     damaged_files.cc
     data_directory.cc
     database.cc
@@ -60,7 +61,7 @@ armazem_test(range_removals_test
 
 armazem_test(block_cache_test
   LABEL unit
-  SOURCES block_cache_test.cc loop_time_test.cc
+  SOURCES block_cache_test.cc compaction_room_test.cc loop_time_test.cc
   USES armazem_rocksdb armazem_rocksdb_driver)
 
 armazem_test(hash_memtable_test

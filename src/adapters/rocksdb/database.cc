@@ -14,7 +14,6 @@ namespace {
 constexpr std::chrono::milliseconds recovery_pause_min{100};
 constexpr std::chrono::milliseconds recovery_pause_max{5000};
 constexpr std::chrono::milliseconds flush_wait_max{700};  // The shortest default timeout of a library is 1 s.
-constexpr std::chrono::seconds compaction_retry_max{3};
 
 // Softer errors stop compaction for a while, not writes, and RocksDB recovers from them.
 bool stops_writes(const rocksdb::Status& error) { return error.severity() >= rocksdb::Status::kHardError; }
@@ -90,17 +89,8 @@ void Database::wait_for_flush() {
   disk_.measure(*engine_);
 }
 
-// RocksDB counts a compaction as running while it tries it again each second for lack of room. A try keeps the whole
-// disk for that second, so a shortage that has only just begun may still pass. Each try begins a new one.
-bool Database::is_compacting() {
-  const std::uint64_t failures = engine_->property(default_at, rocksdb::DB::Properties::kBackgroundErrors);
-  if (std::exchange(background_failures_, failures) < failures) background_failed_at_ = time_.now();
-  const bool has_no_room = !disk_.has_room_for(0);
-  const bool is_new_try = has_no_room && time_.now() > had_no_room_at_ + compaction_retry_max;
-  if (has_no_room) had_no_room_at_ = time_.now();
-  if (!short_since_ || is_new_try) short_since_ = time_.now();
-  const bool is_failing = time_.now() < background_failed_at_ + compaction_retry_max;
-  return (!is_failing || time_.now() < *short_since_ + compaction_retry_max) &&
+bool Database::is_compacting() const {
+  return !engine_->compactions->has_given_up() &&
          engine_->property(records_at, rocksdb::DB::Properties::kNumRunningCompactions) > 0;
 }
 
@@ -111,7 +101,6 @@ Room Database::room_for(std::uint64_t bytes) {
     disk_.measure(*engine_);
     if (!disk_.has_room_for(bytes)) return is_working ? Room::coming : Room::refused;
   }
-  short_since_.reset();
   return Room::granted;
 }
 

@@ -79,7 +79,7 @@ class Database final : public WriteSpace {
   void set_fault(std::optional<Error> fault);
   [[nodiscard]] std::optional<Error> fault() const;
   [[nodiscard]] bool is_flushing() const { return !fault() && reclaimer_->is_flushing(); }
-  [[nodiscard]] bool is_compacting();
+  [[nodiscard]] bool is_compacting() const;
 
   const RocksdbOptions options_;
   const TimeSource& time_;
@@ -99,10 +99,6 @@ class Database final : public WriteSpace {
   std::atomic<MonotonicTime> next_recovery_{MonotonicTime()};
 
   DiskSpace disk_{options_, time_};
-  std::uint64_t background_failures_ = 0;
-  MonotonicTime background_failed_at_ = MonotonicTime::min();
-  std::optional<MonotonicTime> short_since_;
-  MonotonicTime had_no_room_at_ = MonotonicTime::min();
   bool has_waited_in_vain_ = false;  // This holds until the end of the flush.
   std::unique_ptr<Reclaimer> reclaimer_;  // It belongs to the engine, if that is open for writing.
 

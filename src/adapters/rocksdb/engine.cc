@@ -5,7 +5,6 @@
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
 #include <rocksdb/filter_policy.h>
-#include <rocksdb/sst_file_manager.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
 #include <sys/uio.h>
@@ -205,12 +204,14 @@ ErrorCode code_of(const rocksdb::Status& status) noexcept {
 
 Engine::Engine(const RocksdbOptions& options, const std::shared_ptr<rocksdb::FileSystem>& files)
     : has_table_files(!files && !options.test_file_system),
-      env(rocksdb::NewCompositeEnv(with_lossy_info_log(files ? files : file_system_for(options)))),
+      env(rocksdb::NewCompositeEnv(with_yielding_compactions(with_lossy_info_log(files ? files : file_system_for(options)),
+          [this] { return memtable_bytes(); }))),
       hot(std::make_unique<HotRecords>(hot_bytes(options))),
       blocks(std::make_shared<BlockCache>(options.block_cache_bytes - hot->bytes_max(), options.write_buffer_bytes)) {
   const std::shared_ptr<rocksdb::Cache>& cache = blocks->cache();
   wanted = all_families(options, cache, tombstone_filter);
   settings.env = env.get();
+  settings.listeners.push_back(compactions);
   // Write buffers are charged to the cache, and push blocks out of it. At this size a flush begins, but only
   // `max_write_buffer_number` stops writes. With `allow_stall`, one large batch would hold all writes until it is flushed.
   settings.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(options.write_buffer_bytes, cache);
@@ -272,8 +273,6 @@ Result<std::unique_ptr<Engine>> Engine::open(const RocksdbOptions& options, Open
   }
   if (!status.ok()) return fail(open_error(options.path, status));
   engine->blocks->add_earlier_tables(*engine->db);
-  if (const auto files = engine->db->GetDBOptions().sst_file_manager)
-    files->SetCompactionBufferSize(compaction_margin_bytes);
   return engine;
 }
 

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "adapters/rocksdb/block_cache.h"
+#include "adapters/rocksdb/compaction_room.h"
 #include "adapters/rocksdb/held_snapshots.h"
 #include "adapters/rocksdb/hot_records.h"
 #include "adapters/rocksdb/rocksdb_store.h"
@@ -27,9 +28,6 @@ namespace armazem::rocks {
 [[nodiscard]] Error to_error(const rocksdb::Status& status, std::string_view doing);
 // Why the database could not be opened, with the path and what to do.
 [[nodiscard]] Error open_error(const std::string& path, const rocksdb::Status& status);
-
-// After a compaction has run out of space, RocksDB begins another only if its input and this much are free.
-inline constexpr std::uint64_t compaction_margin_bytes = std::uint64_t{2} << 20;
 
 // The column families, in this order. RocksDB requires `default`, which stays empty. `meta` is created last: a database
 // that has it was created by us.
@@ -93,6 +91,7 @@ struct Engine {
   const std::unique_ptr<rocksdb::Env> env;
   const std::unique_ptr<HotRecords> hot;
   const std::shared_ptr<BlockCache> blocks;
+  const std::shared_ptr<CompactionWatch> compactions = std::make_shared<CompactionWatch>();
   mutable TombstoneFilter tombstone_filter;
   mutable HeldSnapshots snapshots;
   // From this sequence number on, no removed range hides a record, so reads need not look for one. The writer sets it.

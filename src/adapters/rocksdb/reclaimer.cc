@@ -66,6 +66,7 @@ Reclaimer::~Reclaimer() {
 void Reclaimer::note_batch(std::uint64_t batch_bytes, std::uint64_t garbage_bytes) {
   logged_bytes_ += batch_bytes;
   garbage_bytes_ += garbage_bytes;
+  written_bytes_ += batch_bytes;
   activity_bytes_ += batch_bytes;
   if (activity_bytes_ < quiet_bytes_max) return;
   activity_bytes_ = 0;
@@ -78,7 +79,7 @@ void Reclaimer::tick() {
   const bool is_quiet = time_.now() >= active_at_ + quiet_time;
   if (is_compacting_ || !is_worth_compacting(is_quiet)) return;
   if (logged_bytes_ >= short_log_bytes || disk_.is_full()) flush_all();
-  garbage_bytes_ = 0;
+  garbage_bytes_ = written_bytes_ = 0;
   has_compacted_ = true;
   was_quiet_ = is_quiet;
   compacted_at_ = time_.now();
@@ -135,7 +136,8 @@ bool Reclaimer::is_worth_compacting(bool is_quiet) const {
   const bool has_rested = now >= compacted_at_ + long_compaction_pause;
   const bool has_much = garbage_bytes_ >= much_garbage_bytes;
   const bool has_some = garbage_bytes_ >= some_garbage_bytes;
-  const bool has_old_versions = has_rested && disk_.grown_bytes() > options_.reserve_bytes / 4;
+  const bool has_old_versions =
+      (has_rested || written_bytes_ >= much_garbage_bytes) && disk_.grown_bytes() > options_.reserve_bytes / 8;
   if (disk_.is_full()) return !has_compacted_ || has_much || has_old_versions || (has_some && (is_quiet || has_rested));
   // The end of a burst is cleaned up at once, but a trickle of deletes must not cause a flush every second.
   const bool is_due = is_quiet ? has_much || (has_some && (has_rested || !was_quiet_)) : has_much && has_rested;
@@ -149,8 +151,8 @@ void Reclaimer::merge_newest_tables() {
   std::uint64_t bytes = 0;
   for (const rocksdb::SstFileMetaData& table : newest_tables(engine_)) {
     bytes += table.size;
-    // Once the disk has been full, RocksDB demands room for twice the input.
-    const bool fits = bytes <= merged_bytes_max && 2 * bytes + compaction_margin_bytes <= disk_.free_bytes();
+    const bool fits =
+        bytes <= merged_bytes_max && engine_.memtable_bytes() + compaction_margin_bytes + bytes <= disk_.free_bytes();
     if (table.being_compacted || !fits) break;
     names.push_back(table.name);
   }
@@ -170,8 +172,8 @@ void Reclaimer::begin_compaction(FamilyIndex family) {
   });
 }
 
-// One step of CompactRange can take in all tables between two distant keys. So it needs room for a copy of the family,
-// unless there is only one level.
+// One step of CompactRange can take in all tables between two distant keys. So it may need room for a copy of the family,
+// unless there is only one level. But it begins with the newest deletes, so it can fit where RocksDB's own choice does not.
 void Reclaimer::compact(FamilyIndex family) {
   rocksdb::ColumnFamilyHandle* const handle = engine_.families[family];
   rocksdb::FlushOptions at_once;
@@ -184,7 +186,8 @@ void Reclaimer::compact(FamilyIndex family) {
   engine_.db->CompactRange(options, handle, nullptr, nullptr).PermitUncheckedError();
 }
 
-// RocksDB compacts suggested tables one at a time, each into the next level. Returns whether only one level is left.
+// RocksDB compacts suggested tables one at a time, each into the next level. Returns true when only one level is
+// left, or when one of these compactions does not fit.
 bool Reclaimer::push_tables_down(FamilyIndex family) {
   for (int round = engine_.db->NumberLevels(engine_.families[family]); round > 0; --round) {
     const TablesByLevel suggested = upper_tables(engine_, family);
@@ -193,6 +196,7 @@ bool Reclaimer::push_tables_down(FamilyIndex family) {
     const auto is_suggested = [&suggested](const auto& table) { return suggested.contains(table); };
     while (std::ranges::any_of(upper_tables(engine_, family), is_suggested)) {
       if (is_cancelled_) return false;
+      if (engine_.compactions->has_given_up()) return true;
       std::this_thread::sleep_for(compaction_poll);
     }
   }

@@ -51,7 +51,9 @@ class Reclaimer {
   const TimeSource& time_;
 
   std::uint64_t logged_bytes_ = 0;  // It counts since the last `flush_all`.
-  std::uint64_t garbage_bytes_ = 0;  // It counts since the last compaction of `records` began.
+  // These two count since the last compaction of `records` began.
+  std::uint64_t garbage_bytes_ = 0;
+  std::uint64_t written_bytes_ = 0;
   bool has_compacted_ = false;  // Before that, the garbage of earlier processes is unknown.
   bool was_quiet_ = false;  // The store was quiet at that compaction.
   bool has_short_change_log_ = false;

@@ -24,6 +24,7 @@ void Footprint::add_key(const std::optional<ValueOutline>& before, const std::op
   enters_queue_ = enters_queue_ || (has_more && (after->shape == Shape::list || after->shape == Shape::sorted_set));
   pushes_ = pushes_ || (after->shape == Shape::list && has_more) || (is_set && !after->expires);
   sets_string_ = sets_string_ || is_set;
+  overwrites_ = overwrites_ || (before && after->members == old_members);
   overwrites_string_ = overwrites_string_ ||
                        (before && before->shape == Shape::string && std::cmp_greater(before->bytes, lock_bytes_max));
   creates_key_ = creates_key_ || !before;

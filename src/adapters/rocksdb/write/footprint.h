@@ -36,7 +36,9 @@ class Footprint {
 
   [[nodiscard]] Kind kind() const noexcept;
   [[nodiscard]] std::int64_t growth() const noexcept { return growth_; }
-  // Returns true if it gives a new value or expiry to a string that is larger than a lock.
+  // Returns true if it changes a key that keeps its number of members.
+  [[nodiscard]] bool overwrites() const noexcept { return overwrites_; }
+  // The same, if that key is a string that is larger than a lock.
   [[nodiscard]] bool overwrites_string() const noexcept { return overwrites_string_; }
   // Returns true if it adds to a list or a sorted set, or changes a hash. So it accounts for what it pops.
   [[nodiscard]] bool keeps_track() const noexcept { return enters_queue_ || changes_hash_ || deletes_hash_; }
@@ -50,6 +52,7 @@ class Footprint {
   bool enters_queue_ = false;
   bool pushes_ = false;
   bool sets_string_ = false;
+  bool overwrites_ = false;
   bool overwrites_string_ = false;
   bool creates_key_ = false;
   bool adds_to_stream_ = false;

@@ -4,6 +4,12 @@
 #include <utility>
 
 namespace armazem::rocks {
+namespace {
+
+// The write buffers alone can hold this many old versions, whatever the reserve is.
+constexpr std::int64_t buffered_bytes_max = std::int64_t{32} << 20;
+
+}  // namespace
 
 // In a pipeline, the other commands could hide a taking. Its sender divides it after a refusal.
 bool ReserveRules::is_taking(const Footprint& footprint, const ReserveClaim& claim) noexcept {
@@ -20,7 +26,7 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   full_room_ = std::max(full_room_, std::min(reserve_ / 16 * 3, writable / 5));
   if (now >= period_end_) {
     period_end_ = now + pause;
-    period_base_ = sums.overdraft - credit();
+    period_base_ = debt() - credit();
   }
   if (claim.pop != ReserveClaim::Pop::none) note_pop(now);
   // A member of a sorted set returns to one, which needs no overdraft while its share is almost unused. Workers also wait
@@ -28,14 +34,17 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   const bool can_return = blocks && footprint.shrinks_sorted_set() && sums.shares <= reserve_ / 32;
   if (is_taking(footprint, claim) && !can_return) {
     if (is_paused(now)) return Admission::refused;
-    room_base_ = sums.overdraft;
+    room_base_ = debt();
   }
   // A blocking pop grows only by the frame of its copy in the hand-over.
   if (blocks || claim.sender == Sender::hand_over) return Admission::admitted;
-  if (footprint.overwrites_string() && old_version_bytes_ > reserve_ / 8 * 3) return Admission::refused;
+  const bool has_excess = excess_of_old_versions() > 0;
+  if (footprint.overwrites() && has_excess) return Admission::refused;
+  if (footprint.overwrites_string() && old_version_bytes_ > reserve_ / 4) return Admission::refused;
   if (growth <= 0) return Admission::admitted;
   const Footprint::Kind kind = footprint.kind();
-  if (kind != Footprint::Kind::push && sums.shares + growth <= share_of(kind, claim.sender)) return Admission::admitted;
+  const bool has_share = kind != Footprint::Kind::push && !has_excess;
+  if (has_share && sums.shares + growth <= share_of(kind, claim.sender)) return Admission::admitted;
   const bool overdraws =
       claim.sender != Sender::other && admits_overdraft(growth, static_cast<std::int64_t>(claim.jobs_out_bytes), now);
   return overdraws ? Admission::overdrawn : Admission::refused;
@@ -52,12 +61,16 @@ std::int64_t ReserveRules::share_of(Footprint::Kind kind, ReserveClaim::Sender s
   return 0;
 }
 
+std::int64_t ReserveRules::excess_of_old_versions() const noexcept {
+  return std::max<std::int64_t>(old_version_bytes_ - std::max(reserve_ / 8 * 3, buffered_bytes_max), 0);
+}
+
 std::int64_t ReserveRules::room_above(std::int64_t overdraft) const noexcept {
   return std::min(full_room_, (full_room_ / 3 * 8 - overdraft) / 2);
 }
 
 bool ReserveRules::admits_overdraft(std::int64_t growth, std::int64_t jobs_out_bytes, MonotonicTime now) noexcept {
-  const std::int64_t wanted = sums.overdraft - credit() + growth;
+  const std::int64_t wanted = debt() - credit() + growth;
   const bool is_open = now < open_until_ || jobs_out_bytes > 0;
   // Compactions need the other half of the reserve.
   const bool is_admitted =
@@ -86,7 +99,7 @@ void ReserveRules::note_disk(std::uint64_t used_reserve_bytes, std::uint64_t gro
 
 void ReserveRules::reset() noexcept {
   sums = {};
-  full_room_ = room_base_ = 0;
+  old_version_bytes_ = full_room_ = room_base_ = 0;
   paused_until_ = period_end_ = MonotonicTime::min();
 }
 

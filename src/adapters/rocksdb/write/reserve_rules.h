@@ -3,8 +3,9 @@
 // Shares. Workers must be able to drain a queue, and they write, too. So each kind of write may make the data grow by its
 // share of the reserve. Pushes have none.
 //
-// Old versions. A write leaves what it replaces on the disk until a compaction. While those bytes take three eighths of
-// the reserve, no string may be overwritten, unless it is as small as a lock.
+// Old versions. A write leaves what it replaces on the disk until a compaction, which needs even more room than they take.
+// So beyond three eighths of the reserve, nothing is overwritten, the shares are closed, and the excess counts as overdraft.
+// Strings that are larger than a lock stop at a quarter, so that a busy cache does not stop the heartbeats of workers.
 //
 // Overdraft. A job that was popped returns with a write that looks like any producer's. So while jobs may be out, what the
 // shares refuse may use the overdraft: the present room, and the size of those jobs.
@@ -62,8 +63,10 @@ class ReserveRules {
   [[nodiscard]] std::int64_t share_of(Footprint::Kind kind, ReserveClaim::Sender sender) const noexcept;
   // Returns how much more has been freed than added.
   [[nodiscard]] std::int64_t credit() const noexcept { return sums.shares < 0 ? -sums.shares : 0; }
+  [[nodiscard]] std::int64_t excess_of_old_versions() const noexcept;
+  [[nodiscard]] std::int64_t debt() const noexcept { return sums.overdraft + excess_of_old_versions(); }
   [[nodiscard]] std::int64_t room_above(std::int64_t overdraft) const noexcept;
-  [[nodiscard]] std::int64_t next_room() const noexcept { return room_above(sums.overdraft); }
+  [[nodiscard]] std::int64_t next_room() const noexcept { return room_above(debt()); }
   [[nodiscard]] bool admits_overdraft(std::int64_t growth, std::int64_t jobs_out_bytes, MonotonicTime now) noexcept;
 
   std::int64_t reserve_;

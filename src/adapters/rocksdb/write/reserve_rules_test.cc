@@ -100,13 +100,13 @@ TEST_F(FullDisk, EachKindLeavesRoomForTheNext) {
   EXPECT_EQ(count_admitted(footprint({new_hash}, 1'000)), 4);
 }
 
-TEST_F(FullDisk, OldVersionsStopOnlyWritesThatOverwriteALargeString) {
+TEST_F(FullDisk, OldVersionsFirstStopWritesThatOverwriteALargeString) {
   constexpr KeyChange session{ValueOutline{.bytes = 257}, ValueOutline{.bytes = 258}};
   constexpr KeyChange lock{ValueOutline{.bytes = 256}, ValueOutline{.bytes = 256}};
   EXPECT_TRUE(takes());
-  rules_.note_disk(30'000, 12'000);
+  rules_.note_disk(30'000, 8'000);
   EXPECT_EQ(write(footprint({session}, 257, 257)), Admission::admitted);
-  rules_.note_disk(30'000, 12'001);
+  rules_.note_disk(30'000, 8'001);
   EXPECT_EQ(write(footprint({session}, 258, 257)), Admission::refused);
   EXPECT_EQ(write(footprint({session, push})), Admission::refused);
   EXPECT_EQ(write(footprint({session, members(Shape::set, 2, 1)})), Admission::refused);
@@ -114,6 +114,28 @@ TEST_F(FullDisk, OldVersionsStopOnlyWritesThatOverwriteALargeString) {
   EXPECT_EQ(write(footprint({push})), Admission::overdrawn);
   rules_.note_disk(30'000, 1'000);
   EXPECT_EQ(write(footprint({session}, 257, 257)), Admission::admitted);
+}
+
+TEST_F(FullDisk, FurtherOldVersionsLeaveOnlyRemovalsAndTheOverdraft) {
+  constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20;
+  const Footprint heartbeat = footprint({members(Shape::hash, 5, 5)}, 500, 500);
+  rules_ = ReserveRules(128 * mebibyte);
+  writable_bytes_ = 128 * mebibyte;
+  rules_.note_disk(100 * mebibyte, 48 * mebibyte);
+  EXPECT_EQ(write(heartbeat), Admission::admitted);
+  rules_.note_disk(100 * mebibyte, 49 * mebibyte);
+  EXPECT_EQ(write(heartbeat), Admission::refused);
+  EXPECT_EQ(write(footprint({new_hash})), Admission::refused);
+  EXPECT_TRUE(takes());
+  EXPECT_EQ(write(footprint({new_hash})), Admission::overdrawn);
+  EXPECT_EQ(write(footprint({members(Shape::hash, 5, 5), members(Shape::set, 2, 1)}, 0, 9)), Admission::refused);
+
+  rules_.note_disk(100 * mebibyte, 74 * mebibyte);
+  EXPECT_EQ(write(footprint({push})), Admission::refused) << "they have used up the room";
+  EXPECT_EQ(write(footprint({members(Shape::set, 2, 1)}, 0, 9)), Admission::admitted);
+  rules_.note_disk(100 * mebibyte, mebibyte);
+  EXPECT_EQ(write(heartbeat), Admission::admitted);
+  EXPECT_EQ(write(footprint({new_hash})), Admission::admitted);
 }
 
 TEST_F(FullDisk, APopOpensTheOverdraftForFiveMinutes) {
