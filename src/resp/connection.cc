@@ -121,7 +121,7 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
 
 Task<void> Connection::serve() {
   for (Gathered gathered = Gathered::all; gathered != Gathered::last && !ends() && !on_.stopping;) {
-    if (held_.needs_repeat()) {
+    if (held_.needs_repeat() || may_hide_close()) {
       co_await held_.drain();
       continue;
     }

@@ -125,7 +125,8 @@ class Connection final : public ClientConnection,
   [[nodiscard]] std::size_t unrun_bytes() const noexcept;
   void on_hang_up();
   [[nodiscard]] std::optional<Presence::Wait> wait_for_server() const noexcept;
-  void look_at_close(MonotonicTime now);
+  void look_at_close(MonotonicTime now, bool has_just_read = false);
+  [[nodiscard]] bool may_hide_close() const noexcept;
   void give_up_place(bool drops_writes) noexcept;
   void note_progress(const Run& done, MonotonicTime now);
 

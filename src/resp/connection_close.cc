@@ -45,6 +45,13 @@ void Connection::on_write_error() {
   give_up_place(true);
 }
 
+// A client may have timed out while its close is stuck behind a full socket, where newer writes do not see it. If it gets
+// its answers before more is read, its system drops the rest of that input.
+bool Connection::may_hide_close() const noexcept {
+  return !held_.empty() && !socket_.hung_up() && on_.coarse_now > last_progress_ + Presence::half_close_delay_max &&
+         socket_.unreceived_bytes() > closed_input_bytes_max / 4;
+}
+
 // A client that wants no answers does not time out.
 std::optional<Presence::Wait> Connection::wait_for_server() const noexcept {
   if ((is_reading() && held_.empty()) || out_.is_waiting() || session_.replies == Replies::off) return std::nullopt;
@@ -52,14 +59,16 @@ std::optional<Presence::Wait> Connection::wait_for_server() const noexcept {
 }
 
 // Newer writes do not wait for a client's rate, or until it reads its answers.
-void Connection::look_at_close(MonotonicTime now) {
+void Connection::look_at_close(MonotonicTime now, bool has_just_read) {
   ClosedClients::Place& place = session_.place;
   const std::optional<Presence::Wait> wait = wait_for_server();
   if (wait && wait->shows_timeout(now)) session_.presence.note_gone(place.is_kept());
   if (wait && !session_.services.is_alone && now >= wait->since + Presence::half_closed_wait_max)
     session_.presence.drop_waiting_write();
   if (!place.is_kept()) return;
-  const bool waits_for_write = (phase_ == Phase::writing && !session_.shares.memory.is_waiting()) || !held_.empty();
+  const bool reads = has_just_read || runner_.is_reading();
+  const bool waits_for_write =
+      (phase_ == Phase::writing && !reads && !session_.shares.memory.is_waiting()) || !held_.empty();
   const bool waits_for_itself = phase_ == Phase::paying || phase_ == Phase::waiting_for_client;
   if (waits_for_itself || place.has_used_its_time(now, waits_for_write)) {
     give_up_place(session_.presence.has_gone() || (wait && wait->is_interrupted()) || is_reset(socket_.descriptor()));
@@ -77,7 +86,7 @@ void Connection::give_up_place(bool drops_writes) noexcept {
 void Connection::note_progress(const Run& done, MonotonicTime now) {
   if (socket_.hung_up()) {
     if (done.writes()) session_.place.note_write(now);
-    look_at_close(now);
+    look_at_close(now, !done.writes());
     session_.presence.note_answer();
   }
   last_progress_ = now;

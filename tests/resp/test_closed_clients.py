@@ -66,6 +66,24 @@ def test_an_abandoned_write_does_not_undo_a_newer_one(start_server, connect_redi
     assert busy("ZSCORE", "board", "ana") == b"2"
 
 
+def test_nor_does_one_whose_close_is_stuck_behind_its_value(start_server, connect_redis):
+    server = start_server(*REDIS_PORT, "--commit-pipeline", "always")
+    busy, old, new = (connect_redis(server) for _ in range(3))
+    assert [old("PING"), new("PING")] == ["PONG"] * 2
+    with slow_syncs(server, 400) as has_begun:
+        begin_stall(busy, has_begun)
+        assert is_silent(busy, 0.08)
+        old.send(commands("INCR first"))
+        assert is_silent(old, 0.05)
+        old.send(encode("SET", "key", bytes(200_000)))
+        assert is_silent(old, 0.05)
+        old.close()
+        assert new("SET", "key", "new") == "OK"
+    assert busy.read() == 1
+    until_alone(busy, others=1)
+    assert busy("STRLEN", "key") == len("new")
+
+
 @pytest.mark.parametrize("abandoned", ["redis", "http"])
 def test_the_order_holds_between_the_protocols(start_server, connect_redis, make_client, abandoned):
     server = start_server(*REDIS_PORT)
@@ -195,6 +213,18 @@ def test_closed_connections_hold_newer_writes_up_only_briefly(start_server, conn
     done = redis("INCRBY", "done", 0)
     until_alone(redis)
     assert done < 100 and redis("INCRBY", "done", 0) == done
+
+
+@pytest.mark.slow
+def test_so_does_one_whose_write_is_followed_by_a_long_read(start_server, connect_redis):
+    server = start_server(*REDIS_PORT)
+    redis, old = connect_redis(server), connect_redis(server)
+    old.send(encode("SET", "seen", 1) + encode("EVAL_RO", "while true do redis.call('EXISTS', 'a') end", 0))
+    until(lambda: redis("GET", "seen") == b"1", 20, "the write has run")
+    assert old.read() == "OK"
+    old.close()
+    assert redis("SET", "newer", 1) == "OK"
+    assert redis("SCRIPT", "KILL") == "OK", "the script still runs"
 
 
 @pytest.mark.slow

@@ -57,6 +57,9 @@ class Runner {
     if (submitted_ != nullptr && submitted_->is_large) submitted_->meter.interrupt();
   }
 
+  // Returns true while the store has a run that only reads.
+  [[nodiscard]] bool is_reading() const noexcept { return submitted_ != nullptr && !submitted_->writes(); }
+
   // Makes a push that waits for its waiters check its deadline.
   void nudge() {
     if (announcement_) announcement_->nudge();
@@ -83,6 +86,7 @@ class Runner {
   Task<bool> act_on(NextAttempt next, Advance& state, const RunDone& done);
   Task<bool> wait_for_store(Advance& state, const Error& failure);
   Task<bool> wait_for_memory(Advance& state);
+  [[nodiscard]] bool may_fit_later(const Advance& state) const noexcept;
   Task<bool> pause_or_refuse(Advance& state);
   Task<bool> catch_up_and_finish(Advance& state);
   void finish(Advance& state);
