@@ -122,7 +122,7 @@ struct ServerNode {
 
   // Shared by all listeners for values, so that one client has one share of every limit.
   Clients clients{runtime.loops};
-  MemoryBudget memory{settings.memory, [this] { return tiers.store->is_catching_up(); },
+  MemoryBudget memory{settings.memory, [this] { return tiers.store->backlog(); },
                       [this] { return connections.places.used(); }};
   ConnectionBudget connections = connection_budget(settings, clients, memory);
   // Apart, so that an administrator is served when an address has used up its share.

@@ -166,8 +166,9 @@ class Store {
   // The wall clock of the store's own machine, in Unix microseconds. nullopt: the store runs in this process.
   virtual Task<Result<std::optional<std::uint64_t>>> clock_us(Deadline) { co_return std::optional<std::uint64_t>(); }
 
-  // Returns whether work in the background holds memory of this process that it will free. Any thread may call it.
-  [[nodiscard]] virtual bool is_catching_up() { return false; }
+  // Returns 0 unless work in the background holds memory of this process that it will free. Otherwise it is about the
+  // number of files that the store will have to merge at once. Any thread may call it.
+  [[nodiscard]] virtual std::size_t backlog() { return 0; }
 
   // Whether writes would be accepted now. Cheap; for readiness.
   virtual Task<TierHealth> health(Deadline deadline) = 0;

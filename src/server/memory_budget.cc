@@ -39,13 +39,6 @@ std::array<Budget, 5> rooms_within(std::size_t bytes) noexcept {
 // A request has twice --value-max, and a pop can count a little more than ten times its job.
 constexpr std::size_t reserve_for(std::size_t request_bytes) noexcept { return request_bytes / 4 * 21; }
 
-// The store copies a large value several times as it writes and compacts it, and no share counts that. So a small
-// container takes the next large request only when the store has caught up. Returns how much must be free for it.
-constexpr std::size_t room_of_store(MemoryUse use, std::size_t bytes) noexcept {
-  constexpr std::size_t large_above = std::size_t{2} << 20;
-  return use == MemoryUse::requests && bytes > large_above ? five_largest_values : 0;
-}
-
 constexpr bool cannot_wait(MemoryUse use) noexcept { return use == MemoryUse::standing || use == MemoryUse::messages; }
 
 constexpr MemoryUse counted_as(MemoryUse use) noexcept {
@@ -55,7 +48,7 @@ constexpr MemoryUse counted_as(MemoryUse use) noexcept {
 
 }  // namespace
 
-MemoryBudget::MemoryBudget(const MemoryOptions& options, std::function<bool()> is_store_catching_up,
+MemoryBudget::MemoryBudget(const MemoryOptions& options, std::function<std::size_t()> store_backlog,
                            std::function<std::size_t()> count_connections)
     : half_bytes_(std::max(options.bytes / 2, 3 * options.request_bytes_min)),
       sure_half_bytes_(options.sure_bytes ? *options.sure_bytes / 2 : half_bytes_),
@@ -68,7 +61,7 @@ MemoryBudget::MemoryBudget(const MemoryOptions& options, std::function<bool()> i
       wait_max_(options.wait_max),
       release_freed_memory_(options.release_freed_memory),
       measure_free_bytes_(options.sure_bytes ? options.measure_free_bytes : nullptr),
-      is_store_catching_up_(std::move(is_store_catching_up)),
+      store_backlog_(std::move(store_backlog)),
       count_connections_(std::move(count_connections)) {
   publish_refusal_counters();
 }
@@ -102,7 +95,7 @@ bool MemoryBudget::has_free(std::size_t bytes) noexcept {
   if (unmeasured_bytes_ > unmeasured_bytes_max || now >= next_measurement_.load()) {
     unmeasured_bytes_ = 0;
     next_measurement_ = now + measurement_life;
-    will_get_more_ = is_store_catching_up_();
+    backlog_ = store_backlog_();
     free_bytes_ = measure_free_bytes_();
   }
   return bytes + count_connections_() * kernel_bytes_of_connection <= free_bytes_;
@@ -220,11 +213,22 @@ void MemoryShare::note_failure(std::size_t bytes) noexcept {
   budget_.short_until_ = MonotonicClock::now() + shortage_remembered;
 }
 
+// The store copies a large value several times as it writes it, and a compaction holds two copies for each file that it
+// merges. No share counts that. So a large request or write needs room for both, or waits until the store has caught up.
+bool MemoryShare::leaves_room_for_store(std::size_t bytes) noexcept {
+  constexpr std::size_t large_above = std::size_t{2} << 20;
+  constexpr std::size_t two_largest_values = std::size_t{16} << 20;
+  const std::size_t size = use_ == MemoryUse::requests ? bytes : commit_bytes_;
+  if (size <= large_above) return true;
+  return budget_.has_free(five_largest_values) &&
+         budget_.has_free(five_largest_values + budget_.backlog_ * std::min(size, two_largest_values));
+}
+
 bool MemoryShare::grow_in_pool(std::size_t bytes) noexcept {
   const std::size_t before = of_pool_.held();
   if (!of_pool_.grow_to(bytes)) return false;
   if (bytes <= before || has_own_pool()) return true;
-  if (budget_.holds_pool(use_, bytes - before) && budget_.has_free(room_of_store(use_, bytes))) return true;
+  if (budget_.holds_pool(use_, bytes - before) && leaves_room_for_store(bytes)) return true;
   of_pool_.shrink_to(before);
   return false;
 }
@@ -250,13 +254,14 @@ bool MemoryShare::take_reserve(std::size_t bytes, std::size_t unallocated_bytes)
   const bool is_next =
       budget_.holder_ == nullptr && (budget_.line_.empty() || budget_.line_.front().connection == connection_);
   if (!is_next && budget_.holder_ != connection_) return false;
-  if (is_next && !budget_.has_free(room_of_store(use_, bytes)) && budget_.will_get_more_) return false;
+  if (is_next && !leaves_room_for_store(bytes) && budget_.backlog_ > 0) return false;
   const bool is_within_sure_part = budget_.reserve_used_ + bytes - held_ <= budget_.sure_reserve_bytes_;
   const bool is_sure = bytes == held_ || (is_within_sure_part && !budget_.has_many_connections());
   if (!is_sure && !budget_.has_free(std::max(bytes - held_, unallocated_bytes))) {
     refused_bytes_ = bytes;
     // A share that holds nothing has not caused the shortage, so it waits for the store.
-    limit_of_one_ = held_ == 0 && bytes <= five_largest_values && budget_.will_get_more_ ? max() : held_;
+    const bool waits = held_ == 0 && bytes <= five_largest_values && budget_.backlog_ > 0;
+    limit_of_one_ = waits ? max() : std::min(held_ + budget_.free_bytes_, bytes - 1);
     return false;
   }
   const std::size_t part = std::min(bytes, budget_.reserve_bytes_ - budget_.reserve_used_ + of_reserve_);

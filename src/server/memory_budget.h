@@ -60,10 +60,10 @@ struct MemoryOptions {
 
 class MemoryBudget {
  public:
-  // Any thread calls the functions in a small container. Free memory can grow without a release only while the store is
-  // catching up.
+  // Any thread calls the functions in a small container. Free memory can grow without a release only while the store has
+  // a backlog (ports/store.h).
   explicit MemoryBudget(
-      const MemoryOptions& options, std::function<bool()> is_store_catching_up = [] { return false; },
+      const MemoryOptions& options, std::function<std::size_t()> store_backlog = [] { return std::size_t{0}; },
       std::function<std::size_t()> count_connections = [] { return std::size_t{0}; });
 
   // Returns the size of all pools, the rooms and the reserve.
@@ -111,7 +111,7 @@ class MemoryBudget {
   const std::chrono::milliseconds wait_max_;
   const std::function<void()> release_freed_memory_;
   const std::function<std::size_t()> measure_free_bytes_;  // It is empty if the container holds the whole budget.
-  const std::function<bool()> is_store_catching_up_;
+  const std::function<std::size_t()> store_backlog_;
   const std::function<std::size_t()> count_connections_;
   std::array<std::atomic<std::size_t>, 3> used_{};
   std::atomic<std::size_t> waiting_{0};
@@ -124,7 +124,7 @@ class MemoryBudget {
   std::deque<Waiting> line_ GUARDED_BY(mutex_);
 
   std::atomic<std::size_t> free_bytes_{0};
-  std::atomic<bool> will_get_more_{false};  // The store was catching up at the last measurement.
+  std::atomic<std::size_t> backlog_{0};  // It is that of the store at the last measurement.
   std::atomic<std::size_t> unmeasured_bytes_{0};  // Shares have grown by this much since the last measurement.
   std::atomic<MonotonicTime> next_measurement_{MonotonicTime::min()};
 
@@ -156,6 +156,9 @@ class MemoryShare {
   // Every large request begins small. So a request uses its room only after this has said that it will stay small.
   void use_room(bool uses) noexcept { uses_room_ = uses; }
 
+  // A command says how much memory its commit will take, because a large write waits for the store.
+  void expect_commit(std::size_t bytes) noexcept { commit_bytes_ = bytes; }
+
   // Takes from the pool, or else from its room.
   [[nodiscard]] bool grow_to(std::size_t bytes) noexcept;
   // Also takes from the reserve, unless another connection has it or waits for it.
@@ -186,6 +189,7 @@ class MemoryShare {
 
  private:
   friend class MemoryWait;
+  [[nodiscard]] bool leaves_room_for_store(std::size_t bytes) noexcept;
   [[nodiscard]] bool grow_in_pool(std::size_t bytes) noexcept;
   [[nodiscard]] bool take_pool(std::size_t bytes) noexcept;
   [[nodiscard]] bool take_room(std::size_t bytes) noexcept;
@@ -203,6 +207,7 @@ class MemoryShare {
   bool uses_room_ = use_ != MemoryUse::requests;
   std::size_t of_reserve_ = 0;
   std::size_t held_ = 0;
+  std::size_t commit_bytes_ = 0;
   std::size_t refused_bytes_ = 0;
   std::size_t limit_of_one_ = 0;  // Waiting would not have given it more at the last failure.
 };

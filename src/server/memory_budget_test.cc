@@ -62,10 +62,10 @@ class SmallContainerTest : public testing::Test {
     return 20 * mib - budget_.used(MemoryUse::requests) - budget_.used(MemoryUse::commands);
   }
 
-  bool is_catching_up_ = true;
+  std::size_t backlog_ = 1;
   MemoryBudget budget_{
       {.bytes = 256 * mib, .sure_bytes = 8 * mib, .measure_free_bytes = [this] { return free_bytes(); }},
-      [this] { return is_catching_up_; }};
+      [this] { return backlog_; }};
   bool stops_ = false;
   MemoryWait wait_{budget_, stops_};
   MemoryShare command_{budget_, MemoryUse::commands, &wait_};
@@ -111,7 +111,7 @@ TEST_F(SmallContainerTest, ACommandThatHoldsNothingMayWaitForTheStore) {
 }
 
 TEST_F(SmallContainerTest, NothingWaitsForAStoreThatIsIdle) {
-  is_catching_up_ = false;
+  backlog_ = 0;
   EXPECT_FALSE(command_.claim(30 * mib));
   EXPECT_FALSE(command_.may_wait_for(30 * mib));
   MemoryShare request(budget_, MemoryUse::requests, &wait_);

@@ -370,3 +370,29 @@ def test_large_writes_wait_while_the_store_catches_up(connect_redis: Connect, co
         redis.socket.settimeout(MEMORY_WAIT_SECONDS)
         fill_cache(redis, 32)
         assert redis.pipeline([(command, number, *arguments) for number in range(40)]) == [answer] * 40
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("mebibytes", "command"), [(128, "COPY"), (256, "SETBIT")])
+def test_so_do_those_of_several_clients_with_small_requests(connect_redis: Connect, mebibytes: int, command: str) -> None:
+    def write(client: int) -> None:
+        with RespConnection(server.redis_address) as redis:
+            redis.socket.settimeout(MEMORY_WAIT_SECONDS)
+            for key in range(client, 160, 4):
+                assert redis(command, *((key, 60_000_000, 1) if command == "SETBIT" else ("first", key))) in (0, 1)
+
+    with contained_server(mebibytes) as server, ThreadPoolExecutor(4) as pool:
+        assert connect_redis(server)("SET", "first", bytes(4_000_000)) == "OK"
+        list(pool.map(write, range(4)))
+
+
+@pytest.mark.slow
+def test_reads_that_fit_alone_wait_for_each_other(connect_redis: Connect) -> None:
+    with contained_server(128) as server, ThreadPoolExecutor(3) as pool:
+        readers = [connect_redis(server) for _ in range(3)]
+        for first in range(0, 250_000, 10_000):
+            fields = (word for field in range(first, first + 10_000) for word in (field, "v" * 50))
+            assert readers[0]("HSET", "hash", *fields) == 10_000
+        for _ in range(3):
+            for answer in pool.map(lambda redis: redis("HGETALL", "hash"), readers):
+                assert not is_error(answer) and len(answer) == 500_000

@@ -89,15 +89,10 @@ void Database::wait_for_flush() {
   disk_.measure(*engine_);
 }
 
-bool Database::is_compacting() const {
-  return !engine_->compactions->has_given_up() &&
-         engine_->property(records_at, rocksdb::DB::Properties::kNumRunningCompactions) > 0;
-}
-
 Room Database::room_for(std::uint64_t bytes) {
   if (!disk_.has_room_for(bytes)) {
     if (!fault()) reclaimer_->merge_newest_tables();
-    const bool is_working = is_flushing() || is_compacting();
+    const bool is_working = is_flushing() || engine_->is_compacting();
     disk_.measure(*engine_);
     if (!disk_.has_room_for(bytes)) return is_working ? Room::coming : Room::refused;
   }

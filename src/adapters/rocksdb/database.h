@@ -79,7 +79,6 @@ class Database final : public WriteSpace {
   void set_fault(std::optional<Error> fault);
   [[nodiscard]] std::optional<Error> fault() const;
   [[nodiscard]] bool is_flushing() const { return !fault() && reclaimer_->is_flushing(); }
-  [[nodiscard]] bool is_compacting() const;
 
   const RocksdbOptions options_;
   const TimeSource& time_;

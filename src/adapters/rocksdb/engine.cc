@@ -295,6 +295,10 @@ std::uint64_t Engine::property(FamilyIndex family, const std::string& name) cons
   return value;
 }
 
+bool Engine::is_compacting() const {
+  return !compactions->has_given_up() && property(records_at, rocksdb::DB::Properties::kNumRunningCompactions) > 0;
+}
+
 void Engine::flush() const {
   // Every acknowledged write is synced already: a failure here loses nothing that was promised.
   rocksdb::FlushOptions at_once;

@@ -211,13 +211,16 @@ class EmbeddedStore final : public RocksdbStore {
     return run_at(strand_, sweep_.purge(request, deadline));
   }
 
-  bool is_catching_up() override {
-    const auto jobs = [](const Engine& engine) {
-      return engine.property(records_at, Property::kNumImmutableMemTable) +
-             engine.property(records_at, Property::kNumRunningFlushes) +
-             engine.property(records_at, Property::kNumRunningCompactions);
+  std::size_t backlog() override {
+    const auto files = [](const Engine& engine) -> std::uint64_t {
+      const std::uint64_t jobs = engine.property(records_at, Property::kNumImmutableMemTable) +
+                                 engine.property(records_at, Property::kNumRunningFlushes) +
+                                 (engine.is_compacting() ? 1 : 0);
+      std::string flushed;
+      if (jobs > 0) engine.db->GetProperty(engine.records(), Property::kNumFilesAtLevelPrefix + "0", &flushed);
+      return jobs + parse_digits<std::uint64_t>(flushed).value_or(0);
     };
-    return of_engine(jobs)() > 0;
+    return static_cast<std::size_t>(of_engine(files)());
   }
 
   // Also opens the database again. A server that is not ready gets no writes, which would do it.

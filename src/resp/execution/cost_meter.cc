@@ -167,6 +167,7 @@ bool CostMeter::claim_answer(std::size_t bytes) noexcept {
 bool CostMeter::claim(MemoryShare* share, std::size_t bytes) noexcept {
   if (exceeded_ == Exceeded::memory) return false;  // The share must keep the reason of the first failure.
   if (share == nullptr) return true;
+  if (share == limits_.command_share) share->expect_commit(commit_bytes_);
   // An answer is copied when its buffer doubles.
   const auto copy_of = [this](Memory answer) { return memory_of_[static_cast<std::size_t>(answer)] / 2; };
   const std::size_t unallocated = commit_bytes_ + copy_of(Memory::answer) + copy_of(Memory::answer_to_script);

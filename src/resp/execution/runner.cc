@@ -21,8 +21,8 @@ constexpr std::size_t ordinary_read_bytes_max = std::size_t{4} << 20;
 // A push waits this long for the pops of its waiters.
 constexpr std::chrono::seconds serving_time_max{1};
 constexpr std::chrono::seconds logged_script_time{1};
-constexpr std::chrono::milliseconds pop_memory_pause{200};
-constexpr int pop_memory_pauses_max = 50;
+constexpr std::chrono::milliseconds memory_pause{200};
+constexpr std::chrono::seconds memory_pauses_max{10};
 
 std::size_t middle_unit(const Run& run) noexcept {
   std::size_t step = run.end_of_unit(0);
@@ -93,7 +93,7 @@ struct Runner::Advance {
   StoreWait wait;
   std::size_t slots = 0;  // A large run has this many different keys.
   Progress progress = {};
-  int memory_pauses = 0;
+  std::optional<MonotonicTime> first_memory_pause = {};
 
   [[nodiscard]] bool has_held() const noexcept { return held != nullptr && !held->empty(); }
   void keep_first(std::size_t steps) {
@@ -367,7 +367,22 @@ Task<bool> Runner::wait_for_memory(Advance& state) {
   co_return co_await pause_or_refuse(state);
 }
 
-// A scan may fit with a shorter page. A job that a small container has taken fits again when the store has caught up, and an error would end its worker.
+// A small container may lack the memory only because other connections have it. The holder of the reserve cannot wait for
+// those, so the command holds nothing and tries again. A job that a pop has found fits again in any case.
+bool Runner::may_fit_later(const Advance& state) const noexcept {
+  const Run& run = *state.run;
+  const auto [share, bytes] = run.meter.shortage();
+  if (run.meter.exceeded() != Exceeded::memory || bytes > share->max() || !session_.outlet->stays_open()) return false;
+  if (!run.blocking && !share->can_never_fit()) return false;  // It has already waited in line.
+  if (!state.first_memory_pause) return true;
+  const MemoryBudget& budget = session_.services.memory;
+  const std::size_t own = run.shares->command.held() + run.shares->answers.held();
+  const bool others_hold =
+      budget.used(MemoryUse::commands) + budget.used(MemoryUse::answers) > own + small_share_bytes_max;
+  return (run.blocking || others_hold) && MonotonicClock::now() < *state.first_memory_pause + memory_pauses_max;
+}
+
+// A scan may fit with a shorter page.
 Task<bool> Runner::pause_or_refuse(Advance& state) {
   Run& run = *state.run;
   if (!run.meter.is_killed() && run.meter.scans.shrink(run.meter.exceeded() == Exceeded::memory)) {
@@ -375,12 +390,12 @@ Task<bool> Runner::pause_or_refuse(Advance& state) {
     if (state.unsent == 0) run.shares->answers.release();
     co_return true;
   }
-  const auto [share, bytes] = run.meter.shortage();
-  const bool may_fit = run.blocking && run.meter.exceeded() == Exceeded::memory && bytes <= share->max();
-  if (may_fit && ++state.memory_pauses <= pop_memory_pauses_max && session_.outlet->stays_open()) {
+  if (may_fit_later(state)) {
     state.progress.waited = true;
+    state.first_memory_pause = state.first_memory_pause.value_or(MonotonicClock::now());
     run.shares->command.release();
-    co_await sleep_until(MonotonicClock::now() + pop_memory_pause);
+    if (state.unsent == 0) run.shares->answers.release();
+    co_await sleep_until(MonotonicClock::now() + memory_pause);
     if (session_.outlet->stays_open()) co_return true;
   }
   state.refuse_first_unit();
