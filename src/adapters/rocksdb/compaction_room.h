@@ -2,7 +2,8 @@
 //
 // The size of its output is unknown in advance, so it has to try. If RocksDB itself met the full disk, it could stop all
 // writes. It would also demand room for the whole input of every later compaction, although that may be deleted data.
-// So the compaction fails earlier, with an error that makes RocksDB try again a second later.
+// So the compaction fails earlier, with an error that makes RocksDB try again a second later. With the same input, the tries
+// of the next half minute fail before they write anything.
 //
 // Thread rule: any thread.
 #pragma once
@@ -14,6 +15,12 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/mutex.h"
+#include "core/time.h"
 
 namespace armazem::rocks {
 
@@ -25,15 +32,19 @@ inline constexpr std::uint64_t compaction_margin_bytes = std::uint64_t{2} << 20;
 
 class CompactionWatch final : public rocksdb::EventListener {
  public:
-  // Returns true between a compaction that did not fit and the next one. RocksDB counts it as running meanwhile.
-  [[nodiscard]] bool has_given_up() const noexcept { return has_given_up_; }
+  // Returns true during RocksDB's pause after a compaction that did not fit. It counts that one as running meanwhile.
+  [[nodiscard]] bool has_given_up() const noexcept { return MonotonicClock::now() < pause_end_.load(); }
 
+  void OnCompactionBegin(rocksdb::DB* database, const rocksdb::CompactionJobInfo& job) override;
   void OnSubcompactionBegin(const rocksdb::SubcompactionJobInfo& job) override;
   void OnTableFileCreationStarted(const rocksdb::TableFileCreationBriefInfo& table) override;
   void OnSubcompactionCompleted(const rocksdb::SubcompactionJobInfo& job) override;
 
  private:
-  std::atomic<bool> has_given_up_{false};
+  std::atomic<MonotonicTime> pause_end_{MonotonicTime::min()};
+  Mutex mutex_;
+  std::set<std::vector<std::string>> failed_inputs_ GUARDED_BY(mutex_);
+  MonotonicTime forgets_at_ GUARDED_BY(mutex_);
 };
 
 }  // namespace armazem::rocks

@@ -63,16 +63,23 @@ class CompactionRoom : public testing::Test {
 TEST_F(CompactionRoom, OneThatDoesNotFitStopsNeitherWritesNorTheNextOne) {
   appends_left_ = 3;
   EXPECT_TRUE(compact().IsIOError());
-  EXPECT_TRUE(watch_->has_given_up());
   for (int key = 0; key < keys; ++key) ASSERT_EQ(value_of(key), std::string(1'000, 'b'));
   ASSERT_TRUE(db_->Put({}, "0", "new").ok());
   ASSERT_TRUE(db_->Flush({}).ok());
 
   appends_left_ = 1'000;
   EXPECT_TRUE(compact().ok());
-  EXPECT_FALSE(watch_->has_given_up());
   EXPECT_EQ(value_of(0), "new");
   for (int key = 1; key < keys; ++key) ASSERT_EQ(value_of(key), std::string(1'000, 'b'));
+}
+
+TEST_F(CompactionRoom, TheSameInputIsNotWrittenAgainAtOnce) {
+  EXPECT_TRUE(db_->CompactRange({}, nullptr, nullptr).IsIOError());
+  appends_left_ = 1'000;
+  EXPECT_TRUE(db_->CompactRange({}, nullptr, nullptr).IsIOError());
+  EXPECT_EQ(appends_left_, 1'000);
+  ASSERT_TRUE(db_->Delete({}, "0").ok());
+  EXPECT_TRUE(db_->CompactRange({}, nullptr, nullptr).ok());
 }
 
 TEST_F(CompactionRoom, DeletedDataNeedsNone) {

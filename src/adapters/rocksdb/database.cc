@@ -91,7 +91,7 @@ void Database::wait_for_flush() {
 
 Room Database::room_for(std::uint64_t bytes) {
   if (!disk_.has_room_for(bytes)) {
-    if (!fault()) reclaimer_->merge_newest_tables();
+    if (!fault()) reclaimer_->merge_newest_tables(records_at);
     const bool is_working = is_flushing() || engine_->is_compacting();
     disk_.measure(*engine_);
     if (!disk_.has_room_for(bytes)) return is_working ? Room::coming : Room::refused;

@@ -20,6 +20,7 @@
 #include "adapters/rocksdb/log_files.h"
 #include "adapters/rocksdb/opened_into.h"
 #include "core/assert.h"
+#include "core/text.h"
 #include "io/socket.h"
 
 namespace armazem::rocks {
@@ -106,7 +107,8 @@ rocksdb::ColumnFamilyOptions family_options(const RocksdbOptions& options,
   family.max_write_buffer_number = 3;
   // A compaction needs room for its output before it frees its input. With these sizes, one fits the default reserve.
   family.target_file_size_base = std::uint64_t{16} << 20;
-  family.max_bytes_for_level_base = std::uint64_t{32} << 20;
+  // Level 0 is merged when it has this size, too. So a small container merges fewer tables of large values at once.
+  family.max_bytes_for_level_base = std::clamp<std::uint64_t>(4 * family.write_buffer_size, 8 << 20, 32 << 20);
   family.max_compaction_bytes = std::uint64_t{48} << 20;
   keep_compactions_bounded(family);
   family.level_compaction_dynamic_level_bytes = true;
@@ -293,6 +295,12 @@ std::uint64_t Engine::property(FamilyIndex family, const std::string& name) cons
   std::uint64_t value = 0;
   db->GetIntProperty(families[family], name, &value);
   return value;
+}
+
+std::uint64_t Engine::waiting_tables(FamilyIndex family) const {
+  std::string count;
+  db->GetProperty(families[family], rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &count);
+  return parse_digits<std::uint64_t>(count).value_or(0);
 }
 
 bool Engine::is_compacting() const {

@@ -82,6 +82,8 @@ struct Engine {
   [[nodiscard]] std::uint64_t property(FamilyIndex family, const std::string& name) const;
   // The most that a flush of all memtables would write.
   [[nodiscard]] std::uint64_t memtable_bytes() const { return settings.write_buffer_manager->memory_usage(); }
+  // Returns how many flushed tables wait for their first compaction.
+  [[nodiscard]] std::uint64_t waiting_tables(FamilyIndex family) const;
   // It is false while RocksDB pauses after a compaction that had no room.
   [[nodiscard]] bool is_compacting() const;
   // Flushes all memtables, for example before closing, so that the next start has no log to replay.

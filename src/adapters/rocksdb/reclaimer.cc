@@ -17,7 +17,8 @@ constexpr std::uint64_t short_log_bytes = std::uint64_t{8} << 20;
 constexpr std::uint64_t short_change_log_bytes = std::uint64_t{16} << 20;  // It must hold two of its write buffers.
 constexpr std::uint64_t merged_bytes_max = std::uint64_t{16} << 20;  // All writes wait for a merge.
 // RocksDB slows all writes down when 20 flushed tables wait for a compaction, and stops them at 36.
-constexpr std::size_t waiting_tables_max = 12;
+constexpr std::size_t merged_from_tables = 12;
+constexpr std::size_t waiting_tables_max = 30;
 
 // The store is quiet if it has written less than this in that time. Heartbeats of workers stay below it.
 constexpr std::uint64_t quiet_bytes_max = std::uint64_t{64} << 10;
@@ -45,10 +46,10 @@ TablesByLevel upper_tables(const Engine& engine, FamilyIndex family) {
   return upper;
 }
 
-// Returns level 0 of `records`, with the newest table first.
-std::vector<rocksdb::SstFileMetaData> newest_tables(const Engine& engine) {
+// Returns level 0, with the newest table first.
+std::vector<rocksdb::SstFileMetaData> newest_tables(const Engine& engine, FamilyIndex family) {
   rocksdb::ColumnFamilyMetaData found;
-  engine.db->GetColumnFamilyMetaData(engine.records(), &found);
+  engine.db->GetColumnFamilyMetaData(engine.families[family], &found);
   return found.levels.front().files;
 }
 
@@ -57,6 +58,11 @@ std::uint64_t table_bytes(const Engine& engine, FamilyIndex family) {
 }
 
 }  // namespace
+
+Reclaimer::Reclaimer(const Engine& engine, const DiskSpace& disk, const RocksdbOptions& options, const TimeSource& time)
+    : engine_(engine), disk_(disk), options_(options), time_(time) {
+  limit_waiting_tables();
+}
 
 Reclaimer::~Reclaimer() {
   is_cancelled_ = true;
@@ -77,7 +83,7 @@ void Reclaimer::note_batch(std::uint64_t batch_bytes, std::uint64_t garbage_byte
 void Reclaimer::tick() {
   shorten_logs();
   const bool is_quiet = time_.now() >= active_at_ + quiet_time;
-  if (is_compacting_ || !is_worth_compacting(is_quiet)) return;
+  if (!limit_waiting_tables() || is_compacting_ || !is_worth_compacting(is_quiet)) return;
   if (logged_bytes_ >= short_log_bytes || disk_.is_full()) flush_all();
   garbage_bytes_ = written_bytes_ = 0;
   has_compacted_ = true;
@@ -115,11 +121,21 @@ void Reclaimer::shorten_logs() {
   engine_.db->SetOptions(engine_.changes(), {{"compaction_options_fifo", bound}}).PermitUncheckedError();
 }
 
+// The small flushes of a full disk pile up while compactions have no room.
+bool Reclaimer::limit_waiting_tables() {
+  if (disk_.has_spare(nearly_full_bytes)) return true;
+  bool has_few = true;
+  for (const FamilyIndex family : {records_at, purge_at, tombstones_at, meta_at}) {
+    if (engine_.waiting_tables(family) > merged_from_tables || engine_.compactions->has_given_up())
+      merge_newest_tables(family);
+    has_few = has_few && engine_.waiting_tables(family) < waiting_tables_max;
+  }
+  return has_few;
+}
+
 // A write-ahead log stays until each family has flushed its part of it. A failure reaches Database's listener.
-// RocksDB would stop all writes if these small flushes piled up.
 void Reclaimer::flush_all() {
-  if (!disk_.has_room_for(0) || is_flushing()) return;
-  if (newest_tables(engine_).size() > waiting_tables_max) merge_newest_tables();
+  if (!disk_.has_room_for(0) || is_flushing() || !limit_waiting_tables()) return;
   logged_bytes_ = 0;
   rocksdb::FlushOptions in_background;
   in_background.wait = false;
@@ -146,20 +162,20 @@ bool Reclaimer::is_worth_compacting(bool is_quiet) const {
 
 // They have the copies of jobs that have ended since their flush. An ordinary compaction would also rewrite the older tables,
 // and has no room for that.
-void Reclaimer::merge_newest_tables() {
+void Reclaimer::merge_newest_tables(FamilyIndex family) {
   std::vector<std::string> names;
   std::uint64_t bytes = 0;
-  for (const rocksdb::SstFileMetaData& table : newest_tables(engine_)) {
+  for (const rocksdb::SstFileMetaData& table : newest_tables(engine_, family)) {
     bytes += table.size;
     const bool fits =
         bytes <= merged_bytes_max && engine_.memtable_bytes() + compaction_margin_bytes + bytes <= disk_.free_bytes();
     if (table.being_compacted || !fits) break;
     names.push_back(table.name);
   }
-  if (names.size() < 2 || names.front() == merged_up_to_) return;
-  if (!engine_.db->CompactFiles({}, engine_.records(), names, 0).ok()) return;
-  const std::vector<rocksdb::SstFileMetaData> merged = newest_tables(engine_);
-  merged_up_to_ = merged.empty() ? std::string() : merged.front().name;
+  if (names.size() < 2 || names.front() == merged_up_to_[family]) return;
+  if (!engine_.db->CompactFiles({}, engine_.families[family], names, 0).ok()) return;
+  const std::vector<rocksdb::SstFileMetaData> merged = newest_tables(engine_, family);
+  merged_up_to_[family] = merged.empty() ? std::string() : merged.front().name;
 }
 
 void Reclaimer::begin_compaction(FamilyIndex family) {

@@ -6,6 +6,7 @@
 // Thread rule: the writer's strand. Compactions run on a thread of its own.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <thread>
@@ -18,8 +19,7 @@ namespace armazem::rocks {
 class Reclaimer {
  public:
   // All must outlive it.
-  Reclaimer(const Engine& engine, const DiskSpace& disk, const RocksdbOptions& options, const TimeSource& time) noexcept
-      : engine_(engine), disk_(disk), options_(options), time_(time) {}
+  Reclaimer(const Engine& engine, const DiskSpace& disk, const RocksdbOptions& options, const TimeSource& time);
   Reclaimer(const Reclaimer&) = delete;
   Reclaimer& operator=(const Reclaimer&) = delete;
   // Cancels its compaction.
@@ -33,10 +33,12 @@ class Reclaimer {
   void purge_tombstones(std::uint64_t before_ms, std::uint64_t retention_ms);
   [[nodiscard]] bool is_flushing() const;
   // Merges the newest tables among themselves, and waits for that. Call it when a write finds no room.
-  void merge_newest_tables();
+  void merge_newest_tables(FamilyIndex family);
 
  private:
   void shorten_logs();
+  // Returns false if a further flush could make RocksDB stop all writes.
+  bool limit_waiting_tables();
   void flush_all();
   [[nodiscard]] bool is_worth_compacting(bool is_quiet) const;
   void begin_compaction(FamilyIndex family);
@@ -57,7 +59,7 @@ class Reclaimer {
   bool has_compacted_ = false;  // Before that, the garbage of earlier processes is unknown.
   bool was_quiet_ = false;  // The store was quiet at that compaction.
   bool has_short_change_log_ = false;
-  std::string merged_up_to_;  // This was the newest table after the last merge.
+  std::array<std::string, meta_at + 1> merged_up_to_;  // These were the newest tables after the last merges.
   std::uint64_t tombstones_purged_before_ms_ = 0;
   std::uint64_t activity_bytes_ = 0;  // It counts since `active_at_`.
   MonotonicTime active_at_ = time_.now();

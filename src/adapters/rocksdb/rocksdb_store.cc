@@ -216,9 +216,7 @@ class EmbeddedStore final : public RocksdbStore {
       const std::uint64_t jobs = engine.property(records_at, Property::kNumImmutableMemTable) +
                                  engine.property(records_at, Property::kNumRunningFlushes) +
                                  (engine.is_compacting() ? 1 : 0);
-      std::string flushed;
-      if (jobs > 0) engine.db->GetProperty(engine.records(), Property::kNumFilesAtLevelPrefix + "0", &flushed);
-      return jobs + parse_digits<std::uint64_t>(flushed).value_or(0);
+      return jobs > 0 ? jobs + engine.waiting_tables(records_at) : 0;
     };
     return static_cast<std::size_t>(of_engine(files)());
   }

@@ -1,7 +1,5 @@
 #include "adapters/rocksdb/write/footprint.h"
 
-#include <utility>
-
 namespace armazem::rocks {
 namespace {
 
@@ -25,8 +23,6 @@ void Footprint::add_key(const std::optional<ValueOutline>& before, const std::op
   pushes_ = pushes_ || (after->shape == Shape::list && has_more) || (is_set && !after->expires);
   sets_string_ = sets_string_ || is_set;
   overwrites_ = overwrites_ || (before && after->members == old_members);
-  overwrites_string_ = overwrites_string_ ||
-                       (before && before->shape == Shape::string && std::cmp_greater(before->bytes, lock_bytes_max));
   creates_key_ = creates_key_ || !before;
   adds_to_stream_ = adds_to_stream_ || (after->shape == Shape::stream && has_more);
   changes_hash_ = changes_hash_ || after->shape == Shape::hash;

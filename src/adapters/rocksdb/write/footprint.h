@@ -1,7 +1,6 @@
 // Sums up what one transaction does to the data, for the rules of a full disk (reserve_rules.h).
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 
@@ -15,7 +14,6 @@ struct ValueOutline {
   std::uint64_t members = 0;
   bool expires = false;
   bool is_edit = false;  // It was made from the value before it, as a counter is.
-  std::size_t bytes = 0;
 };
 
 class Footprint {
@@ -38,8 +36,6 @@ class Footprint {
   [[nodiscard]] std::int64_t growth() const noexcept { return growth_; }
   // Returns true if it changes a key that keeps its number of members.
   [[nodiscard]] bool overwrites() const noexcept { return overwrites_; }
-  // The same, if that key is a string that is larger than a lock.
-  [[nodiscard]] bool overwrites_string() const noexcept { return overwrites_string_; }
   // Returns true if it adds to a list or a sorted set, or changes a hash. So it accounts for what it pops.
   [[nodiscard]] bool keeps_track() const noexcept { return enters_queue_ || changes_hash_ || deletes_hash_; }
   [[nodiscard]] bool shrinks_sorted_set() const noexcept { return shrinks_sorted_set_; }
@@ -53,7 +49,6 @@ class Footprint {
   bool pushes_ = false;
   bool sets_string_ = false;
   bool overwrites_ = false;
-  bool overwrites_string_ = false;
   bool creates_key_ = false;
   bool adds_to_stream_ = false;
   bool changes_hash_ = false;

@@ -108,6 +108,41 @@ TEST(ReserveModel, AJobIsLostOnlyBesideProducersThatFillTheRoomAndTheQueueDrains
   EXPECT_GT(seeds_with_a_loss, 0) << "the seeds must reach the limit";
 }
 
+// RQ changes a hash after each pop, and forgets its job if that fails.
+TEST(ReserveModel, ASmallWriteOfAnyKindIsAdmittedRightAfterATaking) {
+  using Admission = ReserveRules::Admission;
+  const auto change = [](Shape shape, std::uint64_t members_after, std::uint64_t bytes_after) {
+    Footprint footprint;
+    footprint.add_key(ValueOutline{shape, 1}, ValueOutline{shape, members_after});
+    footprint.add_bytes(1'000, bytes_after);
+    return footprint;
+  };
+  int takings = 0;
+  for (std::uint64_t seed = 0; seed < 200; ++seed) {
+    DiskModel dice(seed);
+    ReserveRules rules(DiskModel::reserve);
+    MonotonicTime now{std::chrono::hours(1)};
+    const auto writable = static_cast<std::uint64_t>(dice.draw(4, 128) << 20);
+    const auto write = [&](const Footprint& footprint, ReserveClaim::Pop pop = ReserveClaim::Pop::none) {
+      const Admission admission =
+          rules.judge(footprint, {.sender = ReserveClaim::Sender::connection, .pop = pop}, writable, now);
+      if (admission != Admission::refused) rules.charge(footprint.growth(), admission);
+      return admission != Admission::refused;
+    };
+    for (int step = 0; step < 200; ++step) {
+      now += std::chrono::milliseconds(dice.draw(0, 4'000));
+      rules.note_disk(DiskModel::reserve, static_cast<std::uint64_t>(dice.draw(0, 120) << 20));
+      write(change(Shape::list, 2, static_cast<std::uint64_t>(dice.draw(0, 1'000'000))));
+      if (!write(change(Shape::list, 0, 0), ReserveClaim::Pop::single)) continue;
+      ++takings;
+      for (const Footprint& next :
+           {change(Shape::hash, 1, 1'000), change(Shape::string, 1, 1'100), change(Shape::list, 2, 2'000)})
+        ASSERT_TRUE(write(next)) << "seed " << seed << ", step " << step;
+    }
+  }
+  EXPECT_GT(takings, 1'000);
+}
+
 TEST(ReserveModel, WithoutProducersNoJobIsLost) {
   for (std::uint64_t seed = 0; seed < 100; ++seed) {
     DiskModel model(seed);

@@ -7,7 +7,7 @@ namespace armazem::rocks {
 namespace {
 
 // The write buffers alone can hold this many old versions, whatever the reserve is.
-constexpr std::int64_t buffered_bytes_max = std::int64_t{32} << 20;
+constexpr std::int64_t buffered_bytes_max = std::int64_t{16} << 20;
 
 }  // namespace
 
@@ -39,14 +39,14 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   // A blocking pop grows only by the frame of its copy in the hand-over.
   if (blocks || claim.sender == Sender::hand_over) return Admission::admitted;
   const bool has_excess = excess_of_old_versions() > 0;
-  if (footprint.overwrites() && has_excess) return Admission::refused;
-  if (footprint.overwrites_string() && old_version_bytes_ > reserve_ / 4) return Admission::refused;
-  if (growth <= 0) return Admission::admitted;
+  const bool adds_old_versions = has_excess && footprint.overwrites();
+  if (growth <= 0 && !adds_old_versions) return Admission::admitted;
   const Footprint::Kind kind = footprint.kind();
   const bool has_share = kind != Footprint::Kind::push && !has_excess;
   if (has_share && sums.shares + growth <= share_of(kind, claim.sender)) return Admission::admitted;
+  const std::int64_t room = room_above(room_base_) / (adds_old_versions ? 2 : 1);
   const bool overdraws =
-      claim.sender != Sender::other && admits_overdraft(growth, static_cast<std::int64_t>(claim.jobs_out_bytes), now);
+      claim.sender != Sender::other && admits_overdraft(std::max<std::int64_t>(growth, 0), room, claim, now);
   return overdraws ? Admission::overdrawn : Admission::refused;
 }
 
@@ -62,19 +62,20 @@ std::int64_t ReserveRules::share_of(Footprint::Kind kind, ReserveClaim::Sender s
 }
 
 std::int64_t ReserveRules::excess_of_old_versions() const noexcept {
-  return std::max<std::int64_t>(old_version_bytes_ - std::max(reserve_ / 8 * 3, buffered_bytes_max), 0);
+  return std::max<std::int64_t>(old_version_bytes_ - std::max(full_room_ / 3 * 4, buffered_bytes_max), 0);
 }
 
 std::int64_t ReserveRules::room_above(std::int64_t overdraft) const noexcept {
   return std::min(full_room_, (full_room_ / 3 * 8 - overdraft) / 2);
 }
 
-bool ReserveRules::admits_overdraft(std::int64_t growth, std::int64_t jobs_out_bytes, MonotonicTime now) noexcept {
+bool ReserveRules::admits_overdraft(std::int64_t growth, std::int64_t room, const ReserveClaim& claim,
+                                    MonotonicTime now) noexcept {
+  const auto jobs_out_bytes = static_cast<std::int64_t>(claim.jobs_out_bytes);
   const std::int64_t wanted = debt() - credit() + growth;
   const bool is_open = now < open_until_ || jobs_out_bytes > 0;
   // Compactions need the other half of the reserve.
-  const bool is_admitted =
-      is_open && wanted <= std::min(room_base_ + room_above(room_base_) + jobs_out_bytes, reserve_ / 2);
+  const bool is_admitted = is_open && wanted <= std::min(room_base_ + room + jobs_out_bytes, reserve_ / 2);
   if (!is_admitted && growth > full_room_) return false;  // No room will ever hold it, so it says nothing of the pace.
   const std::int64_t needed = std::min(full_room_ / 4 * 3, (wanted - period_base_) * (job_time_max / pause));
   if (needed > room_above(is_admitted ? wanted : wanted - growth)) paused_until_ = now + pause;

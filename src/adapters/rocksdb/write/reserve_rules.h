@@ -3,16 +3,15 @@
 // Shares. Workers must be able to drain a queue, and they write, too. So each kind of write may make the data grow by its
 // share of the reserve. Pushes have none.
 //
-// Old versions. A write leaves what it replaces on the disk until a compaction, which needs even more room than they take.
-// So beyond three eighths of the reserve, nothing is overwritten, the shares are closed, and the excess counts as overdraft.
-// Strings that are larger than a lock stop at a quarter, so that a busy cache does not stop the heartbeats of workers.
-//
 // Overdraft. A job that was popped returns with a write that looks like any producer's. So while jobs may be out, what the
 // shares refuse may use the overdraft: the present room, and the size of those jobs.
 //
 // Takings. A *taking* is a pop that leaves no trace of its job in the store. Each one gives the writers a new room: half
 // of what is left of the overdraft, and at most a full room. Takings pause only when less than three quarters of a full
 // room are left, and that would not last five minutes at the writers' pace. Refused writes count for the pace.
+//
+// Old versions. A write leaves what it replaces on the disk until a compaction. Beyond 4/3 of a full room, they count as
+// overdraft. Then only removals need none, and an overwrite may use only half of the room, which leaves the rest to jobs.
 //
 // A full room is three sixteenths of the reserve, or a fifth of what the disk can really take. The overdraft is 8/3 of it.
 #pragma once
@@ -67,7 +66,8 @@ class ReserveRules {
   [[nodiscard]] std::int64_t debt() const noexcept { return sums.overdraft + excess_of_old_versions(); }
   [[nodiscard]] std::int64_t room_above(std::int64_t overdraft) const noexcept;
   [[nodiscard]] std::int64_t next_room() const noexcept { return room_above(debt()); }
-  [[nodiscard]] bool admits_overdraft(std::int64_t growth, std::int64_t jobs_out_bytes, MonotonicTime now) noexcept;
+  [[nodiscard]] bool admits_overdraft(std::int64_t growth, std::int64_t room, const ReserveClaim& claim,
+                                      MonotonicTime now) noexcept;
 
   std::int64_t reserve_;
   std::int64_t old_version_bytes_ = 0;

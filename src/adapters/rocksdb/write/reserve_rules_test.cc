@@ -100,42 +100,31 @@ TEST_F(FullDisk, EachKindLeavesRoomForTheNext) {
   EXPECT_EQ(count_admitted(footprint({new_hash}, 1'000)), 4);
 }
 
-TEST_F(FullDisk, OldVersionsFirstStopWritesThatOverwriteALargeString) {
-  constexpr KeyChange session{ValueOutline{.bytes = 257}, ValueOutline{.bytes = 258}};
-  constexpr KeyChange lock{ValueOutline{.bytes = 256}, ValueOutline{.bytes = 256}};
-  EXPECT_TRUE(takes());
-  rules_.note_disk(30'000, 8'000);
-  EXPECT_EQ(write(footprint({session}, 257, 257)), Admission::admitted);
-  rules_.note_disk(30'000, 8'001);
-  EXPECT_EQ(write(footprint({session}, 258, 257)), Admission::refused);
-  EXPECT_EQ(write(footprint({session, push})), Admission::refused);
-  EXPECT_EQ(write(footprint({session, members(Shape::set, 2, 1)})), Admission::refused);
-  EXPECT_EQ(write(footprint({lock, members(Shape::hash, 5, 5)}, 500, 500)), Admission::admitted);
-  EXPECT_EQ(write(footprint({push})), Admission::overdrawn);
-  rules_.note_disk(30'000, 1'000);
-  EXPECT_EQ(write(footprint({session}, 257, 257)), Admission::admitted);
-}
-
-TEST_F(FullDisk, FurtherOldVersionsLeaveOnlyRemovalsAndTheOverdraft) {
+TEST_F(FullDisk, OldVersionsCountAsOverdraftAndLeaveHalfOfTheRoomToJobs) {
   constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20;
-  const Footprint heartbeat = footprint({members(Shape::hash, 5, 5)}, 500, 500);
+  const Footprint overwrite = footprint({members(Shape::hash, 5, 5)}, 500, 500);
+  const auto leave_old_versions = [&](std::uint64_t mebibytes) {
+    rules_.note_disk(100 * mebibyte, mebibytes * mebibyte);
+  };
   rules_ = ReserveRules(128 * mebibyte);
   writable_bytes_ = 128 * mebibyte;
-  rules_.note_disk(100 * mebibyte, 48 * mebibyte);
-  EXPECT_EQ(write(heartbeat), Admission::admitted);
-  rules_.note_disk(100 * mebibyte, 49 * mebibyte);
-  EXPECT_EQ(write(heartbeat), Admission::refused);
+  leave_old_versions(32);
+  EXPECT_EQ(write(overwrite), Admission::admitted);
+  leave_old_versions(33);
+  EXPECT_EQ(write(overwrite), Admission::refused);
   EXPECT_EQ(write(footprint({new_hash})), Admission::refused);
-  EXPECT_TRUE(takes());
-  EXPECT_EQ(write(footprint({new_hash})), Admission::overdrawn);
   EXPECT_EQ(write(footprint({members(Shape::hash, 5, 5), members(Shape::set, 2, 1)}, 0, 9)), Admission::refused);
 
-  rules_.note_disk(100 * mebibyte, 74 * mebibyte);
-  EXPECT_EQ(write(footprint({push})), Admission::refused) << "they have used up the room";
+  EXPECT_TRUE(takes());
+  EXPECT_EQ(write(overwrite), Admission::overdrawn);
+  leave_old_versions(46);
+  EXPECT_EQ(write(overwrite), Admission::refused);
+  EXPECT_EQ(write(footprint({push})), Admission::overdrawn);
+  leave_old_versions(58);
+  EXPECT_EQ(write(footprint({push})), Admission::refused);
   EXPECT_EQ(write(footprint({members(Shape::set, 2, 1)}, 0, 9)), Admission::admitted);
-  rules_.note_disk(100 * mebibyte, mebibyte);
-  EXPECT_EQ(write(heartbeat), Admission::admitted);
-  EXPECT_EQ(write(footprint({new_hash})), Admission::admitted);
+  leave_old_versions(1);
+  EXPECT_EQ(write(overwrite), Admission::admitted);
 }
 
 TEST_F(FullDisk, APopOpensTheOverdraftForFiveMinutes) {
