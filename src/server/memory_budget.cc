@@ -254,7 +254,7 @@ bool MemoryShare::take_reserve(std::size_t bytes, std::size_t unallocated_bytes)
   const bool is_next =
       budget_.holder_ == nullptr && (budget_.line_.empty() || budget_.line_.front().connection == connection_);
   if (!is_next && budget_.holder_ != connection_) return false;
-  if (is_next && !leaves_room_for_store(bytes) && budget_.backlog_ > 0) return false;
+  if (!leaves_room_for_store(bytes) && budget_.backlog_ > 0) return false;
   const bool is_within_sure_part = budget_.reserve_used_ + bytes - held_ <= budget_.sure_reserve_bytes_;
   const bool is_sure = bytes == held_ || (is_within_sure_part && !budget_.has_many_connections());
   if (!is_sure && !budget_.has_free(std::max(bytes - held_, unallocated_bytes))) {

@@ -14,8 +14,6 @@ constexpr std::chrono::milliseconds poll_near_front{1};
 constexpr std::chrono::milliseconds poll_further_back{16};
 // Stalled clients get the reserve one after the other. Once the line has waited for one, the others get less time.
 constexpr int impatience = 6;
-// In a small container, the holder may wait for the store. No other connection gets the reserve meanwhile.
-constexpr std::chrono::milliseconds holder_wait_max{10'000};
 
 }  // namespace
 
@@ -26,7 +24,7 @@ Task<bool> MemoryWait::wait(MemoryShare& share, std::size_t bytes, bool (MemoryS
   if (!share.may_wait_for(bytes)) co_return false;
   const bool is_in_line = budget_.join_line(this, begun);
   is_waiting_ = true;
-  end_ = begun + (is_in_line ? budget_.wait_max_ : std::min(budget_.wait_max_, holder_wait_max));
+  end_ = begun + budget_.wait_max_;
   waits_in_vain_since_ = begun;
   const auto goes_on = [&] { return !stops_ && MonotonicClock::now() < end_; };
   bool has_memory = false;

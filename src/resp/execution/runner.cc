@@ -375,6 +375,7 @@ bool Runner::may_fit_later(const Advance& state) const noexcept {
   if (run.meter.exceeded() != Exceeded::memory || bytes > share->max() || !session_.outlet->stays_open()) return false;
   if (!run.blocking && !share->can_never_fit()) return false;  // It has already waited in line.
   if (!state.first_memory_pause) return true;
+  if (!run.blocking && run.writes()) return false;  // Each try would hold up all other writes.
   const MemoryBudget& budget = session_.services.memory;
   const std::size_t own = run.shares->command.held() + run.shares->answers.held();
   const bool others_hold =
