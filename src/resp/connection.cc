@@ -121,12 +121,13 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
 
 Task<void> Connection::serve() {
   for (Gathered gathered = Gathered::all; gathered != Gathered::last && !ends() && !on_.stopping;) {
-    if (held_.needs_repeat() || may_hide_close()) {
+    if (held_.needs_repeat()) {
       co_await held_.drain();
       continue;
     }
     const Ahead ahead = std::exchange(ahead_, Ahead::nothing);
     if (ahead != Ahead::received && gathered == Gathered::all) {
+      if (may_hide_close()) co_await held_.drain();
       std::span<char> space = space_to_read();
       if (space.empty() && can_client_free_memory()) {
         co_await wait_for_client(true);
@@ -320,6 +321,7 @@ void Connection::free_buffers() noexcept {
 
 bool Connection::goes_on_after(const io::IoResult& received) {
   in_.commit(received.bytes);
+  last_read_ = MonotonicClock::now();
   received_bytes_ += received.bytes;
   metrics_.input_bytes.add(received.bytes);
   last_read_error_ = received.error;

@@ -180,8 +180,10 @@ class Connection final : public ClientConnection,
   MonotonicTime last_output_;  // A sweep has last found then that the socket took bytes, such as a push.
   std::uint64_t received_bytes_ = 0;
   int last_read_error_ = 0;
+  MonotonicTime last_read_;
   MonotonicTime last_progress_;  // Commands were last answered then, or read while none was held.
   std::size_t unrun_bytes_at_close_ = 0;
+  std::uint64_t written_at_close_ = 0;
   std::uint64_t counted_output_bytes_ = 0;
   MonotonicTime read_due_ = MonotonicTime::max();
   Pace request_pace_{options_.request_step_bytes};

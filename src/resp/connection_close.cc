@@ -33,6 +33,7 @@ std::size_t Connection::unrun_bytes() const noexcept { return in_.unread().size(
 
 void Connection::on_hang_up() {
   unrun_bytes_at_close_ = unrun_bytes();
+  written_at_close_ = out_.written();
   blocking_runner_.nudge();
   look_at_close(MonotonicClock::now());
 }
@@ -45,10 +46,10 @@ void Connection::on_write_error() {
   give_up_place(true);
 }
 
-// A client may have timed out while its close is stuck behind a full socket, where newer writes do not see it. If it gets
+// Since the last read, a client may have timed out, with its close stuck behind a full socket where nobody sees it. If it gets
 // its answers before more is read, its system drops the rest of that input.
 bool Connection::may_hide_close() const noexcept {
-  return !held_.empty() && !socket_.hung_up() && on_.coarse_now > last_progress_ + Presence::half_close_delay_max &&
+  return !held_.empty() && !socket_.hung_up() && MonotonicClock::now() > last_read_ + Presence::half_close_delay_max &&
          socket_.unreceived_bytes() > closed_input_bytes_max / 4;
 }
 
@@ -71,7 +72,11 @@ void Connection::look_at_close(MonotonicTime now, bool has_just_read) {
       (phase_ == Phase::writing && !reads && !session_.shares.memory.is_waiting()) || !held_.empty();
   const bool waits_for_itself = phase_ == Phase::paying || phase_ == Phase::waiting_for_client;
   if (waits_for_itself || place.has_used_its_time(now, waits_for_write)) {
-    give_up_place(session_.presence.has_gone() || (wait && wait->is_interrupted()) || is_reset(socket_.descriptor()));
+    const bool has_gone =
+        session_.presence.has_gone() || (wait && wait->is_interrupted()) || is_reset(socket_.descriptor());
+    // Only a client that takes an answer has surely not timed out. So its writes keep their place until one shows that.
+    const bool is_in_doubt = !has_gone && waits_for_write && wait && arrived_position() <= written_at_close_;
+    is_in_doubt ? out_.send() : give_up_place(has_gone);
   } else if (phase_ != Phase::writing && held_.empty() && unrun_bytes() == 0) {
     place.leave();
   }

@@ -45,7 +45,6 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
     if ((progress.failed || next->ticket) && next == run_) run_ = std::make_shared<Run>();
     if (next->ticket) {
       spend_turn(*next, {}, progress);
-      if (socket_.hung_up()) session_.place.note_write(MonotonicClock::now());  // It may leave before the answer.
       held_.add({next, begun, session_.deadline()});
     } else {
       account_for(*next, begun, progress);

@@ -73,7 +73,7 @@ class ClosedClients {
 
     // ---- after its close
 
-    // Call it whenever the store has decided or answered one of its writes.
+    // Call it whenever the store has answered one of its writes.
     void note_write(MonotonicTime now) noexcept;
     // Call it at the close, and then a few times per second. Returns true when it must leave.
     [[nodiscard]] bool has_used_its_time(MonotonicTime now, bool waits_for_write) noexcept;

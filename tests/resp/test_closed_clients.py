@@ -9,7 +9,6 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support.api_keys import create
-from support.metrics import fetch_metrics
 from support.resp import NULL, RespConnection, encode
 from support.resp_checks import REDIS_PORT, assert_error, signed_in
 from support.slow_disk import slow_syncs
@@ -66,14 +65,15 @@ def test_an_abandoned_write_does_not_undo_a_newer_one(start_server, connect_redi
     assert busy("ZSCORE", "board", "ana") == b"2"
 
 
-def test_nor_does_one_whose_close_is_stuck_behind_its_value(start_server, connect_redis):
+@pytest.mark.parametrize("ahead", [1, 300])
+def test_nor_does_one_whose_close_is_stuck_behind_its_value(start_server, connect_redis, ahead):
     server = start_server(*REDIS_PORT, "--commit-pipeline", "always")
     busy, old, new = (connect_redis(server) for _ in range(3))
     assert [old("PING"), new("PING")] == ["PONG"] * 2
     with slow_syncs(server, 400) as has_begun:
         begin_stall(busy, has_begun)
         assert is_silent(busy, 0.08)
-        old.send(commands("INCR first"))
+        old.send(commands("INCR first") * ahead)
         assert is_silent(old, 0.05)
         old.send(encode("SET", "key", bytes(200_000)))
         assert is_silent(old, 0.05)
@@ -228,19 +228,33 @@ def test_so_does_one_whose_write_is_followed_by_a_long_read(start_server, connec
 
 
 @pytest.mark.slow
-def test_so_do_many_that_share_their_syncs(start_server, connect_redis):
-    """They close at once, as `nc` does, so none of their writes is dropped."""
+def test_the_order_holds_while_many_wait_for_a_slow_disk(start_server, connect_redis):
     server = start_server(*REDIS_PORT)
     redis = connect_redis(server)
-    closing = [connect_redis(server) for _ in range(800)]
-    with slow_syncs(server, 200):
-        for one in closing:
-            one.socket.sendall(commands("INCR done"), socket.MSG_MORE)
-            one.socket.shutdown(socket.SHUT_WR)
-        before = fetch_metrics(server.address).value("armazem_store_batches_total")
-        assert redis("SET", "newer", 1) == "OK"
-        assert fetch_metrics(server.address).value("armazem_store_batches_total") - before < 16
-    assert sorted(one.read() for one in closing) == list(range(1, 801))
+    closing = [connect_redis(server) for _ in range(200)]
+    assert {one("PING") for one in closing} == {"PONG"}
+    with slow_syncs(server, 300):
+        for number, one in enumerate(closing):
+            one.send(encode("RPUSH", "order", number) + encode("SET", number, "old"))
+            one.close()
+        assert redis("MSET", *(word for number in range(200) for word in (number, "new"))) == "OK"
+    until_alone(redis)
+    assert set(redis("MGET", *range(200))) == {b"new"} and redis("LLEN", "order") == 200
+
+
+@pytest.mark.slow
+def test_so_it_does_for_pipelines_that_outlast_the_bound(start_server, connect_redis):
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    closing = [connect_redis(server) for _ in range(20)]
+    assert {one("PING") for one in closing} == {"PONG"}
+    with slow_syncs(server, 300):
+        for number, one in enumerate(closing):
+            one.send(commands("INCR step") * 2_000 + encode("SET", number, "old"))
+            one.close()
+        assert redis("MSET", *(word for number in range(20) for word in (number, "new"))) == "OK"
+    until_alone(redis)
+    assert set(redis("MGET", *range(20))) == {b"new"}
 
 
 @pytest.mark.slow

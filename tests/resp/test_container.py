@@ -374,7 +374,9 @@ def test_large_writes_wait_while_the_store_catches_up(connect_redis: Connect, co
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("mebibytes", "command"), [(128, "COPY"), (256, "SETBIT")])
-def test_so_do_those_of_several_clients_with_small_requests(connect_redis: Connect, mebibytes: int, command: str) -> None:
+def test_so_do_those_of_several_clients_with_small_requests(
+    connect_redis: Connect, mebibytes: int, command: str
+) -> None:
     def write(client: int) -> None:
         with RespConnection(server.redis_address) as redis:
             redis.socket.settimeout(MEMORY_WAIT_SECONDS)
