@@ -170,6 +170,7 @@ Task<void> Connection::serve() {
       if (ahead_ == Ahead::nothing && socket_.has_new_input() && !socket_.hung_up()) ahead_ = Ahead::sent;
     }
     if (gathered == Gathered::exclusive && !held_.empty()) co_await held_.drain();
+    if (gathered == Gathered::exclusive && is_past_bound_) co_await check_client_past_bound();
     if (gathered == Gathered::exclusive && !ends()) {
       out_.send();
       const MonotonicTime exclusive_begun = MonotonicClock::now();

@@ -127,6 +127,7 @@ class Connection final : public ClientConnection,
   [[nodiscard]] std::optional<Presence::Wait> wait_for_server() const noexcept;
   void look_at_close(MonotonicTime now, bool has_just_read = false);
   [[nodiscard]] bool may_hide_close() const noexcept;
+  Task<void> check_client_past_bound();
   void give_up_place(bool drops_writes) noexcept;
   void note_progress(const Run& done, MonotonicTime now);
 
@@ -183,7 +184,7 @@ class Connection final : public ClientConnection,
   MonotonicTime last_read_;
   MonotonicTime last_progress_;  // Commands were last answered then, or read while none was held.
   std::size_t unrun_bytes_at_close_ = 0;
-  std::uint64_t written_at_close_ = 0;
+  bool is_past_bound_ = false;  // It has closed, and newer writes wait for it no longer.
   std::uint64_t counted_output_bytes_ = 0;
   MonotonicTime read_due_ = MonotonicTime::max();
   Pace request_pace_{options_.request_step_bytes};

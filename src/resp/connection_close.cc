@@ -3,6 +3,7 @@
 #include <poll.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "resp/connection.h"
 #include "resp/limits.h"
@@ -33,7 +34,6 @@ std::size_t Connection::unrun_bytes() const noexcept { return in_.unread().size(
 
 void Connection::on_hang_up() {
   unrun_bytes_at_close_ = unrun_bytes();
-  written_at_close_ = out_.written();
   blocking_runner_.nudge();
   look_at_close(MonotonicClock::now());
 }
@@ -72,14 +72,19 @@ void Connection::look_at_close(MonotonicTime now, bool has_just_read) {
       (phase_ == Phase::writing && !reads && !session_.shares.memory.is_waiting()) || !held_.empty();
   const bool waits_for_itself = phase_ == Phase::paying || phase_ == Phase::waiting_for_client;
   if (waits_for_itself || place.has_used_its_time(now, waits_for_write)) {
-    const bool has_gone =
-        session_.presence.has_gone() || (wait && wait->is_interrupted()) || is_reset(socket_.descriptor());
-    // Only a client that takes an answer has surely not timed out. So its writes keep their place until one shows that.
-    const bool is_in_doubt = !has_gone && waits_for_write && wait && arrived_position() <= written_at_close_;
-    is_in_doubt ? out_.send() : give_up_place(has_gone);
+    // Only an answer shows whether the client has closed in both directions. Its reset gets the time until the next look.
+    out_.send();
+    const bool has_gone = session_.presence.has_gone() || (wait && wait->is_interrupted()) || is_reset(socket_.descriptor());
+    if (std::exchange(is_past_bound_, true) || has_gone) give_up_place(has_gone);
   } else if (phase_ != Phase::writing && held_.empty() && unrun_bytes() == 0) {
     place.leave();
   }
+}
+
+Task<void> Connection::check_client_past_bound() {
+  co_await held_.drain();
+  out_.send();
+  if (is_reset(socket_.descriptor())) give_up_place(true);
 }
 
 // The writes must be dropped before a newer one can pass them.

@@ -27,6 +27,7 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
   const bool is_silent = take_silence();
   if (is_silent) co_await held_.drain();
   for (std::shared_ptr<Run> next = run_; next && !is_lost();) {
+    if (is_past_bound_) co_await check_client_past_bound();
     std::string dropped;
     std::string& answers = is_silent ? dropped : out_.buffer();
     Runner::Progress progress;

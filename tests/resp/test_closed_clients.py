@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support.api_keys import create
+from support.metrics import fetch_metrics
 from support.resp import NULL, RespConnection, encode
 from support.resp_checks import REDIS_PORT, assert_error, signed_in
 from support.slow_disk import slow_syncs
@@ -255,6 +256,33 @@ def test_so_it_does_for_pipelines_that_outlast_the_bound(start_server, connect_r
         assert redis("MSET", *(word for number in range(20) for word in (number, "new"))) == "OK"
     until_alone(redis)
     assert set(redis("MGET", *range(20))) == {b"new"}
+
+
+@pytest.mark.slow
+def test_so_it_does_for_a_write_behind_a_long_read(start_server, connect_redis):
+    server = start_server(*REDIS_PORT)
+    redis, old = connect_redis(server), connect_redis(server)
+    assert old("PING") == "PONG"
+    old.send(encode("EVAL_RO", "while true do redis.call('EXISTS', 'a') end", 0) + encode("SET", "key", "old"))
+    old.close()
+    assert redis("SET", "key", "new") == "OK"
+    until(lambda: redis("SCRIPT", "KILL") == "OK", 20, "the script runs")
+    until_alone(redis)
+    assert redis("GET", "key") == b"new"
+
+
+@pytest.mark.slow
+def test_clients_that_close_at_once_share_the_bound(start_server, connect_redis):
+    server = start_server(*REDIS_PORT)
+    redis = connect_redis(server)
+    closing = [connect_redis(server) for _ in range(100)]
+    assert {one("PING") for one in closing} == {"PONG"}
+    with slow_syncs(server, 300):
+        for one in closing:
+            one.send(commands("INCR done") * 300)
+            one.close()
+        assert redis("SET", "newer", 1) == "OK"
+        assert fetch_metrics(server.address).value("armazem_store_batches_total") < 25
 
 
 @pytest.mark.slow
