@@ -74,7 +74,8 @@ void Connection::look_at_close(MonotonicTime now, bool has_just_read) {
   if (waits_for_itself || place.has_used_its_time(now, waits_for_write)) {
     // Only an answer shows whether the client has closed in both directions. Its reset gets the time until the next look.
     out_.send();
-    const bool has_gone = session_.presence.has_gone() || (wait && wait->is_interrupted()) || is_reset(socket_.descriptor());
+    const bool has_gone =
+        session_.presence.has_gone() || (wait && wait->is_interrupted()) || is_reset(socket_.descriptor());
     if (std::exchange(is_past_bound_, true) || has_gone) give_up_place(has_gone);
   } else if (phase_ != Phase::writing && held_.empty() && unrun_bytes() == 0) {
     place.leave();

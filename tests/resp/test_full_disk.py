@@ -283,7 +283,7 @@ def test_a_flush_frees_the_disk_although_compactions_have_had_no_room(
 
 @pytest.mark.slow
 def test_small_deletes_go_on_although_no_compaction_has_room(tmp_path, start_server, connect_redis):
-    """Each stop flushes a table of tombstones, and RocksDB would stop all writes at the 36th."""
+    """Each flush leaves a table of tombstones, and RocksDB would stop all writes at the 36th."""
     keys = [os.urandom(200) for _ in range(120_000)]
     with small_disk(tmp_path, 500 * 1024) as disk:
         server = start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter)
@@ -292,12 +292,15 @@ def test_small_deletes_go_on_although_no_compaction_has_room(tmp_path, start_ser
             assert redis("MSET", *(word for key in keys[first : first + 1_000] for word in (key, 1))) == "OK"
         for first in range(10_000, 120_000, 1_000):
             assert redis("DEL", *keys[first : first + 1_000]) == 1_000
+        assert redis("SET", "large", bytes(MiB)) == "OK"
         until(lambda: free_bytes(disk) > 400 * MiB, 120, "the space of the values returns")
         server.stop()
         leave_free(disk, 16 * MiB)
-        for first in range(0, 4_000, 100):
-            assert connect_redis(server.start())("DEL", *keys[first : first + 100]) == 100
-            server.stop()
+        redis = connect_redis(server.start())
+        for first in range(0, 10_000, 100):
+            assert redis("DEL", *keys[first : first + 100]) == 100
+            for _ in range(4):
+                redis("SET", "large", bytes(MiB))
 
 
 def set_string(key, draw):
@@ -322,20 +325,19 @@ def test_overwrites_do_not_use_up_the_reserve(tmp_path, start_server, connect_re
             answers = redis.pipeline([overwrite(key, draw) for key in keys])
             return sum(not is_error(answer, "TRYAGAIN") for answer in answers)
 
-        assert redis("RPUSH", "jobs", JOB, JOB) == 2
+        assert redis("RPUSH", "jobs", JOB) == 1
         stored = sum(write(range(first, first + 50)) for first in range(0, 45_000, 50))
         server.stop()  # A compaction would change the free space under the ballast.
         leave_free(disk, 125 * MiB)
         redis = connect_redis(server.start())
         redis.socket.settimeout(120)
-        assert redis("RPOP", "jobs") == JOB
-        assert redis("HSET", "worker", "state", "busy") == 1
+        worker = connect_redis(server)
+        assert worker("RPOP", "jobs") == JOB
+        assert worker("HSET", "worker", "state", "busy") == 1
         for _ in range(30):
             write(draw.sample(range(stored), 400))
-            if redis("RPOP", "jobs") == JOB:  # RQ forgets its job if its heartbeat fails.
-                assert redis.pipeline([("HSET", "worker", "state", "idle"), ("EXPIRE", "worker", 600)]) == [0, 1]
-                assert redis("LPUSH", "jobs", JOB) == 1
-        assert redis("LPUSH", "jobs", JOB) == 2
+            assert worker.pipeline([("HSET", "worker", "state", "idle"), ("EXPIRE", "worker", 600)]) == [0, 1]
+        assert worker("LPUSH", "jobs", JOB) == 1
         assert redis("DEL", *range(0, stored, 2)) > 20_000
         until(lambda: redis("SET", "new", "value") == "OK" and free_bytes(disk) > 300 * MiB, 120, "the space returns")
 

@@ -1,6 +1,7 @@
 // Sums up what one transaction does to the data, for the rules of a full disk (reserve_rules.h).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -30,10 +31,13 @@ class Footprint {
   // Call it for each changed key and page.
   void add_bytes(std::uint64_t before, std::uint64_t after) noexcept {
     growth_ += static_cast<std::int64_t>(after - before);
+    rewritten_bytes_ += std::min(before, after);
   }
 
   [[nodiscard]] Kind kind() const noexcept;
   [[nodiscard]] std::int64_t growth() const noexcept { return growth_; }
+  // Returns how much it writes again of what was already stored.
+  [[nodiscard]] std::uint64_t rewritten_bytes() const noexcept { return rewritten_bytes_; }
   // Returns true if it changes a key that keeps its number of members.
   [[nodiscard]] bool overwrites() const noexcept { return overwrites_; }
   // Returns true if it adds to a list or a sorted set, or changes a hash. So it accounts for what it pops.
@@ -42,6 +46,7 @@ class Footprint {
 
  private:
   std::int64_t growth_ = 0;
+  std::uint64_t rewritten_bytes_ = 0;
   bool has_keys_ = false;
   bool removes_ = false;
   bool shrinks_sorted_set_ = false;

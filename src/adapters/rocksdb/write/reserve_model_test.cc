@@ -132,6 +132,7 @@ TEST(ReserveModel, ASmallWriteOfAnyKindIsAdmittedRightAfterATaking) {
     for (int step = 0; step < 200; ++step) {
       now += std::chrono::milliseconds(dice.draw(0, 4'000));
       rules.note_disk(DiskModel::reserve, static_cast<std::uint64_t>(dice.draw(0, 120) << 20));
+      ASSERT_TRUE(write(change(Shape::hash, 1, 1'000))) << "a heartbeat needs no pop; seed " << seed;
       write(change(Shape::list, 2, static_cast<std::uint64_t>(dice.draw(0, 1'000'000))));
       if (!write(change(Shape::list, 0, 0), ReserveClaim::Pop::single)) continue;
       ++takings;

@@ -9,6 +9,11 @@ namespace {
 // The write buffers alone can hold this many old versions, whatever the reserve is.
 constexpr std::int64_t buffered_bytes_max = std::int64_t{16} << 20;
 
+// A heartbeat rewrites a few pages. The scripts that finish jobs rewrite more, and several may share a connection.
+constexpr std::uint64_t rewritten_bytes_max(Footprint::Kind kind) noexcept {
+  return kind == Footprint::Kind::removal ? std::uint64_t{1} << 20 : std::uint64_t{16} << 10;
+}
+
 }  // namespace
 
 // In a pipeline, the other commands could hide a taking. Its sender divides it after a refusal.
@@ -26,7 +31,7 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   full_room_ = std::max(full_room_, std::min(reserve_ / 16 * 3, writable / 5));
   if (now >= period_end_) {
     period_end_ = now + pause;
-    period_base_ = debt() - credit();
+    period_base_ = sums.overdraft - credit();
   }
   if (claim.pop != ReserveClaim::Pop::none) note_pop(now);
   // A member of a sorted set returns to one, which needs no overdraft while its share is almost unused. Workers also wait
@@ -34,19 +39,21 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   const bool can_return = blocks && footprint.shrinks_sorted_set() && sums.shares <= reserve_ / 32;
   if (is_taking(footprint, claim) && !can_return) {
     if (is_paused(now)) return Admission::refused;
-    room_base_ = debt();
+    room_base_ = sums.overdraft;
   }
   // A blocking pop grows only by the frame of its copy in the hand-over.
   if (blocks || claim.sender == Sender::hand_over) return Admission::admitted;
-  const bool has_excess = excess_of_old_versions() > 0;
-  const bool adds_old_versions = has_excess && footprint.overwrites();
-  if (growth <= 0 && !adds_old_versions) return Admission::admitted;
+  if (growth <= 0 && !footprint.overwrites()) return Admission::admitted;
   const Footprint::Kind kind = footprint.kind();
-  const bool has_share = kind != Footprint::Kind::push && !has_excess;
-  if (has_share && sums.shares + growth <= share_of(kind, claim.sender)) return Admission::admitted;
-  const std::int64_t room = room_above(room_base_) / (adds_old_versions ? 2 : 1);
+  const bool slows = old_version_bytes_ > std::max(reserve_ / 4, buffered_bytes_max);
+  const bool rewrites_too_much =
+      slows && claim.rewritten_before + footprint.rewritten_bytes() > rewritten_bytes_max(kind);
+  if (rewrites_too_much && footprint.overwrites()) return Admission::refused;
+  const bool has_share =
+      growth <= 0 || (kind != Footprint::Kind::push && sums.shares + growth <= share_of(kind, claim.sender));
+  if (has_share && !rewrites_too_much) return slows ? Admission::slowed : Admission::admitted;
   const bool overdraws =
-      claim.sender != Sender::other && admits_overdraft(std::max<std::int64_t>(growth, 0), room, claim, now);
+      claim.sender != Sender::other && admits_overdraft(growth, static_cast<std::int64_t>(claim.jobs_out_bytes), now);
   return overdraws ? Admission::overdrawn : Admission::refused;
 }
 
@@ -61,21 +68,16 @@ std::int64_t ReserveRules::share_of(Footprint::Kind kind, ReserveClaim::Sender s
   return 0;
 }
 
-std::int64_t ReserveRules::excess_of_old_versions() const noexcept {
-  return std::max<std::int64_t>(old_version_bytes_ - std::max(full_room_ / 3 * 4, buffered_bytes_max), 0);
-}
-
 std::int64_t ReserveRules::room_above(std::int64_t overdraft) const noexcept {
   return std::min(full_room_, (full_room_ / 3 * 8 - overdraft) / 2);
 }
 
-bool ReserveRules::admits_overdraft(std::int64_t growth, std::int64_t room, const ReserveClaim& claim,
-                                    MonotonicTime now) noexcept {
-  const auto jobs_out_bytes = static_cast<std::int64_t>(claim.jobs_out_bytes);
-  const std::int64_t wanted = debt() - credit() + growth;
+bool ReserveRules::admits_overdraft(std::int64_t growth, std::int64_t jobs_out_bytes, MonotonicTime now) noexcept {
+  const std::int64_t wanted = sums.overdraft - credit() + growth;
   const bool is_open = now < open_until_ || jobs_out_bytes > 0;
   // Compactions need the other half of the reserve.
-  const bool is_admitted = is_open && wanted <= std::min(room_base_ + room + jobs_out_bytes, reserve_ / 2);
+  const bool is_admitted =
+      is_open && wanted <= std::min(room_base_ + room_above(room_base_) + jobs_out_bytes, reserve_ / 2);
   if (!is_admitted && growth > full_room_) return false;  // No room will ever hold it, so it says nothing of the pace.
   const std::int64_t needed = std::min(full_room_ / 4 * 3, (wanted - period_base_) * (job_time_max / pause));
   if (needed > room_above(is_admitted ? wanted : wanted - growth)) paused_until_ = now + pause;

@@ -3,15 +3,16 @@
 // Shares. Workers must be able to drain a queue, and they write, too. So each kind of write may make the data grow by its
 // share of the reserve. Pushes have none.
 //
+// Old versions. A write leaves what it replaces on the disk until a compaction. While those bytes take a quarter of the
+// reserve, all writes but deletes are answered late, and a connection may rewrite only a little before that answer. Beyond
+// it, overwrites are refused, and additions need the overdraft. No writer can use up what another one may rewrite.
+//
 // Overdraft. A job that was popped returns with a write that looks like any producer's. So while jobs may be out, what the
 // shares refuse may use the overdraft: the present room, and the size of those jobs.
 //
 // Takings. A *taking* is a pop that leaves no trace of its job in the store. Each one gives the writers a new room: half
 // of what is left of the overdraft, and at most a full room. Takings pause only when less than three quarters of a full
 // room are left, and that would not last five minutes at the writers' pace. Refused writes count for the pace.
-//
-// Old versions. A write leaves what it replaces on the disk until a compaction. Beyond 4/3 of a full room, they count as
-// overdraft. Then only removals need none, and an overwrite may use only half of the room, which leaves the rest to jobs.
 //
 // A full room is three sixteenths of the reserve, or a fifth of what the disk can really take. The overdraft is 8/3 of it.
 #pragma once
@@ -34,7 +35,8 @@ class ReserveRules {
     std::int64_t shares = 0;  // The data has grown by this much since the disk became full, without the overdraft.
     std::int64_t overdraft = 0;
   };
-  enum class Admission : std::uint8_t { refused, admitted, overdrawn };
+  // The sender of the last two should slow down.
+  enum class Admission : std::uint8_t { refused, admitted, slowed, overdrawn };
 
   explicit ReserveRules(std::uint64_t reserve_bytes) noexcept : reserve_(static_cast<std::int64_t>(reserve_bytes)) {}
 
@@ -62,12 +64,9 @@ class ReserveRules {
   [[nodiscard]] std::int64_t share_of(Footprint::Kind kind, ReserveClaim::Sender sender) const noexcept;
   // Returns how much more has been freed than added.
   [[nodiscard]] std::int64_t credit() const noexcept { return sums.shares < 0 ? -sums.shares : 0; }
-  [[nodiscard]] std::int64_t excess_of_old_versions() const noexcept;
-  [[nodiscard]] std::int64_t debt() const noexcept { return sums.overdraft + excess_of_old_versions(); }
   [[nodiscard]] std::int64_t room_above(std::int64_t overdraft) const noexcept;
-  [[nodiscard]] std::int64_t next_room() const noexcept { return room_above(debt()); }
-  [[nodiscard]] bool admits_overdraft(std::int64_t growth, std::int64_t room, const ReserveClaim& claim,
-                                      MonotonicTime now) noexcept;
+  [[nodiscard]] std::int64_t next_room() const noexcept { return room_above(sums.overdraft); }
+  [[nodiscard]] bool admits_overdraft(std::int64_t growth, std::int64_t jobs_out_bytes, MonotonicTime now) noexcept;
 
   std::int64_t reserve_;
   std::int64_t old_version_bytes_ = 0;

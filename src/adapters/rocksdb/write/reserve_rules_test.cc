@@ -100,31 +100,26 @@ TEST_F(FullDisk, EachKindLeavesRoomForTheNext) {
   EXPECT_EQ(count_admitted(footprint({new_hash}, 1'000)), 4);
 }
 
-TEST_F(FullDisk, OldVersionsCountAsOverdraftAndLeaveHalfOfTheRoomToJobs) {
+TEST_F(FullDisk, OldVersionsSlowWritesAndLimitWhatOneConnectionRewrites) {
   constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20;
-  const Footprint overwrite = footprint({members(Shape::hash, 5, 5)}, 500, 500);
-  const auto leave_old_versions = [&](std::uint64_t mebibytes) {
-    rules_.note_disk(100 * mebibyte, mebibytes * mebibyte);
-  };
+  constexpr KeyChange field = members(Shape::hash, 5, 5);
+  const ReserveClaim busy{.sender = Sender::connection, .rewritten_before = 16'000};
   rules_ = ReserveRules(128 * mebibyte);
   writable_bytes_ = 128 * mebibyte;
-  leave_old_versions(32);
-  EXPECT_EQ(write(overwrite), Admission::admitted);
-  leave_old_versions(33);
-  EXPECT_EQ(write(overwrite), Admission::refused);
-  EXPECT_EQ(write(footprint({new_hash})), Admission::refused);
-  EXPECT_EQ(write(footprint({members(Shape::hash, 5, 5), members(Shape::set, 2, 1)}, 0, 9)), Admission::refused);
+  rules_.note_disk(100 * mebibyte, 32 * mebibyte);
+  EXPECT_EQ(write(footprint({field}, 20'000, 20'000), busy), Admission::admitted);
+  rules_.note_disk(100 * mebibyte, 33 * mebibyte);
+  EXPECT_EQ(write(footprint({field}, 20'000, 20'000)), Admission::refused);
+  EXPECT_EQ(write(footprint({field}, 500, 500)), Admission::slowed);
+  EXPECT_EQ(write(footprint({field}, 500, 500), busy), Admission::refused);
+  EXPECT_EQ(write(footprint({field, pop}, 20'000, 20'000), busy), Admission::slowed);
+  EXPECT_EQ(write(footprint({new_hash})), Admission::slowed);
+  EXPECT_EQ(write(footprint({pop}, 20'000, 20'100), busy), Admission::admitted);
 
+  const Footprint new_member = footprint({members(Shape::sorted_set, 5, 6)}, 2'000, 1'900);
+  EXPECT_EQ(write(new_member, busy), Admission::refused);
   EXPECT_TRUE(takes());
-  EXPECT_EQ(write(overwrite), Admission::overdrawn);
-  leave_old_versions(46);
-  EXPECT_EQ(write(overwrite), Admission::refused);
-  EXPECT_EQ(write(footprint({push})), Admission::overdrawn);
-  leave_old_versions(58);
-  EXPECT_EQ(write(footprint({push})), Admission::refused);
-  EXPECT_EQ(write(footprint({members(Shape::set, 2, 1)}, 0, 9)), Admission::admitted);
-  leave_old_versions(1);
-  EXPECT_EQ(write(overwrite), Admission::admitted);
+  EXPECT_EQ(write(new_member, busy), Admission::overdrawn);
 }
 
 TEST_F(FullDisk, APopOpensTheOverdraftForFiveMinutes) {
