@@ -309,10 +309,10 @@ def test_a_dump_is_put_back_while_the_archive_is_on(volume: Volume, tmp_path: Pa
 def test_a_volume_is_restored_after_a_crash(volume: Volume, tmp_path: Path) -> None:
     with volume.ours() as redis:
         send(redis, "SET a saved; SAVE; SET a copied")
-        backup = shutil.copytree(volume.path, tmp_path / "backup")
+        backup = volume.snapshot(tmp_path / "backup")
     with volume.ours() as redis:
         send(redis, "SET a later")
-        crashed = shutil.copytree(volume.path, tmp_path / "crashed")
+        crashed = volume.snapshot(tmp_path / "crashed")
     shutil.rmtree(volume.path)
     shutil.copytree(backup, crashed.rename(volume.path), dirs_exist_ok=True)
     choice = volume.choice("redis")

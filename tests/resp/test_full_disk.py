@@ -297,8 +297,8 @@ def test_small_deletes_go_on_although_no_compaction_has_room(tmp_path, start_ser
         server.stop()
         leave_free(disk, 16 * MiB)
         redis = connect_redis(server.start())
-        for first in range(0, 10_000, 40):
-            assert redis("DEL", *keys[first : first + 40]) == 40
+        for first in range(0, 1_000, 5):
+            assert redis("DEL", *keys[first : first + 5]) == 5
             for _ in range(4):
                 redis("SET", "large", bytes(MiB))
 

@@ -1,8 +1,10 @@
 """A folder that real servers and `armazem redis-server` use in turns, as they would a volume."""
 
 import contextlib
+import os
 import re
 import shutil
+import signal
 import subprocess
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -90,6 +92,15 @@ class Volume:
     def ours(self, *arguments: str, **variables: str) -> Iterator[RespConnection]:
         with self.starting(*arguments, **variables), self._connected() as redis:
             yield redis
+
+    def snapshot(self, target: Path) -> Path:
+        """Copies the volume of our running server. That is frozen meanwhile, because a compaction removes files."""
+        self.process.send_signal(signal.SIGSTOP)
+        try:
+            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+            return Path(shutil.copytree(self.path, target))
+        finally:
+            self.process.send_signal(signal.SIGCONT)
 
     def save_until_sync(self, number: int) -> bool:
         """Sends SAVE to our server, and kills that at this sync. Returns whether the SAVE ended before."""
