@@ -18,13 +18,10 @@ struct ReserveClaim {
 
   Sender sender = Sender::other;
   std::size_t jobs_out_bytes = 0;  // This is the sum of the last pops of all open connections.
-  std::size_t rewritten_before = 0;  // The sender's slowed writes whose answers still wait have rewritten this much.
   // Each pass sets these two.
   Pop pop = Pop::none;
   std::size_t popped_bytes = 0;  // This is the size of the answers of its pops.
-  // The store sets these two.
-  bool is_slowed = false;  // The sender should answer late.
-  std::size_t rewritten_bytes = 0;
+  bool has_overdrawn = false;  // The store sets it. The sender should then slow down.
 };
 
 }  // namespace armazem

@@ -40,7 +40,7 @@ Task<void> Connection::finish_run(MonotonicTime begun) {
     } else {
       progress = co_await runner_.advance(next, answers, out_.unsent(), is_silent ? nullptr : &held_);
     }
-    if (progress.is_slowed) out_.delay_until(MonotonicClock::now() + overdraft_delay);
+    if (progress.has_overdrawn) out_.delay_until(MonotonicClock::now() + overdraft_delay);
     if (session_.inbox) session_.inbox->deliver();
     // After a failure, the store may still have the run.
     if ((progress.failed || next->ticket) && next == run_) run_ = std::make_shared<Run>();

@@ -195,10 +195,9 @@ bool Runner::prepare(Run& run, std::size_t slot_bytes, std::size_t unsent) {
   run.skip = Run::Skip::none;
   const auto& dropped = session_.presence.shared_dropped();
   if (run.dropped_for_client != dropped) run.dropped_for_client = dropped;
-  if (slowed_bytes_ > 0 && MonotonicClock::now() >= slowed_until_) slowed_bytes_ = 0;
   const bool is_new = written_bytes_ + run.argument_bytes <= new_connection_bytes_max;
   run.reserve = {is_new ? ReserveClaim::Sender::new_connection : ReserveClaim::Sender::connection,
-                 *services.jobs_out_bytes, slowed_bytes_};
+                 *services.jobs_out_bytes};
   const CostLimits limits{
       .is_large = run.is_large,
       .may_take_long = !run.is_large || !writes || api_key == nullptr || api_key->allows_somewhere(Right::script),
@@ -415,11 +414,7 @@ void Runner::finish(Advance& state) {
   Run& run = *state.run;
   state.keep_first(run.steps_done);
   if (run.ends_input) session_.presence.note_gone(false);
-  state.progress.is_slowed = run.reserve.is_slowed;
-  if (run.reserve.is_slowed) {
-    if (slowed_bytes_ == 0) slowed_until_ = MonotonicClock::now() + overdraft_delay;
-    slowed_bytes_ += run.reserve.rewritten_bytes;
-  }
+  state.progress.has_overdrawn = run.reserve.has_overdrawn;
   if (run.reserve.pop != ReserveClaim::Pop::none) note_last_pop(run.reserve.popped_bytes);
   if (run.newest != Tick()) written_bytes_ += run.argument_bytes;
   for (std::string& error : run.meter.answered_refusals) note_refusal(std::move(error));

@@ -38,7 +38,7 @@ class Runner {
     std::optional<ErrorCode> failure = {};  // It says why.
     bool closes = false;  // No later command of the connection may run.
     bool awaits_client = false;  // `rest` has no memory until the client has taken the earlier answers
-    bool is_slowed = false;  // A full disk has admitted the run, but its client should slow down.
+    bool has_overdrawn = false;  // A full disk has admitted the run, but its client should slow down.
   };
   // Answers the first steps, usually all, into `out`, and leaves only these in `run`. After `failed`, the store may
   // still have `run`. `unsent`: bytes of earlier answers that the connection still holds.
@@ -95,8 +95,6 @@ class Runner {
 
   Session& session_;
   std::size_t last_pop_bytes_ = 0;
-  std::size_t slowed_bytes_ = 0;  // See ReserveClaim::rewritten_before.
-  MonotonicTime slowed_until_;
   std::size_t written_bytes_ = 0;  // These are the arguments of all writes so far.
   std::size_t read_bytes_ = uncounted_answer_bytes;  // An ordinary attempt that only reads may load this much.
   std::optional<WaiterLines::Announcement> announcement_;

@@ -1,9 +1,12 @@
 #include "adapters/rocksdb/write/footprint.h"
 
+#include <utility>
+
 namespace armazem::rocks {
 namespace {
 
 constexpr std::int64_t lock_bytes_max = 256;
+constexpr std::uint64_t heartbeat_bytes_max = std::uint64_t{16} << 10;
 constexpr std::int64_t worker_script_bytes_max = std::int64_t{128} << 10;
 
 }  // namespace
@@ -23,9 +26,15 @@ void Footprint::add_key(const std::optional<ValueOutline>& before, const std::op
   pushes_ = pushes_ || (after->shape == Shape::list && has_more) || (is_set && !after->expires);
   sets_string_ = sets_string_ || is_set;
   overwrites_ = overwrites_ || (before && after->members == old_members);
+  overwrites_string_ = overwrites_string_ ||
+                       (before && before->shape == Shape::string && std::cmp_greater(before->bytes, lock_bytes_max));
   creates_key_ = creates_key_ || !before;
   adds_to_stream_ = adds_to_stream_ || (after->shape == Shape::stream && has_more);
   changes_hash_ = changes_hash_ || after->shape == Shape::hash;
+}
+
+bool Footprint::is_large_overwrite() const noexcept {
+  return overwrites_string_ || (overwrites_ && !removes_ && rewritten_bytes_ > heartbeat_bytes_max);
 }
 
 Footprint::Kind Footprint::kind() const noexcept {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 
@@ -15,6 +16,7 @@ struct ValueOutline {
   std::uint64_t members = 0;
   bool expires = false;
   bool is_edit = false;  // It was made from the value before it, as a counter is.
+  std::size_t bytes = 0;
 };
 
 class Footprint {
@@ -36,10 +38,9 @@ class Footprint {
 
   [[nodiscard]] Kind kind() const noexcept;
   [[nodiscard]] std::int64_t growth() const noexcept { return growth_; }
-  // Returns how much it writes again of what was already stored.
-  [[nodiscard]] std::uint64_t rewritten_bytes() const noexcept { return rewritten_bytes_; }
-  // Returns true if it changes a key that keeps its number of members.
-  [[nodiscard]] bool overwrites() const noexcept { return overwrites_; }
+  // Returns true if it gives a new value or expiry to a string that is larger than a lock. Also if it removes nothing, changes
+  // a key that keeps its number of members, and writes more than a few pages again.
+  [[nodiscard]] bool is_large_overwrite() const noexcept;
   // Returns true if it adds to a list or a sorted set, or changes a hash. So it accounts for what it pops.
   [[nodiscard]] bool keeps_track() const noexcept { return enters_queue_ || changes_hash_ || deletes_hash_; }
   [[nodiscard]] bool shrinks_sorted_set() const noexcept { return shrinks_sorted_set_; }
@@ -54,6 +55,7 @@ class Footprint {
   bool pushes_ = false;
   bool sets_string_ = false;
   bool overwrites_ = false;
+  bool overwrites_string_ = false;
   bool creates_key_ = false;
   bool adds_to_stream_ = false;
   bool changes_hash_ = false;

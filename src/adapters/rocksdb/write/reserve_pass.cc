@@ -55,8 +55,7 @@ Room ReservePass::claim_room(std::uint32_t item, const Footprint& footprint) {
   const Room room = find_room(item, copies_on_disk * growth + kept_free_bytes);
   if (room != Room::granted) return room;
   rules_.charge(footprint.growth(), admission);
-  claim.is_slowed = admission != ReserveRules::Admission::admitted;
-  claim.rewritten_bytes = footprint.rewritten_bytes();
+  claim.has_overdrawn = admission == ReserveRules::Admission::overdrawn;
   kept_free_bytes_ = std::max(kept_free_bytes_, kept_free_bytes);
   return room;
 }

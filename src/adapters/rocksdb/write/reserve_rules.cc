@@ -4,17 +4,6 @@
 #include <utility>
 
 namespace armazem::rocks {
-namespace {
-
-// The write buffers alone can hold this many old versions, whatever the reserve is.
-constexpr std::int64_t buffered_bytes_max = std::int64_t{16} << 20;
-
-// A heartbeat rewrites a few pages. The scripts that finish jobs rewrite more, and several may share a connection.
-constexpr std::uint64_t rewritten_bytes_max(Footprint::Kind kind) noexcept {
-  return kind == Footprint::Kind::removal ? std::uint64_t{1} << 20 : std::uint64_t{16} << 10;
-}
-
-}  // namespace
 
 // In a pipeline, the other commands could hide a taking. Its sender divides it after a refusal.
 bool ReserveRules::is_taking(const Footprint& footprint, const ReserveClaim& claim) noexcept {
@@ -43,15 +32,10 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   }
   // A blocking pop grows only by the frame of its copy in the hand-over.
   if (blocks || claim.sender == Sender::hand_over) return Admission::admitted;
-  if (growth <= 0 && !footprint.overwrites()) return Admission::admitted;
+  if (footprint.is_large_overwrite() && old_version_bytes_ > reserve_ / 4) return Admission::refused;
+  if (growth <= 0) return Admission::admitted;
   const Footprint::Kind kind = footprint.kind();
-  const bool slows = old_version_bytes_ > std::max(reserve_ / 4, buffered_bytes_max);
-  const bool rewrites_too_much =
-      slows && claim.rewritten_before + footprint.rewritten_bytes() > rewritten_bytes_max(kind);
-  if (rewrites_too_much && footprint.overwrites()) return Admission::refused;
-  const bool has_share =
-      growth <= 0 || (kind != Footprint::Kind::push && sums.shares + growth <= share_of(kind, claim.sender));
-  if (has_share && !rewrites_too_much) return slows ? Admission::slowed : Admission::admitted;
+  if (kind != Footprint::Kind::push && sums.shares + growth <= share_of(kind, claim.sender)) return Admission::admitted;
   const bool overdraws =
       claim.sender != Sender::other && admits_overdraft(growth, static_cast<std::int64_t>(claim.jobs_out_bytes), now);
   return overdraws ? Admission::overdrawn : Admission::refused;
@@ -102,7 +86,7 @@ void ReserveRules::note_disk(std::uint64_t used_reserve_bytes, std::uint64_t gro
 
 void ReserveRules::reset() noexcept {
   sums = {};
-  old_version_bytes_ = full_room_ = room_base_ = 0;
+  full_room_ = room_base_ = 0;
   paused_until_ = period_end_ = MonotonicTime::min();
 }
 

@@ -3,9 +3,8 @@
 // Shares. Workers must be able to drain a queue, and they write, too. So each kind of write may make the data grow by its
 // share of the reserve. Pushes have none.
 //
-// Old versions. A write leaves what it replaces on the disk until a compaction. While those bytes take a quarter of the
-// reserve, all writes but deletes are answered late, and a connection may rewrite only a little before that answer. Beyond
-// it, overwrites are refused, and additions need the overdraft. No writer can use up what another one may rewrite.
+// Old versions. A write leaves what it replaces on the disk until a compaction. That needs even more room than they
+// take. So while they take a quarter of the reserve, large overwrites are refused. Small ones never are, as workers need them.
 //
 // Overdraft. A job that was popped returns with a write that looks like any producer's. So while jobs may be out, what the
 // shares refuse may use the overdraft: the present room, and the size of those jobs.
@@ -35,8 +34,7 @@ class ReserveRules {
     std::int64_t shares = 0;  // The data has grown by this much since the disk became full, without the overdraft.
     std::int64_t overdraft = 0;
   };
-  // The sender of the last two should slow down.
-  enum class Admission : std::uint8_t { refused, admitted, slowed, overdrawn };
+  enum class Admission : std::uint8_t { refused, admitted, overdrawn };
 
   explicit ReserveRules(std::uint64_t reserve_bytes) noexcept : reserve_(static_cast<std::int64_t>(reserve_bytes)) {}
 

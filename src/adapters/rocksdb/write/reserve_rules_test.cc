@@ -100,26 +100,22 @@ TEST_F(FullDisk, EachKindLeavesRoomForTheNext) {
   EXPECT_EQ(count_admitted(footprint({new_hash}, 1'000)), 4);
 }
 
-TEST_F(FullDisk, OldVersionsSlowWritesAndLimitWhatOneConnectionRewrites) {
-  constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20;
-  constexpr KeyChange field = members(Shape::hash, 5, 5);
-  const ReserveClaim busy{.sender = Sender::connection, .rewritten_before = 16'000};
-  rules_ = ReserveRules(128 * mebibyte);
-  writable_bytes_ = 128 * mebibyte;
-  rules_.note_disk(100 * mebibyte, 32 * mebibyte);
-  EXPECT_EQ(write(footprint({field}, 20'000, 20'000), busy), Admission::admitted);
-  rules_.note_disk(100 * mebibyte, 33 * mebibyte);
-  EXPECT_EQ(write(footprint({field}, 20'000, 20'000)), Admission::refused);
-  EXPECT_EQ(write(footprint({field}, 500, 500)), Admission::slowed);
-  EXPECT_EQ(write(footprint({field}, 500, 500), busy), Admission::refused);
-  EXPECT_EQ(write(footprint({field, pop}, 20'000, 20'000), busy), Admission::slowed);
-  EXPECT_EQ(write(footprint({new_hash})), Admission::slowed);
-  EXPECT_EQ(write(footprint({pop}, 20'000, 20'100), busy), Admission::admitted);
-
-  const Footprint new_member = footprint({members(Shape::sorted_set, 5, 6)}, 2'000, 1'900);
-  EXPECT_EQ(write(new_member, busy), Admission::refused);
+TEST_F(FullDisk, OldVersionsStopOnlyLargeOverwrites) {
+  constexpr KeyChange session{ValueOutline{.bytes = 257}, ValueOutline{.bytes = 258}};
+  constexpr KeyChange lock{ValueOutline{.bytes = 256}, ValueOutline{.bytes = 256}};
   EXPECT_TRUE(takes());
-  EXPECT_EQ(write(new_member, busy), Admission::overdrawn);
+  rules_.note_disk(30'000, 8'000);
+  EXPECT_EQ(write(footprint({session}, 257, 257)), Admission::admitted);
+  rules_.note_disk(30'000, 8'001);
+  EXPECT_EQ(write(footprint({session}, 258, 257)), Admission::refused);
+  EXPECT_EQ(write(footprint({session, push})), Admission::refused);
+  EXPECT_EQ(write(footprint({session, members(Shape::set, 2, 1)})), Admission::refused);
+  EXPECT_EQ(write(footprint({lock, members(Shape::hash, 5, 5)}, 500, 500)), Admission::admitted);
+  EXPECT_EQ(write(footprint({members(Shape::hash, 5, 5)}, 20'000, 20'000)), Admission::refused);
+  EXPECT_EQ(write(footprint({members(Shape::hash, 5, 5), pop}, 20'000, 20'000)), Admission::admitted);
+  EXPECT_EQ(write(footprint({push}, 20'100, 20'000)), Admission::overdrawn);
+  rules_.note_disk(30'000, 1'000);
+  EXPECT_EQ(write(footprint({session}, 257, 257)), Admission::admitted);
 }
 
 TEST_F(FullDisk, APopOpensTheOverdraftForFiveMinutes) {
