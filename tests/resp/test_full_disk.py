@@ -334,9 +334,11 @@ def test_overwrites_do_not_use_up_the_reserve(tmp_path, start_server, connect_re
         worker = connect_redis(server)
         assert worker("RPOP", "jobs") == JOB
         assert worker("HSET", "worker", "state", "busy") == 1
-        for _ in range(30):
-            write(draw.sample(range(stored), 400))
-            assert worker.pipeline([("HSET", "worker", "state", "idle"), ("EXPIRE", "worker", 600)]) == [0, 1]
+        with ThreadPoolExecutor(1) as pool:
+            writing = pool.submit(lambda: [write(draw.sample(range(stored), 400)) for _ in range(30)])
+            while not writing.done():
+                assert worker.pipeline([("HSET", "worker", "state", "idle"), ("EXPIRE", "worker", 600)]) == [0, 1]
+        writing.result()
         assert worker("LPUSH", "jobs", JOB) == 1
         assert redis("DEL", *range(0, stored, 2)) > 20_000
         until(lambda: redis("SET", "new", "value") == "OK" and free_bytes(disk) > 300 * MiB, 120, "the space returns")

@@ -1,5 +1,6 @@
 #include "adapters/rocksdb/write/footprint_meter.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "collections/any_shape.h"
@@ -43,7 +44,11 @@ std::optional<Footprint> FootprintMeter::measure(Workspace& workspace) {
     if (page.fate == PageSlot::Fate::dropped) return;  // The sweep counts it.
     const bool stays = page.fate == PageSlot::Fate::stays;
     const std::size_t bytes = stays ? page.bytes.size() : 0;
-    if (page.changed || !stays) footprint.add_bytes(std::exchange(page_bytes_[page.name], bytes), bytes);
+    if (!page.changed && stays) return;
+    // A page stays changed for the rest of the step. Later transactions answer only for the difference in its size.
+    const PageState before = std::exchange(pages_[page.name], {bytes, true});
+    const std::size_t counted = before.has_changed ? std::min(before.bytes, bytes) : 0;
+    footprint.add_bytes(before.bytes - counted, bytes - counted);
   });
   return footprint;
 }
