@@ -121,10 +121,11 @@ std::size_t MemoryBudget::allowance(std::size_t usual_bytes) const noexcept {
 bool MemoryBudget::holds_pool(MemoryUse use, std::size_t more) noexcept {
   const bool is_within_sure_part = pool_.used() <= sure_half_bytes_ / 4 * 3 && reserve_used_ <= sure_reserve_bytes_;
   if (is_within_sure_part && !has_many_connections()) return true;
-  // A subscription cannot wait for a large command to end, so it leaves little beside the unused reserve.
+  // A subscription cannot wait for a large command to end, so it leaves little beside the unused reserve. While
+  // others wait for the reserve, it is unused only because the store has its memory.
   if (use == MemoryUse::standing) {
     const std::size_t unused_reserve = sure_reserve_bytes_ - std::min<std::size_t>(reserve_used_, sure_reserve_bytes_);
-    return has_free(sure_half_bytes_ / 4 + unused_reserve + more);
+    return has_free(sure_half_bytes_ / 4 + (waiting_ > 0 ? 0 : unused_reserve) + more);
   }
   const bool is_copied = use == MemoryUse::requests || use == MemoryUse::commands;
   return has_free(sure_half_bytes_ + sure_reserve_bytes_ + (is_copied ? 2 * pool_.used() : more));
