@@ -32,6 +32,15 @@ def back_up(server: Server, way: str, backup: Path) -> None:
         server.restart()
 
 
+def follow_the_advice(server: Server) -> None:
+    assert "two times" in doctor("--data", server.data).text("problem store database")
+    before = files_of(server.data)
+    code, printed = run_to_exit("serve", "--port", 0, "--data", server.data)
+    reason = json.loads(printed.splitlines()[-1])["reason"]
+    assert code != 0 and max(server.data.glob("*.log")).name in reason and files_of(server.data) == before
+    subprocess.run(["sh", "-ec", reason.partition("run: ")[2]], check=True)
+
+
 @pytest.mark.parametrize("way", ["running", "stopped", "command", "stopped, of 0.5.0", "command, of 0.5.0"])
 @pytest.mark.parametrize("crashes", [True, False], ids=["killed", "stopped"])
 def test_a_directory_is_of_one_time(start_server: Start, tmp_path: Path, way: str, crashes: bool) -> None:
@@ -47,13 +56,8 @@ def test_a_directory_is_of_one_time(start_server: Start, tmp_path: Path, way: st
         (server.data / "SYNCED").unlink()  # The start would miss the later writes, and say so.
 
     if crashes:
-        before = files_of(server.data)
-        assert "two times" in doctor("--data", server.data).text("problem store database")
         assert run_to_exit("backup", "--data", server.data, "--to", tmp_path / "other")[0] == 1
-        code, printed = run_to_exit("serve", "--port", 0, "--data", server.data)
-        reason = json.loads(printed.splitlines()[-1])["reason"]
-        assert code != 0 and max(server.data.glob("*.log")).name in reason and files_of(server.data) == before
-        subprocess.run(["sh", "-ec", reason.partition("run: ")[2]], check=True)
+        follow_the_advice(server)
     assert ask(server.restart(), "MGET", "balance", "jobs") == [b"100", b"a"]
 
 
@@ -73,6 +77,55 @@ def test_a_copy_has_the_note_of_another_start(start_server: Start, tmp_path: Pat
     shutil.copytree(backup, server.data, dirs_exist_ok=True)
     code, printed = run_to_exit("serve", "--port", 0, "--data", server.data)
     assert code != 0 and "two times" in printed
+
+
+@pytest.mark.parametrize("restarts", [0, 2])
+@pytest.mark.parametrize("way", ["running, of 0.5.0", "stopped, of 0.5.0"])
+def test_a_backup_meets_another_history(start_server: Start, tmp_path: Path, way: str, restarts: int) -> None:
+    """Monday's backup was restored before, so the directory has other writes with the numbers of Tuesday's."""
+    server, monday, tuesday = start_server("--redis-port", 0), tmp_path / "monday", tmp_path / "tuesday"
+    back_up(server, "stopped, of 0.5.0", monday)
+    ask(server, "SET", "tuesday", 1)
+    back_up(server, way, tuesday)
+    server.stop()
+    shutil.rmtree(server.data)
+    shutil.copytree(monday, server.data)
+    ask(server.restart(), "SET", "other", 1)
+    for _ in range(restarts):
+        server.kill()
+        server.restart()
+    ask(server, "SET", "last", 1)
+    server.kill()
+    shutil.copytree(tuesday, server.data, dirs_exist_ok=True)
+    follow_the_advice(server)
+    assert ask(server.restart(), "KEYS", "*") == [b"tuesday"]
+
+
+def test_an_older_release_has_made_both_the_backup_and_the_later_logs(start_server: Start, tmp_path: Path) -> None:
+    server, backup = start_server("--redis-port", 0), tmp_path / "backup"
+    ask(server, "MSET", "balance", 100, "jobs", "a")
+    back_up(server, "stopped, of 0.5.0", backup)
+    ask(server, "MSET", "balance", 50, "jobs", "ab")
+    server.stop()
+    ask(server.restart(), "APPEND", "jobs", "c")
+    server.kill()
+    (server.data / "KNOWN-LOGS").unlink()
+    shutil.copytree(backup, server.data, dirs_exist_ok=True)
+    follow_the_advice(server)
+    assert ask(server.restart(), "MGET", "balance", "jobs") == [b"100", b"a"]
+
+
+def test_a_slow_copy_has_a_later_note(start_server: Start, tmp_path: Path) -> None:
+    server, backup = start_server("--redis-port", 0, "--write-buffer", "4MiB"), tmp_path / "backup"
+    ask(server, "SET", "balance", 100)
+    back_up(server, "running", backup)
+    for number in range(40):
+        ask(server, "SET", number, bytes(500_000))
+    shutil.copy(server.data / "KNOWN-LOGS", backup)
+    server.stop()
+    shutil.rmtree(server.data)
+    shutil.copytree(backup, server.data)
+    assert ask(server.restart(), "KEYS", "*") == [b"balance"]
 
 
 def test_a_backup_without_a_note_has_a_log_that_the_note_knows(start_server: Start, tmp_path: Path) -> None:

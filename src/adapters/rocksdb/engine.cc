@@ -259,7 +259,7 @@ Result<std::unique_ptr<Engine>> Engine::open(const RocksdbOptions& options, Open
   auto status =
       read_only ? rocksdb::DB::OpenForReadOnly(settings, options.path, engine->wanted, &engine->families,
                                                OpenedInto(engine->db))
-                : rocksdb::DB::Open(settings, options.path, engine->wanted, &engine->families, OpenedInto(engine->db));
+                : open_with_new_numbers(options.path, *engine);
   // What a database of this format begins with, if it is new or an older program created it.
   rocksdb::WriteBatch batch;
   if (status.ok() && !read_only) status = stage_format(*engine, batch);

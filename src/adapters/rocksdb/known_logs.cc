@@ -2,11 +2,10 @@
 
 #include <rocksdb/env.h>
 
+#include <algorithm>
 #include <filesystem>
-#include <iomanip>
 #include <sstream>
 #include <utility>
-#include <vector>
 
 #include "adapters/common/crc32c.h"
 #include "adapters/rocksdb/engine.h"
@@ -22,95 +21,57 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// The tables onto which logs are replayed.
-struct LogBase {
-  std::string database;
-  std::uint64_t manifest = 0;
+// Returns 0 if the file is no manifest.
+std::uint64_t manifest_number(const fs::path& file) {
+  constexpr std::string_view prefix = "MANIFEST-";
+  const std::string name = file.filename();
+  return name.starts_with(prefix) ? parse_digits<std::uint64_t>(name.substr(prefix.size())).value_or(0) : 0;
+}
 
-  // What cannot be read stays empty.
-  static LogBase of(const fs::path& directory, rocksdb::Env& env) {
-    LogBase base;
-    rocksdb::ReadFileToString(&env, directory / "IDENTITY", &base.database).PermitUncheckedError();
-    const std::string name = current_manifest(env, directory);
-    base.manifest = parse_digits<std::uint64_t>(name.substr(name.find('-') + 1)).value_or(0);
-    return base;
-  }
-};
+std::string text_of(const FileNumbers& numbers) {
+  const std::string text = " " + std::to_string(numbers.first) + " " + std::to_string(numbers.last) + "\n";
+  return std::to_string(crc32c({text})) + text;
+}
 
-struct KnownLogs {
-  LogBase base;
-  std::set<std::string> names;
-
-  [[nodiscard]] std::string text() const {
-    std::ostringstream out;
-    out << ' ' << std::quoted(base.database) << ' ' << base.manifest;
-    for (const std::string& name : names) out << ' ' << name;
-    out << '\n';
-    return std::to_string(crc32c({out.view()})) + out.str();
-  }
-
-  // Returns nullopt if the file is missing or damaged.
-  static std::optional<KnownLogs> read(const fs::path& directory, rocksdb::Env& env) {
-    std::string text;
-    if (!rocksdb::ReadFileToString(&env, directory / known_logs_file, &text).ok()) return std::nullopt;
-    std::istringstream in(text);
-    KnownLogs known;
-    std::uint32_t checksum = 0;
-    in >> checksum >> std::quoted(known.base.database) >> known.base.manifest;
-    for (std::string name; in >> name;) known.names.insert(name);
-    return known.text() == text ? std::optional(known) : std::nullopt;
-  }
-};
+// A missing or damaged note has no numbers.
+FileNumbers read_note(const fs::path& directory, rocksdb::Env& env) {
+  std::string text;
+  rocksdb::ReadFileToString(&env, directory / known_logs_file, &text).PermitUncheckedError();
+  std::uint32_t checksum = 0;
+  FileNumbers numbers;
+  std::istringstream(text) >> checksum >> numbers.first >> numbers.last;
+  return text_of(numbers) == text ? numbers : FileNumbers();
+}
 
 class NotingFiles final : public rocksdb::FileSystemWrapper {
  public:
-  explicit NotingFiles(const std::shared_ptr<rocksdb::FileSystem>& base)
-      : FileSystemWrapper(base), env_(rocksdb::NewCompositeEnv(base)) {}
+  using FileSystemWrapper::FileSystemWrapper;
   [[nodiscard]] const char* Name() const override { return "NotingFiles"; }
 
   rocksdb::IOStatus NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
                                     std::unique_ptr<rocksdb::FSWritableFile>* file,
                                     rocksdb::IODebugContext* debug) override {
-    if (log_number(name) == 0) return target()->NewWritableFile(name, options, file, debug);
-    const MutexLock lock(mutex_);
-    const rocksdb::IOStatus noted = note(fs::path(name).parent_path(), {fs::path(name).filename().string()});
+    // Every new database begins with manifest 1, and replaces it before the first write.
+    const std::uint64_t number = std::max(log_number(name), manifest_number(name));
+    const rocksdb::IOStatus noted = number > 1 ? note(fs::path(name).parent_path(), number) : rocksdb::IOStatus::OK();
     return noted.ok() ? target()->NewWritableFile(name, options, file, debug) : noted;
   }
 
-  // The rename cannot be undone. If the note fails, nothing is checked until the next log.
-  rocksdb::IOStatus RenameFile(const std::string& from, const std::string& to, const rocksdb::IOOptions& options,
-                               rocksdb::IODebugContext* debug) override {
-    if (!to.ends_with("/CURRENT")) return target()->RenameFile(from, to, options, debug);
-    const MutexLock lock(mutex_);
-    const fs::path directory = fs::path(to).parent_path();
-    rocksdb::IOStatus renamed = target()->RenameFile(from, to, options, debug);
-    if (renamed.ok() && sync(directory).ok()) note(directory, {}).PermitUncheckedError();
-    return renamed;
-  }
-
  private:
-  rocksdb::IOStatus sync(const fs::path& directory) {
+  rocksdb::IOStatus note(const fs::path& directory, std::uint64_t number) {
+    const MutexLock lock(mutex_);
+    made_ = {std::min(made_.first, number), std::max(made_.last, number)};
+    const std::string path = directory / known_logs_file;
+    constexpr bool synced = true;
+    rocksdb::IOStatus status = rocksdb::WriteStringToFile(target(), text_of(made_), path + ".new", synced);
+    if (status.ok()) status = target()->RenameFile(path + ".new", path, {}, nullptr);
     std::unique_ptr<rocksdb::FSDirectory> opened;
-    const rocksdb::IOStatus status = target()->NewDirectory(directory, {}, &opened, nullptr);
+    if (status.ok()) status = target()->NewDirectory(directory, {}, &opened, nullptr);
     return status.ok() ? opened->Fsync({}, nullptr) : status;
   }
 
-  rocksdb::IOStatus note(const fs::path& directory, std::set<std::string> logs) REQUIRES(mutex_) {
-    std::vector<std::string> names;
-    rocksdb::IOStatus status = target()->GetChildren(directory, {}, &names, nullptr);
-    for (const std::string& name : names) {
-      if (log_number(name) != 0) logs.insert(name);
-    }
-    const std::string text = KnownLogs{LogBase::of(directory, *env_), std::move(logs)}.text();
-    const std::string path = directory / known_logs_file;
-    constexpr bool synced = true;
-    if (status.ok()) status = rocksdb::WriteStringToFile(target(), text, path + ".new", synced);
-    if (status.ok()) status = target()->RenameFile(path + ".new", path, {}, nullptr);
-    return status.ok() ? sync(directory) : status;
-  }
-
-  const std::unique_ptr<rocksdb::Env> env_;
   Mutex mutex_;
+  FileNumbers made_ GUARDED_BY(mutex_);
 };
 
 class NoReplay final : public rocksdb::WalFilter {
@@ -144,19 +105,23 @@ std::shared_ptr<rocksdb::FileSystem> with_known_logs(const std::shared_ptr<rocks
   return std::make_shared<NotingFiles>(base);
 }
 
-ReplayedLogs::ReplayedLogs(std::string path, const Engine& unopened) : path_(std::move(path)), env_(*unopened.env) {
-  std::optional<KnownLogs> known = KnownLogs::read(path_, env_);
-  if (!known) return;
-  const LogBase base = LogBase::of(path_, env_);
-  noted_ = std::move(known->names);
-  if (base.database != known->base.database && !base.database.empty() && !known->base.database.empty()) {
-    note_is_ = NoteIs::of_other_database;
-  } else if (base.manifest == known->base.manifest) {
-    note_is_ = NoteIs::of_these_tables;
-  } else {
-    note_is_ = NoteIs::of_other_time;
-    if (const auto last = last_sequence_of_tables(path_, unopened)) first_sequence_max_ = *last + 1;
+// RocksDB continues behind the highest number of any file that it finds.
+rocksdb::Status open_with_new_numbers(const std::string& path, Engine& engine) {
+  const std::string marker = path + "/" + std::to_string(engine.env->NowMicros() / 1000) + ".dbtmp";
+  rocksdb::Status status = rocksdb::WriteStringToFile(engine.env.get(), "", marker);
+  if (status.ok()) {
+    status = rocksdb::DB::Open(engine.settings, path, engine.wanted, &engine.families, OpenedInto(engine.db));
   }
+  engine.env->DeleteFile(marker).PermitUncheckedError();  // RocksDB may have done so.
+  return status;
+}
+
+ReplayedLogs::ReplayedLogs(std::string path, const Engine& unopened)
+    : path_(std::move(path)),
+      env_(*unopened.env),
+      noted_(read_note(path_, env_)),
+      is_manifest_noted_(noted_.contains(manifest_number(current_manifest(env_, path_)))) {
+  if (const auto last = last_sequence_of_tables(path_, unopened)) first_sequence_max_ = *last + 1;
 }
 
 // A batch begins with its sequence number, in eight bytes.
@@ -170,8 +135,7 @@ rocksdb::WalFilter::WalProcessingOption ReplayedLogs::LogRecordFound(unsigned lo
       std::uint64_t{little_endian(bytes.substr(4, 4))} << 32 | little_endian(bytes.substr(0, 4));
   const std::string log = name.substr(name.rfind('/') + 1);
   const bool follows = next_sequence_ ? sequence == *next_sequence_ : sequence <= first_sequence_max_;
-  const bool is_foreign = note_is_ == (noted_.contains(log) ? NoteIs::of_other_database : NoteIs::of_these_tables);
-  if (note_is_ != NoteIs::missing && (is_foreign || !follows)) {
+  if (!follows || noted_.contains(log_number(log)) != is_manifest_noted_) {
     withheld_.insert(log);
     return WalProcessingOption::kIgnoreCurrentRecord;
   }

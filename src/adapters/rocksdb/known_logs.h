@@ -1,12 +1,11 @@
 // Keeps a data directory to one time.
 //
 // RocksDB replays every log that it finds. If a backup is unpacked over the directory, later logs survive beside the
-// backup's tables, and the result is a state that never existed. So the file KNOWN-LOGS names the database, its manifest
-// and its logs. It is durable before a new log exists, so no crash leaves a log that it lacks.
+// backup's tables, and the result is a state that never existed.
 //
-// Each batch that a start replays must begin where the last one ended. Its log must be one of that manifest. But a copy
-// can take the note at another time than the tables, and releases before 0.6.0 leave it as it is. Then the first batch
-// must continue the tables instead. The noted logs of another database are never replayed.
+// So each opening numbers its files by the clock, and notes the range of its manifests and logs in KNOWN-LOGS. A log is
+// replayed only if that range has both it and the current manifest, or neither, as after an earlier release has run.
+// Each batch must also begin where the last one ended, and the first may leave no gap behind the tables.
 #pragma once
 
 #include <rocksdb/file_system.h>
@@ -26,8 +25,19 @@ struct Engine;
 
 inline constexpr const char* known_logs_file = "KNOWN-LOGS";
 
-// Writes that file before each new log, and after each new manifest.
+// Writes that file before each new log or manifest. The result is for one opening.
 [[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_known_logs(const std::shared_ptr<rocksdb::FileSystem>& base);
+
+// Opens the database for writing. The numbers of its new files count from the time in milliseconds, so that two copies
+// of a directory do not give one name to different files.
+[[nodiscard]] rocksdb::Status open_with_new_numbers(const std::string& path, Engine& engine);
+
+struct FileNumbers {
+  std::uint64_t first = UINT64_MAX;
+  std::uint64_t last = 0;
+
+  [[nodiscard]] bool contains(std::uint64_t number) const noexcept { return first <= number && number <= last; }
+};
 
 // Watches the replay of a database that is being opened for reading. It withholds the logs of another time, on which
 // RocksDB could abort.
@@ -45,12 +55,10 @@ class ReplayedLogs final : public rocksdb::WalFilter {
   [[nodiscard]] Result<void> check() const;
 
  private:
-  enum class NoteIs : std::uint8_t { missing, of_these_tables, of_other_time, of_other_database };
-
   const std::string path_;
   rocksdb::Env& env_;
-  NoteIs note_is_ = NoteIs::missing;
-  std::set<std::string> noted_;
+  const FileNumbers noted_;
+  const bool is_manifest_noted_;
   std::uint64_t first_sequence_max_ = UINT64_MAX;
   std::set<std::string> withheld_;
   std::optional<std::uint64_t> next_sequence_;
