@@ -217,6 +217,19 @@ DumpSaver::State DumpSaver::state() const {
   return state_;
 }
 
+void DumpSaver::outdate_log() {
+  if (!is_log_outdated_.exchange(true)) running_.start(loops_[0], note_outdated_log());
+}
+
+Task<void> DumpSaver::note_outdated_log() {
+  if (find_unused_logs(options_.files).empty()) co_return;
+  StoreNote note = StoreNote::read(options_.store);
+  note.log_lacks_save = true;
+  if (auto noted = note.write(options_.store); !noted) {
+    log::error("a start with --appendonly yes may load the old log", {{"reason", noted.error().message}});
+  }
+}
+
 Task<void> DumpSaver::run(std::shared_ptr<Progress> progress) {
   const MonotonicTime begun = MonotonicClock::now();
   const Result<void> saved = co_await save(*progress);

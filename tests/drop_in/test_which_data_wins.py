@@ -208,6 +208,15 @@ def test_a_restored_dump_is_not_undone_by_a_log_that_the_store_knows_in_part(vol
     visit(volume, "good", "PING", *AOF, ARMAZEM_KEEP=volume.choice("armazem", *AOF))
 
 
+def test_a_dump_with_its_old_date_is_restored_as_on_redis(volume: Volume, tmp_path: Path) -> None:
+    volume.fill("SET a good", *AOF)
+    backup = shutil.copy2(volume.dump, tmp_path)
+    volume.fill("SET a bad", *AOF)
+    shutil.copy2(backup, volume.dump)
+    visit(volume, "good", "CONFIG SET appendonly yes")
+    visit(volume, "good", "PING", *AOF, ARMAZEM_KEEP=volume.choice("armazem", *AOF))
+
+
 def test_a_restored_store_that_was_saved_is_kept(volume: Volume) -> None:
     dumps = []
     for day in "monday", "tuesday":

@@ -34,6 +34,8 @@ class Saver {
   // Returns null if one is being written. The dump has every write that was answered before this call.
   virtual std::shared_ptr<const Progress> begin() = 0;
   [[nodiscard]] virtual State state() const = 0;
+  // A client has turned appendonly on. Redis would now rewrite its log, so the old one must not win at the next start.
+  virtual void outdate_log() = 0;
 };
 
 }  // namespace armazem::resp

@@ -110,6 +110,10 @@ Task<std::optional<std::string>> change_settings(Session& session, SettingValues
       co_await call_store(session, [&](Deadline until) { return settings.change(changed, until); }, retry);
   if (!done) co_return store_error(session, done.error());
   if (!*done) co_return std::string(upgrade_before_messages);
+  const auto append_only = changed.find("appendonly");
+  if (session.services.saver != nullptr && append_only != changed.end() && append_only->second == "yes") {
+    session.services.saver->outdate_log();
+  }
   for (const auto& [name, value] : changed) {
     if (before.contains(name) || name == notification_setting || name == timeout_setting) continue;
     log::info("this setting of CONFIG SET has no effect here", {{"setting", name}});
