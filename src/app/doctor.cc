@@ -62,7 +62,9 @@ void check_api_keys(const Settings& settings, const TimeSource& time, Findings& 
   }
   if (settings.keys_file.empty()) {
     if (settings.has_password()) return findings.ok("access", "clients need the password");
-    if (!settings.without_keys) return findings.ok("access", "no API keys, and only this machine can connect");
+    const bool has_folder = settings.store == StoreKind::rocksdb;
+    const std::string caveat = has_folder ? " with these settings; no server runs on " + settings.rocksdb.path : "";
+    if (!settings.without_keys) return findings.ok("access", "no API keys, and only this machine can connect" + caveat);
     return findings.note("access", "no API keys: everybody who can reach the port can read and write",
                          "Make sure that only a proxy that authenticates can reach it");
   }

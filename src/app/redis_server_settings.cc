@@ -26,6 +26,12 @@ bool is_given(const SettingTexts& texts, const std::string& name) {
   return texts.contains(name) && texts.at(name) != "none" && texts.at(name) != "false";
 }
 
+// Only a clear yes opens the port. 0.5.0 took any other text for one, so the usual words stay.
+bool may_serve_everybody(const SettingTexts& texts) {
+  const std::string word = texts.contains("without-keys") ? io::lower_case(texts.at("without-keys")) : "";
+  return word == "true" || word == "yes" || word == "on" || word == "1";
+}
+
 // Bitnami's images read these files unasked, and any of them may restrict access.
 void add_unread_files(const drop_in::Directives& read, std::vector<std::string>& guards) {
   for (const char* const folder : {"redis/etc", "redis/mounted-etc", "valkey/etc", "valkey/mounted-etc"}) {
@@ -47,8 +53,13 @@ void add_ignored_variables(char** environment, std::vector<std::string>& guards)
       return value(name) == "yes" || value(name) == "true" || value(name) == "1";
     };
     const auto is_off = [&](const char* name) { return !value(name).empty() && !is_on(name); };
-    for (const char* const name : {"PASSWORD", "PASSWORD_FILE", "ACLFILE", "DISABLE_COMMANDS", "OVERRIDES_FILE"}) {
+    for (const char* const name : {"PASSWORD", "ACLFILE", "DISABLE_COMMANDS", "OVERRIDES_FILE"}) {
       if (!value(name).empty()) guards.push_back(prefix + name);
+    }
+    // They also take each value from the file that NAME_FILE names.
+    for (const std::string name : {"PASSWORD", "ACLFILE", "DISABLE_COMMANDS", "OVERRIDES_FILE", "TLS_ENABLED",
+                                   "ALLOW_REMOTE_CONNECTIONS", "EXTRA_FLAGS"}) {
+      if (!variable_in(environment, prefix + name + "_FILE").empty()) guards.push_back(prefix + name + "_FILE");
     }
     if (is_on("TLS_ENABLED") && !is_off("TLS_AUTH_CLIENTS")) guards.push_back(prefix + "TLS_ENABLED");
     if (is_off("ALLOW_REMOTE_CONNECTIONS")) guards.push_back(prefix + "ALLOW_REMOTE_CONNECTIONS");
@@ -122,7 +133,7 @@ Result<void> choose_listeners(RedisServerSettings& redis, SettingTexts& texts, b
   const bool exposes_http = texts.contains("port");
   if (!has_port && !exposes_http) redis.addresses = {{"127.0.0.1"}};
   const bool is_protected =
-      !authenticates && !is_given(texts, "without-keys") && redis.is_protected.value_or(!redis.is_in_image);
+      !authenticates && !may_serve_everybody(texts) && redis.is_protected.value_or(!redis.is_in_image);
   if (auto chosen = choose_addresses(redis, is_protected); !chosen) return chosen;
 
   const auto open = std::ranges::find_if(redis.addresses, is_beyond_loopback, &BindAddress::address);
@@ -175,8 +186,7 @@ Result<void> add_redis_server_settings(std::span<char*> arguments, char** enviro
   if (authenticates)
     std::erase_if(redis->unkept_guards, [](const std::string& name) { return name.ends_with("PASSWORD"); });
   if (redis->is_tls_off && !is_given(texts, "tls-certificate")) std::erase(redis->unkept_guards, "tls-auth-clients");
-  if (auto judged = judge_unkept_guards(*redis, authenticates || is_given(texts, "without-keys")); !judged)
-    return judged;
+  if (auto judged = judge_unkept_guards(*redis, authenticates || may_serve_everybody(texts)); !judged) return judged;
   return choose_listeners(*redis, texts, authenticates);
 }
 

@@ -35,12 +35,27 @@ def test_client_certificates_need_a_password_in_their_place(volume: Volume, line
 @pytest.mark.parametrize("prefix", ["REDIS", "VALKEY"])
 @pytest.mark.parametrize(
     "setting",
-    ["PASSWORD_FILE=/x", "ACLFILE=/x", "TLS_ENABLED=yes", "ALLOW_REMOTE_CONNECTIONS=no", "DISABLE_COMMANDS=DEL"],
+    [
+        *["PASSWORD_FILE=/x", "ACLFILE=/x", "TLS_ENABLED=yes", "ALLOW_REMOTE_CONNECTIONS=no", "DISABLE_COMMANDS=DEL"],
+        *["EXTRA_FLAGS_FILE=/x", "TLS_ENABLED_FILE=/x", "ALLOW_REMOTE_CONNECTIONS_FILE=/x"],
+    ],
 )
 def test_a_variable_of_bitnami(volume: Volume, prefix: str, setting: str) -> None:
     name, value = f"{prefix}_{setting}".split("=")
     said = volume.refusal(**{name: value})
     assert name in said and "ARMAZEM_WITHOUT_KEYS" in said and not list(volume.path.iterdir())
+
+
+@pytest.mark.parametrize("word", ["0", "no", "False", ""])
+def test_only_a_yes_opens_the_port(volume: Volume, word: str) -> None:
+    volume.prefix = ["unshare", "-rn"]
+    assert "--without-keys" in volume.refusal("--bind", "0.0.0.0", ARMAZEM_WITHOUT_KEYS=word)
+    variables = {"ARMAZEM_WITHOUT_KEYS": word, "ARMAZEM_REDIS_IMAGE": "true", "REDIS_PASSWORD": "s3cret"}
+    assert "So everybody" in volume.refusal("--bind", "0.0.0.0", "--dir", str(volume.path), **variables)
+
+
+def test_doctor_says_that_it_has_not_found_the_server(tmp_path: Path) -> None:
+    assert f"no server runs on {tmp_path}" in doctor("--data", tmp_path).text("ok server access")
 
 
 def test_variables_that_refuse_nobody(volume: Volume) -> None:
