@@ -16,7 +16,10 @@ void log_restore_hint(std::string_view operation, const MarkRestorePoint& mark) 
   const std::optional<std::uint64_t> marked_ms = mark ? mark() : std::nullopt;
   // Without a mark, an object of this very millisecond could already lack some keys.
   const std::string point = rfc3339(marked_ms.value_or(time.wall_ms() - 1));
-  log::info("removing many keys", {{"command", operation}, {"restore_at", point}, {"exact", marked_ms.has_value()}});
+  // The line is the only way back, so the usual level for production must not hide it.
+  const log::Level level = log::enabled(log::Level::info) ? log::Level::info : log::Level::warn;
+  log::write(level, "removing many keys",
+             {{"command", operation}, {"restore_at", point}, {"exact", marked_ms.has_value()}});
 }
 
 }  // namespace armazem

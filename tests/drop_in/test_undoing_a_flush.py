@@ -1,5 +1,6 @@
 """The steps that the manual runs inside the container. tests/docker and tests/shipped run its whole text."""
 
+import contextlib
 import os
 import re
 import subprocess
@@ -9,6 +10,7 @@ import pytest
 
 from support.manual import block_of
 from support.redis_volume import Volume, send
+from support.resp import RespConnection
 from support.server import binary, child_environment, run_to_exit
 from support.wait import until
 
@@ -29,3 +31,14 @@ def test_a_flushall_is_undone(volume: Volume, tmp_path: Path, appendonly: str) -
     subprocess.run(["sh", "-ec", "\n".join(lines)], cwd=volume.path, env=child_environment(variables), check=True)
     with volume.ours(*kind, ARMAZEM_ARCHIVE=str(new)) as redis:
         assert redis("GET", "a") == b"kept"
+
+
+def test_a_quiet_log_names_the_time(volume: Volume) -> None:
+    def connect() -> RespConnection | None:
+        with contextlib.suppress(ConnectionRefusedError):
+            return RespConnection(volume.address)
+        return None
+
+    with volume.starting("--loglevel", "warning"), until(connect, 120, "the start") as redis:
+        send(redis, "FLUSHALL")
+        until(lambda: "restore_at" in volume.log(), 20, "the line")
