@@ -85,13 +85,14 @@ def test_careless_storage_is_refused_at_every_start(archive_at, ignored):
 
 
 @pytest.mark.slow
-def test_a_bucket_that_forbids_overwriting_and_deleting(archive_at):
+@pytest.mark.parametrize(("status", "code"), [(403, b"AccessDenied"), (409, b"ObjectLockedByBucketPolicy")])
+def test_a_bucket_that_forbids_overwriting_and_deleting(archive_at, status, code):
     storage = CarelessStorage(None)
 
     def guarded(request):
         head = request.partition(b"\r\n\r\n")[0].lower()
         is_allowed = head.startswith(b"get ") or (head.startswith(b"put ") and b"if-none-match" in head)
-        return storage(request) if is_allowed else answer(403, b"<Error><Code>AccessDenied</Code></Error>")
+        return storage(request) if is_allowed else answer(status, b"<Error><Code>%s</Code></Error>" % code)
 
     archive = archive_at(guarded)
     ask(crashed := archive.serve(), "SET", "key", "before")

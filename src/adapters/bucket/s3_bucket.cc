@@ -138,10 +138,10 @@ class S3Bucket final : public Bucket {
     return text.error().code == ErrorCode::data_damaged ? Result<std::string>("") : fail(text.error());
   }
 
-  // If the key may not write at all, the next call says so.
+  // Each storage has its own error for that. If the key may not write at all, the next call says so.
   Result<bool> write_note(std::string_view name, std::string_view text) override {
     const auto answer = client_.call({"PUT", path_of(name), "", text, Pace::urgent});
-    if (says_denied(answer)) return false;
+    if (answer && answer->status / 100 == 4) return false;
     if (Result<void> stored = confirm(path_of(name), text, answer); !stored) return fail(std::move(stored.error()));
     return true;
   }

@@ -75,7 +75,9 @@ bool may_pass(const S3Client::Request& request, const Result<S3Client::Answer>& 
   const long status = answer->status;
   if (status == 200) return !request.body.empty() && answer->body.find("<Error") != std::string::npos;
   if (status == 400) return answer->body.find("<Code>RequestTimeout<") != std::string::npos;
-  return status == 408 || status == 409 || status == 429 || (status >= 500 && status != 501);
+  // For an unconditional note, it is a lock. Its writer has no time to lose, and takes another name.
+  if (status == 409) return request.pace != S3Client::Pace::urgent || !request.header.empty();
+  return status == 408 || status == 429 || (status >= 500 && status != 501);
 }
 
 }  // namespace
