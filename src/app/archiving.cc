@@ -31,13 +31,16 @@ constexpr std::string_view without_archive_flag =
 constexpr std::string_view how_to_restore =
     "To get the archive's data instead, move the data directory away and start with --restore-if-empty";
 
-// It stands in for the archiver when --archive is missing, so that the alert and the console report that.
+// It stands in for an archiver that cannot run, so that the alert and the console report that.
 class OmittedArchive final : public archive::SecondCopy {
  public:
-  [[nodiscard]] std::optional<std::string> trouble() const override { return std::string(without_archive_flag); }
+  explicit OmittedArchive(std::string_view reason) : reason_(reason) {}
+
+  [[nodiscard]] std::optional<std::string> trouble() const override { return reason_; }
   [[nodiscard]] std::optional<std::uint64_t> mark() override { return std::nullopt; }
 
  private:
+  const std::string reason_;
   const MonotonicTime begun_ = MonotonicClock::now();
   Reading lag_{archive::lag_metric, archive::lag_metric_help,
                [this] { return std::chrono::duration<double>(MonotonicClock::now() - begun_).count(); }};
@@ -164,7 +167,13 @@ Result<std::unique_ptr<archive::SecondCopy>> start_archiver(const Settings& sett
     set_outbox_flag(path, unsent_flag, true);
     // If this fails, the missing logs show the gap.
     if (opened) opened = outbox->add_gap(time.wall_ms(), outbox->state().newest.age_ms);
-    return std::make_unique<OmittedArchive>();
+    return std::make_unique<OmittedArchive>(without_archive_flag);
+  }
+  if (!opened && opened.error().code == ErrorCode::data_damaged && !has_outbox_flag(path, replaced_flag)) {
+    log::error("the archive does not work, so new writes have no second copy", {{"reason", opened.error().message}});
+    source.release(std::nullopt);
+    set_outbox_flag(path, unsent_flag, true);
+    return std::make_unique<OmittedArchive>(opened.error().message);
   }
   if (!opened) return fail(std::move(opened.error()));
   auto bucket = open_archive(settings, false);

@@ -59,6 +59,7 @@ Result<void> Archiver::start(bool was_replaced) {
   spawn("archive-audit", &Archiver::audit);
   spawn("archive-prune", &Archiver::prune_regularly);
   await_first_upload();
+  sender_.note_serving();
   return {};
 }
 

@@ -28,6 +28,8 @@ class Sender {
 
   // Makes the check if it is due, and sends at most one object. Returns whether it has sent one.
   [[nodiscard]] Result<bool> step();
+  // From now on, the archive of another store only stops the uploads.
+  void note_serving() noexcept { is_serving_ = true; }
   [[nodiscard]] bool is_owner() const noexcept { return is_owner_; }
   [[nodiscard]] ClaimAnswerer::Role role() const noexcept;
   // These say whether the archive has ever answered a call, and whether it has ever taken a claim.
@@ -51,6 +53,8 @@ class Sender {
   std::optional<Claim> claim_;
   ObjectHead claimed_end_;  // Until the next upload, this object needs no second claim.
   bool has_found_it_emptied_ = false;
+  bool has_branched_ = false;
+  std::atomic<bool> is_serving_{false};
   std::atomic<bool> is_owner_{false};
   std::atomic<bool> is_stranger_{false};  // Another archive is in the place of its own.
   std::atomic<bool> has_reached_{false};

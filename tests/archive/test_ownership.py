@@ -44,6 +44,13 @@ def production_of(archive: Archive) -> Server:
     return server
 
 
+def assert_it_serves_through_checks(server: Server) -> None:
+    """A sender that fails looks at the archive each second."""
+    lag = metric(server, "lag_seconds")
+    until(lambda: metric(server, "lag_seconds") > lag + 4, 60, "further checks")
+    assert ask(server, "GET", "key") == b"production"
+
+
 @pytest.mark.parametrize("load", ["quiet", pytest.param("busy", marks=pytest.mark.slow)])
 def test_drills_never_stop_production(archive: Archive, load: str) -> None:
     production = production_of(archive)
@@ -188,6 +195,41 @@ def test_a_moved_directory_returns_from_another_archive_as_the_error_says(direct
     ask(server := directory.serve(data=moved), "SET", "key", "moved")
     directory.assert_equals(server)
     assert not confirmation.exists()
+
+
+@pytest.mark.slow
+def test_a_drill_does_not_stop_a_server_that_is_in_doubt(directory: Archive) -> None:
+    (production := production_of(directory)).stop()
+    moved = shutil.copytree(production.data, directory.new_path())
+    (typo := directory.new_path()).mkdir()
+    directory.start_server("--archive", typo, data=moved).stop()
+    logged(in_doubt := directory.serve(data=moved), "create the empty file outbox/CONTINUE")
+    drill = directory.serve("--restore-if-empty", "--archive-every", "20ms")
+    for _ in range(20):
+        ask(drill, "SET", "key", "drill")
+        until_archived(drill)
+    assert_it_serves_through_checks(in_doubt)
+
+
+@pytest.mark.slow
+def test_the_disk_of_another_store_is_mounted_late(directory: Archive) -> None:
+    (production := production_of(directory)).stop()
+    (other := directory.new_path()).mkdir()
+    directory.start_server("--archive", other).stop()
+    Path(directory.url).rename(directory.new_path())
+    production.restart()
+    other.rename(directory.url)
+    assert_it_serves_through_checks(production)
+
+
+def test_a_damaged_outbox_stops_only_the_archive(directory: Archive) -> None:
+    (production := production_of(directory)).stop()
+    max(production.data.glob("outbox/*/*")).write_bytes(b"")
+    before = directory.names()
+    logged(production.restart(), "remove that folder")
+    assert ask(production, "GET", "key") == b"production"
+    until(lambda: metric(production, "lag_seconds") > 1, 60, "the lag, which raises the alert")
+    assert directory.names() == before
 
 
 def test_an_archive_that_has_lost_a_takeover_is_continued(directory: Archive) -> None:
