@@ -121,7 +121,7 @@ TEST_F(RocksdbLog, AnOlderLogHasNoUnfinishedWrite) {
   const std::string copy = dir_.sub("two logs");
   std::filesystem::copy(dir_.sub("running"), copy);
   const std::filesystem::path older = log_in(copy);
-  std::ofstream(copy + "/000999.log") << std::string(disk_sector_bytes, '\0');  // its first write is unfinished
+  std::ofstream(copy + "/9" + older.filename().string()) << std::string(disk_sector_bytes, '\0');  // unfinished
   for (const std::size_t zeros_from : {4'096U, 32'768U}) {  // inside a fragment, and between two of one write
     std::ofstream(older, std::ios::binary) << log.substr(0, zeros_from) << std::string(log.size() - zeros_from, '\0');
     const auto store = open_after_backup(copy);
