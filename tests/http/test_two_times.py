@@ -19,6 +19,11 @@ def files_of(folder: Path) -> dict[Path, bytes]:
     return {path: path.read_bytes() for path in folder.iterdir()}
 
 
+def note_in(folder: Path) -> Path:
+    [note] = folder.glob("KNOWN-LOGS-*")
+    return note
+
+
 def back_up(server: Server, way: str, backup: Path) -> None:
     if way.startswith("stopped"):
         server.stop()
@@ -27,7 +32,7 @@ def back_up(server: Server, way: str, backup: Path) -> None:
     else:
         shutil.copytree(server.data, backup)
     if way.endswith("0.5.0"):
-        (backup / "KNOWN-LOGS").unlink()
+        note_in(backup).unlink()
     if way.startswith("stopped"):
         server.restart()
 
@@ -64,12 +69,12 @@ def test_a_directory_is_of_one_time(start_server: Start, tmp_path: Path, way: st
 @pytest.mark.parametrize("note_is", ["earlier", "later"])
 def test_a_copy_has_the_note_of_another_start(start_server: Start, tmp_path: Path, note_is: str) -> None:
     server, backup = start_server("--redis-port", 0), tmp_path / "backup"
-    note = server.data / "KNOWN-LOGS"
-    earlier = note.read_bytes()
+    earlier = shutil.copy(note_in(server.data), tmp_path)
     server.stop()
     ask(server.restart(), "SET", "balance", 100)
     back_up(server, "stopped", backup)
-    (backup / note.name).write_bytes(earlier if note_is == "earlier" else note.read_bytes())
+    note_in(backup).unlink()
+    shutil.copy(earlier if note_is == "earlier" else note_in(server.data), backup)
     ask(server, "SET", "balance", 50)
     server.stop()
     ask(server.restart(), "SET", "jobs", "a")
@@ -79,14 +84,19 @@ def test_a_copy_has_the_note_of_another_start(start_server: Start, tmp_path: Pat
     assert code != 0 and "two times" in printed
 
 
-@pytest.mark.parametrize("restarts", [0, 2])
+@pytest.mark.parametrize(("restarts", "has_old_note"), [(0, False), (2, False), (1, True)])
 @pytest.mark.parametrize("way", ["running, of 0.5.0", "stopped, of 0.5.0"])
-def test_a_backup_meets_another_history(start_server: Start, tmp_path: Path, way: str, restarts: int) -> None:
+def test_a_backup_meets_another_history(
+    start_server: Start, tmp_path: Path, way: str, restarts: int, has_old_note: bool
+) -> None:
     """Monday's backup was restored before, so the directory has other writes with the numbers of Tuesday's."""
     server, monday, tuesday = start_server("--redis-port", 0), tmp_path / "monday", tmp_path / "tuesday"
+    old_note = shutil.copy(note_in(server.data), tmp_path)
     back_up(server, "stopped, of 0.5.0", monday)
     ask(server, "SET", "tuesday", 1)
     back_up(server, way, tuesday)
+    if has_old_note:
+        shutil.copy(old_note, tuesday)  # 0.5.0 leaves it in place if an operator returns to that release.
     server.stop()
     shutil.rmtree(server.data)
     shutil.copytree(monday, server.data)
@@ -109,7 +119,7 @@ def test_an_older_release_has_made_both_the_backup_and_the_later_logs(start_serv
     server.stop()
     ask(server.restart(), "APPEND", "jobs", "c")
     server.kill()
-    (server.data / "KNOWN-LOGS").unlink()
+    note_in(server.data).unlink()
     shutil.copytree(backup, server.data, dirs_exist_ok=True)
     follow_the_advice(server)
     assert ask(server.restart(), "MGET", "balance", "jobs") == [b"100", b"a"]
@@ -121,7 +131,7 @@ def test_a_slow_copy_has_a_later_note(start_server: Start, tmp_path: Path) -> No
     back_up(server, "running", backup)
     for number in range(40):
         ask(server, "SET", number, bytes(500_000))
-    shutil.copy(server.data / "KNOWN-LOGS", backup)
+    shutil.copy(note_in(server.data), backup)
     server.stop()
     shutil.rmtree(server.data)
     shutil.copytree(backup, server.data)
@@ -142,8 +152,10 @@ def test_an_older_release_has_crashed_since(start_server: Start) -> None:
     """It leaves the note as it was."""
     server = start_server("--redis-port", 0)
     server.stop()
-    note = (server.data / "KNOWN-LOGS").read_bytes()
+    note = note_in(server.data)
+    text = note.read_bytes()
     ask(server.restart(), "SET", "key", "value")
     server.kill()
-    (server.data / "KNOWN-LOGS").write_bytes(note)
+    note_in(server.data).unlink()
+    note.write_bytes(text)
     assert ask(server.restart(), "GET", "key") == b"value"

@@ -36,7 +36,8 @@ tl::unexpected<Error> damaged_directory(const fs::path& path, const std::string&
 bool harmless_before_creation(std::string_view name) {
   return name == "LOCK" || name == "IDENTITY" || name.starts_with("SYNCED") || name == "lost+found" ||
          name.starts_with("LOG") || name.starts_with("MANIFEST-") || name.starts_with("OPTIONS-") ||
-         name.ends_with(".dbtmp") || name.starts_with(known_logs_file) || name == refused_file;
+         name.ends_with(".dbtmp") || name.starts_with(known_logs_prefix) || name == unfinished_note_file ||
+         name == refused_file;
 }
 
 struct SilentLogger final : rocksdb::Logger {
@@ -137,9 +138,11 @@ Result<bool> holds_database(const std::string& path) {
   }
   std::string foreign;
   bool data = false;
+  bool has_note = false;
   for (fs::directory_iterator entry(path, error), end; !error && entry != end; entry.increment(error)) {
     const std::string name = entry->path().filename().string();
     if (name == "CURRENT") return true;
+    has_note = has_note || name.starts_with(known_logs_prefix);
     if (name.ends_with(".sst") || name.ends_with(".log")) {
       data = true;
     } else if (!harmless_before_creation(name)) {
@@ -148,7 +151,7 @@ Result<bool> holds_database(const std::string& path) {
   }
   if (error) return unfit(path, "cannot be read: " + error.message());
   // A server leaves files of its own beside the database, such as PORTS.
-  const bool was_served = data && fs::exists(fs::path(path) / known_logs_file, error);
+  const bool was_served = data && has_note;
   if (!foreign.empty() && !was_served) {
     return unfit(path, "holds other files (such as '" + foreign +
                            "') and no Armazém database. Choose an empty directory or one that does not exist yet");

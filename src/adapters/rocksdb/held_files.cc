@@ -184,11 +184,11 @@ Result<std::vector<std::string>> database_files(const std::string& directory) {
   for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
        entry.increment(error)) {
     std::string name = entry->path().filename();
-    if (is_numbered_file(name)) names.push_back(std::move(name));
+    if (is_numbered_file(name) || name.starts_with(known_logs_prefix)) names.push_back(std::move(name));
   }
   if (error) return fail(ErrorCode::precondition, "data directory '" + directory + "': " + error.message());
   // A listing may miss a file that is being replaced.
-  names.insert(names.end(), {"CURRENT", "IDENTITY", "SYNCED", known_logs_file});
+  names.insert(names.end(), {"CURRENT", "IDENTITY", "SYNCED"});
   return names;
 }
 

@@ -33,10 +33,20 @@ std::string text_of(const FileNumbers& numbers) {
   return std::to_string(crc32c({text})) + text;
 }
 
-// A missing or damaged note has no numbers.
-FileNumbers read_note(const fs::path& directory, rocksdb::Env& env) {
+std::set<std::string> find_notes(const fs::path& directory, rocksdb::Env& env) {
+  std::vector<std::string> names;
+  env.GetChildren(directory, &names).PermitUncheckedError();  // RocksDB lists it, too, and reports a failure.
+  std::set<std::string> paths;
+  for (const std::string& name : names) {
+    if (name.starts_with(known_logs_prefix)) paths.insert(directory / name);
+  }
+  return paths;
+}
+
+// A damaged note has no numbers.
+FileNumbers read_note(const std::string& path, rocksdb::Env& env) {
   std::string text;
-  rocksdb::ReadFileToString(&env, directory / known_logs_file, &text).PermitUncheckedError();
+  rocksdb::ReadFileToString(&env, path, &text).PermitUncheckedError();
   std::uint32_t checksum = 0;
   FileNumbers numbers;
   std::istringstream(text) >> checksum >> numbers.first >> numbers.last;
@@ -61,16 +71,18 @@ class NotingFiles final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus note(const fs::path& directory, std::uint64_t number) {
     const MutexLock lock(mutex_);
     made_ = {std::min(made_.first, number), std::max(made_.last, number)};
-    const std::string path = directory / known_logs_file;
+    if (name_.empty()) name_ = known_logs_prefix + std::to_string(number);
+    const std::string unfinished = directory / unfinished_note_file;
     constexpr bool synced = true;
-    rocksdb::IOStatus status = rocksdb::WriteStringToFile(target(), text_of(made_), path + ".new", synced);
-    if (status.ok()) status = target()->RenameFile(path + ".new", path, {}, nullptr);
+    rocksdb::IOStatus status = rocksdb::WriteStringToFile(target(), text_of(made_), unfinished, synced);
+    if (status.ok()) status = target()->RenameFile(unfinished, directory / name_, {}, nullptr);
     std::unique_ptr<rocksdb::FSDirectory> opened;
     if (status.ok()) status = target()->NewDirectory(directory, {}, &opened, nullptr);
     return status.ok() ? opened->Fsync({}, nullptr) : status;
   }
 
   Mutex mutex_;
+  std::string name_ GUARDED_BY(mutex_);
   FileNumbers made_ GUARDED_BY(mutex_);
 };
 
@@ -108,25 +120,27 @@ std::shared_ptr<rocksdb::FileSystem> with_known_logs(const std::shared_ptr<rocks
 // RocksDB continues behind the highest number of any file that it finds.
 rocksdb::Status open_with_new_numbers(const std::string& path, Engine& engine) {
   const std::string marker = path + "/" + std::to_string(engine.env->NowMicros() / 1000) + ".dbtmp";
+  const std::set<std::string> earlier = find_notes(path, *engine.env);
   rocksdb::Status status = rocksdb::WriteStringToFile(engine.env.get(), "", marker);
   if (status.ok()) {
     status = rocksdb::DB::Open(engine.settings, path, engine.wanted, &engine.families, OpenedInto(engine.db));
   }
   engine.env->DeleteFile(marker).PermitUncheckedError();  // RocksDB may have done so.
+  // Only the last opening that has succeeded can have logs with writes that the tables lack.
+  for (const std::string& note : find_notes(path, *engine.env)) {
+    if (earlier.contains(note) == status.ok()) engine.env->DeleteFile(note).PermitUncheckedError();
+  }
   return status;
 }
 
 ReplayedLogs::ReplayedLogs(std::string path, const Engine& unopened)
-    : path_(std::move(path)),
-      env_(*unopened.env),
-      noted_(read_note(path_, env_)),
-      is_manifest_noted_(noted_.contains(manifest_number(current_manifest(env_, path_)))) {
+    : path_(std::move(path)), env_(*unopened.env), manifest_(manifest_number(current_manifest(env_, path_))) {
+  for (const std::string& note : find_notes(path_, env_)) notes_.push_back(read_note(note, env_));
   if (const auto last = last_sequence_of_tables(path_, unopened)) first_sequence_max_ = *last + 1;
 }
 
 // A batch begins with its sequence number, in eight bytes.
-rocksdb::WalFilter::WalProcessingOption ReplayedLogs::LogRecordFound(unsigned long long /*number*/,
-                                                                     const std::string& name,
+rocksdb::WalFilter::WalProcessingOption ReplayedLogs::LogRecordFound(unsigned long long number, const std::string& name,
                                                                      const rocksdb::WriteBatch& batch,
                                                                      rocksdb::WriteBatch* /*other*/,
                                                                      bool* /*is_changed*/) {
@@ -135,7 +149,10 @@ rocksdb::WalFilter::WalProcessingOption ReplayedLogs::LogRecordFound(unsigned lo
       std::uint64_t{little_endian(bytes.substr(4, 4))} << 32 | little_endian(bytes.substr(0, 4));
   const std::string log = name.substr(name.rfind('/') + 1);
   const bool follows = next_sequence_ ? sequence == *next_sequence_ : sequence <= first_sequence_max_;
-  if (!follows || noted_.contains(log_number(log)) != is_manifest_noted_) {
+  const auto separates = [this, number](const FileNumbers& noted) {
+    return noted.contains(number) != noted.contains(manifest_);
+  };
+  if (!follows || std::ranges::any_of(notes_, separates)) {
     withheld_.insert(log);
     return WalProcessingOption::kIgnoreCurrentRecord;
   }

@@ -3,8 +3,8 @@
 // RocksDB replays every log that it finds. If a backup is unpacked over the directory, later logs survive beside the
 // backup's tables, and the result is a state that never existed.
 //
-// So each opening numbers its files by the clock, and notes the range of its manifests and logs in KNOWN-LOGS. A log is
-// replayed only if that range has both it and the current manifest, or neither, as after an earlier release has run.
+// So each opening numbers its files by the clock, and notes the range of its manifests and logs in a file of its own, which
+// no earlier backup can overwrite. A log is not replayed if a range has it but not the current manifest, or the reverse.
 // Each batch must also begin where the last one ended, and the first may leave no gap behind the tables.
 #pragma once
 
@@ -16,6 +16,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "core/result.h"
 
@@ -23,9 +24,10 @@ namespace armazem::rocks {
 
 struct Engine;
 
-inline constexpr const char* known_logs_file = "KNOWN-LOGS";
+inline constexpr const char* known_logs_prefix = "KNOWN-LOGS-";
+inline constexpr const char* unfinished_note_file = "KNOWN-LOGS.new";
 
-// Writes that file before each new log or manifest. The result is for one opening.
+// Writes the note before each new log or manifest. The result is for one opening.
 [[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_known_logs(const std::shared_ptr<rocksdb::FileSystem>& base);
 
 // Opens the database for writing. The numbers of its new files count from the time in milliseconds, so that two copies
@@ -57,8 +59,8 @@ class ReplayedLogs final : public rocksdb::WalFilter {
  private:
   const std::string path_;
   rocksdb::Env& env_;
-  const FileNumbers noted_;
-  const bool is_manifest_noted_;
+  const std::uint64_t manifest_;
+  std::vector<FileNumbers> notes_;
   std::uint64_t first_sequence_max_ = UINT64_MAX;
   std::set<std::string> withheld_;
   std::optional<std::uint64_t> next_sequence_;
