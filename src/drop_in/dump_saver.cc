@@ -190,7 +190,7 @@ DumpSaver::DumpSaver(Store& store, ChangeLog& changes, SaverOptions options)
     : store_(store),
       changes_(changes),
       options_(std::move(options)),
-      state_{options_.files.folder, options_.files.dump} {
+      state_{options_.files.folder, options_.files.dump, options_.files.is_append_only} {
   const std::optional<FileStamp> dump = stamp_of(options_.files.folder / options_.files.dump).value_or(std::nullopt);
   state_.saved_at_seconds = dump ? dump->written_ns / 1'000'000'000 : SystemTime().wall_ms() / 1000;
   remove_unfinished();
@@ -215,19 +215,6 @@ std::shared_ptr<const DumpSaver::Progress> DumpSaver::begin() {
 DumpSaver::State DumpSaver::state() const {
   const MutexLock lock(mutex_);
   return state_;
-}
-
-void DumpSaver::outdate_log() {
-  if (!is_log_outdated_.exchange(true)) running_.start(loops_[0], note_outdated_log());
-}
-
-Task<void> DumpSaver::note_outdated_log() {
-  if (find_unused_logs(options_.files).empty()) co_return;
-  StoreNote note = StoreNote::read(options_.store);
-  note.log_lacks_save = true;
-  if (auto noted = note.write(options_.store); !noted) {
-    log::error("a start with --appendonly yes may load the old log", {{"reason", noted.error().message}});
-  }
 }
 
 Task<void> DumpSaver::run(std::shared_ptr<Progress> progress) {

@@ -37,19 +37,16 @@ class DumpSaver final : public resp::Saver {
 
   std::shared_ptr<const Progress> begin() override;
   [[nodiscard]] State state() const override;
-  void outdate_log() override;
 
  private:
   Task<void> run(std::shared_ptr<Progress> progress);
   Task<Result<void>> save(Progress& progress);
-  Task<void> note_outdated_log();
   void remove_unfinished() const;
 
   Store& store_;
   ChangeLog& changes_;
   const SaverOptions options_;
   std::atomic<bool> is_closing_{false};
-  std::atomic<bool> is_log_outdated_{false};
   mutable Mutex mutex_;
   State state_ GUARDED_BY(mutex_);
   io::LoopGroup loops_{"save", 1};  // It serves no client, so it may block.

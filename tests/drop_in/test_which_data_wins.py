@@ -192,8 +192,21 @@ def test_a_dump_that_was_restored_without_appendonly_stays(volume: Volume) -> No
     visit(volume, "good", "SET a bad; SAVE", *AOF)
     volume.dump.unlink()
     volume.dump.write_bytes(backup)
-    visit(volume, "good", "CONFIG SET appendonly yes")
-    visit(volume, "good", "PING", *AOF)
+    visit(volume, "good")
+    visit(volume, "good", "CONFIG SET appendonly no; CONFIG SET appendonly yes", *AOF)
+
+
+def test_a_dump_with_its_old_date_is_restored_as_on_redis(volume: Volume, tmp_path: Path) -> None:
+    volume.fill("SET a good", *AOF)
+    backup = shutil.copy2(volume.dump, tmp_path)
+    volume.fill("SET a bad", *AOF)
+    shutil.copy2(backup, volume.dump)
+    with volume.ours() as redis:
+        assert "move any old log away" in redis("CONFIG", "SET", "appendonly", "yes").text
+    (volume.path / "appendonlydir").rename(tmp_path / "old")
+    visit(volume, "good", "SAVE", *AOF)
+    with volume.theirs(*AOF) as redis:
+        assert redis("GET", "a") == b"good"
 
 
 def test_a_restored_dump_is_not_undone_by_a_log_that_the_store_knows_in_part(volume: Volume) -> None:
@@ -205,15 +218,6 @@ def test_a_restored_dump_is_not_undone_by_a_log_that_the_store_knows_in_part(vol
     volume.dump.write_bytes(backup)
     volume.dump.touch()
     visit(volume, "good")
-    visit(volume, "good", "PING", *AOF, ARMAZEM_KEEP=volume.choice("armazem", *AOF))
-
-
-def test_a_dump_with_its_old_date_is_restored_as_on_redis(volume: Volume, tmp_path: Path) -> None:
-    volume.fill("SET a good", *AOF)
-    backup = shutil.copy2(volume.dump, tmp_path)
-    volume.fill("SET a bad", *AOF)
-    shutil.copy2(backup, volume.dump)
-    visit(volume, "good", "CONFIG SET appendonly yes")
     visit(volume, "good", "PING", *AOF, ARMAZEM_KEEP=volume.choice("armazem", *AOF))
 
 

@@ -15,6 +15,7 @@ class Saver {
   struct State {
     std::string folder;
     std::string file_name;
+    bool writes_log = false;  // The server was started with appendonly yes.
     bool is_saving = false;
     std::uint64_t saves = 0;  // This many have succeeded.
     std::uint64_t saved_at_seconds = 0;  // Without a dump, it is the time of the start, as in Redis.
@@ -34,8 +35,6 @@ class Saver {
   // Returns null if one is being written. The dump has every write that was answered before this call.
   virtual std::shared_ptr<const Progress> begin() = 0;
   [[nodiscard]] virtual State state() const = 0;
-  // A client has turned appendonly on. Redis would now rewrite its log, so the old one must not win at the next start.
-  virtual void outdate_log() = 0;
 };
 
 }  // namespace armazem::resp

@@ -97,6 +97,13 @@ std::optional<SettingValues> parse_config_set(Session& session, Arguments pairs,
       return refuse("ERR CONFIG SET is not supported for this value of '" + name + "': " + std::string(advice));
     }
   }
+  // Redis would write its log now, and later load that. Here it would stay old or missing.
+  const bool wants_log = changed.contains("appendonly") && changed.at("appendonly") == "yes";
+  if (const Saver* const saver = session.services.saver; wants_log && saver != nullptr && !saver->state().writes_log) {
+    return refuse(failed_setting_error("appendonly",
+                                       "every write is durable already. To let SAVE write a log for Redis, move any "
+                                       "old log away, and start again with --appendonly yes"));
+  }
   if (session.identity.may_somewhere(Right::admin, "config")) return changed;
   return refuse(no_permission_for_command("config|set", "'admin'"));
 }
@@ -110,10 +117,6 @@ Task<std::optional<std::string>> change_settings(Session& session, SettingValues
       co_await call_store(session, [&](Deadline until) { return settings.change(changed, until); }, retry);
   if (!done) co_return store_error(session, done.error());
   if (!*done) co_return std::string(upgrade_before_messages);
-  const auto append_only = changed.find("appendonly");
-  if (session.services.saver != nullptr && append_only != changed.end() && append_only->second == "yes") {
-    session.services.saver->outdate_log();
-  }
   for (const auto& [name, value] : changed) {
     if (before.contains(name) || name == notification_setting || name == timeout_setting) continue;
     log::info("this setting of CONFIG SET has no effect here", {{"setting", name}});
