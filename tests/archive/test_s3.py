@@ -105,6 +105,16 @@ def test_a_bucket_that_forbids_overwriting_and_deleting(archive_at, status, code
     assert ask(archive.serve("--restore-if-empty"), "GET", "key") == b"after"
 
 
+def test_a_claim_reaches_the_name_that_0_5_0_reads_after_a_conflict(archive_at):
+    storage, conflicts = CarelessStorage(None), [answer(409, b"<Error><Code>OperationAborted</Code></Error>")]
+    archive = archive_at(
+        lambda call: conflicts.pop() if conflicts and re.match(rb"PUT \S+/armazem-claim ", call) else storage(call)
+    )
+    archive.serve().stop()
+    archive.serve("--restore-if-empty")
+    assert not conflicts and "x/armazem-claim" in storage.objects
+
+
 def test_a_restore_waits_through_a_passing_error(archive_at):
     storage, failures = CarelessStorage(None), []
     archive = archive_at(lambda call: failures.pop() if failures and re.match(rb"GET \S+/x/", call) else storage(call))
