@@ -64,7 +64,7 @@ std::filesystem::path path_of_refusal(const std::string& data) { return std::fil
 }
 
 [[noreturn]] void end_as_replaced(const std::string& data, const Error& why) {
-  set_outbox_flag(data, replaced_flag, true);
+  if (why.message != archive::of_other_store) set_outbox_flag(data, replaced_flag, true);  // A typo proves no rival.
   set_outbox_flag(data, continue_flag, false);
   if (archive::is_refusal(why)) end_as_refused(data, why.message);
   const std::string advice =
@@ -169,9 +169,9 @@ Result<std::unique_ptr<archive::SecondCopy>> start_archiver(const Settings& sett
     if (opened) opened = outbox->add_gap(time.wall_ms(), outbox->state().newest.age_ms);
     return std::make_unique<OmittedArchive>(without_archive_flag);
   }
-  if (!opened && opened.error().code == ErrorCode::data_damaged && !has_outbox_flag(path, replaced_flag)) {
+  if (!opened && !has_outbox_flag(path, replaced_flag)) {
     log::error("the archive does not work, so new writes have no second copy", {{"reason", opened.error().message}});
-    source.release(std::nullopt);
+    source.release(std::nullopt);  // If the outbox can be read again, the missing logs show the gap.
     set_outbox_flag(path, unsent_flag, true);
     return std::make_unique<OmittedArchive>(opened.error().message);
   }

@@ -62,8 +62,10 @@ void check_api_keys(const Settings& settings, const TimeSource& time, Findings& 
   }
   if (settings.keys_file.empty()) {
     if (settings.has_password()) return findings.ok("access", "clients need the password");
-    const bool has_folder = settings.store == StoreKind::rocksdb;
-    const std::string caveat = has_folder ? " with these settings; no server runs on " + settings.rocksdb.path : "";
+    const std::string& data = settings.rocksdb.path;
+    const std::string caveat = settings.store == StoreKind::rocksdb
+                                   ? " with these settings; no running server has noted its ports in " + data
+                                   : "";
     if (!settings.without_keys) return findings.ok("access", "no API keys, and only this machine can connect" + caveat);
     return findings.note("access", "no API keys: everybody who can reach the port can read and write",
                          "Make sure that only a proxy that authenticates can reach it");

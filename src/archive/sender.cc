@@ -98,7 +98,7 @@ Result<void> Sender::check() {
   }
   outbox_.note_lost(*lost);
   is_owner_ = !claim_;
-  is_stranger_ = has_branched_ = false;
+  is_stranger_ = false;
   next_check_ = time_.now() + check_interval;
   return {};
 }
@@ -138,13 +138,10 @@ Result<void> Sender::check_end(const Outbox::State& state, std::uint64_t from) {
   if (!holds_end) return fail(holds_end.error());
   // Only a successor stops a server that serves. With a wrong mount, it waits for its archive.
   const ErrorCode code = is_owner_ || is_serving_ ? ErrorCode::unavailable : ErrorCode::precondition;
-  Standing standing = standing_of(end, state.sent.number != 0 ? state.sent : state.newest, *holds_end, identity_);
-  // Whoever continues the history that this directory has left is not its successor, however far they get.
-  if (has_branched_ && standing == Standing::replaced) standing = Standing::branched;
-  has_branched_ = standing == Standing::branched;
+  const Standing standing = standing_of(end, state.sent.number != 0 ? state.sent : state.newest, *holds_end, identity_);
   if (standing == Standing::other_store || standing == Standing::branched) is_stranger_ = true;
   switch (standing) {
-    case Standing::other_store: return fail(code, "the archive belongs to another store");
+    case Standing::other_store: return fail(code, of_other_store);
     case Standing::branched:
       return fail(ErrorCode::unavailable,
                   "this data directory has left the archive and has used another one since, so it may be a copy, and "

@@ -20,6 +20,8 @@
 
 namespace armazem::archive {
 
+inline constexpr const char* of_other_store = "the archive belongs to another store";
+
 class Sender {
  public:
   // All must outlive it.
@@ -53,7 +55,6 @@ class Sender {
   std::optional<Claim> claim_;
   ObjectHead claimed_end_;  // Until the next upload, this object needs no second claim.
   bool has_found_it_emptied_ = false;
-  bool has_branched_ = false;
   std::atomic<bool> is_serving_{false};
   std::atomic<bool> is_owner_{false};
   std::atomic<bool> is_stranger_{false};  // Another archive is in the place of its own.

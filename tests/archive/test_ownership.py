@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from support.archives import Archive, ask, logged, metric, until_archived
-from support.server import Server
+from support.server import Server, run_to_exit
 from support.wait import until
 
 ROUNDS = int(os.environ.get("ARMAZEM_ARCHIVE_ROUNDS", "2"))
@@ -42,13 +42,6 @@ def production_of(archive: Archive) -> Server:
     ask(server, "SET", "key", "production")
     until_archived(server)
     return server
-
-
-def assert_it_serves_through_checks(server: Server) -> None:
-    """A sender that fails looks at the archive each second."""
-    lag = metric(server, "lag_seconds")
-    until(lambda: metric(server, "lag_seconds") > lag + 4, 60, "further checks")
-    assert ask(server, "GET", "key") == b"production"
 
 
 @pytest.mark.parametrize("load", ["quiet", pytest.param("busy", marks=pytest.mark.slow)])
@@ -198,17 +191,26 @@ def test_a_moved_directory_returns_from_another_archive_as_the_error_says(direct
 
 
 @pytest.mark.slow
-def test_a_drill_does_not_stop_a_server_that_is_in_doubt(directory: Archive) -> None:
+def test_a_successor_ends_a_server_that_is_in_doubt(directory: Archive) -> None:
     (production := production_of(directory)).stop()
     moved = shutil.copytree(production.data, directory.new_path())
     (typo := directory.new_path()).mkdir()
     directory.start_server("--archive", typo, data=moved).stop()
     logged(in_doubt := directory.serve(data=moved), "create the empty file outbox/CONTINUE")
-    drill = directory.serve("--restore-if-empty", "--archive-every", "20ms")
+    successor = directory.serve("--restore-if-empty", "--archive-every", "20ms")
     for _ in range(20):
-        ask(drill, "SET", "key", "drill")
-        until_archived(drill)
-    assert_it_serves_through_checks(in_doubt)
+        ask(successor, "SET", "key", "successor")
+        until_archived(successor)
+    assert in_doubt.process.wait(60) == 2
+
+
+def test_the_url_of_another_store_leaves_no_mark(directory: Archive) -> None:
+    (production := production_of(directory)).stop()
+    (other := directory.new_path()).mkdir()
+    directory.start_server("--archive", other).stop()
+    assert run_to_exit("serve", "--port", 0, "--data", production.data, "--archive", other)[0] == 2
+    Path(directory.url).rename(directory.new_path())
+    assert ask(production.restart(), "GET", "key") == b"production"
 
 
 @pytest.mark.slow
@@ -219,14 +221,17 @@ def test_the_disk_of_another_store_is_mounted_late(directory: Archive) -> None:
     Path(directory.url).rename(directory.new_path())
     production.restart()
     other.rename(directory.url)
-    assert_it_serves_through_checks(production)
+    lag = metric(production, "lag_seconds")
+    until(lambda: metric(production, "lag_seconds") > lag + 4, 60, "the checks, which come each second")
+    assert ask(production, "GET", "key") == b"production"
 
 
-def test_a_damaged_outbox_stops_only_the_archive(directory: Archive) -> None:
+@pytest.mark.parametrize("damage", [': > "$0"', 'rm "$0"; ln -s "$0" "$0"'], ids=["cut", "unreadable"])
+def test_a_damaged_outbox_stops_only_the_archive(directory: Archive, damage: str) -> None:
     (production := production_of(directory)).stop()
-    max(production.data.glob("outbox/*/*")).write_bytes(b"")
+    subprocess.run(["sh", "-ec", damage, max(production.data.glob("outbox/*/*"))], check=True)
     before = directory.names()
-    logged(production.restart(), "remove that folder")
+    logged(production.restart(), "new writes have no second copy")
     assert ask(production, "GET", "key") == b"production"
     until(lambda: metric(production, "lag_seconds") > 1, 60, "the lag, which raises the alert")
     assert directory.names() == before

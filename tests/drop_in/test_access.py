@@ -55,7 +55,7 @@ def test_only_a_yes_opens_the_port(volume: Volume, word: str) -> None:
 
 
 def test_doctor_says_that_it_has_not_found_the_server(tmp_path: Path) -> None:
-    assert f"no server runs on {tmp_path}" in doctor("--data", tmp_path).text("ok server access")
+    assert f"noted its ports in {tmp_path}" in doctor("--data", tmp_path).text("ok server access")
 
 
 def test_variables_that_refuse_nobody(volume: Volume) -> None:
