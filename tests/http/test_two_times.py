@@ -111,6 +111,14 @@ def test_a_backup_meets_another_history(
     assert ask(server.restart(), "KEYS", "*") == [b"tuesday"]
 
 
+def test_two_copies_share_no_name_after_a_clock_that_was_ahead(start_server: Start, tmp_path: Path) -> None:
+    (server := start_server()).stop()
+    (server.data / f"{2**42}.dbtmp").touch()  # A start in the year 2109 leaves the same numbers.
+    server.restart().stop()
+    copy = start_server(data=shutil.copytree(server.data, tmp_path / "copy"))
+    assert max(server.restart().data.glob("*.log")).name != max(copy.data.glob("*.log")).name
+
+
 def test_an_older_release_has_made_both_the_backup_and_the_later_logs(start_server: Start, tmp_path: Path) -> None:
     server, backup = start_server("--redis-port", 0), tmp_path / "backup"
     ask(server, "MSET", "balance", 100, "jobs", "a")

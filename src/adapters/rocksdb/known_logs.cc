@@ -14,6 +14,7 @@
 #include "adapters/rocksdb/opened_into.h"
 #include "core/calendar.h"
 #include "core/mutex.h"
+#include "core/random_numbers.h"
 #include "core/text.h"
 
 namespace armazem::rocks {
@@ -106,6 +107,14 @@ std::optional<std::uint64_t> last_sequence_of_tables(const std::string& path, co
   return std::unique_ptr<rocksdb::DB>(db)->GetLatestSequenceNumber();
 }
 
+// If the clock is behind the files, all copies of the directory would go on with the same numbers.
+std::uint64_t first_new_number(const std::string& path, rocksdb::Env& env) {
+  constexpr std::uint64_t leap_max = std::uint64_t{1} << 30;
+  const std::uint64_t now_us = env.NowMicros();
+  const std::uint64_t last = manifest_number(current_manifest(env, path));
+  return now_us / 1000 > last ? now_us / 1000 : last + nth_random_number(now_us, 1) % leap_max;
+}
+
 std::string date_of_file(const fs::path& path, rocksdb::Env& env) {
   std::uint64_t seconds = 0;
   return env.GetFileModificationTime(path, &seconds).ok() ? rfc3339(seconds * 1000) : "an unknown time";
@@ -119,7 +128,7 @@ std::shared_ptr<rocksdb::FileSystem> with_known_logs(const std::shared_ptr<rocks
 
 // RocksDB continues behind the highest number of any file that it finds.
 rocksdb::Status open_with_new_numbers(const std::string& path, Engine& engine) {
-  const std::string marker = path + "/" + std::to_string(engine.env->NowMicros() / 1000) + ".dbtmp";
+  const std::string marker = path + "/" + std::to_string(first_new_number(path, *engine.env)) + ".dbtmp";
   const std::set<std::string> earlier = find_notes(path, *engine.env);
   rocksdb::Status status = rocksdb::WriteStringToFile(engine.env.get(), "", marker);
   if (status.ok()) {
