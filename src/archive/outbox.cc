@@ -80,10 +80,13 @@ void Outbox::note_unchanged(std::uint64_t age_ms) {
 }
 
 Result<SealedObject> Outbox::next() const {
-  const std::uint64_t number = state().sent.number + 1;
+  const ObjectHead sent = state().sent;
+  const std::uint64_t number = sent.number + 1;
   auto bytes = files_.read(number, Bucket::whole);
   if (!bytes) return outbox_error(bytes.error());
   Result<ObjectHead> head = *bytes ? verify_object(number, **bytes) : bad_object(number, "is missing");
+  // A backup that was unpacked over the directory leaves the objects of another time.
+  if (head && head->previous_hash != sent.hash) head = bad_object(number, "does not continue the one before it");
   if (!head) return outbox_error(head.error());
   return SealedObject{std::move(*head), std::move(**bytes)};
 }

@@ -237,6 +237,24 @@ def test_a_damaged_outbox_stops_only_the_archive(directory: Archive, damage: str
     assert directory.names() == before
 
 
+@pytest.mark.slow
+def test_an_outbox_of_two_times_is_not_sent(directory: Archive) -> None:
+    (production := production_of(directory)).stop()
+    away = Path(directory.url).rename(directory.new_path())
+    other = directory.serve(data=shutil.copytree(production.data, directory.new_path()))
+    other.kill()
+    for server in production, other, other, other, other:
+        count = len(list(server.data.glob("outbox/*/*"))) + 1
+        ask(server.restart(), "SET", "key", "later")
+        until(lambda s=server, n=count: len(list(s.data.glob("outbox/*/*"))) >= n, 60, "an object")
+        server.kill()
+    for file in sorted(other.data.glob("outbox/*/*"))[len(list(production.data.glob("outbox/*/*"))) :]:
+        shutil.copy(file, production.data / file.relative_to(other.data))
+    away.rename(directory.url)
+    logged(production.restart(), "does not continue the one before it")
+    assert (0, b"key") in directory.content()
+
+
 def test_an_archive_that_has_lost_a_takeover_is_continued(directory: Archive) -> None:
     production_of(directory).stop()
     before = directory.names()
