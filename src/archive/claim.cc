@@ -8,6 +8,7 @@
 namespace armazem::archive {
 
 Result<Ownership::State> Claim::step() {
+  if (notes_.claim.try_again()) ownership_.note_failure();  // The silence so far proves nothing.
   Result<void> done = observe();
   if (done && ownership_.state() == Ownership::State::claiming) {
     done = notes_.claim.write(name_ + std::to_string(++texts_));
@@ -51,9 +52,9 @@ Result<void> ClaimAnswerer::step(const std::function<Role()>& current_role) {
   MutexLock reading(mutex_);
   const bool is_open = !claim->empty() && (*claim != answered_ || is_owner != was_owner_);
   reading.unlock();
-  if (is_open) {
-    if (auto written = (is_owner ? notes_.answer : notes_.of_candidate).write(*claim); !written) return written;
-  }
+  Note& note = is_owner ? notes_.answer : notes_.of_candidate;
+  if (!is_open) note.try_again();
+  if (auto written = is_open ? note.write(*claim) : Result<void>(); !written) return written;
   const MutexLock writing(mutex_);
   // The claim that a new owner finds is an old one, or its own.
   if (is_open && was_owner_) log::warn("another server has asked for the archive; this one keeps it while it runs");

@@ -6,6 +6,7 @@ namespace armazem::archive {
 namespace {
 
 constexpr int note_names_tried_max = 16;  // Each one that is taken means that another server writes at this moment.
+constexpr int overwrites_tried_max = 25;  // A claim is decided in fewer steps.
 
 }  // namespace
 
@@ -17,6 +18,10 @@ Result<std::string> Note::read() {
 
 Result<void> Note::write(std::string_view text) {
   Result<bool> is_written = bucket_.write_note(name_, text);
+  MutexLock lock(mutex_);
+  refused_ = text;
+  tries_left_ = is_written && !*is_written ? overwrites_tried_max : 0;
+  lock.unlock();
   if (is_written && !*is_written) {
     if (const Result<std::string> found = read_newest(); !found) return fail(found.error());
   }
@@ -26,6 +31,18 @@ Result<void> Note::write(std::string_view text) {
     is_written = bucket_.create_note(numbered(newest + static_cast<std::uint64_t>(tried)), text);
   }
   return is_written ? Result<void>() : fail(std::move(is_written.error()));
+}
+
+bool Note::try_again() {
+  MutexLock reading(mutex_);
+  if (tries_left_ == 0) return false;
+  --tries_left_;
+  const std::string text = refused_;
+  reading.unlock();
+  if (!bucket_.write_note(name_, text).value_or(false)) return false;
+  const MutexLock writing(mutex_);
+  if (refused_ == text) tries_left_ = 0;
+  return true;
 }
 
 std::string Note::numbered(std::uint64_t number) const { return std::string(name_) + "-" + std::to_string(number); }

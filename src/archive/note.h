@@ -1,7 +1,7 @@
 // A text that servers leave for each other in the archive. It needs no more of the storage than the objects do.
 //
-// It is written over its last text, where 0.5.0 looks for it. If the storage forbids that, each text is created under the
-// next free name: NAME-1, NAME-2, and so on. A reader gets both.
+// It is written over its last text, where 0.5.0 looks for it. If the storage refuses that, the text is created under the
+// next free name: NAME-1, NAME-2, and so on. A reader gets both. The refusal may pass, so the writer goes on trying.
 //
 // Thread rule: any thread, several at once.
 #pragma once
@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/mutex.h"
 #include "ports/bucket.h"
 
 namespace armazem::archive {
@@ -23,6 +24,8 @@ class Note {
   // The result contains the text that was written last, and is empty if there is none.
   [[nodiscard]] Result<std::string> read();
   [[nodiscard]] Result<void> write(std::string_view text);
+  // Call it at each step. Returns true if the last text has only now reached the name that 0.5.0 reads.
+  bool try_again();
 
  private:
   [[nodiscard]] std::string numbered(std::uint64_t number) const;
@@ -32,6 +35,9 @@ class Note {
   Bucket& bucket_;
   const std::string_view name_;
   std::atomic<std::uint64_t> newest_{0};  // The next search begins here.
+  Mutex mutex_;
+  std::string refused_ GUARDED_BY(mutex_);
+  int tries_left_ GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace armazem::archive

@@ -46,7 +46,7 @@ class Bucket {
   virtual Result<void> remove(std::uint64_t number) = 0;
   // The name of a note begins with a letter. An absent note reads as empty, and a written one must not be empty.
   virtual Result<std::string> read_note(std::string_view name) = 0;
-  // Returns false, and changes nothing, if the storage forbids a write that could replace something.
+  // Returns false, and changes nothing, if the storage refuses it. It may forbid every write that could replace something.
   virtual Result<bool> write_note(std::string_view name, std::string_view text) = 0;
   // It works wherever `create` does. Returns false, and changes nothing, if the name is taken.
   virtual Result<bool> create_note(std::string_view name, std::string_view text) = 0;

@@ -13,6 +13,7 @@ from support.archives import ask, until_archived
 from support.minio import CREDENTIALS, KEY_ID, SECRET
 from support.mock_s3 import answer
 from support.server import binary, child_environment
+from support.wait import until
 
 
 def test_the_contract_of_buckets(s3):
@@ -105,14 +106,18 @@ def test_a_bucket_that_forbids_overwriting_and_deleting(archive_at, status, code
     assert ask(archive.serve("--restore-if-empty"), "GET", "key") == b"after"
 
 
-def test_a_claim_reaches_the_name_that_0_5_0_reads_after_a_conflict(archive_at):
-    storage, conflicts = CarelessStorage(None), [answer(409, b"<Error><Code>OperationAborted</Code></Error>")]
-    archive = archive_at(
-        lambda call: conflicts.pop() if conflicts and re.match(rb"PUT \S+/armazem-claim ", call) else storage(call)
-    )
-    archive.serve().stop()
-    archive.serve("--restore-if-empty")
-    assert not conflicts and "x/armazem-claim" in storage.objects
+@pytest.mark.parametrize(("name", "status"), [("claim", 409), ("answer", 403)])
+def test_a_note_reaches_the_name_that_0_5_0_reads_after_passing_refusals(archive_at, name, status):
+    storage, refusals = CarelessStorage(None), [answer(status, b"<Error><Code>Passing</Code></Error>")] * 3
+    is_its_put = re.compile(rb"PUT \S+/armazem-%s " % name.encode()).match
+    archive = archive_at(lambda call: refusals.pop() if refusals and is_its_put(call) else storage(call))
+    server = archive.serve()
+    if name == "claim":
+        server.stop()
+        archive.serve("--restore-if-empty")
+    else:
+        storage.objects["x/armazem-claim"] = b"of 0.5.0"
+    until(lambda: f"x/armazem-{name}" in storage.objects, 60, "the note")
 
 
 def test_a_restore_waits_through_a_passing_error(archive_at):

@@ -140,7 +140,8 @@ class S3Bucket final : public Bucket {
 
   // Each storage has its own error for that. If the key may not write at all, the next call says so.
   Result<bool> write_note(std::string_view name, std::string_view text) override {
-    const auto answer = client_.call({"PUT", path_of(name), "", text, Pace::urgent});
+    const auto answer = client_.call(
+        {.method = "PUT", .target = path_of(name), .body = text, .pace = Pace::urgent, .outlasts_conflicts = false});
     if (answer && answer->status / 100 == 4 && answer->status != 404) return false;
     if (Result<void> stored = confirm(path_of(name), text, answer); !stored) return fail(std::move(stored.error()));
     return true;

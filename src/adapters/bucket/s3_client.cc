@@ -23,7 +23,6 @@ constexpr long call_seconds_max = 3600;
 constexpr long urgent_call_seconds_max = 8;
 constexpr std::size_t answer_bytes_max = std::size_t{3} << 30;  // It exceeds every object.
 constexpr std::chrono::milliseconds s3_retry_pause{1100};  // Some storage takes one write a second to each name.
-constexpr int s3_conflicts_max = 3;  // A conflict that lasts is a lock, and an owner must answer a claim in time.
 constexpr int first_contact_divisor = 30;  // A wrong endpoint gets only this part of the retry time.
 
 std::string digest_of(std::string_view bytes, const EVP_MD* kind) {
@@ -76,7 +75,8 @@ bool may_pass(const S3Client::Request& request, const Result<S3Client::Answer>& 
   const long status = answer->status;
   if (status == 200) return !request.body.empty() && answer->body.find("<Error") != std::string::npos;
   if (status == 400) return answer->body.find("<Code>RequestTimeout<") != std::string::npos;
-  return status == 408 || status == 409 || status == 429 || (status >= 500 && status != 501);
+  if (status == 409) return request.outlasts_conflicts;
+  return status == 408 || status == 429 || (status >= 500 && status != 501);
 }
 
 }  // namespace
@@ -91,8 +91,7 @@ Result<S3Client::Answer> S3Client::call(const Request& request) {
   Result<Answer> answer = call_with_current_key(connection.get(), request);
   const MonotonicTime end =
       MonotonicClock::now() + options_.retry_time / (answer || has_succeeded_ ? 1 : first_contact_divisor);
-  for (int conflicts = 0; may_pass(request, answer) && !is_cancelled_ && MonotonicClock::now() < end;) {
-    if (answer && answer->status == 409 && ++conflicts == s3_conflicts_max) break;
+  while (may_pass(request, answer) && !is_cancelled_ && MonotonicClock::now() < end) {
     std::this_thread::sleep_for(s3_retry_pause);
     answer = call_with_current_key(connection.get(), request);
   }

@@ -29,6 +29,7 @@ class S3Client {
     std::string header = {};
     std::string_view body = {};
     Pace pace = Pace::usual;
+    bool outlasts_conflicts = true;  // Some storage also answers 409 for a lock, which never passes.
   };
   struct Answer {
     long status = 0;
