@@ -255,6 +255,22 @@ def test_an_outbox_of_two_times_is_not_sent(directory: Archive) -> None:
     assert (0, b"key") in directory.content()
 
 
+def test_another_history_is_unpacked_beside_the_outbox(directory: Archive) -> None:
+    (old := directory.start_server("--redis-port", 0)).stop()
+    rehearsal = directory.serve(data=shutil.copytree(old.data, directory.new_path()))
+    ask(rehearsal, "SET", "rehearsed", 1)
+    until_archived(rehearsal)
+    rehearsal.stop()
+    old.restart()
+    for number in range(9):
+        ask(old, "SET", number, 1)
+    old.kill()
+    shutil.copytree(old.data, rehearsal.data, dirs_exist_ok=True)
+    ask(rehearsal.restart(), "SET", "last", 1)
+    directory.assert_equals(rehearsal)
+    assert "has a gap" in rehearsal.log() and not (rehearsal.data / "OTHER-HISTORY").exists()
+
+
 def test_an_archive_that_has_lost_a_takeover_is_continued(directory: Archive) -> None:
     production_of(directory).stop()
     before = directory.names()

@@ -250,6 +250,8 @@ Result<std::unique_ptr<Engine>> Engine::open(const RocksdbOptions& options, Open
     const auto create = prepare_directory(options);
     if (!create) return fail(create.error());
     settings.create_if_missing = *create;
+    const rocksdb::Status marked = mark_other_history(options.path, *engine->env);
+    if (!marked.ok()) return fail(open_error(options.path, marked));
   }
   settings.create_missing_column_families = true;  // an older format has fewer
   settings.listeners.push_back(engine->blocks);
