@@ -73,19 +73,6 @@ std::filesystem::path path_of_refusal(const std::string& data) { return std::fil
   std::_Exit(exit_usage);  // No further write may be acknowledged, and all that were are durable.
 }
 
-// The sequence numbers of two histories can be the same, so the packer would join them.
-Result<void> mark_gap_after_other_history(const std::string& data, archive::Outbox& outbox, const TimeSource& time) {
-  const std::filesystem::path mark = std::filesystem::path(data) / other_history_file;
-  std::error_code error;
-  if (!std::filesystem::exists(mark, error)) return io::file_result(error, "look at", mark);
-  if (outbox.state().newest.follows_changes()) {
-    log::warn("the archive has a gap", {{"reason", "the data directory may have other files than at the last start"}});
-  }
-  if (Result<void> added = outbox.add_gap(time.wall_ms(), outbox.state().newest.age_ms); !added) return added;
-  std::filesystem::remove(mark, error);
-  return io::file_result(error, "remove", mark);
-}
-
 // Following links touches the archive, whose mount may hang.
 Result<void> check_outside_of_data(const Settings& settings, bool follows_links) {
   if (settings.archive_url.starts_with("s3://")) return {};
@@ -175,7 +162,6 @@ Result<std::unique_ptr<archive::SecondCopy>> start_archiver(const Settings& sett
   if (!files) return fail(std::move(files.error()));
   auto outbox = std::make_unique<archive::Outbox>(**files);
   Result<void> opened = outbox->open();
-  if (opened) opened = mark_gap_after_other_history(path, *outbox, time);
   if (settings.archive_url.empty()) {
     log::warn(without_archive_flag);
     set_outbox_flag(path, unsent_flag, true);

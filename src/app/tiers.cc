@@ -55,7 +55,9 @@ Result<Tiers> open_rocksdb(const Settings& settings, const TimeSource& time) {
   if (auto prepared = prepare_for_archive(settings, time); !prepared) {
     return fail(std::move(prepared.error()).with_context("--archive"));
   }
-  Result<std::unique_ptr<RocksdbStore>> store = RocksdbStore::open(settings.rocksdb, time);
+  RocksdbOptions options = settings.rocksdb;
+  options.records_start = true;
+  Result<std::unique_ptr<RocksdbStore>> store = RocksdbStore::open(options, time);
   if (!store) return fail(std::move(store.error()));
   auto archiver = start_archiver(settings, (*store)->archive_source(), time);
   if (!archiver) return fail(std::move(archiver.error()).with_context("--archive"));

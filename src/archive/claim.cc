@@ -8,7 +8,10 @@
 namespace armazem::archive {
 
 Result<Ownership::State> Claim::step() {
-  if (notes_.claim.try_again()) ownership_.note_failure();  // The silence so far proves nothing.
+  if (ownership_.state() == Ownership::State::listening && notes_.claim.try_again()) {
+    ownership_.note_failure();  // The silence so far proves nothing, and counts anew.
+    ownership_.note_claim(time_.now());
+  }
   Result<void> done = observe();
   if (done && ownership_.state() == Ownership::State::claiming) {
     done = notes_.claim.write(name_ + std::to_string(++texts_));

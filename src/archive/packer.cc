@@ -23,8 +23,11 @@ std::uint64_t Packer::age_ms() const noexcept {
 }
 
 Result<void> Packer::begin() {
+  const Result<std::vector<ArchiveSource::Start>> starts = source_.starts();
+  if (!starts) return fail(starts.error());
   ObjectHead newest = outbox_.state().newest;
   if (newest.number == 0) {
+    outbox_.note_start(starts->back().name);
     newest.chain = newest.writer = identity_.random;
     sign(newest);
     newest.record_format = source_.format();
@@ -33,10 +36,13 @@ Result<void> Packer::begin() {
   const auto now = source_.read({});
   if (!now) return fail(now.error());
   marks_.recover(newest, *now ? (*now)->position : 0);
-  if (*now && (*now)->position >= newest.position) return {};
-  // New writes would get the positions of those that were archived.
-  const Result<Next> marked = mark_gap("the data directory has lost writes");
-  return marked ? Result<void>() : fail(marked.error());
+  // Otherwise, other writes have or would get the positions of those that were archived.
+  if (!*now || (*now)->position < newest.position || !outbox_.leads_to(*starts)) {
+    const Result<Next> marked = mark_gap("the data directory has lost writes, or has the data of another copy");
+    if (!marked) return fail(marked.error());
+  }
+  outbox_.note_start(starts->back().name);
+  return {};
 }
 
 void Packer::sign(ObjectHead& head) const noexcept {

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/byte_codec.h"
 #include "core/result.h"
@@ -57,8 +58,16 @@ class ArchiveSource {
     std::optional<std::string> next_slice;  // It is nullopt after the last one.
   };
 
+  // Two copies of a store give the same positions to different writes, but their starts have different names.
+  struct Start {
+    std::uint64_t name = 0;  // It is random. 0 stands for the time before the first start that was recorded.
+    std::uint64_t position = 0;  // The writes up to here are of earlier starts.
+  };
+
   virtual ~ArchiveSource() = default;
 
+  // Returns the store's last starts in their order, up to the present one.
+  [[nodiscard]] virtual Result<std::vector<Start>> starts() = 0;
   // Returns nullopt if some of the changes are no longer there.
   virtual Result<std::optional<Portion>> read(const Request& request) = 0;
   // Returns the present position, or nullopt while the store is closed. Any thread may call it, and it never waits.

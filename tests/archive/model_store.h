@@ -23,6 +23,7 @@ class ModelStore final : public ArchiveSource {
  public:
   explicit ModelStore(const TimeSource& time) : time_(time) {}
 
+  [[nodiscard]] Result<std::vector<Start>> starts() override { return std::vector<Start>(1); }
   void write(const std::string& entries) {
     apply_entries(entries, content);
     log_[++position_] = entries;

@@ -255,7 +255,9 @@ def test_an_outbox_of_two_times_is_not_sent(directory: Archive) -> None:
     assert (0, b"key") in directory.content()
 
 
-def test_another_history_is_unpacked_beside_the_outbox(directory: Archive) -> None:
+@pytest.mark.parametrize("before", [":", "find . -maxdepth 1 -type f -delete", "rm -f outbox/START KNOWN-LOGS-*"])
+def test_another_history_is_unpacked_beside_the_outbox(directory: Archive, before: str) -> None:
+    """The last command leaves the directory as 0.5.0 does."""
     (old := directory.start_server("--redis-port", 0)).stop()
     rehearsal = directory.serve(data=shutil.copytree(old.data, directory.new_path()))
     ask(rehearsal, "SET", "rehearsed", 1)
@@ -265,10 +267,11 @@ def test_another_history_is_unpacked_beside_the_outbox(directory: Archive) -> No
     for number in range(9):
         ask(old, "SET", number, 1)
     old.kill()
+    subprocess.run(["sh", "-ec", before], cwd=rehearsal.data, check=True)
     shutil.copytree(old.data, rehearsal.data, dirs_exist_ok=True)
     ask(rehearsal.restart(), "SET", "last", 1)
     directory.assert_equals(rehearsal)
-    assert "has a gap" in rehearsal.log() and not (rehearsal.data / "OTHER-HISTORY").exists()
+    assert metric(rehearsal, "gaps_total") == 1
 
 
 def test_an_archive_that_has_lost_a_takeover_is_continued(directory: Archive) -> None:

@@ -34,6 +34,7 @@ armazem_layer(rocksdb
     restore.cc
     rocksdb_store.cc
     sorted_database.cc
+    starts.cc
     sweep/burial.cc
     sweep/record_sweep.cc
     synced_mark.cc

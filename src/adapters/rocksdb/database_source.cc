@@ -9,6 +9,7 @@
 #include <ranges>
 #include <utility>
 
+#include "adapters/rocksdb/starts.h"
 #include "core/seeded_hash.h"
 
 namespace armazem::rocks {
@@ -85,6 +86,16 @@ rocksdb::Status add_slice(const Engine& engine, const rocksdb::Snapshot* moment,
 }
 
 }  // namespace
+
+Result<std::vector<ArchiveSource::Start>> DatabaseSource::starts() {
+  const Database::ReadAccess access = database_.read();
+  const Engine* const engine = database_.engine();
+  if (engine == nullptr) return fail(ErrorCode::unavailable, "the database could not be opened again");
+  std::vector<Start> found;
+  const rocksdb::Status status = read_starts(*engine, found);
+  if (!status.ok()) return fail(to_error(status, "reading the store's starts"));
+  return found;
+}
 
 Result<std::optional<ArchiveSource::Portion>> DatabaseSource::read(const Request& request) {
   stop_counting();

@@ -25,6 +25,7 @@ class DatabaseSource final : public ArchiveSource {
   DatabaseSource(Database& database, const RocksdbOptions& options, const TimeSource& time)
       : database_(database), time_(time), logs_(options.path) {}
 
+  [[nodiscard]] Result<std::vector<Start>> starts() override;
   Result<std::optional<Portion>> read(const Request& request) override;
   [[nodiscard]] std::optional<std::uint64_t> position() override;
   [[nodiscard]] bool holds_space() const override { return !logs_.unread_logs().empty(); }

@@ -19,6 +19,7 @@
 #include "adapters/rocksdb/known_logs.h"
 #include "adapters/rocksdb/log_files.h"
 #include "adapters/rocksdb/opened_into.h"
+#include "adapters/rocksdb/starts.h"
 #include "core/assert.h"
 #include "core/text.h"
 #include "io/socket.h"
@@ -250,8 +251,6 @@ Result<std::unique_ptr<Engine>> Engine::open(const RocksdbOptions& options, Open
     const auto create = prepare_directory(options);
     if (!create) return fail(create.error());
     settings.create_if_missing = *create;
-    const rocksdb::Status marked = mark_other_history(options.path, *engine->env);
-    if (!marked.ok()) return fail(open_error(options.path, marked));
   }
   settings.create_missing_column_families = true;  // an older format has fewer
   settings.listeners.push_back(engine->blocks);
@@ -267,6 +266,7 @@ Result<std::unique_ptr<Engine>> Engine::open(const RocksdbOptions& options, Open
   if (status.ok() && !read_only) status = stage_format(*engine, batch);
   if (status.ok() && !read_only) status = stage_log_begin(*engine, batch);
   if (status.ok() && mode == OpenMode::first) status = stage_first_noted_time(*engine, batch);
+  if (status.ok() && mode == OpenMode::first && options.records_start) status = stage_start(*engine, batch);
   if (status.ok() && mode == OpenMode::backup) status = stage_backup_mark(*engine, batch);
   if (status.ok() && batch.Count() > 0) {
     rocksdb::WriteOptions synced;

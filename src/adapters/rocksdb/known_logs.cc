@@ -12,7 +12,6 @@
 #include "adapters/rocksdb/log_files.h"
 #include "adapters/rocksdb/log_format.h"
 #include "adapters/rocksdb/opened_into.h"
-#include "adapters/rocksdb/restore.h"
 #include "core/calendar.h"
 #include "core/mutex.h"
 #include "core/random_numbers.h"
@@ -125,13 +124,6 @@ std::string date_of_file(const fs::path& path, rocksdb::Env& env) {
 
 std::shared_ptr<rocksdb::FileSystem> with_known_logs(const std::shared_ptr<rocksdb::FileSystem>& base) {
   return std::make_shared<NotingFiles>(base);
-}
-
-rocksdb::Status mark_other_history(const std::string& path, rocksdb::Env& env) {
-  const std::uint64_t manifest = manifest_number(current_manifest(env, path));
-  const auto has_it = [&](const std::string& note) { return read_note(note, env).contains(manifest); };
-  if (manifest == 0 || std::ranges::all_of(find_notes(path, env), has_it)) return rocksdb::Status::OK();
-  return rocksdb::WriteStringToFile(&env, "", fs::path(path) / other_history_file);
 }
 
 // RocksDB continues behind the highest number of any file that it finds.

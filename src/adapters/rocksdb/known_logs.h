@@ -34,9 +34,6 @@ inline constexpr const char* unfinished_note_file = "KNOWN-LOGS.new";
 // of a directory do not give one name to different files.
 [[nodiscard]] rocksdb::Status open_with_new_numbers(const std::string& path, Engine& engine);
 
-// Creates `other_history_file` if a note lacks the current manifest. Call it before the opening removes that note.
-[[nodiscard]] rocksdb::Status mark_other_history(const std::string& path, rocksdb::Env& env);
-
 struct FileNumbers {
   std::uint64_t first = UINT64_MAX;
   std::uint64_t last = 0;

@@ -23,9 +23,6 @@ struct RestoreSteps {
 
 // This empty file in a data directory says that a running owner has refused it the archive.
 inline constexpr const char* refused_file = "REFUSED";
-// A start has found that the files are not those of the last start, as after a backup was unpacked over them. So the
-// positions in the outbox may mean other writes. Whoever has dealt with that removes the file.
-inline constexpr const char* other_history_file = "OTHER-HISTORY";
 
 // Returns whether the directory is missing, or holds only what a new volume, or an interrupted or refused restore has.
 [[nodiscard]] Result<bool> is_unused_directory(const std::string& path);

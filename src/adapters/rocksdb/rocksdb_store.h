@@ -43,6 +43,7 @@ struct RocksdbOptions {
   // For tests only: replaces the file system, to cut the power or to fail a sync.
   std::shared_ptr<rocksdb::FileSystem> test_file_system = nullptr;
   bool keeps_logs = false;  // Write-ahead logs stay until `archive_source` has released them.
+  bool records_start = false;  // A server sets it, also without an archive. See ArchiveSource::starts.
 
   // The writer keeps this much of the pages of large collections, besides `block_cache_bytes`.
   [[nodiscard]] std::size_t writer_page_bytes() const noexcept { return block_cache_bytes / 16; }
