@@ -184,7 +184,8 @@ Result<std::unique_ptr<archive::SecondCopy>> start_archiver(const Settings& sett
                                  std::bind_front(end_as_replaced, path),
                                  std::bind_front(set_outbox_flag, path, unsent_flag),
                                  identity_of_outbox(path, place_of_archive(settings)),
-                                 open_mark_file(path)};
+                                 open_mark_file(path),
+                                 open_start_notes(path)};
   auto archiver = std::make_unique<archive::Archiver>(std::move(parts), source, settings.archive, time);
   const auto start = [&] { return archiver->start(has_outbox_flag(path, replaced_flag)); };
   if (Result<void> started = await_archive(settings, start); !started) {

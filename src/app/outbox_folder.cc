@@ -9,10 +9,13 @@
 #include <fstream>
 #include <memory>
 #include <random>
+#include <set>
 #include <system_error>
 #include <utility>
 
 #include "core/byte_codec.h"
+#include "core/text.h"
+#include "io/file.h"
 #include "io/log.h"
 #include "io/socket.h"
 
@@ -25,6 +28,20 @@ std::chrono::nanoseconds reading_of_clock(clockid_t clock) {
   timespec now{};
   ::clock_gettime(clock, &now);
   return std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec);
+}
+
+constexpr std::string_view start_prefix = "START-";
+
+std::set<std::uint64_t> noted_starts(const std::string& data) {
+  std::set<std::uint64_t> names;
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(outbox_path(data), error), end; !error && at != end;
+       at.increment(error)) {
+    const std::string file = at->path().filename();
+    if (!file.starts_with(start_prefix)) continue;
+    if (const auto name = parse_digits<std::uint64_t>(file.substr(start_prefix.size()))) names.insert(*name);
+  }
+  return names;
 }
 
 // The package's service cannot see /proc/sys, so there the time of the boot serves. A step of the clock changes that,
@@ -85,6 +102,23 @@ archive::MarkFile open_mark_file(const std::string& data) {
     log::warn("cannot change a file of the data directory", {{"file", path}});
   };
   return {std::move(found), save};
+}
+
+archive::StartNotes open_start_notes(const std::string& data) {
+  archive::StartNotes notes;
+  if (std::set<std::uint64_t> found = noted_starts(data); !found.empty()) notes.names = std::move(found);
+  notes.save = [data](std::uint64_t name) {
+    const auto flag_of = [](std::uint64_t one) { return std::string(start_prefix) + std::to_string(one); };
+    const std::set<std::uint64_t> earlier = noted_starts(data);
+    set_outbox_flag(data, flag_of(name), true);
+    for (const std::uint64_t one : earlier) {
+      if (one != name) set_outbox_flag(data, flag_of(one), false);
+    }
+    if (const Result<void> synced = io::sync_path(outbox_path(data)); !synced) {
+      log::warn("cannot change a file of the data directory", {{"reason", synced.error().message}});
+    }
+  };
+  return notes;
 }
 
 }  // namespace armazem

@@ -6,6 +6,7 @@
 
 #include "archive/marks.h"
 #include "archive/ownership.h"
+#include "archive/start_notes.h"
 
 namespace armazem {
 
@@ -25,5 +26,7 @@ void set_outbox_flag(const std::string& data, std::string_view flag, bool is_set
 [[nodiscard]] archive::Identity identity_of_outbox(const std::string& data, const std::string& archive_place);
 // The file is never synced, so a flush does not wait for it. A failure is logged.
 [[nodiscard]] archive::MarkFile open_mark_file(const std::string& data);
+// A failure is logged.
+[[nodiscard]] archive::StartNotes open_start_notes(const std::string& data);
 
 }  // namespace armazem

@@ -16,6 +16,7 @@ armazem_layer(archive
     restore.cc
     search.cc
     sender.cc
+    start_notes.cc
     takeover.cc
     verification.cc
   USES armazem_ports armazem_io
@@ -23,5 +24,5 @@ armazem_layer(archive
 
 armazem_test(archive_test
   LABEL unit
-  SOURCES ../adapters/bucket/s3_options_test.cc chain_test.cc ownership_test.cc
+  SOURCES ../adapters/bucket/s3_options_test.cc chain_test.cc ownership_test.cc start_notes_test.cc
   USES armazem_archive armazem_bucket)

@@ -37,7 +37,7 @@ Archiver::Archiver(Parts parts, ArchiveSource& source, const Options& options, c
     : parts_(std::move(parts)),
       options_(options),
       source_(source),
-      packer_(source, outbox_, options_, time, parts_.identity, parts_.mark_file),
+      packer_(source, outbox_, options_, time, parts_.identity, parts_.mark_file, parts_.start_notes),
       sender_(*parts_.bucket, outbox_, time, parts_.identity),
       auditor_(*parts_.bucket, outbox_, time) {}
 

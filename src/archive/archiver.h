@@ -35,6 +35,7 @@ class Archiver final : public SecondCopy {
     std::function<void(bool)> note_unsent;
     Identity identity;
     MarkFile mark_file;
+    StartNotes start_notes;
   };
   // `source` and `time` must outlive it.
   Archiver(Parts parts, ArchiveSource& source, const Options& options, const TimeSource& time);

@@ -4,12 +4,9 @@
 #include <utility>
 
 #include "archive/search.h"
-#include "io/log.h"
 
 namespace armazem::archive {
 namespace {
-
-constexpr std::string_view start_note = "START";
 
 tl::unexpected<Error> outbox_error(Error error) {
   if (error.code == ErrorCode::data_damaged) {
@@ -119,23 +116,6 @@ Result<bool> Outbox::holds(const ObjectHead& head) const {
   const FoundHead own = find_head(files_, head.number);
   if (!own) return outbox_error(own.error());
   return *own && (*own)->hash == head.hash;
-}
-
-// The store must have had the noted start, and no later one before the position of the newest object.
-bool Outbox::leads_to(const std::vector<ArchiveSource::Start>& starts) const {
-  const Result<std::string> text = files_.read_note(start_note);
-  if (!text) return false;
-  const std::uint64_t name = parse_digits<std::uint64_t>(*text).value_or(0);
-  const auto noted = std::ranges::find(starts, name, &ArchiveSource::Start::name);
-  if (noted == starts.end()) return false;
-  const auto later = std::next(noted);
-  return later == starts.end() || later->position >= state().newest.position;
-}
-
-void Outbox::note_start(std::uint64_t name) {
-  if (const Result<bool> noted = files_.write_note(start_note, std::to_string(name)); !noted) {
-    log::warn("the archive will have a gap at the next start", {{"reason", noted.error().message}});
-  }
 }
 
 }  // namespace armazem::archive

@@ -8,12 +8,10 @@
 #pragma once
 
 #include <cstdint>
-#include <vector>
 
 #include "archive/object.h"
 #include "core/mutex.h"
 #include "core/time.h"
-#include "ports/archive_source.h"
 #include "ports/bucket.h"
 
 namespace armazem::archive {
@@ -57,11 +55,6 @@ class Outbox {
   void note_speed(std::uint64_t entry_bytes, MonotonicClock::duration taken);
   void note_lost(std::uint64_t number);
   [[nodiscard]] Result<bool> holds(const ObjectHead& head) const;
-
-  // Returns whether the store has the very writes that the objects have. `starts` are those of ArchiveSource.
-  [[nodiscard]] bool leads_to(const std::vector<ArchiveSource::Start>& starts) const;
-  // The next objects have the writes of this start. If that cannot be noted, the next start marks a gap.
-  void note_start(std::uint64_t name);
 
  private:
   Bucket& files_;

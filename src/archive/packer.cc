@@ -23,11 +23,8 @@ std::uint64_t Packer::age_ms() const noexcept {
 }
 
 Result<void> Packer::begin() {
-  const Result<std::vector<ArchiveSource::Start>> starts = source_.starts();
-  if (!starts) return fail(starts.error());
   ObjectHead newest = outbox_.state().newest;
   if (newest.number == 0) {
-    outbox_.note_start(starts->back().name);
     newest.chain = newest.writer = identity_.random;
     sign(newest);
     newest.record_format = source_.format();
@@ -36,13 +33,12 @@ Result<void> Packer::begin() {
   const auto now = source_.read({});
   if (!now) return fail(now.error());
   marks_.recover(newest, *now ? (*now)->position : 0);
-  // Otherwise, other writes have or would get the positions of those that were archived.
-  if (!*now || (*now)->position < newest.position || !outbox_.leads_to(*starts)) {
-    const Result<Next> marked = mark_gap("the data directory has lost writes, or has the data of another copy");
-    if (!marked) return fail(marked.error());
-  }
-  outbox_.note_start(starts->back().name);
-  return {};
+  const Result<std::vector<ArchiveSource::Start>> starts = source_.starts();
+  has_other_data_ = !starts || !start_notes_.lead_to(*starts, newest.position);
+  if (*now && (*now)->position >= newest.position) return {};
+  // New writes would get the positions of those that were archived.
+  const Result<Next> marked = mark_gap("the data directory has lost writes");
+  return marked ? Result<void>() : fail(marked.error());
 }
 
 void Packer::sign(ObjectHead& head) const noexcept {
@@ -57,6 +53,11 @@ std::optional<std::uint64_t> Packer::mark() {
 }
 
 Result<Packer::Next> Packer::step() {
+  if (has_other_data_) {
+    Result<Next> marked = mark_gap("the data directory has the data of another copy");
+    has_other_data_ = !marked;
+    return marked;
+  }
   const Outbox::State state = outbox_.state();
   if (state.newest.restore_from == 0) marks_.clear();
   const bool has_room = source_.has_room(options_.room_bytes_min);
@@ -154,6 +155,9 @@ Result<Packer::Next> Packer::add(const Outbox::State& state, const SealedObject&
   if (waiting_bytes > options_.change_bytes_max && !source_.has_room(object.bytes.size())) {
     return mark_gap("the data disk has no room for the changes that wait for the archive");
   }
+  const Result<std::vector<ArchiveSource::Start>> starts = source_.starts();
+  if (!starts) return fail(starts.error());
+  start_notes_.follow(*starts);
   if (Result<void> added = outbox_.add(object); !added) return fail(std::move(added.error()));
   has_added_ = true;
   source_.release(object.head.position);

@@ -15,6 +15,7 @@
 #include "archive/options.h"
 #include "archive/outbox.h"
 #include "archive/ownership.h"
+#include "archive/start_notes.h"
 #include "core/metrics.h"
 #include "core/time.h"
 #include "ports/archive_source.h"
@@ -28,13 +29,14 @@ class Packer {
 
   // All must outlive it, and the outbox must be open.
   Packer(ArchiveSource& source, Outbox& outbox, const Options& options, const TimeSource& time,
-         const Identity& identity, MarkFile mark_file = {})
+         const Identity& identity, MarkFile mark_file = {}, StartNotes start_notes = {})
       : source_(source),
         outbox_(outbox),
         options_(options),
         time_(time),
         identity_(identity),
-        marks_(source, time, options.every, std::move(mark_file)) {}
+        marks_(source, time, options.every, std::move(mark_file)),
+        start_notes_(std::move(start_notes)) {}
 
   // Call it before the store takes a write. If the outbox is empty, it begins a chain.
   [[nodiscard]] Result<void> begin();
@@ -73,6 +75,8 @@ class Packer {
   const Identity identity_;
   const std::uint64_t keep_ms_ = options_.keep_ms(outbox_.state().newest.keep_ms);
   Marks marks_;
+  StartNotes start_notes_;
+  bool has_other_data_ = false;  // Each step tries to mark that gap, so the start need not fail for it.
   // Each start adds an object, even without changes. It ends the stop, and leaves copies of the directory behind.
   bool has_added_ = false;
   std::optional<std::uint64_t> closed_at_age_ms_;

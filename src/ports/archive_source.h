@@ -66,7 +66,7 @@ class ArchiveSource {
 
   virtual ~ArchiveSource() = default;
 
-  // Returns the store's last starts in their order, up to the present one.
+  // Returns the store's last starts that have written, in their order. The result is never empty.
   [[nodiscard]] virtual Result<std::vector<Start>> starts() = 0;
   // Returns nullopt if some of the changes are no longer there.
   virtual Result<std::optional<Portion>> read(const Request& request) = 0;

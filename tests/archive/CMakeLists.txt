@@ -6,7 +6,7 @@ armazem_test(archive_store_test
 # The simulation gets one copy of these sources, with bugs that planted.h switches on.
 set(code "#include \"archive/planted.h\"\n")
 foreach(name auditor chain_reader claim inventory marks note object outbox ownership packer pruner publish restore search
-             sender takeover verification)
+             sender start_notes takeover verification)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${CMAKE_SOURCE_DIR}/src/archive/${name}.cc")
   file(READ "${CMAKE_SOURCE_DIR}/src/archive/${name}.cc" source)
   string(APPEND code "${source}")

@@ -255,7 +255,7 @@ def test_an_outbox_of_two_times_is_not_sent(directory: Archive) -> None:
     assert (0, b"key") in directory.content()
 
 
-@pytest.mark.parametrize("before", [":", "find . -maxdepth 1 -type f -delete", "rm -f outbox/START KNOWN-LOGS-*"])
+@pytest.mark.parametrize("before", [":", "find . -maxdepth 1 -type f -delete", "rm -f outbox/START-* KNOWN-LOGS-*"])
 def test_another_history_is_unpacked_beside_the_outbox(directory: Archive, before: str) -> None:
     """The last command leaves the directory as 0.5.0 does."""
     (old := directory.start_server("--redis-port", 0)).stop()
@@ -272,6 +272,16 @@ def test_another_history_is_unpacked_beside_the_outbox(directory: Archive, befor
     ask(rehearsal.restart(), "SET", "last", 1)
     directory.assert_equals(rehearsal)
     assert metric(rehearsal, "gaps_total") == 1
+
+
+@pytest.mark.slow
+def test_a_restart_loop_makes_no_gap(directory: Archive, tmp_path: Path) -> None:
+    (production := production_of(directory)).stop()
+    wrong = ("--archive", "s3://bucket/x?endpoint=http://127.0.0.1:1", "--archive-credentials", tmp_path / "missing")
+    for _ in range(35):
+        assert run_to_exit("serve", "--port", 0, "--data", production.data, *wrong)[0] != 0
+    directory.assert_equals(production.restart())
+    assert metric(production, "gaps_total") == 0
 
 
 def test_an_archive_that_has_lost_a_takeover_is_continued(directory: Archive) -> None:

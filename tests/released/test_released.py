@@ -74,6 +74,12 @@ TIMED = {
 TIMED_SETTINGS = {"a593ab0": ["ARMAZEM_SCRIPT_TIME=10ms"]}
 # The generator of 0.3.0 draws the first number that is not a database. That was 16, and is 256 now.
 REPLACED = {"f91dfdf": [("tests/support/random_commands.py", '"16", "-1"', '"256", "-1"')]}
+# The harness of 0.5.0 injects faults by the names of RocksDB's files, whose numbers no longer begin at 1.
+NEWEST_LOG = 'max(int(log.stem) for log in server.data.glob("*.log"))'
+REPLACED["eb32ec2a"] = [
+    ("tests/support/slow_disk.py", f"in range({count})", f"in range({NEWEST_LOG}, {NEWEST_LOG} + {count})")
+    for count in (100, 5000)
+]
 # The harness of the releases fails if a thread of the server ends while it reads the threads' times, and if another
 # test takes a port between its choice and the server's start. These lines are appended to its files.
 TODAYS_HARNESS = ["thread_times.py", "held_port.py"]

@@ -22,15 +22,21 @@ def failing_syncs(server: Server, milliseconds: int = 0) -> contextlib.AbstractC
     return _injected(server, "fdatasync", f"error=EIO:delay_enter={milliseconds}ms")
 
 
+def next_numbers(server: Server, count: int) -> range:
+    """The numbers of a server's files count on from that of its newest log."""
+    first = max(int(log.stem) for log in server.data.glob("*.log"))
+    return range(first, first + count)
+
+
 def failing_log_syncs(server: Server) -> contextlib.AbstractContextManager[Callable[[], bool]]:
     """Other files stay well, so the database can be opened again after each failure."""
-    logs = [f"--trace-path={server.data}/{number:06}.log" for number in range(5000)]
+    logs = [f"--trace-path={server.data}/{number:06}.log" for number in next_numbers(server, 5000)]
     return _injected(server, "fdatasync", "error=EIO", *logs)
 
 
 def failing_table_syncs(server: Server) -> contextlib.AbstractContextManager[Callable[[], bool]]:
     """Each thread fails once, at one of the first table files of a new data directory."""
-    tables = [f"--trace-path={server.data}/{number:06}.sst" for number in range(100)]
+    tables = [f"--trace-path={server.data}/{number:06}.sst" for number in next_numbers(server, 100)]
     return _injected(server, "fdatasync", "error=EIO:when=1", *tables)
 
 

@@ -251,22 +251,24 @@ Result<std::unique_ptr<Engine>> Engine::open(const RocksdbOptions& options, Open
     const auto create = prepare_directory(options);
     if (!create) return fail(create.error());
     settings.create_if_missing = *create;
+    const rocksdb::Status numbered = number_files_by_the_clock(options.path, *engine->env);
+    if (!numbered.ok()) return fail(open_error(options.path, numbered));
   }
   settings.create_missing_column_families = true;  // an older format has fewer
   settings.listeners.push_back(engine->blocks);
   if (listener) settings.listeners.push_back(std::move(listener));
   const bool read_only = mode == OpenMode::read_only;
   engine->is_read_only = read_only;
+  engine->must_record_start = options.records_start;
   auto status =
       read_only ? rocksdb::DB::OpenForReadOnly(settings, options.path, engine->wanted, &engine->families,
                                                OpenedInto(engine->db))
-                : open_with_new_numbers(options.path, *engine);
+                : open_for_writing(options.path, *engine);
   // What a database of this format begins with, if it is new or an older program created it.
   rocksdb::WriteBatch batch;
   if (status.ok() && !read_only) status = stage_format(*engine, batch);
   if (status.ok() && !read_only) status = stage_log_begin(*engine, batch);
   if (status.ok() && mode == OpenMode::first) status = stage_first_noted_time(*engine, batch);
-  if (status.ok() && mode == OpenMode::first && options.records_start) status = stage_start(*engine, batch);
   if (status.ok() && mode == OpenMode::backup) status = stage_backup_mark(*engine, batch);
   if (status.ok() && batch.Count() > 0) {
     rocksdb::WriteOptions synced;
@@ -319,6 +321,10 @@ void Engine::flush() const {
 rocksdb::Status Engine::write(rocksdb::WriteBatch& batch) const {
   rocksdb::WriteOptions options;
   options.sync = true;  // always: see log_files.h
+  if (must_record_start) {
+    if (rocksdb::Status recorded = record_start(*this); !recorded.ok()) return recorded;
+    must_record_start = false;
+  }
   blocks->expect_batch(batch.GetDataSize());
   const WrittenRecords records(*this, batch);
   for (const std::string_view key : records.keys) hot->begin_write(key);

@@ -105,6 +105,7 @@ struct Engine {
   std::vector<rocksdb::ColumnFamilyDescriptor> wanted;  // to be opened
   rocksdb::DB* db = nullptr;
   bool is_read_only = false;  // It was opened with OpenMode::read_only.
+  mutable bool must_record_start = false;  // The first write does so (starts.h).
   std::vector<rocksdb::ColumnFamilyHandle*> families;  // of `wanted`
 };
 

@@ -126,15 +126,15 @@ std::shared_ptr<rocksdb::FileSystem> with_known_logs(const std::shared_ptr<rocks
   return std::make_shared<NotingFiles>(base);
 }
 
-// RocksDB continues behind the highest number of any file that it finds.
-rocksdb::Status open_with_new_numbers(const std::string& path, Engine& engine) {
-  const std::string marker = path + "/" + std::to_string(first_new_number(path, *engine.env)) + ".dbtmp";
+// RocksDB continues behind the highest number of any file that it finds, and deletes this one as a leftover.
+rocksdb::Status number_files_by_the_clock(const std::string& path, rocksdb::Env& env) {
+  return rocksdb::WriteStringToFile(&env, "", path + "/" + std::to_string(first_new_number(path, env)) + ".dbtmp");
+}
+
+rocksdb::Status open_for_writing(const std::string& path, Engine& engine) {
   const std::set<std::string> earlier = find_notes(path, *engine.env);
-  rocksdb::Status status = rocksdb::WriteStringToFile(engine.env.get(), "", marker);
-  if (status.ok()) {
-    status = rocksdb::DB::Open(engine.settings, path, engine.wanted, &engine.families, OpenedInto(engine.db));
-  }
-  engine.env->DeleteFile(marker).PermitUncheckedError();  // RocksDB may have done so.
+  rocksdb::Status status =
+      rocksdb::DB::Open(engine.settings, path, engine.wanted, &engine.families, OpenedInto(engine.db));
   // Only the last opening that has succeeded can have logs with writes that the tables lack.
   for (const std::string& note : find_notes(path, *engine.env)) {
     if (earlier.contains(note) == status.ok()) engine.env->DeleteFile(note).PermitUncheckedError();

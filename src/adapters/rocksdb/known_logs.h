@@ -3,9 +3,9 @@
 // RocksDB replays every log that it finds. If a backup is unpacked over the directory, later logs survive beside the
 // backup's tables, and the result is a state that never existed.
 //
-// So each opening numbers its files by the clock, and notes the range of its manifests and logs in a file of its own, which
-// no earlier backup can overwrite. A log is not replayed if a range has it but not the current manifest, or the reverse.
-// Each batch must also begin where the last one ended, and the first may leave no gap behind the tables.
+// So each start numbers its files by the clock. Each opening notes the range of its manifests and logs in a file of its
+// own, which no earlier backup can overwrite. A log is not replayed if a range has it but not the current manifest, or
+// the reverse. Each batch must also begin where the last one ended, and the first may leave no gap behind the tables.
 #pragma once
 
 #include <rocksdb/file_system.h>
@@ -30,9 +30,11 @@ inline constexpr const char* unfinished_note_file = "KNOWN-LOGS.new";
 // Writes the note before each new log or manifest. The result is for one opening.
 [[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_known_logs(const std::shared_ptr<rocksdb::FileSystem>& base);
 
-// Opens the database for writing. The numbers of its new files count from the time in milliseconds, so that two copies
-// of a directory do not give one name to different files.
-[[nodiscard]] rocksdb::Status open_with_new_numbers(const std::string& path, Engine& engine);
+// Lets the numbers of the next opening's files count from the time in milliseconds, so that two copies of a directory do
+// not give one name to different files.
+[[nodiscard]] rocksdb::Status number_files_by_the_clock(const std::string& path, rocksdb::Env& env);
+// Opens the database for writing, and removes the notes that are no longer needed.
+[[nodiscard]] rocksdb::Status open_for_writing(const std::string& path, Engine& engine);
 
 struct FileNumbers {
   std::uint64_t first = UINT64_MAX;

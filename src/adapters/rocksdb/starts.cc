@@ -9,7 +9,7 @@ namespace armazem::rocks {
 namespace {
 
 constexpr const char* starts_key = "starts";
-constexpr std::size_t starts_kept_max = 32;  // If more fail in a row before the archive begins, it gets a gap.
+constexpr std::size_t starts_kept_max = 32;  // If an archive packs nothing for so many, it gets a gap.
 
 }  // namespace
 
@@ -22,7 +22,7 @@ rocksdb::Status read_starts(const Engine& engine, std::vector<ArchiveSource::Sta
   return status.IsNotFound() ? rocksdb::Status::OK() : status;
 }
 
-rocksdb::Status stage_start(const Engine& engine, rocksdb::WriteBatch& batch) {
+rocksdb::Status record_start(const Engine& engine) {
   std::vector<ArchiveSource::Start> starts;
   if (rocksdb::Status status = read_starts(engine, starts); !status.ok()) return status;
   if (starts.size() >= starts_kept_max) starts.erase(starts.begin());
@@ -30,7 +30,9 @@ rocksdb::Status stage_start(const Engine& engine, rocksdb::WriteBatch& batch) {
   starts.push_back({std::uniform_int_distribution<std::uint64_t>(1)(device), engine.db->GetLatestSequenceNumber()});
   std::ostringstream out;
   for (const ArchiveSource::Start& one : starts) out << one.name << ' ' << one.position << '\n';
-  return batch.Put(engine.meta(), starts_key, out.view());
+  rocksdb::WriteOptions synced;
+  synced.sync = true;
+  return engine.db->Put(synced, engine.meta(), starts_key, out.view());
 }
 
 }  // namespace armazem::rocks
