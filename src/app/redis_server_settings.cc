@@ -28,8 +28,9 @@ bool is_given(const SettingTexts& texts, const std::string& name) {
 
 // Only a clear yes opens the port. 0.5.0 took any other text for one, so the usual words stay.
 bool may_serve_everybody(const SettingTexts& texts) {
-  const std::string word = texts.contains("without-keys") ? io::lower_case(texts.at("without-keys")) : "";
-  return word == "true" || word == "yes" || word == "on" || word == "1";
+  std::string word = texts.contains("without-keys") ? io::lower_case(texts.at("without-keys")) : "";
+  std::erase_if(word, [](char c) { return c == '"' || c == '\''; });  // Docker passes quotes on.
+  return word == "true" || word == "yes" || word == "y" || word == "on" || word == "1";
 }
 
 // Bitnami's images read these files unasked, and any of them may restrict access.

@@ -54,6 +54,14 @@ def test_only_a_yes_opens_the_port(volume: Volume, word: str) -> None:
     assert "So everybody" in volume.refusal("--bind", "0.0.0.0", "--dir", str(volume.path), **variables)
 
 
+@pytest.mark.parametrize("word", ["1", "y", "TRUE", '"true"'])
+def test_a_yes_that_0_5_0_took_still_opens_the_port(volume: Volume, word: str) -> None:
+    volume.prefix = ["unshare", "-rn"]
+    with volume.starting("--bind", "0.0.0.0", ARMAZEM_WITHOUT_KEYS=word):
+        volume.wait_until_ready()
+    assert "everybody who can reach the port" in volume.log()
+
+
 def test_doctor_says_that_it_has_not_found_the_server(tmp_path: Path) -> None:
     assert f"noted its ports in {tmp_path}" in doctor("--data", tmp_path).text("ok server access")
 
