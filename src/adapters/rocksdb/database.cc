@@ -92,7 +92,7 @@ void Database::wait_for_flush() {
 Room Database::room_for(std::uint64_t bytes) {
   if (!disk_.has_room_for(bytes)) {
     if (!fault()) reclaimer_->merge_newest_tables(records_at);
-    const bool is_working = is_flushing() || engine_->is_compacting();
+    const bool is_working = is_flushing() || (!fault() && reclaimer_->holds_merged_tables()) || engine_->is_compacting();
     disk_.measure(*engine_);
     if (!disk_.has_room_for(bytes)) return is_working ? Room::coming : Room::refused;
   }

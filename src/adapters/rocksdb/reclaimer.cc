@@ -1,6 +1,7 @@
 #include "adapters/rocksdb/reclaimer.h"
 
 #include <pthread.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <set>
@@ -165,7 +166,8 @@ bool Reclaimer::is_worth_compacting(bool is_quiet) const {
 void Reclaimer::merge_newest_tables(FamilyIndex family) {
   std::vector<std::string> names;
   std::uint64_t bytes = 0;
-  for (const rocksdb::SstFileMetaData& table : newest_tables(engine_, family)) {
+  const std::vector<rocksdb::SstFileMetaData> tables = newest_tables(engine_, family);
+  for (const rocksdb::SstFileMetaData& table : tables) {
     bytes += table.size;
     const bool fits =
         bytes <= merged_bytes_max && engine_.memtable_bytes() + compaction_margin_bytes + bytes <= disk_.free_bytes();
@@ -174,8 +176,14 @@ void Reclaimer::merge_newest_tables(FamilyIndex family) {
   }
   if (names.size() < 2 || names.front() == merged_up_to_[family]) return;
   if (!engine_.db->CompactFiles({}, engine_.families[family], names, 0).ok()) return;
+  merged_paths_[family] = tables.front().db_path + tables.front().name;
   const std::vector<rocksdb::SstFileMetaData> merged = newest_tables(engine_, family);
   merged_up_to_[family] = merged.empty() ? std::string() : merged.front().name;
+}
+
+bool Reclaimer::holds_merged_tables() const {
+  const auto exists = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
+  return engine_.compactions->has_given_up() && std::ranges::any_of(merged_paths_, exists);
 }
 
 void Reclaimer::begin_compaction(FamilyIndex family) {

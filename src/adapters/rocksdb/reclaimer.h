@@ -34,6 +34,8 @@ class Reclaimer {
   [[nodiscard]] bool is_flushing() const;
   // Merges the newest tables among themselves, and waits for that. Call it when a write finds no room.
   void merge_newest_tables(FamilyIndex family);
+  // Returns true while merged tables keep their space. RocksDB deletes them only after its pause for a failed compaction.
+  [[nodiscard]] bool holds_merged_tables() const;
 
  private:
   void shorten_logs();
@@ -60,6 +62,7 @@ class Reclaimer {
   bool was_quiet_ = false;  // The store was quiet at that compaction.
   bool has_short_change_log_ = false;
   std::array<std::string, meta_at + 1> merged_up_to_;  // These were the newest tables after the last merges.
+  std::array<std::string, meta_at + 1> merged_paths_;  // These are the newest inputs of those merges.
   std::uint64_t tombstones_purged_before_ms_ = 0;
   std::uint64_t activity_bytes_ = 0;  // It counts since `active_at_`.
   MonotonicTime active_at_ = time_.now();
