@@ -19,6 +19,7 @@ from cluster.patroni import PatroniTier
 from cluster.postgres import Postgres, PostgresTier
 from cluster.redundancy import Risk
 from cluster.spare_standby import FAILURES, has_session, holds
+from cluster.waiting import TimedOut, until_well
 
 if TYPE_CHECKING:
     from cluster.cluster import Cluster
@@ -74,8 +75,10 @@ def enable(cluster: Cluster, say: Callable[[str], None]) -> None:
     tier = cluster.tiers["sql"]
     if not isinstance(tier, PostgresTier):
         raise ValueError("CockroachDB always has checksums.")
-    if unwell := [node.name for node in tier.servers if node.health()[1]]:
-        raise RuntimeError(f"all nodes of PostgreSQL must be healthy, and these are not: {', '.join(unwell)}.")
+    try:  # After the command on another machine, a standby needs a moment to follow the new primary.
+        until_well(lambda: ", ".join(node.name for node in tier.servers if node.health()[1]) or None, 30, every=1)
+    except TimedOut as late:
+        raise RuntimeError(f"all nodes of PostgreSQL must be healthy, and these are not: {late}.") from None
     primary = tier.primary()
     for node in sorted(tier.servers, key=lambda node: node is primary):
         if node not in tier.components or holds(node, ARE_ON):
