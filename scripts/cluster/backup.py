@@ -10,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import http.client
 import math
+import signal
 import subprocess
 import time
 from collections.abc import Callable, Iterator, Mapping
@@ -152,14 +153,26 @@ def discard_queued_writes(ask: AskBroker, say: Say) -> None:
 
 
 @contextlib.contextmanager
+def uninterrupted() -> Iterator[None]:
+    handlers = {kind: signal.signal(kind, signal.SIG_IGN) for kind in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)}
+    try:
+        yield
+    finally:
+        for kind, handler in handlers.items():
+            signal.signal(kind, handler)
+
+
+@contextlib.contextmanager
 def without_apis(ask: AskBroker, start_workers: Callable[[], None], say: Say, past: PastState | None) -> Iterator[None]:
     """The block stops the workers and swaps the databases. Afterwards, the queue has no write that is undone."""
     undoes = past is not None and not past.is_newest
     try:
-        must_discard = undoes and not apply_queued_writes(ask, start_workers, say)
-        yield
-        if must_discard:
-            discard_queued_writes(ask, say)
+        if not undoes or apply_queued_writes(ask, start_workers, say):
+            yield
+        else:
+            with uninterrupted():  # Between the two steps, a start would apply undone writes to the restored data.
+                yield
+                discard_queued_writes(ask, say)
     except BaseException:
         say("The APIs are stopped. Repeat the command, or start without a restore to keep the present data.")
         raise

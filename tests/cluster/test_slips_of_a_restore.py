@@ -17,6 +17,7 @@ import pytest
 from cluster.archive import times
 from cluster.archive.tool import system_of
 from cluster.guard.archive.records import ROUND_SECONDS
+from cluster.postgres import DATABASE
 from faults.clock_kinds import with_variables
 from support.archived_cluster import CONTINUE, DRILL, GO_BACK, TURN_ON, Site
 from support.client import Client
@@ -49,6 +50,19 @@ def test_a_damaged_full_copy_is_replaced(site):
     until(lambda: site.progress().gap_count == 1, 120, "the alert", every=1)
     site.catch_up()
     assert "Wrote and checked" in site.succeeds(DRILL)
+
+
+def test_a_damaged_log_brings_a_new_copy(site):
+    gaps = site.progress().gap_count
+    for _ in range(2):
+        site.call("SET", "behind", "the copy")
+        site.catch_up()
+    file = sorted(site.folder.glob("archive/archive/*/*/*/*.zst"))[-2]
+    file.write_bytes(bytes(file.stat().st_size))
+    assert "is damaged. The cluster replaces it" in site.fails(DRILL.replace("drill.dump", "log.dump"))
+    until(lambda: site.progress().gap_count > gaps, 120, "the alert", every=1)
+    site.catch_up()
+    assert "Wrote and checked" in site.succeeds(DRILL.replace("drill.dump", "log.dump"))
 
 
 def test_a_drill_does_not_depend_on_reading_ahead(site):
@@ -126,6 +140,21 @@ def test_an_interrupted_restore_leaves_one_whole_state(site, words, is_undone):
     site.succeeds("")
     ClusterView(site.cluster).wait_until_drained()
     assert site.call("EXISTS", *keys) == (0 if is_undone else len(keys))
+
+
+def test_so_does_one_whose_earlier_data_takes_no_write(site):
+    at = time.time()
+    site.cluster.stop("worker")
+    with contextlib.closing(Client(ClusterView(site.cluster).front())) as http:
+        assert http.put("never-applied", b"queued", {"Prefer": "respond-async"}).status == 202
+    site.primary().sql(f"ALTER DATABASE {DATABASE} SET default_transaction_read_only = on")
+    with site.begin(GO_BACK, at) as restore:
+        assert any("Restored the state" in line for line in restore.stdout)
+        restore.send_signal(signal.SIGINT)
+        restore.communicate(timeout=300)
+    site.succeeds("")
+    ClusterView(site.cluster).wait_until_drained()
+    assert site.call("EXISTS", "never-applied") == 0
 
 
 @pytest.fixture(scope="module")
@@ -256,18 +285,30 @@ def test_the_newest_state_does_not_replace_writes_that_are_older_than_it(site):
         site.data = original
 
 
-def test_disks_that_were_rolled_back_get_the_newest_state_unless_they_have_newer_writes(site):
+@pytest.mark.parametrize("is_far_behind", [False, True])
+def test_disks_that_were_rolled_back_get_the_newest_state_unless_they_have_newer_writes(site, is_far_behind):
+    site.succeeds("")
+    site.call("SET", "of", "the snapshot")
     site.cluster.stop()
     subprocess.run(["cp", "-a", site.data, site.folder / "snapshot"], check=True, timeout=600)
     site.succeeds("")
     site.call("SET", "of", "the archive")
+    if is_far_behind:  # The workers do this to all but the last million changes.
+        last = site.primary().sql("SELECT max(position) - 1 FROM armazem_changes", DATABASE).strip()
+        drop = f"DELETE FROM armazem_changes WHERE position <= {last}"
+        site.primary().sql(f"{drop}; UPDATE armazem_meta SET number = {last} WHERE name = 'changes'", DATABASE)
     site.cluster.stop()
-    shutil.rmtree(site.data)
+    site.data.rename(site.folder / "production")
     (site.folder / "snapshot").rename(site.data)
-    assert "Restored the state" in site.succeeds(CONTINUE)
-    assert site.call("SET", "of", "the disks", "GET") == b"the archive"
-    refusal = site.fails(CONTINUE)
-    assert "may have writes that the archive lacks" in refusal
-    assert site.call("GET", "of") == b"the disks"
-    assert "Restored the state" in site.succeeds(refusal[refusal.rindex("--at") :])
-    assert site.call("GET", "of") != b"the disks"
+    try:
+        assert "Restored the state" in site.succeeds(CONTINUE)
+        assert site.call("SET", "of", "the disks", "GET") == b"the archive"
+        refusal = site.fails(CONTINUE)
+        assert "may have writes that the archive lacks" in refusal
+        assert site.call("GET", "of") == b"the disks"
+        assert "Restored the state" in site.succeeds(refusal[refusal.rindex("--at") :])
+        assert site.call("GET", "of") != b"the disks"
+    finally:
+        site.cluster.stop()
+        shutil.rmtree(site.data)
+        (site.folder / "production").rename(site.data)

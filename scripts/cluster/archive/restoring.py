@@ -28,7 +28,9 @@ CANCEL_SECONDS = 10
 LAST_WRITE = f"""SET statement_timeout = '50s';
 (SELECT position, version FROM armazem_changes WHERE NOT (removed AND expires_at_ms IS NOT NULL)
  AND position('{PREFIX}' IN key) <> 1 ORDER BY position DESC LIMIT 1)
-UNION ALL SELECT 0, '' FROM armazem_meta WHERE name = 'changes' AND number > 0 ORDER BY 1 DESC LIMIT 1"""
+UNION ALL SELECT 0, '\\xff' FROM armazem_meta WHERE name = 'changes' AND number > 0 ORDER BY 1 DESC LIMIT 1"""
+HAS_OR_FOLLOWS = """SELECT 1 FROM armazem_changes WHERE (position = {position} AND version = '{version}')
+OR (position = (SELECT min(position) FROM armazem_changes) AND position > {position} AND version > '{version}')"""
 
 
 def check_before_start(tool: Tool, earlier: Mapping[str, str], restores: bool) -> None:
@@ -55,7 +57,7 @@ def report_damage(primary: dumps.Server | None, label: str) -> None:
         with contextlib.suppress(*FAILURES):
             primary.sql(f"CREATE TABLE IF NOT EXISTS {DAMAGED} (label text); INSERT INTO {DAMAGED} VALUES ('{label}');")
             remedy = "The cluster replaces it."
-    print(f"warning: the full copy {label} is damaged. {remedy}", flush=True)
+    print(f"warning: the full copy {label} or its log is damaged. {remedy}", flush=True)
 
 
 def has_records(server: dumps.Server) -> bool:
@@ -77,7 +79,7 @@ def confirm(server: dumps.Server, past: PastState) -> bool:
 
 
 def refuse_other_writes(server: dumps.Server, past: PastState | None, staging: str) -> None:
-    """The newest state replaces only data whose last write is among its own changes. No clock is asked."""
+    """The newest state replaces only data whose last write is among its own changes, or older than all of them."""
     if past is None or not past.is_newest:
         return
     with contextlib.suppress(*FAILURES):
@@ -85,8 +87,7 @@ def refuse_other_writes(server: dumps.Server, past: PastState | None, staging: s
         if not last_write:
             return
         position, version = last_write.split("|")
-        same = f"SELECT 1 FROM armazem_changes WHERE position = {int(position)} AND version = '{version}'"
-        if server.sql(same, staging).strip():
+        if server.sql(HAS_OR_FOLLOWS.format(position=int(position), version=version), staging).strip():
             return
     raise RuntimeError(
         "this cluster may have writes that the archive lacks, so nothing is restored. "

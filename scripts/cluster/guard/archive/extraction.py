@@ -155,7 +155,7 @@ class Replay:
         if self.at is None:
             segments = math.ceil(position / segment_bytes)
             if segments < self.record.next_segment if self.record.base else reached < self.record.until:
-                raise OSError(f"its log has a gap or is damaged; the last time before that is {utc(reached)}")
+                raise Damaged(f"its log has a gap or is damaged; the last time before that is {utc(reached)}")
         elif (window := clock.window_of(self.record.spans, self.at)).would_pass_end and position > window.end:
             raise RuntimeError("the primary's clock went back just then; name a time that is half a minute earlier")
         elif stop := re.search(r"stopping before .* time (\S+ [\d:]+)", self.log.read_text(errors="replace")):
@@ -195,7 +195,9 @@ class Replay:
                         [programs / "pg_isready", "-q", "-h", sockets], env={}, check=False
                     ).returncode:
                         if server.poll() is not None or time.monotonic() > end:
-                            raise OSError(failure_in(self.log.read_text(errors="replace")))
+                            # A named time may lie in a gap that is known, and behind which all is well.
+                            kind = Damaged if self.at is None else OSError
+                            raise kind(failure_in(self.log.read_text(errors="replace")))
                         require_room(data, 0)
                         time.sleep(0.5)
                     yield sockets
