@@ -55,7 +55,7 @@ def test_a_damaged_full_copy_is_replaced(site):
 def test_a_damaged_log_brings_a_new_copy(site):
     gaps = site.progress().gap_count
     for _ in range(2):
-        site.call("SET", "behind", "the copy")
+        site.call("SET", "in", "the damaged log")
         site.catch_up()
     file = sorted(site.folder.glob("archive/archive/*/*/*/*.zst"))[-2]
     file.write_bytes(bytes(file.stat().st_size))
