@@ -29,7 +29,8 @@ bool is_given(const SettingTexts& texts, const std::string& name) {
 // Only a clear yes opens the port. 0.5.0 took any other text for one, so the usual words stay.
 bool may_serve_everybody(const SettingTexts& texts) {
   std::string word = texts.contains("without-keys") ? io::lower_case(texts.at("without-keys")) : "";
-  std::erase_if(word, [](char c) { return c == '"' || c == '\''; });  // Docker passes quotes on.
+  // Docker passes on the quotes and blanks of an env file.
+  std::erase_if(word, [](char c) { return c == '"' || c == '\'' || c == ' ' || c == '\t' || c == '\r'; });
   return word == "true" || word == "yes" || word == "y" || word == "on" || word == "1";
 }
 
