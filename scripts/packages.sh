@@ -17,7 +17,7 @@ sanitizer_packages="clang-19 libclang-rt-19-dev llvm-19"  # llvm-19 puts the nam
 lint_packages="clang-19 clang-format-19 clang-tools-19 libgtest-dev libgmock-dev shellcheck git python3 python3-venv"
 # For the Debian package and the portable archive, and for their tests.
 package_packages="dpkg-dev file patchelf python3"
-package_test_packages="debootstrap lintian ruby-sidekiq"
+package_test_packages="debootstrap lintian ruby-sidekiq iproute2 keepalived"
 # Shared libraries that the program needs at run time (of build_packages).
 runtime_packages="libboost-json1.81.0 librocksdb7.8 libssl3 zlib1g libprometheus-cpp-core1.0 libspdlog1.10 libfmt9 libpq5
   libhiredis0.14 librabbitmq4 libtomlplusplus3 libjemalloc2 libcurl4 libzstd1 liblzf1 ca-certificates"

@@ -12,11 +12,11 @@ import pytest
 from cluster.component import program
 from endpoint import Endpoint
 from live_workers import DATABASES, LIBRARIES, Worker, assert_no_job_is_lost, make_busy
+from machines.floating_address import ADDRESS, give_address_to, holders
 from machines.network import why_not_here
 from machines.operator_at_work import block, operator_at_work
 from support.wait import until
 
-ADDRESS = "10.0.0.50"
 QUEUES = ("sidekiq", "bullmq", "celery")
 
 
@@ -34,10 +34,6 @@ def operator(tmp_path_factory):
             yield working
         finally:
             working.keep_logs(tmp_path_factory.mktemp("logs"))
-
-
-def holders(operator):
-    return [host for host in operator.hosts if host.process and f" {ADDRESS}/" in host.succeeds("ip address")]
 
 
 def takes_writes(endpoint):
@@ -70,15 +66,6 @@ def cut_off(operator, host):
     host.cut_off()
     yield
     host.reconnect()
-
-
-def give_address_to(operator, host):
-    others = [other for other in operator.hosts if other is not host and holders(operator) != [host]]
-    for other in others:
-        other.succeeds("armazem-cluster stop address")
-    until(lambda: holders(operator) == [host], 60, f"{host.name} to hold the address", every=0.5)
-    for other in others:
-        operator.type_in(other, "armazem-cluster start")
 
 
 @pytest.fixture(scope="module")

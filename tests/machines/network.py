@@ -127,6 +127,9 @@ class Host:
         said = self.process.stdout.readline()
         assert said == b"booted\n", said
         self.pid = int(Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children").read_text())
+        self.plug_in()
+
+    def plug_in(self) -> None:
         for at, bridge in enumerate(self.BRIDGES):
             inside = f"eth{at} address 02:00:00:00:0{at}:{self.number:02x} netns {self.pid}"
             self.network.ip(f"link add {bridge}{self.number} up master {bridge} type veth peer name {inside}")
@@ -134,10 +137,13 @@ class Host:
         routes = [f"route add {other} dev eth1 src {self.address}" for other in others]
         ip(self.pid, f"address add {self.address}/24 dev eth0", "link set eth0 up", "link set eth1 up", *routes)
 
+    def unplug(self) -> None:
+        self.network.ip(*(f"link delete {bridge}{self.number}" for bridge in self.BRIDGES))
+
     def kill(self) -> None:
         """As by a power cut: no connection is closed, because the cables go first."""
         if self.process:
-            self.network.ip(*(f"link delete {bridge}{self.number}" for bridge in self.BRIDGES))
+            self.unplug()
             os.kill(self.pid, 9)
             self.process.communicate(timeout=120 * SCALE)
             self.process = None
