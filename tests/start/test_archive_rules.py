@@ -10,7 +10,7 @@ from cluster.guard.archive import extraction, records, upkeep
 from cluster.guard.archive.log_files import LogFiles
 from cluster.guard.archive.progress import Progress
 from cluster.guard.archive.records import Record
-from cluster.guard.archive.repository import Copy
+from cluster.guard.archive.repository import Copy, Damaged
 from cluster.settings import Settings
 from support.saved_text import WAYS_TO_SAVE
 
@@ -161,3 +161,24 @@ def test_wrong_settings(tmp_path, given, cause):
 def test_credentials_as_people_save_them(tmp_path, way):
     (tmp_path / "keys").write_bytes(WAYS_TO_SAVE[way]("export AWS_ACCESS_KEY_ID=id\naws_secret_access_key = 'a/+='\n"))
     assert options.keys_in(tmp_path / "keys") == {"key": "id", "key-secret": "a/+="}
+
+
+@pytest.mark.parametrize(
+    ("reached", "position", "is_whole"),
+    [(99, 8 * FILE, True), (101, 8 * FILE - 50, True), (99, 8 * FILE - 50, False), (101, 7 * FILE, False)],
+)
+def test_a_replay_that_ends_within_the_last_file_needs_the_last_commit(reached, position, is_whole):
+    assert extraction.has_whole_log(Record(next_segment=8, base="1", until=100), reached, position, FILE) == is_whole
+
+
+@pytest.mark.parametrize(
+    ("log", "kind"),
+    [
+        ("ERROR: [029]: zst error: [-10] Unknown frame descriptor", Damaged),
+        ("LOG:  incorrect resource manager data checksum in record at 0/1E00318", Damaged),
+        ("ERROR: [103]: unable to find a valid repository", OSError),
+        ("FATAL:  recovery ended before configured recovery target was reached", OSError),
+    ],
+)
+def test_an_outage_or_a_gap_is_no_damage(log, kind):
+    assert extraction.kind_of_failure(log) is kind

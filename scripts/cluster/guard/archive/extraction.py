@@ -21,7 +21,7 @@ from . import clock, records
 from .commits import commit_times
 from .log_files import LogFiles
 from .records import GUIDE, Record, utc
-from .repository import LONG_CALL_SECONDS, Copy, Damaged, Repository, run
+from .repository import CODES_OF_DAMAGE, LONG_CALL_SECONDS, Copy, Damaged, Repository, run
 
 COPIES_TRIED_MAX = 3
 # The temporary server may share its disk with a primary.
@@ -98,6 +98,21 @@ def failure_in(log: str) -> str:
     return "its log has a gap or is damaged ({}); the last time before that is {}T{}Z".format(cause, *reached[-1])
 
 
+def kind_of_failure(log: str) -> type[OSError]:
+    """Only a wrong checksum or format proves damage. A replay also ends early at a known gap, and in an outage."""
+    codes = map(int, re.findall(r"ERROR: \[(\d+)\]:", log))
+    has_bad_record = "incorrect resource manager data checksum" in log
+    return Damaged if has_bad_record or any(code in CODES_OF_DAMAGE for code in codes) else OSError
+
+
+def has_whole_log(record: Record, reached: float, position: int, segment_bytes: int) -> bool:
+    """The last file can end in the middle of a record. Only then does the time of the last commit have to tell."""
+    if not record.base:
+        return reached >= record.until
+    missing_bytes = record.next_segment * segment_bytes - position
+    return missing_bytes <= 0 or (missing_bytes < segment_bytes and reached >= record.until)
+
+
 def programs_for(data: Path, usual: Path) -> Path:
     major = (data / "PG_VERSION").read_text().strip()
     for programs in Path(f"/usr/lib/postgresql/{major}/bin"), usual:
@@ -147,18 +162,21 @@ class Replay:
             shutil.rmtree(data, ignore_errors=True)
 
     @property
-    def log(self) -> Path:
+    def log_file(self) -> Path:
         return self.repository.scratch / "postgres.log"
+
+    def log(self) -> str:
+        return self.log_file.read_text(errors="replace")
 
     def require_whole(self, programs: Path, data: Path, reached: float, position: int, segment_bytes: int) -> None:
         """Without a target, PostgreSQL takes any missing file for the end. With one, it trusts the times of commits."""
         if self.at is None:
-            segments = math.ceil(position / segment_bytes)
-            if segments < self.record.next_segment if self.record.base else reached < self.record.until:
-                raise Damaged(f"its log has a gap or is damaged; the last time before that is {utc(reached)}")
+            if not has_whole_log(self.record, reached, position, segment_bytes):
+                kind = kind_of_failure(self.log())
+                raise kind(f"its log has a gap or is damaged; the last time before that is {utc(reached)}")
         elif (window := clock.window_of(self.record.spans, self.at)).would_pass_end and position > window.end:
             raise RuntimeError("the primary's clock went back just then; name a time that is half a minute earlier")
-        elif stop := re.search(r"stopping before .* time (\S+ [\d:]+)", self.log.read_text(errors="replace")):
+        elif stop := re.search(r"stopping before .* time (\S+ [\d:]+)", self.log()):
             # The spans lack a jump that no guard has seen, and the archives of 0.5.0 have none.
             stop_time = datetime.datetime.fromisoformat(f"{stop[1]}Z").timestamp()
             files = LogFiles(data / "pg_wal", self.record.timeline, segment_bytes)
@@ -172,7 +190,7 @@ class Replay:
     def server(self, programs: Path, data: Path) -> Iterator[str]:
         """Yields the folder of its socket. With a time, PostgreSQL fails unless it finds a later commit."""
         # A socket's path must be short.
-        with tempfile.TemporaryDirectory(dir="/tmp") as sockets, self.log.open("w") as output:
+        with tempfile.TemporaryDirectory(dir="/tmp") as sockets, self.log_file.open("w") as output:
             configuration = CONFIGURATION.format(sockets=sockets, timeline=self.record.timeline or "latest")
             if self.at is not None:
                 target = datetime.datetime.fromtimestamp(self.at, datetime.UTC).isoformat(" ")
@@ -195,9 +213,7 @@ class Replay:
                         [programs / "pg_isready", "-q", "-h", sockets], env={}, check=False
                     ).returncode:
                         if server.poll() is not None or time.monotonic() > end:
-                            # A named time may lie in a gap that is known, and behind which all is well.
-                            kind = Damaged if self.at is None else OSError
-                            raise kind(failure_in(self.log.read_text(errors="replace")))
+                            raise kind_of_failure(self.log())(failure_in(self.log()))
                         require_room(data, 0)
                         time.sleep(0.5)
                     yield sockets
