@@ -2,7 +2,7 @@
 
 A restore fills a second database while the service runs. Only when that one has proved whole do the two swap their
 names, in one transaction. So an error or an interruption at any moment leaves either the old data or the new. Queued
-writes that a restore undoes go into the old database before that, so the queue needs no step of its own.
+writes that a restore undoes go into the old database before that, or else to the dead letters. So the swap comes last.
 """
 
 from __future__ import annotations
@@ -10,7 +10,6 @@ from __future__ import annotations
 import contextlib
 import http.client
 import math
-import signal
 import subprocess
 import time
 from collections.abc import Callable, Iterator, Mapping
@@ -31,8 +30,8 @@ from cluster.waiting import TimedOut, until
 Say = Callable[[str], None]
 # Messages in each queue, or None if no broker can tell.
 Queued = Callable[[], "dict[str, int] | None"]
-# It calls the management API with a method and a path, and raises one of BROKER_FAILURES.
-AskBroker = Callable[[str, str], Any]
+# It calls the management API with a method, a path and perhaps a body, and raises one of BROKER_FAILURES.
+AskBroker = Callable[..., Any]
 BROKER_FAILURES = (OSError, ValueError, KeyError, http.client.HTTPException)
 # Command and environment of `armazem migrate` on the staging database.
 Migration = tuple[list[str], dict[str, str]]
@@ -40,6 +39,7 @@ Migration = tuple[list[str], dict[str, str]]
 FindPrimary = Callable[[], dumps.Server]
 STAGING = f"{DATABASE}_restoring"
 DEAD_LETTERS = "store-events.dead"
+REJECTED_AT_ONCE = 32  # The broker has these messages in its memory.
 DRAIN_SECONDS = 300
 STALL_SECONDS = 90  # A failover takes less.
 NO_WORKER = "no API and no worker runs, so the backup could lack writes that are still in the queue"
@@ -70,11 +70,11 @@ def primary(cluster: Cluster) -> Postgres:
         raise RuntimeError(f"{late}; see the cluster's status.") from None
 
 
-def ask_broker(cluster: Cluster, method: str, path: str) -> Any:
+def ask_broker(cluster: Cluster, method: str, path: str, body: object = None) -> Any:
     for node in cluster.tiers["rabbitmq"].components:
         if isinstance(node, RabbitMQ) and node.takes_part():
             with contextlib.suppress(*BROKER_FAILURES):
-                return node.api(method, path)
+                return node.api(method, path, body)
     raise OSError("no broker answers")
 
 
@@ -132,47 +132,45 @@ def apply_queued_writes(ask: AskBroker, start_workers: Callable[[], None], say: 
     return False
 
 
-def discard_queued_writes(ask: AskBroker, say: Say) -> None:
-    """It purges again and again, because the messages of a stopped worker need a moment to return to their queue."""
+def set_queued_writes_aside(ask: AskBroker, say: Say) -> None:
+    """No worker may run. The broker makes a dead letter of each message that is rejected. The messages of a stopped
+    worker need a moment to return to their queue, so it looks again and again."""
+    rejection = {"count": REJECTED_AT_ONCE, "ackmode": "reject_requeue_false", "encoding": "base64", "truncate": 1}
 
-    def purge() -> dict[str, int] | None:
+    def reject_and_count() -> dict[str, int] | None:
         counts = counts_of(ask)
         try:
             for name in counts or {}:
                 if name.startswith("store-events") and name != DEAD_LETTERS:
-                    ask("DELETE", f"/queues/armazem/{name}/contents")
+                    while ask("POST", f"/queues/armazem/{name}/get", rejection):
+                        pass
         except BROKER_FAILURES:
             return None
         return counts
 
-    say("The earlier data does not take the writes that wait in the queue. Discarding them …")
+    say("The earlier data does not take the writes that wait in the queue. Moving them to the dead letters …")
     try:
-        await_no_messages(purge)
+        await_no_messages(reject_and_count)
     except TimedOut as late:
-        raise RuntimeError(f"a start would apply queued writes to the restored data: {late}. Try again.") from None
+        raise RuntimeError(f"nothing is restored, because queued writes would reach that data: {late}.") from None
 
 
 @contextlib.contextmanager
-def uninterrupted() -> Iterator[None]:
-    handlers = {kind: signal.signal(kind, signal.SIG_IGN) for kind in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)}
-    try:
-        yield
-    finally:
-        for kind, handler in handlers.items():
-            signal.signal(kind, handler)
-
-
-@contextlib.contextmanager
-def without_apis(ask: AskBroker, start_workers: Callable[[], None], say: Say, past: PastState | None) -> Iterator[None]:
-    """The block stops the workers and swaps the databases. Afterwards, the queue has no write that is undone."""
+def without_processes(
+    ask: AskBroker,
+    start_workers: Callable[[], None],
+    stop_workers: Callable[[], None],
+    say: Say,
+    past: PastState | None,
+) -> Iterator[None]:
+    """No API may run. The block swaps the databases. Before it, the queue has no write that this undoes."""
     undoes = past is not None and not past.is_newest
     try:
-        if not undoes or apply_queued_writes(ask, start_workers, say):
-            yield
-        else:
-            with uninterrupted():  # Between the two steps, a start would apply undone writes to the restored data.
-                yield
-                discard_queued_writes(ask, say)
+        has_rest = undoes and not apply_queued_writes(ask, start_workers, say)
+        stop_workers()
+        if has_rest:
+            set_queued_writes_aside(ask, say)
+        yield
     except BaseException:
         say("The APIs are stopped. Repeat the command, or start without a restore to keep the present data.")
         raise
@@ -299,8 +297,8 @@ def restore(cluster: Cluster, file: Path, say: Say, past: PastState | None = Non
         # their API. When they resume, the change log tells whether they have seen changes that are now undone.
         cluster.stop("api", say=say)
         start_workers = partial(cluster.start, "redis", "haproxy", "worker")
-        with without_apis(partial(ask_broker, cluster), start_workers, say, past):
-            cluster.stop("worker", "redis", say=say)
+        stop_workers = partial(cluster.stop, "worker", "redis", say=say)
+        with without_processes(partial(ask_broker, cluster), start_workers, stop_workers, say, past):
             swap_in(primary(cluster), say, past)
 
 

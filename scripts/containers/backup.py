@@ -83,12 +83,13 @@ def require_postgres(deployment: Deployment) -> None:
         raise ValueError(for_new if deployment.is_new() else backup.ONLY_POSTGRES)
 
 
-def ask_broker(deployment: Deployment, method: str, path: str) -> Any:
+def ask_broker(deployment: Deployment, method: str, path: str, body: object = None) -> Any:
     """A backup.AskBroker. It asks at the published port of RabbitMQ's console."""
     login = base64.b64encode(f"operator:{deployment.secret('rabbitmq-operator')}".encode()).decode()
     connection = http.client.HTTPConnection(LOOPBACK, deployment.choices.rabbitmq_console, timeout=10)
     with contextlib.closing(connection):
-        connection.request(method, f"/api{path}", headers={"Authorization": f"Basic {login}"})
+        text = None if body is None else json.dumps(body)
+        connection.request(method, f"/api{path}", text, {"Authorization": f"Basic {login}"})
         response = connection.getresponse()
         if response.status >= 300:
             raise OSError(f"management API: {response.status}")
@@ -145,8 +146,8 @@ def restore(deployment: Deployment, composer: Compose, file: Path, past: PastSta
         say("It is whole. Stopping the APIs, the workers and the cache …")
         composer.run("stop", "api", quiet=True)
         start_workers = partial(composer.run, "up", "-d", "worker", quiet=True)
-        with backup.without_apis(partial(ask_broker, deployment), start_workers, say, past):
-            composer.run("stop", "worker", quiet=True)
+        stop_workers = partial(composer.run, "stop", "worker", quiet=True)
+        with backup.without_processes(partial(ask_broker, deployment), start_workers, stop_workers, say, past):
             composer.run("stop", *REDIS, quiet=True)  # It keeps nothing on disk, and returns empty.
             if first.needs_check():
                 first.stores_writes()

@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from cluster import backup
 from cluster.archive import times
 from cluster.archive.tool import system_of
 from cluster.guard.archive.records import ROUND_SECONDS
@@ -52,17 +53,21 @@ def test_a_damaged_full_copy_is_replaced(site):
     assert "Wrote and checked" in site.succeeds(DRILL)
 
 
-def test_a_damaged_log_brings_a_new_copy(site):
+@pytest.mark.parametrize("at", ["now", "'1 second ago'"])
+def test_a_damaged_log_brings_a_new_copy(site, at):
+    drill = f"--at {at} --backup log-{len(at)}.dump"
     gaps = site.progress().gap_count
     for _ in range(2):
         site.call("SET", "in", "the damaged log")
         site.catch_up()
-    file = sorted(site.folder.glob("archive/archive/*/*/*/*.zst"))[-2]
+    file = sorted(site.folder.glob("archive/archive/*/*/*/*.zst"))[-1]
     file.write_bytes(bytes(file.stat().st_size))
-    assert "is damaged. The cluster replaces it" in site.fails(DRILL.replace("drill.dump", "log.dump"))
+    site.primary().sql("SELECT pg_sleep(2)")
+    assert "is damaged. The cluster replaces it" in site.fails(drill)
     until(lambda: site.progress().gap_count > gaps, 120, "the alert", every=1)
     site.catch_up()
-    assert "Wrote and checked" in site.succeeds(DRILL.replace("drill.dump", "log.dump"))
+    site.primary().sql("SELECT pg_sleep(2)")  # The time of a copy is rounded up.
+    assert "Wrote and checked" in site.succeeds(drill)
 
 
 def test_a_drill_does_not_depend_on_reading_ahead(site):
@@ -150,11 +155,12 @@ def test_so_does_one_whose_earlier_data_takes_no_write(site):
     site.primary().sql(f"ALTER DATABASE {DATABASE} SET default_transaction_read_only = on")
     with site.begin(GO_BACK, at) as restore:
         assert any("Restored the state" in line for line in restore.stdout)
-        restore.send_signal(signal.SIGINT)
-        restore.communicate(timeout=300)
+        restore.kill()
     site.succeeds("")
-    ClusterView(site.cluster).wait_until_drained()
+    until(lambda: backup.waiting_in(backup.queued(site.cluster)) == 0, 60, "an empty queue", every=1)
     assert site.call("EXISTS", "never-applied") == 0
+    assert backup.queued(site.cluster)[backup.DEAD_LETTERS] == 1
+    backup.ask_broker(site.cluster, "DELETE", f"/queues/armazem/{backup.DEAD_LETTERS}/contents")
 
 
 @pytest.fixture(scope="module")
@@ -263,9 +269,20 @@ def test_a_clock_that_was_ahead_hides_no_write(site, clock):
     assert reported_time(site.succeeds(f"{GO_BACK} --backup named.dump", written)) >= int(written) - 1
 
 
-def test_the_newest_state_does_not_replace_writes_that_are_older_than_it(site):
-    """The archive's cluster only runs for a moment after the other one has taken them."""
-    original, moved = site.data, site.folder / "moved"
+def outrun_the_change_log(site):
+    """The workers drop all but the last million changes in this way."""
+    for number in range(100):
+        site.call("SET", "far", number)
+    last = site.primary().sql("SELECT max(position) - 1 FROM armazem_changes", DATABASE).strip()
+    drop = f"DELETE FROM armazem_changes WHERE position <= {last}"
+    site.primary().sql(f"{drop}; UPDATE armazem_meta SET number = {last} WHERE name = 'changes'", DATABASE)
+
+
+@pytest.mark.parametrize("is_far_behind", [False, True])
+def test_the_newest_state_does_not_replace_writes_that_are_older_than_it(site, is_far_behind):
+    """The archive's cluster runs after the other one has taken them."""
+    original, moved = site.data, site.folder / f"moved-{is_far_behind}"
+    site.succeeds("")
     site.cluster.stop()
     subprocess.run(["cp", "-a", original, moved], check=True, timeout=600)
     try:
@@ -275,6 +292,8 @@ def test_the_newest_state_does_not_replace_writes_that_are_older_than_it(site):
         site.cluster.stop()
         site.data = original
         site.succeeds("")
+        if is_far_behind:
+            outrun_the_change_log(site)
         site.cluster.stop()
         site.data = moved
         assert "may have writes that the archive lacks" in site.fails(CONTINUE)
@@ -285,18 +304,13 @@ def test_the_newest_state_does_not_replace_writes_that_are_older_than_it(site):
         site.data = original
 
 
-@pytest.mark.parametrize("is_far_behind", [False, True])
-def test_disks_that_were_rolled_back_get_the_newest_state_unless_they_have_newer_writes(site, is_far_behind):
+def test_disks_that_were_rolled_back_get_the_newest_state_unless_they_have_newer_writes(site):
     site.succeeds("")
     site.call("SET", "of", "the snapshot")
     site.cluster.stop()
     subprocess.run(["cp", "-a", site.data, site.folder / "snapshot"], check=True, timeout=600)
     site.succeeds("")
     site.call("SET", "of", "the archive")
-    if is_far_behind:  # The workers do this to all but the last million changes.
-        last = site.primary().sql("SELECT max(position) - 1 FROM armazem_changes", DATABASE).strip()
-        drop = f"DELETE FROM armazem_changes WHERE position <= {last}"
-        site.primary().sql(f"{drop}; UPDATE armazem_meta SET number = {last} WHERE name = 'changes'", DATABASE)
     site.cluster.stop()
     site.data.rename(site.folder / "production")
     (site.folder / "snapshot").rename(site.data)

@@ -28,9 +28,7 @@ CANCEL_SECONDS = 10
 LAST_WRITE = f"""SET statement_timeout = '50s';
 (SELECT position, version FROM armazem_changes WHERE NOT (removed AND expires_at_ms IS NOT NULL)
  AND position('{PREFIX}' IN key) <> 1 ORDER BY position DESC LIMIT 1)
-UNION ALL SELECT 0, '\\xff' FROM armazem_meta WHERE name = 'changes' AND number > 0 ORDER BY 1 DESC LIMIT 1"""
-HAS_OR_FOLLOWS = """SELECT 1 FROM armazem_changes WHERE (position = {position} AND version = '{version}')
-OR (position = (SELECT min(position) FROM armazem_changes) AND position > {position} AND version > '{version}')"""
+UNION ALL SELECT 0, '' FROM armazem_meta WHERE name = 'changes' AND number > 0 ORDER BY 1 DESC LIMIT 1"""
 
 
 def check_before_start(tool: Tool, earlier: Mapping[str, str], restores: bool) -> None:
@@ -79,7 +77,7 @@ def confirm(server: dumps.Server, past: PastState) -> bool:
 
 
 def refuse_other_writes(server: dumps.Server, past: PastState | None, staging: str) -> None:
-    """The newest state replaces only data whose last write is among its own changes, or older than all of them."""
+    """The newest state replaces only data whose last write is among its own changes. No clock is asked."""
     if past is None or not past.is_newest:
         return
     with contextlib.suppress(*FAILURES):
@@ -87,7 +85,8 @@ def refuse_other_writes(server: dumps.Server, past: PastState | None, staging: s
         if not last_write:
             return
         position, version = last_write.split("|")
-        if server.sql(HAS_OR_FOLLOWS.format(position=int(position), version=version), staging).strip():
+        same = f"SELECT 1 FROM armazem_changes WHERE position = {int(position)} AND version = '{version}'"
+        if server.sql(same, staging).strip():
             return
     raise RuntimeError(
         "this cluster may have writes that the archive lacks, so nothing is restored. "

@@ -145,8 +145,8 @@ def restore(machine: Machine, file: Path, past: PastState | None = None) -> None
         print(f"Loading {past or file} into a second database …", flush=True)
         backup.fill_staging(server, backup.migration_of(machine, server), file, past)
         require_no_processes(machine)
-        with backup.without_apis(partial(backup.ask_broker, machine), partial(machine.start, "worker"), print, past):
-            machine.stop("worker")
+        start_workers, stop_workers = partial(machine.start, "worker"), partial(machine.stop, "worker")
+        with backup.without_processes(partial(backup.ask_broker, machine), start_workers, stop_workers, print, past):
             machine.cache.empty()
             # Machines whose first start is not complete keep setting the database up, which would fail the swap.
             with machine.store.turn():
