@@ -174,7 +174,7 @@ def test_a_replay_that_ends_within_the_last_file_needs_the_last_commit(reached, 
 @pytest.mark.parametrize(
     ("log", "kind"),
     [
-        ("ERROR: [029]: zst error: [-10] Unknown frame descriptor", Damaged),
+        ("ERROR: [042]: unable to get 2A:\n repo1: 2A.zst [FormatError] unexpected eof in compressed data", Damaged),
         ("LOG:  incorrect resource manager data checksum in record at 0/1E00318", Damaged),
         ("ERROR: [103]: unable to find a valid repository", OSError),
         ("FATAL:  recovery ended before configured recovery target was reached", OSError),

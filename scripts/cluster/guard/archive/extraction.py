@@ -21,7 +21,7 @@ from . import clock, records
 from .commits import commit_times
 from .log_files import LogFiles
 from .records import GUIDE, Record, utc
-from .repository import CODES_OF_DAMAGE, LONG_CALL_SECONDS, Copy, Damaged, Repository, run
+from .repository import DAMAGE, LONG_CALL_SECONDS, Copy, Damaged, Repository, run
 
 COPIES_TRIED_MAX = 3
 # The temporary server may share its disk with a primary.
@@ -100,9 +100,7 @@ def failure_in(log: str) -> str:
 
 def kind_of_failure(log: str) -> type[OSError]:
     """Only a wrong checksum or format proves damage. A replay also ends early at a known gap, and in an outage."""
-    codes = map(int, re.findall(r"ERROR: \[(\d+)\]:", log))
-    has_bad_record = "incorrect resource manager data checksum" in log
-    return Damaged if has_bad_record or any(code in CODES_OF_DAMAGE for code in codes) else OSError
+    return Damaged if DAMAGE.search(log) or "incorrect resource manager data checksum" in log else OSError
 
 
 def has_whole_log(record: Record, reached: float, position: int, segment_bytes: int) -> bool:

@@ -23,7 +23,8 @@ CALL_SECONDS = 120
 SILENCE_SECONDS = 20
 LONG_CALL_SECONDS = 48 * 3600
 OFF = "off"
-CODES_OF_DAMAGE = (26, 29)  # These are pgBackRest's ChecksumError and FormatError.
+# pgBackRest gives these two errors by their codes, or by their names if they are the cause of another one.
+DAMAGE = re.compile(r"\[(026|029|ChecksumError|FormatError)\]")
 REPLACE_FILE = 'cd "$3" && umask 027 && mkdir -p "${1%/*}" && dd of="$1.$2" conv=fsync status=none && mv "$1.$2" "$1"'
 
 
@@ -80,7 +81,7 @@ def run(command: list[str], environment: Mapping[str, str], given: str = "", sec
         lines = re.findall(r"repo1: \[\w+\] (.*)", done.stderr) or done.stderr.strip().split("\n")
         first = lines[0].rpartition("]: ")[2].rstrip(":.")
         codes = re.findall(r"<Code>(\w+)</Code>", done.stderr + done.stdout)[:1]
-        kind = Damaged if "pgbackrest" in command and done.returncode in CODES_OF_DAMAGE else OSError
+        kind = Damaged if "pgbackrest" in command and DAMAGE.search(done.stderr) else OSError
         raise kind(" ".join([first or f"{command[0]} ended with code {done.returncode}", *codes]))
     return done.stdout
 
