@@ -3,8 +3,10 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 from pathlib import Path
+from typing import Any
 
 from cluster import copies
 
@@ -40,6 +42,22 @@ def program():
     raise Unusable("Docker Compose is not installed; install docker-compose-plugin, or on Debian run 'apt install docker-compose'.")
 
 
+def run_to_its_end(command: list[str], timeout: float, **options: Any) -> subprocess.CompletedProcess[str]:
+    """Ctrl-C waits for it. The engine finishes a stop even without its client, and the next start would take a container
+    that is ending for a running one."""
+    with subprocess.Popen(command, start_new_session=True, **options) as process:
+        try:
+            said = process.communicate(timeout=timeout)
+        except KeyboardInterrupt:
+            print("\nWaiting for the containers to stop. Press Ctrl-C again to leave at once.", flush=True)
+            process.communicate(timeout=timeout)
+            raise
+        finally:
+            if process.poll() is None:
+                os.killpg(process.pid, signal.SIGKILL)
+    return subprocess.CompletedProcess(command, process.returncode, *said)
+
+
 class Compose:
     def __init__(self, variables):
         self.variables = variables
@@ -49,8 +67,10 @@ class Compose:
         return {**os.environ, **self.variables}
 
     def run(self, *arguments, seconds=600, quiet=False, check=True):
-        done = subprocess.run([*self.program, *arguments], env=self.environment(), text=True, timeout=seconds,
-                              stdin=subprocess.DEVNULL, capture_output=quiet)
+        run = run_to_its_end if arguments[0] in ("stop", "down") else subprocess.run
+        output = subprocess.PIPE if quiet else None
+        done = run([*self.program, *arguments], env=self.environment(), text=True, timeout=seconds,
+                   stdin=subprocess.DEVNULL, stdout=output, stderr=output)
         if check and done.returncode:
             said = (done.stderr or "").strip() if quiet else ""
             raise RuntimeError(f"{' '.join([*self.program, *arguments])} failed with exit code {done.returncode}\n{said}".rstrip())
