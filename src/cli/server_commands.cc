@@ -321,7 +321,7 @@ int run_dead_letters(DeadLetterBox& box, const DeadLettersRequest& request, std:
     err << "armazem: give the ids of the dead letters, or use --all\n";
     return exit_usage;
   }
-  Result<std::vector<DeadLetter>> letters = box.list(lists ? request.limit : dead_letters_max);
+  Result<std::vector<DeadLetter>> letters = box.list(lists ? request.limit : dead_letters_max + 1);
   if (!letters) {
     err << "armazem: " << letters.error().message << '\n';
     return exit_failure;
@@ -333,11 +333,17 @@ int run_dead_letters(DeadLetterBox& box, const DeadLettersRequest& request, std:
     if (letters->empty() && !request.json) out << "no dead letters\n";
     return 0;
   }
+  const bool has_more = letters->size() > dead_letters_max;
+  if (has_more) letters->pop_back();
   bool done = keep_requested(*letters, request, err);
   if (request.action == DeadLetterAction::show) {
     for (const DeadLetter& letter : *letters) print_dead_letter_details(letter, out);
   } else {
     done = replay_or_drop(box, *letters, request, out, err) && done;
+  }
+  if (has_more && request.all) {
+    err << "armazem: these were the first " << dead_letters_max << " dead letters, and there are more\n";
+    return exit_failure;
   }
   return done ? 0 : exit_failure;
 }
