@@ -11,7 +11,7 @@ fast_build_packages="ccache mold"
 quick_test_packages="libgtest-dev libgmock-dev python3 python3-pytest python3-pytest-xdist curl openssl strace patch libfaketime
   python3-pika rabbitmq-server redis-server postgresql haproxy nginx-light"
 test_packages="$quick_test_packages chromium-headless-shell groff-base zsh fish pgbouncer apache2-utils python3-requests
-  libspring-web-java libjackson2-databind-java python3-venv"
+  libspring-web-java libjackson2-databind-java python3-venv zstd"
 sanitizer_packages="clang-19 libclang-rt-19-dev llvm-19"  # llvm-19 puts the names of functions into reports.
 # For tests/hygiene/lint.py. Its other tools are too old in Debian 12, and come from PyPI and npm.
 lint_packages="clang-19 clang-format-19 clang-tools-19 libgtest-dev libgmock-dev shellcheck git python3 python3-venv"

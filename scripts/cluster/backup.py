@@ -149,6 +149,7 @@ def set_queued_writes_aside(ask: AskBroker, say: Say) -> None:
         return counts
 
     say("The earlier data does not take the writes that wait in the queue. Moving them to the dead letters …")
+    say("If you give this restore up from now on, that data lacks them until 'armazem deadletters replay --all'.")
     try:
         await_no_messages(reject_and_count)
     except TimedOut as late:

@@ -53,15 +53,25 @@ def test_a_damaged_full_copy_is_replaced(site):
     assert "Wrote and checked" in site.succeeds(DRILL)
 
 
-@pytest.mark.parametrize("at", ["now", "'1 second ago'"])
-def test_a_damaged_log_brings_a_new_copy(site, at):
+def with_zeros(content):
+    return bytes(len(content))
+
+
+def with_a_wrong_header(content):
+    """The file is still well compressed, and no record has a wrong checksum."""
+    plain = subprocess.run(["zstd", "-d"], input=content, capture_output=True, check=True, timeout=60).stdout
+    return subprocess.run(["zstd"], input=b"??" + plain[2:], capture_output=True, check=True, timeout=60).stdout
+
+
+@pytest.mark.parametrize(("at", "damaged"), [("now", with_a_wrong_header), ("'1 second ago'", with_zeros)])
+def test_a_damaged_log_brings_a_new_copy(site, at, damaged):
     drill = f"--at {at} --backup log-{len(at)}.dump"
     gaps = site.progress().gap_count
     for _ in range(2):
         site.call("SET", "in", "the damaged log")
         site.catch_up()
     file = sorted(site.folder.glob("archive/archive/*/*/*/*.zst"))[-1]
-    file.write_bytes(bytes(file.stat().st_size))
+    file.write_bytes(damaged(file.read_bytes()))
     site.primary().sql("SELECT pg_sleep(2)")
     assert "is damaged. The cluster replaces it" in site.fails(drill)
     until(lambda: site.progress().gap_count > gaps, 120, "the alert", every=1)

@@ -10,7 +10,7 @@ from cluster.guard.archive import extraction, records, upkeep
 from cluster.guard.archive.log_files import LogFiles
 from cluster.guard.archive.progress import Progress
 from cluster.guard.archive.records import Record
-from cluster.guard.archive.repository import Copy, Damaged
+from cluster.guard.archive.repository import Copy
 from cluster.settings import Settings
 from support.saved_text import WAYS_TO_SAVE
 
@@ -169,16 +169,3 @@ def test_credentials_as_people_save_them(tmp_path, way):
 )
 def test_a_replay_that_ends_within_the_last_file_needs_the_last_commit(reached, position, is_whole):
     assert extraction.has_whole_log(Record(next_segment=8, base="1", until=100), reached, position, FILE) == is_whole
-
-
-@pytest.mark.parametrize(
-    ("log", "kind"),
-    [
-        ("ERROR: [042]: unable to get 2A:\n repo1: 2A.zst [FormatError] unexpected eof in compressed data", Damaged),
-        ("LOG:  incorrect resource manager data checksum in record at 0/1E00318", Damaged),
-        ("ERROR: [103]: unable to find a valid repository", OSError),
-        ("FATAL:  recovery ended before configured recovery target was reached", OSError),
-    ],
-)
-def test_an_outage_or_a_gap_is_no_damage(log, kind):
-    assert extraction.kind_of_failure(log) is kind

@@ -19,9 +19,10 @@ from pathlib import Path
 
 from . import clock, records
 from .commits import commit_times
+from .damaged_log import has_met_damage
 from .log_files import LogFiles
 from .records import GUIDE, Record, utc
-from .repository import DAMAGE, LONG_CALL_SECONDS, Copy, Damaged, Repository, run
+from .repository import LONG_CALL_SECONDS, Copy, Damaged, Repository, run
 
 COPIES_TRIED_MAX = 3
 # The temporary server may share its disk with a primary.
@@ -98,11 +99,6 @@ def failure_in(log: str) -> str:
     return "its log has a gap or is damaged ({}); the last time before that is {}T{}Z".format(cause, *reached[-1])
 
 
-def kind_of_failure(log: str) -> type[OSError]:
-    """Only a wrong checksum or format proves damage. A replay also ends early at a known gap, and in an outage."""
-    return Damaged if DAMAGE.search(log) or "incorrect resource manager data checksum" in log else OSError
-
-
 def has_whole_log(record: Record, reached: float, position: int, segment_bytes: int) -> bool:
     """The last file can end in the middle of a record. Only then does the time of the last commit have to tell."""
     if not record.base:
@@ -166,12 +162,14 @@ class Replay:
     def log(self) -> str:
         return self.log_file.read_text(errors="replace")
 
+    def failure(self, data: Path, text: str) -> OSError:
+        return Damaged(text) if has_met_damage(self.repository, data, self.log()) else OSError(text)
+
     def require_whole(self, programs: Path, data: Path, reached: float, position: int, segment_bytes: int) -> None:
         """Without a target, PostgreSQL takes any missing file for the end. With one, it trusts the times of commits."""
         if self.at is None:
             if not has_whole_log(self.record, reached, position, segment_bytes):
-                kind = kind_of_failure(self.log())
-                raise kind(f"its log has a gap or is damaged; the last time before that is {utc(reached)}")
+                raise self.failure(data, f"its log has a gap or is damaged; the last time before that is {utc(reached)}")
         elif (window := clock.window_of(self.record.spans, self.at)).would_pass_end and position > window.end:
             raise RuntimeError("the primary's clock went back just then; name a time that is half a minute earlier")
         elif stop := re.search(r"stopping before .* time (\S+ [\d:]+)", self.log()):
@@ -211,7 +209,7 @@ class Replay:
                         [programs / "pg_isready", "-q", "-h", sockets], env={}, check=False
                     ).returncode:
                         if server.poll() is not None or time.monotonic() > end:
-                            raise kind_of_failure(self.log())(failure_in(self.log()))
+                            raise self.failure(data, failure_in(self.log()))
                         require_room(data, 0)
                         time.sleep(0.5)
                     yield sockets
