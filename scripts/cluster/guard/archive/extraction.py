@@ -169,7 +169,9 @@ class Replay:
         """Without a target, PostgreSQL takes any missing file for the end. With one, it trusts the times of commits."""
         if self.at is None:
             if not has_whole_log(self.record, reached, position, segment_bytes):
-                raise self.failure(data, f"its log has a gap or is damaged; the last time before that is {utc(reached)}")
+                raise self.failure(
+                    data, f"its log has a gap or is damaged; the last time before that is {utc(reached)}"
+                )
         elif (window := clock.window_of(self.record.spans, self.at)).would_pass_end and position > window.end:
             raise RuntimeError("the primary's clock went back just then; name a time that is half a minute earlier")
         elif stop := re.search(r"stopping before .* time (\S+ [\d:]+)", self.log()):
