@@ -366,8 +366,6 @@ TEST_F(DeadLettersCommandTest, AReplayOfAllKeepsTheOrderOfTheWrites) {
   EXPECT_EQ(left(), "");
 }
 
-// Only a write that is older than the retention needs a new version. Under its own, the store sees whether it was
-// applied meanwhile, and newer writes of the key stay.
 TEST_F(DeadLettersCommandTest, AllFailsIfLettersAreLeft) {
   for (std::uint64_t i = 1; i <= 10'001; ++i) given(put("k", std::to_string(i), i));
   EXPECT_EQ(run({.action = DeadLetterAction::drop, .all = true}), 1);
@@ -375,6 +373,9 @@ TEST_F(DeadLettersCommandTest, AllFailsIfLettersAreLeft) {
   EXPECT_EQ(left(), "10001 ");
   EXPECT_EQ(run({.action = DeadLetterAction::drop, .all = true}), 0);
 }
+
+// Only a write that is older than the retention needs a new version. Under its own, the store sees whether it was
+// applied meanwhile, and newer writes of the key stay.
 TEST_F(DeadLettersCommandTest, AReplayKeepsTheVersionOfAWriteThatIsNotTooOld) {
   const Version version = Version::make(Tick::from_ms(time_.wall_ms() - 60'000), OpId(7));
   Mutation letter = put("k", "old", 1);
