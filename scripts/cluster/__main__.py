@@ -18,7 +18,7 @@ from cluster.patroni import Etcd
 from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low
 from cluster.progress import Progress
 from cluster.settings import default_data, wanted_values
-from cluster.status import outdated, print_redis_port, print_status, print_welcome
+from cluster.status import dead_letters, outdated, print_redis_port, print_status, print_welcome
 from cluster.waiting import TimedOut
 from first_start import report
 from first_start.check import CheckFailed
@@ -220,7 +220,7 @@ def bring_up(cluster, before, names, options, past):
     print_welcome(cluster)
     if whole:
         archive_state.print_after_start(cluster.patroni_primary(), cluster.settings.choices.values)
-    for risk in outdated(cluster):
+    for risk in outdated(cluster) + dead_letters(cluster):
         print(risk)
     return 0
 

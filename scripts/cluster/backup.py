@@ -25,6 +25,7 @@ from cluster.cluster import Cluster, StartFailed
 from cluster.component import base_environment
 from cluster.postgres import DATABASE, Postgres, PostgresTier
 from cluster.rabbitmq import RabbitMQ
+from cluster.redundancy import Risk
 from cluster.waiting import TimedOut, until
 
 Say = Callable[[str], None]
@@ -87,6 +88,14 @@ def counts_of(ask: AskBroker) -> dict[str, int] | None:
 
 def queued(cluster: Cluster) -> dict[str, int] | None:
     return counts_of(partial(ask_broker, cluster))
+
+
+def dead_letter_risks(ask: AskBroker) -> list[Risk]:
+    """Starts and the status show them, because a restore that was given up can leave such letters."""
+    dead = (counts_of(ask) or {}).get(DEAD_LETTERS)
+    cause = f"the data may lack acknowledged writes that are dead letters ({dead})"
+    remedy = "Replay or drop them (docs/reference/operations.md#armazemdeadletters)"
+    return [Risk("note", "queue", cause, remedy, is_by_design=True)] if dead else []
 
 
 def waiting_in(counts: dict[str, int] | None) -> float:

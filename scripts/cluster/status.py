@@ -1,7 +1,9 @@
 """The table of `./start.sh --cluster --status`, and the text after a start."""
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
-from cluster import cockroach, processes, redundancy
+from cluster import backup, cockroach, processes, redundancy
+from cluster.cluster import Cluster
 
 
 def rows_of(parts):
@@ -34,6 +36,10 @@ def outdated(cluster):
     return redundancy.of_configuration(cluster.differences, remedy) + cluster.tiers["sql"].left_to_operator()
 
 
+def dead_letters(cluster: Cluster) -> list[redundancy.Risk]:
+    return backup.dead_letter_risks(partial(backup.ask_broker, cluster))
+
+
 def print_conditions(store: str) -> None:
     if store == "cockroach":
         print(cockroach.CONDITIONS, flush=True)
@@ -47,7 +53,7 @@ def print_status(cluster, names):
         return 0 if healthy else 1
     print_conditions(cluster.settings.choices.sql)
     health = health_in(rows)
-    return redundancy.report(lambda: cluster.all_risks(health.get), health, outdated(cluster))
+    return redundancy.report(lambda: cluster.all_risks(health.get), health, outdated(cluster) + dead_letters(cluster))
 
 
 def print_table(rows):

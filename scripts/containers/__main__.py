@@ -449,7 +449,7 @@ def start_checked(deployment, before, composer, options, past):
     finish_upgrade(deployment, options)
     welcome(deployment)
     archive_state.print_after_start(archive.running_store(deployment), deployment.choices.values)
-    for risk in outdated.risks(deployment, composer.containers(), has_checks):
+    for risk in outdated.risks(deployment, composer.containers(), has_checks) + status.dead_letters(deployment):
         print(risk)
     return 0
 

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import os
+from functools import partial
 
 from cluster import checksums, redundancy, redundancy_checks, spare_standby
 from cluster.archive import state as archive_state
+from cluster.backup import dead_letter_risks
 from cluster.status import print_conditions
 from containers import backup, outdated, tools
 from containers.compose import Compose
@@ -53,6 +55,10 @@ def problems_of(deployment: Deployment, containers: list[Container]) -> dict[str
     return problems
 
 
+def dead_letters(deployment: Deployment) -> list[redundancy.Risk]:
+    return dead_letter_risks(partial(backup.ask_broker, deployment))
+
+
 def print_status(deployment: Deployment) -> int:
     """Returns the exit code."""
     containers = Compose(deployment.variables()).containers()
@@ -76,4 +82,4 @@ def print_status(deployment: Deployment) -> int:
         of_archive = archive_state.risks(nodes, deployment.choices.values)
         return ask_doctor(deployment) + spare_standby.risks(nodes) + checksums.risks(nodes) + of_archive
 
-    return redundancy.report(risks, health, of_configuration)
+    return redundancy.report(risks, health, of_configuration + dead_letters(deployment))

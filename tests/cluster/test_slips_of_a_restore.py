@@ -24,6 +24,7 @@ from support.archived_cluster import CONTINUE, DRILL, GO_BACK, TURN_ON, Site
 from support.client import Client
 from support.cluster_view import ClusterView
 from support.fake_clock import FakeClock, library
+from support.server import binary
 from support.wait import SCALE, until
 
 pytestmark = pytest.mark.slow
@@ -157,12 +158,16 @@ def test_an_interrupted_restore_leaves_one_whole_state(site, words, is_undone):
     assert site.call("EXISTS", *keys) == (0 if is_undone else len(keys))
 
 
-def test_so_does_one_whose_earlier_data_takes_no_write(site):
-    at = time.time()
+def queue_a_write_that_the_store_refuses(site, key):
     site.cluster.stop("worker")
     with contextlib.closing(Client(ClusterView(site.cluster).front())) as http:
-        assert http.put("never-applied", b"queued", {"Prefer": "respond-async"}).status == 202
+        assert http.put(key, b"queued", {"Prefer": "respond-async"}).status == 202
     site.primary().sql(f"ALTER DATABASE {DATABASE} SET default_transaction_read_only = on")
+
+
+def test_so_does_one_whose_earlier_data_takes_no_write(site):
+    at = time.time()
+    queue_a_write_that_the_store_refuses(site, "never-applied")
     with site.begin(GO_BACK, at) as restore:
         assert any("Restored the state" in line for line in restore.stdout)
         restore.kill()
@@ -171,6 +176,20 @@ def test_so_does_one_whose_earlier_data_takes_no_write(site):
     assert site.call("EXISTS", "never-applied") == 0
     assert backup.queued(site.cluster)[backup.DEAD_LETTERS] == 1
     backup.ask_broker(site.cluster, "DELETE", f"/queues/armazem/{backup.DEAD_LETTERS}/contents")
+
+
+def test_if_that_one_is_given_up_the_next_start_tells_how_to_get_the_queued_writes(site):
+    at = time.time()
+    queue_a_write_that_the_store_refuses(site, "set-aside")
+    with site.begin(GO_BACK, at) as restore:
+        assert any("Moving them" in line for line in restore.stdout)
+        until(lambda: (backup.queued(site.cluster) or {}).get(backup.DEAD_LETTERS), 60, "a dead letter")
+        restore.kill()
+    site.primary().sql(f"ALTER DATABASE {DATABASE} RESET default_transaction_read_only")
+    assert "dead letters (1). Replay" in site.succeeds("")
+    config = site.data / "migrate/armazem.toml"
+    subprocess.run([binary(), "deadletters", "replay", "--all", "--config", config], check=True, timeout=60)
+    until(lambda: site.call("GET", "set-aside") == b"queued", 60, "the replayed write")
 
 
 @pytest.fixture(scope="module")

@@ -13,7 +13,7 @@ from dataclasses import asdict
 from pathlib import Path
 
 from arguments import Parser, path
-from cluster import checksums, operator_settings, rabbitmq, resp, upgrade
+from cluster import checksums, operator_settings, rabbitmq, resp, status, upgrade
 from cluster.__main__ import fail, progress_rows, tell, tell_stopped
 from cluster.archive import state as archive_state
 from cluster.archive import times
@@ -149,6 +149,8 @@ def start(options: argparse.Namespace) -> int:
         day_two.finish_upgrade(machine, upgrade.postponed_by(options))
         if settings.host.has_servers and machine.store.own.is_primary():
             archive_state.print_after_start(machine.store.own, settings.choices.values)
+        for risk in status.dead_letters(machine):
+            print(risk)
     return code
 
 

@@ -70,7 +70,8 @@ def print_status(machine: Machine) -> int:
     names = f"; not: {', '.join(unwell)}" * bool(unwell)
     print(f"{len(hosts) - len(unwell)} of {len(hosts)} machines are healthy{names}")
     health["machines"] = not unwell  # Each machine has its own "haproxy", "nginx" and "link".
-    return redundancy.report(lambda: machine.all_risks(health.get), health, outdated + floating_address.risks(tables))
+    others = outdated + floating_address.risks(tables) + status.dead_letters(machine)
+    return redundancy.report(lambda: machine.all_risks(health.get), health, others)
 
 
 def why_not_all_run(machine: Machine) -> str | None:
