@@ -24,7 +24,7 @@ from support.archived_cluster import CONTINUE, DRILL, GO_BACK, TURN_ON, Site
 from support.client import Client
 from support.cluster_view import ClusterView
 from support.fake_clock import FakeClock, library
-from support.server import binary
+from support.server import binary, child_environment
 from support.wait import SCALE, until
 
 pytestmark = pytest.mark.slow
@@ -187,8 +187,8 @@ def test_if_that_one_is_given_up_the_next_start_tells_how_to_get_the_queued_writ
         restore.kill()
     site.primary().sql(f"ALTER DATABASE {DATABASE} RESET default_transaction_read_only")
     assert "dead letters (1). Replay" in site.succeeds("")
-    config = site.data / "migrate/armazem.toml"
-    subprocess.run([binary(), "deadletters", "replay", "--all", "--config", config], check=True, timeout=60)
+    replay = [binary(), "deadletters", "replay", "--all", "--config", site.data / "migrate/armazem.toml"]
+    subprocess.run(replay, env=child_environment({}), check=True, timeout=60)
     until(lambda: site.call("GET", "set-aside") == b"queued", 60, "the replayed write")
 
 
