@@ -4,6 +4,7 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 
 #include "access/password.h"
 #include "io/saved_text.h"
@@ -28,10 +29,12 @@ bool is_given(const SettingTexts& texts, const std::string& name) {
 
 // Only a clear yes opens the port. 0.5.0 took any other text for one, so the usual words stay.
 bool may_serve_everybody(const SettingTexts& texts) {
-  std::string word = texts.contains("without-keys") ? io::lower_case(texts.at("without-keys")) : "";
-  // Docker passes on the quotes and blanks of an env file.
-  std::erase_if(word, [](char c) { return c == '"' || c == '\'' || c == ' ' || c == '\t' || c == '\r'; });
-  return word == "true" || word == "yes" || word == "y" || word == "on" || word == "1";
+  std::string text = texts.contains("without-keys") ? io::lower_case(texts.at("without-keys")) : "";
+  // Docker passes on the quotes, blanks and comments of an env file, so the first word counts.
+  std::erase_if(text, [](char c) { return c == '"' || c == '\''; });
+  std::string word;
+  std::istringstream(text) >> word;
+  return word == "true" || word == "t" || word == "yes" || word == "y" || word == "on" || word == "1";
 }
 
 // Bitnami's images read these files unasked, and any of them may restrict access.

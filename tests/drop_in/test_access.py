@@ -54,7 +54,7 @@ def test_only_a_yes_opens_the_port(volume: Volume, word: str) -> None:
     assert "So everybody" in volume.refusal("--bind", "0.0.0.0", "--dir", str(volume.path), **variables)
 
 
-@pytest.mark.parametrize("word", ["1", "y", "TRUE", '"true"', "true ", "yes\r"])
+@pytest.mark.parametrize("word", ["1", "y", "TRUE", '"true"', "true ", "yes\r", "t", "true\n", "on # why"])
 def test_a_yes_that_0_5_0_took_still_opens_the_port(volume: Volume, word: str) -> None:
     volume.prefix = ["unshare", "-rn"]
     with volume.starting("--bind", "0.0.0.0", ARMAZEM_WITHOUT_KEYS=word):
