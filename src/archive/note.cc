@@ -6,23 +6,33 @@ namespace armazem::archive {
 namespace {
 
 constexpr int note_names_tried_max = 16;  // Each one that is taken means that another server writes at this moment.
-constexpr int overwrites_tried_max = 25;  // A claim is decided in fewer steps.
+constexpr int overwrites_tried_max = 55;  // A claim is decided in fewer steps.
 
 }  // namespace
 
+// A new text under the usual name is returned at once, so that the search does not delay the answer to it.
 Result<std::string> Note::read() {
-  const Result<std::string> overwritten = bucket_.read_note(name_);
-  const Result<std::string> created = overwritten ? read_newest() : overwritten;
-  return created ? *overwritten + *created : created;
+  Result<std::string> overwritten = bucket_.read_note(name_);
+  if (!overwritten) return overwritten;
+  MutexLock comparing(mutex_);
+  if (std::exchange(overwritten_, *overwritten).value_or(*overwritten) != *overwritten) return *overwritten + created_;
+  comparing.unlock();
+  Result<std::string> created = read_newest();
+  if (!created) return created;
+  const MutexLock noting(mutex_);
+  created_ = std::move(*created);
+  return *overwritten + created_;
 }
 
 Result<void> Note::write(std::string_view text) {
   Result<bool> is_written = bucket_.write_note(name_, text);
+  const bool is_refused = is_written && !*is_written;
+  was_refused_ = is_refused;
   MutexLock lock(mutex_);
   refused_ = text;
-  tries_left_ = is_written && !*is_written ? overwrites_tried_max : 0;
+  tries_left_ = is_refused ? overwrites_tried_max : 0;
   lock.unlock();
-  if (is_written && !*is_written) {
+  if (is_refused) {
     if (const Result<std::string> found = read_newest(); !found) return fail(found.error());
   }
   const std::uint64_t newest = newest_;

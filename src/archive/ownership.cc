@@ -35,14 +35,15 @@ void Ownership::observe(const Observation& seen, MonotonicTime now) {
   if (state_ != State::listening) return;
   // A slow call may hide an outage, so it counts no more than a quick one.
   silence_ += std::min<MonotonicClock::duration>(now - std::exchange(counted_until_, now), std::chrono::seconds(1));
-  if (silence_ >= (seen.has_stopped ? silence_to_win_after_stop : silence_to_win)) state_ = State::won;
+  if (silence_ >= (seen.has_stopped ? silence_to_win_after_stop : patience_)) state_ = State::won;
 }
 
-void Ownership::note_claim(MonotonicTime now) noexcept {
+void Ownership::note_claim(MonotonicTime now, std::chrono::seconds patience) noexcept {
   if (state_ != State::claiming) return;
   state_ = State::listening;
   counted_until_ = now;
   silence_ = {};
+  patience_ = patience;
 }
 
 void Ownership::note_failure() noexcept {

@@ -4,6 +4,7 @@ import re
 import shutil
 import signal
 import subprocess
+import time
 from pathlib import Path
 from urllib.parse import parse_qs, urlsplit
 
@@ -11,7 +12,7 @@ import pytest
 
 from support.archives import ask, until_archived
 from support.minio import CREDENTIALS, KEY_ID, SECRET
-from support.mock_s3 import answer
+from support.mock_s3 import MockS3, answer
 from support.server import binary, child_environment
 from support.wait import until
 
@@ -85,17 +86,19 @@ def test_careless_storage_is_refused_at_every_start(archive_at, ignored):
         archive.assert_equals(server)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("status", "code"), [(403, b"AccessDenied"), (409, b"ObjectLockedByBucketPolicy")])
-def test_a_bucket_that_forbids_overwriting_and_deleting(archive_at, status, code):
-    storage = CarelessStorage(None)
-
+def write_once(storage, status=403, code=b"AccessDenied"):
     def guarded(request):
         head = request.partition(b"\r\n\r\n")[0].lower()
         is_allowed = head.startswith(b"get ") or (head.startswith(b"put ") and b"if-none-match" in head)
         return storage(request) if is_allowed else answer(status, b"<Error><Code>%s</Code></Error>" % code)
 
-    archive = archive_at(guarded)
+    return guarded
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("status", "code"), [(403, b"AccessDenied"), (409, b"ObjectLockedByBucketPolicy")])
+def test_a_bucket_that_forbids_overwriting_and_deleting(archive_at, status, code):
+    archive = archive_at(write_once(CarelessStorage(None), status, code))
     ask(crashed := archive.serve(), "SET", "key", "before")
     until_archived(crashed)
     crashed.kill()
@@ -104,6 +107,22 @@ def test_a_bucket_that_forbids_overwriting_and_deleting(archive_at, status, code
     assert "another server still writes" in archive.refusal(archive.new_path(), "--restore-if-empty", code=2)
     rebooted.stop()
     assert ask(archive.serve("--restore-if-empty"), "GET", "key") == b"after"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("overwrites", "call_seconds"), [(True, 3.5), (False, 2)])
+def test_an_owner_on_a_slow_link_keeps_its_archive(archive_at, overwrites, call_seconds):
+    storage, delay = MockS3() if overwrites else write_once(MockS3()), 0
+
+    def slow_link(request):
+        time.sleep(delay)
+        return storage(request)
+
+    ask(owner := archive_at(slow_link).serve(), "SET", "key", "value")
+    until_archived(owner)
+    delay, drill = call_seconds, archive_at(storage)
+    assert "another server still writes" in drill.refusal(drill.new_path(), "--restore-if-empty", code=2)
+    delay = 0
 
 
 @pytest.mark.parametrize(("name", "status"), [("claim", 409), ("answer", 403)])
