@@ -23,10 +23,11 @@ PASSWORD_FILE = "redis-password-file"
 
 # NGINX and HAProxy apply them. The APIs also count the connections of each Redis client's address.
 OF_FRONT = ("listen", "tls-certificate", "tls-key", "without-keys", "connections-per-address")
-OF_MIGRATE = ("queue-partitions",)
+# `armazem deadletters` reads the same file. By the retention it tells which writes need new versions.
+OF_MIGRATE = ("queue-partitions", "retention")
 OF_BOTH = (
     *OF_MIGRATE,
-    *"cache-ttl cache-timeout store-connections threads store-timeout retention purge-interval".split(),
+    *"cache-ttl cache-timeout store-connections threads store-timeout purge-interval".split(),
     *"max-connections clock-trusted-after log-level log-format".split(),
 )
 OF_WORKERS = (*OF_BOTH, "lanes")

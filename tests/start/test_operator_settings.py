@@ -32,6 +32,14 @@ def test_every_setting_of_the_program_is_passed_on_or_refused():
         assert settings_of(command) & passed_on - set(lists.archive.NAMES) == set(names) - set(lists.OF_FRONT)
 
 
+def test_dead_letters_are_replayed_with_the_retention_of_the_workers(tmp_path):
+    """With a shorter retention, a replayed write would get a new version and overwrite newer values."""
+    (file := tmp_path / "settings.toml").write_text('retention = "7d"')
+    deployment = Deployment.make(tmp_path / "data", {"config": str(file)}, net="10.0.0", store="postgres")
+    render.render(deployment)
+    assert tomllib.loads((deployment.data / "config/migrate/armazem.toml").read_text())["retention"] == "7d"
+
+
 @pytest.fixture(params=["cluster", "containers"])
 def refusal(request, tmp_path):
     (tmp_path / "docker").write_text(DOCKER)
