@@ -9,6 +9,7 @@ import shutil
 import sys
 import time
 from collections.abc import Mapping
+from datetime import datetime, timezone
 from functools import partial
 from pathlib import Path
 
@@ -16,7 +17,6 @@ from cluster import dumps
 from cluster.archive import options, state
 from cluster.archive.tool import PastState, Tool, system_of
 from cluster.guard.archive.progress import DAMAGED, PREDECESSORS, TEXT, Progress
-from cluster.guard.archive.records import utc
 from cluster.postgres import DATABASE
 from cluster.spare_standby import FAILURES
 from first_start.check import PREFIX
@@ -88,9 +88,9 @@ def refuse_other_writes(server: dumps.Server, past: PastState | None, staging: s
         same = f"SELECT 1 FROM armazem_changes WHERE position = {int(position)} AND version = '{version}'"
         if server.sql(same, staging).strip():
             return
+    named = datetime.fromtimestamp(past.named, timezone.utc).isoformat(timespec="milliseconds")
     raise RuntimeError(
-        "this cluster may have writes that the archive lacks, so nothing is restored. "
-        f"To undo them, use --at {utc(past.named)}"
+        f"this cluster may have writes that the archive lacks, so nothing is restored. To undo them, use --at {named}"
     )
 
 
