@@ -220,7 +220,7 @@ def bring_up(cluster, before, names, options, past):
     print_welcome(cluster)
     if whole:
         archive_state.print_after_start(cluster.patroni_primary(), cluster.settings.choices.values)
-    for risk in outdated(cluster) + dead_letters(cluster):
+    for risk in outdated(cluster) + (dead_letters(cluster) if whole else []):
         print(risk)
     return 0
 

@@ -41,6 +41,7 @@ FindPrimary = Callable[[], dumps.Server]
 STAGING = f"{DATABASE}_restoring"
 DEAD_LETTERS = "store-events.dead"
 REJECTED_AT_ONCE = 32  # The broker has these messages in its memory.
+COUNT_SECONDS = 11  # The broker counts the messages every 5 s.
 DRAIN_SECONDS = 300
 STALL_SECONDS = 90  # A failover takes less.
 NO_WORKER = "no API and no worker runs, so the backup could lack writes that are still in the queue"
@@ -80,9 +81,10 @@ def ask_broker(cluster: Cluster, method: str, path: str, body: object = None) ->
 
 
 def counts_of(ask: AskBroker) -> dict[str, int] | None:
-    """Messages in each queue, with those that workers hold. None if no broker can tell."""
+    """Messages in each queue of writes, with those that workers hold. None if no broker can tell."""
     with contextlib.suppress(*BROKER_FAILURES):
-        return {queue["name"]: queue["messages"] for queue in ask("GET", "/queues/armazem")}
+        queues = ask("GET", "/queues/armazem")
+        return {queue["name"]: queue["messages"] for queue in queues if queue["name"].startswith("store-events")}
     return None
 
 
@@ -92,7 +94,12 @@ def queued(cluster: Cluster) -> dict[str, int] | None:
 
 def dead_letter_risks(ask: AskBroker) -> list[Risk]:
     """Starts and the status show them, because a restore that was given up can leave such letters."""
-    dead = (counts_of(ask) or {}).get(DEAD_LETTERS)
+    look = partial(ask, "GET", f"/queues/armazem/{DEAD_LETTERS}")
+    try:
+        until(lambda: "messages" in look(), COUNT_SECONDS, "a count", every=0.5)
+        dead = look()["messages"]
+    except (TimedOut, *BROKER_FAILURES):
+        return [Risk("note", "queue", "its dead letters cannot be counted", "Ask the status again", is_by_design=True)]
     cause = f"the data may lack acknowledged writes that are dead letters ({dead})"
     remedy = "Replay or drop them (docs/reference/operations.md#armazemdeadletters)"
     return [Risk("note", "queue", cause, remedy, is_by_design=True)] if dead else []
@@ -103,12 +110,11 @@ def waiting_in(counts: dict[str, int] | None) -> float:
 
 
 def await_no_messages(count_messages: Queued, stall_seconds: int = DRAIN_SECONDS) -> None:
-    """The broker counts every 5 s, so an empty queue must be seen for longer than that. Raises TimedOut if the queue
-    does not get shorter."""
+    """An empty queue must be seen for two counts. Raises TimedOut if the queue does not get shorter."""
     last_seen_busy, least = time.monotonic(), math.inf
 
     def stays_empty() -> bool:
-        return time.monotonic() - last_seen_busy > 11
+        return time.monotonic() - last_seen_busy > COUNT_SECONDS
 
     def has_progress() -> bool:
         nonlocal last_seen_busy, least
@@ -150,7 +156,7 @@ def set_queued_writes_aside(ask: AskBroker, say: Say) -> None:
         counts = counts_of(ask)
         try:
             for name in counts or {}:
-                if name.startswith("store-events") and name != DEAD_LETTERS:
+                if name != DEAD_LETTERS:
                     while ask("POST", f"/queues/armazem/{name}/get", rejection):
                         pass
         except BROKER_FAILURES:
@@ -158,7 +164,7 @@ def set_queued_writes_aside(ask: AskBroker, say: Say) -> None:
         return counts
 
     say("The earlier data does not take the writes that wait in the queue. Moving them to the dead letters …")
-    say("If you give this restore up from now on, that data lacks them until 'armazem deadletters replay --all'.")
+    say("If you give this restore up from now on, that data lacks them until you replay them.")
     try:
         await_no_messages(reject_and_count)
     except TimedOut as late:

@@ -186,7 +186,11 @@ def test_if_that_one_is_given_up_the_next_start_tells_how_to_get_the_queued_writ
         until(lambda: (backup.queued(site.cluster) or {}).get(backup.DEAD_LETTERS), 60, "a dead letter")
         restore.kill()
     site.primary().sql(f"ALTER DATABASE {DATABASE} RESET default_transaction_read_only")
+    site.cluster.stop()
     assert "dead letters (1). Replay" in site.succeeds("")
+    for _ in range(3):  # The broker has no count yet for the queues of a new API.
+        site.cluster.stop("api")
+        assert "dead letters (1). Replay" in site.succeeds("")
     replay = [binary(), "deadletters", "replay", "--all", "--config", site.data / "migrate/armazem.toml"]
     subprocess.run(replay, env=child_environment({}), check=True, timeout=60)
     until(lambda: site.call("GET", "set-aside") == b"queued", 60, "the replayed write")
@@ -350,7 +354,7 @@ def test_disks_that_were_rolled_back_get_the_newest_state_unless_they_have_newer
         assert "may have writes that the archive lacks" in refusal
         assert site.call("GET", "of") == b"the disks"
         assert "Restored the state" in site.succeeds(refusal[refusal.rindex("--at") :])
-        assert site.call("GET", "of") != b"the disks"
+        assert site.call("GET", "of") == b"the archive"
     finally:
         site.cluster.stop()
         shutil.rmtree(site.data)
