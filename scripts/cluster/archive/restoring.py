@@ -9,7 +9,7 @@ import shutil
 import sys
 import time
 from collections.abc import Mapping
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 
@@ -88,7 +88,7 @@ def refuse_other_writes(server: dumps.Server, past: PastState | None, staging: s
         same = f"SELECT 1 FROM armazem_changes WHERE position = {int(position)} AND version = '{version}'"
         if server.sql(same, staging).strip():
             return
-    named = datetime.fromtimestamp(past.named, timezone.utc).isoformat(timespec="milliseconds")
+    named = datetime.fromtimestamp(past.named, UTC).isoformat(timespec="milliseconds")
     raise RuntimeError(
         f"this cluster may have writes that the archive lacks, so nothing is restored. To undo them, use --at {named}"
     )
