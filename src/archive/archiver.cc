@@ -16,7 +16,6 @@ using namespace std::chrono_literals;
 
 constexpr auto first_check_wait = 5s;
 constexpr auto decision_wait = 3 * silence_to_win;
-static_assert(silence_to_win_with_new_names < decision_wait);
 constexpr auto closing_time = 10s;
 constexpr auto last_steps_time = 2s;  // A stop waits this long for calls that carry no writes.
 constexpr auto closing_interval = 5ms;

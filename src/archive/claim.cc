@@ -15,8 +15,7 @@ Result<Ownership::State> Claim::step() {
   Result<void> done = observe();
   if (done && ownership_.state() == Ownership::State::claiming) {
     done = notes_.claim.write(name_ + std::to_string(++texts_));
-    const auto patience = notes_.claim.was_refused() ? silence_to_win_with_new_names : silence_to_win;
-    if (done) ownership_.note_claim(time_.now(), patience);
+    if (done) ownership_.note_claim(time_.now());
   }
   if (ownership_.state() == Ownership::State::refused) return fail(refusal());
   if (done) return ownership_.state();

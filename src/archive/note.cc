@@ -6,7 +6,7 @@ namespace armazem::archive {
 namespace {
 
 constexpr int note_names_tried_max = 16;  // Each one that is taken means that another server writes at this moment.
-constexpr int overwrites_tried_max = 55;  // A claim is decided in fewer steps.
+constexpr int overwrites_tried_max = 25;  // A claim is decided in fewer steps.
 
 }  // namespace
 
@@ -27,7 +27,6 @@ Result<std::string> Note::read() {
 Result<void> Note::write(std::string_view text) {
   Result<bool> is_written = bucket_.write_note(name_, text);
   const bool is_refused = is_written && !*is_written;
-  was_refused_ = is_refused;
   MutexLock lock(mutex_);
   refused_ = text;
   tries_left_ = is_refused ? overwrites_tried_max : 0;

@@ -27,8 +27,6 @@ class Note {
   [[nodiscard]] Result<void> write(std::string_view text);
   // Call it at each step. Returns true if the last text has only now reached the name that 0.5.0 reads.
   bool try_again();
-  // Returns true if the last text needed a new name.
-  [[nodiscard]] bool was_refused() const noexcept { return was_refused_; }
 
  private:
   [[nodiscard]] std::string numbered(std::uint64_t number) const;
@@ -38,7 +36,6 @@ class Note {
   Bucket& bucket_;
   const std::string_view name_;
   std::atomic<std::uint64_t> newest_{0};  // The next search begins here.
-  std::atomic<bool> was_refused_{false};
   Mutex mutex_;
   std::optional<std::string> overwritten_ GUARDED_BY(mutex_);  // These two texts were read last.
   std::string created_ GUARDED_BY(mutex_);

@@ -6,6 +6,9 @@
 namespace armazem::archive {
 namespace {
 
+// A slow look may hide an outage, so it counts no more than half a second for each of its three calls.
+constexpr std::chrono::milliseconds look_counts_max{1500};
+
 // Returns whether the archive only lacks its newest objects, as after a late mount. The other explanation for an early
 // `end` is that the directory has sent them to another archive, or that a successor has taken over meanwhile.
 bool has_lost_its_end(const ObjectHead& end, const ObjectHead& own) {
@@ -33,17 +36,15 @@ void Ownership::observe(const Observation& seen, MonotonicTime now) {
     state_ = seen.is_of_rival && now >= waits_until_ && !seen.has_stopped ? State::refused : State::claiming;
   }
   if (state_ != State::listening) return;
-  // A slow call may hide an outage, so it counts no more than a quick one.
-  silence_ += std::min<MonotonicClock::duration>(now - std::exchange(counted_until_, now), std::chrono::seconds(1));
-  if (silence_ >= (seen.has_stopped ? silence_to_win_after_stop : patience_)) state_ = State::won;
+  silence_ += std::min<MonotonicClock::duration>(now - std::exchange(counted_until_, now), look_counts_max);
+  if (silence_ >= (seen.has_stopped ? silence_to_win_after_stop : silence_to_win)) state_ = State::won;
 }
 
-void Ownership::note_claim(MonotonicTime now, std::chrono::seconds patience) noexcept {
+void Ownership::note_claim(MonotonicTime now) noexcept {
   if (state_ != State::claiming) return;
   state_ = State::listening;
   counted_until_ = now;
   silence_ = {};
-  patience_ = patience;
 }
 
 void Ownership::note_failure() noexcept {

@@ -23,8 +23,6 @@ namespace armazem::archive {
 
 inline constexpr std::chrono::seconds answer_interval{2};  // An owner looks for claims this often.
 inline constexpr std::chrono::seconds silence_to_win{10};
-// Where notes cannot be overwritten, an answer takes about ten calls instead of two (note.h).
-inline constexpr std::chrono::seconds silence_to_win_with_new_names{25};
 inline constexpr std::chrono::seconds silence_to_win_after_stop{3};  // An owner that only restarts is back by then.
 static_assert(answer_interval < silence_to_win_after_stop);
 // Each look begins on time, even while earlier ones hang. All but one of these may hang without the loss of the archive.
@@ -71,7 +69,7 @@ class Ownership {
   [[nodiscard]] State state() const noexcept { return state_; }
   // Call it before each claim, and regularly after it.
   void observe(const Observation& seen, MonotonicTime now);
-  void note_claim(MonotonicTime now, std::chrono::seconds patience = silence_to_win) noexcept;
+  void note_claim(MonotonicTime now) noexcept;
   // The owner may have had the same outage, so its silence proves nothing.
   void note_failure() noexcept;
 
@@ -81,7 +79,6 @@ class Ownership {
   std::optional<Observation> last_;
   MonotonicTime counted_until_;
   MonotonicClock::duration silence_{};
-  std::chrono::seconds patience_ = silence_to_win;
 };
 
 }  // namespace armazem::archive

@@ -55,7 +55,7 @@ TEST_F(Newcomer, LosesToAnOwnerThatRestarts) {
 }
 
 TEST_F(Newcomer, DoesNotTakeAnOutageForSilence) {
-  EXPECT_EQ(look(9, 60s), State::listening);
+  EXPECT_EQ(look(6, 60s), State::listening);
   ownership_.note_failure();
   EXPECT_EQ(look(10), State::listening);
   EXPECT_EQ(look(1), State::won);

@@ -39,7 +39,7 @@ void Simulation::late_upload_after_reboot() {
   std::ignore = bucket_.create(late.head.number, late.bytes);
   for (auto count = random_() % 15; count > 0; --count) moment();
   demand(ClaimNotes{bucket_}.answer.write(std::to_string(random_())).has_value(), "an answer is refused");
-  for (int i = 0; i < 80; ++i) moment();
+  for (int i = 0; i < 50; ++i) moment();
   demand(server_->sender->is_owner(), "a late upload keeps the archive from its owner");
 }
 

@@ -182,7 +182,7 @@ void Simulation::check_restore(const ObjectHead& head) {
 void Simulation::recover() {
   is_calm_ = true;
   server_->store.is_full = false;
-  pass_ticks(5 * ticks_per_hour, false);  // A claim counts each tick as one second of silence.
+  pass_ticks(2 * ticks_per_hour, false);
   const Result<ObjectHead> newest = choose_state(bucket_, {});
   demand(newest && restore(*newest) == server_->store.content, "the archive does not catch up");
   demand(server_->lag_ms() == 0, "the lag stays");

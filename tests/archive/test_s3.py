@@ -5,6 +5,7 @@ import shutil
 import signal
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from urllib.parse import parse_qs, urlsplit
 
@@ -13,7 +14,7 @@ import pytest
 from support.archives import ask, until_archived
 from support.minio import CREDENTIALS, KEY_ID, SECRET
 from support.mock_s3 import MockS3, answer
-from support.server import binary, child_environment
+from support.server import StartFailed, binary, child_environment
 from support.wait import until
 
 
@@ -110,7 +111,7 @@ def test_a_bucket_that_forbids_overwriting_and_deleting(archive_at, status, code
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("overwrites", "call_seconds"), [(True, 3.5), (False, 2)])
+@pytest.mark.parametrize(("overwrites", "call_seconds"), [(True, 3.5), (False, 0.4)])
 def test_an_owner_on_a_slow_link_keeps_its_archive(archive_at, overwrites, call_seconds):
     storage, delay = MockS3() if overwrites else write_once(MockS3()), 0
 
@@ -122,6 +123,32 @@ def test_an_owner_on_a_slow_link_keeps_its_archive(archive_at, overwrites, call_
     until_archived(owner)
     delay, drill = call_seconds, archive_at(storage)
     assert "another server still writes" in drill.refusal(drill.new_path(), "--restore-if-empty", code=2)
+    delay = 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("overwrites", "call_seconds"), [(True, 0.7), (False, 0.3)])
+def test_only_one_of_two_copies_on_a_slow_link_serves(archive_at, overwrites, call_seconds):
+    storage, delay = MockS3() if overwrites else write_once(MockS3()), 0
+
+    def slow_link(request):
+        time.sleep(delay)
+        return storage(request)
+
+    def serves(data):
+        try:
+            return archive.serve(data=data).running()
+        except StartFailed as failure:
+            assert "exit code 2" in str(failure) or "another server" in str(failure)
+            return False
+
+    archive = archive_at(slow_link)
+    ask(crashed := archive.serve(), "SET", "key", "value")
+    until_archived(crashed)
+    crashed.kill()
+    delay, copies = call_seconds, [shutil.copytree(crashed.data, archive.new_path()) for _ in range(2)]
+    with ThreadPoolExecutor() as pool:
+        assert sorted(pool.map(serves, copies)) == [False, True]
     delay = 0
 
 
