@@ -1,6 +1,6 @@
 #!/bin/sh
 # compile.sh STRICT COMMAND…: runs a compiler, and fails if it warns and STRICT is 1. Unlike -Werror, this leaves the
-# compiler's options as they are. So the tests get the very objects that ./start.sh, the package and the image get.
+# compiler's options as they are. So the tests get the very objects that ./start.sh gets.
 strict=$1
 shift
 

@@ -1,7 +1,7 @@
 # Everything third-party, all from the distribution's packages. Each becomes one interface target, so that a layer names
 # what it uses and nothing else is on its include path.
 find_package(Threads REQUIRED)
-find_package(Boost 1.81 REQUIRED COMPONENTS container json)
+find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS container json)
 find_package(OpenSSL REQUIRED COMPONENTS Crypto SSL)
 find_package(ZLIB REQUIRED)
 find_package(spdlog REQUIRED)

@@ -11,12 +11,16 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
 endif()
 
-# The layer `core` makes them, and all targets share them.
+# GCC takes them only at the level of optimisation that made them. So one layer makes them for each level.
 function(armazem_precompiled target)
-  if(target STREQUAL "armazem_core")
+  set(maker armazem_algorithms)
+  if(target IN_LIST hot_layers)
+    set(maker armazem_core)
+  endif()
+  if(target STREQUAL maker)
     target_precompile_headers(${target} PRIVATE ${precompiled_headers})
   else()
-    target_precompile_headers(${target} REUSE_FROM armazem_core)
+    target_precompile_headers(${target} REUSE_FROM ${maker})
   endif()
 endfunction()
 

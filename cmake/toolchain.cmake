@@ -1,4 +1,4 @@
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
@@ -8,6 +8,8 @@ if(ARMAZEM_QUICK_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # The parts of -O2 that make this program faster. The others take a fifth of a build.
   set(CMAKE_CXX_FLAGS_RELEASE "-O1 -finline-small-functions -fipa-sra -foptimize-sibling-calls -DNDEBUG")
 endif()
+# A job spends its time in these, so a quick build saves nothing on them. They get all of -O2.
+set(hot_layers armazem_core armazem_collections armazem_files armazem_redis_files armazem_resp armazem_rocksdb)
 # Most of the time goes into headers, which the files of a batch share. Names at namespace scope must be unique in a folder.
 set(CMAKE_UNITY_BUILD ${ARMAZEM_UNITY})
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)

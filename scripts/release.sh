@@ -57,6 +57,9 @@ cmake --build --preset package
 rm -rf "$into"
 mkdir -p "$into"
 
+# What we ship must need and contain the distribution's C++ library, also if a newer compiler has installed its own.
+LD_LIBRARY_PATH=/usr/lib/$(/usr/bin/c++ -print-multiarch)
+export LD_LIBRARY_PATH
 (cd build/package && cpack -B "$into")
 rm -rf "$into/_CPack_Packages"
 scripts/sbom.py "$version" build/package/bin/armazem build/package/bin/armazem-bench >"$into/armazem.cdx.json"

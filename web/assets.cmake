@@ -81,7 +81,7 @@ add_custom_command(
 
 add_library(armazem_assets OBJECT "${assets_source}/assets.cc" "${assets_build}/embedded/assets_table.cc")
 target_include_directories(armazem_assets PUBLIC "${assets_source}/..")
-target_compile_features(armazem_assets PUBLIC cxx_std_20)
+target_compile_features(armazem_assets PUBLIC cxx_std_23)
 # Link-time optimisation may part top-level assembly from the code that names its symbols.
 set_target_properties(armazem_assets PROPERTIES INTERPROCEDURAL_OPTIMIZATION OFF)
 target_compile_options(armazem_assets PRIVATE -fno-lto)

@@ -31,7 +31,9 @@ def _build(commit: str, program: Path) -> None:
     tree.mkdir(exist_ok=True)
     extract(commit, tree)
     options = "-DARMAZEM_TESTS=OFF", "-DARMAZEM_BENCH=OFF", "-DARMAZEM_SWAGGER_UI=OFF", f"-DARMAZEM_COMMIT={commit}"
-    for step in ["--preset", "release", *options], ["--build", "build/release", "--target", "armazem"]:
+    # The releases were built by the distribution's compiler, and a newer one may refuse them.
+    compilers = "-DCMAKE_CXX_COMPILER=/usr/bin/c++", "-DCMAKE_C_COMPILER=/usr/bin/cc"
+    for step in ["--preset", "release", *options, *compilers], ["--build", "build/release", "--target", "armazem"]:
         subprocess.run(["cmake", *step], cwd=tree, check=True, timeout=1800 * SCALE)
     (tree / "build/release/bin/armazem").replace(program)
     shutil.rmtree(tree)
