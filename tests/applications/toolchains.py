@@ -1,13 +1,13 @@
 """Builds the programs of these tests, each once, in a folder of the user's cache. Lock files fix the versions."""
 
 import fcntl
+import functools
 import hashlib
 import json
 import os
 import re
 import shutil
 import subprocess
-import sys
 from collections.abc import Callable
 from pathlib import Path
 
@@ -35,7 +35,7 @@ def need(*programs: str) -> None:
 def need_version(least: tuple[int, ...], *command: str) -> None:
     """`command` prints the version of its program."""
     need(command[0])
-    version = re.findall(r"\d+(?:\.\d+)+", step(PROGRAMS, *command))[0]
+    version = re.findall(r"\d+(?:\.\d+)*", step(PROGRAMS, *command))[0]
     if tuple(map(int, version.split("."))) < least:
         pytest.skip(f"{command[0]} {version} is too old: the libraries need {'.'.join(map(str, least))}")
 
@@ -49,11 +49,14 @@ def step(folder: Path, *command: str | Path) -> str:
     return done.stdout
 
 
-def built(source: Path, build: Callable[[Path], object], inputs: str = "*") -> Path:
-    """A copy of the files of `source` that match `inputs`, in which `build` has run. New contents get a new folder."""
+def built(source: Path, build: Callable[[Path], object], inputs: str = "*", tool: str = "") -> Path:
+    """A copy of the files of `source` that match `inputs`, in which `build` has run.
+
+    New contents, or another `tool`, get a new folder.
+    """
     found = (path.relative_to(source) for path in source.rglob(inputs) if path.is_file() and path.suffix != ".md")
     files = {path: (source / path).read_bytes() for path in sorted(found) if LEFT_BY_TOOLS.isdisjoint(path.parts)}
-    folder = CACHE / f"{source.name}-{hashlib.sha256(repr(files).encode()).hexdigest()[:16]}"
+    folder = CACHE / f"{source.name}-{hashlib.sha256((repr(files) + tool).encode()).hexdigest()[:16]}"
     CACHE.mkdir(parents=True, exist_ok=True)
     with open(CACHE / f"{source.name}.lock", "w") as shared:
         fcntl.flock(shared, fcntl.LOCK_EX)
@@ -67,9 +70,23 @@ def built(source: Path, build: Callable[[Path], object], inputs: str = "*") -> P
     return folder
 
 
+@functools.cache
+def project_python() -> str:
+    """The path of the Python that .python-version names. CI needs it, so its absence fails a test."""
+    name = f"python{(ROOT / '.python-version').read_text().strip()}"
+    assert shutil.which(name), f"{name} is not installed, and .python-version asks for it"
+    return step(ROOT, name, "-c", "import os, sys; print(os.path.realpath(sys.executable))").strip()
+
+
 def install_requirements(folder: Path) -> None:
-    step(folder, sys.executable, "-m", "venv", "venv")
+    step(folder, project_python(), "-m", "venv", "venv")
     step(folder, "venv/bin/pip", "install", "--only-binary=:all:", "--no-compile", *LOCKED)
+
+
+def with_venv(name: str, install: Callable[[Path], object] = install_requirements) -> Path:
+    """A virtual environment works only with the Python that made it."""
+    interpreter = project_python() + step(ROOT, project_python(), "-VV")
+    return built(PROGRAMS / name, install, "requirements.txt", interpreter)
 
 
 def python_folder() -> Path:
@@ -82,7 +99,7 @@ def python_folder() -> Path:
         step(folder, "tar", "--extract", "--file", source, "--strip-components=1", "--wildcards", "redis-*/tests")
         shutil.rmtree(folder / "packages")
 
-    return built(PROGRAMS / "python", install, "requirements.txt")
+    return with_venv("python", install)
 
 
 def python() -> list[str | Path]:
@@ -91,18 +108,18 @@ def python() -> list[str | Path]:
 
 def python_jobs(program: str) -> list[str | Path]:
     """The program runs from the checkout, so that only a change of the libraries installs them again."""
-    folder = built(PROGRAMS / "python-jobs", install_requirements, "requirements.txt")
+    folder = with_venv("python-jobs")
     return [folder / "venv/bin/python", PROGRAMS / "python-jobs" / program]
 
 
-def node(program: str, source: Path = PROGRAMS / "node", least: int = 20) -> list[str | Path]:
+def node(program: str, source: Path = PROGRAMS / "node", least: int = 26) -> list[str | Path]:
     need("npm")
     need_version((least,), "node", "--version")
     folder = built(source, lambda folder: step(folder, "npm", "ci", "--ignore-scripts", "--no-audit"))
     return ["node", folder / program]
 
 
-def node_jobs(program: str, least: int = 20) -> list[str | Path]:
+def node_jobs(program: str, least: int = 26) -> list[str | Path]:
     return node(program, PROGRAMS / "node-jobs", least)
 
 
@@ -117,11 +134,11 @@ def node_dashboard(program: str) -> list[str | Path]:
 
 
 def python_dashboards() -> Path:
-    return built(PROGRAMS / "python-dashboards", install_requirements, "requirements.txt") / "venv/bin/python"
+    return with_venv("python-dashboards") / "venv/bin/python"
 
 
 def prefect() -> list[str | Path]:
-    folder = built(PROGRAMS / "prefect", install_requirements, "requirements.txt")
+    folder = with_venv("prefect")
     return [folder / "venv/bin/python", PROGRAMS / "prefect/consumers.py"]
 
 
@@ -155,7 +172,7 @@ def php() -> list[str | Path]:
 
 
 def go(source: Path = PROGRAMS / "go") -> list[str | Path]:
-    need_version((1, 26), "go", "version")
+    need_version((1, 27), "go", "version")
     return [built(source, lambda folder: step(folder, "go", "build", "-o", "checks", ".")) / "checks"]
 
 
@@ -184,12 +201,14 @@ def go_ycsb() -> Path:
             shutil.copyfile(workload, folder / workload.name)
         step(folder, "go", "build", "-o", "go-ycsb", ".")
 
-    need("go")
+    need_version((1, 27), "go", "version")
     return built(PROGRAMS / "ycsb", build)
 
 
 def spring_boot(source: Path, jar: str) -> list[str | Path]:
-    need("java", "javac", "mvn")
+    need("java")
+    need_version((25,), "javac", "--version")
+    need_version((3, 10), "mvn", "--version")
     folder = built(source, lambda folder: step(folder, "mvn", "--batch-mode", "--strict-checksums", "-q", "package"))
     return ["java", *JAVA_OPTIONS, "-jar", folder / "target" / jar]
 

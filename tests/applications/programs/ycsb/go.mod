@@ -1,6 +1,6 @@
 module ycsb
 
-go 1.18
+go 1.27.0
 
 require (
 	github.com/chzyer/readline v0.0.0-20180603132655-2972be24d48e
