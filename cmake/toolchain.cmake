@@ -25,6 +25,10 @@ if(ARMAZEM_CCACHE)
   set(ccache_settings "CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime")
   # No result depends on the place of the checkout, so a new folder finds them all.
   list(APPEND ccache_settings "CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}" CCACHE_NOHASHDIR=1)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    # ccache does not recognise GCC behind a script, and would then make the precompiled headers anew in each folder.
+    list(APPEND ccache_settings CCACHE_COMPILERTYPE=gcc)
+  endif()
   add_compile_options("-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=")
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env ${ccache_settings} "${ARMAZEM_CCACHE}")
 endif()
