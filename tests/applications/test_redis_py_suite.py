@@ -12,7 +12,7 @@ from support.wait import SCALE
 # The tests that need what Armazém does not have, each with a part of the error that it must fail with.
 UNSUPPORTED = {
     "pipeline": {
-        "test_exec_error_in_pipeline_redacts_credentials": "unknown command 'ACL'",
+        "test_exec_error_in_pipeline_redacts_credentials": "unknown subcommand 'DELUSER'",
     },
     "lock": {},
     "scripting": {},
