@@ -18,7 +18,7 @@ PLANS = ("plain", "retry", "schedule", "chain", "slow")
 SILENCE_SECONDS = 120  # Longer than a failover, or than the lease of a dead API's hand-over records.
 LIBRARIES: dict[str, Callable[[], list[str | Path]]] = {
     "sidekiq": lambda: toolchains.sidekiq("ledger.rb"),
-    "bullmq": lambda: toolchains.node_jobs("ledger.mjs", least=18),  # CI must run it on the Node.js of Debian 12.
+    "bullmq": lambda: toolchains.node_jobs("ledger.mjs"),
     "celery": lambda: toolchains.python_jobs("celery_ledger.py"),
 }
 # The last three know only the plans "plain" and "retry".

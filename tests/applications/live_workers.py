@@ -17,7 +17,7 @@ from support.wait import until
 
 LIBRARIES = {
     "sidekiq": lambda: toolchains.sidekiq("plain.rb"),
-    "bullmq": lambda: toolchains.node_jobs("plain.mjs", least=18),
+    "bullmq": lambda: toolchains.node_jobs("plain.mjs"),
     "celery": lambda: toolchains.python_jobs("celery_plain.py"),
     "rq": lambda: toolchains.python_jobs("rq_plain.py"),
     "dramatiq": lambda: toolchains.python_jobs("dramatiq_plain.py"),

@@ -18,7 +18,7 @@ class ThreeQueues:
         self.added = 0
         self._programs = {
             folder / "sidekiq": [*prefix, *toolchains.sidekiq("plain.rb")],
-            folder / "bullmq": [*prefix, *toolchains.node_jobs("plain.mjs", least=18)],
+            folder / "bullmq": [*prefix, *toolchains.node_jobs("plain.mjs")],
             folder / "celery": [*prefix, *toolchains.python_jobs("celery_plain.py")],
         }
         for file in self._programs:

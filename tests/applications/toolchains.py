@@ -112,15 +112,15 @@ def python_jobs(program: str) -> list[str | Path]:
     return [folder / "venv/bin/python", PROGRAMS / "python-jobs" / program]
 
 
-def node(program: str, source: Path = PROGRAMS / "node", least: int = 26) -> list[str | Path]:
+def node(program: str, source: Path = PROGRAMS / "node") -> list[str | Path]:
     need("npm")
-    need_version((least,), "node", "--version")
+    need_version((26,), "node", "--version")
     folder = built(source, lambda folder: step(folder, "npm", "ci", "--ignore-scripts", "--no-audit"))
     return ["node", folder / program]
 
 
-def node_jobs(program: str, least: int = 26) -> list[str | Path]:
-    return node(program, PROGRAMS / "node-jobs", least)
+def node_jobs(program: str) -> list[str | Path]:
+    return node(program, PROGRAMS / "node-jobs")
 
 
 def sidekiq(program: str) -> list[str | Path]:
