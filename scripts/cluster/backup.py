@@ -101,7 +101,7 @@ def dead_letter_risks(ask: AskBroker) -> list[Risk]:
     except (TimedOut, *BROKER_FAILURES):
         return [Risk("note", "queue", "its dead letters cannot be counted", "Ask the status again", is_by_design=True)]
     cause = f"the data may lack acknowledged writes that are dead letters ({dead})"
-    remedy = "Replay or drop them (docs/reference/operations.md#armazemdeadletters)"
+    remedy = "Replay them, or drop them if a restore has undone them (docs/reference/operations.md#armazemdeadletters)"
     return [Risk("note", "queue", cause, remedy, is_by_design=True)] if dead else []
 
 

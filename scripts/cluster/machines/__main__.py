@@ -149,7 +149,7 @@ def start(options: argparse.Namespace) -> int:
         day_two.finish_upgrade(machine, upgrade.postponed_by(options))
         if settings.host.has_servers and machine.store.own.is_primary():
             archive_state.print_after_start(machine.store.own, settings.choices.values)
-        for risk in status.dead_letters(machine):
+        for risk in status.dead_letters(machine) if settings.host.has_servers else []:
             print(risk)
     return code
 

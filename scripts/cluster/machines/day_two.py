@@ -70,7 +70,9 @@ def print_status(machine: Machine) -> int:
     names = f"; not: {', '.join(unwell)}" * bool(unwell)
     print(f"{len(hosts) - len(unwell)} of {len(hosts)} machines are healthy{names}")
     health["machines"] = not unwell  # Each machine has its own "haproxy", "nginx" and "link".
-    others = outdated + floating_address.risks(tables) + status.dead_letters(machine)
+    others = outdated + floating_address.risks(tables)
+    if machine.settings.host.has_servers:
+        others += status.dead_letters(machine)
     return redundancy.report(lambda: machine.all_risks(health.get), health, others)
 
 
