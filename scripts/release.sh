@@ -58,7 +58,9 @@ rm -rf "$into"
 mkdir -p "$into"
 
 # What we ship must need and contain the distribution's C++ library, also if a newer compiler has installed its own.
-LD_LIBRARY_PATH=/usr/lib/$(/usr/bin/c++ -print-multiarch)
+mkdir -p build/package/runtime
+ln -sf "$(dpkg -L libstdc++6 | grep '/libstdc++\.so\.6\.[0-9.]*$')" build/package/runtime/libstdc++.so.6
+LD_LIBRARY_PATH=$PWD/build/package/runtime:/usr/lib/$(/usr/bin/c++ -print-multiarch)
 export LD_LIBRARY_PATH
 (cd build/package && cpack -B "$into")
 rm -rf "$into/_CPack_Packages"
