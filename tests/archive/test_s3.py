@@ -127,7 +127,7 @@ def test_an_owner_on_a_slow_link_keeps_its_archive(archive_at, overwrites, call_
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("overwrites", "call_seconds"), [(True, 0.7), (False, 0.3)])
+@pytest.mark.parametrize(("overwrites", "call_seconds"), [(True, 0.6), (False, 0.3)])
 def test_only_one_of_two_copies_on_a_slow_link_serves(archive_at, overwrites, call_seconds):
     storage, delay = MockS3() if overwrites else write_once(MockS3()), 0
 
